@@ -7,8 +7,9 @@ import { Duration, Effect, Layer } from "effect"
 import { CircuitBreaker } from "effect/persistence"
 import { messageOf } from "../internal/messageOf.ts"
 import type { ReplicatedClient } from "../replicated/mod.ts"
+import { foreverMs } from "../services/limits.ts"
 import { Circuits } from "../services/stores/circuitBreaker.ts"
-import { foreverMs, leaseMsOf, msOf, toMs } from "../services/stores/rows.ts"
+import { leaseMsOf, msOf, toMs } from "../services/stores/rows.ts"
 import { keepRenewing } from "./calls.ts"
 
 /** The options of the store. */

@@ -8,8 +8,8 @@ import { Base64 } from "effect/encoding"
 import { KeyValueStore } from "effect/persistence"
 import { messageOf } from "../internal/messageOf.ts"
 import type { ReplicatedClient } from "../replicated/mod.ts"
+import { maxRowsPerCall } from "../services/limits.ts"
 import { digestOf, type Value, Values } from "../services/stores/keyValue.ts"
-import { sweptRows } from "../services/stores/rows.ts"
 import { orOlder } from "./calls.ts"
 
 const valueOf = (given: string | Uint8Array): Value =>
@@ -50,7 +50,7 @@ const make = Effect.map(Values.client, (values) => {
   })
 
   const clear = (prefix: string) =>
-    Effect.asVoid(Effect.repeat(values.Sweep({ prefix }), { while: (swept) => swept === sweptRows }))
+    Effect.asVoid(Effect.repeat(values.Sweep({ prefix }), { while: (swept) => swept === maxRowsPerCall }))
 
   return KeyValueStore.make({
     get: (key) => get(key, textOf).pipe(failingAs("get", { key })),

@@ -7,8 +7,9 @@ import { Duration, Effect, Layer } from "effect"
 import { RateLimiter } from "effect/persistence"
 import { messageOf } from "../internal/messageOf.ts"
 import type { ReplicatedClient } from "../replicated/mod.ts"
+import { foreverMs } from "../services/limits.ts"
 import { RateLimits } from "../services/stores/rateLimiter.ts"
-import { foreverMs, toMs } from "../services/stores/rows.ts"
+import { toMs } from "../services/stores/rows.ts"
 
 const orStoreError = Effect.mapError((cause) =>
   new RateLimiter.RateLimiterError({

@@ -7,7 +7,7 @@ import { Array as Arr, Clock, Effect, Predicate, Schedule, type Scope } from "ef
 import { monotonicMs } from "../internal/time/monotonicMs.ts"
 import { Rejected, ReplicatedClient, Unavailable } from "../replicated/mod.ts"
 import { saysNoProcedure } from "../replicated/wire/wording.ts"
-import { sweptRows } from "../services/stores/rows.ts"
+import { maxRowsPerCall } from "../services/limits.ts"
 
 /** Whether a call was refused because some node runs an older version of Synod. */
 const isTooNew = (error: unknown): boolean =>
@@ -78,7 +78,7 @@ export const keepRenewing = <Ticket>(
   held: () => Iterable<Ticket>,
   renew: (tickets: ReadonlyArray<Ticket>) => Effect.Effect<unknown, Error>,
 ): Effect.Effect<void, never, Scope.Scope> =>
-  Effect.suspend(() => Effect.forEach(Arr.chunksOf(held(), sweptRows), renew, { discard: true })).pipe(
+  Effect.suspend(() => Effect.forEach(Arr.chunksOf(held(), maxRowsPerCall), renew, { discard: true })).pipe(
     Effect.catch(({ message }) => Effect.logWarning(`cannot renew the leases of this process: ${message}`)),
     Effect.schedule(Schedule.spaced(leaseMs / 5)),
     Effect.forkScoped,

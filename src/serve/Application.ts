@@ -33,7 +33,7 @@ import type { NodeId } from "../model/NodeId.ts"
 import { InvalidReplica, ReplicatedClient, type ReplicatedClientService } from "../replicated/mod.ts"
 import * as Guards from "../replicated/replica/Guards.ts"
 import { Election, type ElectionError } from "../services/election/Election.ts"
-import { nameLength } from "../services/LimitExceeded.ts"
+import { nameLength } from "../services/limits.ts"
 import { isReserved, type OwnRoute, type OwnRoutes, reserved } from "./network/routes.ts"
 import type { Services } from "./services.ts"
 

@@ -6,6 +6,7 @@
 import { Effect, Schema } from "effect"
 import type { Fullness } from "../replicated/ReplicatedService.ts"
 import { lackOf } from "../replicated/wire/wording.ts"
+import type { Limit } from "./limits.ts"
 
 /** An argument is outside its limits. Nothing was done. */
 export class LimitExceeded extends Schema.TaggedError<LimitExceeded>()("LimitExceeded", {
@@ -18,14 +19,6 @@ export class LimitExceeded extends Schema.TaggedError<LimitExceeded>()("LimitExc
   override get message(): string {
     return `${this.what} must be ${this.least} to ${this.most}, not ${this.given}: ${this.cure}`
   }
-}
-
-/** The limits of an argument, and advice for a caller who exceeds them. */
-export interface Limit {
-  readonly what: string
-  readonly least: number
-  readonly most: number
-  readonly cure: string
 }
 
 /** Returns the error for a value outside the limit, or `undefined`. */
@@ -50,18 +43,4 @@ export const noRoom = ({ keptBytes, mostBytes, node, ...full }: Fullness): Limit
     cure: lackOf(full).cure,
   })
 
-/** The limit for names of locks, elections and claims. */
-export const nameLength: Limit = {
-  what: "the length of a name, in UTF-16 units,",
-  least: 1,
-  most: 1024,
-  cure: "choose another name",
-}
-
-/** The limit for the duration of a lease. */
-export const timeToLive: Limit = {
-  what: "the time to live of a lease, in milliseconds,",
-  least: 100,
-  most: 30 * 24 * 60 * 60 * 1000,
-  cure: "choose another, and keep the lease alive at least three times in that period",
-}
+export { timeToLive } from "./limits.ts" // FORWARD

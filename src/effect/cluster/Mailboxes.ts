@@ -5,7 +5,8 @@
  * @module
  */
 import { Effect } from "effect"
-import type { Purged } from "../../services/stores/cluster/admin.ts"
+import { maxRowsPerCall } from "../../services/limits.ts"
+import type { Purged } from "../../services/stores/admin.ts"
 import {
   type Address,
   type Entity,
@@ -15,7 +16,6 @@ import {
 } from "../../services/stores/cluster/Mail.ts"
 import type { Delivery } from "../../services/stores/cluster/procedures.ts"
 import type { Shards } from "../../services/stores/cluster/service.ts"
-import { sweptRows } from "../../services/stores/rows.ts"
 import { orOlder } from "../calls.ts"
 
 type Group = Effect.Success<typeof Shards.client>
@@ -28,7 +28,7 @@ const portionsOf = <A>(items: Iterable<A>, lengthOf: (item: A) => number): Reado
   const portions: Array<Array<A>> = []
   let [portion, length]: [Array<A>, number] = [[], Infinity]
   for (const item of items) {
-    if (length >= portionLength || portion.length === sweptRows) {
+    if (length >= portionLength || portion.length === maxRowsPerCall) {
       portions.push(portion = [])
       length = 0
     }
@@ -59,7 +59,7 @@ const forAll = <Row, E>(
 const unnumbered = (rows: ReadonlyArray<Omit<Delivery, "order">>) => rows.map((row) => ({ ...row, order: 0 }))
 const byOrder = (a: Delivery, b: Delivery): number => a.order - b.order
 
-const asPurged = (purged: number): Purged => ({ purged, hasMore: purged === sweptRows })
+const asPurged = (purged: number): Purged => ({ purged, hasMore: purged === maxRowsPerCall })
 const whileMore = { while: ({ hasMore }: { readonly hasMore: boolean }) => hasMore }
 
 export const writing = (group: Group, process: string) => ({

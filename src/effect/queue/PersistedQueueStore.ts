@@ -7,9 +7,10 @@ import { Cause, type Duration, Effect, Exit, Layer, Predicate, RcMap, Semaphore 
 import { PersistedQueue } from "effect/persistence"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
-import { type Failure, isDurable, nameOf, type Outcome, reasonLength } from "../../services/stores/queue/procedures.ts"
+import { maxReasonLength, maxRowsPerCall } from "../../services/limits.ts"
+import { type Failure, isDurable, nameOf, type Outcome } from "../../services/stores/queue/procedures.ts"
 import { Queues } from "../../services/stores/queue/service.ts"
-import { leaseMsOf, sweptRows, toMs } from "../../services/stores/rows.ts"
+import { leaseMsOf, toMs } from "../../services/stores/rows.ts"
 import { insist, keepRenewing, orOlder, untilClosed } from "../calls.ts"
 import * as Signals from "../Signals.ts"
 import { withinLimit } from "../workflow/json.ts"
@@ -51,7 +52,7 @@ const report = Effect.fnUntraced(function* (
   const outcome: Failure = unread !== undefined || attempts >= taker.maxAttempts
     ? { _tag: "Failed" }
     : { _tag: "Retry", delayMs: toMs(yield* taker.retryDelay(attempts)) }
-  const reason = Cause.pretty(unread ?? exit.cause).slice(0, reasonLength)
+  const reason = Cause.pretty(unread ?? exit.cause).slice(0, maxReasonLength)
   const fail = orOlder(queues.Fail({ ticket, outcome, reason }), () => settle(outcome))
   yield* insist(Effect.catchTag(fail, "NoRoom", () => settle(outcome)))
 })
@@ -85,7 +86,7 @@ const make = Effect.fnUntraced(function* ({ lease = "2 minutes" }: Options) {
   }, (polled) => insist(Effect.uninterruptible(polled)))
 
   const sweep = (ended: "Completed" | "Failed", age: Duration.Duration) =>
-    Effect.repeat(queues.Sweep({ ended, ageMs: toMs(age) }), { while: (swept) => swept === sweptRows })
+    Effect.repeat(queues.Sweep({ ended, ageMs: toMs(age) }), { while: (swept) => swept === maxRowsPerCall })
 
   return PersistedQueue.PersistedQueueStore.of({
     offer: ({ deduplicate, delay, element, id, isCustomId: isNamed, name: queue }) => {

@@ -8,7 +8,7 @@ import { type Cause, Context, Effect, Exit, Fiber, Latch, Scope } from "effect"
 import { type Activity, Workflow, WorkflowEngine } from "effect/workflow"
 import { type Interruption, stepName } from "../../services/stores/workflow/Execution.ts"
 import { type Assignment, type News, type Page, RunLost } from "../../services/stores/workflow/procedures.ts"
-import type { Group } from "../../services/stores/workflow/service.ts"
+import type { WorkflowsClient } from "../../services/stores/workflow/service.ts"
 import { insist } from "../calls.ts"
 import * as Json from "./json.ts"
 
@@ -16,7 +16,7 @@ import * as Json from "./json.ts"
 // This process's hold on an execution, and what it knows of the execution's steps.
 
 export class Lease {
-  readonly group: Group
+  readonly group: WorkflowsClient
   readonly ticket: string
   readonly key: string
   readonly id: string
@@ -34,7 +34,7 @@ export class Lease {
   /** Called when any of the above has changed. */
   onChange: () => void = () => {}
 
-  constructor(group: Group, { id, key, news, ticket }: Assignment) {
+  constructor(group: WorkflowsClient, { id, key, news, ticket }: Assignment) {
     this.group = group
     this.ticket = ticket
     this.key = key

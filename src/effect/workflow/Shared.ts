@@ -5,9 +5,9 @@
  */
 import { type Duration, Effect, Formatter, type Scope } from "effect"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
+import { defaultRetentionMs } from "../../services/limits.ts"
 import { leaseMsOf, msOf } from "../../services/stores/rows.ts"
-import { type Group, Workflows } from "../../services/stores/workflow/service.ts"
-import { usualKeptMs } from "../../services/stores/workflow/transitions.ts"
+import { Workflows, type WorkflowsClient } from "../../services/stores/workflow/service.ts"
 import { untilClosed } from "../calls.ts"
 import * as Signals from "../Signals.ts"
 
@@ -33,7 +33,7 @@ export interface Options {
 }
 
 export interface Shared {
-  readonly group: Group
+  readonly group: WorkflowsClient
   readonly signals: Signals.Signals
   readonly leaseMs: number
   readonly keptMs: number
@@ -46,8 +46,12 @@ const leastKeptMs = 60_000
 
 export const make = Effect.fnUntraced(
   function* (options: Options): Effect.fn.Return<Shared, never, ReplicatedClient | Scope.Scope> {
-    const { concurrency = 10_000, lease = "35 seconds", retention = usualKeptMs, terminationTimeout = "15 seconds" } =
-      options
+    const {
+      concurrency = 10_000,
+      lease = "35 seconds",
+      retention = defaultRetentionMs,
+      terminationTimeout = "15 seconds",
+    } = options
     if (!(concurrency >= 1 && (Number.isInteger(concurrency) || concurrency === Infinity))) {
       return yield* Effect.die(
         new RangeError(`"concurrency" is ${Formatter.format(concurrency)}: set a whole number from 1 on`),

@@ -8,29 +8,28 @@
  * @module
  */
 import { Option, Schema } from "effect"
+import { violated } from "../../internal/invariant.ts"
 import { unchecked } from "../../model/storable/Storable.ts"
 import * as Table from "../../model/Table.ts"
 import * as Leases from "../Leases.ts"
+import { claimOverhead } from "../limits.ts"
 
+const Claim = Schema.Struct({ claim: Schema.String, owner: Schema.String })
 /** A claim, and a description of its owner. */
-export interface Claim {
-  readonly claim: string
-  readonly owner: string
-}
+export type Claim = typeof Claim.Type
 
-/** The claims on one thing. There is at least one, and the first holds the thing. */
-export interface Line {
-  readonly name: string
+const Line = Schema.Struct({
+  name: Schema.String,
   /** The fencing token of the first claim. */
-  readonly token: number
-  readonly claims: ReadonlyArray<Claim>
-}
+  token: Schema.Natural,
+  claims: Schema.Array(Claim),
+})
+/** The claims on one thing. There is at least one, and the first holds the thing. */
+export type Line = typeof Line.Type
 
 /** The name of a thing, and of a claim on it. */
-export interface Claimed {
-  readonly name: string
-  readonly claim: string
-}
+export const Claimed = Schema.Struct({ name: Schema.String, claim: Schema.String })
+export type Claimed = typeof Claimed.Type
 
 /** All claims. */
 export interface Claims {
@@ -41,20 +40,13 @@ export interface Claims {
 
 /** How much a claim adds to the weight of its line. Its lease contains the names of the thing and the claim twice. */
 export const lengthOf = (name: string, { claim, owner }: Claim): number =>
-  3 * (name.length + claim.length) + owner.length + 128
+  3 * (name.length + claim.length) + owner.length + claimOverhead
 
-const Lines = Table.schema(
-  Schema.Struct({
-    name: Schema.String,
-    token: Schema.Natural,
-    claims: Schema.Array(Schema.Struct({ claim: Schema.String, owner: Schema.String })),
-  }),
-  {
-    key: ({ name }) => name,
-    weight: ({ claims, name }) => claims.reduce((sum, claim) => sum + lengthOf(name, claim), 0),
-  },
-)
-const Granted = Leases.schema<Claimed>(Schema.Struct({ name: Schema.String, claim: Schema.String }))
+const Lines = Table.schema(Line, {
+  key: ({ name }) => name,
+  weight: ({ claims, name }) => claims.reduce((sum, claim) => sum + lengthOf(name, claim), 0),
+})
+const Granted = Leases.schema(Claimed)
 
 /** It is `unchecked`, since its contents have passed the Schemas of payloads, and no handler mutates them. */
 export const Claims: Schema.Codec<Claims, unknown> = Schema.Struct({ lines: Lines, leases: Granted }).annotate(
@@ -65,14 +57,8 @@ export const Claims: Schema.Codec<Claims, unknown> = Schema.Struct({ lines: Line
 export const none: Claims = { lines: Table.empty(Lines), leases: Table.empty(Granted) }
 
 /** The claim that holds a thing, with its fencing token. */
-export interface Holder extends Claim {
-  readonly token: number
-}
-export const Holder: Schema.Codec<Holder, unknown> = Schema.Struct({
-  claim: Schema.String,
-  owner: Schema.String,
-  token: Schema.Natural,
-}).annotate({ identifier: "Holder" })
+export const Holder = Schema.Struct({ ...Claim.fields, token: Schema.Natural }).annotate({ identifier: "Holder" })
+export type Holder = typeof Holder.Type
 
 /** A thing has a new holder, or none. */
 export const Change = Schema.Struct({ name: Schema.String, holder: Schema.NullOr(Holder) })
@@ -113,7 +99,8 @@ export const on = (all: Claims, name: string): ReadonlyArray<Claim> => lineOf(al
 /** The holder of a thing, or `null`. */
 export const holder = (all: Claims, name: string): Holder | null => {
   const line = lineOf(all, name)
-  return line?.claims[0] === undefined ? null : { ...line.claims[0], token: line.token }
+  if (line === undefined) return null
+  return { ...line.claims[0] ?? violated("a line without claims was kept"), token: line.token }
 }
 
 /** The position of a claim, or `undefined` if it does not exist or has ended. */

@@ -1,13 +1,14 @@
 /**
- * The handlers that all services with claims share: make, keep and give up a claim.
+ * What locks and elections share as services: their state, and the handlers that make, keep and give up a claim.
  *
  * @module
  */
 import { Clock, Schema } from "effect"
 import * as Table from "../../model/Table.ts"
-import type { Deadlines, OnDue, Outcome, Program } from "../../replicated/ReplicatedService.ts"
+import type { Call, Deadlines, OnDue, Outcome, Program } from "../../replicated/ReplicatedService.ts"
 import { freshId } from "../Leases.ts"
-import { check, type Limit, type LimitExceeded, nameLength, timeToLive } from "../LimitExceeded.ts"
+import { check, type LimitExceeded } from "../LimitExceeded.ts"
+import { claimsOfName, lengthOfClaims, nameLength, ownerLength, timeToLive } from "../limits.ts"
 import * as Claims from "./Claims.ts"
 
 /**
@@ -26,30 +27,8 @@ export class LeaseLost extends Schema.TaggedError<LeaseLost>()("LeaseLost", {
 /** The error for a claim that has ended. */
 export const lostLease = ({ claim, name }: Claims.Claimed): LeaseLost => new LeaseLost({ on: name, claim })
 
-const claimsOfName: Limit = {
-  what: "the number of claims on one name",
-  least: 0,
-  most: 1024,
-  cure: "try again when some have ended",
-}
-
-/** A character may take up to seven in a snapshot, which must fit into one string (src/replicated/README.md). */
-const lengthOfClaims: Limit = {
-  what: "the length of all claims of the service together, in UTF-16 units,",
-  least: 0,
-  most: 12_582_912,
-  cure: "try again when some have ended",
-}
-
-const ownerLength: Limit = {
-  what: "the length of an owner's description, in UTF-16 units,",
-  least: 0,
-  most: 1024,
-  cure: "say less",
-}
-
 /** A request to claim a thing. */
-export interface Asked {
+interface Asked {
   readonly name: string
   readonly owner: string
   readonly timeToLiveMs: number
@@ -63,7 +42,7 @@ export interface Asked {
 export function* enter(
   claims: Claims.Claims,
   { name, owner, timeToLiveMs, claim: drawn }: Asked,
-  index: number,
+  { index }: Call,
 ): Program<Outcome<Claims.Claims, Claims.Standing, Claims.Change>, LimitExceeded> {
   yield* check(nameLength, name.length)
   yield* check(ownerLength, owner.length)
@@ -80,22 +59,22 @@ export function* enter(
   return [joined, { claim, token: line === 0 ? index : null, ahead: line, next: index }, changes]
 }
 
-/** Restarts the lease of a claim. */
+/** Restarts the lease of a claim, and returns its position. */
 export function* renew(
   claims: Claims.Claims,
   claimed: Claims.Claimed,
-  index: number,
+  { index }: Call,
 ): Program<Outcome<Claims.Claims, Claims.Standing, Claims.Change>, LeaseLost> {
   const standing = Claims.standing(claims, claimed, index)
   if (standing === undefined) return yield* lostLease(claimed)
   return [Claims.keepAlive(claims, claimed, yield* Clock.currentTimeMillis), standing]
 }
 
-/** Gives up a claim. */
+/** Gives up a claim, whether it holds its thing or still waits. */
 export function* giveUp(
   claims: Claims.Claims,
   claimed: Claims.Claimed,
-  index: number,
+  { index }: Call,
 ): Program<Outcome<Claims.Claims, void, Claims.Change>, LeaseLost> {
   if (Claims.standing(claims, claimed, index) === undefined) return yield* lostLease(claimed)
   const [left, changes] = Claims.leave(claims, claimed, index)
@@ -103,17 +82,27 @@ export function* giveUp(
 }
 
 /** Removes claims when their leases expire. */
-export const onDue: OnDue<Claims.Claims, Claims.Change> = {
+const onDue: OnDue<Claims.Claims, Claims.Change> = {
   *leases(claims, { holds }, { index }) {
     return Claims.expire(claims, holds.name, yield* Clock.currentTimeMillis, index)
   },
 }
 
 /** The same for entries under older rules, which removed all at once. */
-export const deadlines: Deadlines<Claims.Claims, Claims.Change> = {
+const deadlines: Deadlines<Claims.Claims, Claims.Change> = {
   isReplaced: true,
   next: ({ leases }) => Table.nextDueMs(leases),
   *onDue(claims, { index }) {
     return Claims.expireAll(claims, yield* Clock.currentTimeMillis, index)
   },
+}
+
+/** A service with claims, apart from its procedures. */
+export const definition = {
+  state: Claims.Claims,
+  initial: Claims.none,
+  changes: Claims.Change,
+  topics: Claims.topicsOf,
+  onDue,
+  deadlines,
 }

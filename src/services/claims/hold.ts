@@ -41,15 +41,15 @@ export interface Holding {
  * The part of a lease's time on which its owner relies. The rest covers differences between clocks and the time to
  * stop.
  */
-const trusted = 0.9
+const trustedShare = 0.9
 /** The part of a lease's time after which it is renewed, and the part between attempts to renew it. */
-const renewal = 1 / 3
-const retrial = 1 / 30
+const renewalShare = 1 / 3
+const retryShare = 1 / 30
 
 const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1_000_000)
 
 /** How often to repeat a request whose outcome is unknown. Each attempt takes as long as a call may. */
-const maxDoubts = 2
+const maxRetriesInDoubt = 2
 
 /** Whether a claim may exist although the request failed. */
 const isInDoubt = ({ _tag }: Tagged): boolean => _tag === "OutcomeUnknown" || _tag === "SessionExpired"
@@ -61,7 +61,7 @@ const isInDoubt = ({ _tag }: Tagged): boolean => _tag === "OutcomeUnknown" || _t
 const timed = <E, R>(call: Effect.Effect<Standing, E, R>, timeToLiveMs: number) =>
   Effect.flatMap(
     nowMs,
-    (sentMs) => Effect.map(call, (standing) => ({ standing, untilMs: sentMs + timeToLiveMs * trusted })),
+    (sentMs) => Effect.map(call, (standing) => ({ standing, untilMs: sentMs + timeToLiveMs * trustedShare })),
   )
 
 /** Waits for the change that makes a claim the holder, and returns its token. */
@@ -86,7 +86,7 @@ const tokenFrom = <E extends Tagged, R>(
  * Joins the line or keeps its place, and waits until the claim is the holder. `lost` fails when the lease may have
  * ended.
  */
-const standInLine = Effect.fnUntraced(
+const awaitTurn = Effect.fnUntraced(
   function* <E extends Tagged, R>(
     claiming: Claiming<E, R>,
     claimed: Claimed,
@@ -101,11 +101,11 @@ const standInLine = Effect.fnUntraced(
     let { untilMs } = joined
 
     const renewed = timed(keepAlive(claimed), timeToLiveMs).pipe(
-      Effect.retry({ while: ({ _tag }) => _tag !== "LeaseLost", schedule: Schedule.spaced(timeToLiveMs * retrial) }),
+      Effect.retry({ while: ({ _tag }) => _tag !== "LeaseLost", schedule: Schedule.spaced(timeToLiveMs * retryShare) }),
     )
     const keep = Effect.gen(function* () {
       while (true) {
-        yield* Effect.sleep(Math.min(timeToLiveMs * renewal, Math.max(0, untilMs - (yield* nowMs))))
+        yield* Effect.sleep(Math.min(timeToLiveMs * renewalShare, Math.max(0, untilMs - (yield* nowMs))))
         const kept = yield* Effect.timeoutOption(renewed, Math.max(0, untilMs - (yield* nowMs)))
         if (Option.isNone(kept)) return yield* lostLease(claimed)
         untilMs = kept.value.untilMs
@@ -154,12 +154,14 @@ export const hold = <E extends Tagged, R>(
         (isLost) => isLost ? Effect.void : Effect.ignore(Effect.timeoutOption(giveUp(claimed), timeToLive)),
       )
     )
-    let doubts = 0
+    let retries = 0
     return yield* Effect.suspend(() => {
       lost = Deferred.makeUnsafe()
-      return inOwnScope(standInLine(claiming, claimed, lost))
+      return inOwnScope(awaitTurn(claiming, claimed, lost))
     }).pipe(
-      Effect.retry({ while: (error) => error._tag === "LeaseLost" || (isInDoubt(error) && doubts++ < maxDoubts) }),
+      Effect.retry({
+        while: (error) => error._tag === "LeaseLost" || (isInDoubt(error) && retries++ < maxRetriesInDoubt),
+      }),
     )
   }))
 

@@ -1,5 +1,6 @@
 /**
- * Elects a master, who stays in office while a scope is open and the cluster knows that it is alive.
+ * Elections: the replicated service, and a client that stays the master while a scope is open and the cluster knows
+ * that it is alive. The first candidate is the master, and the others wait in line.
  *
  * @module
  */
@@ -11,73 +12,26 @@ import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.
 import { NonTransactional } from "../../replicated/machine/annotations.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import * as Claims from "../claims/Claims.ts"
-import { type Change, ofThing } from "../claims/Claims.ts"
-import { deadlines, enter, giveUp, LeaseLost, onDue, renew } from "../claims/handlers.ts"
+import { definition, enter, giveUp, LeaseLost, renew } from "../claims/handlers.ts"
 import { hold, type Holding, whileHolding } from "../claims/hold.ts"
 import { LimitExceeded, noRoom } from "../LimitExceeded.ts"
 import type { Procedure } from "../Procedure.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Elections as a replicated service.
-
-/** A request to stand for election. */
-export interface Candidacy {
-  readonly election: string
+const Candidacy = Schema.Struct({
+  election: Schema.String,
   /** What others should know about this candidate, such as its address. */
-  readonly candidate: string
+  candidate: Schema.String,
   /** How long the candidacy lasts unless it is kept alive: 100 to 2,592,000,000 ms (30 days). */
-  readonly timeToLiveMs: number
+  timeToLiveMs: Schema.Int,
   /** A random id for the candidacy, so that the request can be repeated safely. By default, the service draws one. */
-  readonly claim?: string | undefined
-}
+  claim: Schema.optional(Schema.String),
+})
+/** A request to stand for election. */
+export type Candidacy = typeof Candidacy.Type
 
+const Candidate = Schema.Struct({ election: Schema.String, claim: Schema.String })
 /** The name of an election, and of a candidacy in it. */
-export interface Candidate {
-  readonly election: string
-  readonly claim: string
-}
-
-/** The current master, and the index from which to watch later changes. */
-export interface Observed {
-  readonly master: Master | null
-  readonly next: number
-}
-
-/** The procedures of the election service. */
-export type Procedures =
-  | Procedure<"Campaign", Candidacy, Claims.Standing, LimitExceeded>
-  | Procedure<"KeepAlive", Candidate, Claims.Standing, LeaseLost>
-  | Procedure<"Resign", Candidate, void, LeaseLost>
-  | Procedure<"Observe", { readonly election: string }, Observed>
-
-type Of<Tag extends Procedures["_tag"]> = Extract<Procedures, { readonly _tag: Tag }>
-
-/** Stands for election. The first candidate is the master, and the others wait in line. */
-const Campaign: Of<"Campaign"> = Rpc.make("Campaign", {
-  payload: {
-    election: Schema.String,
-    candidate: Schema.String,
-    timeToLiveMs: Schema.Int,
-    claim: Schema.optional(Schema.String),
-  },
-  success: Claims.Standing,
-  error: LimitExceeded,
-})
-
-const candidate = { election: Schema.String, claim: Schema.String }
-
-/** Restarts the lease of a candidacy, and returns its position. */
-const KeepAlive: Of<"KeepAlive"> = Rpc.make("KeepAlive", {
-  payload: candidate,
-  success: Claims.Standing,
-  error: LeaseLost,
-})
-
-/** Ends a candidacy, whether it is the master's or still waiting. */
-const Resign: Of<"Resign"> = Rpc.make("Resign", {
-  payload: candidate,
-  error: LeaseLost,
-})
+export type Candidate = typeof Candidate.Type
 
 /** The master and its term. */
 export const Master = Schema.Struct({
@@ -87,11 +41,24 @@ export const Master = Schema.Struct({
 }).annotate({ identifier: "Master" })
 export type Master = typeof Master.Type
 
-/** Returns the current master. */
-export const Observe: Of<"Observe"> = Rpc.make("Observe", {
-  payload: { election: Schema.String },
-  success: Schema.Struct({ master: Schema.NullOr(Master), next: Schema.Natural }),
-}).annotate(ReplicatedService.ReadOnly, true)
+/** The current master, and the index from which to watch later changes. */
+export const Observed = Schema.Struct({ master: Schema.NullOr(Master), next: Schema.Natural })
+export type Observed = typeof Observed.Type
+
+/** The procedures of the election service. */
+export type Procedures =
+  | Procedure<"Campaign", Candidacy, Claims.Standing, LimitExceeded>
+  | Procedure<"KeepAlive", Candidate, Claims.Standing, LeaseLost>
+  | Procedure<"Resign", Candidate, void, LeaseLost>
+  | Procedure<"Observe", { readonly election: string }, Observed>
+
+const rpcs = RpcGroup.make<ReadonlyArray<Procedures>>(
+  Rpc.make("Campaign", { payload: Candidacy, success: Claims.Standing, error: LimitExceeded }),
+  Rpc.make("KeepAlive", { payload: Candidate, success: Claims.Standing, error: LeaseLost }),
+  Rpc.make("Resign", { payload: Candidate, success: Schema.Void, error: LeaseLost }),
+  Rpc.make("Observe", { payload: { election: Schema.String }, success: Observed })
+    .annotate(ReplicatedService.ReadOnly, true),
+).annotateRpcs(NonTransactional, true)
 
 /** The holder of an election's claim is its master, and the token is the term. */
 const masterOf = (holder: Claims.Holder | null): Master | null =>
@@ -100,28 +67,14 @@ const masterOf = (holder: Claims.Holder | null): Master | null =>
 /** The replicated service behind `Election`. */
 const service: ReplicatedService.ReplicatedService<Procedures, Claims.Claims, Claims.Change> = ReplicatedService
   .make("Election", {
-    rpcs: RpcGroup.make(Campaign, KeepAlive, Resign, Observe).annotateRpcs(NonTransactional, true),
-    state: Claims.Claims,
-    initial: Claims.none,
-    changes: Claims.Change,
-    topics: Claims.topicsOf,
-    onDue,
-    deadlines,
-    whenFull: {
-      Campaign: (_, full) => noRoom(full),
-      KeepAlive: () => undefined,
-      Resign: () => undefined,
-    },
+    ...definition,
+    rpcs,
+    whenFull: { Campaign: (_, full) => noRoom(full), KeepAlive: () => undefined, Resign: () => undefined },
     handlers: {
-      *Campaign(claims, { candidate, claim, election, timeToLiveMs }, { index }) {
-        return yield* enter(claims, { name: election, owner: candidate, claim, timeToLiveMs }, index)
-      },
-      *KeepAlive(claims, { claim, election }, { index }) {
-        return yield* renew(claims, { name: election, claim }, index)
-      },
-      *Resign(claims, { claim, election }, { index }) {
-        return yield* giveUp(claims, { name: election, claim }, index)
-      },
+      Campaign: (claims, { candidate, claim, election, timeToLiveMs }, call) =>
+        enter(claims, { name: election, owner: candidate, claim, timeToLiveMs }, call),
+      KeepAlive: (claims, { claim, election }, call) => renew(claims, { name: election, claim }, call),
+      Resign: (claims, { claim, election }, call) => giveUp(claims, { name: election, claim }, call),
       *Observe(claims, { election }, { index }) {
         return [claims, { master: masterOf(Claims.holder(claims, election)), next: index }]
       },
@@ -129,7 +82,7 @@ const service: ReplicatedService.ReplicatedService<Procedures, Claims.Claims, Cl
   })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Elects a master, who stays in office while a scope is open and the cluster knows that it is alive.
+// The client.
 
 /** The options of a candidate. */
 export interface Options {
@@ -144,7 +97,7 @@ export interface Options {
 export type ElectionError = LeaseLost | LimitExceeded | CallError | WatchError
 
 /** Elections by name. */
-export interface Election extends ReplicatedService.ReplicatedService<Procedures, Claims.Claims, Change> {
+export interface Election extends ReplicatedService.ReplicatedService<Procedures, Claims.Claims, Claims.Change> {
   /**
    * Waits until this candidate is the master, and keeps it in office until the scope closes. Watch `lost` yourself, or
    * use `campaign`. `token` is the term.
@@ -188,7 +141,7 @@ const office: Election["office"] = Effect.fnUntraced(
 const observe: Election["observe"] = (election) =>
   Stream.unwrap(Effect.gen(function* () {
     const { master, next } = yield* (yield* service.client).Observe({ election })
-    const changes = service.watch({ from: next, topics: ofThing(election) }).pipe(
+    const changes = service.watch({ from: next, topics: Claims.ofThing(election) }).pipe(
       Stream.map(({ changes }) => changes.map(({ holder }) => masterOf(holder))),
       Stream.flattenIterable,
     )

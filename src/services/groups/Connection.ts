@@ -14,7 +14,7 @@ import {
 } from "../../replicated/client/errors.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { LimitExceeded } from "../LimitExceeded.ts"
-import { checkTimeToLive, maxLength, maxLetters, maxParcels, maxUnsent } from "./limits.ts"
+import { checkTimeToLive, maxLetters, maxMessageLength, maxParcels, maxUnsent } from "./limits.ts"
 import {
   type Change,
   type Client,
@@ -25,10 +25,7 @@ import {
   ProcessGroups,
 } from "./service.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Why a process has lost all its memberships at once.
-
-/** Each member reports it as the error of this name. */
+/** Why a process has lost all its memberships at once. Each member reports it as the error named in `as`. */
 export class Loss extends Data.TaggedError("Loss")<{
   readonly as: "Expelled" | "TooSlow"
   readonly problem: string
@@ -52,13 +49,13 @@ const broken = (problem: string): Loss => new Loss({ as: "Expelled", problem, is
 // The one lease of a process, for all its groups.
 
 /** The part of a lease's time on which the process relies. The rest covers differences between clocks. */
-const trusted = 0.9
+const trustedShare = 0.9
 /** The part of a lease's time after which it is renewed, and the part between attempts of a call. */
-const renewal = 1 / 3
-const retrial = 1 / 30
+const renewalShare = 1 / 3
+const retryShare = 1 / 30
 
 /** How long a closing scope waits for the cluster to confirm that a member or a process has left. */
-const farewellMs = 1000
+const leaveTimeoutMs = 1000
 
 const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1_000_000)
 
@@ -81,7 +78,7 @@ const openLease: (client: Client, timeToLiveMs: number) => Effect.Effect<Lease, 
   .fnUntraced(function* (client, timeToLiveMs) {
     let sentMs = yield* nowMs
     const { address, from, lease } = yield* client.Open({ timeToLiveMs })
-    const retries = Schedule.spaced(timeToLiveMs * retrial)
+    const retries = Schedule.spaced(timeToLiveMs * retryShare)
     const leftMs = (share: number) => Effect.map(nowMs, (now) => Math.max(0, sentMs + share * timeToLiveMs - now))
     const renew = Effect.tap(nowMs, client.Renew({ lease })).pipe(
       Effect.retry({ while: ({ _tag }) => _tag !== "ProcessExpired", schedule: retries }),
@@ -90,26 +87,31 @@ const openLease: (client: Client, timeToLiveMs: number) => Effect.Effect<Lease, 
     const problem = "its process could not renew its lease in time"
     const keep = Effect.gen(function* () {
       // Renewals are moved forward to round times of the wall clock. Those of many processes then share an entry of the log.
-      const dueMs = yield* leftMs(renewal)
-      yield* Effect.sleep(Math.max(0, dueMs - ((yield* Clock.currentTimeMillis) + dueMs) % (timeToLiveMs * retrial)))
+      const dueMs = yield* leftMs(renewalShare)
+      yield* Effect.sleep(Math.max(0, dueMs - ((yield* Clock.currentTimeMillis) + dueMs) % (timeToLiveMs * retryShare)))
       sentMs = yield* Effect.timeoutOrElse(renew, {
-        duration: yield* leftMs(trusted),
+        duration: yield* leftMs(trustedShare),
         orElse: () => Effect.fail(new Loss({ as: "Expelled", problem, isExpired: true })),
       })
     })
-    const close = Effect.ignore(Effect.timeout(client.Close({ lease }), Math.min(farewellMs, timeToLiveMs * renewal)))
+    const close = Effect.ignore(
+      Effect.timeout(client.Close({ lease }), Math.min(leaveTimeoutMs, timeToLiveMs * renewalShare)),
+    )
     return { id: lease, address, from, retries, keep: Effect.forever(keep), close }
   })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// A queue in which an item takes its place at once, even if its sender must then wait for room. So none overtakes another.
+// The outbox: everything that a process tells the service about its groups. One call is under way at a time, and is
+// repeated until it is answered. So each letter is sent once and in order, and those that wait meanwhile share the next
+// call.
 
+/** An item takes its place at once, even if its sender must then wait for room. So none overtakes another. */
 class ReservingQueue<A extends object> {
   private readonly items = new Set<A>()
   private readonly hasItems = Latch.makeUnsafe()
   private taken = Deferred.makeUnsafe<void>()
 
-  /** The result waits while the line is too long. Interrupting that wait withdraws the item. */
+  /** The result waits while the queue is too long. Interrupting that wait withdraws the item. */
   add(item: A): Effect.Effect<void> {
     const { items, taken } = this
     const hasRoom = items.add(item).size <= maxUnsent
@@ -136,10 +138,6 @@ class ReservingQueue<A extends object> {
   readonly close: Effect.Effect<unknown> = Effect.sync(() => Deferred.doneUnsafe(this.taken, Effect.void))
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Everything that a process tells the service about its groups. One call is under way at a time, and is repeated until it is
-// answered. So each letter is sent once and in order, and those that wait meanwhile share the next call.
-
 /** A letter from the member in a seat. */
 interface Post extends Omit<Parcel, "letters"> {
   readonly letter: Letter
@@ -155,7 +153,7 @@ type Turn = { readonly lease: string; readonly turn: number }
 type Call = (turn: Turn) => Effect.Effect<void, ProcessExpired | LimitExceeded | CallError>
 
 /** A join or a leave, and its caller. */
-interface Errand {
+interface MembershipCall {
   readonly call: Call
   readonly onDone: Effect.Effect<unknown>
   readonly onRefused: (refusal: Refusal) => Effect.Effect<unknown, Loss>
@@ -172,7 +170,7 @@ class Batch {
     const last = this.parcels.at(-1)
     const isAlike = last?.seat === seat && last.to === to
     const isFull = this.letters === maxLetters || (!isAlike && this.parcels.length === maxParcels)
-    if (isFull || this.length + letter.text.length > maxLength) return false
+    if (isFull || this.length + letter.text.length > maxMessageLength) return false
     if (isAlike) last.letters.push(letter)
     else this.parcels.push({ seat, to, letters: [letter] })
     this.letters++
@@ -181,8 +179,8 @@ class Batch {
   }
 }
 
-const batched = (items: ReadonlyArray<Post | Errand>): ReadonlyArray<Batch | Errand> => {
-  const calls: Array<Batch | Errand> = []
+const batched = (items: ReadonlyArray<Post | MembershipCall>): ReadonlyArray<Batch | MembershipCall> => {
+  const calls: Array<Batch | MembershipCall> = []
   for (const item of items) {
     const last = calls.at(-1)
     if ("call" in item) calls.push(item)
@@ -197,7 +195,7 @@ const batched = (items: ReadonlyArray<Post | Errand>): ReadonlyArray<Batch | Err
 
 /** The calls of a process. Their callers must stop waiting when `run` ends. */
 interface Outbox {
-  /** Puts the letter in line at once. The result waits while the line is too long. */
+  /** Puts the letter in line at once. The result waits while the queue is too long. */
   readonly post: (post: Post) => Effect.Effect<void>
   readonly join: (joining: Joining) => Effect.Effect<void, Refusal>
   /** The member leaves even if the caller stops waiting. */
@@ -209,9 +207,9 @@ interface Outbox {
 const giveUp = ({ message }: Refusal) => Effect.fail(broken(`a call was refused (${message})`))
 
 const makeOutbox = (client: Client, { id, retries }: Lease): Outbox => {
-  const line = new ReservingQueue<Post | Errand>()
+  const queue = new ReservingQueue<Post | MembershipCall>()
   let turns = 0
-  const insist = (call: Call): Effect.Effect<void, Loss | Refusal> =>
+  const untilAnswered = (call: Call): Effect.Effect<void, Loss | Refusal> =>
     call({ lease: id, turn: ++turns }).pipe(
       Effect.retry({
         while: ({ _tag }) => _tag === "Unavailable" || _tag === "OutcomeUnknown" || _tag === "SessionExpired",
@@ -221,15 +219,15 @@ const makeOutbox = (client: Client, { id, retries }: Lease): Outbox => {
       Effect.catchTag("ProcessExpired", () => Effect.fail(expired())),
     )
   const refusals = ["LimitExceeded", "Rejected", "TokenRefused"] as const
-  const perform = (next: Batch | Errand): Effect.Effect<unknown, Loss> =>
+  const perform = (next: Batch | MembershipCall): Effect.Effect<unknown, Loss> =>
     next instanceof Batch
-      ? Effect.catchTag(insist((turn) => client.Send({ ...turn, parcels: next.parcels })), refusals, giveUp)
-      : insist(next.call).pipe(Effect.andThen(next.onDone), Effect.catchTag(refusals, next.onRefused))
+      ? Effect.catchTag(untilAnswered((turn) => client.Send({ ...turn, parcels: next.parcels })), refusals, giveUp)
+      : untilAnswered(next.call).pipe(Effect.andThen(next.onDone), Effect.catchTag(refusals, next.onRefused))
   return {
-    post: (post) => line.add(post),
+    post: (post) => queue.add(post),
     join: Effect.fnUntraced(function* (joining) {
       const done = yield* Deferred.make<void, Refusal>()
-      yield* line.add({
+      yield* queue.add({
         call: (turn) => client.Join({ ...turn, ...joining }),
         onDone: Deferred.succeed(done, undefined),
         onRefused: (refusal) => Deferred.fail(done, refusal),
@@ -240,19 +238,19 @@ const makeOutbox = (client: Client, { id, retries }: Lease): Outbox => {
       const done = Deferred.makeUnsafe<void>()
       const onDone = Deferred.succeed(done, undefined)
       // After a refusal, the others would wait for this member as long as the lease is renewed.
-      line.add({ call: (turn) => client.Leave({ ...turn, seat }), onDone, onRefused: giveUp })
+      queue.add({ call: (turn) => client.Leave({ ...turn, seat }), onDone, onRefused: giveUp })
       return Deferred.await(done)
     },
-    run: line.takeAll.pipe(
+    run: queue.takeAll.pipe(
       Effect.flatMap((items) => Effect.forEach(batched(items), perform, { discard: true })),
       Effect.forever,
-      Effect.ensuring(line.close),
+      Effect.ensuring(queue.close),
     ),
   }
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// A background fiber whose cleanup always runs.
+// The connection, and its watch.
 
 /**
  * Runs an effect until it fails or the scope closes, and then `end`. In a scope that is closed already, `Effect.forkScoped`
@@ -271,9 +269,6 @@ export const forkUntil = Effect.fnUntraced(function* <E, R>(
   if (!isStarted) yield* end(Cause.interrupt())
 })
 
-// ---------------------------------------------------------------------------------------------------------------------
-// One lease, one outbox and one watch, which all members in a process share.
-
 /** A member, as its connection sees it. */
 export interface Recipient {
   readonly group: string
@@ -289,7 +284,7 @@ export interface Order {
 /** The place of a member in its process. */
 export interface Seat {
   readonly join: (joining: Omit<Joining, "seat" | "group">) => Effect.Effect<void, Refusal>
-  /** Puts the letter in line at once. The result waits while the line is too long. */
+  /** Puts the letter in line at once. The result waits while the queue is too long. */
   readonly post: (to: number | null, letter: Post["letter"]) => Effect.Effect<void>
   /** Also ends a join whose outcome is unknown. In an outage it returns early, and the member leaves later. */
   readonly leave: Effect.Effect<void>
@@ -326,22 +321,22 @@ class Recipients {
 
   remove(seat: number, recipient: Recipient): void {
     this.bySeat.delete(seat)
-    const fellows = this.byGroup.get(recipient.group)
-    if (fellows?.delete(recipient) === true && fellows.size === 0) this.byGroup.delete(recipient.group)
+    const members = this.byGroup.get(recipient.group)
+    if (members?.delete(recipient) === true && members.size === 0) this.byGroup.delete(recipient.group)
   }
 
-  hand(notice: Notice, place: number): void {
-    const fellows = this.byGroup.get(notice.group)
-    if (notice._tag !== "Welcomed") return fellows?.forEach((recipient) => recipient.receive(notice, place))
+  deliver(notice: Notice, place: number): void {
+    const members = this.byGroup.get(notice.group)
+    if (notice._tag !== "Welcomed") return members?.forEach((recipient) => recipient.receive(notice, place))
     const newcomer = this.bySeat.get(notice.seat)
     if (newcomer === undefined) return
-    this.byGroup.set(notice.group, (fellows ?? new Set<Recipient>()).add(newcomer))
+    this.byGroup.set(notice.group, (members ?? new Set<Recipient>()).add(newcomer))
     newcomer.receive(notice, place)
   }
 }
 
 /** Uses a lease until it is lost, or the scope closes. */
-export const make: (client: Client, lease: Lease, order: Order) => Effect.Effect<
+const make: (client: Client, lease: Lease, order: Order) => Effect.Effect<
   Connection,
   never,
   ReplicatedClient | Scope.Scope
@@ -353,7 +348,7 @@ export const make: (client: Client, lease: Lease, order: Order) => Effect.Effect
   let letters = 0
   const dispatch = (change: Change): Effect.Effect<void, Loss> => {
     if (change._tag === "Expired") return Effect.fail(expired())
-    recipients.hand(change, ++order.place)
+    recipients.deliver(change, ++order.place)
     letters += change._tag === "Sent" ? change.letters.length : 1
     if (letters < lettersPerTurn) return Effect.void
     letters = 0
@@ -382,7 +377,7 @@ export const make: (client: Client, lease: Lease, order: Order) => Effect.Effect
         return Effect.raceAllFirst([
           Effect.ignoreCause(Deferred.await(lost)),
           outbox.leave(seat),
-          Effect.sleep(farewellMs),
+          Effect.sleep(leaveTimeoutMs),
         ])
       }),
     }
@@ -390,15 +385,13 @@ export const make: (client: Client, lease: Lease, order: Order) => Effect.Effect
   return { seat, lost: Deferred.await(lost), isLost: () => Deferred.isDoneUnsafe(lost) }
 })
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The connection of a process. The first join opens it, and the next one after its loss opens another.
-
-export interface Presence {
+/** The connection of a process. The first join opens it, and the next one after its loss opens another. */
+export interface Connector {
   readonly connect: Effect.Effect<Connection, LimitExceeded | CallError>
   readonly order: Order
 }
 
-export const makePresence: (timeToLiveMs: number) => Effect.Effect<Presence, never, ReplicatedClient | Scope.Scope> =
+export const makeConnector: (timeToLiveMs: number) => Effect.Effect<Connector, never, ReplicatedClient | Scope.Scope> =
   Effect
     .fnUntraced(function* (timeToLiveMs) {
       const context = yield* Effect.context<ReplicatedClient | Scope.Scope>()

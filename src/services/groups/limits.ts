@@ -1,7 +1,8 @@
 /**
  * The limits of process groups. Lengths are in UTF-16 units of JSON.
  *
- * Handlers test these numbers, so a change to one changes the outcome of old log entries.
+ * The service tests them, so they decide the outcome of stored entries. The exceptions are those that only a process
+ * tests: `maxStateLength`, `maxUnsent`, `maxWaitingLength` and the capacity.
  *
  * @module
  */
@@ -9,7 +10,7 @@ import { Effect } from "effect"
 import { LimitExceeded } from "../LimitExceeded.ts"
 
 /** The longest message, question or answer. At three bytes per unit, it still fits into one call. */
-export const maxLength = 2 ** 18
+export const maxMessageLength = 2 ** 18
 
 /** The longest state that a newcomer can inherit. */
 export const maxStateLength = 2 ** 24
@@ -22,7 +23,7 @@ export const maxParcels = 64
 export const maxUnsent = 1024
 
 /** The most items that wait for a member by default, and their greatest total length. */
-export const usualCapacity = 16_384
+export const defaultCapacity = 16_384
 export const maxWaitingLength = 2 ** 24
 
 const limit = (what: string, least: number, most: number, cure: string) => (given: number) =>

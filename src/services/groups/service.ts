@@ -12,7 +12,6 @@ import { NonTransactional } from "../../replicated/machine/annotations.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import { LimitExceeded } from "../LimitExceeded.ts"
 import * as Limits from "./limits.ts"
-import { maxLength, maxLetters } from "./limits.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // What processes send to the service, and the changes that they receive from it.
@@ -34,7 +33,7 @@ const Peer = Schema.Struct({
 export const Letter = Schema.Struct({
   kind: Schema.Literals(["message", "question", "job", "answer", "failure", "cancel", "piece", "handover"]),
   number: Schema.Natural,
-  text: Schema.String.check(Schema.isMaxLength(maxLength)),
+  text: Schema.String.check(Schema.isMaxLength(Limits.maxMessageLength)),
 })
 export type Letter = typeof Letter.Type
 
@@ -45,7 +44,7 @@ const To = Schema.NullOr(Schema.Natural)
 export const Parcel = Schema.Struct({
   seat: Schema.Natural,
   to: To,
-  letters: Schema.Array(Letter).check(Schema.isMaxLength(maxLetters)),
+  letters: Schema.Array(Letter).check(Schema.isMaxLength(Limits.maxLetters)),
 })
 export type Parcel = typeof Parcel.Type
 
@@ -145,7 +144,7 @@ export const expel = (state: State, { address, lease }: Process): readonly [Stat
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The replicated service behind process groups.
+// The procedures and their handlers.
 
 const leased = { lease: Schema.String }
 

@@ -4,19 +4,20 @@
  * @module
  */
 import { Array as Arr, Context, Effect, type Layer } from "effect"
-import * as HttpRouter from "effect/http/HttpRouter"
-import * as HttpServerRequest from "effect/http/HttpServerRequest"
-import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as HttpApi from "effect/http-api/HttpApi"
 import type * as HttpApiGroup from "effect/http-api/HttpApiGroup"
 import * as HttpApiScalar from "effect/http-api/HttpApiScalar"
 import * as OpenApi from "effect/http-api/OpenApi"
+import * as HttpRouter from "effect/http/HttpRouter"
+import * as HttpServerRequest from "effect/http/HttpServerRequest"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
+import { violated } from "../../internal/invariant.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { Any } from "../../replicated/machine/Service.ts"
 import { api } from "./api.ts"
 import { prepare } from "./examples.ts"
 import { groupOf } from "./procedures/describe.ts"
-import * as Offer from "./procedures/Offer.ts"
+import { compileHttp } from "./procedures/Offer.ts"
 
 /**
  * The page may run its own scripts and styles and send requests to its own node, nothing else. No other page may frame
@@ -80,7 +81,7 @@ const apiWith = Effect.fnUntraced(function* (services: ReadonlyArray<Any>) {
   const groups: Array<HttpApiGroup.Constraint> = []
   for (const service of services) {
     try {
-      const group = groupOf(Offer.make(service))
+      const group = groupOf(compileHttp(service))
       OpenApi.fromApi(HttpApi.make(service.name).add(group))
       groups.push(group)
     } catch (error) {
@@ -89,7 +90,7 @@ const apiWith = Effect.fnUntraced(function* (services: ReadonlyArray<Any>) {
   }
   const all = [...groups, ...Object.values(api.groups)]
   const empty = HttpApi.make(api.identifier).annotateMerge(api.annotations)
-  return Arr.isArrayNonEmpty(all) ? empty.add(...all) : yield* Effect.die(new Error("the API has no groups"))
+  return Arr.isArrayNonEmpty(all) ? empty.add(...all) : violated("the API has no groups")
 })
 
 /** Effect offers the page only as a route, so this asks a router of its own for it. */
@@ -100,7 +101,7 @@ const render = (described: Described) =>
     yield* Effect.yieldNow
     const request = HttpServerRequest.fromWeb(new Request(`http://localhost${path}`))
     const { body } = yield* Effect.provideService(answer, HttpServerRequest.HttpServerRequest, request)
-    return body._tag === "Uint8Array" ? body : yield* Effect.die(new Error(`the page has a body of kind ${body._tag}`))
+    return body._tag === "Uint8Array" ? body : violated(`the page has a body of kind ${body._tag}`)
   }).pipe(Effect.scoped, Effect.orDie)
 
 /** The page is made for its first reader, because its script takes 40 MiB of memory that most nodes never need. */

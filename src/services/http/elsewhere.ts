@@ -1,5 +1,7 @@
 /**
- * Answers requests that no endpoint handles.
+ * Refuses requests that no endpoint can handle.
+ *
+ * They must be in UTF-8. Decoders replace invalid bytes, so two different keys could become the same.
  *
  * @module
  */
@@ -14,9 +16,6 @@ import * as ProblemDetails from "effect/http/ProblemDetails"
 import type { HeaderFields } from "../../replicated/wire/http.ts"
 import { problemWithKey } from "./idempotency.ts"
 import { blank } from "./problems.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Rejects requests that are not in UTF-8. Decoders replace invalid bytes, so two different keys could become the same.
 
 /** A run of percent-encoded bytes. It contains whole characters, even those of several bytes. */
 const encodedBytes = /(?:%[0-9a-f]{2})+/gi
@@ -51,9 +50,6 @@ const problemWithBody = (bytes: Uint8Array, contentType = ""): string | undefine
     harmless.test(charset) ? "" : ` (${charset.slice(0, 60)})`
   }: convert it first`
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Answers requests that no endpoint handles.
 
 const respond = (status: number, detail: string) => ProblemDetails.toResponse(blank(status, detail))
 

@@ -22,12 +22,12 @@ const digits = 10
 const pattern = new RegExp(`^(\\d+)(?:\\.${zeros}(\\d{${digits}}))?$`)
 
 /** A watch continues from the next revision, which must also be an exact number. */
-const greatest = Number.MAX_SAFE_INTEGER - 1
+const maxIndex = Number.MAX_SAFE_INTEGER - 1
 
 const decode = (id: string): Position => {
   const [, index, epoch] = pattern.exec(id) ?? []
   return {
-    index: Math.min(Number(index), greatest),
+    index: Math.min(Number(index), maxIndex),
     ...epoch === undefined ? {} : { epoch: Number(epoch) },
   }
 }
@@ -45,7 +45,7 @@ export const EventId: Schema.Codec<Position, string> = Schema.String.check(Schem
 )
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Streams server-sent events that survive broken connections and proxies.
+// The stream.
 
 /** A part of a stream. Without an `event`, it is only an id, which a browser remembers without notifying the page. */
 export interface Part {
@@ -77,7 +77,7 @@ export const compacted = ({ end, first, message }: ChangesCompacted): Part =>
 export const startTimeout = "10 seconds"
 
 /** How often a stream sends something. Many proxies close a connection that is silent for 60 seconds. */
-const beat = "15 seconds"
+const heartbeat = "15 seconds"
 
 const text = ({ data, event, id }: Part): string =>
   event === undefined || data === undefined ? `id: ${id}\n\n` : Sse.encoder.write({ _tag: "Event", id, event, data })
@@ -87,7 +87,7 @@ const text = ({ data, event, id }: Part): string =>
  * at the start, and later only with a comment.
  */
 export const textOf = <E, R>(parts: Stream.Stream<Part, E, R>): Stream.Stream<string, E, R> =>
-  Stream.merge(parts, Stream.drop(Stream.tick(beat), 1), { haltStrategy: "left" }).pipe(
+  Stream.merge(parts, Stream.drop(Stream.tick(heartbeat), 1), { haltStrategy: "left" }).pipe(
     Stream.mapAccum((): string | undefined => undefined, (last, part) => {
       if (part === undefined) return [last, [last === undefined ? ":\n\n" : `:\nid: ${last}\n\n`]]
       const isDue = part.event !== undefined || last === undefined

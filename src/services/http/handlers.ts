@@ -13,18 +13,15 @@ import type { Position } from "../../replicated/wire/watches.ts"
 import { Election } from "../election/Election.ts"
 import { KeyValue, type Revision, type WatchedKeys, watchRevisions } from "../keyvalue/KeyValue.ts"
 import { LockServer } from "../lock/LockServer.ts"
-import { api, Observed, Watched } from "./api.ts"
+import { api, ElectionEvent, KeyEvent } from "./api.ts"
 import { compacted, eventIdOf, type Part, respond, startTimeout } from "./events.ts"
 import { KeyNotFound } from "./problems.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Streams the changes of keys as server-sent events.
-
-const encode = Schema.encodeSync(Watched)
+const encodeKeyEvent = Schema.encodeSync(KeyEvent)
 
 const partOf = ({ changes, epoch, revision }: Revision): Part => {
   const id = eventIdOf({ index: revision, epoch })
-  return changes.length === 0 ? { id } : encode({ event: "changes", id, data: { revision, changes } })
+  return changes.length === 0 ? { id } : encodeKeyEvent({ event: "changes", id, data: { revision, changes } })
 }
 
 /**
@@ -61,9 +58,6 @@ const watch: (
     return respond(given === undefined ? Stream.concat(Stream.succeed({ id: eventIdOf(after) }), changes) : changes)
   },
 )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The handlers of the HTTP API.
 
 const keyvalue = HttpApiBuilder.group(
   api,
@@ -116,7 +110,7 @@ const elections = HttpApiBuilder.group(
       observe: ({ params }) =>
         Effect.succeed(respond(
           Election.observe(params.election).pipe(
-            Stream.map((data) => encodeObserved({ event: "master", data })),
+            Stream.map((data) => encodeElectionEvent({ event: "master", data })),
             Stream.provideService(ReplicatedClient, replicated),
           ),
         )),
@@ -139,7 +133,7 @@ const members = HttpApiBuilder.group(
   }),
 )
 
-const encodeObserved = Schema.encodeSync(Observed)
+const encodeElectionEvent = Schema.encodeSync(ElectionEvent)
 
 /** Handles all endpoints with the client from the context. */
 export const handlers = Layer.mergeAll(keyvalue, locks, elections, members)

@@ -5,16 +5,17 @@
  * @module
  */
 import { Context, Effect, Layer, Logger, type Scope } from "effect"
-import * as HttpRouter from "effect/http/HttpRouter"
-import * as HttpServer from "effect/http/HttpServer"
 import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder"
 import { layerProblemDetails } from "effect/http-api/HttpApiMiddleware"
+import * as HttpRouter from "effect/http/HttpRouter"
+import * as HttpServer from "effect/http/HttpServer"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
 import type { Any } from "../../replicated/machine/Service.ts"
-import { api, exactLayer } from "./api.ts"
+import { maxParamLength } from "../limits.ts"
+import { api, layerExact } from "./api.ts"
 import * as Docs from "./docs.ts"
-import * as Elsewhere from "./elsewhere.ts"
+import * as Refusals from "./elsewhere.ts"
 import { handlers } from "./handlers.ts"
 import { keyedOnceUpgraded, type Versions } from "./idempotency.ts"
 import { Access } from "./procedures/Offer.ts"
@@ -22,12 +23,6 @@ import * as Procedures from "./procedures/routes.ts"
 
 export type { Versions } from "./idempotency.ts"
 export { type Access, isOpen } from "./procedures/Offer.ts"
-
-/**
- * The maximum length of a percent-encoded name or key in a path. It exceeds what the server accepts as a request's
- * head.
- */
-const maxParamLength = 2 ** 14
 
 /** The services that the API offers under `/v1/services`. */
 export interface Options {
@@ -42,13 +37,13 @@ const routesOf = ({ own, readyMade, replica = {} }: Options, client: ReplicatedC
   Layer.mergeAll(
     HttpApiBuilder.layer(api).pipe(
       Layer.provide(handlers),
-      Layer.provide(exactLayer),
+      Layer.provide(layerExact),
       Layer.provide(layerProblemDetails({ includeDetails: true })),
       Layer.provide(Layer.succeed(ReplicatedClient, keyedOnceUpgraded(client, replica))),
     ),
     Procedures.layer([...readyMade, ...own], { client, versions: replica }),
     Docs.layer(own),
-    Elsewhere.layer,
+    Refusals.layer,
   ).pipe(Layer.provide(HttpServer.layerServices))
 
 /** Handles a request. */

@@ -14,18 +14,12 @@ import { CompareFailed, KeyWrittenTwice, LeaseNotFound } from "../keyvalue/model
 import { LimitExceeded } from "../LimitExceeded.ts"
 import { LockBusy } from "../lock/LockServer.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The HTTP error for a missing key.
-
 /** The key does not exist. */
 export class KeyNotFound extends Schema.TaggedError<KeyNotFound>()("KeyNotFound", { key: Schema.String }) {
   override get message(): string {
     return `the key "${this.key}" does not exist: write it first`
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Errors as RFC 9457 problem details, each with its status.
 
 interface Described {
   readonly _tag: string
@@ -61,7 +55,7 @@ const problem = <E extends Described>(
 }
 
 export const limitExceeded = problem(LimitExceeded, "LimitExceeded", 400, "A limit is exceeded")
-export const keyWrittenTwice = problem(KeyWrittenTwice, "KeyWrittenTwice", 400, "A key is written twice")
+const keyWrittenTwice = problem(KeyWrittenTwice, "KeyWrittenTwice", 400, "A key is written twice")
 export const keyNotFound = problem(KeyNotFound, "KeyNotFound", 404, "The key is absent")
 export const leaseNotFound = problem(LeaseNotFound, "LeaseNotFound", 404, "The lease is absent")
 export const lockBusy = problem(LockBusy, "LockBusy", 409, "The lock is held")

@@ -4,31 +4,33 @@
  * @module
  */
 import { Clock, Option, Stream } from "effect"
-import * as RpcGroup from "effect/rpc/RpcGroup"
+import { violated } from "../../internal/invariant.ts"
 import * as Table from "../../model/Table.ts"
 import type { WatchError } from "../../replicated/client/errors.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { WatchOptions } from "../../replicated/client/TypedClient.ts"
-import { TimeLimit } from "../../replicated/machine/annotations.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import { freshId, keepAlive } from "../Leases.ts"
-import { check, noRoom, timeToLive } from "../LimitExceeded.ts"
-import { checkGrant, checkPut, checkWrites, entriesOfRange, lengthOfFound, partsOfTransaction } from "./limits.ts"
-import { Change, committedAt, CompareFailed, keyOf, LeaseNotFound, uncommitted } from "./model.ts"
+import { check, noRoom } from "../LimitExceeded.ts"
+import { entriesOfRange, lengthOfFound, partsOfTransaction, timeToLive } from "../limits.ts"
+import { Change, committedAt, CompareFailed, keyOf, type Keys, LeaseNotFound, uncommitted } from "./model.ts"
+import { type Procedures, rpcs } from "./procedures.ts"
 import {
-  CompareAndSwap,
-  Delete,
-  Get,
-  Grant,
-  KeepAlive,
-  type Procedures,
-  Put,
-  Range,
-  Revoke,
-  Transact,
-} from "./procedures.ts"
-import { type Keys, range } from "./range.ts"
-import { dropLease, empty, entryOf, grant, holds, leaseOf, put, remove, Store, write } from "./store.ts"
+  checkGrant,
+  checkPut,
+  checkWrites,
+  dropLease,
+  empty,
+  entryOf,
+  grant,
+  holds,
+  leaseOf,
+  put,
+  range,
+  remove,
+  Store,
+  write,
+} from "./store.ts"
 
 /** The revision of a call's writes. */
 const revisionFor = ({ index, pendingCalls }: ReplicatedService.Call): number =>
@@ -57,9 +59,7 @@ const revisionOf = (changes: ReadonlyArray<Change>, call: ReplicatedService.Call
 export const KeyValue: ReplicatedService.ReplicatedService<Procedures, Store, Change> = ReplicatedService.make(
   "KeyValue",
   {
-    rpcs: RpcGroup.make(Get, Range, Put, Delete, CompareAndSwap, Transact, Grant, KeepAlive)
-      // Only a lease can hold any number of keys.
-      .annotateRpcs(TimeLimit, "Infinity").add(Revoke),
+    rpcs,
     state: Store,
     initial: empty,
     changes: Change,
@@ -135,7 +135,8 @@ export const KeyValue: ReplicatedService.ReplicatedService<Procedures, Store, Ch
       isReplaced: true,
       next: ({ leases }) => Table.nextDueMs(leases),
       *onDue(store) {
-        return dropLease(store, Option.getOrThrow(Table.first(store.leases, { index: "due" })))
+        const lease = Option.getOrUndefined(Table.first(store.leases, { index: "due" }))
+        return dropLease(store, lease ?? violated("a lease is due, but the store has none"))
       },
     },
     stamp: {
@@ -155,9 +156,6 @@ export const KeyValue: ReplicatedService.ReplicatedService<Procedures, Store, Ch
     },
   },
 )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Watches a key or a range of the key-value store.
 
 /** The keys to watch: a single one or a range. */
 export interface WatchedKeys extends Keys {

@@ -1,11 +1,12 @@
 /**
- * The data types of the key-value store. Its revision is a number that rises by one with each call that changes
- * anything. All writes of one call share a revision.
+ * The data types and the errors of the key-value store. After an error, nothing was done.
+ *
+ * The store's revision rises by one with each call that changes anything. All writes of one call share a revision.
  *
  * @module
  */
 import { Schema } from "effect"
-import type { PayloadSchema } from "../Procedure.ts"
+import { LimitExceeded } from "../LimitExceeded.ts"
 
 /** A key with its value and history. */
 export const Entry = Schema.Struct({
@@ -52,24 +53,40 @@ export const Condition = Schema.Union(expectations({ key: Schema.String })).anno
 export type Condition = typeof Condition.Type
 
 /** Writes a value. With a lease, the key ends when the lease does; otherwise it stays until it is deleted. */
-export interface Put {
-  readonly key: string
-  readonly value: string
-  readonly lease?: string | undefined
-}
-/** The fields of `Put`. */
-export const putFields: {
-  readonly key: typeof Schema.String
-  readonly value: typeof Schema.String
-  readonly lease: Schema.optional<typeof Schema.String>
-} = { key: Schema.String, value: Schema.String, lease: Schema.optional(Schema.String) }
+export const Put = Schema.Struct({ key: Schema.String, value: Schema.String, lease: Schema.optional(Schema.String) })
+export type Put = typeof Put.Type
 
 /** A write of a transaction. */
-export type Write = { readonly _tag: "Put" } & Put | { readonly _tag: "Delete"; readonly key: string }
-export const Write: PayloadSchema<Write> = Schema.Union([
-  Schema.Struct({ _tag: Schema.Literal("Put"), ...putFields }),
+export const Write = Schema.Union([
+  Schema.Struct({ _tag: Schema.Literal("Put"), ...Put.fields }),
   Schema.Struct({ _tag: Schema.Literal("Delete"), key: Schema.String }),
 ]).annotate({ identifier: "Write" })
+export type Write = typeof Write.Type
+
+/**
+ * A range of keys: those that start with `prefix`, from `from` up to but excluding `to`. Without any of these, all
+ * keys.
+ */
+export const Keys = Schema.Struct({
+  prefix: Schema.optional(Schema.String),
+  from: Schema.optional(Schema.String),
+  to: Schema.optional(Schema.String),
+})
+export type Keys = typeof Keys.Type
+
+/** A range, and the maximum number of entries, from 1 to 1,000. Default: 1,000. */
+export const RangeOf = Schema.Struct({ ...Keys.fields, limit: Schema.optional(Schema.Int) })
+export type RangeOf = typeof RangeOf.Type
+
+/** The entries of a range, in the order of their keys. */
+export const Range = Schema.Struct({
+  entries: Schema.Array(Entry),
+  /** The key from which to continue, or `null` if this is all. */
+  next: Schema.NullOr(Schema.String),
+  /** The revision of the store at the time of the read. Watch from the next revision to miss nothing. */
+  revision: Schema.Natural,
+}).annotate({ identifier: "Range" })
+export type Range = typeof Range.Type
 
 /** A change that a watch delivers: the entry as it was written, or a key that was deleted or whose lease ended. */
 export const Change = Schema.Union([
@@ -80,9 +97,6 @@ export type Change = typeof Change.Type
 
 /** The key that changed. */
 export const keyOf = (change: Change): string => change._tag === "Put" ? change.entry.key : change.key
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The errors of the key-value store, besides exceeded limits. In each case, nothing was done.
 
 /** The lease does not exist or has ended. Its keys are deleted. */
 export class LeaseNotFound extends Schema.TaggedError<LeaseNotFound>()("LeaseNotFound", { lease: Schema.String }) {
@@ -108,3 +122,7 @@ export class KeyWrittenTwice extends Schema.TaggedError<KeyWrittenTwice>()("KeyW
     return `the transaction writes "${this.key}" more than once: keep only the last of these writes`
   }
 }
+
+/** Why the store may refuse a write. */
+export const WriteRefused = Schema.Union([LimitExceeded, LeaseNotFound, KeyWrittenTwice])
+export type WriteRefused = typeof WriteRefused.Type

@@ -5,63 +5,70 @@
  */
 import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import { TimeLimit } from "../../replicated/machine/annotations.ts"
 import { ReadOnly } from "../../replicated/ReplicatedService.ts"
 import { LimitExceeded } from "../LimitExceeded.ts"
 import type { Procedure } from "../Procedure.ts"
-import type { WriteRefused } from "./limits.ts"
 import {
   CompareFailed,
   Condition,
   Entry,
   Expectation,
-  KeyWrittenTwice,
   LeaseNotFound,
-  type Put as PutPayload,
-  putFields,
+  Put,
+  Range,
+  RangeOf,
   Write,
+  WriteRefused,
 } from "./model.ts"
-import { Range as RangeResult, rangeFields, type RangeOf } from "./range.ts"
 
-const Written = Schema.Struct({ revision: Schema.Natural })
 /** The revision of the store after a write. */
+export const Written = Schema.Struct({ revision: Schema.Natural })
 export type Written = typeof Written.Type
 
-const WriteRefused: Schema.Codec<WriteRefused, unknown> = Schema.Union([LimitExceeded, LeaseNotFound, KeyWrittenTwice])
-
 /** The result of a deletion. */
-export interface Deleted extends Written {
+export const Deleted = Schema.Struct({
+  ...Written.fields,
   /** Whether the key existed. */
-  readonly deleted: boolean
-}
+  deleted: Schema.Boolean,
+})
+export type Deleted = typeof Deleted.Type
 
 /** A value to write if the key meets an expectation. */
-export interface Swap extends PutPayload {
-  readonly expected: Expectation
-}
+export const Swap = Schema.Struct({ ...Put.fields, expected: Expectation })
+export type Swap = typeof Swap.Type
 
 /**
  * The writes to make if all conditions hold, and those to make otherwise. They take effect together. A branch may write
  * each key only once.
  */
-export interface Transaction {
-  readonly conditions: ReadonlyArray<Condition>
-  readonly then: ReadonlyArray<Write>
-  readonly else?: ReadonlyArray<Write> | undefined
-}
+export const Transaction = Schema.Struct({
+  conditions: Schema.Array(Condition),
+  then: Schema.Array(Write),
+  else: Schema.optional(Schema.Array(Write)),
+})
+export type Transaction = typeof Transaction.Type
 
 /** The result of a transaction. */
-export interface Transacted extends Written {
+export const Transacted = Schema.Struct({
+  ...Written.fields,
   /** Whether all conditions held. */
-  readonly succeeded: boolean
+  succeeded: Schema.Boolean,
   /** If a condition did not hold, the entries of all conditions' keys, in order. Otherwise empty. */
-  readonly found: ReadonlyArray<Entry | null>
-}
+  found: Schema.Array(Schema.NullOr(Entry)),
+})
+export type Transacted = typeof Transacted.Type
+
+/** A lease that was granted or kept alive. */
+export const Granted = Schema.Struct({ lease: Schema.String, timeToLiveMs: Schema.Natural })
+export type Granted = typeof Granted.Type
 
 /** The procedures of the key-value store. */
 export type Procedures =
   | Procedure<"Get", { readonly key: string }, Entry | null>
-  | Procedure<"Range", RangeOf, RangeResult, LimitExceeded>
-  | Procedure<"Put", PutPayload, Written, WriteRefused>
+  | Procedure<"Range", RangeOf, Range, LimitExceeded>
+  | Procedure<"Put", Put, Written, WriteRefused>
   | Procedure<"Delete", { readonly key: string }, Deleted>
   | Procedure<"CompareAndSwap", Swap, Written, WriteRefused | CompareFailed>
   | Procedure<"Transact", Transaction, Transacted, WriteRefused>
@@ -69,77 +76,20 @@ export type Procedures =
   | Procedure<"KeepAlive", { readonly lease: string }, Granted, LeaseNotFound>
   | Procedure<"Revoke", { readonly lease: string }, Written, LeaseNotFound>
 
-type Of<Tag extends Procedures["_tag"]> = Extract<Procedures, { readonly _tag: Tag }>
-
-/** Reads the entry of a key, or `null`. */
-export const Get: Of<"Get"> = Rpc.make("Get", {
-  payload: { key: Schema.String },
-  success: Schema.NullOr(Entry),
-}).annotate(ReadOnly, true)
-
-/** Reads the entries of a range. */
-export const Range: Of<"Range"> = Rpc.make("Range", {
-  payload: rangeFields,
-  success: RangeResult,
-  error: LimitExceeded,
-}).annotate(ReadOnly, true)
-
-/** Writes a value. */
-export const Put: Of<"Put"> = Rpc.make("Put", {
-  payload: putFields,
-  success: Written,
-  error: WriteRefused,
-})
-
-/** Deletes a key, if it exists. */
-export const Delete: Of<"Delete"> = Rpc.make("Delete", {
-  payload: { key: Schema.String },
-  success: Schema.Struct({ revision: Schema.Natural, deleted: Schema.Boolean }),
-})
-
-/** Writes a value if the key meets an expectation. Otherwise fails with the current entry. */
-export const CompareAndSwap: Of<"CompareAndSwap"> = Rpc.make("CompareAndSwap", {
-  payload: { ...putFields, expected: Expectation },
-  success: Written,
-  error: Schema.Union([LimitExceeded, LeaseNotFound, KeyWrittenTwice, CompareFailed]),
-})
-
-/** Checks conditions and writes several keys at once. */
-export const Transact: Of<"Transact"> = Rpc.make("Transact", {
-  payload: {
-    conditions: Schema.Array(Condition),
-    then: Schema.Array(Write),
-    else: Schema.optional(Schema.Array(Write)),
-  },
-  success: Schema.Struct({
-    revision: Schema.Natural,
-    succeeded: Schema.Boolean,
-    found: Schema.Array(Schema.NullOr(Entry)),
+export const rpcs: RpcGroup.RpcGroup<Procedures> = RpcGroup.make<ReadonlyArray<Procedures>>(
+  Rpc.make("Get", { payload: { key: Schema.String }, success: Schema.NullOr(Entry) }).annotate(ReadOnly, true),
+  Rpc.make("Range", { payload: RangeOf, success: Range, error: LimitExceeded }).annotate(ReadOnly, true),
+  Rpc.make("Put", { payload: Put, success: Written, error: WriteRefused }),
+  Rpc.make("Delete", { payload: { key: Schema.String }, success: Deleted, error: Schema.Never }),
+  Rpc.make("CompareAndSwap", {
+    payload: Swap,
+    success: Written,
+    error: Schema.Union([...WriteRefused.members, CompareFailed]),
   }),
-  error: WriteRefused,
-})
-
-const Granted = Schema.Struct({ lease: Schema.String, timeToLiveMs: Schema.Natural })
-/** A lease that was granted or kept alive. */
-export type Granted = typeof Granted.Type
-
-/** Grants a lease. Keys that are written with it end when it does. */
-export const Grant: Of<"Grant"> = Rpc.make("Grant", {
-  payload: { timeToLiveMs: Schema.Int },
-  success: Granted,
-  error: LimitExceeded,
-})
-
-/** Restarts the time of a lease. */
-export const KeepAlive: Of<"KeepAlive"> = Rpc.make("KeepAlive", {
-  payload: { lease: Schema.String },
-  success: Granted,
-  error: LeaseNotFound,
-})
-
-/** Ends a lease, and deletes its keys. */
-export const Revoke: Of<"Revoke"> = Rpc.make("Revoke", {
-  payload: { lease: Schema.String },
-  success: Written,
-  error: LeaseNotFound,
-})
+  Rpc.make("Transact", { payload: Transaction, success: Transacted, error: WriteRefused }),
+  Rpc.make("Grant", { payload: { timeToLiveMs: Schema.Int }, success: Granted, error: LimitExceeded }),
+  Rpc.make("KeepAlive", { payload: { lease: Schema.String }, success: Granted, error: LeaseNotFound }),
+).annotateRpcs(TimeLimit, "Infinity").add<ReadonlyArray<Procedures>>(
+  // It deletes the keys of the lease, and keeps its time limit: only a lease can hold any number of keys.
+  Rpc.make("Revoke", { payload: { lease: Schema.String }, success: Written, error: LeaseNotFound }),
+)

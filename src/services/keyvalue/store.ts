@@ -1,13 +1,38 @@
 /**
- * The state of the key-value store, and the effect of writes on it.
+ * The state of the key-value store: its reads, its writes, and the checks before them.
  *
  * @module
  */
-import { Option, Schema } from "effect"
+import { type Effect, Option, Schema } from "effect"
 import { unchecked } from "../../model/storable/Storable.ts"
 import * as Table from "../../model/Table.ts"
+import type { Call } from "../../replicated/ReplicatedService.ts"
 import * as Leases from "../Leases.ts"
-import { type Change, type Condition, Entry, type Put, type Write } from "./model.ts"
+import { exceeding, type LimitExceeded, unlessRefused } from "../LimitExceeded.ts"
+import {
+  entriesOfRange,
+  entryOverhead,
+  keyLength,
+  keysOfLease,
+  lengthOfStore,
+  lengthOfTransaction,
+  type Limit,
+  maxRangeLength,
+  partsOfTransaction,
+  valueLength,
+} from "../limits.ts"
+import {
+  type Change,
+  type Condition,
+  Entry,
+  KeyWrittenTwice,
+  LeaseNotFound,
+  type Put,
+  type Range,
+  type RangeOf,
+  type Write,
+  type WriteRefused,
+} from "./model.ts"
 
 /** The keys that end with a lease. */
 type Keys = Table.Table<string, string>
@@ -18,15 +43,12 @@ export interface Store {
   readonly leases: Leases.Leases<Table.Table<string, string>>
 }
 
-/** The size of an entry or a lease apart from its key and value. */
-const overhead = 128
-
 /** How much an entry adds to the length of the store, if there is one. Its key counts twice, in case a lease holds it too. */
 export const lengthOf = (entry: { readonly key: string; readonly value: string } | undefined): number =>
-  entry === undefined ? 0 : 2 * entry.key.length + entry.value.length + overhead
+  entry === undefined ? 0 : 2 * entry.key.length + entry.value.length + entryOverhead
 
 /** How much a lease adds to the length of the store, without its keys. */
-export const lengthOfLease: number = overhead
+export const lengthOfLease: number = entryOverhead
 
 /**
  * The approximate size of the store in a snapshot, in UTF-16 units, if no character needs escaping. Every put
@@ -121,3 +143,110 @@ export const holds = (store: Store, condition: Condition): boolean => {
   if (condition.value !== undefined) return condition.value === found?.value
   return condition.modRevision === (found?.modRevision ?? 0)
 }
+
+/** Reads a range. The result ends early at its limit, or when its values together are too long. */
+export const range = (
+  { entries }: Store,
+  { from, limit = entriesOfRange.most, prefix, to }: RangeOf,
+  revision: number,
+): Range => {
+  const found: Array<Entry> = []
+  let length = 0
+  for (const entry of Table.range(entries, { prefix, gte: from, lt: to })) {
+    if (found.length === limit || length > maxRangeLength) return { entries: found, next: entry.key, revision }
+    found.push(entry)
+    length += entry.value.length
+  }
+  return { entries: found, next: null, revision }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Checks writes against the limits.
+
+/**
+ * The limit for the whole store. It is the same on every replica, whatever its memory. A node with less room refuses
+ * writes earlier.
+ */
+const roomOf = ({ quota }: Call): Limit =>
+  quota === undefined ? lengthOfStore : {
+    what: lengthOfStore.what,
+    least: 0,
+    most: quota,
+    cure: `delete keys that are no longer needed, or raise the setting "quota"`,
+  }
+
+/** The error for growth beyond the limit. Writes that do not make the store larger are always allowed. */
+const refusalOfGrowth = (store: Store, growth: number, call: Call): LimitExceeded | undefined =>
+  growth <= 0 ? undefined : exceeding(roomOf(call), length(store) + growth)
+
+/** How much a write adds to the length of the store. */
+const growthOf = (store: Store, put: Put): number => lengthOf(put) - lengthOf(entryOf(store, put.key))
+
+/**
+ * The error for a value that does not fit into the store. If there is plenty of room, the key's current value need not
+ * be looked up.
+ */
+const refusalOfRoom = (store: Store, put: Put, call: Call): LimitExceeded | undefined =>
+  length(store) + lengthOf(put) <= (call.quota ?? lengthOfStore.most)
+    ? undefined
+    : refusalOfGrowth(store, growthOf(store, put), call)
+
+/** How many keys the earlier writes of a transaction add to each lease. */
+type Ahead = ReadonlyMap<string, number>
+
+const alone: Ahead = new Map()
+
+const refusalOfPut = (
+  store: Store,
+  { key, lease: id, value }: Put,
+  ahead: Ahead,
+  { quota }: Call,
+): LimitExceeded | LeaseNotFound | undefined => {
+  const outOfBounds = exceeding(keyLength, key.length) ??
+    (quota === undefined ? exceeding(valueLength, value.length) : undefined)
+  if (outOfBounds !== undefined || id === undefined) return outOfBounds
+  const lease = leaseOf(store, id)
+  if (lease === undefined) return new LeaseNotFound({ lease: id })
+  return exceeding(keysOfLease, Table.size(lease.holds) + (ahead.get(id) ?? 0) + (Table.has(lease.holds, key) ? 0 : 1))
+}
+
+const refusalOf = (store: Store, writes: ReadonlyArray<Write>, call: Call): WriteRefused | undefined => {
+  const keys = new Set<string>()
+  const ahead = new Map<string, number>()
+  let [ofValues, growth] = [0, 0]
+  for (const write of writes) {
+    const { key } = write
+    if (keys.has(key)) return new KeyWrittenTwice({ key })
+    keys.add(key)
+    if (write._tag === "Delete") {
+      const outOfBounds = exceeding(keyLength, key.length)
+      if (outOfBounds !== undefined) return outOfBounds
+      growth -= lengthOf(entryOf(store, key))
+      continue
+    }
+    const refusal = refusalOfPut(store, write, ahead, call)
+    if (refusal !== undefined) return refusal
+    ofValues += write.value.length
+    growth += growthOf(store, write)
+    const { lease } = write
+    if (lease === undefined || entryOf(store, key)?.lease === lease) continue
+    ahead.set(lease, (ahead.get(lease) ?? 0) + 1)
+  }
+  return exceeding(lengthOfTransaction, ofValues) ?? refusalOfGrowth(store, growth, call)
+}
+
+/** Fails unless this value can be written. */
+export const checkPut = (store: Store, put: Put, call: Call): Effect.Effect<void, LimitExceeded | LeaseNotFound> =>
+  unlessRefused(refusalOfPut(store, put, alone, call) ?? refusalOfRoom(store, put, call))
+
+/** Fails unless a lease can be granted. */
+export const checkGrant = (store: Store, call: Call): Effect.Effect<void, LimitExceeded> =>
+  unlessRefused(refusalOfGrowth(store, lengthOfLease, call))
+
+/** Fails unless a transaction can make these writes. */
+export const checkWrites = (
+  store: Store,
+  writes: ReadonlyArray<Write>,
+  call: Call,
+): Effect.Effect<void, WriteRefused> =>
+  unlessRefused(exceeding(partsOfTransaction, writes.length) ?? refusalOf(store, writes, call))

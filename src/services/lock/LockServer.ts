@@ -1,5 +1,5 @@
 /**
- * Locks that are held while a scope is open.
+ * Locks: the replicated service, and a client that holds a lock while a scope is open.
  *
  * @module
  */
@@ -11,14 +11,10 @@ import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.
 import { NonTransactional } from "../../replicated/machine/annotations.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import * as Claims from "../claims/Claims.ts"
-import type { Change } from "../claims/Claims.ts"
-import { deadlines, enter, giveUp, LeaseLost, onDue, renew } from "../claims/handlers.ts"
+import { definition, enter, giveUp, LeaseLost, renew } from "../claims/handlers.ts"
 import { hold, type Holding, whileHolding } from "../claims/hold.ts"
 import { LimitExceeded, noRoom } from "../LimitExceeded.ts"
 import type { Procedure } from "../Procedure.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Locks as a replicated service.
 
 /** Others held the lock for as long as the caller was willing to wait. */
 export class LockBusy extends Schema.TaggedError<LockBusy>()("LockBusy", { lock: Schema.String }) {
@@ -27,27 +23,26 @@ export class LockBusy extends Schema.TaggedError<LockBusy>()("LockBusy", { lock:
   }
 }
 
-/** A request for a lock. */
-export interface Acquisition {
-  readonly name: string
+const Acquisition = Schema.Struct({
+  name: Schema.String,
   /** How long the claim lasts unless it is kept alive: 100 to 2,592,000,000 ms (30 days). */
-  readonly timeToLiveMs: number
+  timeToLiveMs: Schema.Int,
   /**
    * Whether to wait in line if somebody else holds the lock. If false, the request fails with `LockBusy`. Default:
    * true.
    */
-  readonly wait?: boolean | undefined
+  wait: Schema.optional(Schema.Boolean),
   /** A description of the owner, for people to read. */
-  readonly owner?: string | undefined
+  owner: Schema.optional(Schema.String),
   /** A random id for the claim, so that the request can be repeated safely. By default, the service draws one. */
-  readonly claim?: string | undefined
-}
+  claim: Schema.optional(Schema.String),
+})
+/** A request for a lock. */
+export type Acquisition = typeof Acquisition.Type
 
 /** The holder of a lock, and how many claims wait for it. */
-export interface Held {
-  readonly holder: Claims.Holder | null
-  readonly waiting: number
-}
+export const Held = Schema.Struct({ holder: Schema.NullOr(Claims.Holder), waiting: Schema.Natural })
+export type Held = typeof Held.Type
 
 /** The procedures of the lock service. */
 export type Procedures =
@@ -56,69 +51,31 @@ export type Procedures =
   | Procedure<"Release", Claims.Claimed, void, LeaseLost>
   | Procedure<"Inspect", { readonly name: string }, Held>
 
-type Of<Tag extends Procedures["_tag"]> = Extract<Procedures, { readonly _tag: Tag }>
-
-/** Claims a lock. */
-const Acquire: Of<"Acquire"> = Rpc.make("Acquire", {
-  payload: {
-    name: Schema.String,
-    timeToLiveMs: Schema.Int,
-    wait: Schema.optional(Schema.Boolean),
-    owner: Schema.optional(Schema.String),
-    claim: Schema.optional(Schema.String),
-  },
-  success: Claims.Standing,
-  error: Schema.Union([LockBusy, LimitExceeded]),
-})
-
-const claimed = { name: Schema.String, claim: Schema.String }
-
-/** Restarts the lease of a claim, and returns its position. */
-const KeepAlive: Of<"KeepAlive"> = Rpc.make("KeepAlive", {
-  payload: claimed,
-  success: Claims.Standing,
-  error: LeaseLost,
-})
-
-/** Gives up a claim, whether it holds the lock or still waits. */
-const Release: Of<"Release"> = Rpc.make("Release", {
-  payload: claimed,
-  error: LeaseLost,
-})
-
-/** Returns the holder of a lock. */
-export const Inspect: Of<"Inspect"> = Rpc.make("Inspect", {
-  payload: { name: Schema.String },
-  success: Schema.Struct({ holder: Schema.NullOr(Claims.Holder), waiting: Schema.Natural }),
-}).annotate(ReplicatedService.ReadOnly, true)
+const rpcs = RpcGroup.make<ReadonlyArray<Procedures>>(
+  Rpc.make("Acquire", {
+    payload: Acquisition,
+    success: Claims.Standing,
+    error: Schema.Union([LockBusy, LimitExceeded]),
+  }),
+  Rpc.make("KeepAlive", { payload: Claims.Claimed, success: Claims.Standing, error: LeaseLost }),
+  Rpc.make("Release", { payload: Claims.Claimed, success: Schema.Void, error: LeaseLost }),
+  Rpc.make("Inspect", { payload: { name: Schema.String }, success: Held }).annotate(ReplicatedService.ReadOnly, true),
+).annotateRpcs(NonTransactional, true)
 
 /** The replicated service behind `LockServer`. */
 const service: ReplicatedService.ReplicatedService<Procedures, Claims.Claims, Claims.Change> = ReplicatedService
   .make("LockServer", {
-    rpcs: RpcGroup.make(Acquire, KeepAlive, Release, Inspect).annotateRpcs(NonTransactional, true),
-    state: Claims.Claims,
-    initial: Claims.none,
-    changes: Claims.Change,
-    topics: Claims.topicsOf,
-    onDue,
-    deadlines,
-    whenFull: {
-      Acquire: (_, full) => noRoom(full),
-      KeepAlive: () => undefined,
-      Release: () => undefined,
-    },
+    ...definition,
+    rpcs,
+    whenFull: { Acquire: (_, full) => noRoom(full), KeepAlive: () => undefined, Release: () => undefined },
     handlers: {
-      *Acquire(claims, { owner = "", wait = true, ...asked }, { index }) {
+      *Acquire(claims, { owner = "", wait = true, ...asked }, call) {
         const holder = Claims.holder(claims, asked.name)
         if (!wait && holder !== null && holder.claim !== asked.claim) return yield* new LockBusy({ lock: asked.name })
-        return yield* enter(claims, { ...asked, owner }, index)
+        return yield* enter(claims, { ...asked, owner }, call)
       },
-      *KeepAlive(claims, claimed, { index }) {
-        return yield* renew(claims, claimed, index)
-      },
-      *Release(claims, claimed, { index }) {
-        return yield* giveUp(claims, claimed, index)
-      },
+      KeepAlive: renew,
+      Release: giveUp,
       *Inspect(claims, { name }) {
         const all = Claims.on(claims, name).length
         return [claims, { holder: Claims.holder(claims, name), waiting: Math.max(0, all - 1) }]
@@ -127,7 +84,7 @@ const service: ReplicatedService.ReplicatedService<Procedures, Claims.Claims, Cl
   })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Locks that are held while a scope is open.
+// The client.
 
 /** The options for waiting for a lock and holding it. */
 export interface Options {
@@ -146,7 +103,7 @@ export interface Options {
 export type LockError = LockBusy | LeaseLost | LimitExceeded | CallError | WatchError
 
 /** The procedures of the lock service, and locks with a scope. */
-export interface LockServer extends ReplicatedService.ReplicatedService<Procedures, Claims.Claims, Change> {
+export interface LockServer extends ReplicatedService.ReplicatedService<Procedures, Claims.Claims, Claims.Change> {
   /**
    * Takes a lock and holds it until the scope closes. Requests are served in order. Watch `lost` yourself, or use
    * `withLock`.

@@ -9,7 +9,7 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import { unchecked } from "../../model/storable/Storable.ts"
 import * as Table from "../../model/Table.ts"
 import { NonTransactional } from "../../replicated/machine/annotations.ts"
-import { ReplicatedService } from "../../replicated/mod.ts"
+import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import { find, letIn, Millis, sweep, without } from "./rows.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -90,7 +90,7 @@ const record = (circuit: Circuit, { openMs, outcome, policy }: Report, { dateMs 
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Circuits as a replicated service.
+// The service.
 
 const Row = Schema.Struct({
   key: Schema.String,

@@ -10,7 +10,8 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import { unchecked } from "../../model/storable/Storable.ts"
 import * as Table from "../../model/Table.ts"
 import * as IdempotencyCache from "../../replicated/machine/IdempotencyCache.ts"
-import { ReadOnly, ReplicatedService } from "../../replicated/mod.ts"
+import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
+import { ReadOnly } from "../../replicated/ReplicatedService.ts"
 import { find, fitting, letIn, sweep, without } from "./rows.ts"
 
 /** A text, or bytes in base64. */

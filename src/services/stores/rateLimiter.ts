@@ -9,7 +9,7 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import { unchecked } from "../../model/storable/Storable.ts"
 import * as Table from "../../model/Table.ts"
 import { NonTransactional } from "../../replicated/machine/annotations.ts"
-import { ReplicatedService } from "../../replicated/mod.ts"
+import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import { find, letIn, Millis, sweep, wholeMs, without } from "./rows.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -35,8 +35,8 @@ type Adaptation = typeof Adaptation.Type
 /** How long a phase is remembered after its window. */
 const rememberedMs = 60_000
 
-/** Effect's stores believe no pause or window of more than an hour. */
-const believable = (ms: number): number => ms > 0 ? Math.min(ms, 3_600_000) : 1
+/** Effect's stores accept no pause or window of more than an hour. */
+const clampedMs = (ms: number): number => ms > 0 ? Math.min(ms, 3_600_000) : 1
 
 /** Takes tokens, and returns how long the caller must wait. */
 const pace = (
@@ -68,10 +68,10 @@ const learn = (
   nowMs: number,
 ): Adaptation | undefined => {
   if (epoch !== (known?.epoch ?? 0)) return known
-  const retryAtMs = nowMs + believable(retryAfterMs)
+  const retryAtMs = nowMs + clampedMs(retryAfterMs)
   if (known?._tag === "learning" && known.taken > tokens) {
     const { sinceMs } = known
-    const [limit, windowMs] = [known.taken - tokens, believable(retryAtMs - sinceMs)]
+    const [limit, windowMs] = [known.taken - tokens, clampedMs(retryAtMs - sinceMs)]
     const expiresAtMs = nowMs + windowMs + rememberedMs
     return { _tag: "learned", epoch: epoch + 1, sinceMs, taken: limit, limit, windowMs, expiresAtMs }
   }
@@ -132,7 +132,7 @@ const takeFromBucket = (
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Rate limits as a replicated service.
+// The service.
 
 /** The algorithms count separately, even for the same key. */
 const Limit = Schema.Struct({

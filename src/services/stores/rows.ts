@@ -1,13 +1,16 @@
 /**
- * What all stores do with the rows of their tables. Their Schemas are `unchecked`, so give rows no check that the type
- * checker cannot see.
+ * What all stores share: the rows of their tables, what they do while a node is full, and their Schemas for times and
+ * JSON.
+ *
+ * The Schemas of their tables are `unchecked`, so give rows no check that the type checker cannot see.
  *
  * @module
  */
 import { Duration, Effect, Formatter, Iterable, Option, Schema, SchemaTransformation } from "effect"
 import * as Table from "../../model/Table.ts"
-import { ReplicatedService } from "../../replicated/mod.ts"
+import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import { isWithin, maxDepth } from "../../replicated/wire/Depth.ts"
+import { foreverMs, maxAnswerLength, maxRowsPerCall, minLeaseMs, minReserveBytes } from "../limits.ts"
 
 /**
  * Joins texts into one key, which starts with the key of its first texts. Rows and calls contain such keys, and old log
@@ -25,37 +28,16 @@ export const without = <Row, K extends Table.Key, I extends Table.Indexes>(
   rows: Iterable<NoInfer<Row>>,
 ): Table.Table<Row, K, I> => Table.removeMany(table, Iterable.map(rows, (row) => Table.keyOf(table, row)))
 
-/** The most rows that one call sweeps, so that it does not block a node. */
-export const sweptRows = 1000
-
-/** The first rows, at most `sweptRows`. */
-export const sweep = <Row>(rows: Iterable<Row>): ReadonlyArray<Row> => Array.from(Iterable.take(rows, sweptRows))
-
-/** The length after which an answer takes no further rows, in UTF-16 units. */
-const answerLength = 4 * 2 ** 20
+/** The first rows, at most `maxRowsPerCall`. */
+export const sweep = <Row>(rows: Iterable<Row>): ReadonlyArray<Row> => Array.from(Iterable.take(rows, maxRowsPerCall))
 
 /** The first rows that fit into one answer, and at least one. */
 export const fitting = <Row>(rows: Iterable<Row>, lengthOf: (row: Row) => number): ReadonlyArray<Row> => {
   let length = 0
-  return Array.from(Iterable.takeWhile(rows, (row, index) => (length += lengthOf(row)) <= answerLength || index === 0))
+  return Array.from(
+    Iterable.takeWhile(rows, (row, index) => (length += lengthOf(row)) <= maxAnswerLength || index === 0),
+  )
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// What workflows and queues share in counting their work.
-
-/** The names that one answer counts. Each takes a few searches per state. */
-const namesAtOnce = 200
-
-/** The names for one answer, and the one after which the next answer starts. */
-export const pageOfNames = (
-  all: Iterable<string>,
-): { readonly names: ReadonlyArray<string>; readonly next: string | null } => {
-  const names = Array.from(Iterable.take(all, namesAtOnce))
-  return { names, next: names[namesAtOnce - 1] ?? null }
-}
-
-/** An age for a gauge, which has no `null`. */
-export const secondsOf = (ageMs: number | null): number => ageMs === null ? 0 : Math.max(ageMs, 0) / 1000
 
 // ---------------------------------------------------------------------------------------------------------------------
 // What the stores do while a node is full. Work that has begun may use a reserve, so that it can finish. Beyond that it
@@ -66,10 +48,8 @@ type Verdict = typeof ReplicatedService.unavailable | undefined
 /** For `whenFull`: lets in a call that makes room, or needs next to none. */
 export const letIn = (): undefined => undefined
 
-const leastReserve = 24 * 2 ** 20
-
 const within = (share: number) => (_payload: unknown, { keptBytes, mostBytes }: ReplicatedService.Fullness): Verdict =>
-  keptBytes - mostBytes < share * Math.max(mostBytes / 8, leastReserve) ? undefined : ReplicatedService.unavailable
+  keptBytes - mostBytes < share * Math.max(mostBytes / 8, minReserveBytes) ? undefined : ReplicatedService.unavailable
 
 /** For a call that saves work which is under way. */
 export const fromReserve = within(1)
@@ -80,9 +60,6 @@ export const whileReserveIsAmple = within(1 / 4)
 // ---------------------------------------------------------------------------------------------------------------------
 // Durations and times, as the stores send and keep them.
 
-/** Stands for an infinite duration: 35,000 years. Times that far ahead are still exact integers. */
-export const foreverMs = 2 ** 50
-
 /** A duration or a time, in whole milliseconds. */
 export const Millis = Schema.Natural.check(Schema.isLessThanOrEqualTo(foreverMs))
 
@@ -91,9 +68,6 @@ export const wholeMs = (ms: number): number => ms > 0 ? Math.min(Math.ceil(ms), 
 
 /** A duration as a value of `Millis`. */
 export const toMs = (duration: Duration.Input): number => wholeMs(Duration.toMillis(duration))
-
-/** Nobody could renew a shorter lease in time. */
-const shortestLeaseMs = 100
 
 /** Reads an option. One that is no duration is a defect. So are NaN and a negative one, which would count as 0. */
 export const msOf = (option: string, given: Duration.Input): Effect.Effect<number> => {
@@ -106,8 +80,8 @@ export const msOf = (option: string, given: Duration.Input): Effect.Effect<numbe
 /** Reads the option for a lease. One that is too short is a defect. */
 export const leaseMsOf = (option: string, lease: Duration.Input): Effect.Effect<number> =>
   Effect.flatMap(msOf(option, lease), (ms) =>
-    ms >= shortestLeaseMs ? Effect.succeed(ms) : Effect.die(
-      new RangeError(`"${option}" is ${ms} ms, too short to renew in time: set ${shortestLeaseMs} ms or more`),
+    ms >= minLeaseMs ? Effect.succeed(ms) : Effect.die(
+      new RangeError(`"${option}" is ${ms} ms, too short to renew in time: set ${minLeaseMs} ms or more`),
     ))
 
 // ---------------------------------------------------------------------------------------------------------------------

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { ReplicatedService } from "../../replicated/mod.ts"
+import type * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import { Circuits } from "./circuitBreaker.ts"
 import { Shards } from "./cluster/service.ts"
 import { Values } from "./keyValue.ts"

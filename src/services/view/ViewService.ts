@@ -1,5 +1,5 @@
 /**
- * The view service, and how the servers of a group use it.
+ * The views of any number of primary/backup groups: the replicated service, and how the servers of a group use it.
  *
  * @module
  */
@@ -15,11 +15,9 @@ import { maxMissedPings, nextView, type Policy } from "../../protocols/primary-b
 import { none, View } from "../../protocols/primary-backup/View.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
-import { check, type Limit, LimitExceeded, nameLength, noRoom } from "../LimitExceeded.ts"
+import { check, LimitExceeded, noRoom } from "../LimitExceeded.ts"
+import { type Limit, nameLength } from "../limits.ts"
 import type { PayloadSchema, Procedure } from "../Procedure.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The views of any number of primary/backup groups, as a replicated service.
 
 /** A server is in a view that this service has not decided. The ping was not counted. */
 export class UnknownView extends Schema.TaggedError<UnknownView>()("UnknownView", {
@@ -89,9 +87,6 @@ const service: ReplicatedService.ReplicatedService<Procedures, Table.Table<Group
       },
     },
   })
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The view service, and how the servers of a group use it.
 
 /** The views of groups by name. The topic of a change is the name of its group. */
 export interface ViewService

@@ -5,5 +5,4 @@
  */
 export type { Alive, Roster } from "../../protocols/primary-backup/Roster.ts"
 export { LimitExceeded } from "../LimitExceeded.ts"
-export { type Change, type Group, type Procedures, UnknownView } from "./ViewService.ts"
-export { ViewService } from "./ViewService.ts"
+export { type Change, type Group, type Procedures, UnknownView, ViewService } from "./ViewService.ts"

@@ -4,18 +4,12 @@
  * @module
  */
 import { Effect, type Equivalence, Predicate, Result, Schema } from "effect"
-import type { Definition, SharedState } from "../Definition.ts"
 import { TooLarge, Undecodable } from "../errors.ts"
-import { maxLength, maxStateLength } from "../limits.ts"
-import type { Peer } from "../Member.ts"
+import { maxMessageLength, maxStateLength } from "../limits.ts"
+import type { Definition, Peer, SharedState } from "../Member.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// How an error names a member.
-
+/** How an error names a member. */
 export const nameOf = ({ id, name }: Peer): string => `member ${name === "" ? id : name}`
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The values of a group as text.
 
 export interface Codec<A> {
   /** Throws if the value does not match the Schema. */
@@ -27,7 +21,7 @@ const codecOf = <A>(
   group: string,
   what: string,
   schema: Schema.Codec<A, unknown>,
-  { isExact = false, most = maxLength } = {},
+  { isExact = false, maxLength = maxMessageLength } = {},
 ): Codec<A> => {
   const json = Schema.fromJsonString(Schema.toCodecJson(schema))
   const encode = Schema.encodeResult(json)
@@ -38,7 +32,9 @@ const codecOf = <A>(
     encode: (value) => {
       const text = Result.getOrThrowWith(encode(value), mismatch)
       const { length } = text
-      return length <= most ? Result.succeed(text) : Result.fail(new TooLarge({ group, what, length, most }))
+      return length <= maxLength
+        ? Result.succeed(text)
+        : Result.fail(new TooLarge({ group, what, length, most: maxLength }))
     },
     decode: (text) =>
       Result.mapError(decode(text), ({ message }) => new Undecodable({ group, what, problem: message })),
@@ -100,7 +96,7 @@ export const compile = <Name extends string, Message, State, Question, Answer>(
     },
     // A member that dropped unknown fields would compute another state than the others, and hand that to newcomers.
     message: codecOf<Message>(group, "message", message, { isExact: hasState }),
-    state: codecOf(group, "state", schema, { isExact: true, most: maxStateLength }),
+    state: codecOf(group, "state", schema, { isExact: true, maxLength: maxStateLength }),
     question: codecOf<Question>(group, "question", question),
     answer: codecOf<Answer>(group, "answer", answer),
     agree: Schema.toEquivalence<Answer>(answer),

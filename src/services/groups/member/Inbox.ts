@@ -8,15 +8,13 @@ import type { MembershipError } from "../errors.ts"
 import { maxWaitingLength } from "../limits.ts"
 import type { Feed } from "../Member.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// A queue that is bounded by the number of its items and by their total length. It refuses instead of waiting.
-
 interface Link<A> {
   readonly item: A
   readonly length: number
   next: Link<A> | undefined
 }
 
+/** A queue that is bounded by the number of its items and by their total length. It refuses instead of waiting. */
 export class Backlog<A> {
   private head: Link<A> | undefined
   private tail: Link<A> | undefined
@@ -59,9 +57,6 @@ export class Backlog<A> {
     this.size = this.length = 0
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The events that a member has not read yet, and the stream over one or more inboxes.
 
 export class Inbox<A> implements Feed<A> {
   readonly process: object

@@ -11,7 +11,7 @@ import { maxWaitingLength } from "../limits.ts"
 import type { Asked, Event, Peer, View } from "../Member.ts"
 import type { Letter, Notice } from "../service.ts"
 import type { Compiled } from "./Codec.ts"
-import { Bequests, type Start, summaryOf } from "./handover.ts"
+import { type Start, StateSender, summaryOf } from "./handover.ts"
 import type { Inbox } from "./Inbox.ts"
 import type { Requests } from "./Requests.ts"
 
@@ -107,7 +107,7 @@ class RequestQueue {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Makes a change to a state throw. Newcomers and answers get older states, so such a change would corrupt them unnoticed.
+// The member.
 
 const refuse = (): never => {
   throw new TypeError("the state is read-only")
@@ -115,7 +115,10 @@ const refuse = (): never => {
 
 const readOnly = { set: { value: refuse }, add: { value: refuse }, delete: { value: refuse }, clear: { value: refuse } }
 
-/** Freezes plain objects, arrays, maps and sets, at any depth. Other classes may need to change their own fields. */
+/**
+ * Freezes plain objects, arrays, maps and sets, at any depth. Other classes may need to change their own fields.
+ * Newcomers and answers get older states, so a change in place would corrupt them unnoticed.
+ */
 const frozen = <A>(value: A): A => {
   if (!Predicate.isObjectKeyword(value) || Object.isFrozen(value)) return value
   if (value instanceof Map || value instanceof Set) {
@@ -127,9 +130,6 @@ const frozen = <A>(value: A): A => {
   }
   return value
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A member that has its state.
 
 /** What a member works with. */
 export interface Parts<Name extends string, Message, State, Question, Answer> {
@@ -151,22 +151,22 @@ export class Membership<Name extends string, Message, State, Question, Answer> {
   private readonly peers: Map<number, Peer>
   private nextView = Deferred.makeUnsafe<void>()
   private readonly questions: RequestQueue
-  private readonly bequests: Bequests<State>
-  private readonly with: Parts<Name, Message, State, Question, Answer>
+  private readonly stateSender: StateSender<State>
+  private readonly parts: Parts<Name, Message, State, Question, Answer>
 
   /** Answers questions, and hands states over. */
   readonly run: Effect.Effect<never>
 
   constructor({ elders, inherited, self }: Start<State>, parts: Parts<Name, Message, State, Question, Answer>) {
-    const { capacity, definition, post } = this.with = parts
+    const { capacity, definition, post } = this.parts = parts
     this.self = self
     this.inherited = inherited
     this.state = frozen(Option.getOrElse(inherited, () => definition.initial))
     this.peers = new Map(elders.map((peer) => [peer.id, peer]))
     this.view = this.viewOf(self.id, [], [])
     this.questions = new RequestQueue(capacity, post)
-    this.bequests = new Bequests(definition.state, post)
-    this.run = Effect.raceAllFirst([this.questions.run, this.bequests.run, parts.requests.run])
+    this.stateSender = new StateSender(definition.state, post)
+    this.run = Effect.raceAllFirst([this.questions.run, this.stateSender.run, parts.requests.run])
   }
 
   /** Waits for a view that meets a condition. */
@@ -184,7 +184,7 @@ export class Membership<Name extends string, Message, State, Question, Answer> {
         const { member } = notice
         this.peers.set(member.id, member)
         if (member.hasState && this.self.hasState && member.id !== this.self.id) {
-          this.bequests.owe(member.id, this.state)
+          this.stateSender.owe(member.id, this.state)
         }
         return this.enter(this.viewOf(member.id, [member], []), place)
       }
@@ -192,7 +192,7 @@ export class Membership<Name extends string, Message, State, Question, Answer> {
         const left = notice.members.map((id) => this.peer(id))
         for (const { id } of left) {
           this.peers.delete(id)
-          this.bequests.settle(id)
+          this.stateSender.settle(id)
         }
         this.questions.forget(notice.members)
         return this.enter(this.viewOf(notice.view, [], left), place)
@@ -220,7 +220,7 @@ export class Membership<Name extends string, Message, State, Question, Answer> {
   private viewOf(id: number, joined: ReadonlyArray<Peer>, left: ReadonlyArray<Peer>): View<Name> {
     const members = Array.from(this.peers.values())
     const coordinator = members.find(({ coordinates }) => coordinates)
-    return { _tag: "View", group: this.with.definition.group, id, members, joined, left, coordinator }
+    return { _tag: "View", group: this.parts.definition.group, id, members, joined, left, coordinator }
   }
 
   /** Fibers that wait resume at once, so the view comes first. */
@@ -228,55 +228,55 @@ export class Membership<Name extends string, Message, State, Question, Answer> {
     const { nextView } = this
     this.view = view
     this.nextView = Deferred.makeUnsafe()
-    const error = this.tell(view, 8 * view.members.length, place)
+    const error = this.emit(view, 8 * view.members.length, place)
     if (error !== undefined) return error
-    this.with.requests.enter(view)
-    if (view.members.find(({ hasState }) => hasState)?.id === this.self.id) this.bequests.serve()
+    this.parts.requests.enter(view)
+    if (view.members.find(({ hasState }) => hasState)?.id === this.self.id) this.stateSender.serve()
     Deferred.doneUnsafe(nextView, Effect.void)
     return undefined
   }
 
   private read(letter: Letter, from: Peer, place: number): MembershipError | undefined {
-    const { requests } = this.with
+    const { requests } = this.parts
     switch (letter.kind) {
       case "message":
         return this.deliver(letter, from, place)
       case "question":
         if (from.id === this.self.id) requests.asked(letter.number)
-        return this.consider(letter, from, undefined)
+        return this.enqueue(letter, from, undefined)
       case "job":
-        return this.consider(letter, from, from.id)
+        return this.enqueue(letter, from, from.id)
       case "answer":
       case "failure":
         return void requests.replied(from, letter)
       case "cancel":
         return void this.questions.cancel(from.id, letter.number)
       case "handover":
-        return void this.bequests.settle(letter.number)
+        return void this.stateSender.settle(letter.number)
       case "piece":
         throw new Error("a member got a piece of a state that it has already")
     }
   }
 
   private deliver({ number, text }: Letter, from: Peer, place: number): MembershipError | undefined {
-    const { definition: { apply, group, message: codec }, requests } = this.with
+    const { definition: { apply, group, message: codec }, requests } = this.parts
     const decoded = codec.decode(text)
     if (Result.isFailure(decoded)) return decoded.failure
     const message = decoded.success
     this.state = apply(this.state, message, from)
-    const error = this.tell({ _tag: "Delivery", group, from, message }, text.length, place)
+    const error = this.emit({ _tag: "Delivery", group, from, message }, text.length, place)
     if (error === undefined && from.id === this.self.id) requests.delivered(number)
     return error
   }
 
-  private tell(event: Event<Message, Name>, length: number, place: number): TooSlow | undefined {
-    if (this.with.inbox?.add(event, length, place) !== false) return undefined
+  private emit(event: Event<Message, Name>, length: number, place: number): TooSlow | undefined {
+    if (this.parts.inbox?.add(event, length, place) !== false) return undefined
     return this.tooSlow(`its events were not read in time. Read them faster, or use "enlist" if you need none`)
   }
 
   /** Puts a question in line, with the state of this moment. */
-  private consider(letter: Letter, from: Peer, token: number | undefined): TooSlow | undefined {
-    const { answer, definition } = this.with
+  private enqueue(letter: Letter, from: Peer, token: number | undefined): TooSlow | undefined {
+    const { answer, definition } = this.parts
     if (answer === undefined) return undefined
     const asked = { from, state: this.state, token }
     const reply = Effect.suspend(() => Effect.fromResult(definition.question.decode(letter.text))).pipe(
@@ -289,6 +289,6 @@ export class Membership<Name extends string, Message, State, Question, Answer> {
   }
 
   private tooSlow(problem: string): TooSlow {
-    return new TooSlow({ group: this.with.definition.group, problem })
+    return new TooSlow({ group: this.parts.definition.group, problem })
   }
 }

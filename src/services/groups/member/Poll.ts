@@ -25,17 +25,17 @@ export const first = <Answer>(): Rule<Answer, Answer> => ({ replies: [reply], wa
 
 /** Members that leave still count as asked. Otherwise the wrong ones could become a majority. */
 export const majority = <Answer>(agree: Equivalence.Equivalence<Answer>): Rule<Answer, Answer> => {
-  const camps: Array<{ readonly answer: Answer; votes: number }> = []
-  let [counted, most] = [0, 0]
+  const candidates: Array<{ readonly answer: Answer; votes: number }> = []
+  let [counted, maxVotes] = [0, 0]
   return ({ asked, replies, waiting }) => {
     for (const { answer } of replies.slice(counted)) {
-      const camp = camps.find((camp) => agree(camp.answer, answer)) ?? { answer, votes: 0 }
-      if (camp.votes++ === 0) camps.push(camp)
-      if (2 * camp.votes > asked) return Option.some(camp.answer)
-      most = Math.max(most, camp.votes)
+      const candidate = candidates.find((candidate) => agree(candidate.answer, answer)) ?? { answer, votes: 0 }
+      if (candidate.votes++ === 0) candidates.push(candidate)
+      if (2 * candidate.votes > asked) return Option.some(candidate.answer)
+      maxVotes = Math.max(maxVotes, candidate.votes)
     }
     counted = replies.length
-    return 2 * (most + waiting) > asked ? undefined : Option.none()
+    return 2 * (maxVotes + waiting) > asked ? undefined : Option.none()
   }
 }
 

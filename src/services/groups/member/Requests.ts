@@ -11,12 +11,13 @@ import type { Letter } from "../service.ts"
 import type { Compiled } from "./Codec.ts"
 import { Poll, type Rule } from "./Poll.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Questions that have their result, while some members have not answered yet. Those usually answer a moment later, and a
-// cancellation of its own would cost an entry of the log. So it travels with the next question, or after a grace period.
-
 const graceMs = 1000
 
+/**
+ * Questions that have their result, while some members have not answered yet. Those usually answer a moment later, and
+ * a cancellation of its own would cost an entry of the log. So it travels with the next question, or after a grace
+ * period.
+ */
 class Stragglers {
   /** The ids of the members that have not answered, by the number of the question. */
   private readonly open = new Map<number, Set<number>>()
@@ -50,9 +51,6 @@ class Stragglers {
     this.cancelAll(numbers)
   }))
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The messages and questions of a member that are under way.
 
 type Codecs<Message, Question, Answer> = Pick<
   Compiled<string, Message, unknown, Question, Answer>,

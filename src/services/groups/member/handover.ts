@@ -11,7 +11,7 @@
 import { Cause, Effect, Latch, Option, Result, Schema } from "effect"
 import type { Seat } from "../Connection.ts"
 import { type JoinError, TooLarge, TooSlow, type Undecodable } from "../errors.ts"
-import { maxLength } from "../limits.ts"
+import { maxMessageLength } from "../limits.ts"
 import type { Peer } from "../Member.ts"
 import type { Notice } from "../service.ts"
 import type { Codec } from "./Codec.ts"
@@ -25,7 +25,7 @@ export const summaryOf = (cause: Cause.Cause<unknown>): string =>
   Cause.prettyErrors(cause).map(({ message }) => message).join("; ").slice(0, 1024)
 
 /** The side of the older members. */
-export class Bequests<State> {
+export class StateSender<State> {
   /** The states that newcomers wait for, by their ids. */
   private readonly owed = new Map<number, { readonly state: State }>()
   /** The youngest newcomer that this member has begun to serve. */
@@ -64,12 +64,12 @@ export class Bequests<State> {
     this.hasWork.openUnsafe()
   }
 
-  /** A state that cannot be sent is the newcomer's problem. If it ended the giver, one join would end all members in turn. */
+  /** A state that cannot be sent is the newcomer's problem. If it ended the donor, one join would end all members in turn. */
   private give(number: number, state: State): Effect.Effect<void> {
     const pieces = Effect.gen({ self: this }, function* () {
       const whole = yield* Effect.fromResult(this.codec.encode(state))
-      for (let at = 0; at < whole.length && this.owed.has(number); at += maxLength) {
-        yield* this.post(number, { kind: "piece", number, text: whole.slice(at, at + maxLength) })
+      for (let at = 0; at < whole.length && this.owed.has(number); at += maxMessageLength) {
+        yield* this.post(number, { kind: "piece", number, text: whole.slice(at, at + maxMessageLength) })
       }
       return null
     })
@@ -84,7 +84,7 @@ export class Bequests<State> {
 }
 
 /** The side of a newcomer. It looks at the notices from its own view on. */
-export class Heir<State> {
+class StateReceiver<State> {
   private pieces: Array<string> = []
   /** The older members that are still there, the oldest first. */
   private elders: ReadonlyArray<number>
@@ -100,9 +100,9 @@ export class Heir<State> {
   /** Returns `undefined` while it must wait, and no state if no older member is left. */
   receive(notice: Notice): Result.Result<Option.Option<State>, TooLarge | Undecodable> | undefined {
     if (notice._tag === "Left") {
-      const [giver] = this.elders
+      const [donor] = this.elders
       this.elders = this.elders.filter((id) => !notice.members.includes(id))
-      if (this.elders[0] !== giver) this.pieces = []
+      if (this.elders[0] !== donor) this.pieces = []
     }
     if (this.elders.length === 0) return Result.succeed(Option.none())
     if (notice._tag !== "Sent") return undefined
@@ -120,9 +120,6 @@ export class Heir<State> {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// A newcomer until it has its state. It keeps what the group does meanwhile.
-
 /** A notice, and its place in the order of the process. */
 interface Placed {
   readonly notice: Notice
@@ -138,9 +135,10 @@ export interface Start<State> {
   readonly missed: Backlog<Placed>
 }
 
-export class Arrival<State> {
+/** A member until it has its state. It keeps what the group does meanwhile. */
+export class Newcomer<State> {
   private elders: ReadonlyArray<Peer> | undefined
-  private joined: { readonly self: Peer; readonly heir: Heir<State> } | undefined
+  private joined: { readonly self: Peer; readonly receiver: StateReceiver<State> } | undefined
   private readonly missed: Backlog<Placed>
   private readonly codec: Codec<State>
 
@@ -154,20 +152,20 @@ export class Arrival<State> {
     if (notice._tag === "Welcomed") return void (this.elders = notice.elders)
     const { elders, missed } = this
     if (elders === undefined) throw new Error(`a newcomer got ${notice._tag} before its welcome`)
-    const { heir, self } = this.joined ??= this.join(notice, elders)
+    const { receiver, self } = this.joined ??= this.join(notice, elders)
     if (!this.keep(notice, place, self)) {
       return Result.fail(new TooSlow({ group: notice.group, problem: "too much was sent before it had the state" }))
     }
     const state = notice._tag === "Joined" && notice.member === self && !self.hasState
       ? Result.succeed(Option.none())
-      : heir.receive(notice)
+      : receiver.receive(notice)
     return state && Result.map(state, (inherited) => ({ self, elders, inherited, missed }))
   }
 
   private join(notice: Notice, elders: ReadonlyArray<Peer>) {
     if (notice._tag !== "Joined") throw new Error(`a newcomer got ${notice._tag} before its first view`)
     const donors = elders.filter(({ hasState }) => hasState).map(({ id }) => id)
-    return { self: notice.member, heir: new Heir(notice.member.id, donors, this.codec) }
+    return { self: notice.member, receiver: new StateReceiver(notice.member.id, donors, this.codec) }
   }
 
   private keep(notice: Notice, place: number, self: Peer): boolean {

@@ -1,10 +1,12 @@
 /**
- * A service in the form that the HTTP API needs. Payloads, answers and changes stay in the JSON of their Schemas.
+ * A service in the form that the HTTP API needs: its endpoints, their errors, and who may reach them. Payloads, answers
+ * and changes stay in the JSON of their Schemas.
  *
  * @module
  */
 import { Context, type Schema, SchemaAST } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
+import { violated } from "../../../internal/invariant.ts"
 import { propsOf, watchOf } from "../../../replicated/machine/Middleware.ts"
 import { compile, type Procedure } from "../../../replicated/machine/Procedure.ts"
 import type { Any } from "../../../replicated/machine/Service.ts"
@@ -27,7 +29,7 @@ export interface Endpoint {
 }
 
 /** A service and its endpoints. */
-export interface Offer {
+export interface HttpService {
   readonly service: Any
   readonly endpoints: ReadonlyMap<string, Endpoint>
   /** Its watch; `undefined` if it has no changes. */
@@ -60,12 +62,11 @@ const endpointOf = (service: string, rpc: Rpc.AnyWithProps, { isReadOnly, payloa
 })
 
 /** Prepares a service. */
-export const make = (service: Any): Offer => {
+export const compileHttp = (service: Any): HttpService => {
   const { changes, name, rpcs } = service
   const endpoints = new Map<string, Endpoint>()
   for (const [tag, procedure] of compile(service).procedures) {
-    const rpc = rpcs.requests.get(tag)
-    if (rpc === undefined) throw new Error(`${name}.${tag} was compiled, but is not declared`)
+    const rpc = rpcs.requests.get(tag) ?? violated(`${name}.${tag} was compiled, but is not declared`)
     endpoints.set(tag, endpointOf(name, propsOf(rpc), procedure))
   }
   return { service, endpoints, watch: SchemaAST.isNever(changes.ast) ? undefined : guardedOf(name, watchOf(service)) }

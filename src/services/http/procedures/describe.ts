@@ -4,16 +4,16 @@
  * @module
  */
 import { Context, Schema } from "effect"
-import * as ProblemDetails from "effect/http/ProblemDetails"
 import * as HttpApiEndpoint from "effect/http-api/HttpApiEndpoint"
 import * as HttpApiGroup from "effect/http-api/HttpApiGroup"
 import * as HttpApiSchema from "effect/http-api/HttpApiSchema"
 import * as OpenApi from "effect/http-api/OpenApi"
+import * as ProblemDetails from "effect/http/ProblemDetails"
 import { Compacted, Ended } from "../events.ts"
 import { ofCalls, ofCluster } from "../problems.ts"
 import type { Failure } from "./Failures.ts"
-import { type Endpoint, noContent, type Offer, root } from "./Offer.ts"
-import { headers, query } from "./routes.ts"
+import { type Endpoint, type HttpService, noContent, root } from "./Offer.ts"
+import { watchHeaders, watchQuery } from "./routes.ts"
 
 const pathOf = (...names: ReadonlyArray<string>): `/${string}` =>
   `${root}/${names.map((name) => encodeURIComponent(name).replaceAll("*", "%2A")).join("/")}`
@@ -53,7 +53,7 @@ const ofProcedure = (service: string, { decode, denials, failures, isReadOnly, r
     rpc.annotations,
   ))
 
-const ofChanges = ({ changes, name, topics }: Offer["service"], denials: ReadonlyArray<Failure>) => {
+const ofChanges = ({ changes, name, topics }: HttpService["service"], denials: ReadonlyArray<Failure>) => {
   const data = Schema.toCodecJson(Schema.Struct({ index: Schema.Natural, changes: Schema.Array(changes) }))
   const Changes = Schema.Struct({
     event: Schema.Literal("changes"),
@@ -62,8 +62,8 @@ const ofChanges = ({ changes, name, topics }: Offer["service"], denials: Readonl
   })
   // A procedure may be called "watch" too.
   return HttpApiEndpoint.get("/watch", pathOf(name, "watch"), {
-    query: topics === undefined ? { index: query.index } : query,
-    headers: headers,
+    query: topics === undefined ? { index: watchQuery.index } : watchQuery,
+    headers: watchHeaders,
     success: HttpApiSchema.StreamSse({ events: Schema.Union([Changes, Compacted, Ended]) }),
     error: errorsOf(denials, ofCluster),
   }).annotateMerge(OpenApi.annotations({
@@ -76,7 +76,7 @@ const ofChanges = ({ changes, name, topics }: Offer["service"], denials: Readonl
 }
 
 /** The endpoints of a service, under its name. */
-export const groupOf = ({ endpoints, service, watch }: Offer): HttpApiGroup.Constraint => {
+export const groupOf = ({ endpoints, service, watch }: HttpService): HttpApiGroup.Constraint => {
   const { name } = service
   const all = [
     ...Array.from(endpoints.values(), (one) => ofProcedure(name, one)),

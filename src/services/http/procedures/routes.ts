@@ -9,6 +9,7 @@ import * as HttpRouter from "effect/http/HttpRouter"
 import { HttpServerRequest, ParsedSearchParams } from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as ProblemDetails from "effect/http/ProblemDetails"
+import { invariant, violated } from "../../../internal/invariant.ts"
 import { once } from "../../../internal/memoize.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import { Unavailable } from "../../../replicated/client/errors.ts"
@@ -18,14 +19,12 @@ import type { Any } from "../../../replicated/machine/Service.ts"
 import { isWithin, maxDepth } from "../../../replicated/wire/Depth.ts"
 import type { DirectResponse, DirectRoute, DirectRoutes, HeaderFields } from "../../../replicated/wire/http.ts"
 import type * as messages from "../../../replicated/wire/messages.ts"
-import type { Changed } from "../../../replicated/wire/messages.ts"
 import { noJson, refusalOfBody, refusalOfHeaders } from "../elsewhere.ts"
 import { compacted, EventId, eventIdOf, type Part, respond, startTimeout } from "../events.ts"
 import { callWithKey, type Versions } from "../idempotency.ts"
 import { blank, clusterProblemOf } from "../problems.ts"
 import * as Failures from "./Failures.ts"
-import * as Offer from "./Offer.ts"
-import { Access, callerOf, type Endpoint, noContent } from "./Offer.ts"
+import { Access, callerOf, compileHttp, type Endpoint, type HttpService, noContent, root } from "./Offer.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Calls a procedure for an HTTP request.
@@ -45,7 +44,7 @@ interface Posted {
 
 type Payload = Result.Result<Schema.Json, ProblemDetails.ProblemDetails>
 
-const callRefuse = (detail: string): Payload => Result.fail(blank(400, detail))
+const badPayload = (detail: string): Payload => Result.fail(blank(400, detail))
 
 const decoder = new TextDecoder()
 
@@ -57,7 +56,7 @@ const jsonOf = ({ body, headers }: Posted): Payload => {
   try {
     return Result.succeed(JSON.parse(text))
   } catch (error) {
-    return callRefuse(`the body is not JSON: ${messageOf(error)}`)
+    return badPayload(`the body is not JSON: ${messageOf(error)}`)
   }
 }
 
@@ -67,12 +66,12 @@ const isEmpty = (json: Schema.Json): boolean =>
 /** The replicas check the payload too, but their refusal does not say whether the caller is at fault. */
 const payloadFor = ({ decode }: Endpoint, json: Schema.Json): Payload => {
   if (decode === undefined) {
-    return isEmpty(json) ? Result.succeed(null) : callRefuse("this procedure takes no payload: send no body")
+    return isEmpty(json) ? Result.succeed(null) : badPayload("this procedure takes no payload: send no body")
   }
-  if (!isWithin(json, maxDepth)) return callRefuse(`the payload nests deeper than ${maxDepth} levels: make it flatter`)
+  if (!isWithin(json, maxDepth)) return badPayload(`the payload nests deeper than ${maxDepth} levels: make it flatter`)
   const decoded = decode(json)
   if (Exit.isSuccess(decoded)) return Result.succeed(json)
-  return callRefuse(`the payload does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}`)
+  return badPayload(`the payload does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}`)
 }
 
 const responseTo = (
@@ -94,7 +93,7 @@ const responseTo = (
 /** Calls the procedure with the request's payload, and answers with its result. */
 const call = (
   { client, versions }: Cluster,
-  { service: { name: service } }: Offer.Offer,
+  { service: { name: service } }: HttpService,
   endpoint: Endpoint,
   posted: Posted,
 ): Effect.Effect<HttpServerResponse.HttpServerResponse> => {
@@ -119,25 +118,25 @@ const call = (
 const text = Schema.optional(Schema.String)
 
 /** The parameters of a watch: one topic or a range of topics, and the index of the first changes. */
-export const query = { topic: text, prefix: text, from: text, to: text, index: Schema.optional(Schema.Natural) }
+export const watchQuery = { topic: text, prefix: text, from: text, to: text, index: Schema.optional(Schema.Natural) }
 
 /** The headers of a watch. */
-export const headers = { "last-event-id": Schema.optional(EventId) }
+export const watchHeaders = { "last-event-id": Schema.optional(EventId) }
 
-const decodeQuery = Schema.decodeUnknownEffect(Schema.toCodecStringTree(Schema.Struct(query)), {
+const decodeQuery = Schema.decodeUnknownEffect(Schema.toCodecStringTree(Schema.Struct(watchQuery)), {
   onExcessProperty: "error",
 })
-const decodeHeaders = Schema.decodeUnknownEffect(Schema.Struct(headers))
+const decodeHeaders = Schema.decodeUnknownEffect(Schema.Struct(watchHeaders))
 
 const malformed = ({ message }: { readonly message: string }) => blank(400, message)
 
-const partOf = ({ changes, epoch, index }: Changed): Part => {
+const partOf = ({ changes, epoch, index }: messages.Changed): Part => {
   const id = eventIdOf({ index, epoch })
   return changes.length === 0 ? { id } : { event: "changes", id, data: JSON.stringify({ index, changes }) }
 }
 
 /** What the request asks to watch. */
-const askedOf = Effect.fnUntraced(function* (service: Offer.Offer["service"]) {
+const askedOf = Effect.fnUntraced(function* (service: HttpService["service"]) {
   const { index, topic, ...range } = yield* Effect.mapError(decodeQuery(yield* ParsedSearchParams), malformed)
   const { "last-event-id": last } = yield* Effect.mapError(decodeHeaders((yield* HttpServerRequest).headers), malformed)
   const hasRange = Object.keys(range).length > 0
@@ -150,7 +149,7 @@ const askedOf = Effect.fnUntraced(function* (service: Offer.Offer["service"]) {
 })
 
 /** Streams the changes after an event, from an index on, or from now on. */
-const watch = Effect.fnUntraced(function* ({ service, watch }: Offer.Offer) {
+const watch = Effect.fnUntraced(function* ({ service, watch }: HttpService) {
   if (watch === undefined) return yield* Effect.fail(blank(404, `${service.name} declares no changes to watch`))
   const { from, ...asked } = yield* askedOf(service)
   const options = {
@@ -180,13 +179,13 @@ const watch = Effect.fnUntraced(function* ({ service, watch }: Offer.Offer) {
 })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The routes of any service: one for each procedure, and one for its changes.
+// The routes.
 
 const missing = (what: string, name: string, known: Iterable<string>) =>
   Effect.fail(blank(404, `there is no ${what} "${name}": use ${[...known].join(", ") || "another name"}`))
 
 /** The procedures that `/docs` lists. */
-const shownOf = ({ endpoints }: Offer.Offer): ReadonlyArray<string> =>
+const shownOf = ({ endpoints }: HttpService): ReadonlyArray<string> =>
   [...endpoints].flatMap(([name, { rpc }]) => Context.get(rpc.annotations, OpenApi.Exclude) ? [] : [name])
 
 const onlyPost = HttpServerResponse.setHeader(
@@ -215,38 +214,27 @@ export const layer = (
 ): Layer.Layer<never, never, HttpRouter.HttpRouter> =>
   HttpRouter.use(Effect.fnUntraced(function* (router) {
     const withClient = Effect.provideService(ReplicatedClient, cluster.client)
-    const offers = new Map<string, Effect.Effect<Offer.Offer>>()
+    const compiled = new Map<string, Effect.Effect<HttpService>>()
     for (const service of services) {
-      offers.set(
-        service.name,
-        yield* Effect.cached(Effect.sync(() => Offer.make(service))),
-      )
+      compiled.set(service.name, yield* Effect.cached(Effect.sync(() => compileHttp(service))))
     }
-    const offer = Effect.flatMap(
+    const named = Effect.flatMap(
       HttpRouter.params,
-      ({ service = "" }) => offers.get(service) ?? missing("service", service, offers.keys()),
+      ({ service = "" }) => compiled.get(service) ?? missing("service", service, compiled.keys()),
     )
     const located = Effect.gen(function* () {
-      const [found, { procedure = "" }] = [yield* offer, yield* HttpRouter.params]
+      const [found, { procedure = "" }] = [yield* named, yield* HttpRouter.params]
       const endpoint = found.endpoints.get(procedure) ??
         (yield* missing("procedure", procedure, shownOf(found)))
       return [found, endpoint] as const
     })
     const called = Effect.flatMap(located, (target) => Effect.flatMap(posted, (one) => call(cluster, ...target, one)))
     const respond = (problem: ProblemDetails.ProblemDetails) => Effect.succeed(ProblemDetails.toResponse(problem))
-    yield* router.add("POST", `${Offer.root}/:service/:procedure`, Effect.catch(called, respond))
+    yield* router.add("POST", `${root}/:service/:procedure`, Effect.catch(called, respond))
     for (const method of ["GET", "PUT", "PATCH", "DELETE"] as const) {
-      yield* router.add(
-        method,
-        `${Offer.root}/:service/:procedure`,
-        Effect.catch(Effect.as(located, onlyPost), respond),
-      )
+      yield* router.add(method, `${root}/:service/:procedure`, Effect.catch(Effect.as(located, onlyPost), respond))
     }
-    yield* router.add(
-      "GET",
-      `${Offer.root}/:service/watch`,
-      withClient(Effect.catch(Effect.flatMap(offer, watch), respond)),
-    )
+    yield* router.add("GET", `${root}/:service/watch`, withClient(Effect.catch(Effect.flatMap(named, watch), respond)))
   }))
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -258,7 +246,7 @@ const isPlain = (name: string): boolean => /^\w[\w.-]*$/.test(name)
 
 const toDirect = ({ body, headers, status }: HttpServerResponse.HttpServerResponse): DirectResponse => {
   const text = body._tag === "Empty" ? "" : body._tag === "Uint8Array" ? body.text : undefined
-  if (text === undefined) throw new Error("the answer of a procedure is not a text")
+  invariant(text !== undefined, "the answer of a procedure is not a text")
   return { status, headers, text }
 }
 
@@ -268,18 +256,17 @@ export const directRoutes = (
   cluster: Cluster,
   accessOf: (guest: string | undefined) => Access,
 ): DirectRoutes => {
-  const routeTo = (offer: () => Offer.Offer, procedure: string): DirectRoute => ({ body, guest, headers }) => {
+  const routeTo = (compiled: () => HttpService, procedure: string): DirectRoute => ({ body, guest, headers }) => {
     const refusal = refusalOfHeaders("POST", headers) ?? refusalOfBody(body, headers)
     if (refusal !== undefined) return Effect.succeed(toDirect(refusal))
-    const endpoint = offer().endpoints.get(procedure)
-    if (endpoint === undefined) throw new Error(`${procedure} is declared, but has no endpoint`)
-    return Effect.map(call(cluster, offer(), endpoint, { headers, body, access: accessOf(guest) }), toDirect)
+    const endpoint = compiled().endpoints.get(procedure) ?? violated(`${procedure} is declared, but has no endpoint`)
+    return Effect.map(call(cluster, compiled(), endpoint, { headers, body, access: accessOf(guest) }), toDirect)
   }
   const routes = new Map<string, DirectRoute>()
   for (const service of services.filter(({ name }) => isPlain(name))) {
-    const offer = once(() => Offer.make(service))
+    const compiled = once(() => compileHttp(service))
     for (const name of service.rpcs.requests.keys().filter(isPlain)) {
-      routes.set(`${Offer.root}/${service.name}/${name}`, routeTo(offer, name))
+      routes.set(`${root}/${service.name}/${name}`, routeTo(compiled, name))
     }
   }
   return (method, target) => method === "POST" ? routes.get(target) : undefined

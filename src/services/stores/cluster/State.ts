@@ -1,5 +1,5 @@
 /**
- * The state of the service behind Effect Cluster.
+ * The state of the service behind Effect Cluster, with the rules for its locks and its runners.
  *
  * @module
  */
@@ -7,7 +7,7 @@ import { Schema } from "effect"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import { unchecked } from "../../../model/storable/Storable.ts"
 import * as Table from "../../../model/Table.ts"
-import type { ReplicatedService } from "../../../replicated/mod.ts"
+import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import { find } from "../rows.ts"
 import { Mail } from "./Mail.ts"
 
@@ -46,7 +46,7 @@ interface Asked {
 }
 
 /** The locks of those shards that are free, or that the holder has already. */
-export const acquired = (
+export const acquiredLocks = (
   locks: Locks,
   { call, holder, leaseMs, shards }: Asked & { readonly call: number; readonly leaseMs: number },
   nowMs: number,
@@ -65,14 +65,14 @@ export const takenOver = (locks: Locks, { holder, shard }: Lock): Lock | undefin
 }
 
 /** The holder's locks of these shards. A lock that has expired counts until another runner takes it. */
-export const held = (locks: Locks, { holder, shards }: Asked): ReadonlyArray<Lock> =>
+export const heldLocks = (locks: Locks, { holder, shards }: Asked): ReadonlyArray<Lock> =>
   shards.flatMap((shard) => find(locks, shard) ?? []).filter((lock) => isOf(lock, holder) && lock.expiresAtMs > 0)
 
 /** Releases locks, except those that a later call has acquired again. */
-export const release = (locks: Locks, asked: Asked, call: number): Locks =>
+export const releaseLocks = (locks: Locks, asked: Asked, call: number): Locks =>
   Table.setMany(
     locks,
-    held(locks, asked).filter((lock) => lock.call < call).map((lock) => ({ ...lock, call, expiresAtMs: 0 })),
+    heldLocks(locks, asked).filter((lock) => lock.call < call).map((lock) => ({ ...lock, call, expiresAtMs: 0 })),
   )
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -108,7 +108,7 @@ export const machineIdAfter = (runners: Runners, last: number): number => {
 const rememberedMs = 3_600_000
 
 /** Drops a runner whose time is up, or forgets one that has stayed silent. */
-export const expire = (runners: Runners, runner: Runner): Runners =>
+export const expireRunner = (runners: Runners, runner: Runner): Runners =>
   runner.isSilent
     ? Table.remove(runners, runner.address)
     : Table.set(runners, { ...runner, isSilent: true, expiresAtMs: runner.expiresAtMs + rememberedMs })
@@ -116,9 +116,6 @@ export const expire = (runners: Runners, runner: Runner): Runners =>
 /** Keeps a runner listed, if it is registered. */
 export const keepListed = (runners: Runners, address: string, expiresAtMs: number): Runners =>
   Table.modify(runners, address, ({ isSilent: _, ...runner }) => ({ ...runner, expiresAtMs }))
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The state of the service behind Effect Cluster.
 
 export const State = Schema.Struct({ runners: Runners, lastMachineId: Schema.Natural, locks: Locks, mail: Mail })
 export type State = typeof State.Type

@@ -7,17 +7,15 @@ import { Iterable, Option, Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
-import { ReadOnly } from "../../../replicated/mod.ts"
-import { keyOf, Millis, sweep, sweptRows, without } from "../rows.ts"
+import { ReadOnly } from "../../../replicated/ReplicatedService.ts"
+import { maxRowsPerCall } from "../../limits.ts"
+import { Purged } from "../admin.ts"
+import { keyOf, Millis, sweep, without } from "../rows.ts"
 import type { Message } from "./Mail.ts"
 import { discard, endedBefore, repliesOf } from "./messages.ts"
 import type { Handlers, State } from "./State.ts"
 
 const entityType = Schema.String
-
-/** How many requests one call has deleted. Call again while `hasMore` is true. */
-export const Purged = Schema.Struct({ purged: Schema.Natural, hasMore: Schema.Boolean })
-export type Purged = typeof Purged.Type
 
 export const Procedures = RpcGroup.make(
   /** Up to 1,000 entity types that have requests. For more, pass the last one as `after`. */
@@ -37,7 +35,7 @@ export const Procedures = RpcGroup.make(
 /** Deletes a portion of rows. The replies of a long stream take several calls, and its request goes with the last one. */
 const purge = (state: State, requests: Iterable<Message>): readonly [State, Purged] => {
   let { mail } = state
-  let [room, purged] = [sweptRows, 0]
+  let [room, purged] = [maxRowsPerCall, 0]
   for (const request of requests) {
     const replies = Array.from(Iterable.take(repliesOf(mail, request, "all"), room + 1))
     if (replies.length >= room) {

@@ -1,11 +1,12 @@
 /**
- * The handlers behind `MessageStorage`.
+ * The messages of Effect Cluster: how they are saved, claimed and deleted, and the handlers behind `MessageStorage`.
  *
  * @module
  */
 import { Iterable, Option } from "effect"
 import * as Table from "../../../model/Table.ts"
-import { find, keyOf, sweep, sweptRows, without } from "../rows.ts"
+import { maxPageLength, maxRowsPerCall } from "../../limits.ts"
+import { find, keyOf, sweep, without } from "../rows.ts"
 import { type Address, type Envelope, exitSequence, isPending, type Mail, type Message, type Reply } from "./Mail.ts"
 import { AlreadyAnswered, type Delivery, type OfMessages, RequestIdTaken, ShardLost } from "./procedures.ts"
 import { type Handlers, isFenced, type State } from "./State.ts"
@@ -25,7 +26,11 @@ export const requestsOf = (mail: Mail, requestIds: ReadonlyArray<string>): Reado
   requestIds.flatMap((requestId) => requestOf(mail, requestId) ?? [])
 
 /** Those of these requests for which a runner has work to do, in order. */
-export const mailingPending = (mail: Mail, requestIds: ReadonlyArray<string>, nowMs: number): ReadonlyArray<Message> =>
+export const pendingRequestsOf = (
+  mail: Mail,
+  requestIds: ReadonlyArray<string>,
+  nowMs: number,
+): ReadonlyArray<Message> =>
   requestsOf(mail, requestIds).filter((request) => isPending(request) && request.deliverAtMs <= nowMs)
     .sort((a, b) => a.order - b.order)
 
@@ -84,18 +89,18 @@ const dropAcknowledgement = (mail: Mail, requestId: string): Mail => ({
 
 /**
  * Deletes the replies of a request, so that it runs again. With an expected reply, this happens only if that one is the
- * latest, and an interrupt that came after it still counts. If it has `most` replies or more, only the first ones go.
+ * latest, and an interrupt that came after it still counts. If it has `maxReplies` replies or more, only the first ones go.
  */
 export const reopen = (
   mail: Mail,
   { expected, requestId }: { readonly requestId: string; readonly expected: string | null },
-  most: number,
+  maxReplies: number,
 ): readonly [Mail, hasMore: boolean] => {
   const request = requestOf(mail, requestId)
   if (request === undefined || (expected !== null && lastReplyOf(mail, request)?.id !== expected)) return [mail, false]
-  const replies = Array.from(Iterable.take(repliesOf(mail, request, "all"), most))
+  const replies = Array.from(Iterable.take(repliesOf(mail, request, "all"), maxReplies))
   // The latest reply stays, so that the next call finds the expected one.
-  if (replies.length === most) return [{ ...mail, replies: without(mail.replies, replies.slice(0, -1)) }, true]
+  if (replies.length === maxReplies) return [{ ...mail, replies: without(mail.replies, replies.slice(0, -1)) }, true]
   const others = steering(mail, requestId)
   const kept = [request, ...others.filter(({ kind }) => expected !== null && kind._tag === "Interrupt")]
   const messages = Table.setMany(without(mail.messages, others), kept.map((message) => ({ ...message, ...unread })))
@@ -193,10 +198,7 @@ export const claimedIn = (
   )
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Cuts rows into pages, so that no answer is long and no call holds up a node.
-
-/** The length after which a page takes no further rows, in UTF-16 units. */
-const pageLength = 2 ** 20
+// The handlers.
 
 /** The first rows that fit on a page, and at least one. `last` is the last of them if more rows follow. */
 const pageOf = <Row>(
@@ -206,15 +208,12 @@ const pageOf = <Row>(
   const rows: Array<Row> = []
   let length = 0
   for (const row of all) {
-    if (rows.length === sweptRows || length >= pageLength) return { rows, last: rows.at(-1) }
+    if (rows.length === maxRowsPerCall || length >= maxPageLength) return { rows, last: rows.at(-1) }
     rows.push(row)
     length += lengthOf(row)
   }
   return { rows, last: undefined }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The handlers behind `MessageStorage`.
 
 export const deliveryOf = (mail: Mail, message: Message): Omit<Delivery, "order"> => ({
   json: message.json,
@@ -239,8 +238,8 @@ export const isOpenTo = (
 export const ofMessages: Handlers<typeof OfMessages> = {
   *Post(state, envelope) {
     const { json, kind, requestId } = envelope
-    const namesake = kind._tag === "Request" ? requestOf(state.mail, requestId) : undefined
-    if (namesake !== undefined && namesake.json !== json) return yield* new RequestIdTaken({ requestId })
+    const withSameId = kind._tag === "Request" ? requestOf(state.mail, requestId) : undefined
+    if (withSameId !== undefined && withSameId.json !== json) return yield* new RequestIdTaken({ requestId })
     const original = originalOf(state.mail, envelope)
     if (original === undefined) return [{ ...state, mail: save(state.mail, envelope) }, null]
     return [state, { originalId: original.requestId, lastReply: deliveryOf(state.mail, original).lastReply }]
@@ -259,7 +258,7 @@ export const ofMessages: Handlers<typeof OfMessages> = {
     return [{ ...state, mail }, undefined]
   },
   *Rewind(state, asked) {
-    const [mail, hasMore] = reopen(state.mail, asked, sweptRows)
+    const [mail, hasMore] = reopen(state.mail, asked, maxRowsPerCall)
     return [{ ...state, mail }, { hasMore }]
   },
   *Deliver(state, asked, { dateMs = asked.nowMs }) {
@@ -275,7 +274,7 @@ export const ofMessages: Handlers<typeof OfMessages> = {
   },
   *Unclaim(state, { entities, shards }) {
     const claimed = sweep(claimedIn(state.mail, shards, entities))
-    return [{ ...state, mail: unclaim(state.mail, claimed) }, { hasMore: claimed.length === sweptRows }]
+    return [{ ...state, mail: unclaim(state.mail, claimed) }, { hasMore: claimed.length === maxRowsPerCall }]
   },
   *UnclaimRequests(state, { requestIds }) {
     return [{ ...state, mail: unclaim(state.mail, requestsOf(state.mail, requestIds)) }, undefined]
@@ -284,7 +283,9 @@ export const ofMessages: Handlers<typeof OfMessages> = {
     return [state, Option.getOrUndefined(Table.getBy(state.mail.messages, "primaryKey", primaryKey))?.requestId ?? null]
   },
   *ReadPending(state, { after, nowMs, requestIds }) {
-    const pending = mailingPending(state.mail, requestIds, nowMs).filter(({ order }) => after === null || order > after)
+    const pending = pendingRequestsOf(state.mail, requestIds, nowMs).filter(({ order }) =>
+      after === null || order > after
+    )
     const { last, rows } = deliveriesOf(state.mail, pending)
     return [state, { rows, next: last?.order ?? null }]
   },

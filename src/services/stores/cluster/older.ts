@@ -8,7 +8,7 @@ import { Iterable, Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
-import { ReadOnly } from "../../../replicated/mod.ts"
+import { ReadOnly } from "../../../replicated/ReplicatedService.ts"
 import { fitting, keyOf, Millis, sweep } from "../rows.ts"
 import { Address, Entity, keyOfAddress, type Message } from "./Mail.ts"
 import {
@@ -19,8 +19,8 @@ import {
   dueAt,
   endedBefore,
   isOpenTo,
-  mailingPending,
   ofMessages,
+  pendingRequestsOf,
   readyFor,
   reopen,
   repliesOf,
@@ -83,7 +83,7 @@ export const handlers: Handlers<typeof Procedures> = {
     return [{ ...state, mail: discard(state.mail, requests) }, requests.length]
   },
   *Pending(state, { nowMs, requestIds }) {
-    return [state, mailingPending(state.mail, requestIds, nowMs).map((request) => deliveryOf(state.mail, request))]
+    return [state, pendingRequestsOf(state.mail, requestIds, nowMs).map((request) => deliveryOf(state.mail, request))]
   },
   *Requests(state, { entityId, entityType, tag }) {
     const requests = Table.range(state.mail.messages, { index: "entity", equals: keyOf(entityType, entityId, tag) })

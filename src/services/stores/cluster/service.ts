@@ -7,45 +7,44 @@
 import { Clock, Effect, Iterable, Metric, Record, Struct } from "effect"
 import * as Table from "../../../model/Table.ts"
 import { NonTransactional } from "../../../replicated/machine/annotations.ts"
-import { ReplicatedService } from "../../../replicated/mod.ts"
-import { find, foreverMs, fromReserve, letIn, sweep, whileReserveIsAmple, without } from "../rows.ts"
+import * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
+import { foreverMs } from "../../limits.ts"
+import { find, fromReserve, letIn, sweep, whileReserveIsAmple, without } from "../rows.ts"
 import * as Admin from "./admin.ts"
 import { noMail } from "./Mail.ts"
 import { claimedIn, ofMessages, unclaim } from "./messages.ts"
 import * as Older from "./older.ts"
 import { OfMessages, OfRunners } from "./procedures.ts"
 import {
-  acquired,
-  expire,
+  acquiredLocks,
+  expireRunner,
   type Handlers,
-  held,
+  heldLocks,
   type Holder,
   isFenced,
   keepListed,
   type Lock,
   Locks,
   machineIdAfter,
-  release,
+  releaseLocks,
   Runners,
   State,
   takenOver,
 } from "./State.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The handlers behind `RunnerStorage`.
 
 const lostLocks = Metric.counter("synod_shard_lost_locks_total", {
   description: "Locks of shards that were taken from a silent runner.",
   incremental: true,
 })
 
-function* reportLosses(lost: ReadonlyArray<Lock>, heir: Holder) {
+function* reportLosses(lost: ReadonlyArray<Lock>, successor: Holder) {
   yield* Metric.update(lostLocks, lost.length)
   for (const [address, { length }] of Map.groupBy(lost, ({ holder }) => holder.address)) {
-    yield* Effect.logWarning(`runner ${address} fell silent, and lost ${length} of its shards to ${heir.address}`)
+    yield* Effect.logWarning(`runner ${address} fell silent, and lost ${length} of its shards to ${successor.address}`)
   }
 }
 
+/** The handlers behind `RunnerStorage`. */
 const ofRunners: Handlers<typeof OfRunners> = {
   *Register(state, { listedMs, ...runner }) {
     const machineId = find(state.runners, runner.address)?.machineId ??
@@ -73,7 +72,7 @@ const ofRunners: Handlers<typeof OfRunners> = {
   },
   *Acquire(state, asked, { dateMs }) {
     const nowMs = yield* Clock.currentTimeMillis
-    const granted = acquired(state.locks, asked, nowMs)
+    const granted = acquiredLocks(state.locks, asked, nowMs)
     const locks = Table.setMany(state.locks, granted)
     yield* reportLosses(granted.flatMap((lock) => takenOver(state.locks, lock) ?? []), asked.holder)
     // The former holder will not handle the messages that it has read. The new one frees those beyond the first portion.
@@ -88,19 +87,16 @@ const ofRunners: Handlers<typeof OfRunners> = {
   },
   *Refresh(state, asked) {
     const nowMs = yield* Clock.currentTimeMillis
-    const kept = held(state.locks, asked)
+    const kept = heldLocks(state.locks, asked)
     const locks = Table.setMany(state.locks, kept.map((lock) => ({ ...lock, expiresAtMs: nowMs + asked.leaseMs })))
     const runners = keepListed(state.runners, asked.holder.address, nowMs + asked.listedMs)
     return [{ ...state, locks, runners }, kept.map(({ shard }) => shard)]
   },
   *Release(state, { call, holder, shard }) {
     const shards = shard === null ? Array.from(state.locks, ({ shard }) => shard) : [shard]
-    return [{ ...state, locks: release(state.locks, { holder, shards }, call) }, undefined]
+    return [{ ...state, locks: releaseLocks(state.locks, { holder, shards }, call) }, undefined]
   },
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The runners, locks and messages of Effect Cluster.
 
 const handlers = { ...ofRunners, ...ofMessages, ...Admin.handlers, ...Older.handlers }
 
@@ -112,7 +108,7 @@ export const Shards = ReplicatedService.make("EffectShards", {
   handlers,
   onDue: {
     *runners(state, runner) {
-      return [{ ...state, runners: expire(state.runners, runner) }]
+      return [{ ...state, runners: expireRunner(state.runners, runner) }]
     },
   },
   deadlines: {

@@ -6,7 +6,7 @@
 import { Clock, Effect, Option, Schema } from "effect"
 import { unchecked } from "../../../model/storable/Storable.ts"
 import * as Table from "../../../model/Table.ts"
-import type { ReplicatedService } from "../../../replicated/mod.ts"
+import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import { keyOf } from "../rows.ts"
 import type { JobState } from "./operators.ts"
 
@@ -71,7 +71,7 @@ export const readyIn = (elements: Elements, queue: string): Iterable<Element> =>
   Table.range(elements, { index: "queue", prefix: [queue, "ready"] })
 
 /** The element that became ready last. */
-export const lastReadyIn = (elements: Elements, queue: string): Element | undefined =>
+const lastReadyIn = (elements: Elements, queue: string): Element | undefined =>
   Option.getOrUndefined(Table.first(elements, { index: "queue", prefix: [queue, "ready"], reverse: true }))
 
 /** The element for which a ticket counts. */

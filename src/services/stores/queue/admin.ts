@@ -1,5 +1,5 @@
 /**
- * The procedures with which operators see and mend the jobs of queues.
+ * The procedures and gauges with which operators see and mend the jobs of queues.
  *
  * @module
  */
@@ -7,8 +7,11 @@ import { Iterable, Option, Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
-import { ReadOnly, type ReplicatedService } from "../../../replicated/mod.ts"
-import { Embedded, find, keyOf, Millis, pageOfNames, secondsOf, sweptRows, without } from "../rows.ts"
+import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
+import { ReadOnly } from "../../../replicated/ReplicatedService.ts"
+import { maxReasonLength, maxRowsPerCall } from "../../limits.ts"
+import { ageGauge, count, type Counter, countGauge, countRpc, latestMsOf, PageSize, purgeRpc } from "../admin.ts"
+import { Embedded, find, keyOf, without } from "../rows.ts"
 import {
   dateMsOf,
   type Element,
@@ -22,11 +25,7 @@ import {
   stateOf,
   store,
 } from "./Element.ts"
-import { JobNotFound, JobState, type Tally, WrongJobState } from "./operators.ts"
-import { reasonLength } from "./procedures.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Counts jobs by queue and state, for operators and for metrics. Each count costs O(log n).
+import { Job, JobNotFound, JobState, Tally, WrongJobState } from "./operators.ts"
 
 /** The queues that have jobs, after a given one. */
 const queuesOf = ({ elements }: State, after?: string): Iterable<string> =>
@@ -50,43 +49,22 @@ const tallyOf = (
   return { queue, state, count: Table.count(elements, range), ageMs: oldest ? dateMs - sinceMsOf(oldest) : null }
 }
 
-/** One series for each queue and each of these states. */
-const gaugeOf = (
-  description: string,
-  states: ReadonlyArray<JobState>,
-  measure: (tally: Tally) => number,
-): ReplicatedService.Gauge<State> => ({
-  description,
-  read: (all, { dateMs }) =>
-    Iterable.flatMap(
-      queuesOf(all),
-      (queue) => states.map((state) => [{ queue, state }, measure(tallyOf(all, queue, state, dateMs))]),
-    ),
-})
-
-export const gauges: ReplicatedService.Gauges<State> = {
-  synod_queue_jobs: gaugeOf("jobs of a queue in a state", JobState.literals, ({ count }) => count),
-  synod_queue_oldest_seconds: gaugeOf(
-    "how long the oldest job has waited for a worker, or 0",
-    ["ready"],
-    ({ ageMs }) => secondsOf(ageMs),
-  ),
+const counter: Counter<State, JobState, Tally> = {
+  label: "queue",
+  clock: "dateMs",
+  statuses: JobState.literals,
+  namesOf: queuesOf,
+  tallyOf,
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The procedures with which operators see and mend the jobs of queues.
+export const gauges: ReplicatedService.Gauges<State> = {
+  synod_queue_jobs: countGauge(counter, "jobs of a queue in a state"),
+  synod_queue_oldest_seconds: ageGauge(counter, "how long the oldest job has waited for a worker, or 0", ["ready"]),
+}
 
 const name = { queue: Schema.String, id: Schema.String }
 
-const Job = Schema.Struct({
-  ...name,
-  state: JobState,
-  ageMs: Schema.NullOr(Schema.Finite),
-  attempts: Schema.Natural,
-  lastError: Schema.NullOr(Schema.String),
-})
-
-const jobOf = (element: Element, now: Now): typeof Job.Type => ({
+const jobOf = (element: Element, now: Now): Job => ({
   queue: element.queue,
   id: element.id,
   state: stateOf(element),
@@ -95,34 +73,14 @@ const jobOf = (element: Element, now: Now): typeof Job.Type => ({
   lastError: element.lastError ?? null,
 })
 
-const AdminTally = Schema.Struct({
-  queue: Schema.String,
-  state: JobState,
-  count: Schema.Natural,
-  ageMs: Schema.NullOr(Schema.Finite),
-})
-
+const filter = { queue: Schema.optionalKey(Schema.String), state: Schema.optionalKey(JobState) }
 const failsByState = { payload: name, error: Schema.Union([JobNotFound, WrongJobState]) }
 
 export const Procedures = RpcGroup.make(
-  /** Counts what `Purge` would delete, or all jobs. */
-  Rpc.make("Count", {
-    payload: {
-      queue: Schema.optionalKey(Schema.String),
-      state: Schema.optionalKey(JobState),
-      olderThanMs: Schema.optionalKey(Millis),
-      after: Schema.optionalKey(Schema.String),
-    },
-    success: Schema.Struct({ tallies: Schema.Array(AdminTally), next: Schema.NullOr(Schema.String) }),
-  }).annotate(ReadOnly, true),
+  countRpc(filter, Tally),
   /** A page of jobs. Those of one queue and state come oldest first. Pass `next` as `after`, with the same filter. */
   Rpc.make("List", {
-    payload: {
-      queue: Schema.optionalKey(Schema.String),
-      state: Schema.optionalKey(JobState),
-      after: Schema.optionalKey(Table.Cursor),
-      limit: Schema.optionalKey(Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: sweptRows }))),
-    },
+    payload: { ...filter, after: Schema.optionalKey(Table.Cursor), limit: PageSize },
     success: Schema.Struct({ jobs: Schema.Array(Job), next: Schema.NullOr(Table.Cursor) }),
   }).annotate(ReadOnly, true),
   /** A job with the JSON of its value, which a completed job no longer has. */
@@ -135,11 +93,7 @@ export const Procedures = RpcGroup.make(
   Rpc.make("Retry", failsByState),
   /** Makes a job fail. A worker that runs it is not interrupted, but its outcome no longer counts. */
   Rpc.make("Cancel", failsByState),
-  /** Deletes a portion of the jobs in a state. Call it again while `hasMore` is true. */
-  Rpc.make("Purge", {
-    payload: { queue: Schema.optionalKey(Schema.String), state: JobState, olderThanMs: Schema.optionalKey(Millis) },
-    success: Schema.Struct({ purged: Schema.Natural, hasMore: Schema.Boolean }),
-  }),
+  purgeRpc({ queue: filter.queue, state: JobState }),
 )
 
 interface Selection {
@@ -172,13 +126,8 @@ function* named({ elements }: State, { id, queue }: { readonly queue: string; re
 }
 
 export const handlers: ReplicatedService.Handlers<RpcGroup.Rpcs<typeof Procedures>, State, string> = {
-  *Count(state, { after, olderThanMs, queue, state: wanted }, call) {
-    const dateMs = dateMsOf(yield* nowOf(call))
-    const latestMs = olderThanMs === undefined ? undefined : dateMs - olderThanMs
-    const { names, next } = pageOfNames(queue === undefined ? queuesOf(state, after) : [queue])
-    const states = wanted === undefined ? JobState.literals : [wanted]
-    const tallies = names.flatMap((name) => states.map((one) => tallyOf(state, name, one, dateMs, latestMs)))
-    return [state, { tallies: tallies.filter(({ count }) => count > 0), next }]
+  *Count(state, asked, call) {
+    return [state, count(counter, state, asked.queue, asked, dateMsOf(yield* nowOf(call)))]
   },
   *List(state, { after, limit = 100, queue, state: wanted }, call) {
     const now = yield* nowOf(call)
@@ -206,11 +155,11 @@ export const handlers: ReplicatedService.Handlers<RpcGroup.Rpcs<typeof Procedure
     if (was === "failed") return [state, undefined]
     if (was === "completed") return yield* new WrongJobState({ ...name, state: was })
     const lastError = element.lastError === undefined ? "cancelled" : `cancelled after ${element.lastError}`
-    return store(state, giveUp({ ...element, lastError: lastError.slice(0, reasonLength) }, yield* nowOf(call)))
+    return store(state, giveUp({ ...element, lastError: lastError.slice(0, maxReasonLength) }, yield* nowOf(call)))
   },
   *Purge(state, { olderThanMs, queue, state: wanted }, call) {
-    const latestMs = olderThanMs === undefined ? undefined : dateMsOf(yield* nowOf(call)) - olderThanMs
-    const { next, rows } = pageOf(state, { queue, state: wanted, latestMs }, sweptRows)
+    const latestMs = latestMsOf(olderThanMs, dateMsOf(yield* nowOf(call)))
+    const { next, rows } = pageOf(state, { queue, state: wanted, latestMs }, maxRowsPerCall)
     return [{ ...state, elements: without(state.elements, rows) }, {
       purged: rows.length,
       hasMore: Option.isSome(next),

@@ -48,22 +48,26 @@ export interface Named {
 }
 
 /** A job without its value. */
-export interface Job extends Named {
-  readonly state: JobState
+export const Job = Schema.Struct({
+  queue: Schema.String,
+  id: Schema.String,
+  state: JobState,
   /** The time since it ended, or else since it became ready: negative while it is delayed, and `null` if not known. */
-  readonly ageMs: number | null
-  readonly attempts: number
-  readonly lastError: string | null
-}
+  ageMs: Schema.NullOr(Schema.Finite),
+  attempts: Schema.Natural,
+  lastError: Schema.NullOr(Schema.String),
+})
+export type Job = typeof Job.Type
 
 /** The jobs of a queue in one state. */
-export interface Tally {
-  readonly queue: string
-  readonly state: JobState
-  readonly count: number
+export const Tally = Schema.Struct({
+  queue: Schema.String,
+  state: JobState,
+  count: Schema.Natural,
   /** The age of the oldest; `null` if none is known. */
-  readonly ageMs: number | null
-}
+  ageMs: Schema.NullOr(Schema.Finite),
+})
+export type Tally = typeof Tally.Type
 
 /** Selects jobs. */
 export interface Filter {

@@ -7,6 +7,7 @@ import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { NonTransactional } from "../../../replicated/machine/annotations.ts"
+import { maxReasonLength } from "../../limits.ts"
 import { Embedded, Millis } from "../rows.ts"
 
 /** A node is full, so the reason of a failure is not kept. `Settle` ends the attempt without one. */
@@ -18,9 +19,6 @@ export const isDurable = (name: string): boolean => name.startsWith("DurableQueu
 /** Names a job in a log. */
 export const nameOf = (queue: string, id: string): string =>
   `job ${JSON.stringify(id)} of queue ${JSON.stringify(queue)}`
-
-/** The longest reason of a failure, in UTF-16 units. */
-export const reasonLength = 2048
 
 const Failed = Schema.TaggedStruct("Failed", {})
 const Retry = Schema.TaggedStruct("Retry", { delayMs: Millis })
@@ -56,7 +54,7 @@ export const Procedures = RpcGroup.make(
   Rpc.make("Renew", { payload: { tickets: Schema.Array(ticket), leaseMs: Millis } }),
   Rpc.make("Settle", { payload: { ticket, outcome: Outcome } }),
   Rpc.make("Fail", {
-    payload: { ticket, outcome: Failure, reason: Schema.String.check(Schema.isMaxLength(reasonLength)) },
+    payload: { ticket, outcome: Failure, reason: Schema.String.check(Schema.isMaxLength(maxReasonLength)) },
     error: NoRoom,
   }),
   Rpc.make("Sweep", {

@@ -9,11 +9,11 @@ import { Clock, Effect, Metric, Schema } from "effect"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
 import { NonTransactional } from "../../../replicated/machine/annotations.ts"
-import { ReplicatedService } from "../../../replicated/mod.ts"
+import * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import { freshId } from "../../Leases.ts"
+import { maxGivenUp } from "../../limits.ts"
 import { find, fromReserve, keyOf, letIn, sweep, without } from "../rows.ts"
 import * as Admin from "./admin.ts"
-import { gauges } from "./admin.ts"
 import {
   complete,
   dateMsOf,
@@ -33,9 +33,6 @@ import {
 } from "./Element.ts"
 import { isDurable, nameOf, NoRoom, type Outcome, Procedures } from "./procedures.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The handlers for producers and workers.
-
 type Rpcs = RpcGroup.Rpcs<typeof Procedures>
 type Handler<Tag extends string> = ReplicatedService.Handler<State, Extract<Rpcs, { readonly _tag: Tag }>, string>
 
@@ -44,9 +41,6 @@ const counter = (name: string, description: string) => (queue: string) =>
 
 const countFailure = counter("synod_queue_failures_total", "Attempts at a job that failed.")
 const countLostLease = counter("synod_queue_lost_leases_total", "Jobs that were taken from a silent worker.")
-
-/** The most elements without attempts that one call gives up. */
-const maxGivenUp = 100
 
 function* add(...[state, { delayMs, replacesEnded, ...offered }, call]: Parameters<Handler<"Add">>) {
   const known = find(state.elements, keyOf(offered.queue, offered.id))
@@ -136,9 +130,6 @@ const handlers: ReplicatedService.Handlers<Rpcs, State, string> = {
   },
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Queues as a replicated service.
-
 /** The service behind `PersistedQueueStore`. */
 export const Queues = ReplicatedService.make("EffectQueues", {
   rpcs: Procedures.merge(Admin.Procedures).annotateRpcs(NonTransactional, true),
@@ -165,7 +156,7 @@ export const Queues = ReplicatedService.make("EffectQueues", {
       return [state, filled]
     },
   },
-  gauges,
+  gauges: Admin.gauges,
   whenFull: {
     // The job of an execution is work that is under way.
     Add: (asked, full) => isDurable(asked.queue) ? fromReserve(asked, full) : ReplicatedService.unavailable,

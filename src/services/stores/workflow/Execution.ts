@@ -6,7 +6,8 @@
 import { Schema, Struct } from "effect"
 import { unchecked } from "../../../model/storable/Storable.ts"
 import * as Table from "../../../model/Table.ts"
-import { foreverMs, keyOf } from "../rows.ts"
+import { foreverMs } from "../../limits.ts"
+import { keyOf } from "../rows.ts"
 import type { Status } from "./operators.ts"
 
 /** Whether somebody has interrupted an execution. An unsafe interruption also stops the activities that are running. */

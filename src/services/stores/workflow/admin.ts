@@ -1,21 +1,22 @@
 /**
- * The procedures with which operators see and mend executions.
+ * The procedures and gauges with which operators see and mend executions.
  *
  * @module
  */
 import { Clock, Effect, Iterable, Option, Schema, Struct } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
+import { violated } from "../../../internal/invariant.ts"
 import * as Table from "../../../model/Table.ts"
-import { ReadOnly, type ReplicatedService } from "../../../replicated/mod.ts"
-import { Embedded, find, keyOf, Millis, pageOfNames, secondsOf, sweptRows, without } from "../rows.ts"
+import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
+import { ReadOnly } from "../../../replicated/ReplicatedService.ts"
+import { maxPurgedExecutions, maxRowsPerCall } from "../../limits.ts"
+import { ageGauge, count, type Counter, countGauge, countRpc, latestMsOf, PageSize, purgeRpc } from "../admin.ts"
+import { Embedded, find, keyOf, without } from "../rows.ts"
 import { ageMsOf, type Execution, keyOfStep, type State, statusOf, withoutSetbacks } from "./Execution.ts"
-import { ExecutionNotFound, Status, type Tally, WrongExecutionState } from "./operators.ts"
+import { ExecutionNotFound, Status, Summary, Tally, WrongExecutionState } from "./operators.ts"
 import { Page } from "./procedures.ts"
 import { abort, andThen, answering, clear, type Moved, pageOf, resume, startOver, store } from "./transitions.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Counts executions by workflow and state, for operators and for metrics. Each count costs O(log n).
 
 /** The workflows that have executions, after a given one. */
 const workflowsOf = ({ executions }: State, after?: string): Iterable<string> =>
@@ -34,84 +35,38 @@ const inState = (workflow: string, state: Status, latestMs?: number) =>
     lte: latestMs === undefined ? undefined : [state, workflow, latestMs] as const,
   }) as const
 
-const tallyOf = (
-  { executions }: State,
-  workflow: string,
-  state: Status,
-  nowMs: number,
-  latestMs?: number,
-): Tally => {
+const tallyOf = ({ executions }: State, workflow: string, state: Status, nowMs: number, latestMs?: number): Tally => {
   const range = inState(workflow, state, latestMs)
   const oldest = Option.getOrUndefined(Table.first(executions, range))
   return { workflow, state, count: Table.count(executions, range), ageMs: oldest ? ageMsOf(oldest, nowMs) : null }
 }
 
-/** One series for each workflow and each of these states. */
-const gaugeOf = (
-  description: string,
-  states: ReadonlyArray<Status>,
-  measure: (tally: Tally) => number,
-): ReplicatedService.Gauge<State> => ({
-  description,
-  read: (all, { nowMs }) =>
-    Iterable.flatMap(
-      workflowsOf(all),
-      (workflow) => states.map((state) => [{ workflow, state }, measure(tallyOf(all, workflow, state, nowMs))]),
-    ),
-})
-
-export const gauges: ReplicatedService.Gauges<State> = {
-  synod_workflow_executions: gaugeOf("executions of a workflow in a state", Status.literals, ({ count }) => count),
-  synod_workflow_oldest_seconds: gaugeOf(
-    "how long the oldest execution has waited for a runner, or 0",
-    ["ready", "retrying"],
-    ({ ageMs }) => secondsOf(ageMs),
-  ),
+const counter: Counter<State, Status, Tally> = {
+  label: "workflow",
+  clock: "nowMs",
+  statuses: Status.literals,
+  namesOf: workflowsOf,
+  tallyOf,
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The procedures with which operators see and mend executions.
+export const gauges: ReplicatedService.Gauges<State> = {
+  synod_workflow_executions: countGauge(counter, "executions of a workflow in a state"),
+  synod_workflow_oldest_seconds: ageGauge(counter, "how long the oldest execution has waited for a runner, or 0", [
+    "ready",
+    "retrying",
+  ]),
+}
 
 const named = { workflow: Schema.String, id: Schema.String }
 
-const Summary = Schema.Struct({
-  ...named,
-  state: Status,
-  ageMs: Schema.NullOr(Schema.Number),
-  isInterrupted: Schema.Boolean,
-  setbacks: Schema.Natural,
-  lastError: Schema.NullOr(Schema.String),
-})
-
-const AdminTally = Schema.Struct({
-  workflow: Schema.String,
-  state: Status,
-  count: Schema.Natural,
-  ageMs: Schema.NullOr(Schema.Number),
-})
-
-const filter = { workflow: Schema.optionalKey(Schema.String) }
+const filter = { workflow: Schema.optionalKey(Schema.String), state: Schema.optionalKey(Status) }
 const refusal = Schema.Union([ExecutionNotFound, WrongExecutionState])
 
 export const Procedures = RpcGroup.make(
-  // Counts what `Purge` would delete, or all executions.
-  Rpc.make("Count", {
-    payload: {
-      ...filter,
-      state: Schema.optionalKey(Status),
-      olderThanMs: Schema.optionalKey(Millis),
-      after: Schema.optionalKey(Schema.String),
-    },
-    success: Schema.Struct({ tallies: Schema.Array(AdminTally), next: Schema.NullOr(Schema.String) }),
-  }).annotate(ReadOnly, true),
+  countRpc(filter, Tally),
   // Within a state and a workflow, the oldest come first.
   Rpc.make("List", {
-    payload: {
-      ...filter,
-      state: Schema.optionalKey(Status),
-      limit: Schema.optionalKey(Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: sweptRows }))),
-      after: Schema.optionalKey(Table.Cursor),
-    },
+    payload: { ...filter, limit: PageSize, after: Schema.optionalKey(Table.Cursor) },
     success: Schema.Struct({ executions: Schema.Array(Summary), next: Schema.NullOr(Table.Cursor) }),
   }).annotate(ReadOnly, true),
   Rpc.make("Show", {
@@ -130,11 +85,8 @@ export const Procedures = RpcGroup.make(
   Rpc.make("Retry", { payload: named, error: refusal }),
   // With `force`, it ends at once, without a runner and so without its compensations.
   Rpc.make("Cancel", { payload: { ...named, force: Schema.optionalKey(Schema.Boolean) }, error: refusal }),
-  // Deletes a portion of the executions in a state. Those that have not ended are cancelled by force first.
-  Rpc.make("Purge", {
-    payload: { ...filter, state: Status, olderThanMs: Schema.optionalKey(Millis) },
-    success: Schema.Struct({ purged: Schema.Natural, hasMore: Schema.Boolean }),
-  }),
+  // Executions that have not ended are cancelled by force first.
+  purgeRpc({ workflow: filter.workflow, state: Status }),
   // Deletes the deferreds that were completed for executions which have not started, among a portion of all steps.
   Rpc.make("PurgeUnstarted", {
     payload: { after: Schema.optionalKey(Table.Cursor) },
@@ -142,7 +94,7 @@ export const Procedures = RpcGroup.make(
   }),
 )
 
-const summariesOf = (execution: Execution, nowMs: number): ReadonlyArray<typeof Summary.Type> => {
+const summariesOf = (execution: Execution, nowMs: number): ReadonlyArray<Summary> => {
   const { id, interruption, problem: lastError = null, setbacks = 0, workflow } = execution
   const [state, ageMs] = [statusOf(execution), ageMsOf(execution, nowMs)]
   return state ? [{ workflow, id, state, ageMs, isInterrupted: interruption !== "none", setbacks, lastError }] : []
@@ -158,25 +110,17 @@ const lookUp = Effect.fnUntraced(
   },
 )
 
-/** Each may take a portion of steps with it. */
-const purgedAtOnce = 100
-
 /** A parent would start a child again whose result is gone. So a child that is cancelled here keeps that result. */
 const purge = (state: State, key: string, nowMs: number): Moved => {
-  const execution = Option.getOrThrow(Table.get(state.executions, key))
+  const execution = find(state.executions, key) ?? violated("an execution is gone before it was purged")
   if (execution.stage._tag === "Ended") return clear(state, execution, false, nowMs)
   const aborted = abort(state, execution, "an operator has purged it", nowMs)
   return execution.parents.length > 0 ? aborted : andThen(aborted, (next) => purge(next, key, nowMs))
 }
 
 export const handlers: ReplicatedService.Handlers<RpcGroup.Rpcs<typeof Procedures>, State, string> = {
-  *Count(state, { after, olderThanMs, state: wanted, workflow }) {
-    const nowMs = yield* Clock.currentTimeMillis
-    const latestMs = olderThanMs === undefined ? undefined : nowMs - olderThanMs
-    const { names, next } = pageOfNames(workflow === undefined ? workflowsOf(state, after) : [workflow])
-    const states = wanted === undefined ? Status.literals : [wanted]
-    const tallies = names.flatMap((name) => states.map((status) => tallyOf(state, name, status, nowMs, latestMs)))
-    return [state, { tallies: tallies.filter(({ count }) => count > 0), next }]
+  *Count(state, asked) {
+    return [state, count(counter, state, asked.workflow, asked, yield* Clock.currentTimeMillis)]
   },
   *List(state, { after, limit = 100, state: status, workflow }) {
     const nowMs = yield* Clock.currentTimeMillis
@@ -223,17 +167,17 @@ export const handlers: ReplicatedService.Handlers<RpcGroup.Rpcs<typeof Procedure
   },
   *Purge(state, { olderThanMs, state: status, workflow }) {
     const nowMs = yield* Clock.currentTimeMillis
-    const latestMs = olderThanMs === undefined ? undefined : nowMs - olderThanMs
+    const latestMs = latestMsOf(olderThanMs, nowMs)
     const old = Iterable.flatMap(
       workflow === undefined ? workflowsOf(state) : [workflow],
       (name) => Table.range(state.executions, inState(name, status, latestMs)),
     )
-    const keys = Array.from(Iterable.take(old, purgedAtOnce), Struct.get("key"))
+    const keys = Array.from(Iterable.take(old, maxPurgedExecutions), Struct.get("key"))
     const moved = keys.reduce((moved: Moved, key) => andThen(moved, (next) => purge(next, key, nowMs)), [state, []])
-    return answering(moved, { purged: keys.length, hasMore: keys.length === purgedAtOnce })
+    return answering(moved, { purged: keys.length, hasMore: keys.length === maxPurgedExecutions })
   },
   *PurgeUnstarted(state, { after }) {
-    const { next, rows } = Table.page(state.steps, { after, limit: sweptRows })
+    const { next, rows } = Table.page(state.steps, { after, limit: maxRowsPerCall })
     const early = rows.filter(({ execution }) => !Table.has(state.executions, execution))
     return [{ ...state, steps: without(state.steps, early) }, { purged: early.length, next: Option.getOrNull(next) }]
   },

@@ -47,15 +47,18 @@ export interface Named {
 }
 
 /** An execution in a list. */
-export interface Summary extends Named {
-  readonly state: Status
+export const Summary = Schema.Struct({
+  workflow: Schema.String,
+  id: Schema.String,
+  state: Status,
   /** How long it has been in its state; `null` if that is not known. */
-  readonly ageMs: number | null
-  readonly isInterrupted: boolean
+  ageMs: Schema.NullOr(Schema.Number),
+  isInterrupted: Schema.Boolean,
   /** How many runners in a row have lost it or given it up. */
-  readonly setbacks: number
-  readonly lastError: string | null
-}
+  setbacks: Schema.Natural,
+  lastError: Schema.NullOr(Schema.String),
+})
+export type Summary = typeof Summary.Type
 
 /** An execution with the JSON of its payload and of its result, as far as it has them. */
 export interface Details extends Summary {
@@ -66,13 +69,14 @@ export interface Details extends Summary {
 }
 
 /** The executions of a workflow in one state. */
-export interface Tally {
-  readonly workflow: string
-  readonly state: Status
-  readonly count: number
+export const Tally = Schema.Struct({
+  workflow: Schema.String,
+  state: Status,
+  count: Schema.Natural,
   /** The age of the oldest; `null` if none is known. */
-  readonly ageMs: number | null
-}
+  ageMs: Schema.NullOr(Schema.Number),
+})
+export type Tally = typeof Tally.Type
 
 /** Selects executions. */
 export interface Filter {

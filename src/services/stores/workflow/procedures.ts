@@ -6,7 +6,7 @@
 import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import { ReadOnly } from "../../../replicated/mod.ts"
+import { ReadOnly } from "../../../replicated/ReplicatedService.ts"
 import { Embedded, Millis } from "../rows.ts"
 import { Interruption, Step, Trace } from "./Execution.ts"
 

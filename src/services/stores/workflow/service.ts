@@ -5,13 +5,13 @@
  * @module
  */
 import { Clock, Effect, Option, Record, Schema } from "effect"
+import { violated } from "../../../internal/invariant.ts"
 import * as Table from "../../../model/Table.ts"
 import { NonTransactional } from "../../../replicated/machine/annotations.ts"
-import { ReplicatedService } from "../../../replicated/mod.ts"
+import * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import { freshId } from "../../Leases.ts"
 import { find, fitting, fromReserve, keyOf, letIn, whileReserveIsAmple } from "../rows.ts"
 import * as Admin from "./admin.ts"
-import { gauges } from "./admin.ts"
 import { type Execution, initial, keyOfStep, signal, State, withoutSetbacks } from "./Execution.ts"
 import * as Older from "./older.ts"
 import { Procedures } from "./procedures.ts"
@@ -63,7 +63,7 @@ const expire = Effect.fnUntraced(function* (state: State, execution: Execution):
     case "Clearing":
       return clear(state, execution, stage.restarts, nowMs)
     default:
-      return yield* Effect.die(new Error(`an execution that is ${stage._tag} is never due`))
+      return violated(`an execution that is ${stage._tag} is never due`)
   }
 })
 
@@ -174,10 +174,11 @@ export const Workflows = ReplicatedService.make("EffectWorkflows", {
       const nowMs = yield* Clock.currentTimeMillis
       const timer = Table.first(state.timers, { index: "due", lte: nowMs })
       if (Option.isSome(timer)) return fire(state, timer.value.step, nowMs)
-      return yield* expire(state, Option.getOrThrow(Table.first(state.executions, { index: "due" })))
+      const execution = Option.getOrUndefined(Table.first(state.executions, { index: "due" }))
+      return yield* expire(state, execution ?? violated("a deadline has come, but no timer or execution is due"))
     },
   },
-  gauges,
+  gauges: Admin.gauges,
   // New executions wait for room, unless they are children.
   whenFull: {
     ...Record.map(Admin.handlers, () => letIn),
@@ -202,4 +203,4 @@ export const Workflows = ReplicatedService.make("EffectWorkflows", {
 })
 
 /** A client of the service. */
-export type Group = Effect.Success<typeof Workflows.client>
+export type WorkflowsClient = Effect.Success<typeof Workflows.client>

@@ -1,11 +1,19 @@
 /**
- * How executions start and wake. Each event wakes its execution in the same change of state, so no crash can come between them.
+ * The life of an execution: how it starts, wakes, changes runners and ends. Each event wakes its execution in the same
+ * change of state, so no crash can come between them.
  *
  * @module
  */
 import { Array as Arr, Effect, Iterable, Metric, Option, Struct } from "effect"
 import * as Table from "../../../model/Table.ts"
-import { find, keyOf, sweptRows, without } from "../rows.ts"
+import {
+  defaultRetentionMs,
+  maxDeletedSteps,
+  maxRowsPerCall,
+  maxSetbacks,
+  maxSetbacksWhenInterrupted,
+} from "../../limits.ts"
+import { find, keyOf, without } from "../rows.ts"
 import {
   type Ended,
   type Execution,
@@ -39,12 +47,15 @@ export const store = (state: State, execution: Execution): State => ({
   executions: Table.set(state.executions, execution),
 })
 
+// ---------------------------------------------------------------------------------------------------------------------
+// How executions start and wake.
+
 /** Whether executions of a workflow wait for a runner, with this rank or a better one. */
 export const hasReady = ({ executions }: State, workflow: string, rank = 0): boolean =>
   Option.isSome(Table.first(executions, { index: "ready", prefix: [workflow], lte: [workflow, rank] }))
 
 /** Stores an execution that waits for a runner. */
-export const offer = (state: State, execution: Execution): Moved => [
+const offer = (state: State, execution: Execution): Moved => [
   store(state, execution),
   hasReady(state, execution.workflow, rankOf(execution)) ? [] : [signal.ready(execution.workflow)],
 ]
@@ -74,7 +85,7 @@ export const start = (
 }
 
 /** Makes an execution run once more, or tells its runner. `news` names the deferreds that are the reason. */
-export const wake = (
+const wake = (
   state: State,
   key: string,
   { by, news = [] }: { readonly by: "event" | "order"; readonly news?: ReadonlyArray<string> },
@@ -139,19 +150,13 @@ export const announceEnd = (state: State, { key, parents }: Execution, nowMs: nu
 // ---------------------------------------------------------------------------------------------------------------------
 // How executions end, and how their rows are deleted. That happens in portions, so that a long history stops no node.
 
-/** How long a result is kept if no runner says otherwise. */
-export const usualKeptMs = 30 * 24 * 60 * 60 * 1000
-
-/** The steps that one move deletes, and as many timers. One entry of the log may make hundreds of moves. */
-const portion = 32
-
 /** Deletes a portion of the steps and timers of an execution. Says whether that was all. */
 const forget = ({ executions, steps, timers }: State, key: string): readonly [State, isDone: boolean] => {
   const own = { prefix: keyOf(key) }
-  const someSteps = Array.from(Iterable.take(Table.range(steps, own), portion))
-  const someTimers = Array.from(Iterable.take(Table.range(timers, own), portion))
+  const someSteps = Array.from(Iterable.take(Table.range(steps, own), maxDeletedSteps))
+  const someTimers = Array.from(Iterable.take(Table.range(timers, own), maxDeletedSteps))
   const next = { executions, steps: without(steps, someSteps), timers: without(timers, someTimers) }
-  return [next, someSteps.length < portion && someTimers.length < portion]
+  return [next, someSteps.length < maxDeletedSteps && someTimers.length < maxDeletedSteps]
 }
 
 /** When the next portion is due: at once, but at another time than the last one, as a due row must be. */
@@ -189,7 +194,7 @@ const interrupted = '{"_tag":"Complete","exit":{"_tag":"Failure","cause":[{"_tag
 /** Ends an execution as interrupted, without running its code. */
 export const abort = (state: State, execution: Execution, problem: string, nowMs: number): Moved => {
   const { stage } = execution
-  const ending = { result: interrupted, problem, keptMs: usualKeptMs }
+  const ending = { result: interrupted, problem, keptMs: defaultRetentionMs }
   return andThen(
     end(state, { ...execution, interruption: "unsafe" }, ending, nowMs),
     (next) => [next, "ticket" in stage ? [signal.news(stage.ticket)] : []],
@@ -272,14 +277,14 @@ const setBack = (execution: Execution, problem: string): Execution => ({
   problem,
 })
 
-/** Whether an execution has used up its attempts. One that is interrupted has few, so that it ends soon. */
+/** Whether an execution has used up its attempts. */
 const isExhausted = ({ interruption, setbacks = 0 }: Execution): boolean =>
-  setbacks >= (interruption === "none" ? 10 : 3)
+  setbacks >= (interruption === "none" ? maxSetbacks : maxSetbacksWhenInterrupted)
 
 /** The multiples of the golden ratio spread evenly over an interval, however few or many there are. */
 const golden = (Math.sqrt(5) - 1) / 2
 
-const longestSpreadMs = 30 * 60 * 1000
+const maxSpreadMs = 30 * 60 * 1000
 
 /**
  * The delay after a setback. Executions that are set back together spread over `firstMs`. After each further setback, they
@@ -287,7 +292,7 @@ const longestSpreadMs = 30 * 60 * 1000
  */
 const delayMsOf = ({ executions }: State, { setbacks = 1, workflow }: Execution, firstMs: number): number => {
   const others = Table.count(executions, { index: "status", prefix: ["retrying", workflow] })
-  const spreadMs = Math.max(Math.min(firstMs * 4 ** (setbacks - 1), longestSpreadMs), firstMs)
+  const spreadMs = Math.max(Math.min(firstMs * 4 ** (setbacks - 1), maxSpreadMs), firstMs)
   return 1 + Math.floor(spreadMs - firstMs + spreadMs * (others * golden % 1))
 }
 
@@ -389,7 +394,7 @@ interface Size {
 }
 
 /** Any one step fits into a page of this size. */
-const whole: Size = { rows: sweptRows, length: 8 * 2 ** 20 }
+const whole: Size = { rows: maxRowsPerCall, length: 8 * 2 ** 20 }
 
 /** The page that comes with an assignment. Most executions have no more. */
 const short: Size = { rows: 64, length: 2 ** 16 }
