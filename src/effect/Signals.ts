@@ -15,7 +15,7 @@ export interface Signals {
 }
 
 /** When to try again without a signal: the watched node may be cut off from the others. */
-export const longestSilence = "5 seconds"
+export const pollInterval = "5 seconds"
 
 /** Watches a service until the scope closes. */
 export const make: (
@@ -56,7 +56,7 @@ export const make: (
             yield* latch.close
             const found = yield* attempt
             if (found !== null) return found
-            yield* Effect.timeoutOption(latch.await, longestSilence)
+            yield* Effect.timeoutOption(latch.await, pollInterval)
           }
         }),
         leave(signal),

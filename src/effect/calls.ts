@@ -1,5 +1,5 @@
 /**
- * What the stores do about calls that fail.
+ * How the stores call their group: through outages, with older forms during an upgrade, and to renew their leases.
  *
  * @module
  */
@@ -39,7 +39,7 @@ const warn = Effect.fnUntraced(function* (problem: string) {
   yield* Effect.logWarning(`waiting for the Synod group: ${problem}`)
 })
 
-/** Makes a client whose calls are interrupted once the scope has closed. Otherwise `insist` would repeat them for ever. */
+/** Makes a client whose calls are interrupted once the scope has closed. Otherwise `retryThroughOutage` would repeat them for ever. */
 export const untilClosed: <A>(
   makeClient: Effect.Effect<A, never, ReplicatedClient>,
 ) => Effect.Effect<A, never, ReplicatedClient | Scope.Scope> = Effect.fnUntraced(function* (makeClient) {
@@ -55,7 +55,7 @@ export const untilClosed: <A>(
 })
 
 /** Repeats a call through an outage of the group, for as long as it is wanted. The call must be safe to repeat. */
-export const insist = <A, E extends Error, R>(
+export const retryThroughOutage = <A, E extends Error, R>(
   call: Effect.Effect<A, E, R>,
   isWanted: () => boolean = () => true,
 ): Effect.Effect<A, E, R> =>
@@ -68,9 +68,6 @@ export const insist = <A, E extends Error, R>(
         Effect.retry(call, { schedule: pause, while: (error) => isOutage(error) && isWanted() }),
       ),
   )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Keeps the leases of a process alive.
 
 /** Renews the tickets that are held, five times per lease, until the scope closes. A failed renewal waits for the next. */
 export const keepRenewing = <Ticket>(

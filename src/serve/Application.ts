@@ -1,5 +1,6 @@
 /**
- * What an author's program runs on a node besides its services: background work and HTTP routes.
+ * What an author's program runs on a node besides the handlers of its services: middleware, HTTP routes and background
+ * work.
  *
  * @module
  */
@@ -90,7 +91,7 @@ export interface Application {
 export const names: ReadonlyArray<keyof Application> = ["singletons", "routes", "openRoutes"]
 
 /** The election that decides where a singleton runs. */
-export const electionOf = (singleton: string): string => `singleton/${singleton}`
+const electionOf = (singleton: string): string => `singleton/${singleton}`
 
 /** The first fault in the options, with its cure; `undefined` if there is none. */
 export const problemWith = ({ singletons = {}, ...rest }: Application): string | undefined => {
@@ -111,7 +112,7 @@ export const problemWith = ({ singletons = {}, ...rest }: Application): string |
 // none behind. But only then can it make its client.
 
 /** A client that stands in for the node's. */
-export interface LaterClient {
+export interface DeferredClient {
   /** Builds something with that client. Fails with `refuse` if the build waits for the cluster. */
   readonly build: <A, E, R>(
     effect: Effect.Effect<A, E, R>,
@@ -123,7 +124,7 @@ export interface LaterClient {
   readonly connect: Layer.Layer<never, never, ReplicatedClient>
 }
 
-const standIn = (client: Effect.Effect<ReplicatedClientService>): ReplicatedClientService => ({
+const delegatingTo = (client: Effect.Effect<ReplicatedClientService>): ReplicatedClientService => ({
   call: (procedure) => Effect.flatMap(client, ({ call }) => call(procedure)),
   query: (...request) => Effect.flatMap(client, ({ query }) => query(...request)),
   live: (procedure) => Stream.unwrap(Effect.map(client, ({ live }) => live(procedure))),
@@ -133,33 +134,30 @@ const standIn = (client: Effect.Effect<ReplicatedClientService>): ReplicatedClie
 })
 
 /** A Layer that has waited so long for the cluster needs it to finish. A fiber that it has forked may wait longer. */
-const patience = "5 seconds"
+const buildTimeout = "5 seconds"
 
 const tooEarly = "a Layer waits for the cluster, but the node cannot start before that Layer is built; " +
   "call the cluster for each request, or in a fiber that the Layer forks"
 
 /** Makes one for a node. */
-export const makeLaterClient: Effect.Effect<LaterClient> = Effect.map(
+export const makeDeferredClient: Effect.Effect<DeferredClient> = Effect.map(
   Deferred.make<ReplicatedClientService>(),
   (client) => ({
     build: (effect, refuse) =>
       Effect.flatMap(Deferred.make<void>(), (wanted) => {
-        const later = standIn(Effect.andThen(Deferred.succeed(wanted, undefined), Deferred.await(client)))
+        const deferred = delegatingTo(Effect.andThen(Deferred.succeed(wanted, undefined), Deferred.await(client)))
         const stuck = Effect.andThen(
           Deferred.await(wanted),
-          Effect.delay(Effect.failSync(() => refuse(tooEarly)), patience),
+          Effect.delay(Effect.failSync(() => refuse(tooEarly)), buildTimeout),
         )
-        return Effect.raceFirst(Effect.provideService(effect, ReplicatedClient, later), stuck)
+        return Effect.raceFirst(Effect.provideService(effect, ReplicatedClient, deferred), stuck)
       }),
-    client: standIn(Deferred.await(client)),
+    client: delegatingTo(Deferred.await(client)),
     connect: Layer.effectDiscard(Effect.flatMap(ReplicatedClient, (made) => Deferred.succeed(client, made))),
   }),
 )
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Builds the middleware of a node's services, ahead of its replica.
-
-const built = Effect.fnUntraced(function* (id: NodeId, services: Services) {
+const withMiddleware = Effect.fnUntraced(function* (id: NodeId, services: Services) {
   const [client, guards] = [yield* ReplicatedClient, yield* Guards.make({ id, services })]
   return services.map((service) => {
     const own = guards.get(service.name)
@@ -168,14 +166,14 @@ const built = Effect.fnUntraced(function* (id: NodeId, services: Services) {
   })
 })
 
-/** The services with their Layers built. Refuses a service whose middleware has no implementation. */
+/** The services with their Layers built, ahead of the replica. Refuses one whose middleware has no implementation. */
 export const buildMiddleware = (
   id: NodeId,
   services: Services,
-  later: LaterClient,
+  deferred: DeferredClient,
 ): Effect.Effect<Services, InvalidReplica, Scope.Scope> =>
-  later.build(
-    built(id, services),
+  deferred.build(
+    withMiddleware(id, services),
     (problem) => new InvalidReplica({ node: id, problem: `its middleware cannot start: ${problem}` }),
   )
 
@@ -219,7 +217,7 @@ const RemoteAddress = Context.Reference<Option.Option<string>>("@synod/synod/ser
 })
 
 /** Builds routes. Returns their handler and their addresses. */
-const build = Effect.fnUntraced(function* (routes: Routes) {
+const buildRoutes = Effect.fnUntraced(function* (routes: Routes) {
   const addresses: Array<Address> = []
   const router = yield* HttpRouter.make
   const services = Context.merge(yield* Effect.context<ReplicatedClient>(), yield* Layer.build(platform))
@@ -271,7 +269,7 @@ const checkFree = ({ method, path }: Address) =>
 const buildAll = Effect.fnUntraced(function* ({ openRoutes = Layer.empty, routes = Layer.empty }: Application) {
   const all: Array<Address & OwnRoute> = []
   for (const [layer, isOpen] of [[routes, false], [openRoutes, true]] as const) {
-    const { addresses, handler } = yield* build(layer)
+    const { addresses, handler } = yield* buildRoutes(layer)
     all.push(...addresses.map(({ method, path }) => ({ method, path, isOpen, handler })))
   }
   yield* Effect.forEach(all, checkFree)
@@ -281,9 +279,9 @@ const buildAll = Effect.fnUntraced(function* ({ openRoutes = Layer.empty, routes
 /** Builds the routes. They answer until the scope closes. */
 export const makeRouter = (
   application: Application,
-  later: LaterClient,
+  deferred: DeferredClient,
 ): Effect.Effect<OwnRoutes, Error, Scope.Scope> =>
-  later.build(buildAll(application), (problem) => problem).pipe(
+  deferred.build(buildAll(application), (problem) => problem).pipe(
     Effect.catchDefect(Effect.fail),
     Effect.mapError((cause) => new Error(`your routes cannot start: ${messageOf(cause)}`, { cause })),
   )
@@ -293,7 +291,7 @@ export const makeRouter = (
 
 /** The first and the longest pause between the campaigns of a node. Each failure in a row doubles it. */
 const firstPauseMs = 250
-const longestPauseMs = 15_000
+const maxPauseMs = 15_000
 
 /** How long a node that stops waits for its work to end and to resign. After that, the lease runs out by itself. */
 const stopMs = 3000
@@ -308,7 +306,7 @@ const perform = (work: Singleton, run: Run) =>
   )
 
 /** The node reports by itself that it reaches no majority. */
-const report = (error: ElectionError) => {
+const logElectionError = (error: ElectionError) => {
   switch (error._tag) {
     case "LeaseLost":
       return Effect.logWarning("was interrupted, because this node could not renew its lease")
@@ -326,11 +324,11 @@ const campaign = Effect.fnUntraced(function* (name: string, work: Singleton, nod
   const term = Effect.fnUntraced(function* (token: number) {
     const startMs = yield* Clock.currentTimeMillis
     yield* perform(work, { token, node })
-    const isInRow = (yield* Clock.currentTimeMillis) - startMs < longestPauseMs
-    pauseMs = isInRow ? Math.min(2 * pauseMs, longestPauseMs) : firstPauseMs
+    const isInRow = (yield* Clock.currentTimeMillis) - startMs < maxPauseMs
+    pauseMs = isInRow ? Math.min(2 * pauseMs, maxPauseMs) : firstPauseMs
   })
   while (true) {
-    yield* Effect.catch(Election.campaign(electionOf(name), node)(({ token }) => term(token)), report)
+    yield* Effect.catch(Election.campaign(electionOf(name), node)(({ token }) => term(token)), logElectionError)
     yield* Effect.sleep(pauseMs)
   }
 }, (effect, name) => Effect.annotateLogs(effect, "singleton", name))

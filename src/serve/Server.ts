@@ -19,7 +19,6 @@ import { ByzantineModule } from "./byzantine/module.ts"
 import { NodeIdentity } from "./membership/Members.ts"
 import { ServerNetwork } from "./network/ServerNetwork.ts"
 import * as Node from "./node.ts"
-import { ServeParts } from "./node.ts"
 import { withFormat } from "./observability/logging.ts"
 import * as Protocols from "./protocols.ts"
 import type { ServerDisk } from "./ServerDisk.ts"
@@ -27,9 +26,6 @@ import * as Services from "./services.ts"
 import { checkEnvironment, gather, InvalidSetting, parse, selfOf } from "./settings/load.ts"
 import type { Member } from "./settings/Member.ts"
 import { cautionsOf, type Settings as Checked } from "./settings/settings.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Watches a started node until it fails or is stopped.
 
 /** Logs the leader, and each change. */
 const logLeaders = Effect.fnUntraced(function* ({ node }: Checked) {
@@ -46,7 +42,7 @@ const logLeaders = Effect.fnUntraced(function* ({ node }: Checked) {
 })
 
 /** Logs what a started node does, until it fails. When interrupted, a leader hands over first, if its protocol can. */
-const run = Effect.fnUntraced(function* (settings: Checked, protocols: Protocols.Protocols) {
+const supervise = Effect.fnUntraced(function* (settings: Checked, protocols: Protocols.Protocols) {
   const { failure } = yield* Replica
   const { book, conflict, noteViolation } = yield* NodeIdentity
   const { leader, resign } = yield* ReplicatedLog
@@ -67,9 +63,6 @@ const run = Effect.fnUntraced(function* (settings: Checked, protocols: Protocols
     Effect.onInterrupt(() => handOver),
   )
 })
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A node of a cluster as one Layer.
 
 /** The node could not start, or cannot go on. The message names the fault and the cure. */
 export class ServerFailed extends Schema.TaggedError<ServerFailed>()("ServerFailed", { cause: Schema.Defect() }) {
@@ -114,17 +107,17 @@ type Running = Layer.Layer<
   ServerNetwork | ServerDisk
 >
 
-/** `wary` is the node's protocol, if that bears lies. */
+/** `byzantine` is the node's protocol, if that is Byzantine. */
 const start = Effect.fnUntraced(
   function* (
     options: Node.Options,
-    wary: LogProtocol | undefined,
+    byzantine: LogProtocol | undefined,
     onFailure: (error: ServerFailed) => Effect.Effect<void>,
   ) {
     const { settings } = options
-    const layer: Running = wary === undefined
+    const layer: Running = byzantine === undefined
       ? Node.layer(options)
-      : (yield* Effect.flatten(ByzantineModule)).layer(options, wary)
+      : (yield* Effect.flatten(ByzantineModule)).layer(options, byzantine)
     const warn = (self: Member) => Effect.forEach(cautionsOf(settings, self), (caution) => Effect.logWarning(caution))
     const isJoining = settings.join.length > 0
     if (!isJoining) yield* warn(yield* selfOf(settings))
@@ -135,7 +128,10 @@ const start = Effect.fnUntraced(
     const node = yield* Effect.provideService(build, Scheduler.Scheduler, scheduler)
     // A node that joins has only now learned its address.
     if (isJoining) yield* warn(Context.get(node, NodeIdentity).self)
-    yield* run(settings, wary === undefined ? (yield* ServeParts).protocols(options.protocols) : [wary]).pipe(
+    yield* supervise(
+      settings,
+      byzantine === undefined ? (yield* Node.ServeParts).protocols(options.protocols) : [byzantine],
+    ).pipe(
       Effect.provideContext(node),
       Effect.catchDefect((defect) => Effect.andThen(Effect.logError(Cause.die(defect)), Effect.fail(defect))),
       Effect.catch((cause) => Effect.andThen(Scope.close(scope, Exit.void), () => onFailure(failed(cause)))),
@@ -176,9 +172,9 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const own = settings.serves === "views" ? { services: [ViewService] } : options
   const services = Services.including(own.services ?? [])
   yield* checkServices({ id: settings.node, services })
-  const wary = ownProtocols.find((protocol) => protocol.name === settings.protocol && bearsLies(protocol))
+  const byzantine = ownProtocols.find((protocol) => protocol.name === settings.protocol && bearsLies(protocol))
   const ofKeys = (["privateKey", "publicKeys", "allowedClients"] as const).find((name) => Option.isSome(settings[name]))
-  if (wary === undefined && ofKeys !== undefined) {
+  if (byzantine === undefined && ofKeys !== undefined) {
     const fault = options.settings.protocol === undefined
       ? '"protocol" is not set: set it to one such as pbft'
       : `this node knows none named "${settings.protocol}": set "protocol" to one such as pbft, which a program adds ` +
@@ -186,7 +182,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
     const problem = `keys are for a protocol that bears lies, and ${fault}. Otherwise, use "secret" in their place`
     return yield* new InvalidSetting({ setting: ofKeys, problem })
   }
-  return yield* start({ ...own, settings, protocols, services, spans }, wary, onFailure).pipe(withFormat(settings))
+  return yield* start({ ...own, settings, protocols, services, spans }, byzantine, onFailure).pipe(withFormat(settings))
 }, Effect.mapError(failed))
 
 /**

@@ -1,5 +1,5 @@
 /**
- * Where a server keeps its data.
+ * Where a server keeps its data: the contract, and the files of a deployed node.
  *
  * @module
  */
@@ -18,9 +18,6 @@ import type { SqliteDisk } from "../storage/sqlite/serve.ts"
 import * as Tracing from "./observability/tracing.ts"
 import { InvalidSetting } from "./settings/load.ts"
 import type { Settings } from "./settings/settings.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// What a server needs from the place where it keeps its data.
 
 /**
  * Opens the disk that a node's settings name.
@@ -83,7 +80,7 @@ export const checkLocal = Effect.fnUntraced(function* ({ directory, disk }: Pick
 // It is written before any answer leaves, but not synced. A power failure may take its last lines, and then only the comparison
 // with other nodes covers those batches.
 
-const decode = Schema.decodeOption(Schema.fromJsonString(BatchResult))
+const decodeResult = Schema.decodeOption(Schema.fromJsonString(BatchResult))
 
 const keyOf = (slot: number, seed: number): string => `${slot} ${seed}`
 
@@ -98,7 +95,7 @@ class ResultFile implements ResultLog {
   constructor(path: string) {
     this.path = path
     for (const line of existsSync(path) ? readFileSync(path, "utf8").split("\n") : []) {
-      Option.map(decode(line), (result) => this.results.set(keyOf(result.slot, result.seed), result))
+      Option.map(decodeResult(line), (result) => this.results.set(keyOf(result.slot, result.seed), result))
     }
   }
 
@@ -191,9 +188,6 @@ const makeSqlite: Effect.Effect<ServerDiskService, never, FileSystem.FileSystem>
   }),
 )
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Where a server keeps its data.
-
 /** Where a server keeps its data. Only Synod's own layers implement it. */
 export class ServerDisk extends Context.Service<ServerDisk, ServerDiskService>()("@synod/synod/serve/ServerDisk") {
   /** Files in the directory that the settings name. */
@@ -202,13 +196,3 @@ export class ServerDisk extends Context.Service<ServerDisk, ServerDiskService>()
     NodeFileSystem.layer,
   )
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// How much data a disk holds.
-
-/** For the log, for the writes between two looks at the disk, and for a merge of the store's files while a checkpoint keeps the old ones. */
-const reserveBytes = 2 ** 30
-
-/** The size of a node's files at which it refuses writes. It keeps a reserve and a tenth free, but no more than two thirds. */
-export const maxDiskBytes = (usedBytes: number, freeBytes: number): number =>
-  Math.ceil(Math.max(0.9 * (usedBytes + freeBytes) - reserveBytes, (usedBytes + freeBytes) / 3))

@@ -94,14 +94,14 @@ export const make: (options: Options) => Effect.Effect<Clusters, never, Scope.Sc
       return key === undefined ? Effect.fail(unlisted(identity(), cluster)) : Effect.succeed({ key, id: cluster.id })
     }
     /** A restored cluster has a new name. Once the settings list it in place of its source, it gets that one's orders. */
-    const heirOf = ({ id }: Cluster, otherwise: Unreachable): Effect.Effect<Destination, Unreachable> => {
-      const isHeir = (key: string) =>
+    const successorOf = ({ id }: Cluster, otherwise: Unreachable): Effect.Effect<Destination, Unreachable> => {
+      const isSuccessor = (key: string) =>
         Effect.map(
           ask({ key, id }, ({ status }) => status),
           (nodes) => nodes.some(({ status }) => Result.getOrUndefined(status)?.cluster?.ancestors.includes(id)),
         )
       return Effect.flatMap(
-        Effect.filter(listed.keys(), isHeir, { concurrency: "unbounded" }),
+        Effect.filter(listed.keys(), isSuccessor, { concurrency: "unbounded" }),
         ([key]) => key === undefined ? Effect.fail(otherwise) : Effect.succeed({ key, id }),
       )
     }
@@ -122,7 +122,7 @@ export const make: (options: Options) => Effect.Effect<Clusters, never, Scope.Sc
       }),
       send: Effect.fnUntraced(function* (cluster, order) {
         if (cluster !== null) {
-          const to = yield* Effect.catch(destinationOf(cluster), (unlisted) => heirOf(cluster, unlisted))
+          const to = yield* Effect.catch(destinationOf(cluster), (unlisted) => successorOf(cluster, unlisted))
           return yield* ask(to, (client) => Requests.send(client, to.id, order))
         }
         const { id } = identity()

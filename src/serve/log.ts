@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect, Layer, Option, Schedule, Schema, type Scope } from "effect"
+import { violated } from "../internal/invariant.ts"
 import * as Location from "../model/Location.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import { majority } from "../model/Quorum.ts"
@@ -18,11 +19,9 @@ import { GroupPing, NewView } from "../protocols/primary-backup/messages.ts"
 import { ProtocolMissing } from "../protocols/reconfiguration/claims.ts"
 import * as Reconfiguration from "../protocols/reconfiguration/mod.ts"
 import { ReplicatedClient } from "../replicated/mod.ts"
-import { violated } from "../internal/invariant.ts"
 import { ViewService } from "../services/view/mod.ts"
 import { SqliteDisk } from "../storage/sqlite/serve.ts"
 import * as CheckedViews from "./membership/checkedViews.ts"
-import { obstacleOf as learnersObstacleOf } from "./membership/checkedViews.ts"
 import { askStatus, type Reach, withinCluster } from "./membership/lookUp.ts"
 import { Members } from "./membership/Members.ts"
 import { builtIn, needsViewService, problemWithDeploying, problemWithFounders, type Protocols } from "./protocols.ts"
@@ -35,7 +34,7 @@ import type { Settings } from "./settings/settings.ts"
 const isPing = Schema.is(Schema.Struct({ inView: Schema.Natural, protocol: Schema.String, message: GroupPing.schema }))
 
 /** A node's connection to its view service. */
-interface Connection {
+interface ViewServiceConnection {
   /** The node's network, on which the address of the view service leads to the cluster that the settings name. */
   readonly network: Layer.Layer<never, never, Network>
   /** What is wrong with the service, with the cure; `undefined` if it answers. */
@@ -43,20 +42,23 @@ interface Connection {
 }
 
 /** The warning of a node begins with this while the service is silent. */
-const silent = "gets no answer from the view service"
+const noAnswer = "gets no answer from the view service"
 
 const forgotten =
   'the view service does not know this group, so it cannot fail over. If the setting "viewService" is right, the service ' +
   "has lost its disks: run synod protocol primary-backup, and then change back"
 
 /** Connects. A node that does not ping the service asks it once per second, so that a wrong address shows early. */
-const connectViewService: (settings: Settings, reach: Reach) => Effect.Effect<Connection, never, Scope.Scope> = Effect
+const connectViewService: (
+  settings: Settings,
+  reach: Reach,
+) => Effect.Effect<ViewServiceConnection, never, Scope.Scope> = Effect
   .fnUntraced(function* ({ cluster, viewService }, reach) {
     if (viewService.length === 0) return { network: Layer.empty, warning: Effect.undefined }
     const client = yield* Layer.build(ReplicatedClient.layer(viewService.map(reach), { timeout: "2 seconds" }))
     const { Get, Ping } = yield* Effect.provideContext(ViewService.client, client)
     const silence = (why: string) =>
-      `${silent} at ${viewService.join(",")} (${why}). Start that service, or correct the setting "viewService"`
+      `${noAnswer} at ${viewService.join(",")} (${why}). Start that service, or correct the setting "viewService"`
     let warning: string | undefined = silence("none has come yet")
     let hasPinged = false
 
@@ -98,7 +100,7 @@ const obstacleAmong = (members: ReadonlyArray<Contact>, reach: Reach): Effect.Ef
         onFailure: (problem) =>
           `${member.node} does not say whether it reaches the view service: it is silent at its port for clients (${problem})`,
         onSuccess: ({ warnings }) => {
-          const warning = warnings.find((warning) => warning.startsWith(silent))
+          const warning = warnings.find((warning) => warning.startsWith(noAnswer))
           return warning && `${member.node} ${warning}`
         },
       }), { concurrency: "unbounded" }),
@@ -106,7 +108,7 @@ const obstacleAmong = (members: ReadonlyArray<Contact>, reach: Reach): Effect.Ef
   )
 
 // ---------------------------------------------------------------------------------------------------------------------
-// A node's replicated log: its protocols, one view after the other.
+// The log.
 
 /**
  * The options of the node's log. With an empty disk, it has no vote until every other member has taken part. This holds
@@ -125,7 +127,7 @@ const optionsOf = (settings: Settings, founders: ReadonlyArray<NodeId>, isReplac
 }
 
 /** Why a node with these settings cannot run a protocol; `undefined` if it can. */
-const misfit = (
+const mismatchOf = (
   { lease, viewService }: Settings,
   protocols: Protocols,
   protocol: LogProtocol,
@@ -151,7 +153,7 @@ const runnable = (
   wanted: string,
 ): Effect.Effect<LogProtocol, InvalidSetting> => {
   const protocol = protocols.find(({ name }) => name === wanted)
-  if (protocol !== undefined) return misfit(settings, protocols, protocol) ?? Effect.succeed(protocol)
+  if (protocol !== undefined) return mismatchOf(settings, protocols, protocol) ?? Effect.succeed(protocol)
   const problem = `there is no protocol "${wanted}": use ${
     protocols.map(({ name }) => name).join(", ")
   }, or the program of the other nodes. A program adds others, such as Pbft.pbft, by the option "protocols"`
@@ -200,11 +202,11 @@ export const layer = (settings: Settings, protocols: Protocols, spans: boolean, 
       yield* Effect.logWarning(`the setting "viewService" has no effect while the cluster runs ${book.view.protocol}`)
     }
     const problems = new Map(
-      protocols.map((protocol) => [protocol.name, misfit(settings, protocols, protocol)?.message]),
+      protocols.map((protocol) => [protocol.name, mismatchOf(settings, protocols, protocol)?.message]),
     )
     const options = optionsOf(settings, first.founders, yield* isReplaced)
     const reachOwn = withinCluster(reach, identity)
-    const obstacleOf = learnersObstacleOf(reachOwn)
+    const obstacleOf = CheckedViews.obstacleOf(reachOwn)
     const { network, warning } = yield* connectViewService(settings, reach)
     const address = Location.format(self)
     const log = Reconfiguration.layer({

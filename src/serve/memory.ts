@@ -1,5 +1,6 @@
 /**
- * How much data a node can hold in the memory of its process.
+ * How much a node holds: in memory, on its disk, and in open files. Each node applies these limits by itself, so none
+ * decides the outcome of stored entries. The quota does, and goes through the log; it is a setting.
  *
  * @module
  */
@@ -38,3 +39,19 @@ export const HeapShare: Context.Reference<number> = Context.Reference("@synod/sy
 export const MostBytes: Context.Reference<number> = Context.Reference("@synod/synod/serve/MostBytes", {
   defaultValue: maxBytes,
 })
+
+/** For the log, for the writes between two looks at the disk, and for a merge of the store's files while a checkpoint keeps the old ones. */
+const diskReserveBytes = 2 ** 30
+
+/** The size of a node's files at which it refuses writes. It keeps a reserve and a tenth free, but no more than two thirds. */
+export const maxDiskBytes = (usedBytes: number, freeBytes: number): number =>
+  Math.ceil(Math.max(0.9 * (usedBytes + freeBytes) - diskReserveBytes, (usedBytes + freeBytes) / 3))
+
+/** Open files for other uses than clients: the disk, peers, and connections that are not accepted yet or will be refused. */
+export const reservedFiles = 256
+
+/** A node with room for fewer clients does not start. */
+export const minClients = 64
+
+/** The most bytes that a node writes to its trace per run. A busy node reaches this in a few minutes. */
+export const maxTraceBytes = 256 * 1024 * 1024

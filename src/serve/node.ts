@@ -16,8 +16,8 @@ import { Storage } from "../storage/Storage.ts"
 import {
   type Application,
   buildMiddleware,
-  type LaterClient,
-  makeLaterClient,
+  type DeferredClient,
+  makeDeferredClient,
   makeRouter,
   runSingletons,
 } from "./Application.ts"
@@ -26,22 +26,19 @@ import * as Log from "./log.ts"
 import { AddressBook } from "./membership/AddressBook.ts"
 import { awaitInvitation, type Reach, withinCluster } from "./membership/lookUp.ts"
 import { Members, type MembersService } from "./membership/Members.ts"
-import { HeapShare, MostBytes } from "./memory.ts"
+import { HeapShare, maxDiskBytes, MostBytes } from "./memory.ts"
 import type { Ports } from "./network/contract.ts"
 import { OwnRoutes } from "./network/routes.ts"
 import { reconnectMs, ServerNetwork } from "./network/ServerNetwork.ts"
 import * as PeerStatus from "./peerStatus.ts"
 import type { Protocols } from "./protocols.ts"
-import { maxDiskBytes, ServerDisk } from "./ServerDisk.ts"
+import { ServerDisk } from "./ServerDisk.ts"
 import { NodeServices, type Services } from "./services.ts"
 import { selfOf } from "./settings/load.ts"
 import type { Settings } from "./settings/settings.ts"
 import { Version } from "./version.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The parts of a node that a simulation varies beyond its settings: to reach rare paths soon, and to plant bugs.
-
-/** The parts of a node that can be replaced. */
+/** The parts of a node that a simulation varies beyond its settings: to reach rare paths soon, and to plant bugs. */
 export interface ServeParts {
   /** The protocols to run, given those that the node knows. */
   readonly protocols: (known: Protocols) => Protocols
@@ -53,9 +50,6 @@ export interface ServeParts {
 export const ServeParts: Context.Reference<ServeParts> = Context.Reference<ServeParts>("@synod/synod/serve/Parts", {
   defaultValue: () => ({ protocols: (known) => known, replica: Replica.layer }),
 })
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Puts a node together, from its disk up to its port for clients and its author's background work.
 
 /** Everything that a node runs. */
 export interface Options extends Application {
@@ -86,7 +80,7 @@ const clientOf = ({ node }: Settings, reachAny: Reach) =>
 const replicaOf = (
   { services, settings }: Options,
   reach: Reach,
-  later: LaterClient,
+  deferred: DeferredClient,
   listed: Clusters.Listed,
 ) =>
   Layer.unwrap(Effect.gen(function* () {
@@ -109,9 +103,10 @@ const replicaOf = (
       services,
       compactAfterLength: settings.snapshotBytes,
       mostBytes: yield* MostBytes,
-      others: Effect.flatMap(peers, (peers) => Effect.flatMap(status, ({ decided }) => members.hear(peers, decided))),
+      others: Effect.flatMap(peers, (peers) =>
+        Effect.flatMap(status, ({ decided }) => members.notePeers(peers, decided))),
       host: members.host,
-      clusters: yield* Clusters.make({ identity: members.identity, own: later.client, listed }),
+      clusters: yield* Clusters.make({ identity: members.identity, own: deferred.client, listed }),
       rows: stores && { stores, heapLength },
       diskBytes,
       mostDiskBytes: Effect.zipWith(diskBytes, (yield* ServerDisk).freeBytes(settings), maxDiskBytes),
@@ -152,8 +147,8 @@ const awaitOldPeers = ({ disk, join, members }: Settings) =>
   }))
 
 /** The author's routes. */
-const routesOf = (options: Options, later: LaterClient) =>
-  (options.routes ?? options.openRoutes) === undefined ? Effect.service(OwnRoutes) : makeRouter(options, later)
+const routesOf = (options: Options, deferred: DeferredClient) =>
+  (options.routes ?? options.openRoutes) === undefined ? Effect.service(OwnRoutes) : makeRouter(options, deferred)
 
 /** The author's background work. It starts last, and stops first. */
 const singletonsOf = ({ settings, singletons }: Options) =>
@@ -169,15 +164,15 @@ export const layer = (options: Options) =>
     const { clients, peers, reach } = ports
     yield* Log.check(settings, protocols)
     const listed = yield* Clusters.listedIn(settings, ports)
-    const later = yield* makeLaterClient
-    const services = yield* buildMiddleware(settings.node, options.services, later)
-    const routes = yield* routesOf(options, later)
+    const deferred = yield* makeDeferredClient
+    const services = yield* buildMiddleware(settings.node, options.services, deferred)
+    const routes = yield* routesOf(options, deferred)
     return singletonsOf(options).pipe(
       Layer.provide(clients),
       Layer.provide([Layer.succeed(OwnRoutes, routes), Layer.succeed(NodeServices, options.services)]),
-      Layer.provide(later.connect),
+      Layer.provide(deferred.connect),
       Layer.provideMerge(clientOf(settings, reach)),
-      Layer.provideMerge(replicaOf({ ...options, services }, reach, later, listed)),
+      Layer.provideMerge(replicaOf({ ...options, services }, reach, deferred, listed)),
       Layer.provide(awaitOldPeers(settings)),
       Layer.provideMerge(Log.layer(settings, protocols, spans, reach)),
       Layer.provide(peers),

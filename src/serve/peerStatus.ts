@@ -17,9 +17,6 @@ import type { Catalog, ServiceVersion } from "../replicated/wire/Status.ts"
 import { saysItWrites, saysNoService } from "../replicated/wire/wording.ts"
 import type { Reach } from "./membership/lookUp.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Finds out which procedures a node has that is too old to describe its services.
-
 /** Sends a request to the node. */
 type Ask = (request: (id: number) => Request) => Effect.Effect<Response, Unavailable>
 
@@ -41,12 +38,9 @@ const serviceAt = Effect.fnUntraced(function* (ask: Ask, { name, payloads = {} }
   return [{ name, version: "unknown", payloads: Record.map(Record.filter(objections, saysItWrites), () => null) }]
 })
 
-/** The part of a catalog that the node has too. Its payloads stay unknown. */
+/** The part of a catalog that a node has too, if it is too old to describe its services. Its payloads stay unknown. */
 const olderCatalog = (ask: Ask, own: Catalog): Effect.Effect<Catalog, Unavailable> =>
   Effect.map(Effect.forEach(own, (service) => serviceAt(ask, service), all), (services) => services.flat())
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Asks the other nodes for their status, at their ports for clients.
 
 const timeoutMs = 2000
 

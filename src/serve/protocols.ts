@@ -1,5 +1,5 @@
 /**
- * The protocols by which the nodes of a cluster can agree.
+ * The protocols by which the nodes of a cluster can agree, and the checks that one must pass to be deployed.
  *
  * @module
  */
@@ -25,7 +25,7 @@ import type { Settings } from "./settings/settings.ts"
 type Nodes = ReadonlyArray<NodeId>
 
 /** Clusters up to this size are tried. */
-const largest = 9
+const maxTriedSize = 9
 
 /** The quorums of a cluster of one size. */
 interface Cluster {
@@ -50,7 +50,7 @@ const subsetsOf = (members: Nodes): ReadonlyArray<Nodes> =>
 
 /** None if the protocol's rules do not say which sets are quorums. */
 const clustersOf = memoize((protocol: Protocol): ReadonlyArray<Cluster> =>
-  Arr.range(1, largest).filter((size) => nearestSize(protocol, size) === size).flatMap((size) => {
+  Arr.range(1, maxTriedSize).filter((size) => nearestSize(protocol, size) === size).flatMap((size) => {
     const { chooses, elects, quorums } = rulesOf(protocol, size)
     if (elects === undefined || chooses === undefined) return []
     const members = Arr.makeBy(size, (index) => NodeId.make(String.fromCharCode(97 + index)))
@@ -122,7 +122,7 @@ export const miscountedQuorums = (protocol: Protocol): string | undefined => {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The protocols by which the nodes of a cluster can agree.
+// The protocols of a node.
 
 export { defaultProtocol as defaultName } from "./settings/settings.ts"
 

@@ -1,10 +1,11 @@
 /**
- * The fencing tokens of this runner's shards.
+ * How a runner is fenced: the name of its process, and the tokens of its shards.
  *
  * @module
  */
-import { Context, Effect } from "effect"
+import { Context, Effect, Layer } from "effect"
 import { Entity, type ShardId } from "effect/cluster"
+import { freshClientId } from "../../services/Leases.ts"
 
 /** The tokens that this runner has been given. */
 export interface FencingTokensService {
@@ -26,3 +27,11 @@ export const fencingToken: Effect.Effect<number, never, FencingTokens | Entity.C
     return yield* (yield* FencingTokens).of(shardId)
   },
 )
+
+/**
+ * The random name under which this process locks shards and replies for them. Both storages get the same one, because
+ * Effect builds a Layer once.
+ */
+export class ThisProcess extends Context.Service<ThisProcess, string>()("@synod/synod/effect/ThisProcess") {
+  static readonly layer = Layer.effect(ThisProcess, freshClientId)
+}

@@ -18,7 +18,7 @@ import type { Delivery } from "../../services/stores/cluster/procedures.ts"
 import type { Shards } from "../../services/stores/cluster/service.ts"
 import { orOlder } from "../calls.ts"
 
-type Group = Effect.Success<typeof Shards.client>
+type ShardsClient = Effect.Success<typeof Shards.client>
 
 /** The length of a portion, in UTF-16 units. It fits into the shortest frame that a node may allow. */
 const portionLength = 2 ** 16
@@ -62,18 +62,18 @@ const byOrder = (a: Delivery, b: Delivery): number => a.order - b.order
 const asPurged = (purged: number): Purged => ({ purged, hasMore: purged === maxRowsPerCall })
 const whileMore = { while: ({ hasMore }: { readonly hasMore: boolean }) => hasMore }
 
-export const writing = (group: Group, process: string) => ({
+export const writing = (group: ShardsClient, process: string) => ({
   post: (envelope: Envelope) => orOlder(group.Post(envelope), () => group.Save(envelope)),
   answer: (replies: ReadonlyArray<Reply>) =>
     orOlder(group.Answer({ process, replies }), () => group.SaveReplies({ process, replies })),
-  reopen: (asked: Parameters<Group["Rewind"]>[0]) =>
+  reopen: (asked: Parameters<ShardsClient["Rewind"]>[0]) =>
     orOlder(Effect.asVoid(Effect.repeat(group.Rewind(asked), whileMore)), () => group.Reopen(asked)),
   purge: (entity: typeof Entity.Type) =>
     Effect.repeat(orOlder(group.Purge(entity), () => Effect.map(group.SweepEntity(entity), asPurged)), whileMore),
-  purgeEnded: Effect.fnUntraced(function* (entityType: string, beforeMs: number, most: number) {
+  purgeEnded: Effect.fnUntraced(function* (entityType: string, beforeMs: number, maxRequests: number) {
     let [all, hasMore] = [0, true]
-    while (hasMore && all < most) {
-      const asked = { entityType, beforeMs, limit: most - all }
+    while (hasMore && all < maxRequests) {
+      const asked = { entityType, beforeMs, limit: maxRequests - all }
       const portion = yield* orOlder(group.PurgeEnded(asked), () => Effect.map(group.SweepEnded(asked), asPurged))
       all += portion.purged
       hasMore = portion.hasMore
@@ -82,7 +82,7 @@ export const writing = (group: Group, process: string) => ({
   }),
 })
 
-export const reading = (group: Group) => ({
+export const reading = (group: ShardsClient) => ({
   pending: (ids: Iterable<string>, nowMs: number) =>
     forAll(ids, (requestIds) =>
       orOlder(
@@ -107,18 +107,18 @@ interface Wanted {
   readonly nowMs: number
 }
 
-export const claiming = (group: Group, process: string) => {
+export const claiming = (group: ShardsClient, process: string) => {
   /** The shards in which a call has not ended well. They may have claimed messages that this runner has never seen. */
   const inDoubt = new Set<string>()
   const doubting = (shards: ReadonlyArray<string>) =>
     Effect.onError(() => Effect.sync(() => shards.forEach((shard) => inDoubt.add(shard))))
 
-  const unclaim = <E>(asked: Parameters<Group["Unclaim"]>[0], older: () => Effect.Effect<void, E>) =>
+  const unclaim = <E>(asked: Parameters<ShardsClient["Unclaim"]>[0], older: () => Effect.Effect<void, E>) =>
     orOlder(Effect.asVoid(Effect.repeat(group.Unclaim(asked), whileMore)), older)
   const unclaimShards = (shards: ReadonlyArray<string>) =>
     doubting(shards)(unclaim({ shards, entities: [] }, () => group.UnclaimShards({ shards })))
 
-  const deliver = (asked: Parameters<Group["Deliver"]>[0]) =>
+  const deliver = (asked: Parameters<ShardsClient["Deliver"]>[0]) =>
     orOlder(
       group.Deliver(asked),
       () => Effect.map(group.Claim(asked), (rows) => ({ rows: unnumbered(rows), hasMore: rows.length > 0 })),

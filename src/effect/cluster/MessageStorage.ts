@@ -10,8 +10,8 @@ import * as Mail from "../../services/stores/cluster/Mail.ts"
 import type { Delivery } from "../../services/stores/cluster/procedures.ts"
 import { Shards } from "../../services/stores/cluster/service.ts"
 import { wholeMs } from "../../services/stores/rows.ts"
+import { ThisProcess } from "./FencingTokens.ts"
 import * as Mailboxes from "./Mailboxes.ts"
-import { ThisProcess } from "./ThisProcess.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Tells a caller that the group has refused its reply, because the reply is too large.
@@ -55,7 +55,7 @@ const withRefusals = (storage: Storage): Storage => {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The `MessageStorage` of Effect Cluster on a Synod group.
+// The storage.
 
 const { refail } = ClusterError.PersistenceError
 

@@ -9,13 +9,13 @@ import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
 import { Shards } from "../../services/stores/cluster/service.ts"
 import { leaseMsOf } from "../../services/stores/rows.ts"
-import { FencingTokens } from "./FencingTokens.ts"
-import { ThisProcess } from "./ThisProcess.ts"
+import { FencingTokens, ThisProcess } from "./FencingTokens.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The locks that this process has acquired, and that Effect has not refreshed yet. If the group is slow, Effect starts to
-// refresh a lock too late to notice its loss within the lease. So other refreshes take it along, for the length of one lease.
-
+/**
+ * The locks that this process has acquired, and that Effect has not refreshed yet. If the group is slow, Effect starts
+ * to refresh a lock too late to notice its loss within the lease. So other refreshes take it along, for the length of
+ * one lease.
+ */
 class RecentLocks {
   readonly #leaseMs: number
   readonly #acquiredAtMs = new Map<string, number>()
@@ -43,9 +43,6 @@ class RecentLocks {
     this.#refreshedAtMs = -Infinity
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The `RunnerStorage` of Effect Cluster on a Synod group.
 
 const { refail } = ClusterError.PersistenceError
 

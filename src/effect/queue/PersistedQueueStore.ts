@@ -11,7 +11,7 @@ import { maxReasonLength, maxRowsPerCall } from "../../services/limits.ts"
 import { type Failure, isDurable, nameOf, type Outcome } from "../../services/stores/queue/procedures.ts"
 import { Queues } from "../../services/stores/queue/service.ts"
 import { leaseMsOf, toMs } from "../../services/stores/rows.ts"
-import { insist, keepRenewing, orOlder, untilClosed } from "../calls.ts"
+import { keepRenewing, orOlder, retryThroughOutage, untilClosed } from "../calls.ts"
 import * as Signals from "../Signals.ts"
 import { withinLimit } from "../workflow/json.ts"
 import { currentRun, offerFor } from "../workflow/Run.ts"
@@ -43,8 +43,8 @@ const report = Effect.fnUntraced(function* (
   exit: Exit.Exit<unknown, unknown>,
 ) {
   const settle = (outcome: Outcome) => queues.Settle({ ticket, outcome })
-  if (Exit.isSuccess(exit)) return yield* insist(settle({ _tag: "Completed" }))
-  if (Cause.hasInterruptsOnly(exit.cause)) return yield* insist(settle({ _tag: "Interrupted" }))
+  if (Exit.isSuccess(exit)) return yield* retryThroughOutage(settle({ _tag: "Completed" }))
+  if (Cause.hasInterruptsOnly(exit.cause)) return yield* retryThroughOutage(settle({ _tag: "Interrupted" }))
   const unread = undecodable(exit.cause)
   if (unread !== undefined) {
     yield* Effect.logWarning(`${nameOf(taker.name, id)} has failed: this worker cannot decode it`, unread)
@@ -54,7 +54,7 @@ const report = Effect.fnUntraced(function* (
     : { _tag: "Retry", delayMs: toMs(yield* taker.retryDelay(attempts)) }
   const reason = Cause.pretty(unread ?? exit.cause).slice(0, maxReasonLength)
   const fail = orOlder(queues.Fail({ ticket, outcome, reason }), () => settle(outcome))
-  yield* insist(Effect.catchTag(fail, "NoRoom", () => settle(outcome)))
+  yield* retryThroughOutage(Effect.catchTag(fail, "NoRoom", () => settle(outcome)))
 })
 
 const make = Effect.fnUntraced(function* ({ lease = "2 minutes" }: Options) {
@@ -83,7 +83,7 @@ const make = Effect.fnUntraced(function* ({ lease = "2 minutes" }: Options) {
     )
     const element: unknown = JSON.parse(taken.json)
     return { id: taken.id, attempts: taken.attempts, element }
-  }, (polled) => insist(Effect.uninterruptible(polled)))
+  }, (polled) => retryThroughOutage(Effect.uninterruptible(polled)))
 
   const sweep = (ended: "Completed" | "Failed", age: Duration.Duration) =>
     Effect.repeat(queues.Sweep({ ended, ageMs: toMs(age) }), { while: (swept) => swept === maxRowsPerCall })

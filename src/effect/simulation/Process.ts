@@ -9,7 +9,7 @@ import { ReplicatedClient, Unavailable } from "../../replicated/mod.ts"
 import { oneOf } from "../../testing/campaign/chance.ts"
 import type { Stage } from "../../testing/campaign/mod.ts"
 import { Cluster } from "../../testing/simulation/mod.ts"
-import { type Fate, fates } from "./situations.ts"
+import { type Fault, faults } from "./situations.ts"
 
 export interface Process<R> {
   /** Runs an effect in the process. Fails if the process dies first. */
@@ -57,23 +57,20 @@ export const spawn: <R>(
   }
 })
 
-/** Lets a process live for up to a lease, and then strikes it for up to two. `onFate` hears of that first. */
-export const strike = Effect.fnUntraced(
-  function* <R>(process: Process<R>, leaseMs: number, onFate: (fate: Fate) => void) {
+/** Lets a process live for up to a lease, and then injects a fault for up to two. `onFault` hears of that first. */
+export const injectFault = Effect.fnUntraced(
+  function* <R>(process: Process<R>, leaseMs: number, onFault: (fault: Fault) => void) {
     yield* Effect.sleep(yield* Random.nextBetween(0, leaseMs))
-    const fate = yield* oneOf(...fates)
-    onFate(fate)
-    if (fate === "a runner that was killed") return yield* process.kill
+    const fault = yield* oneOf(...faults)
+    onFault(fault)
+    if (fault === "a runner that was killed") return yield* process.kill
     const durationMs = yield* Random.nextBetween(0, 2 * leaseMs)
-    yield* fate === "a runner that stalled" ? process.stall(durationMs) : process.cutOff(durationMs)
+    yield* fault === "a runner that stalled" ? process.stall(durationMs) : process.cutOff(durationMs)
     yield* Effect.sleep(leaseMs / 3)
   },
 )
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Facts that every observer must see alike, such as the result of an execution.
-
-/** Returns a function that notes a fact, and reports a violation if it was different before. */
+/** Notes facts that all processes must see alike, such as a result. Reports a violation if one was different before. */
 export const factsOf = ({ violated }: Stage): (fact: string, value: string) => void => {
   const known = new Map<string, string>()
   return (fact, value) => {

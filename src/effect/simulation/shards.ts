@@ -20,11 +20,8 @@ import { type MakeWorkload, ofService, type Subject } from "../../testing/campai
 import { fencingToken } from "../cluster/FencingTokens.ts"
 import * as MessageStorage from "../cluster/MessageStorage.ts"
 import * as RunnerStorage from "../cluster/RunnerStorage.ts"
-import { factsOf, spawn, strike } from "./Process.ts"
+import { factsOf, injectFault, spawn } from "./Process.ts"
 import { moved, ofShards } from "./situations.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A simulated runner of Effect Cluster.
 
 /** Effect's own `Sharding` on the group. Runners have no connections to each other, so all messages go by the storage. */
 export const runner = (host: string, config: Partial<ShardingConfig.ShardingConfig["Service"]>) =>
@@ -33,9 +30,6 @@ export const runner = (host: string, config: Partial<ShardingConfig.ShardingConf
     Layer.provideMerge([RunnerStorage.layer, MessageStorage.layer]),
     Layer.provide(ShardingConfig.layer({ ...config, runnerAddress: Option.some(RunnerAddress.make(host, 1)) })),
   )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Days of Effect Cluster: runners come and go, while the nodes of their group fail too.
 
 const leaseMs = 1500
 const shardIds = [1, 2, 3, 4].map((id) => ShardId.make("default", id))
@@ -92,9 +86,9 @@ const workload: MakeWorkload = (stage) => {
       const { name, process } = yield* start(host)
       yield* Effect.forkScoped(Effect.ignore(process.run(Effect.forever(Effect.suspend(() => ask(requests++))))))
       yield* Effect.sleep(leaseMs)
-      yield* strike(process, leaseMs, (fate) => {
-        stage.situations.reached(fate)
-        if (fate !== "a runner that was cut off") awake.delete(name)
+      yield* injectFault(process, leaseMs, (fault) => {
+        stage.situations.reached(fault)
+        if (fault !== "a runner that was cut off") awake.delete(name)
       })
     }),
     look: Effect.fnUntraced(function* (host) {

@@ -5,11 +5,11 @@
  */
 
 /** What happens to a process. */
-export const fates = ["a runner that was killed", "a runner that stalled", "a runner that was cut off"] as const
-export type Fate = typeof fates[number]
+export const faults = ["a runner that was killed", "a runner that stalled", "a runner that was cut off"] as const
+export type Fault = typeof faults[number]
 
 export const moved = "an entity that moved to another runner"
 export const repeated = "an activity that ran again"
 
-export const ofShards: ReadonlyArray<string> = [...fates, moved]
-export const ofWorkflows: ReadonlyArray<string> = [...fates, repeated]
+export const ofShards: ReadonlyArray<string> = [...faults, moved]
+export const ofWorkflows: ReadonlyArray<string> = [...faults, repeated]

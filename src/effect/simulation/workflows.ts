@@ -8,7 +8,7 @@ import { Activity, DurableClock, Workflow, WorkflowEngine } from "effect/workflo
 import { Workflows } from "../../services/stores/workflow/service.ts"
 import { type MakeWorkload, ofService, type Subject } from "../../testing/campaign/mod.ts"
 import { layer } from "../workflow/WorkflowEngine.ts"
-import { factsOf, spawn, strike } from "./Process.ts"
+import { factsOf, injectFault, spawn } from "./Process.ts"
 import { ofWorkflows, repeated } from "./situations.ts"
 
 const leaseMs = 1500
@@ -66,7 +66,7 @@ const workload: MakeWorkload = (stage) => {
       const process = yield* spawn(runner)
       yield* process.run(start)
       yield* Effect.forkScoped(Effect.ignore(process.run(Effect.schedule(start, Schedule.spaced(700)))))
-      yield* strike(process, leaseMs, (fate) => stage.situations.reached(fate))
+      yield* injectFault(process, leaseMs, (fault) => stage.situations.reached(fault))
     }),
     look: Effect.fnUntraced(function* () {
       const process = yield* spawn(runner)

@@ -9,12 +9,10 @@ import { type Activity, Workflow, WorkflowEngine } from "effect/workflow"
 import { type Interruption, stepName } from "../../services/stores/workflow/Execution.ts"
 import { type Assignment, type News, type Page, RunLost } from "../../services/stores/workflow/procedures.ts"
 import type { WorkflowsClient } from "../../services/stores/workflow/service.ts"
-import { insist } from "../calls.ts"
+import { retryThroughOutage } from "../calls.ts"
 import * as Json from "./json.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// This process's hold on an execution, and what it knows of the execution's steps.
-
+/** This process's hold on an execution, and what it knows of the execution's steps. */
 export class Lease {
   readonly group: WorkflowsClient
   readonly ticket: string
@@ -46,10 +44,12 @@ export class Lease {
   /** Makes a call through any outage, until the lease is over. */
   call<A, E extends Error>(call: Effect.Effect<A, E>): Effect.Effect<A, RunLost> {
     return Effect.suspend(() =>
-      this.over.isOpen() ? new RunLost() : Effect.catch(insist(call, () => !this.over.isOpen()), (error) => {
-        if (error instanceof RunLost) this.hear(null)
-        return this.over.isOpen() ? new RunLost() : Effect.die(error)
-      })
+      this.over.isOpen()
+        ? new RunLost()
+        : Effect.catch(retryThroughOutage(call, () => !this.over.isOpen()), (error) => {
+          if (error instanceof RunLost) this.update(null)
+          return this.over.isOpen() ? new RunLost() : Effect.die(error)
+        })
     )
   }
 
@@ -80,14 +80,14 @@ export class Lease {
       Effect.raceFirst(this.call(this.group.Save({ ticket: this.ticket, name, json })), lost),
       ({ earlier, news }) => {
         this.steps.set(name, earlier ?? json)
-        this.hear(news)
+        this.update(news)
         return earlier ?? json
       },
     )
   }
 
   /** Takes the group's answer. `null` means that the lease is lost. Answers may overtake each other. */
-  hear(news: News | null): void {
+  update(news: News | null): void {
     if (news === null) {
       this.isVoid = true
       return this.end()
@@ -108,10 +108,10 @@ export class Lease {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The deferreds and children that a run has found unfinished. The branches that need them have stopped, and only the next run
-// can continue them.
-
+/**
+ * The deferreds and children that a run has found unfinished. The branches that need them have stopped, and only the
+ * next run can continue them.
+ */
 class Awaited {
   /** The run has taken so many of the lease's events into account. */
   seen: number
@@ -159,7 +159,7 @@ class Awaited {
   })
 
   /** Whether one of these deferreds was found incomplete, and is complete by now. */
-  hasCome(deferreds: Iterable<string>): boolean {
+  hasCompleted(deferreds: Iterable<string>): boolean {
     return Array.from(deferreds, stepName.deferred).some((name) =>
       this.#deferreds.has(name) && this.#lease.steps.has(name)
     )
@@ -177,10 +177,10 @@ class Awaited {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Holds back new activities while other branches of a run repeat their steps. Those may end a race or fail a parallel
-// block, and an activity that lost once must not start again in every later run.
-
+/**
+ * Holds back new activities while other branches of a run repeat their steps. Those may end a race or fail a parallel
+ * block, and an activity that lost once must not start again in every later run.
+ */
 class Replay {
   /** How many steps have begun. */
   #begun = 0
@@ -215,9 +215,6 @@ class Replay {
     }
   })
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// One run of an execution's code in this process, from its start until it ends, suspends or is abandoned.
 
 const { WorkflowInstance } = WorkflowEngine
 type Instance = WorkflowEngine.WorkflowInstance
@@ -285,8 +282,8 @@ export class Run {
   /** Whether another run would get further. */
   get isOvertaken(): boolean {
     const { awaited } = this
-    return awaited.mayChildHaveEnded || awaited.hasCome(this.#instance.awaitedDeferreds.keys()) ||
-      awaited.hasCome(this.#awaitedByActivities.keys())
+    return awaited.mayChildHaveEnded || awaited.hasCompleted(this.#instance.awaitedDeferreds.keys()) ||
+      awaited.hasCompleted(this.#awaitedByActivities.keys())
   }
 
   /** Runs the code of the workflow. Releases what it has acquired in `Workflow.scope`, also if it suspends. */
@@ -388,7 +385,7 @@ export class Run {
   /** Acts on the latest events. If the code has missed a deferred that is now complete, it makes way for the next run. */
   readonly review: Effect.Effect<void, RunLost> = Effect.suspend(() =>
     Effect.map(this.awaited.review, () => {
-      if (this.awaited.hasCome(this.#instance.awaitedDeferreds.keys())) this.#preempt()
+      if (this.awaited.hasCompleted(this.#instance.awaitedDeferreds.keys())) this.#preempt()
     })
   )
 
@@ -463,11 +460,8 @@ export class Run {
 const completeWith = (json: string): Effect.Effect<Result> =>
   Effect.map(Json.ofActivities.read(json), (exit) => new Workflow.Complete({ exit }))
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The jobs that workflows offer with `DurableQueue`.
-
 /**
- * Offers a job for a run. `add` says whether the job was completed before.
+ * Offers a job of a `DurableQueue` for a run. `add` says whether the job was completed before.
  *
  * A worker completes the job's deferred first. So if only the job is completed, it belongs to an earlier start of the
  * execution, which was retried or purged since. Then it must run again, or the execution would wait for ever.

@@ -9,6 +9,7 @@ import { defaultRetentionMs } from "../../services/limits.ts"
 import { leaseMsOf, msOf } from "../../services/stores/rows.ts"
 import { Workflows, type WorkflowsClient } from "../../services/stores/workflow/service.ts"
 import { untilClosed } from "../calls.ts"
+import { defaultConcurrency, minRetentionMs } from "../limits.ts"
 import * as Signals from "../Signals.ts"
 
 /** The options of the engine. Where Effect Cluster has such a setting, the default is the same. */
@@ -41,13 +42,10 @@ export interface Shared {
   readonly terminationMs: number
 }
 
-/** Callers that wait for a result need time to read it. */
-const leastKeptMs = 60_000
-
 export const make = Effect.fnUntraced(
   function* (options: Options): Effect.fn.Return<Shared, never, ReplicatedClient | Scope.Scope> {
     const {
-      concurrency = 10_000,
+      concurrency = defaultConcurrency,
       lease = "35 seconds",
       retention = defaultRetentionMs,
       terminationTimeout = "15 seconds",
@@ -58,12 +56,12 @@ export const make = Effect.fnUntraced(
       )
     }
     const keptMs = yield* msOf("retention", retention)
-    if (keptMs < leastKeptMs) {
+    if (keptMs < minRetentionMs) {
       yield* Effect.logWarning(`"retention" is ${keptMs} ms, but results are kept for at least a minute`)
     }
     return {
       leaseMs: yield* leaseMsOf("lease", lease),
-      keptMs: Math.max(keptMs, leastKeptMs),
+      keptMs: Math.max(keptMs, minRetentionMs),
       concurrency,
       terminationMs: yield* msOf("terminationTimeout", terminationTimeout),
       // In this order, a caller that the end of the watch wakes finds the client closed.

@@ -10,7 +10,7 @@ import { isDurable } from "../../services/stores/queue/procedures.ts"
 import { keyOf, toMs } from "../../services/stores/rows.ts"
 import { type Interruption, signal, stepName, type Trace } from "../../services/stores/workflow/Execution.ts"
 import type { Result } from "../../services/stores/workflow/procedures.ts"
-import { insist, orOlder } from "../calls.ts"
+import { orOlder, retryThroughOutage } from "../calls.ts"
 import * as Json from "./json.ts"
 import { currentRun } from "./Run.ts"
 import { serve } from "./runner.ts"
@@ -22,7 +22,7 @@ type Part<Name extends keyof WorkflowEngine.Encoded> = Pick<WorkflowEngine.Encod
 
 /** The engine's interface has no errors. So a call waits through an outage, and any other error is a defect. */
 const ask = <A, E extends Error>(call: Effect.Effect<A, E>): Effect.Effect<A> =>
-  Effect.flatMap(currentRun, (run) => run?.unlessLost(run.lease.call(call)) ?? Effect.orDie(insist(call)))
+  Effect.flatMap(currentRun, (run) => run?.unlessLost(run.lease.call(call)) ?? Effect.orDie(retryThroughOutage(call)))
 
 /** The current run, if it is one of this execution. */
 const runOf = (key: string) => Effect.map(currentRun, (run) => run?.lease.key === key ? run : undefined)

@@ -8,6 +8,7 @@ import { Workflow } from "effect/workflow"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { exceeding } from "../../services/LimitExceeded.ts"
 import { Embedded } from "../../services/stores/rows.ts"
+import { maxProblemLength, maxValueBytes } from "../limits.ts"
 
 /** Where a value goes: its name for a defect, and the other texts in its call. */
 export interface Place {
@@ -21,9 +22,6 @@ export interface Json<A> {
   readonly read: (json: string) => Effect.Effect<A>
 }
 
-/** The bytes of a call, less those of its fixed fields. */
-const room = 2 ** 20 - 512
-
 const embed = Schema.encodeSync(Embedded)
 const encoder = new TextEncoder()
 const bytesOf = (json: Schema.Json): number => encoder.encode(JSON.stringify(json)).length
@@ -32,8 +30,8 @@ const cure = "a call carries at most 1 MiB, so keep the data elsewhere, and pass
 
 /** Measures a text as a client and a node would. A short one needs no measuring. */
 export const withinLimit = (json: string, { beside, what }: Place): Effect.Effect<string> => {
-  if (json.length < room / 8) return Effect.succeed(json)
-  const [sent, most] = [embed(json), room - bytesOf(beside)]
+  if (json.length < maxValueBytes / 8) return Effect.succeed(json)
+  const [sent, most] = [embed(json), maxValueBytes - bytesOf(beside)]
   const limit = { what: `the length of ${what}, in bytes of JSON,`, least: 0, most, cure }
   const refusal = exceeding(limit, Math.max(bytesOf(sent), JsonLength.of(sent)))
   return refusal ? Effect.die(refusal) : Effect.succeed(json)
@@ -44,7 +42,9 @@ const framesOfEffect = /\n +at .*node_modules[\\/]effect[\\/].*/g
 
 /** A failure in words, for operators. */
 export const describe = (cause: Cause.Cause<unknown>): string =>
-  Cause.hasInterruptsOnly(cause) ? "it was interrupted" : Cause.pretty(cause).replace(framesOfEffect, "").slice(0, 2000)
+  Cause.hasInterruptsOnly(cause)
+    ? "it was interrupted"
+    : Cause.pretty(cause).replace(framesOfEffect, "").slice(0, maxProblemLength)
 
 /**
  * Effect hands an engine Schemas without their types. The types of `WorkflowEngine` make each caller provide the services

@@ -7,23 +7,20 @@ import { Array as Arr, Cause, Effect, Exit, Fiber, FiberSet, type Latch, Schedul
 import { Workflow, type WorkflowEngine } from "effect/workflow"
 import { signal } from "../../services/stores/workflow/Execution.ts"
 import { endings } from "../../services/stores/workflow/operators.ts"
-import { type Assignment, type News, RunLost } from "../../services/stores/workflow/procedures.ts"
-import { insist, keepRenewing } from "../calls.ts"
-import { longestSilence } from "../Signals.ts"
+import { type Assignment, type News, RunLost, type Wanted } from "../../services/stores/workflow/procedures.ts"
+import { keepRenewing, retryThroughOutage } from "../calls.ts"
+import { pollInterval } from "../Signals.ts"
 import * as Json from "./json.ts"
 import { Lease, Run } from "./Run.ts"
 import type { Shared } from "./Shared.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// All that a runner does for one execution: it runs the code until it ends or has to wait, and tells the group.
-
-/** A workflow and its code. */
+/** All that a runner does for one execution: it runs the code until it ends or has to wait, and tells the group. */
 type Registration = Parameters<WorkflowEngine.Encoded["register"]>
 
 type Result = Workflow.Result<unknown, unknown>
 
 /** A runner that cannot reach its group stops all the same. The lease then lapses. */
-const longestRelease = "2 seconds"
+const releaseTimeout = "2 seconds"
 
 const problemOf = (result: Result): string | null => {
   if (result._tag === "Complete") return Exit.isFailure(result.exit) ? Json.describe(result.exit.cause) : null
@@ -57,7 +54,7 @@ class Work {
 
   /** Takes the answer to a renewal, and makes sure that the run learns of its events. */
   noteRenewal(news: News | null): void {
-    this.lease.hear(news)
+    this.lease.update(news)
     if (this.#run !== undefined && this.#run.awaited.seen < this.lease.events) this.#news?.openUnsafe()
   }
 
@@ -102,7 +99,7 @@ class Work {
 
   readonly #catchUp = Effect.gen({ self: this }, function* () {
     const { lease } = this
-    for (const news of yield* lease.call(this.#shared.group.Extend({ tickets: [lease.ticket] }))) lease.hear(news)
+    for (const news of yield* lease.call(this.#shared.group.Extend({ tickets: [lease.ticket] }))) lease.update(news)
     if (this.#run !== undefined) yield* this.#run.review
   })
 
@@ -125,7 +122,7 @@ class Work {
           group.Pause({ ticket, seen: awaited.seen, result, problem, awaited: run.waitsFor }),
         )
         if (news === null) return true
-        lease.hear(news)
+        lease.update(news)
       }
     })
   }
@@ -139,11 +136,13 @@ class Work {
       return this.#isReporting ? Effect.void : Effect.logWarning(`${name} has lost its lease: ${reason}`)
     }
     const isOrderly = isRetiring && !Cause.hasDies(cause)
-    const release = insist(this.#shared.group.Release({ ticket, problem: isOrderly ? null : Json.describe(cause) }))
+    const release = retryThroughOutage(
+      this.#shared.group.Release({ ticket, problem: isOrderly ? null : Json.describe(cause) }),
+    )
     return Effect.andThen(
       isOrderly ? Effect.void : Effect.logError(`${name} cannot go on here, and is tried again later`, cause),
       Effect.catch(
-        Effect.timeout(release, longestRelease),
+        Effect.timeout(release, releaseTimeout),
         () =>
           Effect.logWarning(`the Synod group did not confirm that ${name} is free, so it waits for its lease to lapse`),
       ),
@@ -157,18 +156,28 @@ const failedWith = (result: Result, defect: unknown): Result =>
     ? new Workflow.Complete({ exit: Exit.die(defect) })
     : new Workflow.Suspended({ cause: Cause.die(defect), failed: true })
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Takes the executions of a workflow that are ready, and runs them in this process.
-
 /** A runner takes few executions at a time, so that the others get their share. */
 const takenAtOnce = 32
+
+/** Executions that wait make room for children, or parents could take all room and wait for ever. */
+const roomBeside = (works: ReadonlySet<Work>, concurrency: number): Pick<Wanted, "most" | "mostRoots"> => {
+  const mostRoots = Math.min(Math.max(concurrency - works.size, 0), takenAtOnce)
+  let most = concurrency - works.size
+  for (const work of works) {
+    if (most >= takenAtOnce) break
+    if (work.makesRoom) most++
+  }
+  return { most: Math.min(most, takenAtOnce), mostRoots }
+}
 
 /** Each result is stored with its retention. This deletes those that were stored with a longer one. */
 const keepPurging = ({ group, keptMs }: Shared, workflow: string) =>
   Effect.forEach(
     endings,
     (state) =>
-      Effect.repeat(insist(group.Purge({ workflow, state, olderThanMs: keptMs })), { while: ({ hasMore }) => hasMore }),
+      Effect.repeat(retryThroughOutage(group.Purge({ workflow, state, olderThanMs: keptMs })), {
+        while: ({ hasMore }) => hasMore,
+      }),
   ).pipe(
     Effect.catch(({ message }) => Effect.logWarning(`cannot delete the old results of ${workflow} now: ${message}`)),
     Effect.repeat(Schedule.spaced(Math.min(keptMs / 10, 60 * 60 * 1000))),
@@ -200,29 +209,21 @@ export const serve = Effect.fnUntraced(function* (shared: Shared, ...registratio
     return FiberSet.run(fibers, Effect.ensuring(work.perform, Effect.sync(() => works.delete(work) && onRoom())))
   }
 
-  /** Executions that wait make room for children, or parents could take all room and wait for ever. */
-  const room = () => {
-    const mostRoots = Math.min(Math.max(concurrency - works.size, 0), takenAtOnce)
-    let most = concurrency - works.size
-    for (const work of works) {
-      if (most >= takenAtOnce) break
-      if (work.makesRoom) most++
-    }
-    return { most: Math.min(most, takenAtOnce), mostRoots }
-  }
-
   /** The group counts an execution as this runner's if an answer was lost, or the call that gave it back. */
   const releaseForgotten = (tickets: ReadonlyArray<string>) => {
     const held = new Set(Array.from(works, ({ lease }) => lease.ticket))
     const forgotten = tickets.filter((ticket) => !held.has(ticket))
-    return Effect.forEach(forgotten, (ticket) => insist(group.Release({ ticket, problem: null }), () => !isStopping))
+    return Effect.forEach(
+      forgotten,
+      (ticket) => retryThroughOutage(group.Release({ ticket, problem: null }), () => !isStopping),
+    )
   }
 
   const takeSome = Effect.fnUntraced(function* (runner: string) {
-    const wanted = { workflow, runner, number: requests, leaseMs, ...room() }
+    const wanted = { workflow, runner, number: requests, leaseMs, ...roomBeside(works, concurrency) }
     hasMore = true
     if (wanted.most <= 0) return
-    const answer = yield* insist(group.Take(wanted), () => !isStopping)
+    const answer = yield* retryThroughOutage(group.Take(wanted), () => !isStopping)
     requests++
     hasMore = answer.hasMore
     yield* Effect.forEach(answer.assignments, begin, { discard: true })
@@ -231,11 +232,11 @@ export const serve = Effect.fnUntraced(function* (shared: Shared, ...registratio
   }, Effect.uninterruptible)
 
   const keepTaking = (runner: string) =>
-    Effect.all([wakeUp.close, takeSome(runner), Effect.timeoutOption(wakeUp.await, longestSilence)]).pipe(
+    Effect.all([wakeUp.close, takeSome(runner), Effect.timeoutOption(wakeUp.await, pollInterval)]).pipe(
       Effect.forever,
     )
 
-  const taker = yield* Effect.flatMap(insist(group.Join()), keepTaking).pipe(
+  const taker = yield* Effect.flatMap(retryThroughOutage(group.Join()), keepTaking).pipe(
     Effect.catchDefect(Effect.fail),
     Effect.catch((cause) =>
       Effect.andThen(Effect.logError(`cannot take executions of ${workflow}`, cause), Effect.sleep("5 seconds"))

@@ -12,22 +12,20 @@ import { Effect, Option, Schema, Stream } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import { CheckedJson } from "../../model/Json.ts"
 import * as Text from "../../model/Text.ts"
-import { LongText } from "../../model/Text.ts"
 import type { Decided } from "../../protocols/log/Engine.ts"
 import { ownerOnly, writeWhole } from "../../storage/sqlite/files.ts"
 import { Header, magic, trailerOf, version } from "./format.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Keeps the parts of a large backup out of memory, in a temporary file. That has no name, so it ends with the process.
-
-const create = (): number => {
+const createSpoolFile = (): number => {
   const path = join(tmpdir(), `synod-${crypto.randomUUID()}`)
   const file = openSync(path, "wx+", ownerOnly)
   rmSync(path)
   return file
 }
 
-/** The parts of one backup. */
+/**
+ * Keeps the parts of a large backup out of memory, in a temporary file. That has no name, so it ends with the process.
+ */
 export class Spool {
   readonly texts: Array<Text.Text> = []
   private room: number
@@ -47,21 +45,18 @@ export class Spool {
   /** A part may end in half a surrogate pair, which only JSON keeps. */
   private append(part: string): { readonly file: number; readonly length: number } {
     const bytes = Buffer.from(JSON.stringify(part))
-    writeWhole(this.file ??= create(), bytes, this.end)
+    writeWhole(this.file ??= createSpoolFile(), bytes, this.end)
     this.end += bytes.length
     return { file: this.file, length: bytes.length }
   }
 
   private at(offset: number, { file, length }: ReturnType<Spool["append"]>): Text.Text {
-    return new LongText(() => {
+    return new Text.LongText(() => {
       const bytes = Buffer.allocUnsafe(length)
       return JSON.parse(bytes.toString("utf8", 0, readSync(file, bytes, 0, length, offset)))
     })
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Reads the file of a backup as it arrives, and checks every byte.
 
 /** A file is cut, damaged, of a newer format, or no backup at all. */
 export class InvalidBackup extends Schema.TaggedError<InvalidBackup>()("InvalidBackup", {

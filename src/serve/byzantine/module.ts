@@ -1,5 +1,5 @@
 /**
- * The code of a node whose protocol bears lies. Other nodes never load it.
+ * The code of a node with a Byzantine protocol. Other nodes never load it.
  *
  * @module
  */

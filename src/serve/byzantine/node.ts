@@ -1,5 +1,5 @@
 /**
- * Puts together a node whose protocol bears lies. Its members are fixed. It has none of the parts of `../node.ts` that
+ * Puts together a node with a Byzantine protocol. Its members are fixed. It has none of the parts of `../node.ts` that
  * believe a single peer: views, news of members, and the comparison of sizes, versions and digests.
  *
  * @module
@@ -24,14 +24,13 @@ import type * as Service from "../../replicated/machine/Service.ts"
 import { Replica, ReplicatedClient } from "../../replicated/mod.ts"
 import { trustsOneNode } from "../../replicated/replica/byzantine/Bundles.ts"
 import * as ByzantineReplica from "../../replicated/replica/byzantine/make.ts"
-import type { Options as ByzantineOptions } from "../../replicated/replica/byzantine/make.ts"
 import type { Signatories } from "../../replicated/wire/Signatories.ts"
 import { SqliteDisk } from "../../storage/sqlite/serve.ts"
-import { makeLaterClient, makeRouter } from "../Application.ts"
+import { makeDeferredClient, makeRouter } from "../Application.ts"
 import { AddressBook } from "../membership/AddressBook.ts"
 import { Refusals } from "../membership/admission.ts"
 import type { Reach } from "../membership/lookUp.ts"
-import { checkDisk, NodeIdentity, type SeatService } from "../membership/Members.ts"
+import { checkDisk, NodeIdentity, type NodeIdentityService } from "../membership/Members.ts"
 import * as MembershipRecord from "../membership/MembershipRecord.ts"
 import { MostBytes } from "../memory.ts"
 import type { OwnKeys, Ports } from "../network/contract.ts"
@@ -113,7 +112,7 @@ const checkSupported = Effect.fnUntraced(
 const ignore = () => {}
 
 /** Sends the latest relay to one node, and connects for that if necessary. */
-class Courier {
+class RelaySender {
   readonly link: Link
   private latest: Question | undefined
   private readonly asker: Asker
@@ -139,15 +138,15 @@ class Courier {
 /** Makes a function that sends relays, until the scope closes. */
 const makeRelays: (
   transports: ReadonlyMap<NodeId, Transport.Transport>,
-) => Effect.Effect<ByzantineOptions["relay"], never, Scope.Scope> = Effect.fnUntraced(function* (transports) {
+) => Effect.Effect<ByzantineReplica.Options["relay"], never, Scope.Scope> = Effect.fnUntraced(function* (transports) {
   const { after } = yield* Timers
-  const couriers = new Map(Array.from(transports, ([node, to]) => [node, new Courier(new Link(to, after))]))
-  yield* Effect.addFinalizer(() => Effect.sync(() => couriers.forEach(({ link }) => link.close())))
-  return (to, relay) => couriers.get(to)?.send(new Question((id) => ({ ...relay, id }), ignore))
+  const senders = new Map(Array.from(transports, ([node, to]) => [node, new RelaySender(new Link(to, after))]))
+  yield* Effect.addFinalizer(() => Effect.sync(() => senders.forEach(({ link }) => link.close())))
+  return (to, relay) => senders.get(to)?.send(new Question((id) => ({ ...relay, id }), ignore))
 })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The place of a node whose peers may lie. Its keys say who the members are, so nothing that a peer says of itself or of
+// The identity of a node whose peers may lie. Its keys say who the members are, so nothing that a peer says of itself or of
 // this node changes anything.
 
 /** Binds the disk to the protocol and the keys, or checks that it is bound to them. */
@@ -178,8 +177,8 @@ const recordOf = Effect.fnUntraced(function* (settings: Settings, { id, nodes }:
   return yield* MembershipRecord.begin(disk, recorded, yield* newId)
 })
 
-/** Takes the node's place. Also returns the reasons why it does not talk to some peers. */
-const makeSeat = Effect.fnUntraced(function* (settings: Settings, signatories: Signatories) {
+/** Makes the node's identity. Also returns the reasons why it does not talk to some peers. */
+const makeIdentity = Effect.fnUntraced(function* (settings: Settings, signatories: Signatories) {
   const { cluster: name, members, protocol } = settings
   const [clock, version] = [yield* Clock.Clock, yield* Version]
   const record = yield* recordOf(settings, signatories)
@@ -197,7 +196,7 @@ const makeSeat = Effect.fnUntraced(function* (settings: Settings, signatories: S
       }),
     rejected: (peer, problem) => refusals.note(peer, problem),
   }
-  const seat: SeatService = {
+  const identity: NodeIdentityService = {
     self: yield* selfOf(settings),
     book: new AddressBook(View.first(members.map(contactOf), protocol), members),
     identity: () => ({ name, id: signatories.id, ancestors: [] }),
@@ -205,11 +204,11 @@ const makeSeat = Effect.fnUntraced(function* (settings: Settings, signatories: S
     conflict: record.failure,
     noteViolation: (problem) => record.modify((current) => ({ ...current, violation: { problem, version } })),
   }
-  return { seat, warnings: Effect.sync(() => refusals.among(() => true)) }
+  return { identity, warnings: Effect.sync(() => refusals.among(() => true)) }
 })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Puts together a node whose protocol bears lies.
+// The layers of the node.
 
 /** The ports for clients of the other nodes. */
 const othersOf = ({ members, node }: Settings, reach: Reach) =>
@@ -294,16 +293,16 @@ export const layer = (options: Options, protocol: LogProtocol) =>
     const keys = yield* keysOf(settings)
     yield* protocol.check(logOptionsOf(settings, keys))
     const ports = yield* portsOf(settings, keys)
-    const later = yield* makeLaterClient
-    const own = yield* (routes ?? openRoutes) === undefined ? Effect.service(OwnRoutes) : makeRouter(options, later)
-    const seated = Effect.map(makeSeat(settings, keys.signatories), ({ seat, warnings }) =>
+    const deferred = yield* makeDeferredClient
+    const own = yield* (routes ?? openRoutes) === undefined ? Effect.service(OwnRoutes) : makeRouter(options, deferred)
+    const node = Effect.map(makeIdentity(settings, keys.signatories), ({ identity, warnings }) =>
       ports.clients.pipe(
         Layer.provide(Layer.succeedContext(Context.add(Context.make(OwnRoutes, own), NodeServices, services))),
-        Layer.provide(later.connect),
+        Layer.provide(deferred.connect),
         Layer.provideMerge(clientOf(settings, keys, ports.reach)),
         Layer.provideMerge(replicaOf(options, protocol, keys, ports.reach, warnings)),
         Layer.provide(ports.peers),
-        Layer.provideMerge(Layer.succeed(NodeIdentity, seat)),
+        Layer.provideMerge(Layer.succeed(NodeIdentity, identity)),
       ))
-    return Layer.provide(Layer.unwrap(seated), yield* diskOf(settings, ports))
+    return Layer.provide(Layer.unwrap(node), yield* diskOf(settings, ports))
   }))

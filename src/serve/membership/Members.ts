@@ -14,29 +14,22 @@ import * as Starts from "../../model/Starts.ts"
 import * as View from "../../model/View.ts"
 import type { Admission } from "../../network/websocket/mod.ts"
 import * as ViewsDisk from "../../protocols/reconfiguration/diskLayer.ts"
-import type { Stored } from "../../protocols/reconfiguration/diskLayer.ts"
 import * as ClusterVersion from "../../replicated/machine/ClusterVersion.ts"
-import type { Host as ReplicaHost } from "../../replicated/replica/Host.ts"
+import type { Host } from "../../replicated/replica/Host.ts"
 import type { Status } from "../../replicated/wire/messages.ts"
 import { SqliteDisk, type SqliteDiskService } from "../../storage/sqlite/mod.ts"
-import type * as Protocols from "../protocols.ts"
-import { settingsFor } from "../protocols.ts"
+import { type Protocols, settingsFor } from "../protocols.ts"
 import { InvalidSetting } from "../settings/load.ts"
 import { contactOf, type Member } from "../settings/Member.ts"
 import type { Settings } from "../settings/settings.ts"
 import { Version } from "../version.ts"
 import { AddressBook } from "./AddressBook.ts"
 import * as Admissions from "./admission.ts"
-import { Refusals } from "./admission.ts"
 import { awaitInvitation, latestOf, lookUp, type Reach } from "./lookUp.ts"
 import * as MembershipRecord from "./MembershipRecord.ts"
-import { DiskRetired } from "./MembershipRecord.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// A node's place in its cluster, as far as its ports need to know it.
-
-/** What every node has, whether its members can change or not. */
-export interface SeatService {
+/** A node's place in its cluster, as far as its ports need to know it. Its members may be fixed. */
+export interface NodeIdentityService {
   /** Where this node runs. */
   readonly self: Member
   readonly book: AddressBook
@@ -49,7 +42,7 @@ export interface SeatService {
 }
 
 /** The place of this node. */
-export class NodeIdentity extends Context.Service<NodeIdentity, SeatService>()("@synod/synod/serve/Seat") {}
+export class NodeIdentity extends Context.Service<NodeIdentity, NodeIdentityService>()("@synod/synod/serve/Seat") {}
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Connects a node's replica to the record of its cluster.
@@ -60,8 +53,8 @@ const makeHost: (
   record: MembershipRecord.MembershipRecord,
   book: AddressBook,
   newId: string,
-  catalogs: ReplicaHost["catalogs"],
-) => Effect.Effect<ReplicaHost, never, Scope.Scope> = Effect.fnUntraced(
+  catalogs: Host["catalogs"],
+) => Effect.Effect<Host, never, Scope.Scope> = Effect.fnUntraced(
   function* ({ cluster: name, node: self, quota }, { current, modify }, book, newId, catalogs) {
     const fork = yield* FiberSet.makeRuntime()
     /** It holds from the moment of the decision, while the disk still syncs it. */
@@ -140,8 +133,8 @@ const withTrustedDigests = (
 /** Only a new view changes the protocol. */
 const checkProtocol = (
   { directory, protocol }: Settings,
-  { ballot, protocol: found = protocol }: Stored,
-  known: Protocols.Protocols,
+  { ballot, protocol: found = protocol }: ViewsDisk.Stored,
+  known: Protocols,
 ) =>
   found === protocol ? Effect.void : new InvalidSetting({
     setting: "protocol",
@@ -155,7 +148,7 @@ const checkProtocol = (
           "delete that directory, and start it with --disk new"),
   })
 
-const foundersInvalid = (problem: string) => new InvalidSetting({ setting: "members", problem })
+const invalidMembers = (problem: string) => new InvalidSetting({ setting: "members", problem })
 
 const howTo = `to change the members of a cluster, follow ${Membership.manual}`
 
@@ -170,7 +163,7 @@ const checkBound = (bound: ReadonlyArray<NodeId>, named: ReadonlyArray<NodeId>) 
     howTo,
   ]
   const problem = parts.join("; ")
-  if (bound.length - lacking.length < majority(bound.length).phase1) return Effect.fail(foundersInvalid(problem))
+  if (bound.length - lacking.length < majority(bound.length).phase1) return Effect.fail(invalidMembers(problem))
   return Effect.succeed(parts.length > 2 ? [problem] : [])
 }
 
@@ -178,12 +171,12 @@ const checkBound = (bound: ReadonlyArray<NodeId>, named: ReadonlyArray<NodeId>) 
 const checkLeader = (leader: NodeId, named: ReadonlyArray<NodeId>) =>
   named.includes(leader)
     ? Effect.void
-    : foundersInvalid(`${leader} has led this node's cluster, but is not among ${Membership.list(named)}; ${howTo}`)
+    : invalidMembers(`${leader} has led this node's cluster, but is not among ${Membership.list(named)}; ${howTo}`)
 
 /** Members that this node has met may have begun a cluster with it, even if it has not heard of that. */
 const checkMet = ({ others }: Membership.Membership, named: ReadonlyArray<NodeId>) => {
   const lacking = others.flatMap(({ node }) => named.includes(node) ? [] : [node])
-  return lacking.length === 0 ? Effect.void : foundersInvalid(
+  return lacking.length === 0 ? Effect.void : invalidMembers(
     `this node has met ${
       Membership.list(lacking)
     } as a member of its cluster, so that name must stay. If the cluster has never ` +
@@ -201,7 +194,7 @@ const fresh = Effect.fnUntraced(
 
 /** Takes the founders from a view, and records them. */
 const fromView = Effect.fnUntraced(
-  function* (view: View.View, disk: SqliteDiskService, { ballot }: Stored, newId: Effect.Effect<string>) {
+  function* (view: View.View, disk: SqliteDiskService, { ballot }: ViewsDisk.Stored, newId: Effect.Effect<string>) {
     const recorded = (yield* disk.membership) ?? (yield* fresh(view.founders, disk, newId))
     if (ballot.round > 0 && !Membership.isSame(recorded.members, view.founders)) {
       const problem =
@@ -219,9 +212,9 @@ const fromSettings = Effect.fnUntraced(
   function* (
     settings: Settings,
     disk: SqliteDiskService,
-    stored: Stored,
+    stored: ViewsDisk.Stored,
     newId: Effect.Effect<string>,
-    known: Protocols.Protocols,
+    known: Protocols,
   ) {
     const named = settings.members.map(({ id }) => id)
     const hasVoted = stored.ballot.round > 0
@@ -246,9 +239,11 @@ const fromSettings = Effect.fnUntraced(
 )
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Refuses to start a node on a disk whose record forbids that.
+// The members, from the disk and the settings.
 
 /**
+ * Refuses to start a node on a disk whose record forbids that.
+ *
  * A violated invariant bars only the version that violated it. A bug can stop all nodes although their disks are sound,
  * and a corrected program must be able to go on from them.
  */
@@ -257,7 +252,7 @@ export const checkDisk = Effect.fnUntraced(
     const recorded = yield* disk.membership
     if (recorded === undefined) return
     const { conflict, isRestored, members, violation } = recorded
-    if (conflict !== undefined) return yield* new DiskRetired({ problem: conflict })
+    if (conflict !== undefined) return yield* new MembershipRecord.DiskRetired({ problem: conflict })
     if (recorded.protocol !== undefined && recorded.protocol !== protocol) {
       const problem =
         `the disk in "${directory}" belongs to a cluster that runs ${recorded.protocol}, which cannot change ` +
@@ -269,7 +264,7 @@ export const checkDisk = Effect.fnUntraced(
         `${violation.problem}. Keep the directory for a bug report, and start ${node} on an empty one with ` +
         `--disk replaced. If most nodes have stopped, start them with another version than ${violation.version} ` +
         "(docs/divergence.md)"
-      return yield* new DiskRetired({ problem })
+      return yield* new MembershipRecord.DiskRetired({ problem })
     }
     if (isRestored && members.length === 0 && (yield* disk.isReplaced)) {
       const problem =
@@ -279,19 +274,16 @@ export const checkDisk = Effect.fnUntraced(
   },
 )
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The cluster that a node belongs to, and the peers that it admits.
-
 /** The members, and how this node judges others that connect. */
-export interface MembersService extends SeatService {
+export interface MembersService extends NodeIdentityService {
   /** View 1. */
   readonly first: View.View
-  readonly host: ReplicaHost
+  readonly host: Host
   /**
    * Notes how far the disks of the peers have come, and how many slots this node knows to be decided. Returns the peers
    * with the digests that count.
    */
-  readonly hear: (peers: ReadonlyArray<Status>, decided: number) => Effect.Effect<ReadonlyArray<Status>>
+  readonly notePeers: (peers: ReadonlyArray<Status>, decided: number) => Effect.Effect<ReadonlyArray<Status>>
   /** The members that ran a version without views when this node last met them. */
   readonly outdated: Effect.Effect<ReadonlyArray<NodeId>>
   /** Why this node has lately refused a peer, or was refused by it; `undefined` if neither happened. */
@@ -302,7 +294,7 @@ export interface MembersService extends SeatService {
 
 /** What a node needs to find its members. */
 export interface Dependencies {
-  readonly protocols: Protocols.Protocols
+  readonly protocols: Protocols
   readonly reach: Reach
   /** Draws an id that no other disk, start or cluster has. */
   readonly newDiskId: Effect.Effect<string>
@@ -313,8 +305,6 @@ export interface Dependencies {
 /** The warning of a node that was removed. */
 export const removal =
   "this node was removed from the cluster, and no longer votes. Once the command is done, stop it and delete its directory"
-
-const invalid = (problem: string) => new InvalidSetting({ setting: "members", problem })
 
 /** Makes an effect that reads the view and the votes on a disk, without its logs. */
 const readerOf = (node: NodeId, disk: SqliteDiskService, { protocols }: Dependencies) =>
@@ -360,7 +350,7 @@ const resolve = Effect.fnUntraced(
     const founders = membership.members.map((node) => View.find(contacts, node) ?? { node, address: "" })
     const first = View.first(founders, stored.protocol ?? view?.protocol ?? settings.protocol)
     const book = new AddressBook(view ?? first, settings.members)
-    return { membership, warnings, first, book, self: book.find(settings.node) ?? (yield* invalid(removal)) }
+    return { membership, warnings, first, book, self: book.find(settings.node) ?? (yield* invalidMembers(removal)) }
   },
 )
 
@@ -375,7 +365,7 @@ const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Depe
   const isReplaced = yield* disk.isReplaced
   const unique = yield* dependencies.newDiskId
   const record = yield* MembershipRecord.begin(disk, membership, unique)
-  const refusals = new Refusals(() => monotonicMs(clock))
+  const refusals = new Admissions.Refusals(() => monotonicMs(clock))
   // A running node enters no view whose protocol it lacks.
   const pastOf = (membership: Membership.Membership) =>
     Effect.map(
@@ -392,7 +382,7 @@ const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Depe
     book,
     identity: host.identity,
     host,
-    hear: (peers: ReadonlyArray<Status>, decided: number) =>
+    notePeers: (peers: ReadonlyArray<Status>, decided: number) =>
       Effect.map(noteMarks(peers, decided), () => withTrustedDigests(record, peers)),
     noteViolation: (problem: string) => record.modify((current) => ({ ...current, violation: { problem, version } })),
     outdated: Effect.sync(() =>

@@ -16,13 +16,10 @@ import type { Member } from "../settings/Member.ts"
 import type { AddressBook } from "./AddressBook.ts"
 import { DiskRetired, type MembershipRecord } from "./MembershipRecord.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Remembers why this node and a peer do not talk to each other.
-
 /** How long a refusal counts. A refused node connects again every few seconds. */
 const refusalMs = 30_000
 
-/** The latest refusal of each peer. */
+/** Why this node and a peer do not talk to each other: the latest refusal of each peer. */
 export class Refusals {
   private readonly latest = new Map<NodeId, { readonly problem: string; readonly atMs: number }>()
   private readonly nowMs: () => number
@@ -51,9 +48,6 @@ export class Refusals {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// How a deployed node introduces itself to its peers, and judges them.
-
 /** The parts of the node that admission reads and updates. */
 export interface Dependencies {
   readonly own: Member
@@ -68,7 +62,7 @@ export interface Dependencies {
 }
 
 /** Why a peer's version or protocol does not fit. Earlier versions do not name their protocol, as they know only one. */
-const misfit = (
+const mismatchOf = (
   protocols: Protocols,
   { number, protocol }: View,
   peer: NodeId,
@@ -93,8 +87,8 @@ const judge = (
   peer: NodeId,
   told: Membership.Introduction | undefined,
 ): readonly [Membership.Membership, Verdict] => {
-  const stranger = misfit(protocols, view, peer, told)
-  if (stranger !== undefined) return [self.membership, { _tag: "Refused", problem: stranger }]
+  const mismatch = mismatchOf(protocols, view, peer, told)
+  if (mismatch !== undefined) return [self.membership, { _tag: "Refused", problem: mismatch }]
   const conflict = self.membership.conflict ?? Membership.conflictWith(self, peer, told)
   if (conflict !== undefined) return [{ ...self.membership, conflict }, { _tag: "Retired", problem: conflict }]
   const { membership, problem } = Membership.meet(self, peer, told)

@@ -10,7 +10,6 @@ import type { NodeId } from "../../model/NodeId.ts"
 import { type Change, ChangeRefused, type Health, type Progress, type Roster } from "../../model/Reconfiguration.ts"
 import type { Slot } from "../../model/Slot.ts"
 import * as View from "../../model/View.ts"
-import type { Contact } from "../../model/View.ts"
 import { wasListed } from "../../protocols/reconfiguration/plan.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { Views } from "../../protocols/Views.ts"
@@ -108,12 +107,13 @@ export const layer: Layer.Layer<Views, never, Views | Members | ReplicatedLog> =
   }),
 )
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Keeps a learner from becoming a member until it has applied the log. One with other services can hold the log and still
-// stop at one of its entries. As a member, it would then count against the majority.
-
-/** Asks a learner for its status. Returns what it lacks, or `undefined` once it has applied the slots below `decided`. */
-export const obstacleOf = (reach: Reach) => (learner: Contact, decided: Slot): Effect.Effect<string | undefined> =>
+/**
+ * Asks a learner for its status. Returns what it lacks, or `undefined` once it has applied the slots below `decided`.
+ *
+ * One with other services can hold the log and still stop at one of its entries. As a member, it would then count
+ * against the majority.
+ */
+export const obstacleOf = (reach: Reach) => (learner: View.Contact, decided: Slot): Effect.Effect<string | undefined> =>
   Effect.match(askStatus(learner, reach, ({ applied }) => applied < decided), {
     onFailure: (problem) => `waiting for ${learner.node} to answer at its port for clients (${problem}): see its log`,
     onSuccess: ({ applied }) =>

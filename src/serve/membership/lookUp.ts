@@ -1,13 +1,13 @@
 /**
- * Asks running nodes for the current view, as a client. A node does so when its own disk cannot know that view.
+ * Asks running nodes as a client: for the current view when the disk cannot know it, and for their status.
  *
  * @module
  */
 import { Effect, Result, Schedule } from "effect"
+import { invariant } from "../../internal/invariant.ts"
 import * as Identity from "../../model/Identity.ts"
 import * as Location from "../../model/Location.ts"
 import * as View from "../../model/View.ts"
-import type { Contact } from "../../model/View.ts"
 import { vetted } from "../../replicated/client/ClusterGuard.ts"
 import type { Transport } from "../../replicated/client/Transport.ts"
 import { ReplicatedClient } from "../../replicated/mod.ts"
@@ -69,15 +69,12 @@ export const awaitInvitation = Effect.fnUntraced(
   },
 )
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Asks one node of a view for its status, at its port for clients.
-
 /** Under load, a learner may get the latest slots only at its next copy. So it is asked a few times. */
-const patience = { schedule: Schedule.spaced("50 millis"), times: 12 }
+const retries = { schedule: Schedule.spaced("50 millis"), times: 12 }
 
 /** The status of a node, or why it gives none. Asks a few more times while the node `isBehind`. */
 export const askStatus = (
-  { address, node }: Contact,
+  { address, node }: View.Contact,
   reach: Reach,
   isBehind: (status: Status) => boolean = () => false,
 ): Effect.Effect<Status, string> => {
@@ -85,17 +82,14 @@ export const askStatus = (
   if (location === undefined) return Effect.die(new Error(`the node ${node} has the address "${address}"`))
   return Effect.flatMap(ReplicatedClient, ({ status }) => status).pipe(
     Effect.flatMap(([answer]) => {
-      if (answer === undefined) throw new Error("a client of one node has reported no status")
+      invariant(answer !== undefined, "a client of one node has reported no status")
       return Effect.fromResult(answer.status)
     }),
-    Effect.repeat({ ...patience, while: isBehind }),
+    Effect.repeat({ ...retries, while: isBehind }),
     Effect.mapError(({ problem }) => problem),
     Effect.provide(ReplicatedClient.layer([reach(`${location.host}:${location.clientPort}`)], { timeout: "1 second" })),
   )
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Keeps a node's calls to other nodes within its cluster.
 
 /** Reaches only nodes with the same id. A node that does not know its id yet cannot tell, so it uses none that has one. */
 export const withinCluster = (reach: Reach, identity: () => Identity.Identity): Reach => (address) =>

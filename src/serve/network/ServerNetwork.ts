@@ -1,5 +1,5 @@
 /**
- * How a server talks to its peers and clients.
+ * The network of a deployed node: real ports for its peers and its clients, with TLS if the settings ask for it.
  *
  * @module
  */
@@ -21,21 +21,21 @@ import { path as backupPath, snapshotPath } from "../backup/format.ts"
 import * as Backup from "../backup/route.ts"
 import type { AddressBook } from "../membership/AddressBook.ts"
 import { NodeIdentity } from "../membership/Members.ts"
+import { minClients, reservedFiles } from "../memory.ts"
 import { builtIn, NodeServices } from "../services.ts"
 import type { Member } from "../settings/Member.ts"
 import type { OtherCluster } from "../settings/otherClusters.ts"
 import type { Settings } from "../settings/settings.ts"
 import { Version } from "../version.ts"
 import * as Certificates from "./certificates.ts"
-import { watchOwnCertificates } from "./certificates.ts"
 import type { ServerNetworkService } from "./contract.ts"
 import { type Handler, OwnRoutes, routes } from "./routes.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The network of a deployed node. Its connections follow the address book.
+// The port for peers. Its connections follow the address book.
 
 /** The first and the longest pause before a node connects to a peer again. */
-export const reconnectMs: readonly [first: number, most: number] = [50, 500]
+export const reconnectMs: readonly [first: number, maxClients: number] = [50, 500]
 
 /** How often to look for guests that cannot be reached. */
 const sweepEvery = "5 seconds"
@@ -66,7 +66,7 @@ const follow = Effect.fnUntraced(function* (book: AddressBook, self: NodeId, url
 })
 
 /** The network of the node that these settings describe. Checks them at once, before anything is created. */
-const networkOf = Effect.fnUntraced(function* (settings: Settings, keys?: Keys) {
+const peerPortOf = Effect.fnUntraced(function* (settings: Settings, keys?: Keys) {
   const { cluster, listen: hostname, members, node } = settings
   const secret = keys ?? settings.secret
   const tls = yield* Certificates.ofPeers(settings)
@@ -98,38 +98,32 @@ const networkOf = Effect.fnUntraced(function* (settings: Settings, keys?: Keys) 
  * Linux has the limit here, on the line "Max open files", the one in force first (proc(5)). Other systems lack this
  * file.
  */
-const limits = "/proc/self/limits"
-
-/** Files for other uses: the disk, peers, and connections that are not accepted yet or will be refused. */
-const reserve = 256
-
-/** A node with room for fewer clients does not start. */
-const leastClients = 64
+const limitsFile = "/proc/self/limits"
 
 const cure = "raise that limit (ulimit -n; LimitNOFILE of systemd)"
 
 /** The process may open too few files to serve clients. */
 class TooFewFiles extends Schema.TaggedError<TooFewFiles>()("TooFewFiles", { files: Schema.Natural }) {
   override get message(): string {
-    return `the process may open ${this.files} files, and a node needs at least ${reserve + leastClients}: ${cure}`
+    return `the process may open ${this.files} files, and a node needs at least ${reservedFiles + minClients}: ${cure}`
   }
 }
 
-/** The number of clients that a text of that file leaves room for, at most `most`. */
-export const roomIn = (text: string, most: number): number => {
+/** The number of clients that a text of that file leaves room for, at most `maxClients`. */
+export const roomIn = (text: string, maxClients: number): number => {
   const files = /^Max open files\s+(\d+)/m.exec(text)?.[1]
-  return files === undefined ? most : Math.min(most, Number(files) - reserve)
+  return files === undefined ? maxClients : Math.min(maxClients, Number(files) - reservedFiles)
 }
 
-/** The number of clients that this process has room for, at most `most`. Warns if it is fewer. */
-const roomForClients = Effect.fnUntraced(function* (most: number) {
+/** The number of clients that this process has room for, at most `maxClients`. Warns if it is fewer. */
+const roomForClients = Effect.fnUntraced(function* (maxClients: number) {
   const { readFileString } = yield* FileSystem.FileSystem
-  const room = roomIn(yield* Effect.orElseSucceed(readFileString(limits), () => ""), most)
-  if (room < leastClients) return yield* new TooFewFiles({ files: room + reserve })
-  if (room < most) {
+  const room = roomIn(yield* Effect.orElseSucceed(readFileString(limitsFile), () => ""), maxClients)
+  if (room < minClients) return yield* new TooFewFiles({ files: room + reservedFiles })
+  if (room < maxClients) {
     yield* Effect.logWarning(
-      `accepts at most ${room} connections of clients, because the process may open ${room + reserve} files: ` +
-        `for up to ${most}, ${cure}`,
+      `accepts at most ${room} connections of clients, because the process may open ${room + reservedFiles} files: ` +
+        `for up to ${maxClients}, ${cure}`,
     )
   }
   return room
@@ -193,7 +187,7 @@ const makeRoutes = Effect.fnUntraced(function* ({ node, token }: Settings) {
 })
 
 /** The port of the node that these settings describe. Checks them at once, before anything is created. */
-const portOf = (settings: Settings) =>
+const clientPortOf = (settings: Settings) =>
   Effect.map(optionsOf(settings), (options) =>
     Layer.effectDiscard(Effect.gen(function* () {
       const { book, self } = yield* NodeIdentity
@@ -207,11 +201,11 @@ const portOf = (settings: Settings) =>
       yield* Effect.logInfo(
         `serves clients at ${url.replace(/^ws/, "http")}, peers at port ${self.peerPort}; version ${yield* Version}`,
       )
-      yield* watchOwnCertificates({ ...settings, members: [self] })
+      yield* Certificates.watchOwnCertificates({ ...settings, members: [self] })
     })))
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The network of a deployed node: real ports, with TLS if the settings ask for it.
+// How a node reaches the ports for clients of others.
 
 /** It imports ws, which must not load before a node starts (`network/websocket/WebSocketPort.ts`). */
 const WebSocketClient = lazy<typeof import("../../replicated/client/WebSocketClient.ts")>(() =>
@@ -268,6 +262,9 @@ const reachOtherOf = Effect.fnUntraced(function* (settings: Settings, cluster: O
   return (address: string): Transport => transportTo(`${hasTls ? "wss" : "ws"}://${address}`)
 })
 
+// ---------------------------------------------------------------------------------------------------------------------
+// Both ports together.
+
 const checkFree = ({ listen: hostname }: Settings) => ({ clientPort, peerPort }: Member) =>
   Effect.andThen(
     Port.check({ whom: "peers", hostname, port: peerPort }),
@@ -282,17 +279,14 @@ export const makeSockets: Effect.Effect<ServerNetworkService, never, FileSystem.
     keysOf: (settings) =>
       Effect.provideService(Effect.flatMap(KeyFiles, ({ read }) => read(settings)), FileSystem.FileSystem, files),
     portsOf: Effect.fnUntraced(function* (settings: Settings, keys?: Keys) {
-      const peers = yield* networkOf(settings, keys)
-      const clients = Layer.provide(yield* portOf(settings), Layer.succeed(FileSystem.FileSystem, files))
+      const peers = yield* peerPortOf(settings, keys)
+      const clients = Layer.provide(yield* clientPortOf(settings), Layer.succeed(FileSystem.FileSystem, files))
       const reachOther = (cluster: OtherCluster) =>
         Effect.provideService(reachOtherOf(settings, cluster), FileSystem.FileSystem, files)
       return { peers, clients, reach: yield* reachOf(settings), reachOther, checkFree: checkFree(settings) }
     }, Effect.provideService(FileSystem.FileSystem, files)),
   }),
 )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// How a server talks to its peers and clients.
 
 /** How a server talks to its peers and clients. Only Synod's own layers implement it. */
 export class ServerNetwork

@@ -1,5 +1,5 @@
 /**
- * Reads the certificates and keys that the settings name.
+ * Reads the certificates and keys that the settings name, and warns of faults in the node's own.
  *
  * @module
  */

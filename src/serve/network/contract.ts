@@ -45,6 +45,6 @@ export interface ServerNetworkService {
   readonly scheduler?: Scheduler.Scheduler
   /** Checks the settings that concern the network, and opens nothing. */
   readonly portsOf: (settings: Settings, keys?: Keys) => Effect.Effect<Ports, Error>
-  /** The keys of a node whose protocol bears lies. Its ports use them in place of the secret. */
+  /** The keys of a node with a Byzantine protocol. Its ports use them in place of the secret. */
   readonly keysOf: (settings: Settings) => Effect.Effect<OwnKeys, Error>
 }

@@ -9,11 +9,9 @@ import { makeDataDirectory, problemOf } from "../../internal/files.ts"
 import { Recorder } from "../../model/Trace.ts"
 import * as Lines from "../../trace/lines.ts"
 import { Notes } from "../../trace/Notes.ts"
+import { maxTraceBytes } from "../memory.ts"
 import { InvalidSetting } from "../settings/load.ts"
 import type { Settings } from "../settings/settings.ts"
-
-/** The most bytes that a node writes per run. A busy node reaches this in a few minutes. */
-const maxBytes = 256 * 1024 * 1024
 
 const open = (directory: string, file: string) => {
   const refuse = (problem: string) =>
@@ -46,7 +44,7 @@ const recorder = Effect.fnUntraced(function* ({ members, node }: Settings, direc
   const encoder = new TextEncoder()
   const notes = new Notes()
   let waiting = Lines.headOf(node, members.map(({ id }) => id))
-  let room = maxBytes
+  let room = maxTraceBytes
   let isOver = false
   const end = (why: string) => {
     isOver = true
@@ -59,7 +57,7 @@ const recorder = Effect.fnUntraced(function* ({ members, node }: Settings, direc
     room -= bytes.length
     try {
       for (let from = 0; from < bytes.length;) from += writeSync(file, bytes, from)
-      if (room <= 0) end(`it has reached its limit of ${maxBytes} bytes`)
+      if (room <= 0) end(`it has reached its limit of ${maxTraceBytes} bytes`)
     } catch (cause) {
       end(String(cause))
     }

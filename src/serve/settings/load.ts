@@ -44,7 +44,7 @@ const problemWithToml = ({ garbledLine, text }: Text, message: string): string =
 }
 
 /** Reads the settings in the file, by name. */
-const readSettings: (
+const readSettingsFile: (
   file: string,
 ) => Effect.Effect<{ readonly [name: string]: unknown }, InvalidFile, FileSystem.FileSystem> = Effect.fnUntraced(
   function* (file) {
@@ -58,10 +58,10 @@ const readSettings: (
       return yield* invalid(notUtf8(garbledLine))
     }
     const lineOf = (key: string) => `line ${lineAt(text, text.indexOf(key))}`
-    const stranger = Object.keys(given).find((key) => !Object.hasOwn(settings, key))
-    if (stranger !== undefined) {
+    const unknown = Object.keys(given).find((key) => !Object.hasOwn(settings, key))
+    if (unknown !== undefined) {
       const known = Object.keys(settings).join(", ")
-      return yield* invalid(`${lineOf(stranger)} is not a setting; the settings are ${known}`)
+      return yield* invalid(`${lineOf(unknown)} is not a setting; the settings are ${known}`)
     }
     // Effect would read these as settings that are not given.
     const composed = Object.keys(given).find((key) => typeof given[key] === "object")
@@ -75,15 +75,13 @@ const readSettings: (
 )
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Reads settings from where they are given: flags, then environment variables, then a file.
-
-const words = (name: string) => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
+// All sources together.
 
 /** The setting's flag, such as `--election-timeout-min`. */
-export const flagOf = (name: string): string => words(name)
+export const flagOf = (name: string): string => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
 
 /** The setting's environment variable, such as `SYNOD_ELECTION_TIMEOUT_MIN`. */
-export const variableOf = (name: string): string => `SYNOD_${words(name).replaceAll("-", "_").toUpperCase()}`
+export const variableOf = (name: string): string => `SYNOD_${flagOf(name).replaceAll("-", "_").toUpperCase()}`
 
 /** A setting is missing, or its value cannot be used. */
 export class InvalidSetting extends Schema.TaggedError<InvalidSetting>()("InvalidSetting", {
@@ -139,12 +137,45 @@ export const gather: (
   sources: Sources,
 ) => Effect.Effect<Given, InvalidSetting | InvalidFile, FileSystem.FileSystem> = Effect.fnUntraced(
   function* ({ environment, file, flags }) {
-    const filed = file === undefined ? {} : yield* readSettings(file)
+    const filed = file === undefined ? {} : yield* readSettingsFile(file)
     return { ...filed, ...yield* fromEnvironment(environment), ...flags }
   },
 )
 
 const invalid = (setting: string, problem: string) => new InvalidSetting({ setting, problem })
+
+/** The first setting that is unknown, missing, or not a single value. */
+const faultIn = (given: Given): InvalidSetting | undefined => {
+  const unknown = Object.keys(given).find((name) => !Object.hasOwn(settings, name))
+  if (unknown !== undefined) {
+    return invalid(unknown, `there is no setting "${unknown}": use ${names.join(", ")}`)
+  }
+  // Effect would read these as settings that are not given.
+  const composed = names.find((name) => typeof given[name] === "object" || typeof given[name] === "function")
+  if (composed !== undefined) {
+    return invalid(composed, `"${composed}" must be one text or number, as in a settings file`)
+  }
+  const isNeeded = (name: keyof Settings) =>
+    name === "members"
+      ? given.join === undefined
+      : name === "secret"
+      ? (given.privateKey ?? given.publicKeys) === undefined
+      : settings[name].otherwise === ""
+  const missing = names.find((name) => given[name] === undefined && isNeeded(name))
+  if (missing !== undefined) {
+    const { what } = settings[missing]
+    const hint = missing === "secret" && given.protocol !== undefined
+      ? '. A protocol such as pbft needs "privateKey" and "publicKeys" instead: make them with synod keys'
+      : ""
+    return invalid(missing, `"${missing}" is not set: ${what.charAt(0).toLowerCase()}${what.slice(1)}${hint}`)
+  }
+  // Effect treats an empty value as missing, so a node with an empty token would serve everybody.
+  const empty = names.find((name) => given[name] === "")
+  if (empty !== undefined) return invalid(empty, `"${empty}" is empty: set it, or remove the line`)
+  // So would one with `token: process.env.TOKEN`, if that variable is not set.
+  const unset = names.find((name) => Object.hasOwn(given, name) && given[name] === undefined)
+  if (unset !== undefined) return invalid(unset, `"${unset}" is undefined: set it, or leave it out`)
+}
 
 /** Checks the settings. The error names the first one that is missing or wrong, with all ways to set it. */
 export const parse: (values: Given) => Effect.Effect<Settings, InvalidSetting> = Effect.fnUntraced(
@@ -153,35 +184,8 @@ export const parse: (values: Given) => Effect.Effect<Settings, InvalidSetting> =
     const provider = ConfigProvider.fromUnknown(
       given.privateKey === undefined ? given : { quota: quotaWithKeys, ...given },
     )
-    const unknown = Object.keys(given).find((name) => !Object.hasOwn(settings, name))
-    if (unknown !== undefined) {
-      return yield* invalid(unknown, `there is no setting "${unknown}": use ${names.join(", ")}`)
-    }
-    // Effect would read these as settings that are not given.
-    const composed = names.find((name) => typeof given[name] === "object" || typeof given[name] === "function")
-    if (composed !== undefined) {
-      return yield* invalid(composed, `"${composed}" must be one text or number, as in a settings file`)
-    }
-    const isNeeded = (name: keyof Settings) =>
-      name === "members"
-        ? given.join === undefined
-        : name === "secret"
-        ? (given.privateKey ?? given.publicKeys) === undefined
-        : settings[name].otherwise === ""
-    const missing = names.find((name) => given[name] === undefined && isNeeded(name))
-    if (missing !== undefined) {
-      const { what } = settings[missing]
-      const hint = missing === "secret" && given.protocol !== undefined
-        ? '. A protocol such as pbft needs "privateKey" and "publicKeys" instead: make them with synod keys'
-        : ""
-      return yield* invalid(missing, `"${missing}" is not set: ${what.charAt(0).toLowerCase()}${what.slice(1)}${hint}`)
-    }
-    // Effect treats an empty value as missing, so a node with an empty token would serve everybody.
-    const empty = names.find((name) => given[name] === "")
-    if (empty !== undefined) return yield* invalid(empty, `"${empty}" is empty: set it, or remove the line`)
-    // So would one with `token: process.env.TOKEN`, if that variable is not set.
-    const unset = names.find((name) => Object.hasOwn(given, name) && given[name] === undefined)
-    if (unset !== undefined) return yield* invalid(unset, `"${unset}" is undefined: set it, or leave it out`)
+    const fault = faultIn(given)
+    if (fault !== undefined) return yield* fault
     const read = <Name extends keyof Settings>(name: Name): Effect.Effect<Settings[Name], InvalidSetting> =>
       Effect.mapError(settings[name].config.parse(provider), ({ cause }) => {
         const odd = oddCharacterIn(String(given[name]))

@@ -88,6 +88,9 @@ const otherwise = <A>(value: A, inWords: string, ...[what, metavar, config]: Des
 /** The protocol of a node, a disk or a peer that names none. */
 export const defaultProtocol = "multi-paxos"
 
+/** The default quota of the key-value store, in UTF-16 units. */
+export const defaultQuota: number = 8 * 2 ** 30
+
 /** The default under PBFT, which keeps all data in memory. It must not change: a backup replaces a primary that has another quota. */
 export const quotaWithKeys = "512Mi"
 
@@ -245,7 +248,7 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
     Config.schema(Amount, "snapshotBytes"),
   ),
   quota: otherwise(
-    8 * 2 ** 30,
+    defaultQuota,
     `8Gi, or ${quotaWithKeys} with privateKey`,
     "How many characters the key-value store may hold. The leader's quota applies, so give all nodes the same",
     "CHARACTERS",
@@ -324,7 +327,7 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
 /** Whether only this machine can reach the address. */
 const isLoopback = (host: string): boolean => /^(localhost|127(\.\d+){3}|\[?::1\]?)$/i.test(host)
 
-const open = ({ listen, token }: Settings, { clientPort }: Member): string | undefined =>
+const withoutToken = ({ listen, token }: Settings, { clientPort }: Member): string | undefined =>
   isLoopback(listen) || Option.isSome(token)
     ? undefined
     : `this node serves clients without a token, so everyone who can reach port ${clientPort} at ${listen} can read and ` +
@@ -358,7 +361,7 @@ export const cautionsOf = (settings: Settings, self: Member): ReadonlyArray<stri
     secret: Redacted.value(secret),
   }
   return [
-    open(settings, self),
+    withoutToken(settings, self),
     optionalTls(settings),
     ...Object.entries(texts).map(([name, value]) => unseen(name, value)),
   ]

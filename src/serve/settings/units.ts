@@ -1,11 +1,11 @@
 /**
- * Durations in flags and settings.
+ * Durations and large amounts in flags and settings.
  *
  * @module
  */
 import { Duration, Option, Schema, SchemaTransformation } from "effect"
 
-const decode = Schema.decodeUnknownOption(Schema.DurationFromString)
+const parseDuration = Schema.decodeUnknownOption(Schema.DurationFromString)
 
 /** How to write a duration. */
 export const durations = `a number above 0, a space and a unit, such as "500 millis" or "10 seconds"`
@@ -14,19 +14,16 @@ export const durations = `a number above 0, a space and a unit, such as "500 mil
 export const DurationInWords: Schema.Codec<Duration.Duration, string> = Schema.String
   .check(
     Schema.makeFilter((text: string) =>
-      Option.exists(decode(text), Duration.isGreaterThan(Duration.zero))
+      Option.exists(parseDuration(text), Duration.isGreaterThan(Duration.zero))
         ? undefined
         : `"${text}" is not a duration; write ${durations}`
     ),
   )
   .pipe(Schema.decodeTo(Schema.DurationFromString))
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Large amounts in flags and settings.
-
 const units = ["Ki", "Mi", "Gi"]
 
-const read = (text: string): number => {
+const parseAmount = (text: string): number => {
   const [, digits = text, unit] = /^(\d+) ?([KMG]i)$/.exec(text) ?? []
   return Number(digits) * 1024 ** (unit === undefined ? 0 : 1 + units.indexOf(unit))
 }
@@ -35,9 +32,9 @@ const read = (text: string): number => {
 export const Amount: Schema.Codec<number, string> = Schema.String
   .check(
     Schema.makeFilter((text: string) =>
-      Number.isSafeInteger(read(text)) && read(text) > 0
+      Number.isSafeInteger(parseAmount(text)) && parseAmount(text) > 0
         ? undefined
         : `"${text}" is not an amount; write a whole number above 0, such as 1000000 or 512Mi`
     ),
   )
-  .pipe(Schema.decodeTo(Schema.Int, SchemaTransformation.transform({ decode: read, encode: String })))
+  .pipe(Schema.decodeTo(Schema.Int, SchemaTransformation.transform({ decode: parseAmount, encode: String })))

@@ -3,13 +3,13 @@ import { fileURLToPath } from "node:url"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { expect, it } from "@effect/vitest"
 import { Effect, FileSystem, Layer, Logger, Schema } from "effect"
+import { HttpApi, HttpApiBuilder, HttpApiEndpoint, HttpApiGroup } from "effect/http-api"
 import * as HttpRouter from "effect/http/HttpRouter"
 import { HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as HttpStaticServer from "effect/http/HttpStaticServer"
-import { HttpApi, HttpApiBuilder, HttpApiEndpoint, HttpApiGroup } from "effect/http-api"
 import { KeyValue } from "../../../src/mod.ts"
-import { makeLaterClient, makeRouter } from "../../../src/serve/Application.ts"
+import { makeDeferredClient, makeRouter } from "../../../src/serve/Application.ts"
 import type { Application } from "../../../src/serve/mod.ts"
 import { TestCluster } from "../../../src/testing/mod.ts"
 import { freePorts } from "../../cli/program.ts"
@@ -90,7 +90,7 @@ it.effect.each<readonly [string, Application, string]>([
   ["a layer that fails", { routes: Layer.effectDiscard(Effect.fail(new Error("no page"))) }, "cannot start: no page"],
 ])("Routes with %s are refused", ([, application, words]) =>
   Effect.gen(function* () {
-    expect((yield* Effect.flip(makeRouter(application, yield* makeLaterClient))).message).toContain(words)
+    expect((yield* Effect.flip(makeRouter(application, yield* makeDeferredClient))).message).toContain(words)
   }))
 
 it.live("A first start that fails for its routes leaves no disk, so that it can be repeated", () =>

@@ -4,9 +4,8 @@ import { Effect, Fiber, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { Slot } from "../../../src/model/Slot.ts"
 import { NotConfirmed, ReplicatedLog, type ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
-import { capture } from "../../../src/serve/backup/format.ts"
 import { read } from "../../../src/serve/backup/Reader.ts"
-import { route } from "../../../src/serve/backup/route.ts"
+import { capture, route } from "../../../src/serve/backup/route.ts"
 import { origin } from "./fixture.ts"
 
 const logWith = Effect.fnUntraced(function* (...commands: ReadonlyArray<string>) {

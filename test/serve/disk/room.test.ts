@@ -1,8 +1,8 @@
 import { expect, it } from "@effect/vitest"
 import { Context, Effect } from "effect"
 import { Replica } from "../../../src/replicated/mod.ts"
+import { maxDiskBytes } from "../../../src/serve/memory.ts"
 import { ServeParts } from "../../../src/serve/node.ts"
-import { maxDiskBytes } from "../../../src/serve/ServerDisk.ts"
 import { KeyValue } from "../../../src/services/keyvalue/mod.ts"
 import { founder, machines, simulate } from "../simulated.ts"
 

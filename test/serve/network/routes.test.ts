@@ -5,7 +5,7 @@ import { NodeId, Slot, View } from "../../../src/model/mod.ts"
 import { ReplicatedLog } from "../../../src/protocols/mod.ts"
 import { Replica } from "../../../src/replicated/mod.ts"
 import { AddressBook } from "../../../src/serve/membership/AddressBook.ts"
-import { NodeIdentity, type SeatService } from "../../../src/serve/membership/Members.ts"
+import { NodeIdentity, type NodeIdentityService } from "../../../src/serve/membership/Members.ts"
 import { routes } from "../../../src/serve/network/routes.ts"
 
 const slot = Slot.Slot.make(9)
@@ -51,7 +51,7 @@ it.effect("/ready at a node that still replays its log answers 503", () =>
 it.effect("/ready at a node that was removed says so", () =>
   Effect.gen(function* () {
     const view = View.first([{ node: NodeId.NodeId.make("a"), address: "h:1:2" }], "raft")
-    const members = { book: new AddressBook(view, []), self: { id: NodeId.NodeId.make("b") } } as SeatService
+    const members = { book: new AddressBook(view, []), self: { id: NodeId.NodeId.make("b") } } as NodeIdentityService
     const answer = routes(yield* ReplicatedLog, yield* Replica, Context.make(NodeIdentity, members), () =>
       expect.unreachable())
     const response = yield* Effect.promise(() =>
