@@ -13,10 +13,9 @@ import type { Result } from "../../services/stores/workflow/procedures.ts"
 import { orOlder, retryThroughOutage } from "../calls.ts"
 import * as Json from "./json.ts"
 import { currentRun } from "./Run.ts"
-import { serve } from "./runner.ts"
-import * as Shared from "./Shared.ts"
+import { makeShared, serve, type Shared, type SharedOptions } from "./runner.ts"
 
-export type { Options } from "./Shared.ts"
+export type { SharedOptions as Options } from "./runner.ts"
 
 type Part<Name extends keyof WorkflowEngine.Encoded> = Pick<WorkflowEngine.Encoded, Name>
 
@@ -36,7 +35,7 @@ const isRefused = (error: unknown): error is Unavailable => error instanceof Una
 
 const orPending = Effect.map((result: Result | null): Result => result ?? "pending")
 
-const starting = ({ group, signals }: Shared.Shared): Part<"execute" | "poll" | "awaitComplete"> => {
+const starting = ({ group, signals }: Shared): Part<"execute" | "poll" | "awaitComplete"> => {
   const poll = (key: string) => ask(orOlder(group.ReadResult({ key }), () => orPending(group.Poll({ key }))))
   const accept = (needsEnd: boolean) => (result: Result) => {
     if (result === "unknown") return Effect.die(new Error("the execution was purged before its result was read"))
@@ -91,7 +90,7 @@ const starting = ({ group, signals }: Shared.Shared): Part<"execute" | "poll" | 
   }
 }
 
-const deferring = ({ group }: Shared.Shared): Part<"deferredResult" | "deferredDone" | "scheduleClock"> => ({
+const deferring = ({ group }: Shared): Part<"deferredResult" | "deferredDone" | "scheduleClock"> => ({
   deferredResult: Effect.fnUntraced(function* (deferred) {
     const { executionId, workflow } = yield* WorkflowEngine.WorkflowInstance
     const [execution, name] = [keyOf(workflow._tag, executionId), stepName.deferred(deferred.name)]
@@ -126,8 +125,8 @@ const deferring = ({ group }: Shared.Shared): Part<"deferredResult" | "deferredD
   }),
 })
 
-const make = Effect.fnUntraced(function* (options: Shared.Options) {
-  const shared = yield* Shared.make(options)
+const make = Effect.fnUntraced(function* (options: SharedOptions) {
+  const shared = yield* makeShared(options)
   const resume = (interruption: Interruption) => (workflow: Workflow.Any, id: string) =>
     ask(shared.group.Resume({ key: keyOf(workflow._tag, id), interruption }))
   const engine: WorkflowEngine.WorkflowEngine["Service"] = WorkflowEngine.makeUnsafe({
@@ -154,6 +153,6 @@ const make = Effect.fnUntraced(function* (options: Shared.Options) {
  * ends once. An activity runs again only if its result was not saved.
  */
 export const layer = (
-  options: Shared.Options = {},
+  options: SharedOptions = {},
 ): Layer.Layer<WorkflowEngine.WorkflowEngine, never, ReplicatedClient> =>
   Layer.effect(WorkflowEngine.WorkflowEngine, make(options))

@@ -1,18 +1,100 @@
 /**
- * Takes the executions of a workflow that are ready, and runs them in this process.
+ * The engine's options, and its runner: that takes the executions of a workflow that are ready, and runs them in this
+ * process.
  *
  * @module
  */
-import { Array as Arr, Cause, Effect, Exit, Fiber, FiberSet, type Latch, Schedule, Tracer } from "effect"
+import {
+  Array as Arr,
+  Cause,
+  type Duration,
+  Effect,
+  Exit,
+  Fiber,
+  FiberSet,
+  Formatter,
+  type Latch,
+  Schedule,
+  type Scope,
+  Tracer,
+} from "effect"
 import { Workflow, type WorkflowEngine } from "effect/workflow"
+import type { ReplicatedClient } from "../../replicated/mod.ts"
+import { defaultRetentionMs } from "../../services/limits.ts"
+import { leaseMsOf, msOf } from "../../services/stores/rows.ts"
 import { signal } from "../../services/stores/workflow/Execution.ts"
 import { endings } from "../../services/stores/workflow/operators.ts"
 import { type Assignment, type News, RunLost, type Wanted } from "../../services/stores/workflow/procedures.ts"
-import { keepRenewing, retryThroughOutage } from "../calls.ts"
+import { Workflows, type WorkflowsClient } from "../../services/stores/workflow/service.ts"
+import { keepRenewing, retryThroughOutage, untilClosed } from "../calls.ts"
+import { defaultConcurrency, minRetentionMs } from "../limits.ts"
+import * as Signals from "../Signals.ts"
 import { pollInterval } from "../Signals.ts"
 import * as Json from "./json.ts"
 import { Lease, Run } from "./Run.ts"
-import type { Shared } from "./Shared.ts"
+
+/** The options of the engine. Where Effect Cluster has such a setting, the default is the same. */
+/** What all workflows of an engine share. */
+export interface SharedOptions {
+  /**
+   * How long an execution stays with a runner that has fallen silent. If a process stalls for longer, another one may repeat
+   * its unfinished activities. Default: 35 seconds.
+   */
+  readonly lease?: Duration.Input
+  /**
+   * How long the group keeps a result, at least a minute. After that, the same idempotency key starts a new execution. A lower
+   * value also applies to the results that are kept already. Default: 30 days.
+   */
+  readonly retention?: Duration.Input
+  /**
+   * The most executions of each workflow that this process runs at once. A parent that waits makes room for children.
+   * Default: 10,000.
+   */
+  readonly concurrency?: number
+  /** How long a runner that stops waits for its activities to finish. Default: 15 seconds. */
+  readonly terminationTimeout?: Duration.Input
+}
+
+export interface Shared {
+  readonly group: WorkflowsClient
+  readonly signals: Signals.Signals
+  readonly leaseMs: number
+  readonly keptMs: number
+  readonly concurrency: number
+  readonly terminationMs: number
+}
+
+export const makeShared = Effect.fnUntraced(
+  function* (options: SharedOptions): Effect.fn.Return<Shared, never, ReplicatedClient | Scope.Scope> {
+    const {
+      concurrency = defaultConcurrency,
+      lease = "35 seconds",
+      retention = defaultRetentionMs,
+      terminationTimeout = "15 seconds",
+    } = options
+    if (!(concurrency >= 1 && (Number.isInteger(concurrency) || concurrency === Infinity))) {
+      return yield* Effect.die(
+        new RangeError(`"concurrency" is ${Formatter.format(concurrency)}: set a whole number from 1 on`),
+      )
+    }
+    const keptMs = yield* msOf("retention", retention)
+    if (keptMs < minRetentionMs) {
+      yield* Effect.logWarning(`"retention" is ${keptMs} ms, but results are kept for at least a minute`)
+    }
+    return {
+      leaseMs: yield* leaseMsOf("lease", lease),
+      keptMs: Math.max(keptMs, minRetentionMs),
+      concurrency,
+      terminationMs: yield* msOf("terminationTimeout", terminationTimeout),
+      // In this order, a caller that the end of the watch wakes finds the client closed.
+      signals: yield* Signals.make(Workflows),
+      group: yield* untilClosed(Workflows.client),
+    }
+  },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The runner.
 
 /** All that a runner does for one execution: it runs the code until it ends or has to wait, and tells the group. */
 type Registration = Parameters<WorkflowEngine.Encoded["register"]>

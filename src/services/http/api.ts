@@ -18,8 +18,8 @@ import { Master, Observed } from "../election/Election.ts"
 import { Change, Entry, Keys, Put, Range, RangeOf } from "../keyvalue/model.ts"
 import { Deleted, Granted, Swap, Transacted, Transaction, Written } from "../keyvalue/procedures.ts"
 import { Held } from "../lock/LockServer.ts"
+import { completeDescription } from "./description.ts"
 import { Compacted, Ended, EventId } from "./events.ts"
-import { completeDescription } from "./examples.ts"
 import {
   changeRefused,
   compareFailed,

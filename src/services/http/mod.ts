@@ -15,14 +15,14 @@ import type { Any } from "../../replicated/machine/Service.ts"
 import { maxParamLength } from "../limits.ts"
 import { api, layerExact } from "./api.ts"
 import * as Docs from "./docs.ts"
-import * as Refusals from "./elsewhere.ts"
 import { handlers } from "./handlers.ts"
+import { Access } from "./HttpService.ts"
 import { keyedOnceUpgraded, type Versions } from "./idempotency.ts"
-import { Access } from "./procedures/Offer.ts"
 import * as Procedures from "./procedures/routes.ts"
+import * as Refusals from "./refusals.ts"
 
 export type { Versions } from "./idempotency.ts"
-export { type Access, isOpen } from "./procedures/Offer.ts"
+export { type Access, isOpen } from "./HttpService.ts"
 
 /** The services that the API offers under `/v1/services`. */
 export interface Options {

@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { onTestFinished, vi } from "vitest"
-import { prepare } from "../../../src/services/http/examples.ts"
+import { prepare } from "../../../src/services/http/description.ts"
 import { requestOf, type Served, served, servedWithViews } from "./fixture.ts"
 
 interface Example<Value = string> {

@@ -7,8 +7,7 @@
 import { Deferred, Effect, Fiber, Latch, Option, type Scope, Semaphore } from "effect"
 import type { AskError, Peer, View } from "../Member.ts"
 import type { Codec } from "./Codec.ts"
-import type { Rule } from "./Poll.ts"
-import type { Requests } from "./Requests.ts"
+import type { Requests, Rule } from "./Requests.ts"
 
 /** The part of a membership that the coordinator needs. */
 interface Coordinator {

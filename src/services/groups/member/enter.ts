@@ -15,8 +15,7 @@ import type { Compiled } from "./Codec.ts"
 import { Newcomer } from "./handover.ts"
 import { Inbox, read } from "./Inbox.ts"
 import { answering, Membership, type Parts, unlessAnswering } from "./Membership.ts"
-import * as Poll from "./Poll.ts"
-import { Requests } from "./Requests.ts"
+import { allAnswers, firstAnswer, majorityAnswer, Requests, type Rule } from "./Requests.ts"
 
 /** The options of a member, and what it does in its group. */
 export interface Role<State, Question, Answer, R> extends JoinOptions<State, Question, Answer, R> {
@@ -61,7 +60,7 @@ const interfaceOf = <Name extends string, Message, State, Question, Answer>(
 ): Omit<Entered<Name, Message, State, Question, Answer>, "listener"> => {
   const { inherited, self } = membership
   const current = <A>(get: () => A) => Effect.suspend(() => requests.ending ?? Effect.succeed(get()))
-  const ask = <A>(rule: () => Poll.Rule<Answer, A>) => (question: Question) =>
+  const ask = <A>(rule: () => Rule<Answer, A>) => (question: Question) =>
     unlessAnswering(group, () => requests.ask(question, rule()))
   const member: Member<Message, State, Question, Answer> = {
     self,
@@ -69,9 +68,9 @@ const interfaceOf = <Name extends string, Message, State, Question, Answer>(
     view: current(() => membership.view),
     state: current(() => membership.state),
     send: (message) => requests.send(message),
-    askFirst: ask(Poll.first<Answer>),
-    askMajority: ask(() => Poll.majority(agree)),
-    askAll: ask(Poll.all<Answer>),
+    askFirst: ask(firstAnswer<Answer>),
+    askMajority: ask(() => majorityAnswer(agree)),
+    askAll: ask(allAnswers<Answer>),
     lost,
   }
   const office = membership.awaitView(({ coordinator }) => coordinator?.id === self.id).pipe(

@@ -19,12 +19,20 @@ import type { Any } from "../../../replicated/machine/Service.ts"
 import { isWithin, maxDepth } from "../../../replicated/wire/Depth.ts"
 import type { DirectResponse, DirectRoute, DirectRoutes, HeaderFields } from "../../../replicated/wire/http.ts"
 import type * as messages from "../../../replicated/wire/messages.ts"
-import { noJson, refusalOfBody, refusalOfHeaders } from "../elsewhere.ts"
 import { compacted, EventId, eventIdOf, type Part, respond, startTimeout } from "../events.ts"
+import {
+  Access,
+  callerOf,
+  compileHttp,
+  type Endpoint,
+  type HttpService,
+  noContent,
+  problemOfFailure,
+  root,
+} from "../HttpService.ts"
 import { callWithKey, type Versions } from "../idempotency.ts"
 import { blank, clusterProblemOf } from "../problems.ts"
-import * as Failures from "./Failures.ts"
-import { Access, callerOf, compileHttp, type Endpoint, type HttpService, noContent, root } from "./Offer.ts"
+import { noJson, refusalOfBody, refusalOfHeaders } from "../refusals.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Calls a procedure for an HTTP request.
@@ -83,7 +91,7 @@ const responseTo = (
     case "Success":
       return status === noContent ? HttpServerResponse.empty() : HttpServerResponse.jsonUnsafe(exit.value, { status })
     case "Failure":
-      return ProblemDetails.toResponse(Failures.problemOf(service, exit.isDenial ? denials : failures, exit.error))
+      return ProblemDetails.toResponse(problemOfFailure(service, exit.isDenial ? denials : failures, exit.error))
     case "Died":
       // The defect may show data that is not meant for this caller.
       return ProblemDetails.toResponse(blank(500, `${service}.${rpc._tag} died: the log says why`))
@@ -171,7 +179,7 @@ const watch = Effect.fnUntraced(function* ({ service, watch }: HttpService) {
     }),
     Effect.mapError((error) =>
       error._tag === "Rejected" && error.denial !== undefined
-        ? Failures.problemOf(service.name, watch.denials, error.denial)
+        ? problemOfFailure(service.name, watch.denials, error.denial)
         : clusterProblemOf(error)
     ),
   )

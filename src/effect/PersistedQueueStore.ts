@@ -5,16 +5,16 @@
  */
 import { Cause, type Duration, Effect, Exit, Layer, Predicate, RcMap, Semaphore } from "effect"
 import { PersistedQueue } from "effect/persistence"
-import { messageOf } from "../../internal/messageOf.ts"
-import type { ReplicatedClient } from "../../replicated/mod.ts"
-import { maxReasonLength, maxRowsPerCall } from "../../services/limits.ts"
-import { type Failure, isDurable, nameOf, type Outcome } from "../../services/stores/queue/procedures.ts"
-import { Queues } from "../../services/stores/queue/service.ts"
-import { leaseMsOf, toMs } from "../../services/stores/rows.ts"
-import { keepRenewing, orOlder, retryThroughOutage, untilClosed } from "../calls.ts"
-import * as Signals from "../Signals.ts"
-import { withinLimit } from "../workflow/json.ts"
-import { currentRun, offerFor } from "../workflow/Run.ts"
+import { messageOf } from "../internal/messageOf.ts"
+import type { ReplicatedClient } from "../replicated/mod.ts"
+import { maxReasonLength, maxRowsPerCall } from "../services/limits.ts"
+import { type Failure, isDurable, nameOf, type Outcome } from "../services/stores/queue/procedures.ts"
+import { Queues } from "../services/stores/queue/service.ts"
+import { leaseMsOf, toMs } from "../services/stores/rows.ts"
+import { keepRenewing, orOlder, retryThroughOutage, untilClosed } from "./calls.ts"
+import * as Signals from "./Signals.ts"
+import { withinLimit } from "./workflow/json.ts"
+import { currentRun, offerFor } from "./workflow/Run.ts"
 
 /** The options of the store. */
 export interface Options {

@@ -6,8 +6,8 @@
  */
 import { Record } from "effect"
 import * as ProblemDetails from "effect/http/ProblemDetails"
+import { root } from "./HttpService.ts"
 import * as Idempotency from "./idempotency.ts"
-import { root } from "./procedures/Offer.ts"
 
 interface Example {
   /** Values for the path's parameters. The query stays empty. */

@@ -4,11 +4,11 @@
  * @module
  */
 import type { Effect } from "effect"
-import type { ReplicatedClient, TypedClient } from "../../replicated/mod.ts"
-import type { Procedures } from "../../services/stores/queue/operators.ts"
-import { Queues } from "../../services/stores/queue/service.ts"
+import type { ReplicatedClient, TypedClient } from "../replicated/mod.ts"
+import type { Procedures } from "../services/stores/queue/operators.ts"
+import { Queues } from "../services/stores/queue/service.ts"
 
-export * from "../../services/stores/queue/operators.ts"
+export * from "../services/stores/queue/operators.ts"
 
 /** A client of the procedures for operators. */
 export const client: Effect.Effect<TypedClient<Procedures>, never, ReplicatedClient> = Queues.client

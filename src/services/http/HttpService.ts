@@ -1,0 +1,180 @@
+/**
+ * A service in the form that the HTTP API needs: its endpoints, their errors, and who may reach them. Payloads, answers
+ * and changes stay in the JSON of their Schemas.
+ *
+ * @module
+ */
+import { Context, Exit, Predicate, Schema, SchemaAST } from "effect"
+import type { ProblemDetails } from "effect/http/ProblemDetails"
+import type * as Rpc from "effect/rpc/Rpc"
+import { violated } from "../../internal/invariant.ts"
+import { propsOf, watchOf } from "../../replicated/machine/Middleware.ts"
+import { compile, type Procedure } from "../../replicated/machine/Procedure.ts"
+import type { Any } from "../../replicated/machine/Service.ts"
+import type { Caller } from "../../replicated/wire/calls.ts"
+import type { HeaderFields } from "../../replicated/wire/http.ts"
+import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The typed errors of a service as problem details.
+
+/** One kind of error, and the members of its problem that never change. */
+export interface Failure {
+  readonly schema: Schema.Codec<unknown, unknown>
+  readonly decode: SchemaCodec.SchemaCodec<unknown>["decode"]
+  readonly type: string
+  readonly title: string
+  readonly status: number
+}
+
+/** The status that a Schema asks for, as in Effect's `HttpApi`. */
+const annotatedStatusOf: (ast: SchemaAST.AST) => number | undefined = SchemaAST.resolveAt<number>("httpApiStatus")
+
+const membersOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> => {
+  if (SchemaAST.isNever(ast)) return []
+  const isPlain = SchemaAST.isUnion(ast) && ast.encoding === undefined && annotatedStatusOf(ast) === undefined
+  return isPlain ? ast.types.flatMap(membersOf) : [ast]
+}
+
+const tagOf = (schema: Schema.Top): string | undefined => {
+  const { ast } = Schema.toEncoded(schema)
+  const tag = SchemaAST.isObjects(ast) ? ast.propertySignatures.find(({ name }) => name === "_tag")?.type : undefined
+  return tag !== undefined && SchemaAST.isLiteral(tag) ? String(tag.literal) : undefined
+}
+
+/** The type names the service, so that its errors differ from those of the cluster. */
+const namesOf = (service: string, title = "Failure") => ({
+  type: `urn:synod:problem:${encodeURIComponent(service)}:${encodeURIComponent(title)}`,
+  title,
+})
+
+/** The kinds of errors in a Schema. Those that ask for no status of an error get `otherwise`. */
+const failuresOf = (service: string, errors: Schema.Top, otherwise: number): ReadonlyArray<Failure> =>
+  membersOf(errors.ast).map((ast) => {
+    const schema = Schema.make<Schema.Codec<unknown, unknown>>(ast)
+    const asked = annotatedStatusOf(ast) ?? otherwise
+    const status = asked >= 400 && asked < 600 ? asked : otherwise
+    return { ...namesOf(service, tagOf(schema)), schema, decode: SchemaCodec.make(schema).decode, status }
+  })
+
+/** The status of a procedure's errors, unless their Schemas ask for another. */
+const failureStatus = 409
+
+/** The same for the errors of middleware. */
+const denialStatus = 403
+
+/** The problem for an error in JSON. A node with another version of the service may send one of an unknown kind. */
+export const problemOfFailure = (
+  service: string,
+  failures: ReadonlyArray<Failure>,
+  error: Schema.Json,
+): ProblemDetails => {
+  const plain = `${service} refused the request: the field "error" says why`
+  for (const { decode, status, title, type } of failures) {
+    const decoded = decode(error)
+    if (Exit.isFailure(decoded)) continue
+    const message = Predicate.hasProperty(decoded.value, "message") ? decoded.value.message : undefined
+    return { type, title, status, detail: Predicate.isString(message) && message !== "" ? message : plain, error }
+  }
+  return { ...namesOf(service), status: failureStatus, detail: plain, error }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The endpoints.
+
+/** A procedure as an endpoint. */
+export interface Endpoint {
+  readonly rpc: Rpc.AnyWithProps
+  readonly isReadOnly: boolean
+  /** Checks a payload; `undefined` if the procedure takes none. */
+  readonly decode: SchemaCodec.SchemaCodec<unknown>["decode"] | undefined
+  /** The status of a success. */
+  readonly status: number
+  readonly failures: ReadonlyArray<Failure>
+  /** The errors of its middleware. */
+  readonly denials: ReadonlyArray<Failure>
+}
+
+/** A service and its endpoints. */
+export interface HttpService {
+  readonly service: Any
+  readonly endpoints: ReadonlyMap<string, Endpoint>
+  /** Its watch; `undefined` if it has no changes. */
+  readonly watch: Pick<Endpoint, "rpc" | "denials"> | undefined
+}
+
+/** The path below which all services are. */
+export const root = "/v1/services"
+
+/** The status of a success without a value. */
+export const noContent = 204
+
+const successStatusOf = ({ ast }: Schema.Top): number => {
+  if (SchemaAST.isVoid(ast)) return noContent
+  const asked = annotatedStatusOf(ast)
+  return asked === 201 || asked === 202 ? asked : 200
+}
+
+const guardedOf = (service: string, rpc: Rpc.AnyWithProps): Pick<Endpoint, "rpc" | "denials"> => ({
+  rpc,
+  denials: [...rpc.middlewares].flatMap(({ error }) => failuresOf(service, error, denialStatus)),
+})
+
+const endpointOf = (service: string, rpc: Rpc.AnyWithProps, { isReadOnly, payload }: Procedure): Endpoint => ({
+  ...guardedOf(service, rpc),
+  isReadOnly,
+  decode: SchemaAST.isVoid(rpc.payloadSchema.ast) ? undefined : payload.decode,
+  status: successStatusOf(rpc.successSchema),
+  failures: failuresOf(service, rpc.errorSchema, failureStatus),
+})
+
+/** Prepares a service. */
+export const compileHttp = (service: Any): HttpService => {
+  const { changes, name, rpcs } = service
+  const endpoints = new Map<string, Endpoint>()
+  for (const [tag, procedure] of compile(service).procedures) {
+    const rpc = rpcs.requests.get(tag) ?? violated(`${name}.${tag} was compiled, but is not declared`)
+    endpoints.set(tag, endpointOf(name, propsOf(rpc), procedure))
+  }
+  return { service, endpoints, watch: SchemaAST.isNever(changes.ast) ? undefined : guardedOf(name, watchOf(service)) }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Who may reach a service by HTTP, and what its middleware learns about them.
+
+/** How the node's port has let a request in. */
+export interface Access {
+  /** Stands for the address of a caller who needed no token, although the node has one. */
+  readonly guest?: string | undefined
+  /** Whether the header `Authorization` holds a token of the node. */
+  readonly showsToken?: boolean | undefined
+}
+
+/** That of the current request. Default: the node has no token. */
+export const Access: Context.Reference<Access> = Context.Reference<Access>("@synod/synod/services/http/Access", {
+  defaultValue: () => ({}),
+})
+
+/** The caller of a request. Only middleware gets the headers, and never the node's token. */
+export const callerOf = (rpc: Rpc.AnyWithProps, { guest, showsToken }: Access, headers: HeaderFields): Caller => {
+  if (rpc.middlewares.size === 0) return { guest }
+  const shown = Object.entries(headers).filter(([name]) => showsToken !== true || name !== "authorization")
+  return { guest, headers: Object.fromEntries(shown) }
+}
+
+const ofService = new RegExp(`^${root}/([^/]+)/[^/]+$`)
+
+const decoded = (text: string): string | undefined => {
+  try {
+    return decodeURIComponent(text)
+  } catch {
+    return undefined
+  }
+}
+
+/** Whether a path leads to a service that is open to callers without the node's token. */
+export const isOpen = (services: ReadonlyArray<Any>, path: string): boolean => {
+  const [, escaped] = ofService.exec(path) ?? []
+  const name = escaped && decoded(escaped)
+  return services.some((service) => service.open === true && service.name === name)
+}
