@@ -39,7 +39,10 @@ const warn = Effect.fnUntraced(function* (problem: string) {
   yield* Effect.logWarning(`waiting for the Synod group: ${problem}`)
 })
 
-/** Makes a client whose calls are interrupted once the scope has closed. Otherwise `retryThroughOutage` would repeat them for ever. */
+/**
+ * Makes a client whose calls are interrupted once the scope has closed. Otherwise `retryThroughOutage` would repeat
+ * them for ever.
+ */
 export const untilClosed: <A>(
   makeClient: Effect.Effect<A, never, ReplicatedClient>,
 ) => Effect.Effect<A, never, ReplicatedClient | Scope.Scope> = Effect.fnUntraced(function* (makeClient) {

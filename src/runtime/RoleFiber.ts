@@ -239,6 +239,14 @@ interface Held {
   readonly output: Leaving
 }
 
+/** What a role takes from its fiber. */
+interface Services {
+  readonly timers: Timers
+  readonly recorder: Recorder
+  readonly context: Context.Context<never>
+  readonly random: Random.Random
+}
+
 /** The instances of a role, from one start of the role to its next crash. */
 class RunningRole {
   readonly durable: Durable.Durable
@@ -256,13 +264,13 @@ class RunningRole {
   private held: Array<Held> = []
   private isSweepDue = false
 
-  constructor(role: Role, mailbox: Mailbox, host: Host, random: Random.Random, context: Context.Context<never>) {
+  constructor(role: Role, mailbox: Mailbox, host: Host, { context, random, recorder, timers }: Services) {
     this.role = role
     this.mailbox = mailbox
     this.host = host
     this.random = random
-    this.timers = Context.get(context, Timers)
-    this.recorder = Context.get(context, Recorder)
+    this.timers = timers
+    this.recorder = recorder
     this.setDepth = bindMetric(metrics.mailboxDepth(role.name), context)
     this.durable = Durable.make(role, role.initial({ self: Address.make(host.node, role.name), members: host.members }))
     this.stepper = stepperOf(role, context)
@@ -430,10 +438,11 @@ export const run: (
   load: Effect.Effect<Contents, StorageError>,
   host: Host,
 ) => Effect.Effect<never, StorageError> = Effect.fnUntraced(function* (role, mailbox, load, host) {
+  const [timers, recorder, context] = [yield* Timers, yield* Recorder, yield* Effect.context<never>()]
   // Each role has its own random source, so its draws do not depend on those of other roles.
   const seed = yield* Random.nextInt
   const random = yield* Random.withSeed(Random.Random, `${seed} ${role.name}`)
-  const running = new RunningRole(role, mailbox, host, random, yield* Effect.context<never>())
+  const running = new RunningRole(role, mailbox, host, { timers, recorder, context, random })
   // In steps of its own, so that nothing holds on to what was loaded while the role runs.
   return yield* load.pipe(
     Effect.flatMap(running.durable.restore),

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Cause, Context, Effect, Exit, Formatter, type Schema, type Scope } from "effect"
+import { Cause, type Context, Effect, Exit, Formatter, Metric, type Schema, type Scope } from "effect"
 import { bindMetric, type Update } from "../internal/bindMetric.ts"
 import * as ThrottledLog from "../internal/time/ThrottledLog.ts"
 import * as Address from "../model/Address.ts"
@@ -65,6 +65,38 @@ const byTag = (make: (tag: string) => Update): (tag: string) => Update => {
   }
 }
 
+/** Handles the messages that a node cannot deliver. */
+interface Undeliverable {
+  /** Drops a message: records it, counts it, and logs the first one in each second. */
+  readonly drop: (from: Address.Address, to: Address.Address, message: unknown, why: string) => void
+  /**
+   * From now on, only records. A stopping node stops its roles one by one, so messages to those already gone are no
+   * fault.
+   */
+  readonly close: () => void
+}
+
+/** Makes the handler for a node's undeliverable messages. */
+const makeUndeliverable: (node: NodeId) => Effect.Effect<Undeliverable> = Effect.fnUntraced(function* (node) {
+  const recorder = yield* Recorder
+  const context = yield* Effect.context<never>()
+  const log = yield* ThrottledLog.make
+  const dropped = metrics.undeliverable(node)
+  yield* Metric.update(dropped, 0)
+  let isOpen = true
+  return {
+    drop: (from, to, message, why) => {
+      recorder?.({ _tag: "Lost", from, to, message, why: isOpen ? why : "the node is stopping" })
+      if (!isOpen) return
+      dropped.updateUnsafe(1, context)
+      log("", Effect.logWarning(`dropped a message from ${Address.format(from)} to ${Address.format(to)}: ${why}`))
+    },
+    close: () => {
+      isOpen = false
+    },
+  }
+})
+
 /** The node that a router serves. */
 export interface Options {
   readonly node: NodeId
@@ -78,34 +110,30 @@ export interface Options {
 export class Router {
   private readonly options: Options
   private readonly context: Context.Context<never>
-  private readonly log: ThrottledLog.ThrottledLog
   private readonly recorder: Recorder
-  private readonly countDropped: Update
+  private readonly undeliverable: Undeliverable
   private readonly members: ReadonlySet<string>
   private readonly recipients = new Map<string, Recipient>()
   private readonly listeners = new Map<string, Set<Listener>>()
-  private isOpen = true
 
-  constructor(options: Options, context: Context.Context<never>, log: ThrottledLog.ThrottledLog) {
+  constructor(options: Options, context: Context.Context<never>, recorder: Recorder, undeliverable: Undeliverable) {
     this.options = options
     this.context = context
-    this.log = log
-    this.recorder = Context.get(context, Recorder)
-    this.countDropped = bindMetric(metrics.undeliverable(options.node), context)
+    this.recorder = recorder
+    this.undeliverable = undeliverable
     this.members = new Set(options.members)
   }
 
   /** Handles a message that arrives from the network. */
   readonly deliver = ({ from, message, to }: Envelope): void => {
+    const { members, options: { admitsAll }, undeliverable: { drop } } = this
     // A quorum counts every node that answers, so only members may.
-    if (!this.options.admitsAll && !this.members.has(from.node)) {
-      return this.drop(from, to, message, `"${from.node}" is not a member`)
-    }
+    if (!admitsAll && !members.has(from.node)) return drop(from, to, message, `"${from.node}" is not a member`)
     const recipient = this.recipients.get(to.role)
-    if (recipient === undefined) return this.drop(from, to, message, `no role or endpoint here is named "${to.role}"`)
+    if (recipient === undefined) return drop(from, to, message, `no role or endpoint here is named "${to.role}"`)
     const decoded = recipient.codec.decode(message)
     if (Exit.isSuccess(decoded)) recipient.accept(decoded.value, from, to.instance)
-    else this.drop(from, to, message, `it does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}`)
+    else drop(from, to, message, `it does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}`)
   }
 
   /** Registers a role's address. Returns the functions with which the role sends and counts messages. */
@@ -167,7 +195,12 @@ export class Router {
           send: (role: string, instance: string, message: Message.Any) => {
             const to = Address.make(node, role, instance)
             if (recipients.get(role)?.codec.admits(message) === false) {
-              this.drop(address, to, message, `it does not match its Schema: ${Formatter.format(message)}`)
+              this.undeliverable.drop(
+                address,
+                to,
+                message,
+                `it does not match its Schema: ${Formatter.format(message)}`,
+              )
               return false
             }
             recorder?.({ _tag: "Sent", from: address, to, message })
@@ -193,7 +226,7 @@ export class Router {
 
   /** Removes all addresses. */
   close(): void {
-    this.isOpen = false
+    this.undeliverable.close()
     this.recipients.clear()
   }
 
@@ -249,17 +282,8 @@ export class Router {
   private deliverLocal(message: Message.Any, from: Address.Address, to: Address.Address): boolean {
     const recipient = this.recipients.get(to.role)
     if (recipient !== undefined) return recipient.accept(message, from, to.instance)
-    this.drop(from, to, message, `no role or endpoint here is named "${to.role}"`)
+    this.undeliverable.drop(from, to, message, `no role or endpoint here is named "${to.role}"`)
     return false
-  }
-
-  /** Records a message that cannot be delivered, counts it, and logs the first one in each second. */
-  private drop(from: Address.Address, to: Address.Address, message: unknown, why: string): void {
-    this.recorder?.({ _tag: "Lost", from, to, message, why: this.isOpen ? why : "the node is stopping" })
-    // A node stops its roles one by one, so messages to those already gone are no fault.
-    if (!this.isOpen) return
-    this.countDropped(1)
-    this.log("", Effect.logWarning(`dropped a message from ${Address.format(from)} to ${Address.format(to)}: ${why}`))
   }
 
   /** Calls a client's callback. If that throws, the client has a bug: the error is logged, and the role goes on. */
@@ -277,5 +301,7 @@ export class Router {
 }
 
 /** Makes the router of a node. */
-export const make = (options: Options): Effect.Effect<Router> =>
-  Effect.zipWith(Effect.context<never>(), ThrottledLog.make, (context, log) => new Router(options, context, log))
+export const make: (options: Options) => Effect.Effect<Router> = Effect.fnUntraced(function* (options) {
+  const [recorder, context] = [yield* Recorder, yield* Effect.context<never>()]
+  return new Router(options, context, recorder, yield* makeUndeliverable(options.node))
+})

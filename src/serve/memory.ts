@@ -40,14 +40,23 @@ export const MostBytes: Context.Reference<number> = Context.Reference("@synod/sy
   defaultValue: maxBytes,
 })
 
-/** For the log, for the writes between two looks at the disk, and for a merge of the store's files while a checkpoint keeps the old ones. */
+/**
+ * For the log, for the writes between two looks at the disk, and for a merge of the store's files while a checkpoint
+ * keeps the old ones.
+ */
 const diskReserveBytes = 2 ** 30
 
-/** The size of a node's files at which it refuses writes. It keeps a reserve and a tenth free, but no more than two thirds. */
+/**
+ * The size of a node's files at which it refuses writes. It keeps a reserve and a tenth free, but no more than two
+ * thirds.
+ */
 export const maxDiskBytes = (usedBytes: number, freeBytes: number): number =>
   Math.ceil(Math.max(0.9 * (usedBytes + freeBytes) - diskReserveBytes, (usedBytes + freeBytes) / 3))
 
-/** Open files for other uses than clients: the disk, peers, and connections that are not accepted yet or will be refused. */
+/**
+ * Open files for other uses than clients: the disk, peers, and connections that are not accepted yet or will be
+ * refused.
+ */
 export const reservedFiles = 256
 
 /** A node with room for fewer clients does not start. */

@@ -1,6 +1,5 @@
 /**
- * The engine's options, and its runner: that takes the executions of a workflow that are ready, and runs them in this
- * process.
+ * The engine's options and its runner, which takes the executions that are ready and runs them in this process.
  *
  * @module
  */

@@ -1,5 +1,5 @@
 /**
- * Sends datagrams to one peer: its bounded queue, and the two delays by which datagrams share a frame or are saved.
+ * Sends datagrams to one peer, through a bounded queue. Some wait a moment, to share a frame or to be replaced.
  *
  * @module
  */
@@ -151,8 +151,8 @@ class CoalescingDelay {
 }
 
 /**
- * How long to hold back a datagram: several round trips on a local network. When writes stop, followers learn this much later that the
- * last slot is decided, and so do the clients that watch there.
+ * How long to hold back a datagram: several round trips on a local network. When writes stop, followers learn this much
+ * later that the last slot is decided, and so do the clients that watch there.
  */
 const idleMs = 10
 

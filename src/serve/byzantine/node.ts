@@ -146,8 +146,8 @@ const makeRelays: (
 })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The identity of a node whose peers may lie. Its keys say who the members are, so nothing that a peer says of itself or of
-// this node changes anything.
+// The identity of a node whose peers may lie. Its keys say who the members are, so nothing that a peer says of itself
+// or of this node changes anything.
 
 /** Binds the disk to the protocol and the keys, or checks that it is bound to them. */
 const recordOf = Effect.fnUntraced(function* (settings: Settings, { id, nodes }: Signatories) {

@@ -1,5 +1,6 @@
 /**
- * The files of a cluster with a Byzantine protocol: the public keys of all nodes in JSON, and each node's private key in PEM.
+ * The files of a cluster with a Byzantine protocol: the public keys of all nodes in JSON, and each node's private key
+ * in PEM.
  *
  * Their errors never quote a file, since the wrong one may hold a secret.
  *

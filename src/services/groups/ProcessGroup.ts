@@ -166,5 +166,7 @@ export const merge = <const Events extends ReadonlyArray<unknown>>(
       : Stream.die(new TypeError(members.some(Array.isArray) ? gotList : gotNoEvents))
   )
 
-/** The replicated service behind all groups. Every deployed node runs it. Only a `Replica.layer` of your own needs this. */
+/**
+ * The replicated service behind all groups. Every deployed node runs it. Only a `Replica.layer` of your own needs this.
+ */
 export const service: ReplicatedService.Any = ProcessGroups

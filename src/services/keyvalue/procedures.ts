@@ -90,6 +90,6 @@ export const rpcs: RpcGroup.RpcGroup<Procedures> = RpcGroup.make<ReadonlyArray<P
   Rpc.make("Grant", { payload: { timeToLiveMs: Schema.Int }, success: Granted, error: LimitExceeded }),
   Rpc.make("KeepAlive", { payload: { lease: Schema.String }, success: Granted, error: LeaseNotFound }),
 ).annotateRpcs(TimeLimit, "Infinity").add<ReadonlyArray<Procedures>>(
-  // It deletes the keys of the lease, and keeps its time limit: only a lease can hold any number of keys.
+  // Only this call keeps its time limit, because it deletes all the keys of a lease.
   Rpc.make("Revoke", { payload: { lease: Schema.String }, success: Written, error: LeaseNotFound }),
 )

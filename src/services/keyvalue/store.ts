@@ -47,15 +47,12 @@ export interface Store {
 export const lengthOf = (entry: { readonly key: string; readonly value: string } | undefined): number =>
   entry === undefined ? 0 : 2 * entry.key.length + entry.value.length + entryOverhead
 
-/** How much a lease adds to the length of the store, without its keys. */
-export const lengthOfLease: number = entryOverhead
-
 /**
  * The approximate size of the store in a snapshot, in UTF-16 units, if no character needs escaping. Every put
  * changes it, so transactions must not lock it.
  */
 export const length = ({ entries, leases }: Store): number =>
-  Table.weight(Table.unlocked(entries)) + lengthOfLease * Table.size(Table.unlocked(leases))
+  Table.weight(Table.unlocked(entries)) + entryOverhead * Table.size(Table.unlocked(leases))
 
 const Entries = Table.schema(Entry, { key: ({ key }) => key, weight: lengthOf })
 const Keys = Table.schema(Schema.String, { key: (key) => key })
@@ -241,7 +238,7 @@ export const checkPut = (store: Store, put: Put, call: Call): Effect.Effect<void
 
 /** Fails unless a lease can be granted. */
 export const checkGrant = (store: Store, call: Call): Effect.Effect<void, LimitExceeded> =>
-  unlessRefused(refusalOfGrowth(store, lengthOfLease, call))
+  unlessRefused(refusalOfGrowth(store, entryOverhead, call))
 
 /** Fails unless a transaction can make these writes. */
 export const checkWrites = (

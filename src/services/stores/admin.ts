@@ -2,7 +2,7 @@
  * What queues and workflows share for operators. Both keep their work by name and state, and count, list and purge it
  * alike.
  *
- * The order of the fields in a Schema is part of the version of its service.
+ * The order of a Schema's fields is part of a service's version, so each service declares its own `List`.
  *
  * @module
  */

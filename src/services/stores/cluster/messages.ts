@@ -89,7 +89,8 @@ const dropAcknowledgement = (mail: Mail, requestId: string): Mail => ({
 
 /**
  * Deletes the replies of a request, so that it runs again. With an expected reply, this happens only if that one is the
- * latest, and an interrupt that came after it still counts. If it has `maxReplies` replies or more, only the first ones go.
+ * latest, and an interrupt that came after it still counts. If it has `maxReplies` replies or more, only the first ones
+ * go.
  */
 export const reopen = (
   mail: Mail,

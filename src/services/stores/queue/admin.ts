@@ -10,7 +10,7 @@ import * as Table from "../../../model/Table.ts"
 import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import { ReadOnly } from "../../../replicated/ReplicatedService.ts"
 import { maxReasonLength, maxRowsPerCall } from "../../limits.ts"
-import { ageGauge, count, type Counter, countGauge, countRpc, latestMsOf, PageSize, purgeRpc } from "../admin.ts"
+import { ageGauge, count, type Counter, countGauge, countRpc, PageSize, purgeRpc } from "../admin.ts"
 import { Embedded, find, keyOf, without } from "../rows.ts"
 import {
   dateMsOf,
@@ -158,7 +158,7 @@ export const handlers: ReplicatedService.Handlers<RpcGroup.Rpcs<typeof Procedure
     return store(state, giveUp({ ...element, lastError: lastError.slice(0, maxReasonLength) }, yield* nowOf(call)))
   },
   *Purge(state, { olderThanMs, queue, state: wanted }, call) {
-    const latestMs = latestMsOf(olderThanMs, dateMsOf(yield* nowOf(call)))
+    const latestMs = olderThanMs === undefined ? undefined : dateMsOf(yield* nowOf(call)) - olderThanMs
     const { next, rows } = pageOf(state, { queue, state: wanted, latestMs }, maxRowsPerCall)
     return [{ ...state, elements: without(state.elements, rows) }, {
       purged: rows.length,
