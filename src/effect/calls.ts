@@ -1,5 +1,5 @@
 /**
- * What the stores do about calls that fail.
+ * How the stores call their group: through outages, with older forms during an upgrade, and to renew their leases.
  *
  * @module
  */
@@ -7,7 +7,7 @@ import { Array as Arr, Clock, Effect, Predicate, Schedule, type Scope } from "ef
 import { monotonicMs } from "../internal/time/monotonicMs.ts"
 import { Rejected, ReplicatedClient, Unavailable } from "../replicated/mod.ts"
 import { saysNoProcedure } from "../replicated/wire/wording.ts"
-import { sweptRows } from "../services/stores/rows.ts"
+import { maxRowsPerCall } from "../services/limits.ts"
 
 /** Whether a call was refused because some node runs an older version of Synod. */
 const isTooNew = (error: unknown): boolean =>
@@ -39,7 +39,10 @@ const warn = Effect.fnUntraced(function* (problem: string) {
   yield* Effect.logWarning(`waiting for the Synod group: ${problem}`)
 })
 
-/** Makes a client whose calls are interrupted once the scope has closed. Otherwise `insist` would repeat them for ever. */
+/**
+ * Makes a client whose calls are interrupted once the scope has closed. Otherwise `retryThroughOutage` would repeat
+ * them for ever.
+ */
 export const untilClosed: <A>(
   makeClient: Effect.Effect<A, never, ReplicatedClient>,
 ) => Effect.Effect<A, never, ReplicatedClient | Scope.Scope> = Effect.fnUntraced(function* (makeClient) {
@@ -55,7 +58,7 @@ export const untilClosed: <A>(
 })
 
 /** Repeats a call through an outage of the group, for as long as it is wanted. The call must be safe to repeat. */
-export const insist = <A, E extends Error, R>(
+export const retryThroughOutage = <A, E extends Error, R>(
   call: Effect.Effect<A, E, R>,
   isWanted: () => boolean = () => true,
 ): Effect.Effect<A, E, R> =>
@@ -69,16 +72,13 @@ export const insist = <A, E extends Error, R>(
       ),
   )
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Keeps the leases of a process alive.
-
 /** Renews the tickets that are held, five times per lease, until the scope closes. A failed renewal waits for the next. */
 export const keepRenewing = <Ticket>(
   leaseMs: number,
   held: () => Iterable<Ticket>,
   renew: (tickets: ReadonlyArray<Ticket>) => Effect.Effect<unknown, Error>,
 ): Effect.Effect<void, never, Scope.Scope> =>
-  Effect.suspend(() => Effect.forEach(Arr.chunksOf(held(), sweptRows), renew, { discard: true })).pipe(
+  Effect.suspend(() => Effect.forEach(Arr.chunksOf(held(), maxRowsPerCall), renew, { discard: true })).pipe(
     Effect.catch(({ message }) => Effect.logWarning(`cannot renew the leases of this process: ${message}`)),
     Effect.schedule(Schedule.spaced(leaseMs / 5)),
     Effect.forkScoped,

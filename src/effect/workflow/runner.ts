@@ -1,29 +1,107 @@
 /**
- * Takes the executions of a workflow that are ready, and runs them in this process.
+ * The engine's options and its runner, which takes the executions that are ready and runs them in this process.
  *
  * @module
  */
-import { Array as Arr, Cause, Effect, Exit, Fiber, FiberSet, type Latch, Schedule, Tracer } from "effect"
+import {
+  Array as Arr,
+  Cause,
+  type Duration,
+  Effect,
+  Exit,
+  Fiber,
+  FiberSet,
+  Formatter,
+  type Latch,
+  Schedule,
+  type Scope,
+  Tracer,
+} from "effect"
 import { Workflow, type WorkflowEngine } from "effect/workflow"
+import type { ReplicatedClient } from "../../replicated/mod.ts"
+import { defaultRetentionMs } from "../../services/limits.ts"
+import { leaseMsOf, msOf } from "../../services/stores/rows.ts"
 import { signal } from "../../services/stores/workflow/Execution.ts"
 import { endings } from "../../services/stores/workflow/operators.ts"
-import { type Assignment, type News, RunLost } from "../../services/stores/workflow/procedures.ts"
-import { insist, keepRenewing } from "../calls.ts"
-import { longestSilence } from "../Signals.ts"
+import { type Assignment, type News, RunLost, type Wanted } from "../../services/stores/workflow/procedures.ts"
+import { Workflows, type WorkflowsClient } from "../../services/stores/workflow/service.ts"
+import { keepRenewing, retryThroughOutage, untilClosed } from "../calls.ts"
+import { defaultConcurrency, minRetentionMs } from "../limits.ts"
+import * as Signals from "../Signals.ts"
+import { pollInterval } from "../Signals.ts"
 import * as Json from "./json.ts"
 import { Lease, Run } from "./Run.ts"
-import type { Shared } from "./Shared.ts"
+
+/** The options of the engine. Where Effect Cluster has such a setting, the default is the same. */
+/** What all workflows of an engine share. */
+export interface SharedOptions {
+  /**
+   * How long an execution stays with a runner that has fallen silent. If a process stalls for longer, another one may repeat
+   * its unfinished activities. Default: 35 seconds.
+   */
+  readonly lease?: Duration.Input
+  /**
+   * How long the group keeps a result, at least a minute. After that, the same idempotency key starts a new execution. A lower
+   * value also applies to the results that are kept already. Default: 30 days.
+   */
+  readonly retention?: Duration.Input
+  /**
+   * The most executions of each workflow that this process runs at once. A parent that waits makes room for children.
+   * Default: 10,000.
+   */
+  readonly concurrency?: number
+  /** How long a runner that stops waits for its activities to finish. Default: 15 seconds. */
+  readonly terminationTimeout?: Duration.Input
+}
+
+export interface Shared {
+  readonly group: WorkflowsClient
+  readonly signals: Signals.Signals
+  readonly leaseMs: number
+  readonly keptMs: number
+  readonly concurrency: number
+  readonly terminationMs: number
+}
+
+export const makeShared = Effect.fnUntraced(
+  function* (options: SharedOptions): Effect.fn.Return<Shared, never, ReplicatedClient | Scope.Scope> {
+    const {
+      concurrency = defaultConcurrency,
+      lease = "35 seconds",
+      retention = defaultRetentionMs,
+      terminationTimeout = "15 seconds",
+    } = options
+    if (!(concurrency >= 1 && (Number.isInteger(concurrency) || concurrency === Infinity))) {
+      return yield* Effect.die(
+        new RangeError(`"concurrency" is ${Formatter.format(concurrency)}: set a whole number from 1 on`),
+      )
+    }
+    const keptMs = yield* msOf("retention", retention)
+    if (keptMs < minRetentionMs) {
+      yield* Effect.logWarning(`"retention" is ${keptMs} ms, but results are kept for at least a minute`)
+    }
+    return {
+      leaseMs: yield* leaseMsOf("lease", lease),
+      keptMs: Math.max(keptMs, minRetentionMs),
+      concurrency,
+      terminationMs: yield* msOf("terminationTimeout", terminationTimeout),
+      // In this order, a caller that the end of the watch wakes finds the client closed.
+      signals: yield* Signals.make(Workflows),
+      group: yield* untilClosed(Workflows.client),
+    }
+  },
+)
 
 // ---------------------------------------------------------------------------------------------------------------------
-// All that a runner does for one execution: it runs the code until it ends or has to wait, and tells the group.
+// The runner.
 
-/** A workflow and its code. */
+/** All that a runner does for one execution: it runs the code until it ends or has to wait, and tells the group. */
 type Registration = Parameters<WorkflowEngine.Encoded["register"]>
 
 type Result = Workflow.Result<unknown, unknown>
 
 /** A runner that cannot reach its group stops all the same. The lease then lapses. */
-const longestRelease = "2 seconds"
+const releaseTimeout = "2 seconds"
 
 const problemOf = (result: Result): string | null => {
   if (result._tag === "Complete") return Exit.isFailure(result.exit) ? Json.describe(result.exit.cause) : null
@@ -57,7 +135,7 @@ class Work {
 
   /** Takes the answer to a renewal, and makes sure that the run learns of its events. */
   noteRenewal(news: News | null): void {
-    this.lease.hear(news)
+    this.lease.update(news)
     if (this.#run !== undefined && this.#run.awaited.seen < this.lease.events) this.#news?.openUnsafe()
   }
 
@@ -102,7 +180,7 @@ class Work {
 
   readonly #catchUp = Effect.gen({ self: this }, function* () {
     const { lease } = this
-    for (const news of yield* lease.call(this.#shared.group.Extend({ tickets: [lease.ticket] }))) lease.hear(news)
+    for (const news of yield* lease.call(this.#shared.group.Extend({ tickets: [lease.ticket] }))) lease.update(news)
     if (this.#run !== undefined) yield* this.#run.review
   })
 
@@ -125,7 +203,7 @@ class Work {
           group.Pause({ ticket, seen: awaited.seen, result, problem, awaited: run.waitsFor }),
         )
         if (news === null) return true
-        lease.hear(news)
+        lease.update(news)
       }
     })
   }
@@ -139,11 +217,13 @@ class Work {
       return this.#isReporting ? Effect.void : Effect.logWarning(`${name} has lost its lease: ${reason}`)
     }
     const isOrderly = isRetiring && !Cause.hasDies(cause)
-    const release = insist(this.#shared.group.Release({ ticket, problem: isOrderly ? null : Json.describe(cause) }))
+    const release = retryThroughOutage(
+      this.#shared.group.Release({ ticket, problem: isOrderly ? null : Json.describe(cause) }),
+    )
     return Effect.andThen(
       isOrderly ? Effect.void : Effect.logError(`${name} cannot go on here, and is tried again later`, cause),
       Effect.catch(
-        Effect.timeout(release, longestRelease),
+        Effect.timeout(release, releaseTimeout),
         () =>
           Effect.logWarning(`the Synod group did not confirm that ${name} is free, so it waits for its lease to lapse`),
       ),
@@ -157,18 +237,28 @@ const failedWith = (result: Result, defect: unknown): Result =>
     ? new Workflow.Complete({ exit: Exit.die(defect) })
     : new Workflow.Suspended({ cause: Cause.die(defect), failed: true })
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Takes the executions of a workflow that are ready, and runs them in this process.
-
 /** A runner takes few executions at a time, so that the others get their share. */
 const takenAtOnce = 32
+
+/** Executions that wait make room for children, or parents could take all room and wait for ever. */
+const roomBeside = (works: ReadonlySet<Work>, concurrency: number): Pick<Wanted, "most" | "mostRoots"> => {
+  const mostRoots = Math.min(Math.max(concurrency - works.size, 0), takenAtOnce)
+  let most = concurrency - works.size
+  for (const work of works) {
+    if (most >= takenAtOnce) break
+    if (work.makesRoom) most++
+  }
+  return { most: Math.min(most, takenAtOnce), mostRoots }
+}
 
 /** Each result is stored with its retention. This deletes those that were stored with a longer one. */
 const keepPurging = ({ group, keptMs }: Shared, workflow: string) =>
   Effect.forEach(
     endings,
     (state) =>
-      Effect.repeat(insist(group.Purge({ workflow, state, olderThanMs: keptMs })), { while: ({ hasMore }) => hasMore }),
+      Effect.repeat(retryThroughOutage(group.Purge({ workflow, state, olderThanMs: keptMs })), {
+        while: ({ hasMore }) => hasMore,
+      }),
   ).pipe(
     Effect.catch(({ message }) => Effect.logWarning(`cannot delete the old results of ${workflow} now: ${message}`)),
     Effect.repeat(Schedule.spaced(Math.min(keptMs / 10, 60 * 60 * 1000))),
@@ -200,29 +290,21 @@ export const serve = Effect.fnUntraced(function* (shared: Shared, ...registratio
     return FiberSet.run(fibers, Effect.ensuring(work.perform, Effect.sync(() => works.delete(work) && onRoom())))
   }
 
-  /** Executions that wait make room for children, or parents could take all room and wait for ever. */
-  const room = () => {
-    const mostRoots = Math.min(Math.max(concurrency - works.size, 0), takenAtOnce)
-    let most = concurrency - works.size
-    for (const work of works) {
-      if (most >= takenAtOnce) break
-      if (work.makesRoom) most++
-    }
-    return { most: Math.min(most, takenAtOnce), mostRoots }
-  }
-
   /** The group counts an execution as this runner's if an answer was lost, or the call that gave it back. */
   const releaseForgotten = (tickets: ReadonlyArray<string>) => {
     const held = new Set(Array.from(works, ({ lease }) => lease.ticket))
     const forgotten = tickets.filter((ticket) => !held.has(ticket))
-    return Effect.forEach(forgotten, (ticket) => insist(group.Release({ ticket, problem: null }), () => !isStopping))
+    return Effect.forEach(
+      forgotten,
+      (ticket) => retryThroughOutage(group.Release({ ticket, problem: null }), () => !isStopping),
+    )
   }
 
   const takeSome = Effect.fnUntraced(function* (runner: string) {
-    const wanted = { workflow, runner, number: requests, leaseMs, ...room() }
+    const wanted = { workflow, runner, number: requests, leaseMs, ...roomBeside(works, concurrency) }
     hasMore = true
     if (wanted.most <= 0) return
-    const answer = yield* insist(group.Take(wanted), () => !isStopping)
+    const answer = yield* retryThroughOutage(group.Take(wanted), () => !isStopping)
     requests++
     hasMore = answer.hasMore
     yield* Effect.forEach(answer.assignments, begin, { discard: true })
@@ -231,11 +313,11 @@ export const serve = Effect.fnUntraced(function* (shared: Shared, ...registratio
   }, Effect.uninterruptible)
 
   const keepTaking = (runner: string) =>
-    Effect.all([wakeUp.close, takeSome(runner), Effect.timeoutOption(wakeUp.await, longestSilence)]).pipe(
+    Effect.all([wakeUp.close, takeSome(runner), Effect.timeoutOption(wakeUp.await, pollInterval)]).pipe(
       Effect.forever,
     )
 
-  const taker = yield* Effect.flatMap(insist(group.Join()), keepTaking).pipe(
+  const taker = yield* Effect.flatMap(retryThroughOutage(group.Join()), keepTaking).pipe(
     Effect.catchDefect(Effect.fail),
     Effect.catch((cause) =>
       Effect.andThen(Effect.logError(`cannot take executions of ${workflow}`, cause), Effect.sleep("5 seconds"))
