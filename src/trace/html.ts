@@ -19,10 +19,6 @@ import * as tell from "./tell.ts"
 import { type Operation, sizeOf, type Trace } from "./Trace.ts"
 import * as words from "./words.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Builds the page's script from functions of this program, as text. So the script is type-checked and published with
-// everything else, and needs no bundler. All parts share one scope, so whatever a part uses must be exported by a part.
-
 const parts: ReadonlyArray<object> = [
   words,
   tell,
@@ -41,15 +37,17 @@ const parts: ReadonlyArray<object> = [
 const declared = ([name, value]: readonly [string, unknown]): string =>
   `const ${name} = ${typeof value === "function" ? String(value) : JSON.stringify(value)}`
 
-/** The script that declares the page's parts and some more, and then runs the statement `start`. */
+/**
+ * Builds the page's script from functions of this program, as text. So the script is type-checked and published with
+ * everything else, and needs no bundler. All parts share one scope, so whatever a part uses must be exported by a part.
+ *
+ * The script declares the page's parts and some more, and then runs the statement `start`.
+ */
 const scriptOf = (more: ReadonlyArray<object>, start: string): string =>
   `"use strict"
 ${[...parts, ...more].flatMap((part) => Object.entries(part)).map(declared).join("\n")}
 ${start}
 `
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Renders a trace as one HTML page.
 
 const entities: Record<string, string> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;", "'": "&#39;" }
 

@@ -1,5 +1,5 @@
 /**
- * Converts plain data to readable JSON, close to what its Schema would produce.
+ * Converts plain data to readable JSON, close to what its Schema would produce, and finds what has changed in it.
  *
  * @module
  */

@@ -1,5 +1,6 @@
 /**
- * Makes a trace from the events that a `Recorder` received in one world, such as a simulation.
+ * Makes a trace: from the events that a `Recorder` received in one world, such as a simulation, or from the notes of
+ * several live nodes.
  *
  * @module
  */
@@ -117,7 +118,7 @@ export class Ties {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The order of a trace's lanes.
+// The trace of one world.
 
 /** These nodes, each once: first the members in their own order, then the others. */
 export const inOrderOf = (members: ReadonlyArray<string>, nodes: ReadonlyArray<string>): ReadonlyArray<string> => {
@@ -128,9 +129,6 @@ export const inOrderOf = (members: ReadonlyArray<string>, nodes: ReadonlyArray<s
 /** All nodes that the events name: first the members in their own order, then the others by name. */
 const lanesOf = (members: ReadonlyArray<string>, events: ReadonlyArray<Event>): ReadonlyArray<string> =>
   inOrderOf(members, [...new Set(events.flatMap(nodesOf))].sort())
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Makes a trace from the events that a `Recorder` received in one world, such as a simulation.
 
 /** An event and its time in milliseconds. */
 export interface Entry {

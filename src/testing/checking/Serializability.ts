@@ -12,9 +12,6 @@ import type { Model } from "./Model.ts"
 import { type Found, Likeliest, search, type Span, spansOf, type Way } from "./search.ts"
 import * as Transactions from "./Transactions.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Says in words why transactions have no serial order.
-
 /** How many orders an explanation shows, and how many of the last transactions of each. */
 const maxOrders = 3
 const maxShown = 6
@@ -61,10 +58,6 @@ const explain = <S, I, O>(
   ]
   return { transaction: culprit.id, explanation: lines.join("\n") }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Checks whether transactions can have run one after another (Papadimitriou, "The serializability of concurrent database
-// updates", JACM 1979).
 
 /** The property that was checked. */
 export type Criterion = "serializable" | "strictly serializable"

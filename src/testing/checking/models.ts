@@ -6,14 +6,13 @@
 import { Equal, Schema } from "effect"
 import { answers, type Model, perName, refused } from "./Model.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The values of the ready-made models, and how to describe them.
-
 /** A string or a number; `null` means that there is no value. */
 export const Value = Schema.Union([Schema.String, Schema.Finite, Schema.Null])
 export type Value = typeof Value.Type
 
-/** Describes a value. */
+/** The name of one of the independent objects of a model. */
+const name = Schema.String
+
 const show = (value: Value): string => value === null ? "nothing" : JSON.stringify(value)
 
 /**
@@ -49,7 +48,7 @@ const bound = Schema.optionalKey(Schema.String)
 
 const sorted = (accounts: Accounts) => [...accounts].sort(([a], [b]) => a < b ? -1 : 1)
 
-const step = (accounts: Accounts, input: BankInput, output: BankOutput | undefined): ReadonlyArray<Accounts> => {
+const bankStep = (accounts: Accounts, input: BankInput, output: BankOutput | undefined): ReadonlyArray<Accounts> => {
   if (input._tag === "Range") {
     const { from = "", to } = input
     const found = [...accounts].filter(([name]) => from <= name && (to === undefined || name < to))
@@ -82,7 +81,7 @@ export const bank = (initial: Balances): Model<ReadonlyMap<string, number>, Bank
   ]),
   output: Schema.Union([Schema.Record(Schema.String, Schema.Int), Schema.Int, Schema.Boolean, Schema.Null]),
   initial: new Map(Object.entries(initial)),
-  step,
+  step: bankStep,
   key: (accounts) => JSON.stringify(sorted(accounts)),
   describe: (input, output) => {
     switch (input._tag) {
@@ -101,14 +100,13 @@ export const bank = (initial: Balances): Model<ReadonlyMap<string, number>, Bank
 })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// A register that holds one value.
+// Registers, with and without compare-and-swap.
 
 /** The operations of a register. */
 export type RegisterInput =
   | { readonly _tag: "Read" }
   | { readonly _tag: "Write"; readonly value: Value }
 
-/** The Schemas of these operations. */
 const registerInputs = [
   Schema.TaggedStruct("Read", {}),
   Schema.TaggedStruct("Write", { value: Value }),
@@ -130,9 +128,6 @@ export const register: Model<Value, RegisterInput, Value> = {
   show,
   isRead: ({ _tag }) => _tag === "Read",
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A register with compare-and-swap.
 
 /** The operations of a register with compare-and-swap. */
 export type CasRegisterInput =
@@ -194,18 +189,17 @@ export type KeyValueInput =
 /** The output of an operation. */
 export type KeyValueOutput = string | boolean | null
 
-const keyValueName = Schema.String
 const value = Schema.String
 const Found = Schema.NullOr(Schema.String)
 
 const entry: Model<string | null, KeyValueInput, KeyValueOutput> = {
   name: "key-value store",
   input: Schema.Union([
-    Schema.TaggedStruct("Get", { name: keyValueName }),
-    Schema.TaggedStruct("Put", { name: keyValueName, value }),
-    Schema.TaggedStruct("Append", { name: keyValueName, value }),
-    Schema.TaggedStruct("Delete", { name: keyValueName }),
-    Schema.TaggedStruct("CompareAndSwap", { name: keyValueName, expected: Found, value }),
+    Schema.TaggedStruct("Get", { name }),
+    Schema.TaggedStruct("Put", { name, value }),
+    Schema.TaggedStruct("Append", { name, value }),
+    Schema.TaggedStruct("Delete", { name }),
+    Schema.TaggedStruct("CompareAndSwap", { name, expected: Found, value }),
   ]),
   output: Schema.Union([Found, Schema.Boolean]),
   initial: null,
@@ -260,14 +254,12 @@ export type ListsInput =
 /** The output of an operation. */
 export type ListsOutput = ReadonlyArray<Value> | null
 
-const listsName = Schema.String
-
 const list: Model<ReadonlyArray<Value>, ListsInput, ListsOutput> = {
   name: "lists",
   input: Schema.Union([
-    Schema.TaggedStruct("Read", { name: listsName }),
-    Schema.TaggedStruct("Write", { name: listsName, value: Value }),
-    Schema.TaggedStruct("Append", { name: listsName, value: Value }),
+    Schema.TaggedStruct("Read", { name }),
+    Schema.TaggedStruct("Write", { name, value: Value }),
+    Schema.TaggedStruct("Append", { name, value: Value }),
   ]),
   output: Schema.NullOr(Schema.Array(Value)),
   initial: [],
@@ -308,11 +300,11 @@ export interface LockState {
   readonly token: number
 }
 
-const one: Model<LockState, LockInput, number | boolean | null> = {
+const oneLock: Model<LockState, LockInput, number | boolean | null> = {
   name: "lock",
   input: Schema.Union([
-    Schema.TaggedStruct("Acquire", { name: Schema.String, owner: Schema.String }),
-    Schema.TaggedStruct("Release", { name: Schema.String, owner: Schema.String }),
+    Schema.TaggedStruct("Acquire", { name, owner: Schema.String }),
+    Schema.TaggedStruct("Release", { name, owner: Schema.String }),
   ]),
   output: Schema.Union([Schema.Finite, Schema.Boolean, Schema.Null]),
   initial: { owner: null, token: -Infinity },
@@ -342,7 +334,7 @@ const one: Model<LockState, LockInput, number | boolean | null> = {
  * An acquisition returns a token higher than all before it, or `null` if the lock is held. A release returns whether
  * the owner held the lock. In this model a lock is lost only by a release; if leases can expire, use `LockHistory`.
  */
-export const lock: Model<ReadonlyMap<string, LockState>, LockInput, number | boolean | null> = perName(one)
+export const lock: Model<ReadonlyMap<string, LockState>, LockInput, number | boolean | null> = perName(oneLock)
 
 // ---------------------------------------------------------------------------------------------------------------------
 // A first-in, first-out queue.

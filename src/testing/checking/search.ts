@@ -1,5 +1,5 @@
 /**
- * Searches for an order of operations that a model allows.
+ * Searches for an order of operations that a model allows, and explains a failure.
  *
  * The search is depth-first. It remembers each set of placed operations together with the resulting state, and never
  * continues twice from the same pair (Lowe, "Testing for linearizability", 2017, section 3). Pairs are compared in
@@ -13,9 +13,6 @@ import type { Meter, Spent } from "./Budget.ts"
 import { type History, type Operation, operations } from "./History.ts"
 import type { Model } from "./Model.ts"
 import type { DescribedOperation, Refutation } from "./Verdict.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Decides which operation may come next in an order.
 
 /** An operation that may take effect after the place `begin` and before the place `end`. */
 export interface Span<I, O> {
@@ -56,7 +53,7 @@ interface Precedence {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Searches for an order of operations that a model allows.
+// The search.
 
 /** An order of spans, by their indices, and the state after it. */
 export interface Way<S> {
@@ -246,7 +243,7 @@ export const search = <S, I, O>(
 ): Found<S> => new Search(model, spans, precedence, meter).run()
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Sets of small numbers.
+// The precedences: which operation may come next, by each criterion.
 
 /** A set of numbers below a bound, stored 32 to a word. */
 class Bits {
@@ -293,13 +290,6 @@ class Bits {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Keeps the order of real time: an operation that ended before another began comes first.
-//
-// The events of all operations that are not placed yet form a linked list, sorted by time. The operations that begin
-// before the first end in this list may come next (Wing and Gong, "Testing and verifying concurrent objects", 1993;
-// Lowe, "Testing for linearizability", 2017, section 3).
-
 /** For each span without an end, the previous one without an end that has the same input; otherwise `none`. */
 const twinsOf = (spans: ReadonlyArray<Span<unknown, unknown>>): Int32Array => {
   const last = MutableHashMap.empty<unknown, number>()
@@ -311,7 +301,15 @@ const twinsOf = (spans: ReadonlyArray<Span<unknown, unknown>>): Int32Array => {
   })
 }
 
-/** The precedence of spans, which must be in the order in which they begin. */
+/**
+ * Keeps the order of real time: an operation that ended before another began comes first.
+ *
+ * The events of all operations that are not placed yet form a linked list, sorted by time. The operations that begin
+ * before the first end in this list may come next (Wing and Gong, "Testing and verifying concurrent objects", 1993;
+ * Lowe, "Testing for linearizability", 2017, section 3).
+ *
+ * The precedence of spans, which must be in the order in which they begin.
+ */
 export class RealTime implements Precedence {
   private readonly count: number
   private readonly ends: Float64Array
@@ -430,10 +428,9 @@ export class RealTime implements Precedence {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Tries the operations that may come next in the order that most likely explains a history of transactions.
-
 /**
+ * Tries the operations that may come next in the order that most likely explains a history of transactions.
+ *
  * The order of real time. Reads are tried first, because one that fits ends the choice. The others follow by their
  * ends, since a transaction takes effect when it commits. Those with an unknown outcome come last.
  */
@@ -462,9 +459,6 @@ export class Likeliest<I> extends RealTime {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Keeps the order of each process, whatever other processes do at the same time.
-
 /** An operation without an end. It may be placed any time after the operations that its process had ended before it. */
 interface Endless {
   readonly operation: number
@@ -473,7 +467,11 @@ interface Endless {
   readonly after: number
 }
 
-/** The precedence of spans, which must be in the order in which they begin. Their times have no other influence. */
+/**
+ * Keeps the order of each process, whatever other processes do at the same time.
+ *
+ * The precedence of spans, which must be in the order in which they begin. Their times have no other influence.
+ */
 export class ProgramOrder implements Precedence {
   /** The operations that have an end, by process. */
   private readonly programs: ReadonlyArray<ReadonlyArray<number>>

@@ -1,6 +1,6 @@
 /**
- * Simulated machines that run the node that you deploy. A host name leads to the machine of that name, unless the
- * address was given to another one.
+ * Simulated machines that run the node that you deploy: their disks, their processes, and the connections of clients. A
+ * host name leads to the machine of that name, unless the address was given to another one.
  *
  * @module
  */
@@ -169,7 +169,7 @@ interface Host extends Pick<Peers.Party, "machine" | "isTwin" | "onHandshake"> {
   /** Whether the machine has lost an earlier disk. */
   readonly isReplaced: boolean
   readonly reach: Reach
-  readonly switchboard: Peers.Switchboard
+  readonly switchboard: Switchboard
   readonly onFailure: (failure: Failure) => Effect.Effect<void>
 }
 
@@ -351,7 +351,7 @@ export const transport = (
 })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Simulated machines that run the node that you deploy.
+// The machines together.
 
 /** The machines, and what they run. */
 export interface Options extends Omit<Cluster.Options<Process, never>, "layer"> {
@@ -368,7 +368,7 @@ export interface Options extends Omit<Cluster.Options<Process, never>, "layer"> 
 /** Running machines. `restart` returns before the node serves, and `on` fails until it does. */
 export interface Site extends Cluster.Cluster<Services, never> {
   /** Returns once the node of a machine serves. */
-  readonly started: (machine: NodeId) => Effect.Effect<void, Server.ServerFailed | Cluster.NodeDown>
+  readonly started: (machine: NodeId) => Effect.Effect<void, Server.ServerFailed | NodeDown>
   /** The status of a machine's node; `undefined` if it does not serve, or does not answer within a second. */
   readonly statusOf: (machine: NodeId) => Effect.Effect<Status | undefined>
   /** Returns once the status of each of these machines is right. The list may change meanwhile. */
@@ -382,7 +382,7 @@ export interface Site extends Cluster.Cluster<Services, never> {
 type Machines = Cluster.Cluster<Process, never>
 
 /** Starts simulated machines. */
-export type Boot = (options: Cluster.Options<Process, never>) => Effect.Effect<Machines, Cluster.NodeDown, Scope.Scope>
+export type Boot = (options: Cluster.Options<Process, never>) => Effect.Effect<Machines, NodeDown, Scope.Scope>
 
 /** The address of a node on this host, as settings and views write it. */
 export const addressOf = (host: string): string => `${host}:1:2`

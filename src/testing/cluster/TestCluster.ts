@@ -26,13 +26,11 @@ import type { Cluster } from "../simulation/mod.ts"
 import { startFreeRun } from "../simulation/Run.ts"
 import * as SimulatedKeys from "./keys.ts"
 import * as Site from "./Site.ts"
-import { clientPortOf } from "./Site.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Checks that the replicas of a test cluster agree after every batch, where all of them run the handlers.
-// Nodes compare their digests only now and then, and
-// a test may end before a follower has applied anything. So each replica is compared with one more machine, which applies
-// a batch as soon as any replica has.
+// Checks that the replicas agree after every batch, where all of them run the handlers. Nodes compare their digests
+// only now and then, and a test may end before a follower has applied anything. So each replica is compared with one
+// more machine, which applies a batch as soon as any replica has.
 
 /** The digests of what a batch has computed, by the words for each part. One that is unknown is `null`. */
 type Outcome = ReadonlyMap<string, number | null>
@@ -116,7 +114,8 @@ class Neighbours {
 
   /** The settings by which a cluster has its name, and knows the others. */
   settingsOf(cluster: string): Server.Settings {
-    const entryOf = (name: string) => `${name}=${["a", "b", "c"].map((node) => clientPortOf(`${node}.${name}`)).join()}`
+    const entryOf = (name: string) =>
+      `${name}=${["a", "b", "c"].map((node) => Site.clientPortOf(`${node}.${name}`)).join()}`
     const others = this.names.filter((name) => name !== cluster)
     return others.length === 0 ? { cluster } : { cluster, clusters: others.map(entryOf).join(";") }
   }
@@ -138,7 +137,7 @@ class Neighbours {
   /** The transport from a cluster to a node of another one, once that has started. */
   reach(from: string, address: string): Transport | undefined {
     const [, node = "", to = ""] = /^(\w+)\.(.+):\d+$/.exec(address) ?? []
-    const transport = this.sites.get(to)?.reach(clientPortOf(node))
+    const transport = this.sites.get(to)?.reach(Site.clientPortOf(node))
     return transport && { address, connect: this.between([from, to], transport) }
   }
 
@@ -167,7 +166,7 @@ class Neighbours {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// A cluster for tests: the nodes that you deploy, on a network and on disks in memory, in virtual time.
+// The cluster as a test sees it.
 
 /** What the nodes of a test cluster run. */
 export interface TestClusterOptions
@@ -265,7 +264,7 @@ const answer = Effect.fnUntraced(function* (request: Request) {
 const isWary = ({ protocol = defaultName, protocols }: OneCluster): boolean =>
   protocols?.some((one) => one.name === protocol && bearsLies(one)) === true
 
-const startTestCluster = Effect.fnUntraced(function* (
+const startCluster = Effect.fnUntraced(function* (
   cluster: string,
   given: OneCluster,
   neighbours: Neighbours,
@@ -331,7 +330,7 @@ const startAll = Effect.fnUntraced(function* (first: OneCluster, others: Readonl
     throw new Error(`the test has no cluster "${name}", only ${names.join(", ")}; add it to the option "others"`)
   }
   for (const [name, options] of [[firstName, first] as const, ...others]) {
-    started.set(name, yield* startTestCluster(name, options, neighbours, other))
+    started.set(name, yield* startCluster(name, options, neighbours, other))
   }
   return other(firstName)
 })

@@ -15,9 +15,6 @@ import type { Admission } from "../../network/websocket/settings.ts"
 import type { AddressBook } from "../../serve/membership/AddressBook.ts"
 import { reconnectMs } from "../../serve/network/ServerNetwork.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The port at which a simulated node listens for its peers.
-
 /** The first half of a handshake. */
 interface Hello {
   readonly cluster: string
@@ -82,9 +79,6 @@ export class PeerPort {
     return true
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The network of a simulated node.
 
 /** The open ports of all machines. */
 export interface Switchboard {

@@ -1,11 +1,12 @@
 /**
- * Starts a protocol of any kind so that it commits commands, with its leader in a chosen place.
+ * The cluster under measurement: machines in this process, a protocol of any kind with its leader in a chosen place,
+ * and clients that load it.
  *
  * @module
  */
 import { AsyncLocalStorage } from "node:async_hooks"
 import {
-  Array as EffectArray,
+  Array,
   Clock,
   Context,
   Effect,
@@ -32,10 +33,7 @@ import { SqliteStorage } from "../../storage/sqlite/mod.ts"
 import { at } from "./at.ts"
 import type { Latency } from "./report/Latency.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The timeouts of a group under measurement. None of them ends while all goes well.
-
-/** Times in milliseconds. */
+/** The timeouts of a group under measurement. None of them ends while all goes well. Times are in milliseconds. */
 interface Timing {
   /** For a log. Its election timeouts are multiples of this. */
   readonly heartbeatMs: number
@@ -74,9 +72,6 @@ export const inTime = <A, E, R>(
 ): Effect.Effect<A, E | Error, R> =>
   Effect.timeoutOrElse(effect, { duration: limitMs, orElse: () => Effect.fail(new Error(problem)) })
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The error of a group whose leader is not in the chosen place.
-
 /** Another member leads than the chosen one. */
 export class WrongLeader extends Schema.TaggedError<WrongLeader>()("WrongLeader", {
   found: Schema.String,
@@ -92,7 +87,7 @@ export class WrongLeader extends Schema.TaggedError<WrongLeader>()("WrongLeader"
 
 /** Names for this many nodes. */
 export const membersOf = (nodes: number): ReadonlyArray<NodeId> =>
-  EffectArray.makeBy(nodes, (index) => NodeId.make(`node-${index}`))
+  Array.makeBy(nodes, (index) => NodeId.make(`node-${index}`))
 
 /** The network and the disk of one node. */
 export interface Host {
@@ -131,7 +126,7 @@ export const live = Effect.fnUntraced(function* (nodes: number, parent: string) 
   const directory = yield* files.makeTempDirectoryScoped({ directory: parent, prefix: "compare-disks-" })
   const members = membersOf(nodes)
   const networks = yield* connectedNetworks(members)
-  return yield* Effect.forEach(EffectArray.zip(members, networks), ([id, network]) => {
+  return yield* Effect.forEach(Array.zip(members, networks), ([id, network]) => {
     const disk = SqliteStorage.layer({ directory: `${directory}/${id}`, cluster, node: id, start: "new" })
     return Effect.map(
       Layer.build(disk),
@@ -141,7 +136,7 @@ export const live = Effect.fnUntraced(function* (nodes: number, parent: string) 
 })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Starts a protocol of any kind so that it commits commands, with its leader in a chosen place.
+// A protocol of any kind, behind one function that commits a command.
 
 /**
  * Proposes a command, and returns once the node knows that it is chosen. Commands with the same subject compete for one

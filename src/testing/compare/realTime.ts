@@ -96,9 +96,6 @@ export const realTime: (machines: Machines, options: Options) => Effect.Effect<
   Effect.provideService(References.MinimumLogLevel, "Error"),
 )
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Commit latency in real time: percentiles.
-
 const rowsOf = (machines: string, measured: ReadonlyArray<Measured>): Section["table"]["rows"] => {
   const fastest = Math.min(...measured.map(({ latency }) => latency.p50Micros))
   return measured.map(({ at, latency, protocol }) => [

@@ -1,5 +1,6 @@
 /**
- * Compares protocols: first in simulations, and then, for those that commit there, in real time.
+ * Compares protocols: first in simulations, and then, for those that commit there, in real time. Shows the result as
+ * text, as a page and as JSON. The last two have the format of the bench.
  *
  * @module
  */
@@ -30,9 +31,6 @@ import {
 } from "./sections.ts"
 import type { Timed } from "./timed.ts"
 import { costAt, proposersOf, survey } from "./virtual.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The result of a comparison, as text, as a page and as JSON. The last two have the format of the bench.
 
 /** Protocols side by side. */
 export interface Comparison {
@@ -77,9 +75,6 @@ export const page = (comparison: Comparison): string =>
 
 /** The tables and the points of the plots, as JSON on one line. */
 export const json = (comparison: Comparison): string => Schema.encodeSync(BenchReportJson)(reportOf(comparison))
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Compares protocols: first in simulations, and then, for those that commit there, in real time.
 
 const silent = () => Effect.void
 

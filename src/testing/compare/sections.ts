@@ -1,5 +1,6 @@
 /**
- * The answer in one table: round trips, milliseconds, messages and syncs by protocol.
+ * The tables and plots of a comparison. The first is the summary: round trips, milliseconds, messages and syncs by
+ * protocol.
  *
  * @module
  */
@@ -87,7 +88,7 @@ interface LatencyCurve {
   readonly conflictingMs: number
 }
 
-const lineOf = ({ conflicting, contested, protocol }: Survey): LatencyCurve => ({
+const curveOf = ({ conflicting, contested, protocol }: Survey): LatencyCurve => ({
   name: protocol.name,
   aloneMs: contested.meanMs,
   conflictingMs: roundedMean(conflicting.map(({ ms }) => ms)),
@@ -96,7 +97,7 @@ const lineOf = ({ conflicting, contested, protocol }: Survey): LatencyCurve => (
 const meanMsAt = ({ aloneMs, conflictingMs }: LatencyCurve, percentage: number): number =>
   aloneMs + (conflictingMs - aloneMs) * percentage / 100
 
-/** Says where two lines cross, or that they do not. */
+/** Says where two curves cross, or that they do not. */
 export const crossing = (one: LatencyCurve, rival: LatencyCurve): string => {
   const [first, last] = [one.aloneMs - rival.aloneMs, one.conflictingMs - rival.conflictingMs]
   const percentage = 100 * first / (first - last)
@@ -120,7 +121,9 @@ const crossings = (surveys: ReadonlyArray<Survey>): ReadonlyArray<string> => {
   const [first] = surveys.filter(isLedLog)
   const all = surveys.filter((survey) => !isLedLog(survey)).flatMap((survey) => {
     const rival = surveys.find(({ protocol, topology }) => protocol === first?.protocol && topology === survey.topology)
-    return rival === undefined ? [] : [{ network: survey.topology.name, says: crossing(lineOf(survey), lineOf(rival)) }]
+    return rival === undefined
+      ? []
+      : [{ network: survey.topology.name, says: crossing(curveOf(survey), curveOf(rival)) }]
   })
   return Array.from(
     Map.groupBy(all, ({ says }) => says),
@@ -149,7 +152,7 @@ export const conflictsSection = (surveys: ReadonlyArray<Survey>, isLeaderGiven: 
       survey.topology.name,
       survey.protocol.name,
       hasLeader(survey.protocol) ? at(survey.topology.regions, survey.contested.leader) : null,
-      ...percentages.map((percentage) => meanMsAt(lineOf(survey), percentage)),
+      ...percentages.map((percentage) => meanMsAt(curveOf(survey), percentage)),
     ]),
   },
   plots: byTopology(surveys).map(([{ name }, surveys]) => ({
@@ -158,9 +161,9 @@ export const conflictsSection = (surveys: ReadonlyArray<Survey>, isLeaderGiven: 
     x: { label: "commands that conflict (%)", scale: "linear" },
     y: { label: "ms", scale: "linear" },
     series: merged(
-      surveys.map(lineOf).map((line) => ({
-        name: line.name,
-        points: percentages.map((x) => ({ x, y: meanMsAt(line, x) })),
+      surveys.map(curveOf).map((curve) => ({
+        name: curve.name,
+        points: percentages.map((x) => ({ x, y: meanMsAt(curve, x) })),
       })),
     ),
   })),
@@ -240,7 +243,7 @@ const bestRegions = ({ best, placements, topology }: Survey): string => {
   return placements.filter(isBest).map(({ leader }) => at(topology.regions, leader)).join(" or ")
 }
 
-const leaderPlotOf = ({ name, regions }: Topology, surveys: ReadonlyArray<Survey>): Plot => {
+const plotByLeader = ({ name, regions }: Topology, surveys: ReadonlyArray<Survey>): Plot => {
   const series = merged(surveys.map(({ placements, protocol }) => ({
     name: protocol.name,
     points: placements.map(({ leader, meanMs }) => ({ x: at(regions, leader), y: meanMs })),
@@ -276,13 +279,13 @@ export const leaderSection = (surveys: ReadonlyArray<Survey>, leader: string): S
       return [topology.name, protocol.name, bestRegions(survey), best.meanMs, best.worstMs, given.meanMs]
     }),
   },
-  plots: byTopology(surveys).map(([topology, surveys]) => leaderPlotOf(topology, surveys)),
+  plots: byTopology(surveys).map(([topology, surveys]) => plotByLeader(topology, surveys)),
 })
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Commit latency between regions of the world.
 
-const regionsPlotOf = ({ name, regions }: Topology, leader: string, surveys: ReadonlyArray<Survey>): Plot => ({
+const plotByProposer = ({ name, regions }: Topology, leader: string, surveys: ReadonlyArray<Survey>): Plot => ({
   kind: "bars",
   title: `Milliseconds to commit in ${name}; a leader is in ${leader}`,
   x: { label: "region of the proposer", scale: "category" },
@@ -319,7 +322,7 @@ export const regionsSection = (surveys: ReadonlyArray<Survey>, leader: string): 
         ])
       ),
     },
-    plots: all.map(([topology, surveys]) => regionsPlotOf(topology, leader, surveys)),
+    plots: all.map(([topology, surveys]) => plotByProposer(topology, leader, surveys)),
     notes: [
       `From ${leader}, a round trip to the nearest majority takes ${majorities.join(" and ")}.`,
       ...new Set(all.map(([{ source }]) => source)),

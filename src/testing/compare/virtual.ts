@@ -1,5 +1,6 @@
 /**
- * Commits in virtual time, where only messages take time.
+ * Measures commits in virtual time, where only messages take time: their latency from each place, with and without
+ * conflicts, and their messages and syncs.
  *
  * @module
  */
@@ -244,9 +245,6 @@ export const namesIn = (surveys: ReadonlyArray<Survey>): ReadonlyArray<string> =
   ...new Set(surveys.map(({ protocol }) => protocol.name)),
 ]
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The nodes whose commit latency differs: the leader and a follower, or any node of a protocol without a leader.
-
 /** A node that proposes. */
 export interface Proposer {
   readonly protocol: Protocol
@@ -256,7 +254,7 @@ export interface Proposer {
   readonly place: number
 }
 
-/** The proposers of a protocol. */
+/** The nodes whose commit latency differs: the leader and a follower, or any node of a protocol without a leader. */
 export const proposersOf = (protocol: Protocol): ReadonlyArray<Proposer> =>
   hasLeader(protocol)
     ? [{ protocol, at: "the leader", place: 0 }, { protocol, at: "a follower", place: 1 }]

@@ -15,9 +15,6 @@ import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import type { Storage } from "../../storage/Storage.ts"
 import { type Faults, type Node as AnyNode, startNode, withFaults } from "./faults.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// A replicated log under test, and what it claims.
-
 /** Something that a correct log may lack. */
 export type Ability = "fail-over" | "hand-over" | "recovery from a lost disk" | "progress without a follower" | "reads"
 
@@ -61,9 +58,6 @@ export const has = (subject: Subject, ability: Ability, nodes: number): boolean 
   }
   return claimed[ability] && !lacks.includes(ability)
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The nodes of a log in one test.
 
 const settings = {
   pace: { heartbeat: 20, electionTimeout: [100, 200], maxTransfer: 4, maxParts: 2, keep: 0 },

@@ -1,5 +1,6 @@
 /**
- * What the tests do. They see a log only through `ReplicatedLog`, and assume nothing about its speed or its empty slots.
+ * The tests of `ReplicatedLog`. They see a log only through that interface, and assume nothing about its speed or its
+ * empty slots.
  *
  * @module
  */
@@ -9,13 +10,14 @@ import * as Slot from "../../model/Slot.ts"
 import type { Decided, DecidedSlot, Snapshot } from "../../protocols/ReplicatedLog.ts"
 import { type Ability, awaiting, type Cluster, leaderOf, type Node, retrying } from "./Cluster.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// A client that remembers what a log has acknowledged, and holds the nodes to it.
-
 /** The first slot of a log. */
 const zero: Slot.Slot = Slot.Slot.make(0)
 
-/** The client of one test. Its commands are 0, 1, 2 and so on. */
+/**
+ * A client that remembers what a log has acknowledged, and holds the nodes to it.
+ *
+ * Each test has one. Its commands are 0, 1, 2 and so on.
+ */
 export class Client {
   readonly #proposed: Array<Schema.Json> = []
   readonly #acknowledged: Array<Decided<number>> = []
@@ -95,9 +97,6 @@ export class Client {
     })
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// What the tests do.
 
 /** A test of any log. */
 export interface Scenario {

@@ -1,5 +1,6 @@
 /**
- * Gives equivalent values one canonical form.
+ * Gives equivalent values one canonical form: values that differ only in the order of their entries, or in the names of
+ * nodes.
  *
  * @module
  */

@@ -14,9 +14,6 @@ import { Pairs } from "./Parts.ts"
 import type { View } from "./Property.ts"
 import type { Tables } from "./Tables.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Gives events and messages the types of a model's roles.
-
 // Two protocols may use the same tag, so the Schema has the last word.
 const isOf = <M extends Message.Any>({ schema, tag }: Message.Kind<M>, message: Message.Any): message is M =>
   message._tag === tag && Schema.is(schema)(message)
@@ -38,9 +35,6 @@ export const sentIn = <M extends Message.Any>(event: Event, kind: Message.Kind<M
 /** Everything of this type that a role has emitted in an event. */
 export const emittedIn = <M extends Message.Any>(event: Event, kind: Message.Kind<M>): ReadonlyArray<M> =>
   event._tag === "Handled" ? event.emitted.filter((emitted) => isOf(kind, emitted)) : []
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Gives predicates access to a global state.
 
 /** One view serves all states; `show` moves it to another state. */
 class StateView<H> implements View<H> {
@@ -154,9 +148,6 @@ class StateView<H> implements View<H> {
     throw this.problem(`a property reads ${what}; use a role and a node of the model`)
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Evaluates a predicate on states, and remembers the results.
 
 // The first nodes of the tree: its two leaves, and its root.
 const fails = 0

@@ -1,5 +1,5 @@
 /**
- * A validated model, with one slot for each role of each node.
+ * Validates a model, and gives each role of each node its place in a global state.
  *
  * @module
  */
@@ -212,7 +212,7 @@ export const request = (client: Client, renaming: Renaming = new Map()): string 
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// A validated model, with one slot for each role of each node.
+// Assigns the slots.
 
 /** A role on a node, and its place in a global state. */
 export interface Slot {

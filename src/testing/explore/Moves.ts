@@ -1,11 +1,12 @@
 /**
- * The moves of a site: its choices with their outcomes, prepared once for all states that contain the site.
+ * The moves of a site: its choices with their outcomes, prepared once for all states that contain the site. A
+ * transition of several steps is built as a draft instead.
  *
  * @module
  */
+import { invariant } from "../../internal/invariant.ts"
 import { at } from "../../internal/rows/Rows.ts"
 import * as Address from "../../model/Address.ts"
-import { invariant } from "../../internal/invariant.ts"
 import { crashable, type Slot } from "./Layout.ts"
 import { type Client, environment } from "./Model.ts"
 import { noLetter, Pairs } from "./Parts.ts"
@@ -165,7 +166,7 @@ export class Choices<H> {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The moves of a site: its choices with their outcomes, prepared once for all states that contain the site.
+// The choices with their outcomes.
 
 /** A list of letters, each with the slot that it goes to. */
 export interface Post {

@@ -1,5 +1,5 @@
 /**
- * The parts of global states, each interned once: the local states of roles, and messages.
+ * The parts of global states, each interned once: the local states of roles, messages, and the sites that combine them.
  *
  * @module
  */
@@ -164,9 +164,6 @@ export class Parts {
     return known
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A table from pairs of integers to integers.
 
 /** The most integers in a grid. */
 const largestGrid = 2 ** 21

@@ -1,5 +1,5 @@
 /**
- * The breadth-first search through the global states.
+ * The breadth-first search through the global states, with its table of visited states and its check of symmetry.
  *
  * @module
  */
@@ -192,7 +192,7 @@ const areSame = (some: ReadonlyArray<Int32Array>, others: ReadonlyArray<Int32Arr
   new Set(some.map(String)).symmetricDifference(new Set(others.map(String))).size === 0
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The breadth-first search through the global states.
+// The search.
 
 /** When a search stops. */
 export interface Limits {

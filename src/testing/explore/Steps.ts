@@ -4,13 +4,13 @@
  * @module
  */
 import { Formatter } from "effect"
+import { invariant, InvariantViolation } from "../../internal/invariant.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import * as Address from "../../model/Address.ts"
 import { ofText } from "../../model/digest/hash.ts"
 import type { Keys } from "../../model/Keys.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { freeze } from "../../model/storable/freeze.ts"
-import { invariant, InvariantViolation } from "../../internal/invariant.ts"
 import type * as Message from "../../role/Message.ts"
 import type { Role } from "../../role/Role.ts"
 import { changedInPlace, RoleDefect, runStep } from "../../role/runStep.ts"
@@ -23,7 +23,7 @@ import type { History } from "./Model.ts"
 import { bytesOf, type Letter, type Local, Pairs, type Parts } from "./Parts.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The durable state of the roles of a model.
+// What surrounds a role: its disk, its outputs, its random draws and its keys.
 
 /** Finds the durable part of a state, and the state of a role that restarts from its disk. */
 class Disks {
@@ -64,9 +64,6 @@ class Disks {
     return text(role.durable.map((field) => Object.entries(json ?? {}).find(([key]) => key === field)))
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Applies the outputs of a step to a model.
 
 /** Messages that leave, in order. `letters` holds only those to roles of the model. */
 interface Departures {
@@ -145,13 +142,14 @@ const collect = (
   return { ...all, beforeSync, emitted, timers: Array.from(set).sort((a, b) => a - b) }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Enumerates the random draws of one step.
-
 /** The largest range of a draw whose values are all tried. */
 const largestBound = 64
 
-/** Replays a prefix of choices and then draws 0. `advance` moves on to the next combination. */
+/**
+ * Enumerates the random draws of one step.
+ *
+ * Replays a prefix of choices and then draws 0. `advance` moves on to the next combination.
+ */
 class Script {
   private choices: Array<number> = []
   private bounds: Array<number> = []
@@ -180,15 +178,14 @@ class Script {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The keys of explored nodes. Signatures and digests are symbols, not numbers (Dolev and Yao, 1983): each stands for exactly
-// one term, such as "a signs this text". A role can make the signatures of its own node only.
-
 /** A short name for a term, the same in every search. A term may hold other terms, and would soon be very long. */
 const nameOf = (term: string): string =>
   [ofText(term), ofText(term.split("").reverse().join(""))].map((part) => (part >>> 0).toString(36)).join("-")
 
-/** The symbols of one search. */
+/**
+ * The keys of explored nodes. Signatures and digests are symbols, not numbers (Dolev and Yao, 1983): each stands for
+ * exactly one term, such as "a signs this text". A role can make the signatures of its own node only.
+ */
 export class Symbols {
   private readonly terms = new Map<string, string>()
 
@@ -211,7 +208,7 @@ export class Symbols {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The possible outcomes of a role's step.
+// The outcomes of steps, their events, and the values of the history variable.
 
 /** The part of a step that remains if a crash interrupts it. */
 export interface Remains {
@@ -245,9 +242,6 @@ export interface Outcomes {
   /** The problem, if the handler failed. */
   readonly defect: string | undefined
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The events of a model, and the values of its history variable.
 
 /** Stores events under ids. */
 interface Chronicle {
@@ -480,7 +474,7 @@ const describe = ({ self }: Slot, stimulus: Stimulus): string => {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The steps of a model's roles.
+// Remembers the outcomes.
 
 const none: Outcomes = { all: [], defect: undefined }
 

@@ -12,9 +12,6 @@ import { noLetter } from "./Parts.ts"
 import type { Outcome, Remains } from "./Steps.ts"
 import type { Tables } from "./Tables.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Receives the transitions that an enumeration finds.
-
 /** Receives everything that can happen in a state. */
 export interface Visitor {
   /**
@@ -334,7 +331,7 @@ const guardedActions = <H>(tables: Tables<H>, choices: Choices<H>): ReadonlyArra
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Enumerates everything that can happen next in a global state.
+// All transitions together.
 
 const isDelivery = ({ choice }: Move): boolean => choice.kind === "delivery"
 

@@ -1,5 +1,5 @@
 /**
- * The tables of one exploration.
+ * The tables of one exploration, and the budgets of its bounded choices.
  *
  * @module
  */
@@ -9,9 +9,6 @@ import type { Layout } from "./Layout.ts"
 import type { Crashes, Firings, History } from "./Model.ts"
 import { Parts, Sites } from "./Parts.ts"
 import { Histories, Steps } from "./Steps.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The bounded choices of a model, and how often each may be used.
 
 /** The column of each bounded choice in the budgets. */
 interface Columns {
@@ -53,16 +50,13 @@ const columnsOf = ({ nodes, slots, world }: Layout): Columns => {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// How often each bounded choice may still be used in a behaviour.
-
 const unbounded = -1
 const unknown = -2
 
 /** The result of spending from an empty budget. */
 export const spent = -1
 
-/** Interned budget vectors, with one column for each bounded choice. */
+/** How often each bounded choice may still be used in a behaviour: interned vectors, with a column for each choice. */
 class Budgets {
   private readonly rows = new Rows()
   private readonly columns: number
@@ -111,11 +105,8 @@ class Budgets {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The tables of one exploration.
-
 /**
- * The tables of one exploration. A global state is a row of ids in these tables: the site of each slot, then the
+ * A global state is a row of ids in these tables: the site of each slot, then the
  * history and the budgets.
  */
 export interface Tables<H> {

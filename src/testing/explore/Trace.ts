@@ -1,5 +1,5 @@
 /**
- * Turns a path of states into a counterexample, by repeating its steps.
+ * Turns a path of states into a counterexample: it repeats the steps, and writes their states and events as JSON.
  *
  * @module
  */
@@ -14,9 +14,6 @@ import type { Parts } from "./Parts.ts"
 import type { Search } from "./Search.ts"
 import type { Visitor } from "./Successors.ts"
 import type { Tables } from "./Tables.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Writes the states and events of an exploration as JSON.
 
 /** The state with this row. */
 export const snapshotOf = <H>({ histories, history, layout, parts, sites }: Tables<H>, row: Int32Array): Snapshot => {
@@ -84,9 +81,6 @@ const messageSnapshot = ({ from, to }: Envelope, message: Schema.Json): MessageS
   to: Address.format(to),
   message,
 })
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Turns a path of states into a counterexample, by repeating its steps.
 
 const none = -1
 

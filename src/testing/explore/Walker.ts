@@ -1,5 +1,5 @@
 /**
- * Takes single steps in a model, for a reader who chooses them.
+ * Takes single steps in a model for a reader who chooses them, and searches for a violation from any state so reached.
  *
  * @module
  */
@@ -174,9 +174,6 @@ export class Walker<H> {
     return events.map((id) => this.happenings[id] ??= happeningOf(this.tables, id))
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Searches for a violation from a state that a walk has reached.
 
 /** The result of a search. */
 export interface Searched {

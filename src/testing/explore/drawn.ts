@@ -14,14 +14,16 @@ import type { Counterexample, Happening, MessageSnapshot, Snapshot, Transition }
 import { environment } from "./Model.ts"
 import { ending } from "./Transcript.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Tells which message arrives or is lost on an ordered link. Its content does not say, because a link may hold equal ones.
-
 type Ends = Pick<MessageSnapshot, "from" | "to">
 
 const linkOf = ({ from, to }: Ends): string => `${from} ${to}`
 
-/** The messages in each link of one behaviour, each with its id in the trace. */
+/**
+ * Tells which message arrives or is lost on an ordered link. Its content does not say, because a link may hold equal
+ * ones.
+ *
+ * It keeps the messages in each link of one behaviour, each with its id in the trace.
+ */
 class Queues {
   private readonly links = new Map<string, Array<{ readonly id: number; readonly text: string }>>()
 
@@ -46,9 +48,6 @@ class Queues {
     }
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Converts counterexamples to traces that can be drawn.
 
 const fieldOf = (json: Schema.Json | undefined, field: string): Schema.Json | undefined =>
   typeof json === "object" && json !== null && field in json ? (json as Schema.JsonObject)[field] : undefined

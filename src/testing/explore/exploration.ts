@@ -1,5 +1,6 @@
 /**
- * The course of an exploration: the search, then the liveness properties, then the verdict.
+ * The course of an exploration: the search, then the liveness properties, then the verdict. If the model was too large,
+ * the verdict says what has grown.
  *
  * @module
  */
@@ -16,9 +17,6 @@ import type { Growth, Progress, Report } from "./Report.ts"
 import { type Limits, Search } from "./Search.ts"
 import * as Tables from "./Tables.ts"
 import { Tracer } from "./Trace.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Says what has grown in a model that was too large.
 
 const brief = (text: string): string => text.length > 60 ? `${text.slice(0, 60)}…` : text
 
@@ -60,9 +58,6 @@ const growth = <H>(tables: Tables.Tables<H>): ReadonlyArray<Growth> => {
   // A counter that runs away fills the network with far more combinations than it has values.
   return largest([...largest(fields(tables), 2), ...largest(network(tables), 2), history], 3)
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The course of an exploration: the search, then the liveness properties, then the verdict.
 
 /** The progress, without the figures that need a clock. */
 export type Counts = Omit<Progress, "elapsedMs" | "statesPerSecond">

@@ -251,7 +251,7 @@ const way = (graph: Graph, members: ReadonlySet<number>, from: number, isWanted:
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Checks properties that must come to hold on every complete path.
+// The check of one property.
 
 const unknown = -2
 

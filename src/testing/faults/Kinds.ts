@@ -1,5 +1,5 @@
 /**
- * The kinds of faults, and how to draw one of each.
+ * The kinds of faults, and how to draw one of each. Lies are drawn for a whole run at once.
  *
  * @module
  */
@@ -95,7 +95,7 @@ const between = <Tag extends Fault["_tag"]>(
 
 const likelihood = (dice: Dice): number => dice.oneOf(0.02, 0.1, 0.3, 1)
 
-/** Every kind of fault that can be drawn at a random time. `Lying` draws the lies. */
+/** Every kind of fault that can be drawn at a random time. `addLies` draws the lies. */
 export const kinds: ReadonlyArray<Kind> = [
   local("Crash", "node", (_, node) => ({ _tag: "Crash", node, disk: "kept" })),
   local("Crash", "disk", (_, node) => ({ _tag: "Crash", node, disk: "lost" })),

@@ -1,5 +1,6 @@
 /**
- * Stands between a node and its network, and lies in its name. It knows no protocol, and needs no simulation.
+ * Lies in the name of a node: to its peers, and in signed answers to its clients. It knows no protocol, and needs no
+ * simulation.
  *
  * @module
  */
@@ -12,10 +13,6 @@ import type { Request, Response } from "../../replicated/wire/messages.ts"
 import { statements } from "../../replicated/wire/signed.ts"
 import type { Dice } from "./Dice.ts"
 import type { Fault } from "./Fault.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Changes one value in a message of any protocol, and signs the result. As in ByzzFuzz (Winter and others, OOPSLA 2023),
-// the new value is near the old one or was used before, so the message gets past the checks of its form.
 
 /** Who forges, and among whom. */
 export interface Means {
@@ -38,7 +35,12 @@ const farStep = 1000
 const fieldsOf = (value: object): ReadonlyArray<readonly [string, unknown]> =>
   Object.entries(value).filter(([key]) => !key.startsWith("_") && !(key === "signature" && Signed.is(value)))
 
-/** Forges the messages of one node. They must be plain JSON. */
+/**
+ * Changes one value in a message of any protocol, and signs the result. As in ByzzFuzz (Winter and others, OOPSLA
+ * 2023), the new value is near the old one or was used before, so the message gets past the checks of its form.
+ *
+ * It serves one node, whose messages must be plain JSON.
+ */
 export class Forger {
   readonly #means: Means
   readonly #earlier = new Map<string, Array<unknown>>()
@@ -122,9 +124,6 @@ export class Forger {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Stands between a node and its network, and lies in its name.
-
 /** A lie in the messages of a node. */
 export type Falsehood = Extract<Fault, { readonly _tag: "Misreport" | "Equivocate" | "Resend" | "Misanswer" }>
 
@@ -138,7 +137,7 @@ export interface Datagram {
 /** How many earlier messages of each kind to keep. */
 const kept = 4
 
-/** The voice of a lying node. */
+/** Stands between a node and its network, and lies in its name. */
 export class Liar {
   /** The lies that it tells now. */
   lies: ReadonlyArray<Falsehood> = []
@@ -202,9 +201,6 @@ export class Liar {
     return this.lies.some((lie) => lie._tag === tag && this.#dice.isDrawn(lie.likelihood))
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Lets a node give wrong answers to its clients, and sign them. It needs no simulation.
 
 /** One connection of a client to a lying node. */
 interface Misanswering {

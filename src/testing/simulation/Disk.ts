@@ -17,9 +17,6 @@ import {
 } from "../../storage/Storage.ts"
 import { ActiveSet } from "./ActiveSet.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The records on a simulated disk, and which of them are damaged.
-
 /** Where a record is stored. */
 type Place =
   | { readonly _tag: "Cell"; readonly cell: string }
@@ -98,9 +95,6 @@ const isReplaced = (place: Place, write: Write): boolean => {
   const { endIndex, firstIndex, writes } = write
   return place.index < firstIndex || place.index >= endIndex || writes.some(({ index }) => index === place.index)
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The disk of a simulated node.
 
 const failing = (operation: "load" | "sync", problem: string): Effect.Effect<never, StorageError> =>
   Effect.fail(new StorageError({ operation, problem }))

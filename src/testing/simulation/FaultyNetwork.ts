@@ -219,7 +219,7 @@ export class Twins {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// An in-memory network with faults.
+// The network.
 
 /** An in-memory network that faults can disturb. */
 export interface FaultyNetwork extends MemoryNetworkService {

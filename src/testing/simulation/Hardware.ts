@@ -26,9 +26,6 @@ import { ActiveSet } from "./ActiveSet.ts"
 import { Disk } from "./Disk.ts"
 import * as VirtualClock from "./VirtualClock.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The clocks of a simulated node. They may run too fast or too slowly, and the wall clock may be changed.
-
 interface Timer {
   /** By the node's own clock. */
   readonly dueMs: number
@@ -105,13 +102,12 @@ class HardwareClock implements Timers {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The gate between a running node and its simulated world. While it is shut, nothing on the node runs.
-
 type Task = () => void
 
 /**
- * The scheduler of a node's fibers, on top of the world's scheduler. While the gate is shut, it keeps ready tasks,
+ * The gate between a running node and its simulated world. While it is shut, nothing on the node runs.
+ *
+ * It schedules the node's fibers, on top of the world's scheduler. While the gate is shut, it keeps ready tasks,
  * incoming messages and expired timers, and releases them all when it opens. A fiber that runs when the gate shuts
  * continues until it would wait.
  */
@@ -181,9 +177,6 @@ class Gate implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher {
     return !this.#isShut && this.#scheduler.shouldYield(fiber)
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The simulated hardware that a node runs on: its own clocks and disk, and a processor that can be paused.
 
 /** The hardware of one node. It outlives the node's crashes. */
 export interface Hardware {
@@ -261,9 +254,6 @@ export const make: (syncTime: Duration.Input) => Effect.Effect<Hardware> = Effec
   const [world, timers, scheduler] = [yield* Clock.Clock, yield* Timers, yield* Scheduler.Scheduler]
   return assemble({ world, timers, scheduler, random: yield* Random.Random, syncTime })
 })
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A node from one start to its next crash.
 
 /** The node is down, or went down before the effect was done. The effect may have been applied, or may still be. */
 export class NodeDown extends Schema.TaggedError<NodeDown>()("NodeDown", { node: NodeId }) {

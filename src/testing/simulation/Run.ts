@@ -1,5 +1,6 @@
 /**
- * Runs one program in a simulated world, from start to end.
+ * Drives a simulated world: either from the start of one program to its end, or in the background of an ordinary
+ * program.
  *
  * @module
  */

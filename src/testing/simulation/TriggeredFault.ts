@@ -12,10 +12,6 @@ import type { Dice } from "../faults/Dice.ts"
 import type { AimedFault, Cue, Fault } from "../faults/Fault.ts"
 import { foldValue } from "./Digest.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Finds the moments that faults are aimed at. It knows no protocol and no message, only the events that every log emits
-// about its leader.
-
 /** A node gives a cue. `kind` is the tag of its new mode, of its message or of its event. */
 interface Given {
   readonly cue: Cue
@@ -38,7 +34,10 @@ class Life {
   leads = false
 }
 
-/** Turns events into cues. */
+/**
+ * Finds the moments that faults are aimed at. It knows no protocol and no message, only the events that every log emits
+ * about its leader.
+ */
 export class Cues {
   readonly #lives = new Map<NodeId, Life>()
   readonly #nowMs: () => number
@@ -90,9 +89,6 @@ export class Cues {
     return life
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Carries out an aimed fault: it waits for a cue, and then strikes the node that gave it with an ordinary fault.
 
 /** What an ambush works with. */
 export interface Means {

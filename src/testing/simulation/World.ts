@@ -1,5 +1,5 @@
 /**
- * A deterministic world: virtual time, seeded randomness, and one event at a time.
+ * A deterministic world: virtual time, seeded randomness, a seeded scheduler, fixed keys, and one event at a time.
  *
  * @module
  */
@@ -131,7 +131,7 @@ export const simulatedKeys = (node: NodeId): Keys => ({
 })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The options of a simulation.
+// The world and its options.
 
 /** How to simulate a program. */
 export interface SimulationOptions {
@@ -170,9 +170,6 @@ export const settle = (options: SimulationOptions): Effect.Effect<Settings, Inva
   if (!(settings.maxStepsAtOneTime >= 1)) return refuse("`maxStepsAtOneTime` must be 1 or more")
   return Effect.succeed(settings)
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A deterministic world: virtual time, seeded randomness, and one event at a time.
 
 /** An event, and when it happened: in virtual milliseconds since the world began, with fractions. */
 export interface TraceEntry {

@@ -1,5 +1,5 @@
 /**
- * Sorts the next steps into a menu: by kind, then by message, timer or action, then by node.
+ * The menu of next steps, and the words for a model and its steps.
  *
  * @module
  */
@@ -129,7 +129,7 @@ export const worldInWords = (world: World & { readonly about?: string }): string
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Sorts the next steps into a menu: by kind, then by message, timer or action, then by node.
+// Sorts the steps: by kind, then by message, timer or action, then by node.
 
 /** The sections in their order. The last ones are rarely wanted, and may be long. */
 const sections = {

@@ -92,7 +92,7 @@ const remainingAt = <H>(walk: Walk<H>, at: number): ReadonlyArray<Property<H>> =
   })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Answers the page's two questions: what is at this position, and which violation can be reached from it.
+// The two questions.
 
 /** A model that has been validated. */
 export interface Subject {

@@ -20,10 +20,7 @@ import type { Situation } from "../../role/Step.ts"
 import * as Model from "../explore/Model.ts"
 import { always, type Property, sometimes } from "../explore/Property.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// A lost disk, as a timer that may fire at any moment.
-
-/** A role that loses its disk when its timer `Wipe` fires. It then starts as `afresh` does on an empty disk. */
+/** A role that loses its disk when its timer `Wipe` fires, at any moment. It then starts as `afresh` does on an empty one. */
 export const wipeable = <State extends object, Receives extends Message.Any>(
   role: Role<State, Receives>,
   afresh: Role<State, Receives>,
@@ -40,9 +37,6 @@ export const wipeable = <State extends object, Receives extends Message.Any>(
     return yield* afresh.handle(empty, { _tag: "Start" }, situation) ?? ignore(empty)
   },
 })
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Small worlds for any replicated log: two slots, three replicas, and every fault within the budgets.
 
 const isDecided = Schema.is(Decided.schema)
 

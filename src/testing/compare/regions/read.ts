@@ -229,7 +229,7 @@ const findSheet = (bytes: Uint8Array): Result.Result<Sheet, string> => {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Reads a table of round trips between regions.
+// Checks the table, and turns it into a topology.
 
 const maxShown = 10
 

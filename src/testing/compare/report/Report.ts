@@ -114,7 +114,7 @@ export type BenchReport = typeof BenchReport.Type
 export const BenchReportJson = Schema.fromJsonString(BenchReport)
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Figures as text.
+// Figures as text, and their averages.
 
 /** Enough decimals for three significant digits. A whole number has no decimals. */
 const digitsFor = (figure: number): number => {

@@ -29,7 +29,7 @@ const entities: Record<string, string> = { "&": "&amp;", "<": "&lt;", ">": "&gt;
 const escape = (text: string): string => text.replace(/[&<>"']/g, (character) => entities[character] ?? character)
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The colours of series. They are CSS variables, so the theme of the page sets them; see `style.ts`.
+// The colours of series. They are CSS variables, so the theme of the page sets them.
 
 /** The colour of a series, as a CSS value. */
 type Palette = (series: Series) => string
@@ -132,18 +132,18 @@ const area = { left: 56, right: width - 24, top: 36, bottom: 320 }
 const characterWidth = 6.6
 
 /** A label that has to slant is cut after this many characters. The table has all of it. */
-const longestLabel = 24
+const maxLabelLength = 24
 
 type Attributes = Record<string, string | number>
 
-const plotElement = (tag: string, attributes: Attributes, content = ""): string => {
+const svgElement = (tag: string, attributes: Attributes, content = ""): string => {
   const written = Object.entries(attributes)
     .map(([name, value]) => `${name}="${typeof value === "number" ? Number(value.toFixed(1)) : value}"`)
   return `<${tag} ${written.join(" ")}>${content}</${tag}>`
 }
 
 const text = (x: number, y: number, words: string, attributes: Attributes = {}): string =>
-  plotElement("text", { x, y, fill: "var(--faint)", "text-anchor": "middle", ...attributes }, escape(words))
+  svgElement("text", { x, y, fill: "var(--faint)", "text-anchor": "middle", ...attributes }, escape(words))
 
 /** A figure is made short enough for an axis: 1,200 becomes 1.2K. */
 const labelOf = (value: Value): string =>
@@ -153,7 +153,7 @@ const labelOf = (value: Value): string =>
 
 const shortened = (label: string): string => {
   const characters = Array.from(label)
-  return characters.length > longestLabel ? `${characters.slice(0, longestLabel - 1).join("")}…` : label
+  return characters.length > maxLabelLength ? `${characters.slice(0, maxLabelLength - 1).join("")}…` : label
 }
 
 /** Where the values of a plot lie in the picture. */
@@ -178,7 +178,7 @@ const bars = ({ series: all }: Plot, { band, x, y }: Frame, colorOf: Palette): R
       const bar = { x: middle - 0.45 * pitch, y: top, width: 0.9 * pitch, height: Math.abs(y(0) - y(point.y)), rx: 2 }
       const figure = formatNumber(point.y)
       return [
-        plotElement("rect", { ...bar, fill: colorOf(series) }, tooltip(series, point)),
+        svgElement("rect", { ...bar, fill: colorOf(series) }, tooltip(series, point)),
         ...figure.length * characterWidth <= pitch ? [text(middle, top - 5, figure)] : [],
       ]
     })
@@ -190,9 +190,9 @@ const lines = ({ series: all }: Plot, { x, y }: Frame, colorOf: Palette): Readon
     const color = colorOf(series)
     const points = series.points.map((point) => `${x(point.x).toFixed(1)},${y(point.y).toFixed(1)}`).join(" ")
     return [
-      plotElement("polyline", { points, fill: "none", stroke: color, "stroke-width": 2 }),
+      svgElement("polyline", { points, fill: "none", stroke: color, "stroke-width": 2 }),
       ...series.points.map((point) =>
-        plotElement("circle", { cx: x(point.x), cy: y(point.y), r: 4, fill: color }, tooltip(series, point))
+        svgElement("circle", { cx: x(point.x), cy: y(point.y), r: 4, fill: color }, tooltip(series, point))
       ),
     ]
   })
@@ -213,7 +213,7 @@ export const plotSvg = (plot: Plot, colorOf: Palette = paletteOf([plot])): strin
     text(8, 16, plot.y.label, { "text-anchor": "start" }),
     text((area.left + area.right) / 2, height - 8, plot.x.label),
     ...up.ticks.flatMap((tick) => [
-      plotElement("line", {
+      svgElement("line", {
         x1: area.left,
         x2: area.right,
         y1: frame.y(tick),
@@ -230,14 +230,15 @@ export const plotSvg = (plot: Plot, colorOf: Palette = paletteOf([plot])): strin
     }),
     ...(plot.kind === "bars" ? bars : lines)(plot, frame, colorOf),
   ]
-  return plotElement("svg", { viewBox: `0 0 ${width} ${height}` }, parts.join("\n"))
+  return svgElement("svg", { viewBox: `0 0 ${width} ${height}` }, parts.join("\n"))
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The style of the page. People with common kinds of colour blindness can distinguish the colours of the series (after Okabe
-// and Ito, "Color Universal Design", 2008). In dark mode, these are lighter.
-
-/** CSS for light and dark mode. */
+/**
+ * The style of the page. People with common kinds of colour blindness can distinguish the colours of the series (after
+ * Okabe and Ito, "Color Universal Design", 2008). In dark mode, these are lighter.
+ *
+ * CSS for light and dark mode.
+ */
 export const style: string = `
 :root {
   --paper: #fdfdfc; --card: #ffffff; --ink: #1d2329; --faint: #66707a; --rule: #e3e6e8; --accent: #0a66b0; --alarm: #b3261e;
@@ -284,7 +285,7 @@ ul { padding-left: 1.2rem; color: var(--faint); font-size: 0.92rem; overflow-wra
 `
 
 // ---------------------------------------------------------------------------------------------------------------------
-// A report as one HTML page that loads nothing.
+// The page.
 
 /** Turns a text that may have markup into HTML. */
 export type Prose = (text: string) => string

@@ -9,10 +9,7 @@ import * as link from "./link.ts"
 import * as main from "./main.ts"
 import * as panels from "./panels.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The style of the controls. In a wide window they have a column of their own, which stays in view.
-
-/** The CSS, to follow that of a trace's page. */
+/** Follows the CSS of a trace's page. In a wide window the controls have a column of their own, which stays in view. */
 const style: string = `
 #models { max-width: 100%; padding: 0.2rem 0.4rem; font: inherit; font-size: 1.2rem; font-weight: 700; color: var(--ink); background: var(--card); border: 1px solid var(--rule); border-radius: 7px; text-overflow: ellipsis }
 main { display: grid; grid-template-columns: minmax(0, 1fr) }
@@ -61,9 +58,6 @@ button:disabled { opacity: 0.45; cursor: default; border-color: var(--rule) }
   #states { grid-template-columns: repeat(auto-fill, minmax(15rem, 1fr)) }
 }
 `
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The page: that of a trace, with the controls for stepping.
 
 const subtitle = `<select id="models" aria-label="Model" hidden></select>
 <p id="world"></p>`

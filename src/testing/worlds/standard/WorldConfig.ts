@@ -4,9 +4,9 @@
  * @module
  */
 import type { Effect } from "effect"
+import { invariant } from "../../../internal/invariant.ts"
 import * as Address from "../../../model/Address.ts"
 import type { Claims } from "../../../protocols/Claims.ts"
-import { invariant } from "../../../internal/invariant.ts"
 import type * as Message from "../../../role/Message.ts"
 import { ignore, type Role } from "../../../role/Role.ts"
 import type { Situation } from "../../../role/Step.ts"
@@ -170,13 +170,13 @@ export const follows = (
 export const everyTimer = (roles: ReadonlyArray<Role>, firings: Model.Firings): Record<string, Model.Firings> =>
   Object.fromEntries(roles.flatMap(({ timers }) => timers.map((name) => [name, firings])))
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Requests that wait for a role when it starts. They cost far fewer states than clients that may ask at any moment.
-
 /** The sender of these requests. */
 export const client: Address.Address = Address.make(environment, "Client")
 
-/** A role that handles requests right after each start. They may depend on the state with which it starts. */
+/**
+ * A role that handles requests right after each start. They may depend on the state with which it starts. They cost far
+ * fewer states than clients that may ask at any moment.
+ */
 export const askedAtStart = <State extends object>(
   role: Role<State>,
   requests: (state: State, situation: Situation) => ReadonlyArray<Message.Any>,

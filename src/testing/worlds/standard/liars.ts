@@ -85,8 +85,8 @@ const twins = (one: Role, other: Role): Role<Twins> => {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// A run in two acts, as in partial synchrony. In a storm, any message may be lost. Then the election timers of all replicas
-// fire, and the network is calm.
+// A run in two periods, as in partial synchrony. While the network is unstable, any message may be lost. Then the
+// election timers of all replicas fire, and the network is stable.
 
 /** The storm is over. */
 const Calm = Message.make("Calm", {})
@@ -177,7 +177,7 @@ const endOfStorm = (node: string, role: Role): Model.Client =>
   })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The standard worlds of a log that bears lies.
+// The worlds.
 
 const proposal = (command: string): Propose => Propose({ client, request: 0, command })
 

@@ -199,7 +199,7 @@ function* scenesOf(protocol: LogProtocol, cast: WorldConfig): Generator<Scene> {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The standard worlds of a replicated log.
+// Makes a world of each scene.
 
 /** The command that a client proposes after its node has restarted. */
 const again = (command: string): string => `${command} again`

@@ -97,10 +97,6 @@ export const takesOver: Property<Annals> = sometimes(
   ({ history }) => new Set(Object.values(history.leaders).flat()).size > 1,
 )
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Finds a log in which another member leads from the start than its claims say. Its worlds would give every node the
-// wrong part.
-
 /** The members that lead in every way in which the world can start. */
 const leadersAtStart = (walker: Walker<Annals>, members: ReadonlyArray<string>): ReadonlyArray<string> => {
   const { steps } = walker.starts()
@@ -111,7 +107,12 @@ const leadersAtStart = (walker: Walker<Annals>, members: ReadonlyArray<string>):
   })
 }
 
-/** What is wrong with the claim `firstLeader`, and its cure. A model that is invalid is left for its search to report. */
+/**
+ * Finds a log in which another member leads from the start than its claims say. Its worlds would give every node the
+ * wrong part.
+ *
+ * Returns the problem and its cure. An invalid model is left for its search to report.
+ */
 export const misfitOf = (
   world: Model.Model,
   { claims, first, members }: WorldConfig,
