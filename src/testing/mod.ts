@@ -7,7 +7,7 @@
 // Clusters in this process
 export { TestCluster, type TestClusterOptions, type TestClusterService, type TestNode } from "./cluster/TestCluster.ts"
 export { Cluster, Nemesis, Simulation } from "./simulation/mod.ts"
-export { NodeDown } from "./simulation/Hardware.ts"
+export { NodeDown } from "./simulation/Cluster.ts"
 export { Draw, Fault, Schedule as FaultSchedule } from "./faults/mod.ts"
 
 // Simulated days

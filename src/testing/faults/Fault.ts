@@ -243,8 +243,28 @@ const formatAim = (who: string, { cue, lastsMs, likelihood, selection }: Aim, wh
   `when ${who} ${cue}${selection === undefined ? "" : ` (selection ${selection})`}, ` +
   `it is ${what} for ${lastsMs} ms, ${percent(likelihood)} of the time`
 
+const formatLie = (fault: Lie): string => {
+  switch (fault._tag) {
+    case "Misreport":
+      return `${percent(fault.likelihood)} of the messages from ${fault.node} have one value changed`
+    case "SkipWrites":
+      return `${percent(fault.likelihood)} of the writes of ${fault.node} never reach its disk`
+    case "Equivocate":
+      return `${fault.node} sends its peers different values, ${percent(fault.likelihood)} of the time`
+    case "Misanswer":
+      return `${percent(fault.likelihood)} of the answers of ${fault.node} to clients have one value changed`
+    case "Resend":
+      return `${fault.node} sends an earlier message with ${percent(fault.likelihood)} of its messages`
+    case "Twin":
+      return `${fault.node} has a twin, which ${
+        fault.seenBy === "all" ? "everybody sees too" : `${fault.seenBy.join(", ") || "nobody"} can see in its place`
+      }`
+  }
+}
+
 /** Describes a fault, for example `b is down, and its disk is lost`. */
 export const format = (fault: Fault): string => {
+  if (isLie(fault)) return formatLie(fault)
   switch (fault._tag) {
     case "Crash":
       return `${fault.node} is down${fault.disk === "lost" ? ", and its disk is lost" : ""}`
@@ -288,20 +308,6 @@ export const format = (fault: Fault): string => {
     case "Partition":
       return `nodes reach each other only within these groups: ${
         fault.groups.map((group) => group.join(" ")).join(" | ")
-      }`
-    case "Misreport":
-      return `${percent(fault.likelihood)} of the messages from ${fault.node} have one value changed`
-    case "SkipWrites":
-      return `${percent(fault.likelihood)} of the writes of ${fault.node} never reach its disk`
-    case "Equivocate":
-      return `${fault.node} sends its peers different values, ${percent(fault.likelihood)} of the time`
-    case "Misanswer":
-      return `${percent(fault.likelihood)} of the answers of ${fault.node} to clients have one value changed`
-    case "Resend":
-      return `${fault.node} sends an earlier message with ${percent(fault.likelihood)} of its messages`
-    case "Twin":
-      return `${fault.node} has a twin, which ${
-        fault.seenBy === "all" ? "everybody sees too" : `${fault.seenBy.join(", ") || "nobody"} can see in its place`
       }`
     case "Replay":
       return `${percent(fault.likelihood)} of all messages are ${

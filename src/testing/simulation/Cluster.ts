@@ -3,18 +3,14 @@
  *
  * @module
  */
-import { type Duration, Effect, Layer, Scope, Semaphore } from "effect"
-import type { NodeId } from "../../model/NodeId.ts"
+import { Clock, Context, Deferred, type Duration, Effect, Exit, Layer, Schema, Scope, Semaphore, Struct } from "effect"
+import { NodeId } from "../../model/NodeId.ts"
 import { Recorder } from "../../model/Trace.ts"
 import { withoutTwin } from "../../model/twin.ts"
-import type { Links, Network } from "../../network/Network.ts"
-import type { Storage } from "../../storage/Storage.ts"
-import * as FaultyNetwork from "./FaultyNetwork.ts"
-import { ofTwin } from "./FaultyNetwork.ts"
-import * as Hardware from "./Hardware.ts"
-import { Incarnation, NodeDown } from "./Hardware.ts"
-
-export { NodeDown } from "./Hardware.ts"
+import { type Links, Network, type NetworkService } from "../../network/Network.ts"
+import { Storage, type StorageService } from "../../storage/Storage.ts"
+import { type FaultyNetwork, makeFaultyNetwork, ofTwin } from "./FaultyNetwork.ts"
+import { type Gate, type Hardware, makeHardware } from "./Hardware.ts"
 
 /** The nodes of a cluster, and how to build each of them. */
 export interface Options<R, E> {
@@ -33,7 +29,7 @@ export interface Options<R, E> {
 
 /** A running cluster. `R` is what a node's layer provides, `E` the error that it may fail with. */
 export interface Cluster<R, E>
-  extends Pick<FaultyNetwork.FaultyNetwork, "partition" | "cut" | "heal" | "setLinks" | "hinder" | "liar"> {
+  extends Pick<FaultyNetwork, "partition" | "cut" | "heal" | "setLinks" | "hinder" | "liar"> {
   readonly nodes: ReadonlyArray<NodeId>
   /** The nodes that are running or starting. */
   readonly up: Effect.Effect<ReadonlyArray<NodeId>>
@@ -54,14 +50,125 @@ export interface Cluster<R, E>
   /** Crashes a node, and replaces its disk with an empty one. */
   readonly loseDisk: (node: NodeId) => Effect.Effect<void>
   /** The simulated hardware of a node, which outlives its crashes. */
-  readonly hardware: (node: NodeId) => Hardware.Hardware
+  readonly hardware: (node: NodeId) => Hardware
   /** @deprecated Use `hardware`. */
-  readonly machine: (node: NodeId) => Hardware.Hardware
+  readonly machine: (node: NodeId) => Hardware
+}
+
+/** The node is down, or went down before the effect was done. The effect may have been applied, or may still be. */
+export class NodeDown extends Schema.TaggedError<NodeDown>()("NodeDown", { node: NodeId }) {
+  override get message(): string {
+    return `node "${this.node}" is down; restart it`
+  }
+}
+
+/** A node from one start to its next crash. */
+class Incarnation<R> {
+  readonly #node: NodeId
+  readonly #hardware: Hardware
+  readonly #scope: Scope.Closeable
+  readonly #gate: Gate
+  readonly #surroundings: Context.Context<never>
+  readonly #services = Deferred.makeUnsafe<Context.Context<R>>()
+  readonly #death = Deferred.makeUnsafe<never, NodeDown>()
+  #alive = true
+
+  constructor(node: NodeId, hardware: Hardware, scope: Scope.Closeable) {
+    this.#node = node
+    this.#hardware = hardware
+    this.#scope = scope
+    this.#gate = hardware.openLife()
+    this.#surroundings = hardware.surroundings(this.#gate)
+  }
+
+  /** Builds the node on this network and on its own hardware. */
+  start<E>(layer: Layer.Layer<R, E, Network | Storage>, network: NetworkService): Effect.Effect<void, E | NodeDown> {
+    const outside = Context.make(Network, this.#gateNetwork(network)).pipe(
+      Context.add(Storage, this.#gateStorage(this.#hardware.disk.storage)),
+    )
+    // A new memo map, so that the node shares no layer with other nodes or with its own earlier lives.
+    const build = Layer.buildWithMemoMap(layer, Layer.makeMemoMapUnsafe(), this.#scope)
+    return this.#whileAlive(this.#inside(Effect.flatMap(
+      Effect.provide(build, outside),
+      (services) => Effect.asVoid(Deferred.succeed(this.#services, services)),
+    )))
+  }
+
+  /** Runs an effect with the node's services, once it has started. Fails if the node dies first. */
+  run<A, E, R2>(effect: Effect.Effect<A, E, R2>): Effect.Effect<A, E | NodeDown, Exclude<R2, R>> {
+    return this.#whileAlive(this.#inside(
+      Effect.flatMap(Deferred.await(this.#services), (services) => Effect.provide(effect, services)),
+    ))
+  }
+
+  /** Runs an effect on the node's scheduler and clock. */
+  #inside<A, E, R2>(effect: Effect.Effect<A, E, R2>): Effect.Effect<A, E, R2> {
+    const going = Effect.suspend(() => this.#gate.isShut ? Effect.yieldNow : Effect.void)
+    return Effect.provide(Effect.andThen(going, effect), this.#surroundings)
+  }
+
+  #whileAlive<A, E, R2>(effect: Effect.Effect<A, E, R2>): Effect.Effect<A, E | NodeDown, R2> {
+    return Effect.raceFirst(effect, Deferred.await(this.#death))
+  }
+
+  get isAlive(): boolean {
+    return this.#alive
+  }
+
+  /**
+   * Kills the node at once. From then on its fibers reach neither the network nor the disk, and its unsynced writes are
+   * lost.
+   */
+  kill(): void {
+    if (!this.#alive) return
+    this.#alive = false
+    this.#hardware.endLife(this.#gate)
+    this.#hardware.disk.crash()
+    Deferred.doneUnsafe(this.#death, Exit.fail(new NodeDown({ node: this.#node })))
+  }
+
+  /** Kills the node, and returns once all its fibers have ended. */
+  readonly end: Effect.Effect<void> = Effect.suspend(() => {
+    this.kill()
+    return Scope.close(this.#scope, Exit.void)
+  })
+
+  #gateNetwork(network: NetworkService): NetworkService {
+    return {
+      send: (envelope) => {
+        if (this.#alive) network.send(envelope)
+      },
+      attach: (node, deliver) =>
+        network.attach(node, (envelope) => {
+          if (this.#alive) this.#gate.arrive(() => deliver(envelope))
+        }),
+    }
+  }
+
+  #gateStorage(storage: StorageService): StorageService {
+    const clock = this.#hardware.diskClock(this.#gate)
+    // Checked again afterwards: an operation that a crash interrupts never returns.
+    const ifAlive = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
+      Effect.suspend(() =>
+        this.#alive
+          ? Effect.flatMap(effect, (value) => this.#alive ? Effect.succeed(value) : Effect.never)
+          : Effect.never
+      )
+    return {
+      load: ifAlive(storage.load),
+      write: (writes) => {
+        if (this.#alive) storage.write(writes)
+      },
+      sync: ifAlive(Effect.provideService(storage.sync, Clock.Clock, clock)),
+      deletesCells: storage.deletesCells === true,
+      rows: storage.rows,
+    }
+  }
 }
 
 /** What the cluster keeps for a node, running or not. */
 interface Place<R> {
-  readonly hardware: Hardware.Hardware
+  readonly hardware: Hardware
   /** Lets only one start or crash run at a time. */
   readonly turn: Semaphore.Semaphore
   /** Counts the calls to crash or start the node. The last call wins. */
@@ -71,12 +178,24 @@ interface Place<R> {
   readonly original?: NodeId
 }
 
-const placeWith = <R>(hardware: Hardware.Hardware): Place<R> => ({
+const placeWith = <R>(hardware: Hardware): Place<R> => ({
   hardware,
   turn: Semaphore.makeUnsafe(1),
   orders: 0,
   life: undefined,
 })
+
+const end = <R>(place: Place<R>, life: Incarnation<R> | undefined): Effect.Effect<void> =>
+  Effect.uninterruptible(Effect.suspend(() => {
+    if (place.life === life) place.life = undefined
+    return life?.end ?? Effect.void
+  }))
+
+/** Kills a node at once, even while it starts. `gone` waits for a turn, and then until the node's fibers have ended. */
+const kill = <R>(place: Place<R>): { readonly order: number; readonly gone: Effect.Effect<void> } => {
+  place.life?.kill()
+  return { order: ++place.orders, gone: place.turn.withPermit(end(place, place.life)) }
+}
 
 /** Records the events of a node under the name of its twin. */
 const twinRecorder = (node: NodeId): Layer.Layer<never> =>
@@ -85,97 +204,93 @@ const twinRecorder = (node: NodeId): Layer.Layer<never> =>
     Effect.map(Recorder, (recorder): Recorder => recorder && ((event) => recorder(ofTwin(node, event)))),
   )
 
+/** Starts and kills the nodes of a cluster, and their twins. */
+class Supervisor<R, E> {
+  readonly places = new Map<NodeId, Place<R>>()
+  readonly #options: Options<R, E>
+  readonly #network: FaultyNetwork
+  readonly #scope: Scope.Scope
+
+  constructor(options: Options<R, E>, network: FaultyNetwork, scope: Scope.Scope) {
+    this.#options = options
+    this.#network = network
+    this.#scope = scope
+  }
+
+  /** A twin gets its place when it is first named. */
+  placeOf(node: NodeId): Place<R> {
+    const place = this.places.get(node)
+    if (place !== undefined) return place
+    const { nodes } = this.#options
+    const original = nodes.find((other) => other === withoutTwin(node))
+    if (original === undefined) throw new Error(`the cluster has no node "${node}"; its nodes are ${nodes.join(", ")}`)
+    this.places.set(node, { ...placeWith(this.placeOf(original).hardware.another()), original })
+    return this.placeOf(node)
+  }
+
+  readonly crash = (node: NodeId): Effect.Effect<void> => Effect.suspend(() => kill(this.placeOf(node)).gone)
+
+  readonly loseDisk = (node: NodeId): Effect.Effect<void> =>
+    Effect.suspend(() => {
+      const place = this.placeOf(node)
+      const { gone } = kill(place)
+      place.hardware.disk.replace()
+      return gone
+    })
+
+  readonly restart = (node: NodeId): Effect.Effect<void, E | NodeDown> =>
+    Effect.suspend(() => {
+      const place = this.placeOf(node)
+      const { order } = kill(place)
+      return place.turn.withPermit(this.#start(node, place, () => place.orders > order))
+    })
+
+  #start(node: NodeId, place: Place<R>, isOvertaken: () => boolean): Effect.Effect<void, E | NodeDown> {
+    return Effect.gen({ self: this }, function* () {
+      if (isOvertaken()) return yield* new NodeDown({ node })
+      yield* end(place, place.life)
+      const life = new Incarnation<R>(node, place.hardware, yield* Scope.fork(this.#scope))
+      place.life = life
+      if (isOvertaken()) life.kill()
+      yield* Effect.onError(this.#boot(life, node, place), () => end(place, life))
+    })
+  }
+
+  #boot(life: Incarnation<R>, node: NodeId, place: Place<R>): Effect.Effect<void, E | NodeDown> {
+    const { hardware: { disk }, original } = place
+    const { layer } = this.#options
+    if (original === undefined) return life.start(layer(node, disk.isReplaced), this.#network)
+    const copied = this.placeOf(original).hardware.disk
+    disk.putBack(copied.copy())
+    const twin = Layer.provide(layer(original, copied.isReplaced, true), twinRecorder(original))
+    return life.start(twin, this.#network.ofTwin(original))
+  }
+}
+
 /** Starts a cluster, and returns once all its nodes have started. They stop when the scope closes. */
-export const make = <R, E>(
-  { layer, links, nodes, syncTime = 0 }: Options<R, E>,
-): Effect.Effect<Cluster<R, E>, E | NodeDown, Scope.Scope> =>
+export const make = <R, E>(options: Options<R, E>): Effect.Effect<Cluster<R, E>, E | NodeDown, Scope.Scope> =>
   Effect.gen(function* () {
+    const { links, nodes, syncTime = 0 } = options
     const outer = yield* Effect.scope
     const scope = yield* Scope.fork(outer)
-    const network = yield* FaultyNetwork.make(nodes, links)
-    const places = new Map<NodeId, Place<R>>()
-    for (const node of nodes) places.set(node, placeWith(yield* Hardware.make(syncTime)))
+    const network = yield* makeFaultyNetwork(nodes, links)
+    const supervisor = new Supervisor(options, network, scope)
+    const { crash, loseDisk, places, restart } = supervisor
+    for (const node of nodes) places.set(node, placeWith(yield* makeHardware(syncTime)))
     // Runs before the nodes end: the finalizers of a paused node would never finish.
-    yield* Scope.addFinalizer(
-      outer,
-      Effect.sync(() => {
-        for (const { hardware } of places.values()) hardware.resume()
-      }),
-    )
-    const placeOf = (node: NodeId): Place<R> => {
-      const place = places.get(node)
-      if (place !== undefined) return place
-      const original = nodes.find((other) => other === withoutTwin(node))
-      if (original === undefined) {
-        throw new Error(`the cluster has no node "${node}"; its nodes are ${nodes.join(", ")}`)
-      }
-      places.set(node, { ...placeWith(placeOf(original).hardware.another()), original })
-      return placeOf(node)
-    }
-    const boot = (life: Incarnation<R>, node: NodeId, { hardware: { disk }, original }: Place<R>) => {
-      if (original === undefined) return life.start(layer(node, disk.isReplaced), network)
-      const copied = placeOf(original).hardware.disk
-      disk.putBack(copied.copy())
-      return life.start(
-        Layer.provide(layer(original, copied.isReplaced, true), twinRecorder(original)),
-        network.ofTwin(original),
-      )
-    }
-
-    const end = (place: Place<R>, life: Incarnation<R> | undefined) =>
-      Effect.uninterruptible(Effect.suspend(() => {
-        if (place.life === life) place.life = undefined
-        return life?.end ?? Effect.void
-      }))
-    /**
-     * Kills the node at once, even while it starts. `gone` waits for a turn, and then until the node's fibers have
-     * ended.
-     */
-    const kill = (place: Place<R>) => {
-      place.life?.kill()
-      return { order: ++place.orders, gone: place.turn.withPermit(end(place, place.life)) }
-    }
-    const crash = (node: NodeId) => Effect.suspend(() => kill(placeOf(node)).gone)
-    const loseDisk = (node: NodeId) =>
-      Effect.suspend(() => {
-        const { gone } = kill(placeOf(node))
-        placeOf(node).hardware.disk.replace()
-        return gone
-      })
-    const start = (node: NodeId, place: Place<R>, isOvertaken: () => boolean) =>
-      Effect.gen(function* () {
-        if (isOvertaken()) return yield* new NodeDown({ node })
-        yield* end(place, place.life)
-        const lifeScope = yield* Scope.fork(scope)
-        const life = new Incarnation<R>(node, place.hardware, lifeScope)
-        place.life = life
-        if (isOvertaken()) life.kill()
-        yield* Effect.onError(boot(life, node, place), () => end(place, life))
-      })
-    const restart = (node: NodeId) =>
-      Effect.suspend(() => {
-        const place = placeOf(node)
-        const { order } = kill(place)
-        return place.turn.withPermit(start(node, place, () => place.orders > order))
-      })
-
+    yield* Scope.addFinalizer(outer, Effect.sync(() => places.forEach(({ hardware }) => hardware.resume())))
     yield* Effect.forEach(nodes, restart, { concurrency: "unbounded", discard: true })
-    const hardwareOf = (node: NodeId) => placeOf(node).hardware
+    const hardware = (node: NodeId) => supervisor.placeOf(node).hardware
     return {
       nodes,
       up: Effect.sync(() => nodes.filter((node) => places.get(node)?.life?.isAlive)),
       on: (node) => (effect) =>
-        Effect.suspend(() => placeOf(node).life?.run(effect) ?? Effect.fail(new NodeDown({ node }))),
+        Effect.suspend(() => supervisor.placeOf(node).life?.run(effect) ?? Effect.fail(new NodeDown({ node }))),
       crash,
       restart,
       loseDisk,
-      hardware: hardwareOf,
-      machine: hardwareOf,
-      hinder: network.hinder,
-      liar: network.liar,
-      partition: network.partition,
-      cut: network.cut,
-      heal: network.heal,
-      setLinks: network.setLinks,
+      hardware,
+      machine: hardware,
+      ...Struct.pick(network, ["hinder", "liar", "partition", "cut", "heal", "setLinks"]),
     }
   })

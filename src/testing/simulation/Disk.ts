@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Duration, Effect, type Random } from "effect"
+import { Duration, Effect, Number, type Random } from "effect"
 import { MemoryEngine } from "../../storage/rows/MemoryEngine.ts"
 import { Stores } from "../../storage/rows/Store.ts"
 import {
@@ -96,11 +96,6 @@ const isReplaced = (place: Place, write: Write): boolean => {
   return place.index < firstIndex || place.index >= endIndex || writes.some(({ index }) => index === place.index)
 }
 
-const failing = (operation: "load" | "sync", problem: string): Effect.Effect<never, StorageError> =>
-  Effect.fail(new StorageError({ operation, problem }))
-
-const sum = (amounts: ReadonlyArray<number>): number => amounts.reduce((total, ms) => total + ms, 0)
-
 /** The writes that put these contents on an empty disk. */
 const writesOf = ({ cells, logs }: Contents): ReadonlyArray<Write> => [
   ...Array.from(cells, ([cell, value]): Write => ({ _tag: "SetCell", cell, value })),
@@ -122,7 +117,7 @@ const copiedRows = new WeakMap<Contents, MemoryEngine>()
 export class Disk {
   readonly #random: Random.Random
   readonly #wait: Effect.Effect<void>
-  readonly #slow = new ActiveSet<number>((amounts) => this.#slowMs = sum(amounts))
+  readonly #slow = new ActiveSet<number>((amounts) => this.#slowMs = Number.sumAll(amounts))
   readonly #refusals = new ActiveSet<string>((all) => this.#refusal = all[0])
   readonly #failures = new ActiveSet<true>()
   readonly #tears = new ActiveSet<() => void>((all) => this.#torn = all[0])
@@ -282,7 +277,7 @@ export class Disk {
 
   #fail(operation: "load" | "sync", problem: string): Effect.Effect<never, StorageError> {
     this.#hasFailed = true
-    return failing(operation, problem)
+    return Effect.fail(new StorageError({ operation, problem }))
   }
 
   #below(bound: number): number {

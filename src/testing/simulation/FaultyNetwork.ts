@@ -21,7 +21,7 @@ import { Dice } from "../faults/Dice.ts"
 import { type Fault, isLie } from "../faults/Fault.ts"
 import { type Falsehood, Liar } from "../faults/Liar.ts"
 import { ActiveSet } from "./ActiveSet.ts"
-import { Events, notSimulated } from "./Events.ts"
+import { Events, type Listen, notSimulated } from "./Events.ts"
 import { kindOf } from "./TriggeredFault.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -46,20 +46,13 @@ interface Hindrance {
 /** The hindrance of each direction, by sender and then by receiver. */
 type Hindrances = ReadonlyMap<NodeId, ReadonlyMap<NodeId, Hindrance>>
 
-const none = (): Hindrance => ({
-  isCut: false,
-  isClogged: false,
-  omission: 0,
-  link: undefined,
-})
-
 const either = (one: number, other: number): number => 1 - (1 - one) * (1 - other)
 
 const applies = (ends: { readonly from: NodeId; readonly to: NodeId }, from: NodeId, to: NodeId): boolean =>
   ends.from === from && ends.to === to
 
 /** Adds the effect of a fault to one direction. */
-const hinder = (hindrance: Hindrance, fault: LinkFault, from: NodeId, to: NodeId): void => {
+const addFault = (hindrance: Hindrance, fault: LinkFault, from: NodeId, to: NodeId): void => {
   switch (fault._tag) {
     case "OmitSends":
       if (fault.node === from) hindrance.omission = either(hindrance.omission, fault.likelihood)
@@ -94,11 +87,11 @@ const hindrances = (
   nodeOf: (copy: NodeId) => NodeId,
 ): Hindrances => {
   const between = (from: NodeId, to: NodeId): Hindrance => {
-    const hindrance = none()
+    const hindrance: Hindrance = { isCut: false, isClogged: false, omission: 0, link: undefined }
     for (const fault of faults) {
       const nameOf = (copy: NodeId) =>
         fault._tag === "Partition" && fault.groups.some((group) => group.includes(copy)) ? copy : nodeOf(copy)
-      hinder(hindrance, fault, nameOf(from), nameOf(to))
+      addFault(hindrance, fault, nameOf(from), nameOf(to))
     }
     return hindrance
   }
@@ -210,6 +203,14 @@ export class Twins {
     return copies.filter((to) => this.#isSeen(to, from) && this.#isSeen(from, to))
   }
 
+  /** A message between two copies, as one between their nodes. `node` is that of its receiver. */
+  asSeenBy(node: NodeId, envelope: Envelope): Envelope {
+    const { from, to } = envelope
+    const sender = this.nodeOf(from.node)
+    if (sender === from.node && node === to.node) return envelope
+    return { ...envelope, from: at(sender, from), to: at(node, to) }
+  }
+
   #isSeen(copy: NodeId, peer: NodeId): boolean {
     const node = this.nodeOf(copy)
     const seenBy = this.#seenBy.get(node)
@@ -225,82 +226,112 @@ export class Twins {
 export interface FaultyNetwork extends MemoryNetworkService {
   /** Begins a fault. Returns a function that ends it. */
   readonly hinder: (fault: LinkFault | Replay | Falsehood | Twin) => () => void
-  /** The voice of a node that has lied, for its answers to clients, which do not go over this network. */
+  /** The liar of a node that has lied, for its answers to clients, which do not go over this network. */
   readonly liar: (node: NodeId) => Liar | undefined
   /** The network as the twin of a node sees it. The twin reaches others while a `Twin` fault lasts. */
   readonly ofTwin: (node: NodeId) => NetworkService
 }
 
+/** What the links take from their network and their world. */
+interface LinkOptions {
+  readonly nodes: ReadonlyArray<NodeId>
+  readonly twins: Twins
+  readonly dice: Dice
+  readonly listen: Listen | undefined
+  /** Sends a message that has passed all faults. */
+  readonly send: (envelope: Envelope) => void
+  readonly lose: (envelope: Envelope, why: string) => void
+}
+
+/** The links between all copies. A message passes the replayers, then the omissions, then the cuts and clogs. */
+class FaultyLinks {
+  readonly faults = new ActiveSet<LinkFault | Twin>((all) => this.#update(all))
+  readonly #options: LinkOptions
+  readonly #replayers = new Set<Replayer>()
+  #states: Hindrances | undefined
+  #clogged: Array<Envelope> = []
+
+  constructor(options: LinkOptions) {
+    this.#options = options
+  }
+
+  stateOf(from: NodeId, to: NodeId): Hindrance | undefined {
+    return this.#states?.get(from)?.get(to)
+  }
+
+  /** Begins a replay. Returns a function that ends it. */
+  replay(fault: Replay): () => void {
+    const { dice, listen } = this.#options
+    if (listen === undefined) throw notSimulated(fault._tag)
+    const replayer = new Replayer(fault, dice, (envelope) => this.#transmit(envelope))
+    const stop = listen(replayer.observe)
+    this.#replayers.add(replayer)
+    return () => {
+      this.#replayers.delete(replayer)
+      stop()
+    }
+  }
+
+  send(envelope: Envelope): void {
+    for (const replayer of this.#replayers) if (replayer.holds(envelope)) return
+    this.#transmit(envelope)
+  }
+
+  #transmit(envelope: Envelope): void {
+    const { dice, lose, send } = this.#options
+    const state = this.stateOf(envelope.from.node, envelope.to.node)
+    if (state === undefined) send(envelope)
+    else if (state.omission > 0 && dice.isDrawn(state.omission)) lose(envelope, "omission")
+    else this.#pass(envelope, state)
+  }
+
+  #pass(envelope: Envelope, state: Hindrance | undefined): void {
+    if (state?.isCut) this.#options.lose(envelope, "partition")
+    else if (state?.isClogged) this.#clogged.push(envelope)
+    else this.#options.send(envelope)
+  }
+
+  #update(all: ReadonlyArray<LinkFault | Twin>): void {
+    const { nodes, twins } = this.#options
+    twins.set(all.filter((fault) => fault._tag === "Twin"))
+    const faults = all.filter((fault) => fault._tag !== "Twin")
+    this.#states = faults.length === 0 ? undefined : hindrances(faults, [...nodes, ...twins.all], twins.nodeOf)
+    const waited = this.#clogged
+    this.#clogged = []
+    for (const envelope of waited) this.#pass(envelope, this.stateOf(envelope.from.node, envelope.to.node))
+  }
+}
+
 /** Makes an in-memory network between these nodes. Its links are perfect by default. */
-export const make: (
+export const makeFaultyNetwork: (
   nodes: ReadonlyArray<NodeId>,
   links?: Links,
 ) => Effect.Effect<FaultyNetwork> = Effect.fnUntraced(function* (nodes, initialLinks = Link.perfect) {
-  const random = yield* Random.Random
+  const dice = new Dice(yield* Random.Random)
   const context = yield* Effect.context<never>()
   const [recorder, keyring] = [Context.get(context, Recorder), Context.get(context, Keyring)]
   const listen = yield* Events
   const twins = new Twins()
-  let links = initialLinks
-  let hindered: Hindrances | undefined
-  let clogged: Array<Envelope> = []
-
-  const hindranceOf = (from: NodeId, to: NodeId): Hindrance | undefined => hindered?.get(from)?.get(to)
+  let normal = initialLinks
   const network = yield* makeMemory((from, to) =>
-    hindranceOf(from, to)?.link ?? (typeof links === "function" ? links(twins.nodeOf(from), twins.nodeOf(to)) : links)
+    links.stateOf(from, to)?.link ??
+      (typeof normal === "function" ? normal(twins.nodeOf(from), twins.nodeOf(to)) : normal)
   )
   const lose = (envelope: Envelope, why: string) => recorder?.({ _tag: "Lost", ...envelope, why })
-  const isDrawn = (likelihood: number) => likelihood > 0 && random.nextDoubleUnsafe() < likelihood
-
-  const pass = (envelope: Envelope, hindrance: Hindrance) => {
-    if (hindrance.isCut) lose(envelope, "partition")
-    else if (hindrance.isClogged) clogged.push(envelope)
-    else network.send(envelope)
-  }
-  const transmit = (envelope: Envelope) => {
-    const hindrance = hindranceOf(envelope.from.node, envelope.to.node)
-    if (hindrance === undefined) network.send(envelope)
-    else if (isDrawn(hindrance.omission)) lose(envelope, "omission")
-    else pass(envelope, hindrance)
-  }
-  const replayers = new Set<Replayer>()
-  const post = (envelope: Envelope) => {
-    for (const replayer of replayers) if (replayer.holds(envelope)) return
-    transmit(envelope)
-  }
-  const replay = (fault: Replay) => {
-    if (listen === undefined) throw notSimulated(fault._tag)
-    const replayer = new Replayer(fault, new Dice(random), transmit)
-    const stop = listen(replayer.observe)
-    replayers.add(replayer)
-    return () => {
-      replayers.delete(replayer)
-      stop()
-    }
-  }
-  const inForce = new ActiveSet<LinkFault | Twin>((all) => {
-    twins.set(all.filter((fault) => fault._tag === "Twin"))
-    const faults = all.filter((fault) => fault._tag !== "Twin")
-    hindered = faults.length === 0 ? undefined : hindrances(faults, [...nodes, ...twins.all], twins.nodeOf)
-    const waited = clogged
-    clogged = []
-    for (const envelope of waited) {
-      const hindrance = hindranceOf(envelope.from.node, envelope.to.node)
-      if (hindrance === undefined) network.send(envelope)
-      else pass(envelope, hindrance)
-    }
-  })
+  const links: FaultyLinks = new FaultyLinks({ nodes, twins, dice, listen, send: network.send, lose })
   const liars = new Map<NodeId, Liar>()
   const lies = new ActiveSet<Falsehood>((all) => {
     for (const { node } of all) {
-      if (!liars.has(node)) liars.set(node, new Liar({ nodes, keys: keyring(node), dice: new Dice(random) }))
+      if (!liars.has(node)) liars.set(node, new Liar({ nodes, keys: keyring(node), dice }))
     }
     for (const [node, liar] of liars) liar.lies = all.filter((lie) => lie.node === node)
   })
   const route = (envelope: Envelope) => {
     const receivers = twins.receivers(envelope.from.node, envelope.to.node)
     if (receivers.length === 0) lose(envelope, "its receiver talks to the other copy")
-    for (const to of receivers) post(to === envelope.to.node ? envelope : { ...envelope, to: at(to, envelope.to) })
+    for (const to of receivers) {
+      links.send(to === envelope.to.node ? envelope : { ...envelope, to: at(to, envelope.to) })
+    }
   }
   /** A trace shows the true message as lost, and the lies as sent. */
   const send = (envelope: Envelope) => {
@@ -312,19 +343,12 @@ export const make: (
       route(datagram)
     }
   }
-  const asSeenBy = (node: NodeId, envelope: Envelope): Envelope => {
-    const { from, to } = envelope
-    const sender = twins.nodeOf(from.node)
-    return sender === from.node && node === to.node
-      ? envelope
-      : { ...envelope, from: at(sender, from), to: at(node, to) }
-  }
   const attach: NetworkService["attach"] = (copy, deliver) =>
     network.attach(copy, (envelope) => {
-      if (hindranceOf(envelope.from.node, copy)?.isCut) return lose(envelope, "partition")
+      if (links.stateOf(envelope.from.node, copy)?.isCut) return lose(envelope, "partition")
       const node = twins.nodeOf(copy)
       liars.get(node)?.hears(envelope)
-      deliver(asSeenBy(node, envelope))
+      deliver(twins.asSeenBy(node, envelope))
     })
 
   return {
@@ -336,15 +360,10 @@ export const make: (
       send: (envelope) => send({ ...envelope, from: at(twinOf(node), envelope.from) }),
       attach: (_, deliver) => attach(twinOf(node), deliver),
     }),
-    setLinks: (changed) =>
-      Effect.sync(() => {
-        links = changed
-      }),
-    hinder: (fault) =>
-      fault._tag === "Replay"
-        ? replay(fault)
-        : isLie(fault) && fault._tag !== "Twin"
-        ? lies.begin(fault)
-        : inForce.begin(fault),
+    setLinks: (changed) => Effect.sync(() => void (normal = changed)),
+    hinder: (fault) => {
+      if (fault._tag === "Replay") return links.replay(fault)
+      return isLie(fault) && fault._tag !== "Twin" ? lies.begin(fault) : links.faults.begin(fault)
+    },
   }
 })

@@ -14,6 +14,7 @@ import * as Fault from "../faults/Fault.ts"
 import * as Schedule from "../faults/Schedule.ts"
 import type { Cluster, NodeDown } from "./Cluster.ts"
 import { Events, notSimulated } from "./Events.ts"
+import type { Hardware } from "./Hardware.ts"
 import { Cues, TriggeredFault } from "./TriggeredFault.ts"
 
 /** The part of a cluster that faults act on, whatever its nodes run. */
@@ -38,51 +39,155 @@ export interface Nemesis<E> {
   readonly heal: (connected?: ReadonlyArray<NodeId>) => Effect.Effect<void, E | NodeDown>
 }
 
+const hardwareOf = <E>(target: Target<E>, node: NodeId): Hardware =>
+  "hardware" in target ? target.hardware(node) : target.machine(node)
+
+type Fork = (effect: Effect.Effect<void>) => Fiber.Fiber<void>
+
+/** Stops and starts nodes and twins in the background, as the active faults require. */
+class Outages<E> {
+  /** The latest restart of each node. */
+  readonly restarts = new Map<NodeId, Fiber.Fiber<void>>()
+  readonly #target: Target<E>
+  readonly #fork: Fork
+  /** The active faults that keep each node down. */
+  readonly #downs: ReadonlyMap<NodeId, Set<number>>
+  readonly #twinFaults: Map<NodeId, number>
+
+  constructor(target: Target<E>, fork: Fork) {
+    this.#target = target
+    this.#fork = fork
+    this.#downs = new Map(target.nodes.map((node) => [node, new Set()]))
+    this.#twinFaults = new Map(target.nodes.map((node) => [node, 0]))
+  }
+
+  /** Restarts a node unless another fault keeps it down. If the start fails, the node stays down. */
+  restart(node: NodeId, before: Effect.Effect<void> = Effect.void): void {
+    const start = Effect.suspend(() => this.#isToBeUp(node) ? Effect.ignore(this.#target.restart(node)) : Effect.void)
+    this.restarts.set(node, this.#fork(Effect.andThen(before, start)))
+  }
+
+  takeDown(id: number, node: NodeId, crash: Effect.Effect<void>): void {
+    this.#downs.get(node)?.add(id)
+    this.#fork(crash)
+  }
+
+  /** The node's own step leads to this, so that step ends first. The fault may be over by then. */
+  tear(id: number, node: NodeId): void {
+    // A new fiber begins at once. This one could be preempted between the question and the crash.
+    const crash = Effect.sync(() => {
+      if (this.#downs.get(node)?.has(id)) this.#fork(this.#target.crash(node))
+    })
+    this.takeDown(id, node, Effect.andThen(Effect.yieldNow, crash))
+  }
+
+  letUp(id: number, node: NodeId): void {
+    if (this.#downs.get(node)?.delete(id) && this.#isToBeUp(node)) this.restart(node)
+  }
+
+  /** A twin runs from the first of its faults to the end of the last, so it keeps its state when only its peers change. */
+  countTwin(node: NodeId, more: 1 | -1): void {
+    const before = this.#twinFaults.get(node)
+    if (before === undefined) return
+    this.#twinFaults.set(node, before + more)
+    if (before === 0) this.#fork(Effect.ignore(this.#target.restart(twinOf(node))))
+    if (before + more === 0) this.#fork(this.#target.crash(twinOf(node)))
+  }
+
+  #isToBeUp(node: NodeId): boolean {
+    return this.#downs.get(node)?.size === 0
+  }
+}
+
+type PlainFault = Exclude<Fault.Fault, Fault.AimedFault>
+
+const both = (one: () => void, other: () => void) => (): void => {
+  one()
+  other()
+}
+
+/** Begins a fault of a node or of the network. Returns a function that ends it. */
+const begin = <E>(target: Target<E>, outages: Outages<E>, id: number, fault: PlainFault): () => void => {
+  if (!("node" in fault)) return target.hinder(fault)
+  const { node } = fault
+  const { clock, disk, pause } = hardwareOf(target, node)
+  const startIfFailed = () => {
+    if (disk.hasFailed) outages.restart(node)
+  }
+  const replaceIfDamaged = () => {
+    if (disk.damage !== undefined) outages.restart(node, target.loseDisk(node))
+  }
+  switch (fault._tag) {
+    case "Crash":
+      outages.takeDown(id, node, fault.disk === "lost" ? target.loseDisk(node) : target.crash(node))
+      return () => outages.letUp(id, node)
+    case "Pause":
+      return pause()
+    case "Drift":
+      return clock.drift(fault.rate)
+    case "Jump":
+      return clock.jump(fault.ms)
+    case "SlowDisk":
+      return disk.slow(fault.syncMs)
+    case "FullDisk":
+      return both(disk.refuseSyncs("no space is left on the disk"), startIfFailed)
+    case "ReadOnlyDisk":
+      return both(disk.refuseSyncs("the disk is read-only"), startIfFailed)
+    case "FailSync":
+      return both(disk.failNextSync(), startIfFailed)
+    case "TearWrite":
+      return both(disk.tearNextSync(() => outages.tear(id, node)), () => outages.letUp(id, node))
+    case "Twin": {
+      const end = target.hinder(fault)
+      outages.countTwin(node, 1)
+      return both(end, () => outages.countTwin(node, -1))
+    }
+    case "SkipWrites":
+      return disk.skipWrites(fault.likelihood)
+    case "DamageRecord":
+      if (fault.how === "corrupt") disk.damageRecord("does not match its checksum")
+      else disk.misdirectRecord()
+      return replaceIfDamaged
+    case "LoseRecord":
+      disk.damageRecord("cannot be read")
+      return replaceIfDamaged
+    default:
+      return target.hinder(fault)
+  }
+}
+
+/** Starts a node whose faults have ended, unless it runs on a sound disk. */
+const recover = Effect.fnUntraced(function* <E>(target: Target<E>, { restarts }: Outages<E>, node: NodeId) {
+  const restart = restarts.get(node)
+  if (restart !== undefined) yield* Fiber.await(restart)
+  const { disk } = hardwareOf(target, node)
+  if (disk.damage !== undefined) yield* target.loseDisk(node)
+  const up = yield* target.up
+  if (!up.includes(node) || disk.hasFailed) yield* target.restart(node)
+})
+
+const run = Effect.fnUntraced(
+  function* (schedule: Schedule.Schedule, clock: Clock.Clock, strike: Nemesis<never>["strike"]) {
+    const beganMs = monotonicMs(clock)
+    const ends = new Map<string, Effect.Effect<void>>()
+    for (const { _tag, atMs, fault, key } of Schedule.moments(schedule)) {
+      const leftMs = beganMs + atMs - monotonicMs(clock)
+      if (leftMs > 0) yield* Effect.sleep(leftMs)
+      if (_tag === "Begins") ends.set(key, yield* strike(fault))
+      else yield* ends.get(key) ?? Effect.void
+    }
+  },
+)
+
 /** Makes a nemesis for a cluster. It must end before the cluster does: make it after the cluster, in the same scope. */
 export const make: <E>(target: Target<E>) => Effect.Effect<Nemesis<E>, never, Scope.Scope> = Effect.fnUntraced(
   function* <E>(target: Target<E>) {
     const recorder = yield* Recorder
     const clock = yield* Clock.Clock
-    const fork = yield* FiberSet.makeRuntime<never, void>()
+    const outages = new Outages(target, yield* FiberSet.makeRuntime<never, void>())
     const { nodes } = target
-    const hardwareOf = "hardware" in target ? target.hardware : target.machine
     // Registered last, so that it runs first: a paused node cannot end.
-    yield* Effect.addFinalizer(() => Effect.sync(() => nodes.forEach((node) => hardwareOf(node).resume())))
-
-    /** The active faults that keep each node down. */
-    const downs = new Map<NodeId, Set<number>>(nodes.map((node) => [node, new Set()]))
-    const isToBeUp = (node: NodeId) => downs.get(node)?.size === 0
-    const revivals = new Map<NodeId, Fiber.Fiber<void>>()
-    /** Restarts a node unless another fault keeps it down. If the start fails, the node stays down. */
-    const revive = (node: NodeId, before: Effect.Effect<void> = Effect.void) => {
-      const start = Effect.suspend(() => isToBeUp(node) ? Effect.ignore(target.restart(node)) : Effect.void)
-      revivals.set(node, fork(Effect.andThen(before, start)))
-    }
-    const takeDown = (id: number, node: NodeId, crash: Effect.Effect<void>) => {
-      downs.get(node)?.add(id)
-      fork(crash)
-    }
-    /** The node's own step leads to this, so that step ends first. The fault may be over by then. */
-    const tear = (id: number, node: NodeId) => {
-      // A new fiber begins at once. This one could be preempted between the question and the crash.
-      const crash = Effect.sync(() => {
-        if (downs.get(node)?.has(id)) fork(target.crash(node))
-      })
-      takeDown(id, node, Effect.andThen(Effect.yieldNow, crash))
-    }
-    const letUp = (id: number, node: NodeId) => {
-      if (downs.get(node)?.delete(id) && isToBeUp(node)) revive(node)
-    }
-
-    const twinned = new Map(nodes.map((node) => [node, 0]))
-    /** A twin runs from the first of its faults to the end of the last, so it keeps its state when only its peers change. */
-    const countTwin = (node: NodeId, more: 1 | -1) => {
-      const before = twinned.get(node)
-      if (before === undefined) return
-      twinned.set(node, before + more)
-      if (before === 0) fork(Effect.ignore(target.restart(twinOf(node))))
-      if (before + more === 0) fork(target.crash(twinOf(node)))
-    }
+    yield* Effect.addFinalizer(() => Effect.sync(() => nodes.forEach((node) => hardwareOf(target, node).resume())))
 
     const listen = yield* Events
     const means = { nodes, dice: new Dice(yield* Random.Random), timers: yield* Timers, partition: { end: () => {} } }
@@ -100,61 +205,6 @@ export const make: <E>(target: Target<E>) => Effect.Effect<Nemesis<E>, never, Sc
       }
     }
 
-    /** Begins a fault of a node or of the network. Returns a function that ends it. */
-    const begin = (id: number, fault: Fault.Fault): () => void => {
-      if ("lastsMs" in fault) return aim(fault)
-      if (!("node" in fault)) return target.hinder(fault)
-      const { node } = fault
-      const { clock, disk, pause } = hardwareOf(node)
-      const startIfFailed = () => {
-        if (disk.hasFailed) revive(node)
-      }
-      const replaceIfDamaged = () => {
-        if (disk.damage !== undefined) revive(node, target.loseDisk(node))
-      }
-      const both = (one: () => void, other: () => void) => () => {
-        one()
-        other()
-      }
-      switch (fault._tag) {
-        case "Crash":
-          takeDown(id, node, fault.disk === "lost" ? target.loseDisk(node) : target.crash(node))
-          return () => letUp(id, node)
-        case "Pause":
-          return pause()
-        case "Drift":
-          return clock.drift(fault.rate)
-        case "Jump":
-          return clock.jump(fault.ms)
-        case "SlowDisk":
-          return disk.slow(fault.syncMs)
-        case "FullDisk":
-          return both(disk.refuseSyncs("no space is left on the disk"), startIfFailed)
-        case "ReadOnlyDisk":
-          return both(disk.refuseSyncs("the disk is read-only"), startIfFailed)
-        case "FailSync":
-          return both(disk.failNextSync(), startIfFailed)
-        case "TearWrite":
-          return both(disk.tearNextSync(() => tear(id, node)), () => letUp(id, node))
-        case "Twin": {
-          const end = target.hinder(fault)
-          countTwin(node, 1)
-          return both(end, () => countTwin(node, -1))
-        }
-        case "SkipWrites":
-          return disk.skipWrites(fault.likelihood)
-        case "DamageRecord":
-          if (fault.how === "corrupt") disk.damageRecord("does not match its checksum")
-          else disk.misdirectRecord()
-          return replaceIfDamaged
-        case "LoseRecord":
-          disk.damageRecord("cannot be read")
-          return replaceIfDamaged
-        default:
-          return target.hinder(fault)
-      }
-    }
-
     let count = 0
     const inForce = new Map<number, { readonly fault: Fault.Fault; readonly end: () => void }>()
     const end = (id: number) => {
@@ -168,7 +218,7 @@ export const make: <E>(target: Target<E>) => Effect.Effect<Nemesis<E>, never, Sc
       const id = ++count
       const concerned = Fault.nodesOf(fault, nodes)
       recorder?.({ _tag: "FaultBegan", fault: String(id), label: Fault.format(fault), nodes: concerned })
-      inForce.set(id, { fault, end: begin(id, fault) })
+      inForce.set(id, { fault, end: "lastsMs" in fault ? aim(fault) : begin(target, outages, id, fault) })
       return () => end(id)
     }
     const strike = (fault: Fault.Fault) => Effect.sync(() => Effect.sync(strikeNow(fault)))
@@ -176,28 +226,10 @@ export const make: <E>(target: Target<E>) => Effect.Effect<Nemesis<E>, never, Sc
     const heal = Effect.fnUntraced(function* (connected: ReadonlyArray<NodeId> = nodes) {
       const concerns = (fault: Fault.Fault) => Fault.nodesOf(fault, nodes).some((node) => connected.includes(node))
       for (const [id, { fault }] of inForce) if (concerns(fault)) end(id)
-      const start = Effect.fnUntraced(function* (node: NodeId) {
-        const revival = revivals.get(node)
-        if (revival !== undefined) yield* Fiber.await(revival)
-        const { disk } = hardwareOf(node)
-        if (disk.damage !== undefined) yield* target.loseDisk(node)
-        const up = yield* target.up
-        if (!up.includes(node) || disk.hasFailed) yield* target.restart(node)
-      })
+      const start = (node: NodeId) => recover(target, outages, node)
       yield* Effect.forEach(connected, start, { concurrency: "unbounded", discard: true })
     })
 
-    const run = Effect.fnUntraced(function* (schedule: Schedule.Schedule) {
-      const beganMs = monotonicMs(clock)
-      const ends = new Map<string, Effect.Effect<void>>()
-      for (const { _tag, atMs, fault, key } of Schedule.moments(schedule)) {
-        const leftMs = beganMs + atMs - monotonicMs(clock)
-        if (leftMs > 0) yield* Effect.sleep(leftMs)
-        if (_tag === "Begins") ends.set(key, yield* strike(fault))
-        else yield* ends.get(key) ?? Effect.void
-      }
-    })
-
-    return { run, strike, heal }
+    return { run: (schedule: Schedule.Schedule) => run(schedule, clock, strike), strike, heal }
   },
 )

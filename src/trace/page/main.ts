@@ -4,21 +4,25 @@
  * @module
  */
 import type { Trace } from "../Trace.ts"
-import { timeInWords } from "./around.ts"
 import { offerTags, showLegend, showVerdict } from "./aside.ts"
-import type { Box, Canvas, Frame, Input, Page } from "./dom.ts"
+import type { Box, Canvas, Frame, Input, Page, Pen } from "./dom.ts"
 import { paint } from "./paint.ts"
-import { box, cardOf, linesOf, momentInWords } from "./panel.ts"
+import { byId, showMoment } from "./panel.ts"
 import { pictureOf } from "./picture.ts"
-import type { Ink, Spot } from "./scene.ts"
-import { type Axis, firstZoom, follow, layoutOf, settle, stepAt, stepNear, type View, xOfStep, zoomBy } from "./view.ts"
-
-/** An element that the page must have. */
-export const byId = (page: Page, id: string): Box => {
-  const found = page.getElementById(id)
-  if (found === null) throw new Error(`the page has no "${id}"`)
-  return found
-}
+import { colorOf, type Ink, type Spot } from "./scene.ts"
+import {
+  type Axis,
+  firstZoom,
+  follow,
+  type Layout,
+  layoutOf,
+  settle,
+  stepAt,
+  stepNear,
+  type View,
+  xOfStep,
+  zoomBy,
+} from "./view.ts"
 
 /** The page's colours in the current theme. */
 export const inkOf = (page: Page, frame: Frame): Ink => {
@@ -64,91 +68,127 @@ export const keeperOf = (frame: Frame, hashOf: () => string): () => void => {
   }
 }
 
-/** A page that shows a trace. */
-export interface Viewer {
-  /** What it shows now. */
-  readonly view: Readonly<View>
-  /** Goes to a step, as the user can. */
-  go(step: number): void
+/** Shows a trace on the page. */
+export class Viewer {
+  readonly view: View
+  readonly canvas: Canvas
+  layout: Layout
+  ink: Ink
+  spots: ReadonlyArray<Spot> = []
+  private readonly page: Page
+  private readonly frame: Frame
+  private readonly pen: Pen
+  private readonly onMove: () => void
+  private isDrawDue = false
+
+  /** Calls `onMove` whenever the user goes to a step. */
+  constructor(trace: Trace, page: Page, frame: Frame, onMove: () => void) {
+    this.page = page
+    this.frame = frame
+    this.onMove = onMove
+    this.canvas = page.createElement("canvas")
+    byId(page, "stage").append(this.canvas)
+    const pen = this.canvas.getContext("2d")
+    if (pen === null) throw new Error("this browser cannot draw on a canvas")
+    this.pen = pen
+    const [picture, width] = [pictureOf(trace), byId(page, "stage").clientWidth]
+    this.view = { picture, axis: "order", zoom: 30, left: 0, width, step: 0, hidden: new Set() }
+    this.layout = layoutOf(picture, width)
+    this.ink = inkOf(page, frame)
+    listenToPointer(this, byId(page, "tip"))
+    listenToControls(this, page, frame)
+    this.present()
+  }
+
+  get lastStep(): number {
+    return Math.max(0, this.view.picture.steps.length - 1)
+  }
+
   /** Shows another trace, at this step. */
-  replace(trace: Trace, step: number): void
-}
+  replace(trace: Trace, step: number): void {
+    this.view.picture = pictureOf(trace)
+    this.view.step = step
+    this.present()
+  }
 
-/** Shows a trace on the page. Calls `onMove` whenever the user goes to a step. */
-export const show = (trace: Trace, page: Page, frame: Frame, onMove: () => void): Viewer => {
-  let picture = pictureOf(trace)
-  const last = () => Math.max(0, picture.steps.length - 1)
-  const stage = byId(page, "stage")
-  const canvas: Canvas = page.createElement("canvas")
-  stage.append(canvas)
-  const pen = canvas.getContext("2d")
-  if (pen === null) throw new Error("this browser cannot draw on a canvas")
-  const slider = byId(page, "slider")
-  const tip = byId(page, "tip")
-  const view: View = { picture, axis: "order", zoom: 30, left: 0, width: stage.clientWidth, step: 0, hidden: new Set() }
-  let layout = layoutOf(picture, view.width)
-  let ink = inkOf(page, frame)
-  let spots: ReadonlyArray<Spot> = []
-  let isDue = false
+  /** Goes to a step, as the user can. */
+  go(step: number): void {
+    this.view.step = Math.max(0, Math.min(this.lastStep, step))
+    follow(this.view, this.layout)
+    showMoment(this.page, this.view, (mode) => colorOf(this, mode))
+    this.redraw()
+    this.onMove()
+  }
 
-  const draw = () => {
-    isDue = false
-    spots = paint(pen, ink, view, layout)
+  scrollTo(left: number): void {
+    this.view.left = left
+    settle(this.view, this.layout)
+    this.redraw()
   }
-  const redraw = () => {
-    if (isDue) return
-    isDue = true
-    frame.requestAnimationFrame(draw)
+
+  zoom(factor: number, x: number = xOfStep(this.view, this.layout, this.view.step)): void {
+    zoomBy(this.view, this.layout, factor, x)
+    this.redraw()
   }
-  const measure = () => {
-    view.width = stage.clientWidth
-    layout = layoutOf(picture, view.width)
-    const { devicePixelRatio: ratio } = frame
-    canvas.width = Math.round(view.width * ratio)
-    canvas.height = Math.round(layout.height * ratio)
-    canvas.style.setProperty("height", `${layout.height}px`)
-    pen.setTransform(ratio, 0, 0, ratio, 0, 0)
-    settle(view, layout)
-    redraw()
-  }
-  const colorOf = (mode: string) => ink.series[picture.modes.indexOf(mode) % ink.series.length] ?? ink.faint
-  const showMoment = () => {
-    const step = picture.steps[view.step]
-    slider.value = String(view.step)
-    slider.setAttribute("aria-valuetext", momentInWords(picture, view.step))
-    byId(page, "count").textContent = `${Math.min(view.step + 1, picture.steps.length).toLocaleString("en-US")} / ${
-      picture.steps.length.toLocaleString("en-US")
-    }`
-    byId(page, "when").textContent = timeInWords(picture, step?.at ?? 0)
-    byId(page, "moment").replaceChildren(...linesOf(picture, step).map((line) => box(page, "li", "", line)))
-    const cards = [...picture.tracks.values()].filter(({ versions }) => versions.length > 0)
-    byId(page, "states").replaceChildren(...cards.map((track) => cardOf(page, picture, track, view.step, colorOf)))
-  }
-  const go = (step: number) => {
-    view.step = Math.max(0, Math.min(last(), step))
-    follow(view, layout)
-    showMoment()
-    redraw()
-    onMove()
-  }
-  const zoom = (factor: number, x = xOfStep(view, layout, view.step)) => {
-    zoomBy(view, layout, factor, x)
-    redraw()
-  }
-  const choose = (axis: Axis) => {
+
+  choose(axis: Axis): void {
+    const { layout, page, view } = this
     view.axis = axis
     view.zoom = firstZoom(view, layout)
     for (const one of ["order", "time"]) byId(page, one).setAttribute("aria-pressed", String(one === axis))
     follow(view, layout)
-    redraw()
-  }
-  const retheme = () => {
-    ink = inkOf(page, frame)
-    showLegend(page, picture, colorOf)
-    showMoment()
-    redraw()
+    this.redraw()
   }
 
+  retheme(): void {
+    this.ink = inkOf(this.page, this.frame)
+    showLegend(this.page, this.view.picture, (mode) => colorOf(this, mode))
+    showMoment(this.page, this.view, (mode) => colorOf(this, mode))
+    this.redraw()
+  }
+
+  resize(): void {
+    const { width } = this.view
+    this.measure()
+    // A phone changes the height whenever its address bar moves, and that must not undo the user's scrolling.
+    if (this.view.width !== width) follow(this.view, this.layout)
+  }
+
+  private present(): void {
+    const { page, view: { axis, hidden, picture } } = this
+    byId(page, "slider").max = String(this.lastStep)
+    byId(page, "axis").hidden = picture.trace.clock === "steps"
+    showVerdict(page, picture.trace, (at) => this.go(stepAt(picture, at)))
+    offerTags(page, picture, hidden, () => this.redraw())
+    this.measure()
+    this.choose(axis)
+    this.retheme()
+  }
+
+  private measure(): void {
+    const { canvas, frame: { devicePixelRatio: ratio }, view } = this
+    view.width = byId(this.page, "stage").clientWidth
+    this.layout = layoutOf(view.picture, view.width)
+    canvas.width = Math.round(view.width * ratio)
+    canvas.height = Math.round(this.layout.height * ratio)
+    canvas.style.setProperty("height", `${this.layout.height}px`)
+    this.pen.setTransform(ratio, 0, 0, ratio, 0, 0)
+    this.scrollTo(view.left)
+  }
+
+  private redraw(): void {
+    if (this.isDrawDue) return
+    this.isDrawDue = true
+    this.frame.requestAnimationFrame(() => {
+      this.isDrawDue = false
+      this.spots = paint(this.pen, this.ink, this.view, this.layout)
+    })
+  }
+}
+
+/** Lets the pointer drag, zoom, choose a step, and show a tooltip. */
+export const listenToPointer = (viewer: Viewer, tip: Box): void => {
+  const { canvas, view } = viewer
   const place = ({ clientX, clientY }: Input) => {
     const { left, top } = canvas.getBoundingClientRect()
     return { x: clientX - left, y: clientY - top }
@@ -156,7 +196,7 @@ export const show = (trace: Trace, page: Page, frame: Frame, onMove: () => void)
   const spotAt = (input: Input): Spot | undefined => {
     const { x, y } = place(input)
     let best: { readonly spot: Spot; readonly far: number } | undefined
-    for (const spot of spots) {
+    for (const spot of viewer.spots) {
       const far = Math.hypot(spot.x - x, spot.y - y)
       if (far < 16 && far < (best?.far ?? Infinity)) best = { spot, far }
     }
@@ -171,9 +211,7 @@ export const show = (trace: Trace, page: Page, frame: Frame, onMove: () => void)
     const { x, y } = place(input)
     if (drag !== undefined) {
       drag.hasMoved ||= Math.abs(x - drag.x) > 4
-      view.left = drag.left + drag.x - x
-      settle(view, layout)
-      redraw()
+      viewer.scrollTo(drag.left + drag.x - x)
     }
     const spot = drag === undefined ? spotAt(input) : undefined
     tip.hidden = spot === undefined
@@ -183,8 +221,8 @@ export const show = (trace: Trace, page: Page, frame: Frame, onMove: () => void)
     tip.style.setProperty("top", `${y + 16}px`)
   })
   canvas.addEventListener("pointerup", (input) => {
-    if (drag?.hasMoved === false && place(input).x > layout.gutter) {
-      go(spotAt(input)?.step ?? stepNear(view, layout, place(input).x))
+    if (drag?.hasMoved === false && place(input).x > viewer.layout.gutter) {
+      viewer.go(spotAt(input)?.step ?? stepNear(view, viewer.layout, place(input).x))
     }
     drag = undefined
   })
@@ -194,64 +232,46 @@ export const show = (trace: Trace, page: Page, frame: Frame, onMove: () => void)
     const isZoom = input.ctrlKey || input.metaKey
     if (!isZoom && Math.abs(input.deltaX) <= Math.abs(input.deltaY)) return
     input.preventDefault()
-    if (isZoom) return zoom(Math.exp(-input.deltaY / 300), place(input).x)
-    view.left += input.deltaX
-    settle(view, layout)
-    redraw()
+    if (isZoom) return viewer.zoom(Math.exp(-input.deltaY / 300), place(input).x)
+    viewer.scrollTo(view.left + input.deltaX)
   }, { passive: false })
+}
+
+/** Follows the keys, the buttons, the slider and the window. */
+export const listenToControls = (viewer: Viewer, page: Page, frame: Frame): void => {
+  const { view } = viewer
+  const slider = byId(page, "slider")
   page.addEventListener("keydown", (input) => {
     if (input.altKey || input.ctrlKey || input.metaKey) return
-    const step = stepByKey(input.key, view.step, last())
-    if (step !== undefined) go(step)
-    else if (input.key === "+" || input.key === "=") zoom(1.4)
-    else if (input.key === "-") zoom(1 / 1.4)
+    const step = stepByKey(input.key, view.step, viewer.lastStep)
+    if (step !== undefined) viewer.go(step)
+    else if (input.key === "+" || input.key === "=") viewer.zoom(1.4)
+    else if (input.key === "-") viewer.zoom(1 / 1.4)
     else return
     input.preventDefault()
   })
   const click = (id: string, act: () => void) => byId(page, id).addEventListener("click", act)
-  slider.addEventListener("input", () => go(Number(slider.value)))
-  click("first", () => go(0))
-  click("previous", () => go(view.step - 1))
-  click("next", () => go(view.step + 1))
-  click("last", () => go(last()))
-  click("closer", () => zoom(1.4))
-  click("farther", () => zoom(1 / 1.4))
-  click("order", () => choose("order"))
-  click("time", () => choose("time"))
+  slider.addEventListener("input", () => viewer.go(Number(slider.value)))
+  click("first", () => viewer.go(0))
+  click("previous", () => viewer.go(view.step - 1))
+  click("next", () => viewer.go(view.step + 1))
+  click("last", () => viewer.go(viewer.lastStep))
+  click("closer", () => viewer.zoom(1.4))
+  click("farther", () => viewer.zoom(1 / 1.4))
+  click("order", () => viewer.choose("order"))
+  click("time", () => viewer.choose("time"))
   click("theme", () => {
     const isDark = inkIsDark(page, frame)
     page.documentElement.setAttribute("data-theme", isDark ? "light" : "dark")
-    retheme()
+    viewer.retheme()
   })
-  frame.matchMedia("(prefers-color-scheme: dark)").addEventListener("change", retheme)
-  frame.addEventListener("resize", () => {
-    const { width } = view
-    measure()
-    // A phone changes the height whenever its address bar moves, and that must not undo the user's scrolling.
-    if (view.width !== width) follow(view, layout)
-  })
-
-  const present = () => {
-    slider.max = String(last())
-    byId(page, "axis").hidden = picture.trace.clock === "steps"
-    showVerdict(page, picture.trace, (at) => go(stepAt(picture, at)))
-    offerTags(page, picture, view.hidden, redraw)
-    measure()
-    choose(view.axis)
-    retheme()
-  }
-  const replace = (other: Trace, step: number) => {
-    view.picture = picture = pictureOf(other)
-    view.step = step
-    present()
-  }
-  present()
-  return { view, go, replace }
+  frame.matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => viewer.retheme())
+  frame.addEventListener("resize", () => viewer.resize())
 }
 
 /** Shows a recorded trace, at the step that the URL names. */
 export const showRecorded = (trace: Trace, page: Page, frame: Frame): void => {
-  const viewer: Viewer = show(trace, page, frame, keeperOf(frame, () => `#${viewer.view.step}`))
+  const viewer: Viewer = new Viewer(trace, page, frame, keeperOf(frame, () => `#${viewer.view.step}`))
   const asked = Number(frame.location.hash.slice(1))
   if (Number.isInteger(asked) && asked > 0) viewer.go(asked)
 }

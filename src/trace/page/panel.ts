@@ -10,6 +10,14 @@ import { timeInWords } from "./around.ts"
 import type { Box, Page } from "./dom.ts"
 import { isUpAt, type Picture, type Step, type Track } from "./picture.ts"
 import { lastUpTo, type News, partAt, type Version } from "./state.ts"
+import type { View } from "./view.ts"
+
+/** An element that the page must have. */
+export const byId = (page: Page, id: string): Box => {
+  const found = page.getElementById(id)
+  if (found === null) throw new Error(`the page has no "${id}"`)
+  return found
+}
 
 /** Creates an element with a class and children. */
 export const box = (page: Page, tag: string, className: string, ...children: ReadonlyArray<Box | string>): Box => {
@@ -108,4 +116,17 @@ export const cardOf = (
   const card = box(page, "article", isNew ? "acts" : "", heading, ...body)
   card.setAttribute("data-place", track.place)
   return card
+}
+
+/** Shows the chosen step: its place on the slider, its events, and the state of each role. */
+export const showMoment = (page: Page, { picture, step }: View, colorOf: (mode: string) => string): void => {
+  const { steps, tracks } = picture
+  const count = [Math.min(step + 1, steps.length), steps.length].map((number) => number.toLocaleString("en-US"))
+  byId(page, "slider").value = String(step)
+  byId(page, "slider").setAttribute("aria-valuetext", momentInWords(picture, step))
+  byId(page, "count").textContent = count.join(" / ")
+  byId(page, "when").textContent = timeInWords(picture, steps[step]?.at ?? 0)
+  byId(page, "moment").replaceChildren(...linesOf(picture, steps[step]).map((line) => box(page, "li", "", line)))
+  const cards = [...tracks.values()].filter(({ versions }) => versions.length > 0)
+  byId(page, "states").replaceChildren(...cards.map((track) => cardOf(page, picture, track, step, colorOf)))
 }

@@ -110,73 +110,72 @@ export const stepsOf = ({ clock, events }: Trace): ReadonlyArray<Step> => {
   return steps
 }
 
-/** Makes the picture of a trace. */
-export const pictureOf = (trace: Trace): Picture => {
-  const steps = stepsOf(trace)
+/** The track of each role, in the order in which the roles first appear. */
+export const tracksIn = (steps: ReadonlyArray<Step>): ReadonlyMap<string, Track> => {
   const tracks = new Map<string, Track>()
-  const isUp = new Map<string, Array<Since<boolean>>>(trace.nodes.map((node) => [node, []]))
+  for (const { events, index: step } of steps) {
+    for (const event of events) {
+      if ("node" in event || event._tag === "Lost") continue
+      const place = whereOf(event)
+      const node = nodeOfPlace(place)
+      const track = tracks.get(place) ??
+        { place, node, role: place.slice(0, -node.length - 1), versions: [], modes: [] }
+      tracks.set(place, track)
+      extendTrack(track, step, event)
+    }
+  }
+  return tracks
+}
+
+/** Adds what an event says about the mode and the state of its role. */
+export const extendTrack = ({ modes, versions }: Track, step: number, event: Event): void => {
+  const become = (mode: Schema.Json | undefined) => {
+    if (typeof mode === "string" && modes.at(-1)?.is !== mode) modes.push({ step, is: mode })
+  }
+  if (event._tag === "Became") become(event.mode)
+  else if (event._tag === "Changed") versions.push(nextVersion(versions.at(-1), step, event.changes))
+  else if (event._tag === "State") {
+    become(partAt(event.state, ["mode", "_tag"]))
+    versions.push(stateAnew(versions.at(-1), step, event.state))
+  }
+}
+
+/** The messages, and the arrows of those whose receiver has a track. A duplicated message has two arrows. */
+export const messagesIn = (
+  steps: ReadonlyArray<Step>,
+  tracks: Picture["tracks"],
+): Pick<Picture, "arrows" | "messages" | "tags"> => {
   const messages = new Map<number, Schema.Json>()
   const sent = new Map<number, Arrow>()
   const arrows: Array<Arrow> = []
-  const trackOf = (place: string): Track => {
-    const known = tracks.get(place)
-    if (known !== undefined) return known
-    const node = nodeOfPlace(place)
-    const track = { place, node, role: place.slice(0, place.length - node.length - 1), versions: [], modes: [] }
-    tracks.set(place, track)
-    return track
-  }
-  const arrive = (id: number | undefined, step: number, how: Pick<Arrow, "to" | "why">) => {
-    const arrow = id === undefined ? undefined : sent.get(id)
-    if (arrow !== undefined) arrows.push({ ...arrow, end: step, ...how })
-  }
-  const become = (place: string, step: number, mode: string) => {
-    const { modes } = trackOf(place)
-    if (modes[modes.length - 1]?.is !== mode) modes.push({ step, is: mode })
-  }
-  const take = (event: Event, step: number) => {
-    switch (event._tag) {
-      case "Started":
-      case "Stopped":
-        isUp.get(event.node)?.push({ step, is: event._tag === "Started" })
-        return
-      case "Sent":
-        trackOf(event.from)
-        messages.set(event.id, event.message)
-        sent.set(event.id, {
-          id: event.id,
-          from: event.from,
-          to: event.to,
-          tag: tagOf(event.message),
-          sent: step,
-        })
-        return
-      case "Received":
-        trackOf(event.to)
-        return arrive(event.id, step, { to: event.to })
-      case "Lost":
-        return arrive(event.id, step, { to: event.to, why: event.why })
-      case "Became":
-        return become(event.self, step, event.mode)
-      case "State": {
-        const track = trackOf(event.self)
-        const mode = partAt(event.state, ["mode", "_tag"])
-        if (typeof mode === "string") become(event.self, step, mode)
-        track.versions.push(stateAnew(track.versions[track.versions.length - 1], step, event.state))
-        return
+  for (const { events, index: step } of steps) {
+    for (const event of events) {
+      if (event._tag === "Sent") {
+        const { from, id, message, to } = event
+        messages.set(id, message)
+        sent.set(id, { id, from, to, tag: tagOf(message), sent: step })
+      } else if (event._tag === "Received" || event._tag === "Lost") {
+        const arrow = event.id === undefined ? undefined : sent.get(event.id)
+        if (arrow === undefined) continue
+        arrows.push({ ...arrow, end: step, to: event.to, ...event._tag === "Lost" && { why: event.why } })
       }
-      case "Changed": {
-        const track = trackOf(event.self)
-        track.versions.push(nextVersion(track.versions[track.versions.length - 1], step, event.changes))
-        return
-      }
-      default:
-        trackOf(event.self)
     }
   }
-  for (const step of steps) for (const event of step.events) take(event, step.index)
   const ended = new Set(arrows.map(({ id }) => id))
   for (const [id, arrow] of sent) if (!ended.has(id)) arrows.push(arrow)
+  const isDrawn = ({ to }: Arrow) => tracks.has(to)
+  const tags = [...new Set([...sent.values()].filter(isDrawn).map(({ tag }) => tag))]
+  return { arrows: arrows.filter(isDrawn), messages, tags }
+}
+
+/** Makes the picture of a trace. */
+export const pictureOf = (trace: Trace): Picture => {
+  const steps = stepsOf(trace)
+  const tracks = tracksIn(steps)
+  const isUp = new Map<string, Array<Since<boolean>>>(trace.nodes.map((node) => [node, []]))
+  for (const { events, index: step } of steps) {
+    for (const event of events) if ("node" in event) isUp.get(event.node)?.push({ step, is: event._tag === "Started" })
+  }
   const acting = new Set(
     trace.events.filter(({ _tag }) => _tag !== "State" && _tag !== "Changed").map(whereOf).map(nodeOfPlace),
   )
@@ -184,17 +183,14 @@ export const pictureOf = (trace: Trace): Picture => {
   const sorted = [...tracks].sort(([, a], [, b]) =>
     trace.nodes.indexOf(a.node) - trace.nodes.indexOf(b.node) || roles.indexOf(a.role) - roles.indexOf(b.role)
   )
-  const isDrawn = ({ to }: Arrow) => tracks.has(to)
   return {
     trace,
     steps,
-    arrows: arrows.filter(isDrawn),
+    ...messagesIn(steps, tracks),
     tracks: new Map(sorted),
     lanes: trace.nodes.filter((node) => acting.has(node)),
     isUp,
-    messages,
     modes: [...new Set([...tracks.values()].flatMap(({ modes }) => modes.map(({ is }) => is)))],
-    tags: [...new Set([...sent.values()].filter(isDrawn).map(({ tag }) => tag))],
   }
 }
 

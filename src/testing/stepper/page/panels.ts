@@ -5,8 +5,7 @@
  */
 import { sampleOf } from "../../../trace/page/aside.ts"
 import type { Box, Page } from "../../../trace/page/dom.ts"
-import { byId } from "../../../trace/page/main.ts"
-import { box, clip } from "../../../trace/page/panel.ts"
+import { box, byId, clip } from "../../../trace/page/panel.ts"
 import type { Picture } from "../../../trace/page/picture.ts"
 import type { MenuSection, Offer, Row, Section, Sight, Verdict } from "../api.ts"
 

@@ -48,6 +48,9 @@ export interface Sketch extends Model.World, Pick<StandardWorld, "resumption" | 
   readonly urgentOnes?: string
 }
 
+/** What most worlds of one protocol have in common. */
+export type Common<H> = Omit<Model.Model<H>, "name"> & { readonly history: Model.History<H> }
+
 /** The reductions that every model states in the same way. */
 function* reductionsOf(sketch: Sketch): Generator<string> {
   const { inTurn, network, timely, timers = {}, urgent, urgentOnes = "messages" } = sketch

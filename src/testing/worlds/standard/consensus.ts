@@ -7,12 +7,14 @@ import type { Schema } from "effect"
 import { majority } from "../../../model/Quorum.ts"
 import { Decided, Learn, Propose } from "../../../protocols/consensus/messages.ts"
 import { patience, receiverOf, type Roles } from "../../../protocols/Roles.ts"
+import type { Role } from "../../../role/Role.ts"
 import { emittedIn, sentIn } from "../../explore/Judge.ts"
 import * as Model from "../../explore/Model.ts"
 import { always, sometimes, type View } from "../../explore/Property.ts"
 import {
   type Achievement,
   askedAtStart,
+  type Common,
   everyTimer,
   freeOf,
   hasten,
@@ -41,9 +43,23 @@ const isDecided = ({ history }: View<Values>): boolean => history.values.size > 
 
 const decision: Achievement<Values> = { what: "a value is decided", count: ({ values }) => values.size }
 
-/** The standard worlds of consensus. */
-export const ofConsensus = ({ makeRoles }: Roles, cast: WorldConfig): Worlds => {
-  const { claims, crashes, first, last, members, second, values } = cast
+/** What the worlds of one protocol are made of. */
+interface Parts {
+  readonly roles: ReadonlyArray<Role>
+  readonly proposer: Role
+  readonly learner: Role
+  /** The roles of a node at which a client waits for the decision. */
+  readonly listening: ReadonlyArray<Role>
+  readonly proposal: (node: string, value: string) => Model.Client
+  /** Each value, proposed at these nodes in turn. */
+  readonly proposals: (nodes: ReadonlyArray<string>) => ReadonlyArray<Model.Client>
+  /** All members, of which these listen, and what that leaves out. */
+  readonly heardAt: (nodes: ReadonlyArray<string>) => Model.World["nodes"]
+  readonly unheard: (nodes: ReadonlyArray<string>) => ReadonlyArray<string>
+  readonly common: Common<Values>
+}
+
+const partsOf = ({ makeRoles }: Roles, { claims, first, members, second, values }: WorldConfig): Parts => {
   const roles = makeRoles({ size: members.length, quorums: majority(members.length), patience })
   const [proposer, learner] = [receiverOf(roles, Propose({ value: null })), receiverOf(roles, Learn({}))]
   const listening = roles.map((role) => role === learner ? askedAtStart(role, () => [Learn({})]) : role)
@@ -71,10 +87,16 @@ export const ofConsensus = ({ makeRoles }: Roles, cast: WorldConfig): Worlds => 
       sometimes("a value is decided", isDecided),
     ],
   }
-  const outage = outageOf(cast, roles)
-  const learners = learner === proposer ? [] : [learner]
   const unheard = (nodes: ReadonlyArray<string>) =>
     silent.length < roles.length && members.length > nodes.length ? [`learners besides ${nodes.join(" and ")}`] : []
+  return { roles, proposer, learner, listening, proposal, proposals, heardAt, unheard, common }
+}
+
+/** The standard worlds of consensus. */
+export const ofConsensus = (protocol: Roles, cast: WorldConfig): Worlds => {
+  const { crashes, first, last, members, second, values } = cast
+  const { common, heardAt, learner, listening, proposal, proposals, proposer, roles, unheard } = partsOf(protocol, cast)
+  const outage = outageOf(cast, roles)
   const standard = [
     world(`A value is decided ${outage.about}.`, {
       ...outage.world,
@@ -105,7 +127,7 @@ export const ofConsensus = ({ makeRoles }: Roles, cast: WorldConfig): Worlds => 
         nodes: heardAt([first]),
         clients: proposals([first]),
         // The node's own acceptor must be able to miss a message, or it would remind the proposer of its first value.
-        ...hasten({ local: false, roles: learners }),
+        ...hasten({ local: false, roles: learner === proposer ? [] : [learner] }),
       }),
       unheard([first]),
     ),

@@ -8,16 +8,20 @@ import { majority } from "../../../model/Quorum.ts"
 import { apply, Change, Changed, type Operation } from "../../../protocols/register/messages.ts"
 import type { RegisterProtocol } from "../../../protocols/register/RegisterProtocol.ts"
 import { patience, receiverOf } from "../../../protocols/Roles.ts"
+import type { Role } from "../../../role/Role.ts"
 import { sentIn } from "../../explore/Judge.ts"
 import * as Model from "../../explore/Model.ts"
 import { always, sometimes, type View } from "../../explore/Property.ts"
 import {
   type Achievement,
+  type Common,
   everyTimer,
   freeOf,
   hasten,
   outageOf,
   restarting,
+  type Sketch,
+  type StandardWorld,
   world,
   type WorldConfig,
   type Worlds,
@@ -83,19 +87,31 @@ const isAnswered = ({ history }: View<Ledger>): boolean => answered(history.call
 
 const answer: Achievement<Ledger> = { what: "an operation is answered", count: ({ calls }) => answered(calls).length }
 
-/** The standard worlds of a register. */
-export const ofRegister = ({ makeRoles, swaps }: RegisterProtocol, cast: WorldConfig): Worlds => {
-  const { claims, crashes, first, last, members, second, values } = cast
+const read: Operation = { _tag: "Read" }
+const write: Operation = { _tag: "Write", value: "x" }
+
+const following = (...requests: ReadonlyArray<number>) => ({ history }: View<Ledger>) =>
+  requests.every((request) => answered(history.calls).includes(request))
+
+/** What the worlds of one protocol are made of. */
+interface Parts extends WorldConfig {
+  readonly roles: ReadonlyArray<Role>
+  readonly swaps: boolean
+  readonly call: (node: string, operation: Operation, request: number) => Model.Client
+  /** A swap of the first value if the protocol has swaps, and otherwise a write. */
+  readonly change: (value: string) => Operation
+  readonly common: Common<Ledger>
+  readonly hasty: Pick<Sketch, "urgent" | "urgentOnes">
+}
+
+const partsOf = ({ makeRoles, swaps }: RegisterProtocol, cast: WorldConfig): Parts => {
+  const { claims, members } = cast
   const roles = makeRoles({ size: members.length, quorums: majority(members.length), patience })
-  const read: Operation = { _tag: "Read" }
-  const write: Operation = { _tag: "Write", value: "x" }
   const role = receiverOf(roles, Change({ request: 0, operation: read }))
   const call = (node: string, operation: Operation, request: number) =>
     Model.client(`request ${request}`, { node, role, message: Change({ request, operation }) })
   const change = (value: string): Operation =>
     swaps ? { _tag: "CompareAndSwap", expected: null, value } : { _tag: "Write", value }
-  const following = (...requests: ReadonlyArray<number>) => ({ history }: View<Ledger>) =>
-    requests.every((request) => answered(history.calls).includes(request))
   const common = {
     ...worstNetwork(claims),
     nodes: Model.everywhere(members, ...roles),
@@ -107,52 +123,69 @@ export const ofRegister = ({ makeRoles, swaps }: RegisterProtocol, cast: WorldCo
     ],
   }
   const hasty = hasten({ local: true, roles: roles.length > 1 ? [role] : [] })
-  /**
-   * These nodes change the register in turn. A swap tells what it has found, but a write does not. So without swaps, two
-   * reads follow, and the network must be kinder to keep the world small.
-   */
-  const contest = (...nodes: ReadonlyArray<string>) => {
-    const changes = values.map((value, i) => call(nodes[i % nodes.length] ?? first, change(value), i))
-    if (swaps) return { takesCommands: true, clients: changes }
-    const { length } = values
-    const reads = [
-      { ...call(second, read, length), when: following(...nodes.length > 1 ? values.keys() : [length - 1]) },
-      { ...call(last, read, length + 1), when: following(length) },
-    ]
-    return { takesCommands: true, clients: [...changes, ...reads], network: "ordered" as const, ...hasty }
-  }
+  return { ...cast, roles, swaps, call, change, common, hasty }
+}
+
+/**
+ * These nodes change the register in turn. A swap tells what it has found, but a write does not. So without swaps, two
+ * reads follow, and the network must be kinder to keep the world small.
+ */
+const contest = (parts: Parts, ...nodes: ReadonlyArray<string>): Partial<Sketch> => {
+  const { call, change, first, hasty, last, second, swaps, values } = parts
+  const changes = values.map((value, i) => call(nodes[i % nodes.length] ?? first, change(value), i))
+  if (swaps) return { takesCommands: true, clients: changes }
+  const { length } = values
+  const reads = [
+    { ...call(second, read, length), when: following(...nodes.length > 1 ? values.keys() : [length - 1]) },
+    { ...call(last, read, length + 1), when: following(length) },
+  ]
+  return { takesCommands: true, clients: [...changes, ...reads], network: "ordered", ...hasty }
+}
+
+/** An operation may find a value that is only half written. A later read must then find it too. */
+const witnessed = (parts: Parts, name: string, does: string, operation: Operation): StandardWorld => {
+  const { call, common, first, hasty, last, second } = parts
+  return world(`One node writes, while another ${does}, and then a third reads.`, {
+    ...common,
+    name,
+    network: "ordered",
+    clients: [call(first, write, 0), call(second, operation, 1), { ...call(last, read, 2), when: following(1) }],
+    ...hasty,
+  })
+}
+
+const progress = (parts: Parts): StandardWorld => {
+  const { call, change, common, first, members, roles, swaps } = parts
+  const outage = outageOf(parts, roles)
+  return world(`A write is answered ${outage.about}.`, {
+    ...outage.world,
+    nodes: common.nodes,
+    clients: [
+      ...members.map((node) => ({ ...call(node, write, 0), when: outage.asks(node) })),
+      ...swaps ? [{ ...call(first, change("y"), 1), when: (view: View) => outage.stopped(view) === 0 }] : [],
+    ],
+    history: ledger,
+    properties: [
+      ...outage.goals("a write is answered", following(0)),
+      ...swaps ? [sometimes("a swap is answered", following(1))] : [],
+    ],
+  })
+}
+
+/** The standard worlds of a register. */
+export const ofRegister = (protocol: RegisterProtocol, cast: WorldConfig): Worlds => {
+  const parts = partsOf(protocol, cast)
+  const { call, change, common, crashes, first, hasty, last, members, roles, second, swaps, values } = parts
   const [tries, triesOften] = swaps ? ["try to swap the first value", "swaps"] : ["write before others read", "writes"]
-  /** An operation may find a value that is only half written. A later read must then find it too. */
-  const witnessed = (name: string, does: string, operation: Operation) =>
-    world(`One node writes, while another ${does}, and then a third reads.`, {
-      ...common,
-      name,
-      network: "ordered",
-      clients: [call(first, write, 0), call(second, operation, 1), { ...call(last, read, 2), when: following(1) }],
-      ...hasty,
-    })
-  const outage = outageOf(cast, roles)
   const standard = [
-    world(`A write is answered ${outage.about}.`, {
-      ...outage.world,
-      nodes: common.nodes,
-      clients: [
-        ...members.map((node) => ({ ...call(node, write, 0), when: outage.asks(node) })),
-        ...swaps ? [{ ...call(first, change("y"), 1), when: (view: View) => outage.stopped(view) === 0 }] : [],
-      ],
-      history: ledger,
-      properties: [
-        ...outage.goals("a write is answered", following(0)),
-        ...swaps ? [sometimes("a swap is answered", following(1))] : [],
-      ],
-    }),
+    progress(parts),
     world(
       `Two nodes ${tries}, and ${last} may crash and restart.`,
       restarting(last, crashes, answer, {
         ...common,
         name: "duel",
         ...hasten({ local: true }),
-        ...contest(first, second),
+        ...contest(parts, first, second),
       }),
     ),
     world(
@@ -161,7 +194,7 @@ export const ofRegister = ({ makeRoles, swaps }: RegisterProtocol, cast: WorldCo
         ...common,
         name: "comeback",
         // No message is urgent. The node's own acceptor must be able to miss one, or it would remind the proposer.
-        ...contest(first),
+        ...contest(parts, first),
       }),
     ),
     world(
@@ -174,13 +207,13 @@ export const ofRegister = ({ makeRoles, swaps }: RegisterProtocol, cast: WorldCo
         ...hasty,
       }),
     ),
-    witnessed("reads", "reads", read),
-    ...swaps ? [witnessed("failed-swap", "tries to swap", change("y"))] : [],
+    witnessed(parts, "reads", "reads", read),
+    ...swaps ? [witnessed(parts, "failed-swap", "tries to swap", change("y"))] : [],
     world(`Two nodes ${tries}, and each timer of one may fire once.`, {
       ...common,
       name: "timers",
       network: "ordered",
-      ...contest(first, second),
+      ...contest(parts, first, second),
       timers: everyTimer(roles, { [first]: 1 }),
       ...hasty,
     }),
