@@ -12,36 +12,22 @@ export const Place: Schema.String = Schema.String.check(Schema.isPattern(/^[^@]+
   expected: "a place: Role@node or Role/instance@node",
 }))
 
+const at = Schema.Finite
+const self = { at, self: Place }
+const ends = { at, from: Place, to: Place }
+const arriving = { ...ends, id: Schema.optionalKey(Schema.Natural), message: Schema.optionalKey(Schema.Json) }
+
 /** A message left its sender. Later events refer to it by its `id`. A duplicated message arrives twice. */
-export interface Sent {
-  readonly _tag: "Sent"
-  readonly at: number
-  readonly id: number
-  readonly from: string
-  readonly to: string
-  readonly message: Schema.Json
-}
+export const Sent = Schema.TaggedStruct("Sent", { ...ends, id: Schema.Natural, message: Schema.Json })
+export type Sent = typeof Sent.Type
 
 /** A role handled a message. The event has the `id` of the message, or the message itself if its sender is unknown. */
-export interface Received {
-  readonly _tag: "Received"
-  readonly at: number
-  readonly id?: number
-  readonly from: string
-  readonly to: string
-  readonly message?: Schema.Json
-}
+export const Received = Schema.TaggedStruct("Received", arriving)
+export type Received = typeof Received.Type
 
 /** A message was lost, with the reason. It is identified as in `Received`. */
-export interface Lost {
-  readonly _tag: "Lost"
-  readonly at: number
-  readonly id?: number
-  readonly from: string
-  readonly to: string
-  readonly message?: Schema.Json
-  readonly why: string
-}
+export const Lost = Schema.TaggedStruct("Lost", { ...arriving, why: Schema.String })
+export type Lost = typeof Lost.Type
 
 /** A node started or stopped, whatever the cause. A crash counts too. */
 export interface StartedOrStopped {
@@ -53,60 +39,32 @@ export interface StartedOrStopped {
 }
 
 /** A role's timer fired. */
-export interface TimerFired {
-  readonly _tag: "TimerFired"
-  readonly at: number
-  readonly self: string
-  readonly timer: string
-}
+export const TimerFired = Schema.TaggedStruct("TimerFired", { ...self, timer: Schema.String })
+export type TimerFired = typeof TimerFired.Type
 
 /** A role acted on its own, as its model allows. */
-export interface Acted {
-  readonly _tag: "Acted"
-  readonly at: number
-  readonly self: string
-  readonly action: string
-}
+export const Acted = Schema.TaggedStruct("Acted", { ...self, action: Schema.String })
+export type Acted = typeof Acted.Type
 
 /** A role emitted an event to the listeners on its node. */
-export interface Emitted {
-  readonly _tag: "Emitted"
-  readonly at: number
-  readonly self: string
-  readonly event: Schema.Json
-}
+export const Emitted = Schema.TaggedStruct("Emitted", { ...self, event: Schema.Json })
+export type Emitted = typeof Emitted.Type
 
 /** A role switched to another mode. */
-export interface Became {
-  readonly _tag: "Became"
-  readonly at: number
-  readonly self: string
-  readonly mode: string
-}
+export const Became = Schema.TaggedStruct("Became", { ...self, mode: Schema.String })
+export type Became = typeof Became.Type
 
 /** A role crashed and restarted, without its node. */
-export interface Restarted {
-  readonly _tag: "Restarted"
-  readonly at: number
-  readonly self: string
-  readonly why: string
-}
+export const Restarted = Schema.TaggedStruct("Restarted", { ...self, why: Schema.String })
+export type Restarted = typeof Restarted.Type
 
 /** The whole state of a role. It is recorded at the start, and whenever it is shorter than the changes. */
-export interface State {
-  readonly _tag: "State"
-  readonly at: number
-  readonly self: string
-  readonly state: Schema.Json
-}
+export const State = Schema.TaggedStruct("State", { ...self, state: Schema.Json })
+export type State = typeof State.Type
 
 /** The changes to a role's state. */
-export interface Changed {
-  readonly _tag: "Changed"
-  readonly at: number
-  readonly self: string
-  readonly changes: ReadonlyArray<Change>
-}
+export const Changed = Schema.TaggedStruct("Changed", { ...self, changes: Schema.Array(Change) })
+export type Changed = typeof Changed.Type
 
 /** An event of a trace. The trace's `clock` says whether `at` is in milliseconds or counts steps. */
 export type Event =
@@ -122,27 +80,18 @@ export type Event =
   | State
   | Changed
 
-const at = { at: Schema.Finite }
-const self = { ...at, self: Place }
-const ends = { ...at, from: Place, to: Place }
-const arriving = {
-  ...ends,
-  id: Schema.optionalKey(Schema.Natural),
-  message: Schema.optionalKey(Schema.Json),
-}
-
 /** Decodes and checks an event. */
 export const Event: Schema.Codec<Event, unknown> = Schema.Union([
-  Schema.TaggedStruct("Sent", { ...ends, id: Schema.Natural, message: Schema.Json }),
-  Schema.TaggedStruct("Received", arriving),
-  Schema.TaggedStruct("Lost", { ...arriving, why: Schema.String }),
-  Schema.TaggedStruct("Started", { ...at, node: NodeId }),
-  Schema.TaggedStruct("Stopped", { ...at, node: NodeId, isCrash: Schema.optionalKey(Schema.Boolean) }),
-  Schema.TaggedStruct("TimerFired", { ...self, timer: Schema.String }),
-  Schema.TaggedStruct("Acted", { ...self, action: Schema.String }),
-  Schema.TaggedStruct("Emitted", { ...self, event: Schema.Json }),
-  Schema.TaggedStruct("Became", { ...self, mode: Schema.String }),
-  Schema.TaggedStruct("Restarted", { ...self, why: Schema.String }),
-  Schema.TaggedStruct("State", { ...self, state: Schema.Json }),
-  Schema.TaggedStruct("Changed", { ...self, changes: Schema.Array(Change) }),
+  Sent,
+  Received,
+  Lost,
+  Schema.TaggedStruct("Started", { at, node: NodeId }),
+  Schema.TaggedStruct("Stopped", { at, node: NodeId, isCrash: Schema.optionalKey(Schema.Boolean) }),
+  TimerFired,
+  Acted,
+  Emitted,
+  Became,
+  Restarted,
+  State,
+  Changed,
 ])

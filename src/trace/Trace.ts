@@ -5,10 +5,11 @@
  */
 import { Effect, Schema } from "effect"
 import { counted } from "../internal/counted.ts"
+import { messageOf } from "../internal/messageOf.ts"
 import { NodeId } from "../model/NodeId.ts"
 import { withoutTwin } from "../model/twin.ts"
-import { messageOf } from "../internal/messageOf.ts"
 import { Event } from "./Event.ts"
+import { maxDepth } from "./limits.ts"
 
 /** A fault in the nodes' surroundings. Without `from`, it lasts from the start; without `to`, until the end. */
 export interface Fault {
@@ -171,9 +172,6 @@ export const parseJson = (text: string): Effect.Effect<unknown, InvalidTrace> =>
     try: (): unknown => JSON.parse(text),
     catch: (cause) => new InvalidTrace({ problem: `it is not JSON: ${messageOf(cause)}` }),
   })
-
-/** How deeply data may be nested. Formatting and drawing it is recursive. */
-const maxDepth = 500
 
 const isDeeper = (json: unknown, depth: number): boolean =>
   typeof json === "object" && json !== null &&

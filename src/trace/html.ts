@@ -4,35 +4,16 @@
  *
  * @module
  */
-import * as around from "./page/around.ts"
-import * as aside from "./page/aside.ts"
-import * as diagram from "./page/diagram.ts"
 import * as main from "./page/main.ts"
 import * as paint from "./page/paint.ts"
-import * as panel from "./page/panel.ts"
+import * as panels from "./page/panels.ts"
 import * as picture from "./page/picture.ts"
-import * as scene from "./page/scene.ts"
-import * as state from "./page/state.ts"
 import { style } from "./page/style.ts"
 import * as view from "./page/view.ts"
-import * as tell from "./tell.ts"
 import { type Operation, sizeOf, type Trace } from "./Trace.ts"
 import * as words from "./words.ts"
 
-const parts: ReadonlyArray<object> = [
-  words,
-  tell,
-  state,
-  picture,
-  view,
-  scene,
-  paint,
-  around,
-  diagram,
-  panel,
-  aside,
-  main,
-]
+const parts: ReadonlyArray<object> = [words, picture, view, paint, panels, main]
 
 const declared = ([name, value]: readonly [string, unknown]): string =>
   `const ${name} = ${typeof value === "function" ? String(value) : JSON.stringify(value)}`

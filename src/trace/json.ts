@@ -6,12 +6,7 @@
 import { Option, Schema } from "effect"
 import * as Log from "../model/Log.ts"
 import { LongText } from "../model/Text.ts"
-
-/**
- * Longer texts are cut to this many characters. A state's image, for example, would fill the file and tell a reader
- * nothing.
- */
-const maxText = 200
+import { maxTextLength } from "./limits.ts"
 
 /** Whether a value is an object without a class. */
 export const isPlain = (value: unknown): value is { readonly [field: string]: unknown } => {
@@ -32,7 +27,7 @@ const fieldsOf = (value: object): Schema.Json =>
 export const toJson = (value: unknown): Schema.Json => {
   switch (typeof value) {
     case "string":
-      return value.length <= maxText ? value : `${value.slice(0, maxText)}… (${value.length} characters)`
+      return value.length <= maxTextLength ? value : `${value.slice(0, maxTextLength)}… (${value.length} characters)`
     case "boolean":
       return value
     case "number":

@@ -6,8 +6,8 @@
  */
 import type { Schema } from "effect"
 import type { Event } from "./Event.ts"
-import { tell } from "./tell.ts"
 import { nodesOf, type Trace } from "./Trace.ts"
+import { tell } from "./words.ts"
 
 /** The first line tells ShiViz how to parse the log. The second would separate several runs; it is empty. */
 const header = "(?<host>\\S*) (?<clock>{[^}]*}) (?<event>.*)\n\n"

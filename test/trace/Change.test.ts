@@ -2,7 +2,7 @@ import type { Schema } from "effect"
 import { describe, expect, it } from "vitest"
 import * as Log from "../../src/model/Log.ts"
 import { type Change, diff, toJson } from "../../src/trace/json.ts"
-import { changed, nextVersion, pathInWords } from "../../src/trace/page/state.ts"
+import { changed, nextVersion, pathInWords } from "../../src/trace/page/picture.ts"
 
 const apply = (before: unknown, changes: ReadonlyArray<Change>) =>
   changes.reduce((state, { path, value }) => changed(state, path, value), toJson(before))

@@ -8,6 +8,7 @@
  * @module
  */
 import { MutableHashMap, Option } from "effect"
+import { violated } from "../../internal/invariant.ts"
 import { at, Rows } from "../../internal/rows/Rows.ts"
 import type { Meter, Spent } from "./Budget.ts"
 import { type History, type Operation, operations } from "./History.ts"
@@ -181,9 +182,7 @@ class Search<S, I, O> {
   }
 
   private span(index: number): Span<I, O> {
-    const span = this.spans[index]
-    if (span === undefined) throw new Error(`there is no span ${index}`)
-    return span
+    return this.spans[index] ?? violated(`there is no span ${index}`)
   }
 
   /**

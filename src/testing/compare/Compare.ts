@@ -3,9 +3,8 @@
  *
  * @module
  */
-export { type Comparison, json, page, text } from "./run.ts"
+export { type Comparison, json, page, run, text } from "./run.ts"
 export { InvalidComparison, type Options } from "./plan.ts"
-export { InvalidRegions, readRegions } from "./regions/read.ts"
-export type { Topology } from "./regions/Topology.ts"
+export { InvalidRegions, readRegions } from "./readRegions.ts"
+export type { Topology } from "./Topology.ts"
 export type { Axis, Cell, Column, Machine, Plot, Section, Series, Table } from "./report/Report.ts"
-export { run } from "./run.ts"

@@ -15,7 +15,6 @@ import {
   Layer,
   Option,
   Random,
-  Redacted,
   Schema,
   type Scope,
   Stream,
@@ -23,13 +22,13 @@ import {
 import { NodeId } from "../../model/NodeId.ts"
 import { majority } from "../../model/Quorum.ts"
 import { type Links, Network } from "../../network/mod.ts"
-import { make as makeNetwork, type WebSocketNetworkService } from "../../network/websocket/mod.ts"
 import type { ConsensusProtocol } from "../../protocols/consensus/ConsensusProtocol.ts"
 import type { LogProtocol } from "../../protocols/log/LogProtocol.ts"
 import type { Protocol } from "../../protocols/Protocol.ts"
 import type { RegisterProtocol } from "../../protocols/register/RegisterProtocol.ts"
 import { makeDisk, Storage } from "../../storage/mod.ts"
 import { SqliteStorage } from "../../storage/sqlite/mod.ts"
+import { makeLoopback } from "../loopback.ts"
 import { at } from "./at.ts"
 import type { Latency } from "./report/Latency.ts"
 
@@ -106,18 +105,11 @@ const cluster = "bench"
 
 /** Starts a WebSocket network on loopback for each member, and returns once all of them are connected. */
 export const connectedNetworks = Effect.fnUntraced(function* (members: ReadonlyArray<NodeId>) {
-  const secret = Redacted.make(crypto.randomUUID())
-  const networks = new Map<NodeId, WebSocketNetworkService>()
-  for (const self of members) {
-    const peers = Object.fromEntries([...networks].map(([peer, { url }]) => [peer, url]))
-    const network = yield* makeNetwork({ self, peers, secret, cluster, listen: { hostname: "127.0.0.1", port: 0 } })
-    for (const { connect } of networks.values()) yield* connect(self, network.url)
-    networks.set(self, network)
-  }
-  for (const { peers } of networks.values()) {
+  const networks = yield* Effect.forEach(members, makeLoopback({ cluster }).join)
+  for (const { peers } of networks) {
     while ((yield* peers).some(({ isConnected }) => !isConnected)) yield* Effect.sleep(1)
   }
-  return [...networks.values()]
+  return networks
 })
 
 /** Machines with real disks, connected by WebSockets. The disks lie under `parent` until the scope closes. */

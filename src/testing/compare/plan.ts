@@ -7,7 +7,8 @@ import { Effect, Schema } from "effect"
 import { bearsLies } from "../../protocols/Claims.ts"
 import type { Protocol } from "../../protocols/Protocol.ts"
 import { at } from "./at.ts"
-import { fiveRegions, keyOf, lan, maxNodes, problemWith, threeRegions, type Topology } from "./regions/Topology.ts"
+import { maxNodes } from "./limits.ts"
+import { fiveRegions, keyOf, lan, problemWith, threeRegions, type Topology } from "./Topology.ts"
 
 /** What to compare. */
 export interface Options {

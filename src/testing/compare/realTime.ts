@@ -16,7 +16,7 @@ import type { Section } from "./report/Report.ts"
 import { type Proposer, proposersOf } from "./virtual.ts"
 
 /** The machines on which the nodes run. */
-export type Machines = "in memory" | "live"
+type Machines = "in memory" | "live"
 
 /** The proposers take turns, one block each, so that a busy machine slows all of them equally. */
 const efforts = {
@@ -36,7 +36,7 @@ export interface Measured extends Proposer {
 }
 
 /** What to measure. */
-export interface Options {
+interface Options {
   readonly protocols: ReadonlyArray<Protocol>
   readonly nodes: number
   readonly quick: boolean
@@ -53,7 +53,7 @@ const repeat = (commit: Commit, ms: number, latency: Latency.Latency) =>
   )
 
 /** Measures every proposer. A protocol that fails takes no further turns. */
-export const realTime: (machines: Machines, options: Options) => Effect.Effect<
+const realTime: (machines: Machines, options: Options) => Effect.Effect<
   { readonly measured: ReadonlyArray<Measured>; readonly leftOut: ReadonlyArray<LeftOut> },
   never,
   FileSystem.FileSystem
@@ -108,7 +108,7 @@ const rowsOf = (machines: string, measured: ReadonlyArray<Measured>): Section["t
 }
 
 /** Shows latencies by the machines on which they were measured. */
-export const realTimeSection = (nodes: number, measured: Record<Machines, ReadonlyArray<Measured>>): Section => ({
+const realTimeSection = (nodes: number, measured: Record<Machines, ReadonlyArray<Measured>>): Section => ({
   title: "Percentiles in real time",
   measured:
     `One process runs ${nodes} nodes, with one command at a time. Live nodes use WebSockets and real disks. In memory, network ` +
@@ -133,4 +133,25 @@ export const realTimeSection = (nodes: number, measured: Record<Machines, Readon
       Latency.series(protocol.name, latency)
     ),
   })),
+})
+
+/** What was measured in real time. */
+export interface Timed {
+  readonly live: ReadonlyArray<Measured>
+  readonly sections: ReadonlyArray<Section>
+  readonly leftOut: ReadonlyArray<LeftOut>
+}
+
+/** Measures in memory first, because that warms up the code for the live nodes. */
+export const timed: (
+  options: Options,
+  onStep: (step: string) => Effect.Effect<void>,
+) => Effect.Effect<Timed, never, FileSystem.FileSystem> = Effect.fnUntraced(function* (options, onStep) {
+  const on = (machines: Machines) => Effect.andThen(onStep(`real time, ${machines}`), realTime(machines, options))
+  const [inMemory, live] = [yield* on("in memory"), yield* on("live")]
+  return {
+    live: live.measured,
+    sections: [realTimeSection(options.nodes, { "in memory": inMemory.measured, live: live.measured })],
+    leftOut: [...inMemory.leftOut, ...live.leftOut],
+  }
 })

@@ -10,14 +10,14 @@ import type { Protocol } from "../../protocols/Protocol.ts"
 import { hasLeader } from "./cluster.ts"
 import { attempt, notesOn } from "./LeftOut.ts"
 import { type InvalidComparison, type Options, type Plan, plan, sizeOf } from "./plan.ts"
-import { uniform } from "./regions/Topology.ts"
+import type { Timed } from "./realTime.ts"
 import { html } from "./report/html.ts"
-import * as Machine from "./report/Machine.ts"
 import {
   type BenchReport,
   BenchReportJson,
+  currentMachine,
   formatVersion,
-  type Machine as ReportMachine,
+  type Machine,
   type Section,
 } from "./report/Report.ts"
 import { headText, paragraphs, suiteText } from "./report/terminal.ts"
@@ -29,7 +29,7 @@ import {
   regionsSection,
   summarySection,
 } from "./sections.ts"
-import type { Timed } from "./timed.ts"
+import { uniform } from "./Topology.ts"
 import { costAt, proposersOf, survey } from "./virtual.ts"
 
 /** Protocols side by side. */
@@ -42,7 +42,7 @@ export interface Comparison {
   readonly startedAt: DateTime.Utc
   readonly elapsedMs: number
   readonly quick: boolean
-  readonly machine: ReportMachine
+  readonly machine: Machine
 }
 
 /** A comparison as a suite of the bench. */
@@ -102,7 +102,7 @@ const surveyAll = ({ leader: given, onStep = silent, protocols, quick }: Options
   })
 
 /** Its histograms take long to load, and most programs that import the tools for testing never compare. */
-const timing = lazy<typeof import("./timed.ts")>(() => import("./timed.ts" satisfies string))
+const timing = lazy<typeof import("./realTime.ts")>(() => import("./realTime.ts" satisfies string))
 
 const inRealTime = ({ live, onStep = silent, protocols, quick = false }: Options, nodes: number) =>
   live === undefined
@@ -114,7 +114,7 @@ export const run: (options: Options) => Effect.Effect<Comparison, InvalidCompari
   .fnUntraced(function* (options) {
     const planned = yield* plan(options)
     const { leader, nodes, worldwide } = planned
-    const machine = yield* Machine.machine
+    const machine = yield* currentMachine
     const [startedAt, beganNanos] = [yield* DateTime.now, yield* Clock.monotonicTimeNanos]
 
     const counts = yield* Effect.forEach(options.protocols, (protocol) => count(protocol, sizeOf(protocol, nodes)))

@@ -7,8 +7,8 @@
 import { at } from "./at.ts"
 import { hasLeader } from "./cluster.ts"
 import type { Measured } from "./realTime.ts"
-import { quorumRoundTripMs, roundTripMs, type Topology } from "./regions/Topology.ts"
 import { formatNumber, median, type Plot, type Section, type Series } from "./report/Report.ts"
+import { quorumRoundTripMs, roundTripMs, type Topology } from "./Topology.ts"
 import {
   byTopology,
   type CommitLatency,

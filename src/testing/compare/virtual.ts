@@ -13,8 +13,8 @@ import { Simulation } from "../simulation/mod.ts"
 import { at } from "./at.ts"
 import { hasLeader, type Host, inMemory, inTime, membersOf, start, timingFor, WrongLeader } from "./cluster.ts"
 import { Explained, explained } from "./LeftOut.ts"
-import { longestRoundTripMs, roundTripMs, type Topology } from "./regions/Topology.ts"
 import { mean } from "./report/Report.ts"
+import { longestRoundTripMs, roundTripMs, type Topology } from "./Topology.ts"
 
 /** A protocol with one node in each place of a topology. */
 export interface Deployment {

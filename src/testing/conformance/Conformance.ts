@@ -3,34 +3,27 @@
  *
  * @module
  */
-import { Effect, References } from "effect"
+import { Effect } from "effect"
 import type { Protocol } from "../../protocols/Protocol.ts"
+import { meets, type RoleProtocol, type Scenario, startRoles } from "./Cluster.ts"
 import { consensusScenarios } from "./consensusScenarios.ts"
-import * as Group from "./Group.ts"
 import * as LogConformance from "./LogConformance.ts"
 import { registerScenarios } from "./registerScenarios.ts"
-import { inMemory, overWebSockets, type Transport } from "./Transport.ts"
+import { inMemory, onEach, overWebSockets, type Test, type Transport } from "./Transport.ts"
 
-export type { Test } from "./LogConformance.ts"
-
-/** Nodes warn of the faults that the tests cause. */
-const quietly = Effect.provideService(References.MinimumLogLevel, "Error")
+export type { Test } from "./Transport.ts"
 
 const testsOf = <S>(
-  protocol: Group.Protocol<S>,
-  scenarios: ReadonlyArray<Group.Scenario<S>>,
+  protocol: RoleProtocol<S>,
+  scenarios: ReadonlyArray<Scenario<S>>,
   transports: ReadonlyArray<Transport>,
-): ReadonlyArray<LogConformance.Test> => {
-  const claimed = scenarios.filter(({ needs = [] }) => needs.every((need) => Group.meets(protocol, need)))
-  return transports.flatMap((transport) =>
-    claimed.map(({ name, run }) => {
-      const test = Effect.flatMap(Group.start(protocol), (group) => Effect.gen(() => run(group)))
-      return {
-        name: `${name} (${transport.name})`,
-        run: () => Effect.runPromise(quietly(transport.run(quietly(test)))),
-      }
-    })
-  )
+): ReadonlyArray<Test> => {
+  const claimed = scenarios.filter(({ needs = [] }) => needs.every((need) => meets(protocol, need)))
+    .map(({ name, run }) => ({
+      name,
+      test: Effect.flatMap(startRoles(protocol), (cluster) => Effect.gen(() => run(cluster))),
+    }))
+  return onEach(transports, claimed)
 }
 
 /**
@@ -49,7 +42,7 @@ const testsOf = <S>(
 export const tests = (
   protocol: Protocol,
   transports: ReadonlyArray<Transport> = [inMemory(), overWebSockets],
-): ReadonlyArray<LogConformance.Test> => {
+): ReadonlyArray<Test> => {
   switch (protocol.kind) {
     case "log":
       return LogConformance.tests(protocol, transports)

@@ -3,19 +3,13 @@
  *
  * @module
  */
-import { Effect, References } from "effect"
+import { Effect } from "effect"
 import { formatSizes, nearestSize, usual } from "../../protocols/Claims.ts"
-import * as Cluster from "./Cluster.ts"
-import { has, type Subject } from "./Cluster.ts"
-import { Client, scenarios } from "./logScenarios.ts"
-import { inMemory, overWebSockets, type Transport } from "./Transport.ts"
+import { has, startLog, type Subject } from "./Cluster.ts"
+import { Client, logScenarios } from "./logScenarios.ts"
+import { inMemory, onEach, overWebSockets, type Test, type Transport } from "./Transport.ts"
 
-/** A test, to be registered with a test runner. */
-export interface Test {
-  readonly name: string
-  /** Rejects with an `AssertionError` if the log breaks its contract, or with the log's own error. */
-  readonly run: () => Promise<void>
-}
+export type { Test } from "./Transport.ts"
 
 /**
  * The tests of a log on each transport. Default: in memory and over WebSockets.
@@ -40,20 +34,14 @@ export const tests = (
     }: simulate it instead`
     return [{ name: "the log can run on three nodes", run: () => Promise.reject(new Error(problem)) }]
   }
-  const claimed = scenarios
+  const claimed = logScenarios
     .map((scenario) => ({ ...scenario, nodes: nearestSize({ sizes }, scenario.nodes ?? 3) }))
     .filter(({ needs = [], nodes }) => needs.every((ability) => has(subject, ability, nodes)))
-  // Nodes warn of the faults that the tests cause.
-  const quietly = Effect.provideService(References.MinimumLogLevel, "Error")
-  return transports.flatMap((transport) =>
-    claimed.map(({ name, nodes, run }) => {
-      const test = Effect.gen(function* () {
-        yield* run(yield* Cluster.start(subject, nodes), new Client(has(subject, "reads", nodes)))
-      })
-      return {
-        name: `${name} (${transport.name})`,
-        run: () => Effect.runPromise(quietly(transport.run(quietly(test)))),
-      }
-    })
-  )
+    .map(({ name, nodes, run }) => ({
+      name,
+      test: Effect.gen(function* () {
+        yield* run(yield* startLog(subject, nodes), new Client(has(subject, "reads", nodes)))
+      }),
+    }))
+  return onEach(transports, claimed)
 }

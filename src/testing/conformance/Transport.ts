@@ -1,15 +1,14 @@
 /**
- * The networks on which the tests run.
+ * The networks on which the tests run, and how to run a test on each.
  *
  * @module
  */
-import { randomUUID } from "node:crypto"
-import { Effect, Redacted, type Scope, Semaphore } from "effect"
+import { Effect, References, type Scope, Semaphore } from "effect"
 import { Keyring } from "../../model/Keys.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { Link, Network, type NetworkService } from "../../network/mod.ts"
-import * as WebSockets from "../../network/websocket/mod.ts"
 import * as Ed25519 from "../../runtime/Ed25519.ts"
+import { makeLoopback } from "../loopback.ts"
 import { Simulation } from "../simulation/mod.ts"
 
 /** A network and a clock for tests. */
@@ -33,29 +32,11 @@ export const inMemory = (seed = 1): Transport => ({
 const mesh: Effect.Effect<NetworkService, never, Scope.Scope> = Effect.gen(function* () {
   const context = yield* Effect.context<Scope.Scope>()
   const lock = yield* Semaphore.make(1)
-  const ports = new Map<NodeId, WebSockets.WebSocketNetworkService>()
-  const options = {
-    peers: {},
-    listen: { hostname: "127.0.0.1", port: 0 },
-    cluster: "conformance",
-    secret: Redacted.make(randomUUID()),
-    pace: { reconnect: ["5 millis", "50 millis"] },
-  } as const
-  const portOf = Effect.fnUntraced(function* (self: NodeId) {
-    const known = ports.get(self)
-    if (known !== undefined) return known
-    const port = yield* Effect.provide(WebSockets.make({ ...options, self }), context)
-    for (const [peer, other] of ports) {
-      yield* port.connect(peer, other.url)
-      yield* other.connect(self, port.url)
-    }
-    ports.set(self, port)
-    return port
-  })
+  const { join, networks } = makeLoopback({ cluster: "conformance", pace: { reconnect: ["5 millis", "50 millis"] } })
+  const networkOf = (node: NodeId) => Effect.orDie(lock.withPermit(Effect.provide(join(node), context)))
   return {
-    send: (envelope) => ports.get(envelope.from.node)?.send(envelope),
-    attach: (node, deliver) =>
-      Effect.flatMap(Effect.orDie(lock.withPermit(portOf(node))), (port) => port.attach(node, deliver)),
+    send: (envelope) => networks.get(envelope.from.node)?.send(envelope),
+    attach: (node, deliver) => Effect.flatMap(networkOf(node), (network) => network.attach(node, deliver)),
   }
 })
 
@@ -69,3 +50,25 @@ export const overWebSockets: Transport = {
       Effect.scoped,
     ),
 }
+
+/** A test, to be registered with a test runner. */
+export interface Test {
+  readonly name: string
+  /** Rejects with an `AssertionError` if the protocol breaks its contract, or with its own error. */
+  readonly run: () => Promise<void>
+}
+
+/** Nodes warn of the faults that the tests cause. */
+const quietly = Effect.provideService(References.MinimumLogLevel, "Error")
+
+/** Each of these tests on each transport. */
+export const onEach = (
+  transports: ReadonlyArray<Transport>,
+  tests: ReadonlyArray<{ readonly name: string; readonly test: Parameters<Transport["run"]>[0] }>,
+): ReadonlyArray<Test> =>
+  transports.flatMap((transport) =>
+    tests.map(({ name, test }) => ({
+      name: `${name} (${transport.name})`,
+      run: () => Effect.runPromise(quietly(transport.run(quietly(test)))),
+    }))
+  )

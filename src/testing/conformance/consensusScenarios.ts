@@ -6,28 +6,23 @@
 import assert from "node:assert/strict"
 import { Effect, Equal, Fiber, type Schema } from "effect"
 import type { ConsensusService } from "../../protocols/Consensus.ts"
-import { awaiting, retrying } from "./Cluster.ts"
-import type * as Group from "./Group.ts"
+import { atOnce, awaiting, type Node, retrying, type Scenario } from "./Cluster.ts"
 
-type Node = Group.Node<ConsensusService>
-
-const atOnce = { concurrency: "unbounded" } as const
-
-const propose = ({ id, service }: Node, instance: string, value: Schema.Json) =>
+const propose = ({ id, service }: Node<ConsensusService>, instance: string, value: Schema.Json) =>
   retrying(`${id} to decide "${instance}"`, service.propose(instance, value))
 
-const learn = ({ id, service }: Node, instance: string) =>
+const learn = ({ id, service }: Node<ConsensusService>, instance: string) =>
   retrying(`${id} to learn "${instance}"`, service.decided(instance))
 
 /** Checks that a node has been told the chosen value. */
-const check = ({ id }: Node, instance: string, told: Schema.Json, chosen: Schema.Json): void =>
+const check = ({ id }: Node<ConsensusService>, instance: string, told: Schema.Json, chosen: Schema.Json): void =>
   assert.ok(
     Equal.equals(told, chosen),
     `${id} decided ${JSON.stringify(told)} for "${instance}", but ${JSON.stringify(chosen)} was chosen`,
   )
 
 /** Each node proposes its name at the same time. Checks agreement and validity, and returns the chosen value. */
-const compete = Effect.fnUntraced(function* (nodes: ReadonlyArray<Node>, instance: string) {
+const compete = Effect.fnUntraced(function* (nodes: ReadonlyArray<Node<ConsensusService>>, instance: string) {
   const told = yield* Effect.forEach(nodes, (node) => propose(node, instance, node.id), atOnce)
   assert.equal(new Set(told).size, 1, `the nodes decided ${told.join(", ")} for "${instance}"`)
   const winner = nodes.find(({ id }) => id === told[0])
@@ -36,7 +31,7 @@ const compete = Effect.fnUntraced(function* (nodes: ReadonlyArray<Node>, instanc
 })
 
 /** All tests. */
-export const consensusScenarios: ReadonlyArray<Group.Scenario<ConsensusService>> = [{
+export const consensusScenarios: ReadonlyArray<Scenario<ConsensusService>> = [{
   name: "agreement: nodes that propose at the same time decide the same one of their values",
   *run({ nodes }) {
     yield* Effect.forEach(["i", "j", "k"], (instance) => compete(nodes, instance), atOnce)

@@ -8,7 +8,7 @@ import assert from "node:assert/strict"
 import { Effect, Fiber, Option, type Schema, Stream } from "effect"
 import * as Slot from "../../model/Slot.ts"
 import type { Decided, DecidedSlot, Snapshot } from "../../protocols/ReplicatedLog.ts"
-import { type Ability, awaiting, type Cluster, leaderOf, type Node, retrying } from "./Cluster.ts"
+import { type Ability, atOnce, awaiting, leaderOf, type LogCluster, type LogNode, retrying } from "./Cluster.ts"
 
 /** The first slot of a log. */
 const zero: Slot.Slot = Slot.Slot.make(0)
@@ -40,7 +40,7 @@ export class Client {
   }
 
   /** Proposes commands one after the other, each until it is acknowledged. Each must stand behind all earlier ones. */
-  write(node: Node, count = 1): Effect.Effect<void, unknown> {
+  write(node: LogNode, count = 1): Effect.Effect<void, unknown> {
     const writeOne = Effect.suspend(() => {
       const [command, end] = [this.command(), this.end]
       return Effect.map(retrying(`${node.id} to acknowledge a command`, node.service.propose(command)), (position) => {
@@ -52,7 +52,7 @@ export class Client {
   }
 
   /** Proposes a command once. Returns whether it was acknowledged. */
-  tryToWrite(node: Node): Effect.Effect<boolean> {
+  tryToWrite(node: LogNode): Effect.Effect<boolean> {
     return Effect.suspend(() => {
       const command = this.command()
       const written = Effect.map(node.service.propose(command), (position) => {
@@ -63,7 +63,7 @@ export class Client {
   }
 
   /** Asks for a read index, which must cover all acknowledged commands. */
-  read(node: Node): Effect.Effect<void, unknown> {
+  read(node: LogNode): Effect.Effect<void, unknown> {
     return Effect.suspend(() => {
       if (!this.reads) return Effect.void
       const { end } = this
@@ -74,7 +74,7 @@ export class Client {
   }
 
   /** What a node has decided, up to the last acknowledged command. */
-  slots(node: Node, from: Slot.Slot = zero): Effect.Effect<ReadonlyArray<DecidedSlot<Schema.Json>>, unknown> {
+  slots(node: LogNode, from: Slot.Slot = zero): Effect.Effect<ReadonlyArray<DecidedSlot<Schema.Json>>, unknown> {
     return Effect.suspend(() =>
       awaiting(
         `${node.id} to decide the slots below ${this.end}`,
@@ -84,7 +84,7 @@ export class Client {
   }
 
   /** Checks that the nodes decide the same slots, with every acknowledged command in its place, and none made up. */
-  verify(nodes: ReadonlyArray<Node>, from: Slot.Slot = zero): Effect.Effect<void, unknown> {
+  verify(nodes: ReadonlyArray<LogNode>, from: Slot.Slot = zero): Effect.Effect<void, unknown> {
     return Effect.map(Effect.forEach(nodes, (node) => this.slots(node, from)), ([slots = [], ...others]) => {
       for (const other of others) assert.deepEqual(other, slots, "two nodes decided different logs")
       for (const [offset, { commands, slot }] of slots.entries()) {
@@ -99,22 +99,22 @@ export class Client {
 }
 
 /** A test of any log. */
-export interface Scenario {
+interface LogScenario {
   readonly name: string
   /** The log runs on the nearest size that it claims. Default: 3. */
   readonly nodes?: 3 | 5
   readonly needs?: ReadonlyArray<Ability>
-  readonly run: (cluster: Cluster, client: Client) => Effect.fn.Return<void, unknown>
+  readonly run: (cluster: LogCluster, client: Client) => Effect.fn.Return<void, unknown>
 }
 
 const until = (what: string, holds: Effect.Effect<boolean, unknown>) =>
   retrying(what, Effect.filterOrFail(holds, (isSo) => isSo))
 
-const writeAtOnce = (client: Client, nodes: ReadonlyArray<Node>, count: number) =>
-  Effect.forEach([...nodes, ...nodes], (node) => client.write(node, count), { concurrency: "unbounded" })
+const writeAtOnce = (client: Client, nodes: ReadonlyArray<LogNode>, count: number) =>
+  Effect.forEach([...nodes, ...nodes], (node) => client.write(node, count), atOnce)
 
 /** Replaces all acknowledged commands with a snapshot of several parts. */
-const compact = Effect.fnUntraced(function* (client: Client, nodes: ReadonlyArray<Node>) {
+const compact = Effect.fnUntraced(function* (client: Client, nodes: ReadonlyArray<LogNode>) {
   const snapshot: Snapshot = { end: client.end, parts: ["one", "two", "three", "four", "fünf"] }
   yield* client.verify(nodes)
   for (const { id, service: log } of nodes) yield* awaiting(`${id} to store a snapshot`, log.compact(snapshot))
@@ -122,18 +122,18 @@ const compact = Effect.fnUntraced(function* (client: Client, nodes: ReadonlyArra
 })
 
 /** Cuts the leader off. It must then fail a proposal and a read, unless it is a quorum by itself. */
-const isolateLeader = Effect.fnUntraced(function* ({ choosesAlone, faults, leader }: Cluster, client: Client) {
+const isolateLeader = Effect.fnUntraced(function* ({ choosesAlone, faults, leader }: LogCluster, client: Client) {
   const { id, service: log } = leader
   faults.isolated = leader
   const attempts = [client.tryToWrite(leader), Effect.isSuccess(log.readIndex)]
-  const [wrote, read] = yield* awaiting(`${id} to time out`, Effect.all(attempts, { concurrency: "unbounded" }))
+  const [wrote, read] = yield* awaiting(`${id} to time out`, Effect.all(attempts, atOnce))
   if (choosesAlone(leader)) return
   assert.ok(!wrote, `${id} acknowledged a command while it was cut off`)
   assert.ok(!(read && client.reads), `${id} gave a read index while it was cut off`)
 })
 
 /** All tests. */
-export const scenarios: ReadonlyArray<Scenario> = [{
+export const logScenarios: ReadonlyArray<LogScenario> = [{
   name: "agreement: the nodes decide the same commands while all of them propose",
   nodes: 5,
   *run({ nodes }, client) {

@@ -9,12 +9,7 @@ import { Effect, Predicate, type Schema } from "effect"
 import type { RegisterClaims } from "../../protocols/Claims.ts"
 import type { RegisterService } from "../../protocols/Register.ts"
 import { format, Linearizability, Models, Recorder } from "../checking/mod.ts"
-import { retrying } from "./Cluster.ts"
-import type * as Group from "./Group.ts"
-
-type Node = Group.Node<RegisterService>
-
-const atOnce = { concurrency: "unbounded" } as const
+import { atOnce, type Need, type Node, retrying, type RoleCluster, type Scenario } from "./Cluster.ts"
 
 const sorted = (_: string, value: unknown): unknown =>
   Predicate.isObject(value) ? Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => a < b ? -1 : 1)) : value
@@ -30,16 +25,16 @@ class Calls {
   readonly #recorder = new Recorder<Models.KeyValueInput, Models.KeyValueOutput>()
   #attempts = 0
 
-  read(node: Node, name: string): Effect.Effect<Schema.Json, unknown> {
+  read(node: Node<RegisterService>, name: string): Effect.Effect<Schema.Json, unknown> {
     return this.#call(node, { _tag: "Get", name }, node.service.read(name), heldAs)
   }
 
-  write(node: Node, name: string, value: NonNullable<Schema.Json>): Effect.Effect<void, unknown> {
+  write(node: Node<RegisterService>, name: string, value: NonNullable<Schema.Json>): Effect.Effect<void, unknown> {
     return this.#call(node, { _tag: "Put", name, value: textOf(value) }, node.service.write(name, value), () => null)
   }
 
   swap(
-    node: Node,
+    node: Node<RegisterService>,
     name: string,
     expected: Schema.Json,
     value: NonNullable<Schema.Json>,
@@ -54,7 +49,7 @@ class Calls {
   }
 
   #call<A>(
-    { id }: Node,
+    { id }: Node<RegisterService>,
     input: Models.KeyValueInput,
     call: Effect.Effect<A, unknown>,
     outputOf: (result: A) => Models.KeyValueOutput,
@@ -73,7 +68,7 @@ class Calls {
 }
 
 /** Each node reads and writes one register, and swaps it if it can, at the same time as the others. */
-const compete = (calls: Calls, nodes: ReadonlyArray<Node>, name: string, swaps: boolean) =>
+const compete = (calls: Calls, nodes: ReadonlyArray<Node<RegisterService>>, name: string, swaps: boolean) =>
   Effect.forEach(
     nodes,
     Effect.fnUntraced(function* (node) {
@@ -89,14 +84,14 @@ const compete = (calls: Calls, nodes: ReadonlyArray<Node>, name: string, swaps: 
 
 const scenario = (
   name: string,
-  needs: ReadonlyArray<Group.Need>,
-  run: (group: Group.Group<RegisterService>, calls: Calls) => Effect.fn.Return<void, unknown>,
-): Group.Scenario<RegisterService> => ({
+  needs: ReadonlyArray<Need>,
+  run: (cluster: RoleCluster<RegisterService>, calls: Calls) => Effect.fn.Return<void, unknown>,
+): Scenario<RegisterService> => ({
   name,
   needs,
-  *run(group) {
+  *run(cluster) {
     const calls = new Calls()
-    yield* run(group, calls)
+    yield* run(cluster, calls)
     calls.verify()
   },
 })
@@ -109,7 +104,7 @@ const swapping = scenario("swaps: they compare values by their content", [], fun
 })
 
 /** All tests of the operations that a protocol claims. */
-export const registerScenarios = ({ swaps }: RegisterClaims): ReadonlyArray<Group.Scenario<RegisterService>> => [
+export const registerScenarios = ({ swaps }: RegisterClaims): ReadonlyArray<Scenario<RegisterService>> => [
   scenario("reads: a register starts as null, and each node reads the last write", [], function* ({ nodes }, calls) {
     for (const writer of nodes) {
       yield* calls.read(writer, writer.id)
@@ -121,9 +116,9 @@ export const registerScenarios = ({ swaps }: RegisterClaims): ReadonlyArray<Grou
   scenario("conflicts: calls of all nodes at the same time are linearizable", [], function* ({ nodes }, calls) {
     yield* compete(calls, nodes, "x", swaps)
   }),
-  scenario("retries: calls complete although messages are lost and repeated", ["omission"], function* (group, calls) {
-    group.faults.isUnreliable = true
-    yield* compete(calls, group.nodes, "x", swaps)
+  scenario("retries: calls complete although messages are lost and repeated", ["omission"], function* (cluster, calls) {
+    cluster.faults.isUnreliable = true
+    yield* compete(calls, cluster.nodes, "x", swaps)
   }),
   scenario(
     "lost node: the others go on, whichever node is down, and it reads their writes when it is back",

@@ -12,6 +12,7 @@ import { Clock, Console, Duration, Effect, type Scope } from "effect"
 import { type Counts, exploration } from "./exploration.ts"
 import { InvalidModel } from "./InvalidModel.ts"
 import * as Layout from "./Layout.ts"
+import { defaultMaxBytes, defaultMaxStates } from "./limits.ts"
 import type { Model } from "./Model.ts"
 import { formatProgress, type Progress, type Report } from "./Report.ts"
 import { statusLine } from "./terminal.ts"
@@ -41,9 +42,6 @@ export interface Options {
   readonly progressEvery?: Duration.Input
 }
 
-const usualStates = 10_000_000
-const usualBytes = 2 ** 31
-
 /** Runs code that calls the model's own functions, which may throw `InvalidModel`. */
 const guarded = <A>(run: () => A): Effect.Effect<A, InvalidModel> =>
   Effect.suspend(() => {
@@ -63,8 +61,9 @@ const guarded = <A>(run: () => A): Effect.Effect<A, InvalidModel> =>
  */
 export const check: <H>(model: Model<H>, options?: Options) => Effect.Effect<Report, InvalidModel> = Effect.fnUntraced(
   function* <H>(model: Model<H>, options: Options = {}): Effect.fn.Return<Report, InvalidModel, Scope.Scope> {
-    const { keepGoing = false, maxDepth = Infinity, maxStates = usualStates, onProgress } = options
-    const { maxBytes = usualBytes * (maxStates === Infinity ? 1 : Math.max(1, maxStates / usualStates)) } = options
+    const { keepGoing = false, maxDepth = Infinity, maxStates = defaultMaxStates, onProgress } = options
+    const { maxBytes = defaultMaxBytes * (maxStates === Infinity ? 1 : Math.max(1, maxStates / defaultMaxStates)) } =
+      options
     if (!(maxBytes > 0)) {
       return yield* new InvalidModel({ model: model.name, problem: `maxBytes is ${maxBytes}; use a number above 0` })
     }

@@ -3,8 +3,8 @@
  *
  * @module
  */
+import { Judge } from "./CachedPredicate.ts"
 import { InvalidModel } from "./InvalidModel.ts"
-import { Judge } from "./Judge.ts"
 import type { Model } from "./Model.ts"
 import type { Property } from "./Property.ts"
 import type { Report } from "./Report.ts"

@@ -4,7 +4,7 @@
  * @module
  */
 import { Formatter } from "effect"
-import { invariant, InvariantViolation } from "../../internal/invariant.ts"
+import { invariant, InvariantViolation, violated } from "../../internal/invariant.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import * as Address from "../../model/Address.ts"
 import { ofText } from "../../model/digest/hash.ts"
@@ -19,6 +19,7 @@ import { normalise, text } from "./Canonical.ts"
 import type { Envelope, Event, Stimulus } from "./Event.ts"
 import { InvalidModel } from "./InvalidModel.ts"
 import type { Layout, Slot } from "./Layout.ts"
+import { maxDrawValues } from "./limits.ts"
 import type { History } from "./Model.ts"
 import { bytesOf, type Letter, type Local, Pairs, type Parts } from "./Parts.ts"
 
@@ -141,9 +142,6 @@ const collect = (
   }
   return { ...all, beforeSync, emitted, timers: Array.from(set).sort((a, b) => a - b) }
 }
-
-/** The largest range of a draw whose values are all tried. */
-const largestBound = 64
 
 /**
  * Enumerates the random draws of one step.
@@ -447,12 +445,12 @@ class Runner {
   }
 
   private checkedBound(slot: Slot, bound: number): number {
-    if (Number.isInteger(bound) && bound >= 1 && bound <= largestBound) return bound
+    if (Number.isInteger(bound) && bound >= 1 && bound <= maxDrawValues) return bound
     throw new InvalidModel({
       model: this.layout.world.name,
       problem: `${
         Address.format(slot.self)
-      } draws one of ${bound} numbers, and the explorer tries each of them; draw from 1 to ${largestBound}`,
+      } draws one of ${bound} numbers, and the explorer tries each of them; draw from 1 to ${maxDrawValues}`,
     })
   }
 }
@@ -567,9 +565,7 @@ export class Steps {
   }
 
   private local(id: number): Local {
-    const local = this.parts.locals[id]
-    if (local === undefined) throw new Error(`no local state has the id ${id}`)
-    return local
+    return this.parts.locals[id] ?? violated(`no local state has the id ${id}`)
   }
 
   private message(known: Map<number, Outcomes>, id: number, letter: number, inBatch: boolean): Outcomes {

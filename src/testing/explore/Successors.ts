@@ -5,7 +5,7 @@
  */
 import { Formatter } from "effect"
 import { at } from "../../internal/rows/Rows.ts"
-import { Judge } from "./Judge.ts"
+import { Judge } from "./CachedPredicate.ts"
 import { crashable, type Slot } from "./Layout.ts"
 import { type Choice, Choices, crashRank, Draft, type Move, Moves, type Post } from "./Moves.ts"
 import { noLetter } from "./Parts.ts"
@@ -154,7 +154,7 @@ class Crashes<H> {
   }
 
   /** Interrupts a start by a crash; another start follows. */
-  private tear(node: number, torn: NonNullable<Outcome["torn"]>): boolean {
+  private tear(node: number, torn: Remains): boolean {
     const event = this.events[node]?.Restarted
     if (event === undefined || !this.draft.spend(this.tables.columns.restarts)) return false
     this.draft.send(torn.sends)

@@ -6,12 +6,12 @@
 import { at } from "../../internal/rows/Rows.ts"
 import * as Address from "../../model/Address.ts"
 import { textOf } from "../../trace/json.ts"
-import { partAt } from "../../trace/page/state.ts"
+import { partAt } from "../../trace/page/picture.ts"
 import { nodeOf } from "../../trace/Trace.ts"
+import { Judge } from "./CachedPredicate.ts"
 import { Orders } from "./Canonical.ts"
 import type { Counterexample, Happening, MessageSnapshot } from "./Counterexample.ts"
 import { counterexamplesOf } from "./exploration.ts"
-import { Judge } from "./Judge.ts"
 import type { Layout } from "./Layout.ts"
 import { environment, type Model } from "./Model.ts"
 import { type Choice, Choices, Draft } from "./Moves.ts"
@@ -21,7 +21,7 @@ import { type Limits, Search } from "./Search.ts"
 import type { Outcomes } from "./Steps.ts"
 import { Successors, type Visitor } from "./Successors.ts"
 import * as Tables from "./Tables.ts"
-import { happeningOf } from "./Trace.ts"
+import { happeningOf } from "./Tracer.ts"
 
 /** A step that can be taken in a state. */
 export interface Step {

@@ -16,7 +16,7 @@ import type { Model } from "./Model.ts"
 import type { Growth, Progress, Report } from "./Report.ts"
 import { type Limits, Search } from "./Search.ts"
 import * as Tables from "./Tables.ts"
-import { Tracer } from "./Trace.ts"
+import { Tracer } from "./Tracer.ts"
 
 const brief = (text: string): string => text.length > 60 ? `${text.slice(0, 60)}…` : text
 
@@ -71,6 +71,8 @@ const chunk = 1024
 const orderWarning = (topic: string): string =>
   `a handler or a predicate depends on the order of ${topic}, so each order counts as a state of its own`
 
+const doubtOf = (property: string, cut: string): string => `"${property}" may hold only because ${cut} while it is due`
+
 /** Explores a model, and pauses often. Throws `InvalidModel`. */
 export function* exploration<H>(model: Model<H>, layout: Layout, limits: Limits): Generator<Counts, Counts & Findings> {
   const distinct: Array<string> = []
@@ -112,9 +114,7 @@ export function* counterexamplesOf<H>(
     }
     const path = region.violation()
     if (path !== undefined) found.push(tracer.writeComplete(property.name, path))
-    else {search.doubts.push(...region.cuts.map((cut) =>
-        `"${property.name}" may hold only because ${cut} while it is due`
-      ))}
+    else search.doubts.push(...region.cuts.map((cut) => doubtOf(property.name, cut)))
   }
   return found
 }

@@ -9,13 +9,13 @@
 import { Formatter } from "effect"
 import { at, withRoom } from "../../internal/rows/Rows.ts"
 import * as Address from "../../model/Address.ts"
+import { Judge } from "./CachedPredicate.ts"
 import { normalise, text } from "./Canonical.ts"
 import type { Event, Handled } from "./Event.ts"
-import { Judge } from "./Judge.ts"
 import { environment, type Fair, type Fairness, type Strength } from "./Model.ts"
 import type { Property } from "./Property.ts"
 import type { Search } from "./Search.ts"
-import type { Path } from "./Trace.ts"
+import type { Path } from "./Tracer.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Duties: the steps that a model's fairness does not allow to be put off for ever.

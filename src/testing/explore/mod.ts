@@ -4,12 +4,20 @@
  * @module
  */
 export type * from "./Counterexample.ts"
-export { draw } from "./drawn.ts"
-export type * from "./Event.ts"
+export { draw } from "./draw.ts"
 export * as Explore from "./Explore.ts"
 export * from "./InvalidModel.ts"
 export * as Model from "./Model.ts"
-export { emittedIn, isStepOf, sentIn } from "./Judge.ts"
+export {
+  emittedIn,
+  type Envelope,
+  type Event,
+  type Handled,
+  isStepOf,
+  sentIn,
+  type Stimulus,
+  type Torn,
+} from "./Event.ts"
 export * as Property from "./Property.ts"
 export * as Report from "./Report.ts"
 export * as Transcript from "./Transcript.ts"

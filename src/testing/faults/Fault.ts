@@ -29,127 +29,89 @@ const cues = [
  */
 export type Cue = typeof cues[number]
 
-/** When an aimed fault strikes a node, and for how long. */
-export interface Aim {
-  readonly cue: Cue
-  /** Limits the cue to about a third of all modes or kinds of messages. Each number selects another third. */
-  readonly selection?: number
-  readonly likelihood: number
-  readonly lastsMs: number
-}
-
-/** A fault that waits for a cue, and then strikes the node that gave it. It does so again and again until it ends. */
-export type AimedFault =
-  /** One of these nodes crashes, unless this fault still keeps another one down. */
-  | Aim & { readonly _tag: "CrashOnCue"; readonly among: ReadonlyArray<NodeId>; readonly disk: "kept" | "lost" }
-  /** The node is cut off, alone or in a minority. This replaces the partition of the last cue. */
-  | Aim & { readonly _tag: "PartitionOnCue" }
-  /** The node is paused. */
-  | Aim & { readonly _tag: "PauseOnCue" }
-  /**
-   * When a node changes its mode, its messages wait until another node enters the same mode, or for `lastsMs`. So
-   * candidates ask for votes at the same moment.
-   */
-  | { readonly _tag: "Collide"; readonly likelihood: number; readonly lastsMs: number }
-
-/** A fault by which a node says what is not so. It signs what it makes up, with its own key. */
-export type Lie =
-  /** The node reports wrong values: some of the messages that it sends have one value changed. */
-  | { readonly _tag: "Misreport"; readonly node: NodeId; readonly likelihood: number }
-  /** The node forgets: some of its writes never reach its disk, and it is not notified. */
-  | { readonly _tag: "SkipWrites"; readonly node: NodeId; readonly likelihood: number }
-  /** The node sends different values to different peers. */
-  | { readonly _tag: "Equivocate"; readonly node: NodeId; readonly likelihood: number }
-  /** Some answers of the node to its clients have one value changed. It needs clients that ask several nodes. */
-  | { readonly _tag: "Misanswer"; readonly node: NodeId; readonly likelihood: number }
-  /** With some of its messages, the node also sends an earlier one: its own, or one that it has received. */
-  | { readonly _tag: "Resend"; readonly node: NodeId; readonly likelihood: number }
-  /**
-   * A second copy of the node runs, with the same key and a copy of its disk. These peers talk to the twin, and the others
-   * to the node. With `"all"`, everybody talks to both. Here and in a `Partition`, the twin of `a` is `a.twin`.
-   */
-  | { readonly _tag: "Twin"; readonly node: NodeId; readonly seenBy: ReadonlyArray<NodeId> | "all" }
-
-/** A fault, present from its beginning to its end. A likelihood is from 0 to 1 and applies to each event. */
-export type Fault =
-  /** The node is down. When it restarts, it finds the data that it had synced, or an empty disk. */
-  | { readonly _tag: "Crash"; readonly node: NodeId; readonly disk: "kept" | "lost" }
-  /** Messages that the node sends are lost. */
-  | { readonly _tag: "OmitSends"; readonly node: NodeId; readonly likelihood: number }
-  /** Messages sent to the node are lost. */
-  | { readonly _tag: "OmitReceives"; readonly node: NodeId; readonly likelihood: number }
-  /** The node is paused. It then continues where it stopped. */
-  | { readonly _tag: "Pause"; readonly node: NodeId }
-  /** The node's clocks run at this rate: 2 is twice as fast as real time. */
-  | { readonly _tag: "Drift"; readonly node: NodeId; readonly rate: number }
-  /** The node's wall clock is this far ahead of real time, or behind it if negative. */
-  | { readonly _tag: "Jump"; readonly node: NodeId; readonly ms: number }
-  /** Each sync takes this much longer. */
-  | { readonly _tag: "SlowDisk"; readonly node: NodeId; readonly syncMs: number }
-  /** Every sync fails: the disk is full. */
-  | { readonly _tag: "FullDisk"; readonly node: NodeId }
-  /** Every sync fails: the disk is read-only. */
-  | { readonly _tag: "ReadOnlyDisk"; readonly node: NodeId }
-  /** The next sync fails. Its writes are either all durable or all lost, and no later sync writes them again. */
-  | { readonly _tag: "FailSync"; readonly node: NodeId }
-  /**
-   * The node crashes in the middle of its next sync. A disk must write each sync as one transaction, so the torn write
-   * at the end of its log is either complete or ignored.
-   */
-  | { readonly _tag: "TearWrite"; readonly node: NodeId }
-  /** A stored record is wrong: its bits have changed, or another record was written over it. */
-  | { readonly _tag: "DamageRecord"; readonly node: NodeId; readonly how: "corrupt" | "misdirected" }
-  /** A stored record can no longer be read. */
-  | { readonly _tag: "LoseRecord"; readonly node: NodeId }
-  /** Messages in these directions, or in all, are delayed by a random time, lost, duplicated or reordered. */
-  | {
-    readonly _tag: "Disturb"
-    readonly directions: ReadonlyArray<readonly [from: NodeId, to: NodeId]> | "all"
-    readonly minDelayMs: number
-    readonly maxDelayMs: number
-    readonly loss: number
-    readonly duplication: number
-    readonly reordering: number
-  }
-  /** Messages in this direction wait until the fault ends. */
-  | { readonly _tag: "Clog"; readonly from: NodeId; readonly to: NodeId }
-  /** Messages in this direction are lost. */
-  | { readonly _tag: "Cut"; readonly from: NodeId; readonly to: NodeId }
-  /**
-   * Nodes can reach each other only within a group. A node in two groups is a bridge between them. A twin that is in no
-   * group is where its node is.
-   */
-  | { readonly _tag: "Partition"; readonly groups: ReadonlyArray<ReadonlyArray<NodeId>> }
-  /**
-   * A message arrives when its receiver enters the same mode again or restarts, unless a later one of its kind has taken
-   * its place. The original arrives in time too, or is held until then.
-   */
-  | { readonly _tag: "Replay"; readonly original: "delivered" | "held"; readonly likelihood: number }
-  | AimedFault
-  | Lie
-
 const node = { node: NodeId }
 const likely = { node: NodeId, likelihood: Likelihood }
 const direction = { from: NodeId, to: NodeId }
 const disk = Schema.Literals(["kept", "lost"])
 const lasting = { likelihood: Likelihood, lastsMs: Milliseconds }
-const aim = { cue: Schema.Literals(cues), selection: Schema.optionalKey(Schema.Natural), ...lasting }
 
-/** The Schema of a fault. */
-export const Fault: Schema.Codec<Fault, unknown> = Schema.Union([
+/** When an aimed fault strikes a node, and for how long. */
+export const Aim = Schema.Struct({
+  cue: Schema.Literals(cues),
+  /** Limits the cue to about a third of all modes or kinds of messages. Each number selects another third. */
+  selection: Schema.optionalKey(Schema.Natural),
+  ...lasting,
+})
+export type Aim = typeof Aim.Type
+
+/** A fault that waits for a cue, and then strikes the node that gave it. It does so again and again until it ends. */
+export const AimedFault = Schema.Union([
+  /** One of these nodes crashes, unless this fault still keeps another one down. */
+  Schema.TaggedStruct("CrashOnCue", { ...Aim.fields, among: Schema.Array(NodeId), disk }),
+  /** The node is cut off, alone or in a minority. This replaces the partition of the last cue. */
+  Schema.TaggedStruct("PartitionOnCue", Aim.fields),
+  /** The node is paused. */
+  Schema.TaggedStruct("PauseOnCue", Aim.fields),
+  /**
+   * When a node changes its mode, its messages wait until another node enters the same mode, or for `lastsMs`. So
+   * candidates ask for votes at the same moment.
+   */
+  Schema.TaggedStruct("Collide", lasting),
+])
+export type AimedFault = typeof AimedFault.Type
+
+/** A fault by which a node says what is not so. It signs what it makes up, with its own key. */
+export const Lie = Schema.Union([
+  /** The node reports wrong values: some of the messages that it sends have one value changed. */
+  Schema.TaggedStruct("Misreport", likely),
+  /** The node forgets: some of its writes never reach its disk, and it is not notified. */
+  Schema.TaggedStruct("SkipWrites", likely),
+  /** The node sends different values to different peers. */
+  Schema.TaggedStruct("Equivocate", likely),
+  /** Some answers of the node to its clients have one value changed. It needs clients that ask several nodes. */
+  Schema.TaggedStruct("Misanswer", likely),
+  /** With some of its messages, the node also sends an earlier one: its own, or one that it has received. */
+  Schema.TaggedStruct("Resend", likely),
+  /**
+   * A second copy of the node runs, with the same key and a copy of its disk. These peers talk to the twin, and the others
+   * to the node. With `"all"`, everybody talks to both. Here and in a `Partition`, the twin of `a` is `a.twin`.
+   */
+  Schema.TaggedStruct("Twin", { ...node, seenBy: Schema.Union([Schema.Literal("all"), Schema.Array(NodeId)]) }),
+])
+export type Lie = typeof Lie.Type
+
+/** A fault, present from its beginning to its end. A likelihood is from 0 to 1 and applies to each event. */
+export const Fault = Schema.Union([
+  /** The node is down. When it restarts, it finds the data that it had synced, or an empty disk. */
   Schema.TaggedStruct("Crash", { ...node, disk }),
+  /** Messages that the node sends are lost. */
   Schema.TaggedStruct("OmitSends", likely),
+  /** Messages sent to the node are lost. */
   Schema.TaggedStruct("OmitReceives", likely),
+  /** The node is paused. It then continues where it stopped. */
   Schema.TaggedStruct("Pause", node),
+  /** The node's clocks run at this rate: 2 is twice as fast as real time. */
   Schema.TaggedStruct("Drift", { ...node, rate: Schema.Finite.check(Schema.isGreaterThan(0)) }),
+  /** The node's wall clock is this far ahead of real time, or behind it if negative. */
   Schema.TaggedStruct("Jump", { ...node, ms: Schema.Finite }),
+  /** Each sync takes this much longer. */
   Schema.TaggedStruct("SlowDisk", { ...node, syncMs: Milliseconds }),
+  /** Every sync fails: the disk is full. */
   Schema.TaggedStruct("FullDisk", node),
+  /** Every sync fails: the disk is read-only. */
   Schema.TaggedStruct("ReadOnlyDisk", node),
+  /** The next sync fails. Its writes are either all durable or all lost, and no later sync writes them again. */
   Schema.TaggedStruct("FailSync", node),
+  /**
+   * The node crashes in the middle of its next sync. A disk must write each sync as one transaction, so the torn write
+   * at the end of its log is either complete or ignored.
+   */
   Schema.TaggedStruct("TearWrite", node),
+  /** A stored record is wrong: its bits have changed, or another record was written over it. */
   Schema.TaggedStruct("DamageRecord", { ...node, how: Schema.Literals(["corrupt", "misdirected"]) }),
+  /** A stored record can no longer be read. */
   Schema.TaggedStruct("LoseRecord", node),
+  /** Messages in these directions, or in all, are delayed by a random time, lost, duplicated or reordered. */
   Schema.TaggedStruct("Disturb", {
     directions: Schema.Union([Schema.Literal("all"), Schema.Array(Schema.Tuple([NodeId, NodeId]))]),
     minDelayMs: Milliseconds,
@@ -158,21 +120,24 @@ export const Fault: Schema.Codec<Fault, unknown> = Schema.Union([
     duplication: Likelihood,
     reordering: Likelihood,
   }),
+  /** Messages in this direction wait until the fault ends. */
   Schema.TaggedStruct("Clog", direction),
+  /** Messages in this direction are lost. */
   Schema.TaggedStruct("Cut", direction),
+  /**
+   * Nodes can reach each other only within a group. A node in two groups is a bridge between them. A twin that is in no
+   * group is where its node is.
+   */
   Schema.TaggedStruct("Partition", { groups: Schema.Array(Schema.Array(NodeId)) }),
-  Schema.TaggedStruct("Misreport", likely),
-  Schema.TaggedStruct("SkipWrites", likely),
-  Schema.TaggedStruct("Equivocate", likely),
-  Schema.TaggedStruct("Misanswer", likely),
-  Schema.TaggedStruct("Resend", likely),
-  Schema.TaggedStruct("Twin", { ...node, seenBy: Schema.Union([Schema.Literal("all"), Schema.Array(NodeId)]) }),
+  ...Lie.members,
+  /**
+   * A message arrives when its receiver enters the same mode again or restarts, unless a later one of its kind has taken
+   * its place. The original arrives in time too, or is held until then.
+   */
   Schema.TaggedStruct("Replay", { original: Schema.Literals(["delivered", "held"]), likelihood: Likelihood }),
-  Schema.TaggedStruct("CrashOnCue", { ...aim, among: Schema.Array(NodeId), disk }),
-  Schema.TaggedStruct("PartitionOnCue", aim),
-  Schema.TaggedStruct("PauseOnCue", aim),
-  Schema.TaggedStruct("Collide", lasting),
+  ...AimedFault.members,
 ])
+export type Fault = typeof Fault.Type
 
 export type { FaultClass }
 

@@ -7,11 +7,12 @@ import { Console, Effect, Schema, type Scope, Semaphore } from "effect"
 import { InvalidModel } from "../explore/InvalidModel.ts"
 import * as Layout from "../explore/Layout.ts"
 import type { History, Model } from "../explore/Model.ts"
+import { look, search, type Seen, type Subject, type Work } from "./answers.ts"
 import { Position, type Sight } from "./api.ts"
 import * as Http from "./http.ts"
+import { maxRequestSeconds } from "./limits.ts"
 import { worldInWords } from "./menu.ts"
-import { page } from "./page/html.ts"
-import { look, search, type Seen, type Subject, type Work } from "./sight.ts"
+import { page } from "./page.ts"
 
 /** A model, whatever the type of its history. */
 export interface AnyModel extends Omit<Model<never>, "history"> {
@@ -46,9 +47,6 @@ const problemWith = (models: ReadonlyArray<AnyModel>, { maxStates, port }: Requi
   if (!(maxStates >= 1)) return `maxStates is ${maxStates}; use a number from 1`
 }
 
-/** How long one request may take. */
-const maxSeconds = 60
-
 const subjectsOf = Effect.fnUntraced(function* (models: ReadonlyArray<AnyModel>, most: number) {
   const subjects = new Map<string, Subject>()
   for (const any of models) {
@@ -72,9 +70,9 @@ const finish = (work: Work): Effect.Effect<Seen, Http.Refused> =>
       defect instanceof InvalidModel ? new Http.Refused({ status: 422, message: defect.message }) : Effect.die(defect)
     ),
     Effect.timeoutOrElse({
-      duration: `${maxSeconds} seconds`,
+      duration: `${maxRequestSeconds} seconds`,
       orElse: () =>
-        new Http.Refused({ status: 503, message: `it gave up after ${maxSeconds} seconds, without a result` }),
+        new Http.Refused({ status: 503, message: `it gave up after ${maxRequestSeconds} seconds, without a result` }),
     }),
   )
 

@@ -4,10 +4,11 @@
  * @module
  */
 import { crc32 } from "../../internal/hashes.ts"
+import { violated } from "../../internal/invariant.ts"
 import { textOf } from "../../trace/json.ts"
 import type { MessageSnapshot, Snapshot, Transition } from "../explore/Counterexample.ts"
 import { InvalidModel } from "../explore/InvalidModel.ts"
-import { snapshotOf } from "../explore/Trace.ts"
+import { snapshotOf } from "../explore/Tracer.ts"
 import { causeOf, choiceOf, receivedIn, type Step, type Walker } from "../explore/Walker.ts"
 
 /** A step with its key. */
@@ -87,9 +88,7 @@ export class Walk<H> {
 
   /** The step with this number, which must have been taken. */
   at(step: number): Taken {
-    const taken = this.taken[step]
-    if (taken === undefined) throw new Error(`the walk has no step ${step}`)
-    return taken
+    return this.taken[step] ?? violated(`the walk has no step ${step}`)
   }
 
   /** Takes the step with this key. Returns false if the model does not allow it now. */

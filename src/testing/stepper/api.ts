@@ -5,9 +5,7 @@
  */
 import { Schema } from "effect"
 import type { Trace } from "../../trace/Trace.ts"
-
-/** The most steps of a walk, with its start. The server repeats them for each request. */
-export const maxSteps = 1000
+import { maxSteps } from "./limits.ts"
 
 /** A place in a walk. A link holds the same. */
 export const Position = Schema.Struct({

@@ -7,6 +7,7 @@ import { Buffer } from "node:buffer"
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http"
 import { Cause, Data, Effect, FiberSet, type Scope } from "effect"
 import { type ListenFailed, open } from "../../network/websocket/port.ts"
+import { maxBodyBytes } from "./limits.ts"
 
 /** A request is refused, for a reason that the page shows. */
 export class Refused extends Data.Error<{ readonly status: number; readonly message: string }> {}
@@ -24,8 +25,6 @@ interface Answer {
   readonly type: string
   readonly body: string
 }
-
-const maxBodyBytes = 64 * 1024
 
 /** Another name that resolves to this machine may belong to anybody. The port may differ, as through a tunnel. */
 const loopback = /^(127\.0\.0\.1|localhost)(:\d+)?$/i

@@ -4,13 +4,12 @@
  * @module
  */
 import type { Schema } from "effect"
-import { tagOf } from "../../trace/page/picture.ts"
-import { partAt } from "../../trace/page/state.ts"
+import { partAt, tagOf } from "../../trace/page/picture.ts"
 import { nodeOf } from "../../trace/Trace.ts"
 import { fieldsInWords, words } from "../../trace/words.ts"
 import type { Happening, MessageSnapshot, RoleSnapshot, Snapshot, Transition } from "../explore/Counterexample.ts"
 import { type Crashes, environment, type Firings, type Network, type World } from "../explore/Model.ts"
-import { snapshotOf } from "../explore/Trace.ts"
+import { snapshotOf } from "../explore/Tracer.ts"
 import { receivedIn } from "../explore/Walker.ts"
 import type { Offer, Row, Section } from "./api.ts"
 import { type Keyed, nameOf, type Taken, type Walk } from "./Walk.ts"

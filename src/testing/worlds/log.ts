@@ -1,16 +1,18 @@
 /**
- * Small worlds for any replicated log: two slots, three replicas, and every fault within the budgets.
+ * Small worlds for any replicated log, which a test sets up by hand: two slots, three replicas, and every fault within
+ * the budgets. The standard worlds confine their replicas with the same parts.
  *
  * @module
  */
-import { Schema } from "effect"
 import * as Address from "../../model/Address.ts"
 import * as Log from "../../model/Log.ts"
 import { majority, type Quorums } from "../../model/Quorum.ts"
+import * as Slot from "../../model/Slot.ts"
 import type { Common } from "../../protocols/log/Action.ts"
-import { Decided } from "../../protocols/log/events.ts"
-import { agree, decidedIsHeld, type Decisions, record, valid } from "../../protocols/log/invariants.ts"
-import { PreVoted, Propose, Resign } from "../../protocols/log/messages.ts"
+import { entryAt } from "../../protocols/log/Entry.ts"
+import * as Image from "../../protocols/log/Image.ts"
+import { agree, decidedIsHeld, type Decisions, valid } from "../../protocols/log/invariants.ts"
+import { Compact, PreVoted, Propose, ReadIndex, Resign } from "../../protocols/log/messages.ts"
 import type { ReplicaOptions } from "../../protocols/log/ReplicaOptions.ts"
 import { type LogState, PreCandidate } from "../../protocols/log/state.ts"
 import { cancelTimer, setTimer } from "../../role/Command.ts"
@@ -19,6 +21,16 @@ import { ignore, type Role, type Stimulus } from "../../role/Role.ts"
 import type { Situation } from "../../role/Step.ts"
 import * as Model from "../explore/Model.ts"
 import { always, type Property, sometimes } from "../explore/Property.ts"
+import {
+  agreement,
+  decisions,
+  linearizableReads,
+  ofSnapshots,
+  partOf,
+  type Readings,
+  readings,
+} from "./logProperties.ts"
+import { client } from "./standard/WorldConfig.ts"
 
 /** A role that loses its disk when its timer `Wipe` fires, at any moment. It then starts as `afresh` does on an empty one. */
 export const wipeable = <State extends object, Receives extends Message.Any>(
@@ -37,15 +49,6 @@ export const wipeable = <State extends object, Receives extends Message.Any>(
     return yield* afresh.handle(empty, { _tag: "Start" }, situation) ?? ignore(empty)
   },
 })
-
-const isDecided = Schema.is(Decided.schema)
-
-/** Records everything that replicas decide. */
-export const decisions: Model.History<Decisions> = {
-  initial: [],
-  record: (history, event) =>
-    event._tag === "Handled" ? event.emitted.filter(isDecided).reduce(record, history) : history,
-}
 
 /** A condition that must be reachable, on the replicas and everything that they have decided. */
 export type Reach<State> = (replicas: ReadonlyArray<State>, decisions: Decisions) => boolean
@@ -105,8 +108,6 @@ export interface World<State extends Replaceable, Own extends Message.Any> {
   readonly replica?: Subject<State, Own>["makeReplica"]
 }
 
-const client = Address.make(Model.environment, "Client")
-
 const withPending = <State extends Replaceable, Own extends Message.Any>(
   replica: Role<State, Common | Own>,
   commands: ReadonlyArray<string>,
@@ -131,8 +132,11 @@ export const impatient = <State extends Replaceable, Own extends Message.Any>(
   },
 })
 
-/** A replica in a world that loses some messages and restricts who may stand for election. */
-const confined = <State extends Replaceable, Own extends Message.Any>(
+/**
+ * A replica in a world that loses some messages and restricts who may stand for election. It never gets the proposals
+ * and reads that others pass on, since a network that repeats them would fill the log without end.
+ */
+export const confined = <State extends Replaceable, Own extends Message.Any>(
   replica: Role<State, Common | Own>,
   mayStand: (state: State) => boolean,
   isLost: (message: Common | Own) => boolean,
@@ -150,8 +154,8 @@ const confined = <State extends Replaceable, Own extends Message.Any>(
   }
 }
 
-/** The command that a client sends after the disk is lost, distinct from the one that it sent before. */
-const again = (command: string): string => `${command} again`
+/** The command that a client sends after a restart or a lost disk, distinct from the one that it sent before. */
+export const again = (command: string): string => `${command} again`
 
 /** A replica that knows at its first start that its disk was replaced. */
 const bereft = <State extends Replaceable, Own extends Message.Any>(
@@ -277,4 +281,90 @@ export const takeover = <State extends Replaceable, Own extends Message.Any>(
 ): Model.Model<Decisions> => {
   const staged = stage(subject, options)
   return Model.make({ ...staged.world, name, history: decisions, properties: propertiesOf(subject, staged, options) })
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Worlds with reads: leaders take over from each other, and clients read at any moment.
+
+const reader = Address.make(Model.environment, "Reader")
+
+/** The readers of a small world. */
+export interface Readers {
+  /** How many reads clients send to each replica, at any moment. */
+  readonly readers: { readonly [node: string]: number }
+  /** Conditions that must be reachable. */
+  readonly reaches?: { readonly [what: string]: (readings: Readings) => boolean }
+}
+
+/** Replicas that take over from each other while clients read. Checks that no read returns a stale slot. */
+export const readsOn = <State extends object, Own extends Message.Any>(
+  { role, world }: Stage<State, Own>,
+  name: string,
+  { reaches = {}, readers }: Readers,
+): Model.Model<Readings> => {
+  const nodes = Object.entries(readers).flatMap(([node, count]) => Array.from({ length: count }, () => node))
+  const asked = nodes.map((node, request) =>
+    Model.client(`read ${request}`, { node, role, message: ReadIndex({ client: reader, request, askedMs: 0 }) })
+  )
+  return Model.make({
+    ...world,
+    name,
+    clients: asked,
+    history: readings,
+    properties: [
+      ...linearizableReads,
+      agreement,
+      ...Object.entries(reaches).map(([what, reached]) => sometimes<Readings>(what, ({ history }) => reached(history))),
+    ],
+  })
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Worlds with snapshots: some replicas drop decided slots that others still lack.
+
+/** The replicas of a small world that make snapshots. */
+export interface Compactions {
+  /** How many slots each replica may compact into its snapshot: one at a time, at any moment after deciding them. */
+  readonly compacts: { readonly [node: string]: number }
+}
+
+/** The parts of the next snapshot, which covers one more slot. */
+const nextParts = (state: LogState): ReadonlyArray<string> => {
+  const { log, snapshot } = state
+  const parts = snapshot.length === 0 ? [partOf("image")] : Image.partsOf(state)
+  return [...parts, partOf(entryAt(log, snapshot.end).commands)]
+}
+
+/** The step in which a replica moves one more decided slot into its snapshot. */
+export const compaction = <State extends Replaceable, Own extends Message.Any>(
+  role: Role<State, Common | Own>,
+  compacts: Compactions["compacts"],
+): Model.Action =>
+  Model.action("Compact", role, (state: State, situation) => {
+    const end = Slot.advance(state.snapshot.end)
+    if (end > Math.min(state.chosen, compacts[situation.self.node] ?? 0)) return ignore(state)
+    const message = Compact({ end, parts: nextParts(state) })
+    return role.handle(state, { _tag: "Message", message }, situation) ?? ignore(state)
+  })
+
+/**
+ * Replicas that take over from each other, drop decided slots, and send snapshots to replicas that lack those slots.
+ */
+export const snapshots = <State extends Replaceable, Own extends Message.Any>(
+  subject: Subject<State, Own>,
+  name: string,
+  { compacts, ...options }: World<State, Own> & Compactions,
+): Model.Model<Decisions> => {
+  const staged = stage(subject, options)
+  const { role, world } = staged
+  return Model.make({
+    ...world,
+    name,
+    actions: [compaction(role, compacts)],
+    history: decisions,
+    properties: [
+      ...propertiesOf(subject, staged, options),
+      ...ofSnapshots(role, (history: Decisions) => history),
+    ],
+  })
 }

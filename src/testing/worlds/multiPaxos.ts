@@ -9,9 +9,9 @@ import { makeReplica } from "../../protocols/multipaxos/Replica.ts"
 import type { Internal, ReplicaState } from "../../protocols/multipaxos/state.ts"
 import type * as Model from "../explore/Model.ts"
 import * as Log from "./log.ts"
-import * as Snapshots from "./logSnapshots.ts"
 
-export { decisions, isHeartbeat } from "./log.ts"
+export { isHeartbeat } from "./log.ts"
+export { decisions } from "./logProperties.ts"
 
 /** A condition that must be reachable, on the replicas and everything that they have decided. */
 export type Reach = Log.Reach<ReplicaState>
@@ -56,8 +56,8 @@ export const takeover = (name: string, options: World = {}): Model.Model<Decisio
   Log.takeover(subject, name, settle(options))
 
 /** A small world in which replicas make snapshots. */
-export interface SnapshotWorld extends World, Snapshots.Compactions {}
+export interface SnapshotWorld extends World, Log.Compactions {}
 
 /** Replicas that take over from each other, drop decided slots, and send snapshots to replicas that lack those slots. */
 export const snapshots = (name: string, { compacts, ...world }: SnapshotWorld): Model.Model<Decisions> =>
-  Snapshots.snapshots<ReplicaState, Internal>(subject, name, { ...settle(world), compacts })
+  Log.snapshots<ReplicaState, Internal>(subject, name, { ...settle(world), compacts })

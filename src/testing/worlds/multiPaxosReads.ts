@@ -4,10 +4,12 @@
  * @module
  */
 import type * as Model from "../explore/Model.ts"
-import { type Readers, type Readings, readsOn } from "./logReads.ts"
+import { type Readers, readsOn } from "./log.ts"
+import type { Readings } from "./logProperties.ts"
 import { stage, type World } from "./multiPaxos.ts"
 
-export * from "./logReads.ts"
+export { type Readers, readsOn } from "./log.ts"
+export { linearizableReads, type Read, type Readings, readings } from "./logProperties.ts"
 
 /** A small world with readers. */
 export interface ReadWorld extends Omit<World, "reaches">, Readers {}

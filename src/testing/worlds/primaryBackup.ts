@@ -4,8 +4,7 @@
  *
  * @module
  */
-import { Equal, Schema } from "effect"
-import * as Address from "../../model/Address.ts"
+import { Equal } from "effect"
 import * as Log from "../../model/Log.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { Slot } from "../../model/Slot.ts"
@@ -28,9 +27,12 @@ import { nextView } from "../../protocols/primary-backup/succession.ts"
 import { type ServerId, View } from "../../protocols/primary-backup/View.ts"
 import { randomInt, reply, send } from "../../role/Command.ts"
 import * as Role from "../../role/Role.ts"
+import { emittedIn, sentIn } from "../explore/Event.ts"
 import * as Model from "../explore/Model.ts"
 import { always, type Property, sometimes } from "../explore/Property.ts"
-import { type Readings, readings } from "./multiPaxosReads.ts"
+import { small } from "./log.ts"
+import { isAnswered, isCurrent, type Readings, readings } from "./logProperties.ts"
+import { client } from "./standard/WorldConfig.ts"
 
 /** A server, or a member. */
 export type Server = Role.Role<ServerState, Common | Own | Paxos>
@@ -64,22 +66,22 @@ export interface World {
 }
 
 /** Everything that the servers have said. */
-export interface Told extends Readings {
+export interface History extends Readings {
   /** The latest view that a primary has begun. */
   readonly begun: number
   /** The slot of each acknowledged write, by its request number. */
   readonly acknowledged: { readonly [request: number]: number }
 }
 
-const isLeading = Schema.is(Leading.schema)
-const isAcknowledgement = Schema.is(ProposalsDecided.schema)
+/** @deprecated Use `History`. */
+export type Told = History
 
-const told: Model.History<Told> = {
+const history: Model.History<History> = {
   initial: { ...readings.initial, begun: 0, acknowledged: {} },
   record: (history, event) => {
     if (event._tag !== "Handled") return history
-    const begun = Math.max(history.begun, ...event.emitted.filter(isLeading).map(({ ballot }) => ballot.round))
-    const answers = event.sent.map(({ message }) => message).filter(isAcknowledgement)
+    const begun = Math.max(history.begun, ...emittedIn(event, Leading).map(({ ballot }) => ballot.round))
+    const answers = sentIn(event, ProposalsDecided).map(({ message }) => message)
     const slots = answers.flatMap(({ requests, slot }) => requests.map(({ request }) => [request, slot] as const))
     return {
       ...readings.record(history, event),
@@ -90,26 +92,15 @@ const told: Model.History<Told> = {
 }
 
 const settings: Omit<ServerOptions, "ackEarly"> = {
-  rejoin: false,
-  founds: false,
-  lease: null,
-  nonces: 1,
+  ...small,
   quorums: { phase1: 1, phase2: 1 },
-  electionTimeout: { minMs: 1, maxMs: 1 },
-  silenceMs: 1,
-  heartbeatMs: 1,
   pingMs: 1,
   missedPings: 1,
   window: 4,
-  maxBatch: 1,
   maxPending: 1,
   maxTransfer: 4,
-  maxMessageLength: 1_000,
-  maxParts: 1,
-  keep: 0,
 }
 
-const client = Address.make(Model.environment, "Client")
 const onFirstDisk = (node: string): ServerId => ({ node: NodeId.make(node), disk: 1 })
 
 /** A view service with the real rules, which takes any of the other servers for dead. */
@@ -163,7 +154,7 @@ export const readsAlone = (server: Server): Server => ({
   },
 })
 
-const safety = (server: Server, commands: ReadonlyArray<string>): ReadonlyArray<Property<Told>> => [
+const safety = (server: Server, commands: ReadonlyArray<string>): ReadonlyArray<Property<History>> => [
   always("agreement: no two servers decide different commands for a slot", ({ history }) => agree(history.decisions)),
   always("the latest primary holds every acknowledged write", ({ history, states }) => {
     const latest = states(server).filter(({ mode, view }) => mode._tag === "Leader" && view.number === history.begun)
@@ -176,8 +167,7 @@ const safety = (server: Server, commands: ReadonlyArray<string>): ReadonlyArray<
   }),
   always(
     "a read sees every write that was decided before it",
-    ({ history }) =>
-      Object.values(history.reads).every(({ answers, decidedBefore }) => answers.every((at) => at >= decidedBefore)),
+    ({ history }) => Object.values(history.reads).every(isCurrent),
   ),
   always("a number names one view", ({ states }) => {
     const views = states(server).map(({ view }) => view)
@@ -187,7 +177,7 @@ const safety = (server: Server, commands: ReadonlyArray<string>): ReadonlyArray<
 ]
 
 /** Servers that take over from each other while clients write and read. */
-export const failOver = (name: string, world: World = {}): Model.Model<Told> => {
+export const failOver = (name: string, world: World = {}): Model.Model<History> => {
   const { ackEarly = false, backups = ["b"], changes = 1, faults = {}, idle = [], lost = [], reads = [] } = world
   const { mistake = (same) => same, suspects, wiped, writes = { a: "x", b: "y" } } = world
   const members = ["a", ...backups, ...idle]
@@ -232,14 +222,14 @@ export const failOver = (name: string, world: World = {}): Model.Model<Told> => 
         Model.client("read", { node, role, message: ReadIndex({ client, request, askedMs: 0 }) })
       ),
     ],
-    history: told,
+    history,
     properties: [
       ...safety(role, commands),
       sometimes(
         "the last view begins, and every client is answered",
         ({ history }) =>
           history.begun > changes && Object.keys(history.acknowledged).length === commands.length &&
-          Object.values(history.reads).filter(({ answers }) => answers.length > 0).length === reads.length,
+          Object.values(history.reads).filter(isAnswered).length === reads.length,
       ),
     ],
   })

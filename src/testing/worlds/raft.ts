@@ -9,8 +9,7 @@ import { makeReplica } from "../../protocols/raft/layer.ts"
 import type { RaftState } from "../../protocols/raft/state.ts"
 import type * as Model from "../explore/Model.ts"
 import * as Log from "./log.ts"
-import { type Readers, type Readings, readsOn } from "./logReads.ts"
-import * as Snapshots from "./logSnapshots.ts"
+import type { Readings } from "./logProperties.ts"
 
 /** A small world for Raft: the replicas `a`, `b` and `c`. */
 export type World = Log.World<RaftState, Internal>
@@ -38,15 +37,15 @@ export const takeover = (name: string, options: World = {}): Model.Model<Decisio
 export const stage = (options: World = {}): Log.Stage<RaftState, Internal> => Log.stage(subject, options)
 
 /** A small world with readers. */
-export interface ReadWorld extends Omit<World, "reaches">, Readers {}
+export interface ReadWorld extends Omit<World, "reaches">, Log.Readers {}
 
 /** Replicas that take over from each other while clients read. Checks that no read returns a stale slot. */
 export const reads = (name: string, world: ReadWorld): Model.Model<Readings> =>
-  readsOn(stage({ ...world, reaches: {} }), name, world)
+  Log.readsOn(stage({ ...world, reaches: {} }), name, world)
 
 /** A small world in which replicas make snapshots. */
-export interface SnapshotWorld extends World, Snapshots.Compactions {}
+export interface SnapshotWorld extends World, Log.Compactions {}
 
 /** Replicas that take over from each other, drop decided slots, and send snapshots to replicas that lack those slots. */
 export const snapshots = (name: string, world: SnapshotWorld): Model.Model<Decisions> =>
-  Snapshots.snapshots<RaftState, Internal>(subject, name, world)
+  Log.snapshots<RaftState, Internal>(subject, name, world)

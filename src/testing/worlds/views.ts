@@ -5,7 +5,6 @@
  * @module
  */
 import { Equal, type Schema } from "effect"
-import * as Address from "../../model/Address.ts"
 import * as Log from "../../model/Log.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import * as View from "../../model/View.ts"
@@ -24,6 +23,7 @@ import { ignore, type Role } from "../../role/Role.ts"
 import * as Model from "../explore/Model.ts"
 import { always, eventually, sometimes } from "../explore/Property.ts"
 import { impatient, type Replaceable, small } from "./log.ts"
+import { client } from "./standard/WorldConfig.ts"
 
 /** A proposal for a view. Its first member is its candidate. */
 export interface Successor {
@@ -95,8 +95,6 @@ const withoutPreVotes = ({ engineOf, name }: Protocol): Protocol => ({
     return { ...engine, role: impatient<Replaceable, Message.Any>(engine.role) }
   },
 })
-
-const client = Address.make(Model.environment, "Client")
 
 const replicaOf = (node: string, cluster: Cluster, world: World): Role<State> => {
   const { commands, lost = [], meddle = (same) => same, stands, wiped } = world

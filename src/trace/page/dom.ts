@@ -28,7 +28,6 @@ export interface Box {
   hidden: boolean
   disabled: boolean
   readonly clientWidth: number
-  readonly clientHeight: number
   readonly style: { setProperty(name: string, value: string): void }
   setAttribute(name: string, value: string): void
   getAttribute(name: string): string | null
@@ -45,7 +44,6 @@ export interface Pen {
   fillStyle: string
   strokeStyle: string
   lineWidth: number
-  lineCap: "butt" | "round"
   globalAlpha: number
   font: string
   textAlign: "left" | "center" | "right"
@@ -53,9 +51,7 @@ export interface Pen {
   setTransform(a: number, b: number, c: number, d: number, e: number, f: number): void
   clearRect(x: number, y: number, width: number, height: number): void
   fillRect(x: number, y: number, width: number, height: number): void
-  strokeRect(x: number, y: number, width: number, height: number): void
   beginPath(): void
-  closePath(): void
   moveTo(x: number, y: number): void
   lineTo(x: number, y: number): void
   arc(x: number, y: number, radius: number, from: number, to: number): void

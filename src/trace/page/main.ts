@@ -4,12 +4,10 @@
  * @module
  */
 import type { Trace } from "../Trace.ts"
-import { offerTags, showLegend, showVerdict } from "./aside.ts"
 import type { Box, Canvas, Frame, Input, Page, Pen } from "./dom.ts"
-import { paint } from "./paint.ts"
-import { byId, showMoment } from "./panel.ts"
+import { colorOf, type Ink, paint, type Spot } from "./paint.ts"
+import { byId, offerTags, showLegend, showMoment, showVerdict } from "./panels.ts"
 import { pictureOf } from "./picture.ts"
-import { colorOf, type Ink, type Spot } from "./scene.ts"
 import {
   type Axis,
   firstZoom,

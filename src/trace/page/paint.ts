@@ -1,13 +1,444 @@
 /**
- * Draws the visible part of the picture. A part of the page's script.
+ * Draws the visible part of the picture on a canvas. A part of the page's script.
  *
  * @module
  */
+import type { Event } from "../Event.ts"
+import { tell } from "../words.ts"
 import type { Pen } from "./dom.ts"
-import { lanesAndModes, marks, paintArrows, paintTags } from "./diagram.ts"
-import { paintFaults, paintOperations, paintTimes } from "./around.ts"
-import { fonts, type Ink, type Scene, type Spot } from "./scene.ts"
-import { type Layout, lengthOf, rows, type View, xOfStep } from "./view.ts"
+import type { Arrow, Picture, Since, Step, Track } from "./picture.ts"
+import { type Layout, lengthOf, rows, spanOf, type View, xOfStep, xOfTime } from "./view.ts"
+
+/** The colours of the current theme. */
+export interface Ink {
+  readonly paper: string
+  readonly card: string
+  readonly ink: string
+  readonly faint: string
+  readonly rule: string
+  readonly accent: string
+  readonly alarm: string
+  readonly series: ReadonlyArray<string>
+}
+
+/** A drawn item that has a tooltip. */
+export interface Spot {
+  readonly x: number
+  readonly y: number
+  readonly step: number
+  readonly what: () => string
+}
+
+/** Everything that the drawing functions need. */
+export interface Scene {
+  readonly pen: Pen
+  readonly ink: Ink
+  readonly view: View
+  readonly layout: Layout
+  readonly spots: Array<Spot>
+  /** How much room each step has, from 0.2 to 1. With little room, lines and marks are faint and small. */
+  readonly ease: number
+}
+
+/** The fonts on the canvas. */
+export const fonts = {
+  plain: "12px system-ui, sans-serif",
+  small: "11px system-ui, sans-serif",
+  bold: "600 13px system-ui, sans-serif",
+}
+
+/** The colour of a mode. It stays the same throughout a picture. */
+export const colorOf = ({ ink, view }: Pick<Scene, "ink" | "view">, mode: string): string =>
+  ink.series[view.picture.modes.indexOf(mode) % ink.series.length] ?? ink.faint
+
+/** How the arrows of one type of message are drawn. */
+export interface Stroke {
+  /** The index of its colour among the series. */
+  readonly series: number
+  /** The lengths of its dashes and gaps in turn. A solid line has none. */
+  readonly dashes: ReadonlyArray<number>
+}
+
+/** There are seven patterns and six colours, so 42 types of messages all look different. */
+export const patterns: ReadonlyArray<ReadonlyArray<number>> = [
+  [],
+  [9, 4],
+  [2, 3],
+  [10, 3, 2, 3],
+  [4, 4],
+  [18, 4],
+  [8, 3, 2, 3, 2, 3],
+]
+
+/** The stroke of a type of message. Its pattern tells it from the others without its colour. */
+export const strokeOf = ({ tags }: Picture, tag: string): Stroke => {
+  const index = Math.max(0, tags.indexOf(tag))
+  return { series: index % 6, dashes: patterns[index % patterns.length] ?? [] }
+}
+
+/** Draws text on its own background, so that it can be read on top of lines. */
+export const label = ({ ink, pen }: Scene, text: string, x: number, y: number, color: string): void => {
+  pen.font = fonts.small
+  pen.textAlign = "center"
+  pen.textBaseline = "middle"
+  const { width } = pen.measureText(text)
+  pen.globalAlpha = 0.88
+  pen.fillStyle = ink.card
+  pen.beginPath()
+  pen.roundRect(x - width / 2 - 4, y - 8, width + 8, 16, 4)
+  pen.fill()
+  pen.globalAlpha = 1
+  pen.fillStyle = color
+  pen.fillText(text, x, y)
+}
+
+/** Draws a cross, where a message is lost or a node stops. */
+export const cross = ({ pen }: Scene, x: number, y: number, size: number, color: string): void => {
+  pen.strokeStyle = color
+  pen.lineWidth = 2
+  pen.beginPath()
+  pen.moveTo(x - size, y - size)
+  pen.lineTo(x + size, y + size)
+  pen.moveTo(x - size, y + size)
+  pen.lineTo(x + size, y - size)
+  pen.stroke()
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The space-time diagram: lanes, modes, messages and marks.
+
+/** Calls `each` for every value that lasts over visible steps, with its position. */
+export const spans = <A>(
+  { layout, view }: Scene,
+  all: ReadonlyArray<Since<A>>,
+  each: (is: A, from: number, to: number) => void,
+): void => {
+  all.forEach(({ is, step }, index) => {
+    const from = Math.max(layout.gutter, xOfStep(view, layout, step))
+    const next = all[index + 1]
+    const to = Math.min(view.width, next === undefined ? Infinity : xOfStep(view, layout, next.step))
+    if (to > from) each(is, from, to)
+  })
+}
+
+/** Draws a bar along a track. */
+export const bar = ({ pen }: Scene, from: number, to: number, y: number, height: number, color: string): void => {
+  pen.fillStyle = color
+  pen.fillRect(from, y - height / 2, to - from, height)
+}
+
+/** Draws one track: a thin line with its modes as bars, interrupted while the node is down. */
+export const paintTrack = (scene: Scene, { modes, node, place }: Track): void => {
+  const { ink, layout, pen, view } = scene
+  const y = layout.y.get(place) ?? 0
+  bar(scene, layout.gutter, view.width, y, 1.5, ink.rule)
+  spans(scene, modes, (mode, from, to) => {
+    bar(scene, from, to, y, 8, colorOf(scene, mode))
+    if (to - from < 64) return
+    pen.font = "10px system-ui, sans-serif"
+    pen.textAlign = "left"
+    pen.textBaseline = "middle"
+    pen.fillStyle = ink.faint
+    pen.fillText(mode, from + 8, y - 11, to - from - 12)
+  })
+  spans(scene, view.picture.isUp.get(node) ?? [], (isUp, from, to) => {
+    if (isUp) return
+    bar(scene, from, to, y, 30, ink.card)
+    pen.strokeStyle = ink.rule
+    pen.lineWidth = 1.5
+    pen.setLineDash([2, 6])
+    pen.beginPath()
+    pen.moveTo(from, y)
+    pen.lineTo(to, y)
+    pen.stroke()
+    pen.setLineDash([])
+  })
+}
+
+/** Draws the lanes and the modes of their roles. */
+export const lanesAndModes = (scene: Scene): void => {
+  const { ink, layout, pen, view } = scene
+  for (const { top } of layout.lanes) {
+    pen.fillStyle = ink.rule
+    pen.fillRect(layout.gutter, top, view.width, 1)
+  }
+  for (const track of view.picture.tracks.values()) if (layout.y.has(track.place)) paintTrack(scene, track)
+}
+
+/** Draws a message as an arrow. It ends early with a cross if the message is lost, and with a ring if it never arrives. */
+export const paintArrow = (scene: Scene, arrow: Arrow): void => {
+  const { ink, layout, pen, view } = scene
+  const y = layout.y.get(arrow.from) ?? 0
+  const target = layout.y.get(arrow.to) ?? 0
+  const x = xOfStep(view, layout, arrow.sent)
+  const isLost = arrow.why !== undefined
+  const arrives = arrow.end !== undefined && !isLost
+  const end = arrow.end === undefined ? x + 26 : Math.max(x + (arrives ? 0 : 22), xOfStep(view, layout, arrow.end))
+  if (Math.max(x, end) < layout.gutter || x > view.width) return
+  const part = arrives ? 1 : isLost ? 0.62 : 0.4
+  const [toX, toY] = [x + (end - x) * part, y + (target - y) * part]
+  const isChosen = arrow.sent === view.step || arrow.end === view.step
+  const { dashes, series } = strokeOf(view.picture, arrow.tag)
+  const color = ink.series[series] ?? ink.ink
+  pen.globalAlpha = isChosen ? 1 : scene.ease
+  pen.strokeStyle = color
+  pen.lineWidth = isChosen ? 2.6 : 1.4
+  pen.setLineDash(dashes)
+  pen.beginPath()
+  pen.moveTo(x, y)
+  pen.lineTo(toX, toY)
+  pen.stroke()
+  pen.setLineDash([])
+  if (arrives && (scene.ease > 0.4 || isChosen)) {
+    const angle = Math.atan2(toY - y, toX - x)
+    const tip = (turn: number) => pen.lineTo(toX - 9 * Math.cos(angle + turn), toY - 9 * Math.sin(angle + turn))
+    pen.fillStyle = color
+    pen.beginPath()
+    pen.moveTo(toX, toY)
+    tip(0.4)
+    tip(-0.4)
+    pen.fill()
+  } else if (isLost) cross(scene, toX, toY, isChosen ? 4 : 2 + 2 * scene.ease, ink.alarm)
+  else if (!arrives) {
+    pen.fillStyle = ink.card
+    pen.lineWidth = 1.4
+    pen.beginPath()
+    pen.arc(toX, toY, 2.5, 0, 2 * Math.PI)
+    pen.fill()
+    pen.stroke()
+  }
+  pen.globalAlpha = 1
+  const { from, id, to } = arrow
+  const message = view.picture.messages.get(id) ?? null
+  const what = () =>
+    tell(
+      arrow.why === undefined
+        ? { _tag: "Sent", at: 0, id, from, to, message }
+        : { _tag: "Lost", at: 0, from, to, message, why: arrow.why },
+    )
+  scene.spots.push({
+    x: (x + toX) / 2,
+    y: (y + toY) / 2,
+    step: isLost ? arrow.end ?? arrow.sent : arrow.sent,
+    what,
+  })
+}
+
+/** The arrows that are shown: those that begin or end in the chosen step, or the others. */
+export const arrowsOf = ({ view }: Scene, areChosen: boolean): ReadonlyArray<Arrow> =>
+  view.picture.arrows.filter(({ end, sent, tag }) =>
+    !view.hidden.has(tag) && (sent === view.step || end === view.step) === areChosen
+  )
+
+/** Draws the messages. Those of the chosen step come last, on top of the others. */
+export const paintArrows = (scene: Scene): void => {
+  for (const arrow of [...arrowsOf(scene, false), ...arrowsOf(scene, true)]) paintArrow(scene, arrow)
+}
+
+/** Names the messages of the chosen step. A name once is enough for the copies of a broadcast. */
+export const paintTags = (scene: Scene): void => {
+  const { ink, layout, view } = scene
+  const named = new Set<string>()
+  for (const arrow of arrowsOf(scene, true)) {
+    if (named.has(arrow.tag)) continue
+    named.add(arrow.tag)
+    const x = xOfStep(view, layout, arrow.sent)
+    const end = arrow.end === undefined ? x + 26 : xOfStep(view, layout, arrow.end)
+    const [y, target] = [layout.y.get(arrow.from) ?? 0, layout.y.get(arrow.to) ?? 0]
+    const middle = Math.max(layout.gutter + 44, Math.min(view.width - 44, (x + end) / 2))
+    label(scene, arrow.tag, middle, (y + target) / 2, arrow.why !== undefined ? ink.alarm : ink.ink)
+  }
+}
+
+/** Draws the mark of an event. Returns false if it has none. */
+export const paintMark = (scene: Scene, event: Event, x: number, y: number, isChosen: boolean): boolean => {
+  const { ink, pen } = scene
+  const size = isChosen ? 5.5 : 2 + 2 * scene.ease
+  pen.fillStyle = isChosen ? ink.accent : ink.ink
+  pen.strokeStyle = isChosen ? ink.accent : ink.ink
+  pen.lineWidth = 2
+  pen.beginPath()
+  switch (event._tag) {
+    case "Started":
+      pen.arc(x, y, size + 1, 0, 2 * Math.PI)
+      pen.fillStyle = ink.card
+      pen.fill()
+      pen.stroke()
+      return true
+    case "Stopped":
+    case "Restarted":
+      cross(scene, x, y, size + 1.5, ink.alarm)
+      return true
+    case "TimerFired":
+      pen.moveTo(x, y - size - 2)
+      pen.lineTo(x + size + 2, y)
+      pen.lineTo(x, y + size + 2)
+      pen.lineTo(x - size - 2, y)
+      pen.fill()
+      return true
+    case "Emitted":
+      pen.moveTo(x, y - size - 9)
+      pen.lineTo(x + size, y - size - 3)
+      pen.lineTo(x - size, y - size - 3)
+      pen.fill()
+      return true
+    case "Received":
+    case "Acted":
+      pen.arc(x, y, size, 0, 2 * Math.PI)
+      pen.fill()
+      return true
+    case "Sent":
+      pen.arc(x, y, size * 0.6, 0, 2 * Math.PI)
+      pen.fill()
+      return true
+    default:
+      return false
+  }
+}
+
+/** Draws the marks of all visible events. */
+export const marks = (scene: Scene): void => {
+  const { layout, view } = scene
+  for (const step of view.picture.steps) {
+    const x = xOfStep(view, layout, step.index)
+    if (x < layout.gutter - 20) continue
+    if (x > view.width + 20) break
+    for (const event of step.events) {
+      const own = "node" in event
+        ? layout.lanes.filter(({ node }) => node === event.node).flatMap(({ node }) => tracksOf(scene, node))
+        : ["self" in event ? event.self : event._tag === "Received" ? event.to : event.from]
+      for (const place of own) {
+        const y = layout.y.get(place) ?? 0
+        if (event._tag === "Lost" || y === 0) continue
+        if (!paintMark(scene, event, x + asideOf(step, event), y, step.index === view.step)) continue
+        const sent = "id" in event && event.id !== undefined ? view.picture.messages.get(event.id) : undefined
+        scene.spots.push({ x, y, step: step.index, what: () => tell(event, sent) })
+      }
+    }
+  }
+}
+
+/**
+ * The horizontal offset of an event within its step. If a node stops and starts in the same step, the marks are drawn
+ * side by side.
+ */
+export const asideOf = ({ events }: Step, { _tag }: Event): number => {
+  if (_tag !== "Started" && _tag !== "Stopped") return 0
+  const isBoth = events.some((one) => one._tag === "Started") && events.some((one) => one._tag === "Stopped")
+  return !isBoth ? 0 : _tag === "Stopped" ? -9 : 9
+}
+
+/** The places on a node. */
+export const tracksOf = ({ view }: Scene, node: string): ReadonlyArray<string> =>
+  [...view.picture.tracks.values()].filter((track) => track.node === node).map(({ place }) => place)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Around the diagram: faults, clients' operations, times and names.
+
+/** Draws each fault as a label at the top and a shade over the nodes that it affects. */
+export const paintFaults = ({ ink, layout, pen, view }: Scene): void => {
+  const { faults = [] } = view.picture.trace
+  faults.forEach(({ from, label, nodes, to }, index) => {
+    const left = Math.max(layout.gutter, from === undefined ? -Infinity : xOfTime(view, layout, from))
+    const right = Math.min(view.width, to === undefined ? Infinity : xOfTime(view, layout, to))
+    if (right < layout.gutter || left > view.width) return
+    const width = Math.max(3, right - left)
+    pen.fillStyle = ink.alarm
+    pen.globalAlpha = 0.07
+    for (const { height, node, top } of layout.lanes) if (nodes.includes(node)) pen.fillRect(left, top, width, height)
+    const top = layout.faultsTop + (layout.faultRows[index] ?? 0) * rows.fault
+    pen.globalAlpha = 0.16
+    pen.beginPath()
+    pen.roundRect(left, top, width, rows.fault - 4, 4)
+    pen.fill()
+    pen.globalAlpha = 1
+    pen.save()
+    pen.beginPath()
+    pen.rect(left, top, width, rows.fault - 4)
+    pen.clip()
+    pen.font = fonts.small
+    pen.textAlign = "left"
+    pen.textBaseline = "middle"
+    pen.fillText(label, left + 7, top + rows.fault / 2 - 1.5)
+    pen.restore()
+  })
+}
+
+/** Draws clients' operations as bars from request to answer. Those of the verdict stand out. */
+export const paintOperations = (scene: Scene): void => {
+  const { ink, layout, pen, view } = scene
+  const { operations = [], verdict } = view.picture.trace
+  for (const operation of operations) {
+    const [from, to] = spanOf(view, layout, operation)
+    if (to < layout.gutter || from > view.width) continue
+    const isAccused = verdict?.operations.includes(operation.id) === true
+    const color = isAccused ? ink.alarm : ink.accent
+    const top = layout.clientsTop + layout.clients.indexOf(operation.client) * rows.client + 3
+    const height = rows.client - 7
+    pen.beginPath()
+    pen.roundRect(from, top, to - from, height, 5)
+    pen.globalAlpha = isAccused ? 0.3 : 0.12
+    pen.fillStyle = color
+    pen.fill()
+    pen.globalAlpha = 1
+    pen.strokeStyle = color
+    pen.lineWidth = isAccused ? 2 : 1
+    pen.setLineDash(operation.outcome === "unknown" ? [4, 3] : [])
+    pen.stroke()
+    pen.setLineDash([])
+    pen.save()
+    pen.beginPath()
+    pen.rect(Math.max(from, layout.gutter), top, to - Math.max(from, layout.gutter), height)
+    pen.clip()
+    pen.fillStyle = isAccused ? ink.alarm : ink.ink
+    pen.font = fonts.small
+    pen.textAlign = "left"
+    pen.textBaseline = "middle"
+    const answer = operation.outcome === "ok" ? operation.result : operation.outcome
+    const what = answer === undefined ? operation.label : `${operation.label} → ${answer}`
+    pen.fillText(what, Math.max(from, layout.gutter) + 7, top + height / 2)
+    pen.restore()
+    if (isAccused && to < view.width) cross(scene, to, top + height / 2, 4, ink.alarm)
+    const x = Math.max(from, layout.gutter) + 12
+    scene.spots.push({
+      x,
+      y: top + height / 2,
+      step: view.step,
+      what: () => `${operation.client}: ${what}`,
+    })
+  }
+}
+
+/** Formats a time. */
+export const timeInWords = ({ trace }: Picture, at: number): string => {
+  if (trace.clock === "steps") return `step ${at}`
+  return at >= 10_000 ? `${(at / 1000).toFixed(3)} s` : `${at.toFixed(at < 100 ? 2 : 1)} ms`
+}
+
+/** Draws the times of the steps, as many as fit. */
+export const paintTimes = ({ ink, layout, pen, view }: Scene): void => {
+  pen.fillStyle = ink.rule
+  pen.fillRect(layout.gutter, layout.bottom, view.width - layout.gutter, 1)
+  pen.font = fonts.small
+  pen.textAlign = "center"
+  pen.textBaseline = "middle"
+  const told = (step: number, x: number) => {
+    pen.fillText(timeInWords(view.picture, view.picture.steps[step]?.at ?? 0), x, layout.bottom + rows.axis / 2 + 1)
+  }
+  const chosen = xOfStep(view, layout, view.step)
+  let last = -Infinity
+  pen.fillStyle = ink.faint
+  for (const { index } of view.picture.steps) {
+    const x = xOfStep(view, layout, index)
+    if (x > view.width) break
+    if (x < layout.gutter + 36 || x > view.width - 36 || x - last < 110 || Math.abs(x - chosen) < 90) continue
+    told(index, x)
+    last = x
+  }
+  pen.fillStyle = ink.accent
+  pen.font = fonts.bold
+  if (chosen > layout.gutter) told(view.step, Math.max(layout.gutter + 40, Math.min(chosen, view.width - 40)))
+}
 
 /** Highlights the chosen step. */
 export const paintCursor = ({ ink, layout, pen, view }: Scene): void => {

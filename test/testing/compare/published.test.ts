@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import { fiveRegions, lan, published, threeRegions, topologies } from "../../../src/testing/compare/regions/Topology.ts"
+import { fiveRegions, lan, published, threeRegions, topologies } from "../../../src/testing/compare/Topology.ts"
 
 // The published round trips are those of github.com/ibm-cloud-docs/vpc at 3fdff6f.
 describe.each(topologies)("regions: $name", ({ regions, roundTripMs, source }) => {

@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer"
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Random } from "effect"
-import { readRegions } from "../../../src/testing/compare/regions/read.ts"
+import { readRegions } from "../../../src/testing/compare/readRegions.ts"
 
 const read = (file: string | Uint8Array) => readRegions(typeof file === "string" ? Buffer.from(file) : file, "rtt.csv")
 

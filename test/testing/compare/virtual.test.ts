@@ -12,7 +12,7 @@ import {
   threeRegions,
   type Topology,
   uniform,
-} from "../../../src/testing/compare/regions/Topology.ts"
+} from "../../../src/testing/compare/Topology.ts"
 import { alone, contended, costAt } from "../../../src/testing/compare/virtual.ts"
 
 const logs = [multiPaxos, raft, viewstamped]

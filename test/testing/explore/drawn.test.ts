@@ -3,8 +3,7 @@ import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { draw } from "../../../src/testing/explore/mod.ts"
 import { Trace } from "../../../src/trace/mod.ts"
-import { pictureOf } from "../../../src/trace/page/picture.ts"
-import { lastUpTo } from "../../../src/trace/page/state.ts"
+import { lastUpTo, pictureOf } from "../../../src/trace/page/picture.ts"
 import { broken } from "./broken.ts"
 
 it.effect.each(broken)(

@@ -1,9 +1,12 @@
 /**
- * The results of a run as data. They are written as JSON, printed as tables and drawn as plots.
+ * The results of a run and its machine, as data. They are written as JSON, printed as tables and drawn as plots.
  *
  * @module
  */
-import { Schema } from "effect"
+import { arch, cpus, platform, release, totalmem } from "node:os"
+import process from "node:process"
+import { Effect, Schema } from "effect"
+import effectPackage from "effect/package.json" with { type: "json" }
 
 /** Raise it when the shape below changes so that an older program would misread the JSON. */
 export const formatVersion = 1
@@ -89,6 +92,21 @@ export const Machine = Schema.Struct({
 })
 export type Machine = typeof Machine.Type
 
+/** The machine of this process. It needs `--allow-sys=cpus,osRelease,systemMemoryInfo`. */
+export const currentMachine: Effect.Effect<Machine> = Effect.sync(() => {
+  const processors = cpus()
+  const { deno, node, v8 } = process.versions
+  return {
+    cpu: processors[0]?.model ?? "unknown",
+    cores: processors.length,
+    memoryGiB: Math.round(totalmem() / 2 ** 30 * 10) / 10,
+    os: `${platform()} ${release()} ${arch()}`,
+    ...deno === undefined ? { node } : { deno },
+    v8,
+    effect: effectPackage.version,
+  }
+})
+
 const Described = { name: Schema.String, title: Schema.String, description: Schema.String, elapsedMs: Schema.Finite }
 
 /** The outcome of a suite: its report, or the cause of its failure. */
@@ -150,3 +168,10 @@ export const mean = (figures: ReadonlyArray<number>): number =>
 /** The figure in the middle, or the higher of the two there. */
 export const median = (figures: ReadonlyArray<number>): number =>
   figures.toSorted((a, b) => a - b)[figures.length >> 1] ?? NaN
+
+/** The machine on one line. */
+export const formatMachine = (machine: Machine): string =>
+  `${machine.cpu}, ${machine.cores} cores, ${machine.memoryGiB} GiB, ${machine.os}; ` +
+  `${
+    machine.deno === undefined ? `Node ${machine.node}` : `Deno ${machine.deno}`
+  }, V8 ${machine.v8}, Effect ${machine.effect}`

@@ -6,13 +6,13 @@
  */
 import { DateTime } from "effect"
 import { invariant } from "../../../internal/invariant.ts"
-import { describe } from "./Machine.ts"
 import {
   type Axis,
   type BenchReport,
   formatCell,
   formatColumn,
   formatElapsed,
+  formatMachine,
   formatNumber,
   isNumeric,
   type Plot,
@@ -364,7 +364,7 @@ export const html = (report: BenchReport, prose: Prose = escape): string =>
 <header>
 <h1>Synod bench</h1>
 <p class="measured">${DateTime.formatIso(report.startedAt)}${report.quick ? ", quick run" : ""}<br>
-${escape(describe(report.machine))}</p>
+${escape(formatMachine(report.machine))}</p>
 ${
     element(
       "nav",

@@ -5,12 +5,12 @@
  */
 import { DateTime } from "effect"
 import { markdownTable } from "markdown-table"
-import { describe } from "./Machine.ts"
 import {
   type BenchReport,
   formatCell,
   formatColumn,
   formatElapsed,
+  formatMachine,
   isNumeric,
   type Section,
   type SuiteResult,
@@ -73,5 +73,5 @@ export const suiteText = (result: SuiteResult): string => {
 export const headText = (report: BenchReport): string =>
   paragraphs(
     `# Synod bench, ${DateTime.formatIso(report.startedAt)}${report.quick ? " (quick)" : ""}`,
-    describe(report.machine),
+    formatMachine(report.machine),
   )

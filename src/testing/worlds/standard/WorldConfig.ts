@@ -12,7 +12,6 @@ import { ignore, type Role } from "../../../role/Role.ts"
 import type { Situation } from "../../../role/Step.ts"
 import type { Event } from "../../explore/Event.ts"
 import * as Model from "../../explore/Model.ts"
-import { environment } from "../../explore/Model.ts"
 import { type Property, sometimes, type View } from "../../explore/Property.ts"
 
 /** How large the standard worlds are. */
@@ -173,8 +172,8 @@ export const follows = (
 export const everyTimer = (roles: ReadonlyArray<Role>, firings: Model.Firings): Record<string, Model.Firings> =>
   Object.fromEntries(roles.flatMap(({ timers }) => timers.map((name) => [name, firings])))
 
-/** The sender of these requests. */
-export const client: Address.Address = Address.make(environment, "Client")
+/** The client that requests name as their sender. */
+export const client: Address.Address = Address.make(Model.environment, "Client")
 
 /**
  * A role that handles requests right after each start. They may depend on the state with which it starts. They cost far

@@ -8,7 +8,7 @@ import { majority } from "../../../model/Quorum.ts"
 import { Decided, Learn, Propose } from "../../../protocols/consensus/messages.ts"
 import { patience, receiverOf, type Roles } from "../../../protocols/Roles.ts"
 import type { Role } from "../../../role/Role.ts"
-import { emittedIn, sentIn } from "../../explore/Judge.ts"
+import { emittedIn, sentIn } from "../../explore/Event.ts"
 import * as Model from "../../explore/Model.ts"
 import { always, sometimes, type View } from "../../explore/Property.ts"
 import {

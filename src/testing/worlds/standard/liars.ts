@@ -7,7 +7,7 @@ import { Predicate, Schema } from "effect"
 import * as Address from "../../../model/Address.ts"
 import { majority } from "../../../model/Quorum.ts"
 import { Decided } from "../../../protocols/log/events.ts"
-import { agree, valid } from "../../../protocols/log/invariants.ts"
+import { agree } from "../../../protocols/log/invariants.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { Propose } from "../../../protocols/log/messages.ts"
 import { broadcast, randomInt, send } from "../../../role/Command.ts"
@@ -15,11 +15,12 @@ import * as Message from "../../../role/Message.ts"
 import { nested, release } from "../../../role/nested.ts"
 import { ignore, type Role, type Stimulus } from "../../../role/Role.ts"
 import type { Output, Situation } from "../../../role/Step.ts"
-import { emittedIn } from "../../explore/Judge.ts"
+import { emittedIn } from "../../explore/Event.ts"
 import * as Model from "../../explore/Model.ts"
 import { always, type Property, sometimes, type View } from "../../explore/Property.ts"
 import { small } from "../log.ts"
-import { type Annals, annals, decision, isDecided, misfitOf } from "./logProperties.ts"
+import { type Annals, annals, isDecided, validity } from "../logProperties.ts"
+import { decision, misfitOf } from "./log.ts"
 import {
   askedAtStart,
   client,
@@ -189,7 +190,7 @@ const safety: ReadonlyArray<Property<Annals>> = [
     "agreement: no two correct replicas decide different commands for a slot",
     ({ history }) => agree(history.decisions),
   ),
-  always("validity: only proposed commands are decided", ({ history }) => valid(history.decisions, ["x", "y", "z"])),
+  validity(["x", "y", "z"]),
 ]
 
 const decides = (command: string): Property<Annals> => sometimes(`${command} is decided`, isDecided(command))

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Equal, Schema } from "effect"
+import { Effect, Equal, Schema } from "effect"
 import { majority, type Quorums } from "../../../model/Quorum.ts"
 import type { Engine, Replaceable } from "../../../protocols/log/Engine.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
@@ -11,23 +11,27 @@ import { Propose, ReadIndex } from "../../../protocols/log/messages.ts"
 import { PreCandidate } from "../../../protocols/log/state.ts"
 import { cancelTimer } from "../../../role/Command.ts"
 import { ignore, type Role } from "../../../role/Role.ts"
+import { Judge } from "../../explore/CachedPredicate.ts"
+import { InvalidModel } from "../../explore/InvalidModel.ts"
+import * as Layout from "../../explore/Layout.ts"
 import * as Model from "../../explore/Model.ts"
 import type { View } from "../../explore/Property.ts"
-import { impatient, small, wipeable } from "../log.ts"
-import { compaction, ofSnapshots } from "../logSnapshots.ts"
+import { Walker } from "../../explore/Walker.ts"
+import { again, compaction, confined, impatient, isHeartbeat, small, wipeable } from "../log.ts"
 import {
   type Annals,
   annals,
-  decision,
   isAnswered,
   isDecided,
-  misfitOf,
+  leadersIn,
   ofDecisions,
   ofReads,
+  ofSnapshots,
   reaches,
   takesOver,
-} from "./logProperties.ts"
+} from "../logProperties.ts"
 import {
+  type Achievement,
   askedAtStart,
   client,
   freeOf,
@@ -89,7 +93,7 @@ const heirOf = ({ claims, first, second }: WorldConfig): string => claims.failOv
 const inTurn = (cast: WorldConfig): Scene["commands"] =>
   cast.values.map((command, i, { length }) => [i > 0 && i === length - 1 ? heirOf(cast) : cast.first, command])
 
-function* ofElections(cast: WorldConfig): Generator<Scene> {
+function* electionScenes(cast: WorldConfig): Generator<Scene> {
   const { first, members, second, values } = cast
   yield {
     name: "takeover",
@@ -125,7 +129,7 @@ function* ofElections(cast: WorldConfig): Generator<Scene> {
   }
 }
 
-function* ofCrashes(cast: WorldConfig): Generator<Scene> {
+function* crashScenes(cast: WorldConfig): Generator<Scene> {
   const { crashes, first, last, members, second, values } = cast
   if (crashes === 0) return
   yield {
@@ -147,7 +151,7 @@ function* ofCrashes(cast: WorldConfig): Generator<Scene> {
   }
 }
 
-function* logScenesOfReads(cast: WorldConfig): Generator<Scene> {
+function* readScenes(cast: WorldConfig): Generator<Scene> {
   const { claims: { failOver }, first, last } = cast
   yield {
     name: "old-reads",
@@ -170,9 +174,9 @@ function* logScenesOfReads(cast: WorldConfig): Generator<Scene> {
 /** The scenes that the claims of a protocol call for. */
 function* scenesOf(protocol: LogProtocol, cast: WorldConfig): Generator<Scene> {
   const { first, last, members: { length }, second } = cast
-  yield* ofElections(cast)
-  yield* ofCrashes(cast)
-  if (protocol.reads !== "none") yield* logScenesOfReads(cast)
+  yield* electionScenes(cast)
+  yield* crashScenes(cast)
+  if (protocol.reads !== "none") yield* readScenes(cast)
   const phase1 = protocol.leastToElect?.(length) ?? 1
   if (protocol.flexibleQuorums && phase1 < majority(length).phase1) {
     yield {
@@ -201,21 +205,8 @@ function* scenesOf(protocol: LogProtocol, cast: WorldConfig): Generator<Scene> {
 // ---------------------------------------------------------------------------------------------------------------------
 // Makes a world of each scene.
 
-/** The command that a client proposes after its node has restarted. */
-const again = (command: string): string => `${command} again`
-
-/**
- * A replica that never gets the proposals and reads that others pass on, since a network that repeats them would fill
- * the log without end. It may get no heartbeats either.
- */
-const deaf = (replica: Role<Replaceable>, heartbeats: boolean): Role<Replaceable> => ({
-  ...replica,
-  handle(state, stimulus, situation) {
-    const tag = stimulus._tag === "Message" && situation.from.node !== Model.environment && stimulus.message._tag
-    const isLost = tag === "Propose" || tag === "ReadIndex" || (tag === "Heartbeat" && !heartbeats)
-    return isLost ? undefined : replica.handle(state, stimulus, situation)
-  },
-})
+/** What a log achieves. */
+export const decision: Achievement<Annals> = { what: "a slot is decided", count: ({ decisions }) => decisions.length }
 
 /** Whether a replica holds its elections as the common parts of logs do. Only then can a world skip their first phase. */
 const hasPreVotes = ({ fields: { mode } }: Role): boolean =>
@@ -296,7 +287,8 @@ const staged = (protocol: LogProtocol, cast: WorldConfig, scene: Scene): Standar
   const { role } = engine
   const skipsPreVotes = protocol.failOver && hasPreVotes(role)
   const replicaAt = (node: string) => {
-    const eager = deaf(skipsPreVotes ? impatient(role) : role, heartbeats.includes(node))
+    const isLost = heartbeats.includes(node) ? () => false : isHeartbeat
+    const eager = confined(skipsPreVotes ? impatient(role) : role, () => true, isLost)
     const replica = awaited(
       node === first && elections === undefined ? firstOnly(eager, engine) : eager,
       commands.flatMap(([at, command]) => at === node ? [command] : []),
@@ -343,7 +335,7 @@ const progress = (protocol: LogProtocol, cast: WorldConfig): StandardWorld => {
   const outage = outageOf(cast, [role])
   const message = Propose({ client, request: 1, command: "y" })
   const isFirstAlone = ({ history }: View<Annals>) =>
-    protocol.firstLeader === "nobody" || Object.values(history.leaders).flat().every((node) => node === first)
+    protocol.firstLeader === "nobody" || leadersIn(history).every((node) => node === first)
   return world(`Commands are decided ${outage.about}.`, {
     ...outage.world,
     nodes: { ...Model.everywhere(members, role), [first]: [awaited(role, ["x"])] },
@@ -373,6 +365,40 @@ const free = (protocol: LogProtocol, cast: WorldConfig): StandardWorld => {
     properties: ofDecisions(engine, values, copiesOf(protocol, members.length)),
   })
 }
+
+/** The members that lead in every way in which the world can start. */
+const leadersAtStart = (walker: Walker<Annals>, members: ReadonlyArray<string>): ReadonlyArray<string> => {
+  const { steps } = walker.starts()
+  return members.filter((node) => {
+    const leads = ({ history }: View<Annals>) => leadersIn(history).includes(node)
+    const judge = new Judge(walker.tables, `whether ${node} leads`, leads)
+    return steps.length > 0 && steps.every(({ row }) => judge.holds(row))
+  })
+}
+
+/**
+ * Finds a log in which another member leads from the start than its claims say. Its worlds would give every node the
+ * wrong part.
+ *
+ * Returns the problem and its cure. An invalid model is left for its search to report.
+ */
+export const misfitOf = (
+  world: Model.Model,
+  { claims, first, members }: WorldConfig,
+): Effect.Effect<string | undefined> =>
+  Effect.gen(function* () {
+    if (claims.firstLeader === "nobody") return undefined
+    const model: Model.Model<Annals> = { ...world, history: annals }
+    const leaders = leadersAtStart(new Walker(model, yield* Layout.make(model)), members)
+    const rival = leaders.find((node) => node !== first)
+    if (rival === undefined) return undefined
+    return leaders.length > 1
+      ? `${leaders.join(" and ")} lead from the start: let only one member lead, or claim firstLeader: "nobody"`
+      : `${rival} leads from the start, and not ${first}: claim firstLeader: ${members.indexOf(rival)}`
+  }).pipe(
+    Effect.catchTag("InvalidModel", () => Effect.undefined),
+    Effect.catchDefect((defect) => defect instanceof InvalidModel ? Effect.undefined : Effect.die(defect)),
+  )
 
 /** The worlds of a log. */
 export const ofLog = (protocol: LogProtocol, cast: WorldConfig): Worlds => {

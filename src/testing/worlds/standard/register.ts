@@ -9,7 +9,7 @@ import { apply, Change, Changed, type Operation } from "../../../protocols/regis
 import type { RegisterProtocol } from "../../../protocols/register/RegisterProtocol.ts"
 import { patience, receiverOf } from "../../../protocols/Roles.ts"
 import type { Role } from "../../../role/Role.ts"
-import { sentIn } from "../../explore/Judge.ts"
+import { sentIn } from "../../explore/Event.ts"
 import * as Model from "../../explore/Model.ts"
 import { always, sometimes, type View } from "../../explore/Property.ts"
 import {

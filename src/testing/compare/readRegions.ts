@@ -5,9 +5,10 @@
  */
 import { CsvError, parse } from "csv-parse/sync"
 import { Array, Effect, Predicate, Result, Schema } from "effect"
-import { decode } from "../../../internal/text.ts"
-import { at } from "../at.ts"
-import { mean } from "../report/Report.ts"
+import { decode } from "../../internal/text.ts"
+import { at } from "./at.ts"
+import { maxHeaderRow, maxRoundTripMs, minRoundTripMs } from "./limits.ts"
+import { mean } from "./report/Report.ts"
 import { keyOf, problemWithCount, type Topology } from "./Topology.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -21,12 +22,6 @@ const figure = /^'?([-−+]?)\s*(\d+[.,]?\d*|[.,]\d+)(e[-+]?\d+)?\s*(?:ms|msec|m
 
 /** A mark before exactly three digits may separate thousands. */
 const ambiguous = /^[1-9]\d{0,2}[.,]\d{3}$/
-
-/** Longer than any round trip on Earth, so probably in another unit. */
-const maxMs = 10_000
-
-/** Shorter than the simulation can measure. */
-const leastMs = 0.002
 
 /** Whether a cell says that it has no figure. */
 const isBlank = (text: string): boolean => blank.test(text)
@@ -53,8 +48,12 @@ const readFigure = (text: string, mark: Mark | undefined): Result.Result<number,
   }
   const ms = Number(digits.replace(",", ".") + exponent)
   if (ms > 0 && (sign === "-" || sign === "−")) return Result.fail(`"${text}" is negative. Write the round trip in ms`)
-  if (ms > maxMs) return Result.fail(`"${text}" is over ${maxMs / 1000} seconds. Write the round trip in ms`)
-  if (ms > 0 && ms < leastMs) return Result.fail(`"${text}" is under ${leastMs} ms. Write the round trip in ms`)
+  if (ms > maxRoundTripMs) {
+    return Result.fail(`"${text}" is over ${maxRoundTripMs / 1000} seconds. Write the round trip in ms`)
+  }
+  if (ms > 0 && ms < minRoundTripMs) {
+    return Result.fail(`"${text}" is under ${minRoundTripMs} ms. Write the round trip in ms`)
+  }
   return Result.succeed(ms)
 }
 
@@ -123,9 +122,6 @@ const linesOf = (text: string, delimiter: string): Result.Result<ReadonlyArray<L
   }
 }
 
-/** A title is a few rows long. */
-const maxRowsOfTitle = 50
-
 /** A line that may be the header. */
 interface Candidate {
   readonly delimiter: string
@@ -141,7 +137,7 @@ const namesOfRows = (lines: ReadonlyArray<Line>): ReadonlySet<string> => new Set
 const candidatesIn = (lines: ReadonlyArray<Line>, delimiter: string): ReadonlyArray<Candidate> => {
   const hasFigures = ([, ...rest]: Line) => rest.some(({ text }) => isFigure(text))
   const beforeFigures = lines.findIndex(hasFigures) - 1
-  return lines.slice(0, maxRowsOfTitle).flatMap((line, index) => {
+  return lines.slice(0, maxHeaderRow).flatMap((line, index) => {
     const below = lines.slice(index + 1)
     const names = namesOfRows(below)
     const repeated = line.filter((cell) => cell.column > 0 && names.has(keyIn(cell))).length

@@ -4,15 +4,16 @@
  * @module
  */
 import { counted } from "../../internal/counted.ts"
+import { Judge } from "../explore/CachedPredicate.ts"
 import type { Counterexample } from "../explore/Counterexample.ts"
-import { drawBehaviour } from "../explore/drawn.ts"
-import { Judge } from "../explore/Judge.ts"
+import { drawBehaviour } from "../explore/draw.ts"
 import type { Layout } from "../explore/Layout.ts"
 import type { Model } from "../explore/Model.ts"
 import type { Property } from "../explore/Property.ts"
 import { noDefect } from "../explore/Search.ts"
 import { type Searched, searchFrom, Walker } from "../explore/Walker.ts"
-import { maxSteps, type Position, type Sight, type Verdict } from "./api.ts"
+import type { Position, Sight, Verdict } from "./api.ts"
+import { maxSearchBytes, maxSteps } from "./limits.ts"
 import { menuOf } from "./menu.ts"
 import { type Taken, Walk } from "./Walk.ts"
 
@@ -112,9 +113,6 @@ export type Work = Generator<unknown, Seen>
 
 type Notice = NonNullable<Sight["notice"]>
 
-/** The memory that the tables of one search may take. */
-const maxBytes = 2 ** 29
-
 /** Takes the steps of a position for as long as the model allows them. Returns the problem with them, if any. */
 function* replay(walk: Walk<unknown>, { at, steps }: Position): Generator<unknown, string | undefined> {
   for (const key of steps) {
@@ -193,7 +191,7 @@ export function* search({ layout, maxStates, model }: Subject, position: Positio
   const walk = new Walk(new Walker(model, layout))
   const text = yield* replay(walk, position)
   if (text !== undefined) return sightOf(walk, Math.min(at, walk.taken.length - 1), { isAlarm: true, text })
-  const limits = { maxStates, maxBytes, maxDepth: Infinity, keepGoing: false }
+  const limits = { maxStates, maxBytes: maxSearchBytes, maxDepth: Infinity, keepGoing: false }
   const searched = yield* searchFrom(walk.walker, walk.at(at).row, remainingAt(walk, at), limits)
   const { counterexample } = searched
   if (counterexample === undefined) {

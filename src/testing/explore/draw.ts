@@ -8,6 +8,7 @@ import { counted } from "../../internal/counted.ts"
 import type { Event } from "../../trace/Event.ts"
 import { diff, textOf } from "../../trace/json.ts"
 import type { Note } from "../../trace/Notes.ts"
+import { partAt } from "../../trace/page/picture.ts"
 import { inOrderOf, Ties } from "../../trace/record.ts"
 import { nodeOf, type Trace, version } from "../../trace/Trace.ts"
 import type { Counterexample, Happening, MessageSnapshot, Snapshot, Transition } from "./Counterexample.ts"
@@ -48,9 +49,6 @@ class Queues {
     }
   }
 }
-
-const fieldOf = (json: Schema.Json | undefined, field: string): Schema.Json | undefined =>
-  typeof json === "object" && json !== null && field in json ? (json as Schema.JsonObject)[field] : undefined
 
 /** The lane in which the history variable is drawn. */
 const history = `History@${environment}`
@@ -101,10 +99,10 @@ class Drawing {
   private handled(at: number, happening: Extract<Happening, { readonly role: string }>): void {
     const self = `${happening.role}@${happening.node}`
     const { after, emitted, from, sent, stimulus } = happening
-    const name = String(fieldOf(stimulus, "name") ?? "")
-    switch (fieldOf(stimulus, "_tag")) {
+    const name = String(partAt(stimulus, ["name"]) ?? "")
+    switch (partAt(stimulus, ["_tag"])) {
       case "Message": {
-        const arrival = { from, to: self, message: fieldOf(stimulus, "message") ?? null }
+        const arrival = { from, to: self, message: partAt(stimulus, ["message"]) ?? null }
         this.note({ _tag: "Received", at, ...arrival }, this.queues?.received(arrival, arrival.message))
         break
       }
@@ -131,8 +129,8 @@ class Drawing {
     const changes = before === undefined ? [] : diff(before, state)
     if (before === undefined) this.note({ _tag: "State", at, self, state })
     else if (changes.length > 0) this.note({ _tag: "Changed", at, self, changes })
-    const mode = fieldOf(fieldOf(state, "mode"), "_tag")
-    if (typeof mode === "string" && mode !== fieldOf(fieldOf(before, "mode"), "_tag")) {
+    const mode = partAt(state, ["mode", "_tag"])
+    if (typeof mode === "string" && mode !== partAt(before, ["mode", "_tag"])) {
       this.note({ _tag: "Became", at, self, mode })
     }
   }

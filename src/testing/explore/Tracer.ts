@@ -4,6 +4,7 @@
  * @module
  */
 import type { Schema } from "effect"
+import { violated } from "../../internal/invariant.ts"
 import { at } from "../../internal/rows/Rows.ts"
 import * as Address from "../../model/Address.ts"
 import { toJson } from "../../trace/json.ts"
@@ -33,8 +34,7 @@ export const snapshotOf = <H>({ histories, history, layout, parts, sites }: Tabl
 
 /** The event with this id. */
 export const happeningOf = <H>(tables: Tables<H>, id: number): Happening => {
-  const event = tables.histories.events[id]
-  if (event === undefined) throw new Error(`no event has the id ${id}`)
+  const event = tables.histories.events[id] ?? violated(`no event has the id ${id}`)
   switch (event._tag) {
     case "Handled":
     case "Torn":
@@ -57,8 +57,7 @@ const encoded = (parts: Parts, { from, message, to }: Envelope): Schema.Json => 
 
 const handled = <H>({ layout, parts }: Tables<H>, event: Handled | Torn): Happening => {
   const { from, self, sent, stimulus } = event
-  const slot = layout.slotAt.get(self.node)?.get(self.role)
-  if (slot === undefined) throw new Error(`the model has no ${Address.format(self)}`)
+  const slot = layout.slotAt.get(self.node)?.get(self.role) ?? violated(`the model has no ${Address.format(self)}`)
   const { emits, sends, state } = parts.codecsOf(slot.role)
   const before = state.encode(event.before)
   return {

@@ -3,38 +3,15 @@
  *
  * @module
  */
-import { Schema } from "effect"
 import type * as Message from "../../role/Message.ts"
 import type { Role } from "../../role/Role.ts"
 import type { Reversals } from "./Canonical.ts"
-import type { Envelope, Event, Handled } from "./Event.ts"
+import { carries, type Envelope } from "./Event.ts"
 import { InvalidModel } from "./InvalidModel.ts"
 import type { Slot } from "./Layout.ts"
 import { Pairs } from "./Parts.ts"
 import type { View } from "./Property.ts"
 import type { Tables } from "./Tables.ts"
-
-// Two protocols may use the same tag, so the Schema has the last word.
-const isOf = <M extends Message.Any>({ schema, tag }: Message.Kind<M>, message: Message.Any): message is M =>
-  message._tag === tag && Schema.is(schema)(message)
-
-/** Whether an envelope holds a message of this type. */
-const carries = <M extends Message.Any>(kind: Message.Kind<M>) => (envelope: Envelope): envelope is Envelope<M> =>
-  isOf(kind, envelope.message)
-
-/** Whether the event is a completed step of this role. Its states and its message then have the role's types. */
-export const isStepOf = <State extends object, Receives extends Message.Any>(
-  event: Event,
-  role: Role<State, Receives>,
-): event is Handled<State, Receives> => event._tag === "Handled" && event.self.role === role.name
-
-/** The messages of this type that have left in an event, one for each receiver. */
-export const sentIn = <M extends Message.Any>(event: Event, kind: Message.Kind<M>): ReadonlyArray<Envelope<M>> =>
-  "sent" in event ? event.sent.filter(carries(kind)) : []
-
-/** Everything of this type that a role has emitted in an event. */
-export const emittedIn = <M extends Message.Any>(event: Event, kind: Message.Kind<M>): ReadonlyArray<M> =>
-  event._tag === "Handled" ? event.emitted.filter((emitted) => isOf(kind, emitted)) : []
 
 /** One view serves all states; `show` moves it to another state. */
 class StateView<H> implements View<H> {

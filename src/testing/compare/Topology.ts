@@ -3,8 +3,9 @@
  *
  * @module
  */
-import { majority } from "../../../model/Quorum.ts"
-import { at } from "../at.ts"
+import { majority } from "../../model/Quorum.ts"
+import { at } from "./at.ts"
+import { maxNodes } from "./limits.ts"
 
 /** Places for one node each, and the round trip between any two of them. */
 export interface Topology {
@@ -42,9 +43,6 @@ export const longestRoundTripMs = ({ roundTripMs }: Topology): number => Math.ma
 
 /** The name of a region without the differences that people overlook: case, spacing, and the encoding of accents. */
 export const keyOf = (region: string): string => region.normalize("NFKC").toLowerCase().replace(/[\s\p{Cf}]+/gu, "")
-
-/** The size of the largest group. The time of a comparison grows with the fourth power of it. */
-export const maxNodes = 15
 
 /** Why no group can run in this many regions, with the cure; `undefined` if one can. */
 export const problemWithCount = (regions: number): string | undefined =>

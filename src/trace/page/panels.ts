@@ -1,15 +1,15 @@
 /**
- * Shows the chosen step and the state of each role. A part of the page's script.
+ * Shows what is not on the canvas: the chosen step, the state of each role, the legend, the filter for messages, and
+ * the verdict. A part of the page's script.
  *
  * @module
  */
 import type { Schema } from "effect"
-import { tell } from "../tell.ts"
-import { fieldsInWords, words } from "../words.ts"
-import { timeInWords } from "./around.ts"
+import type { Trace } from "../Trace.ts"
+import { fieldsInWords, tell, words } from "../words.ts"
 import type { Box, Page } from "./dom.ts"
-import { isUpAt, type Picture, type Step, type Track } from "./picture.ts"
-import { lastUpTo, type News, partAt, type Version } from "./state.ts"
+import { strokeOf, timeInWords } from "./paint.ts"
+import { isUpAt, lastUpTo, type News, partAt, type Picture, type Step, type Track, type Version } from "./picture.ts"
 import type { View } from "./view.ts"
 
 /** An element that the page must have. */
@@ -129,4 +129,61 @@ export const showMoment = (page: Page, { picture, step }: View, colorOf: (mode: 
   byId(page, "moment").replaceChildren(...linesOf(picture, steps[step]).map((line) => box(page, "li", "", line)))
   const cards = [...tracks.values()].filter(({ versions }) => versions.length > 0)
   byId(page, "states").replaceChildren(...cards.map((track) => cardOf(page, picture, track, step, colorOf)))
+}
+
+/** Shows the colour of each mode. */
+export const showLegend = (page: Page, picture: Picture, colorOf: (mode: string) => string): void => {
+  const modes = picture.modes.map((mode) => {
+    const item = box(page, "li", "", mode)
+    item.style.setProperty("--mode", colorOf(mode))
+    return item
+  })
+  page.getElementById("modes")?.replaceChildren(...modes)
+}
+
+/** A short line in the colour and the pattern of the arrows of this type of message. */
+export const sampleOf = (page: Page, picture: Picture, tag: string): Box => {
+  const { dashes, series } = strokeOf(picture, tag)
+  const color = `var(--series-${series + 1})`
+  let end = 0
+  const stops = dashes.map((length, index) => `${index % 2 === 0 ? color : "transparent"} ${end}px ${end += length}px`)
+  const sample = box(page, "i", "sample")
+  sample.style.setProperty("background", end === 0 ? color : `repeating-linear-gradient(90deg, ${stops.join(", ")})`)
+  return sample
+}
+
+/** Shows the legend of the arrows. Each type of message has a button, which hides or shows those messages. */
+export const offerTags = (page: Page, picture: Picture, hidden: Set<string>, redraw: () => void): void => {
+  const buttons = picture.tags.map((tag) => {
+    const button = box(page, "button", "", sampleOf(page, picture, tag), tag)
+    button.setAttribute("type", "button")
+    button.setAttribute("aria-pressed", String(!hidden.has(tag)))
+    button.addEventListener("click", () => {
+      if (!hidden.delete(tag)) hidden.add(tag)
+      button.setAttribute("aria-pressed", String(!hidden.has(tag)))
+      redraw()
+    })
+    return button
+  })
+  page.getElementById("tags")?.replaceChildren(...buttons)
+}
+
+/** Shows the verdict and its operations. A click on an operation leads to the time of its request. */
+export const showVerdict = (page: Page, { operations = [], verdict }: Trace, goTo: (at: number) => void): void => {
+  const place = page.getElementById("verdict")
+  if (place === null) return
+  place.hidden = verdict === undefined
+  if (verdict === undefined) return
+  const accused = operations.filter(({ id }) => verdict.operations.includes(id))
+  const items = accused.map(({ client, invokedAt, label, outcome, result }) => {
+    const button = box(page, "button", "", `${client}: ${label} → ${result ?? outcome}`)
+    button.setAttribute("type", "button")
+    button.addEventListener("click", () => goTo(invokedAt))
+    return box(page, "li", "", button)
+  })
+  place.replaceChildren(
+    box(page, "h2", "", verdict.title),
+    box(page, "p", "", verdict.text),
+    ...items.length === 0 ? [] : [box(page, "ul", "", ...items)],
+  )
 }

@@ -3,11 +3,9 @@
  *
  * @module
  */
-import { htmlWith } from "../../../trace/html.ts"
-import { version } from "../../../trace/Trace.ts"
-import * as link from "./link.ts"
-import * as main from "./main.ts"
-import * as panels from "./panels.ts"
+import { htmlWith } from "../../trace/html.ts"
+import { version } from "../../trace/Trace.ts"
+import * as script from "./script.ts"
 
 /** Follows the CSS of a trace's page. In a wide window the controls have a column of their own, which stays in view. */
 const style: string = `
@@ -81,7 +79,7 @@ export const page = (model: string): string =>
     subtitle,
     controls,
     style,
-    parts: [link, panels, main],
+    parts: [script],
     main: "showStepper",
     connects: "'self'",
   })

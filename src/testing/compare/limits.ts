@@ -1,0 +1,17 @@
+/**
+ * The limits of a comparison, and of its table of round trips. None decides the outcome of a stored entry.
+ *
+ * @module
+ */
+
+/** The nodes of the largest group. The time of a comparison grows with the fourth power of their number. */
+export const maxNodes = 15
+
+/** In milliseconds. No round trip on Earth is that long, so a larger figure is probably in another unit. */
+export const maxRoundTripMs = 10_000
+
+/** In milliseconds. The simulation cannot measure a shorter one. */
+export const minRoundTripMs = 0.002
+
+/** The header must be among this many rows that are not empty. A title above it is only a few rows long. */
+export const maxHeaderRow = 50
