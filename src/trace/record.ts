@@ -77,7 +77,7 @@ class Link {
 }
 
 /** Matches notes in the order in which they happened. */
-export class Ties {
+export class MessageMatcher {
   private readonly links: Links
   private readonly byEnds = new Map<string, Link>()
   private lastId = 0
@@ -87,7 +87,7 @@ export class Ties {
   }
 
   /** Replaces the message in a note by its `id`. Keeps the message itself if it matches none that was sent. */
-  tie(note: Note): Event {
+  match(note: Note): Event {
     if (note._tag === "Started" && this.links === "ordered") this.forget(note.node)
     if (!("from" in note)) return note
     // Only the network knows which copy of a node gets a message.
@@ -170,8 +170,8 @@ export const fromEntries = (
   { clock = "virtual", members = [], ...about }: About,
 ): Trace => {
   const notes = new Notes()
-  const ties = new Ties("any")
-  const events = entries.flatMap(({ atMs, event }) => notes.take(atMs, event)).map((note) => ties.tie(note))
+  const matcher = new MessageMatcher("any")
+  const events = entries.flatMap(({ atMs, event }) => notes.take(atMs, event)).map((note) => matcher.match(note))
   const faults = [...faultsOf(entries), ...about.faults ?? []]
   return {
     format: "synod-trace",
@@ -245,13 +245,13 @@ function* inCausalOrder(all: ReadonlyArray<NodeNotes>): Generator<Note> {
  * differ: no message is received before it was sent, and `at` never decreases.
  */
 export const merge = (all: ReadonlyArray<NodeNotes>, title: string): Trace => {
-  const ties = new Ties("ordered")
+  const matcher = new MessageMatcher("ordered")
   const events: Array<Event> = []
   const began = all.reduce((least, { notes }) => Math.min(least, notes[0]?.at ?? Infinity), Infinity)
   let at = 0
   for (const note of inCausalOrder(all)) {
     at = Math.max(at, Math.round((note.at - began) * 1000) / 1000)
-    events.push(ties.tie({ ...note, at }))
+    events.push(matcher.match({ ...note, at }))
   }
   return {
     format: "synod-trace",

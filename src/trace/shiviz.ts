@@ -7,7 +7,7 @@
 import type { Schema } from "effect"
 import type { Event } from "./Event.ts"
 import { nodesOf, type Trace } from "./Trace.ts"
-import { tell } from "./words.ts"
+import { eventInWords } from "./words.ts"
 
 /** The first line tells ShiViz how to parse the log. The second would separate several runs; it is empty. */
 const header = "(?<host>\\S*) (?<clock>{[^}]*}) (?<event>.*)\n\n"
@@ -37,7 +37,7 @@ export const format = ({ events }: Trace): string => {
     if (event._tag === "Received") merge(clock, origin?.clock)
     clock.set(host, (clock.get(host) ?? 0) + 1)
     if (event._tag === "Sent") sent.set(event.id, { clock: new Map(clock), message: event.message })
-    const what = tell(event, origin?.message).replace(/[\n\r\u2028\u2029]/g, " ")
+    const what = eventInWords(event, origin?.message).replace(/[\n\r\u2028\u2029]/g, " ")
     return `${host} ${JSON.stringify(Object.fromEntries(clock))} ${what}\n`
   })
   return header + lines.join("")

@@ -35,7 +35,7 @@ export const fieldsInWords = (json: Schema.Json): ReadonlyArray<readonly [name: 
     : Object.entries(json).map(([key, value]) => [key, words(value)] as const)
 
 /** Describes an event in one line. If the event has only the `id` of its message, pass the message as `sent`. */
-export const tell = (event: Event, sent?: Schema.Json): string => {
+export const eventInWords = (event: Event, sent?: Schema.Json): string => {
   const message = "message" in event ? event.message : sent
   const it = message === undefined ? "a message" : words(message)
   switch (event._tag) {

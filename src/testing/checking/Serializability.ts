@@ -17,7 +17,7 @@ const maxOrders = 3
 const maxShown = 6
 
 /** The first call that cannot have had its output, and the state that it met. */
-const misfit = <S, I, O>(model: Model<S, I, O>, state: S, calls: Transactions.Transaction<I, O>): string => {
+const impossibleCall = <S, I, O>(model: Model<S, I, O>, state: S, calls: Transactions.Transaction<I, O>): string => {
   let states: ReadonlyArray<S> = [state]
   for (const call of calls) {
     const nexts = Transactions.statesAfter(model, states, call)
@@ -41,7 +41,7 @@ const explain = <S, I, O>(
     `  #${id} by ${process}: ${describe(input, outcome._tag === "Returned" ? outcome.output : undefined)}`
   const { operation: culprit } = Option.getOrThrow(Array.findFirst(spans, ({ end }) => end === reached))
   const attempt = ({ order, state }: Way<S>): ReadonlyArray<string> => {
-    const why = `${misfit(model, state, culprit.input)}.`
+    const why = `${impossibleCall(model, state, culprit.input)}.`
     if (order.length === 0) return [`If it comes first, ${why}`]
     return [
       "If it follows",

@@ -77,7 +77,7 @@ export type Found<S> =
   | { readonly _tag: "Spent"; readonly spent: Spent; readonly reached: number }
 
 /** The largest number of orders to report. */
-const maxWays = 8
+const maxOrders = 8
 
 /** A step of the search, with what is needed to try another one instead. */
 interface Step<S> {
@@ -224,7 +224,7 @@ class Search<S, I, O> {
       const here = new Set(this.precedence.unplaced)
       this.unplaced = this.unplaced.filter((operation) => here.has(operation))
     }
-    if (this.ways.length === maxWays || this.wayStates.has(this.stateId)) return
+    if (this.ways.length === maxOrders || this.wayStates.has(this.stateId)) return
     this.wayStates.add(this.stateId)
     this.ways.push({ order: this.order, state: this.state })
   }
@@ -290,13 +290,13 @@ class Bits {
 }
 
 /** For each span without an end, the previous one without an end that has the same input; otherwise `none`. */
-const twinsOf = (spans: ReadonlyArray<Span<unknown, unknown>>): Int32Array => {
+const duplicatesOf = (spans: ReadonlyArray<Span<unknown, unknown>>): Int32Array => {
   const last = MutableHashMap.empty<unknown, number>()
   return Int32Array.from(spans, ({ end, operation: { input } }, index) => {
     if (end < Infinity) return none
-    const twin = Option.getOrElse(MutableHashMap.get(last, input), () => none)
+    const duplicate = Option.getOrElse(MutableHashMap.get(last, input), () => none)
     MutableHashMap.set(last, input, index)
-    return twin
+    return duplicate
   })
 }
 
@@ -315,11 +315,11 @@ export class RealTime implements Precedence {
   /** The linked list. Operation i begins at node i and ends at node count + i; node 2 × count closes the ring. */
   private readonly next: Int32Array
   private readonly previous: Int32Array
-  private readonly twins: Int32Array
+  private readonly duplicates: Int32Array
   /** The number of each operation among those with an end, or among those without. */
   private readonly numbers: Int32Array
   private readonly ended: Bits
-  private readonly endless: Bits
+  private readonly pending: Bits
   private missing: number
   /** The node at which `candidate` found no more operations. */
   private stop: number
@@ -327,12 +327,12 @@ export class RealTime implements Precedence {
   constructor(spans: ReadonlyArray<Span<unknown, unknown>>) {
     this.count = spans.length
     this.ends = Float64Array.from(spans, ({ end }) => end)
-    this.twins = twinsOf(spans)
+    this.duplicates = duplicatesOf(spans)
     this.numbers = new Int32Array(this.count)
-    let [ended, endless] = [0, 0]
-    for (let i = 0; i < this.count; i++) this.numbers[i] = this.hasEnd(i) ? ended++ : endless++
+    let [ended, pending] = [0, 0]
+    for (let i = 0; i < this.count; i++) this.numbers[i] = this.hasEnd(i) ? ended++ : pending++
     this.ended = new Bits(ended)
-    this.endless = new Bits(endless)
+    this.pending = new Bits(pending)
     this.missing = ended
     this.stop = 2 * this.count
     this.next = new Int32Array(2 * this.count + 1)
@@ -353,7 +353,7 @@ export class RealTime implements Precedence {
 
   candidate(after: number): number {
     let node = at(this.next, after === none ? 2 * this.count : after)
-    while (node < this.count && this.hasTwinBefore(node)) node = at(this.next, node)
+    while (node < this.count && this.hasDuplicateBefore(node)) node = at(this.next, node)
     if (node < this.count) return node
     this.stop = node
     return none
@@ -361,7 +361,7 @@ export class RealTime implements Precedence {
 
   place(operation: number): void {
     this.remove(operation)
-    if (!this.hasEnd(operation)) return this.endless.add(at(this.numbers, operation))
+    if (!this.hasEnd(operation)) return this.pending.add(at(this.numbers, operation))
     this.remove(this.count + operation)
     this.ended.add(at(this.numbers, operation))
     this.missing--
@@ -372,7 +372,7 @@ export class RealTime implements Precedence {
       this.insert(this.count + operation)
       this.ended.delete(at(this.numbers, operation))
       this.missing++
-    } else this.endless.delete(at(this.numbers, operation))
+    } else this.pending.delete(at(this.numbers, operation))
     this.insert(operation)
   }
 
@@ -394,11 +394,11 @@ export class RealTime implements Precedence {
   }
 
   get width(): number {
-    return this.ended.width + this.endless.width
+    return this.ended.width + this.pending.width
   }
 
   write(into: Int32Array, start: number): number {
-    return this.endless.write(into, this.ended.write(into, start))
+    return this.pending.write(into, this.ended.write(into, start))
   }
 
   private hasEnd(operation: number): boolean {
@@ -409,9 +409,9 @@ export class RealTime implements Precedence {
    * Whether an equal operation without an end comes first. Such operations are interchangeable, so they are placed in
    * order.
    */
-  private hasTwinBefore(operation: number): boolean {
-    const twin = at(this.twins, operation)
-    return twin !== none && !this.endless.has(at(this.numbers, twin))
+  private hasDuplicateBefore(operation: number): boolean {
+    const duplicate = at(this.duplicates, operation)
+    return duplicate !== none && !this.pending.has(at(this.numbers, duplicate))
   }
 
   private remove(node: number): void {
@@ -459,7 +459,7 @@ export class Likeliest<I> extends RealTime {
 }
 
 /** An operation without an end. It may be placed any time after the operations that its process had ended before it. */
-interface Endless {
+interface Pending {
   readonly operation: number
   readonly process: number
   /** How many operations of its process ended before it. */
@@ -474,21 +474,21 @@ interface Endless {
 export class ProgramOrder implements Precedence {
   /** The operations that have an end, by process. */
   private readonly programs: ReadonlyArray<ReadonlyArray<number>>
-  private readonly endless: ReadonlyArray<Endless>
+  private readonly pending: ReadonlyArray<Pending>
   /** The process of each operation. */
   private readonly processes: Int32Array
-  /** The index of each operation in `endless`, or `none`. */
+  /** The index of each operation in `pending`, or `none`. */
   private readonly numbers: Int32Array
   /** How many operations of each process are placed. */
   private readonly placed: Int32Array
-  private readonly placedEndless: Bits
+  private readonly placedPending: Bits
   private missing = 0
 
   constructor(spans: ReadonlyArray<Span<unknown, unknown>>) {
     const names = [...new Set(spans.map(({ operation }) => operation.process))]
     const processOf = new Map(names.map((name, process) => [name, process]))
     const programs = names.map((): Array<number> => [])
-    const endless: Array<Endless> = []
+    const pending: Array<Pending> = []
     this.processes = Int32Array.from(spans, ({ operation }) => processOf.get(operation.process) ?? none)
     this.numbers = new Int32Array(spans.length).fill(none)
     for (const [operation, { end }] of spans.entries()) {
@@ -497,20 +497,20 @@ export class ProgramOrder implements Precedence {
       if (end < Infinity) {
         program.push(operation)
         this.missing++
-      } else this.numbers[operation] = endless.push({ operation, process, after: program.length }) - 1
+      } else this.numbers[operation] = pending.push({ operation, process, after: program.length }) - 1
     }
     this.programs = programs
-    this.endless = endless
+    this.pending = pending
     this.placed = new Int32Array(names.length)
-    this.placedEndless = new Bits(endless.length)
+    this.placedPending = new Bits(pending.length)
   }
 
   candidate(after: number): number {
     let least = Infinity
     for (const operation of this.unplaced) if (operation > after && operation < least) least = operation
-    for (const [number, { after: needed, operation, process }] of this.endless.entries()) {
+    for (const [number, { after: needed, operation, process }] of this.pending.entries()) {
       if (operation >= least) break
-      if (operation > after && needed <= at(this.placed, process) && !this.placedEndless.has(number)) least = operation
+      if (operation > after && needed <= at(this.placed, process) && !this.placedPending.has(number)) least = operation
     }
     return least === Infinity ? none : least
   }
@@ -538,17 +538,17 @@ export class ProgramOrder implements Precedence {
   }
 
   get width(): number {
-    return this.placed.length + this.placedEndless.width
+    return this.placed.length + this.placedPending.width
   }
 
   write(into: Int32Array, start: number): number {
     into.set(this.placed, start)
-    return this.placedEndless.write(into, start + this.placed.length)
+    return this.placedPending.write(into, start + this.placed.length)
   }
 
   private move(operation: number, by: 1 | -1): void {
     const number = at(this.numbers, operation)
-    if (number !== none) return by === 1 ? this.placedEndless.add(number) : this.placedEndless.delete(number)
+    if (number !== none) return by === 1 ? this.placedPending.add(number) : this.placedPending.delete(number)
     const process = at(this.processes, operation)
     this.placed[process] = at(this.placed, process) + by
     this.missing -= by

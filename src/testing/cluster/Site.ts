@@ -44,7 +44,7 @@ import { NodeDown } from "../simulation/Cluster.ts"
 import { Cluster } from "../simulation/mod.ts"
 import * as SimulatedKeys from "./keys.ts"
 import * as Peers from "./peers.ts"
-import type { Outcome, PeerPort, Switchboard } from "./peers.ts"
+import type { Outcome, PeerPort, PortRegistry } from "./peers.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // A simulated machine's disk as the disk of a server.
@@ -165,11 +165,11 @@ export interface Failure {
 }
 
 /** The machine of a process, and its surroundings. */
-interface Host extends Pick<Peers.Party, "machine" | "isTwin" | "onHandshake"> {
+interface Host extends Pick<Peers.LocalNode, "machine" | "isTwin" | "onHandshake"> {
   /** Whether the machine has lost an earlier disk. */
   readonly isReplaced: boolean
   readonly reach: Reach
-  readonly switchboard: Switchboard
+  readonly registry: PortRegistry
   readonly onFailure: (failure: Failure) => Effect.Effect<void>
 }
 
@@ -191,7 +191,7 @@ const maxBytes = 800 * 2 ** 20
 const serve = Effect.fnUntraced(
   function* (program: Program, host: Host, own: ProcessDisk, serves: (services: Context.Context<Services>) => void) {
     const { admission = (same) => same, node, references, settings, ...options } = program
-    const { isReplaced, reach, switchboard } = host
+    const { isReplaced, reach, registry } = host
     const wire = yield* Network
     const { disk, isEmpty } = yield* own.mounted
     const kind: Settings["disk"] = !isEmpty || settings.join !== undefined
@@ -206,7 +206,7 @@ const serve = Effect.fnUntraced(
       Effect.flatMap(
         NodeIdentity,
         ({ admission: judge, book }) =>
-          Peers.make({ ...host, node, cluster, book, admission: admission(judge), onDefect }, wire, switchboard),
+          Peers.make({ ...host, node, cluster, book, admission: admission(judge), onDefect }, wire, registry),
       )
     const served = Effect.map(
       Effect.context<Services>(),
@@ -221,8 +221,8 @@ const serve = Effect.fnUntraced(
         reachOther: () => Effect.succeed(reach),
         checkFree: () => Effect.void,
       })
-    const isWary = options.protocols?.some((one) => one.name === settings.protocol && bearsLies(one)) === true
-    const credentials = isWary ? { privateKey: "unused" } : { secret: "unused" }
+    const isByzantine = options.protocols?.some((one) => one.name === settings.protocol && bearsLies(one)) === true
+    const credentials = isByzantine ? { privateKey: "unused" } : { secret: "unused" }
     const all = { ...settings, ...credentials, node, directory: "unused", disk: kind }
     const keysOf = ({ members }: Settings) => SimulatedKeys.ofNode(node, members.map(({ id }) => id))
     const surroundings = Context.make(ServerDisk, disk).pipe(
@@ -416,7 +416,7 @@ const ownStatus = Effect.scoped(Effect.gen(function* () {
 /** Whether a node has voted in its cluster's first election. From then on, it needs only a majority after a restart. */
 export const isFounded = ({ decided, votes }: Status): boolean => votes && decided > 0
 
-const switchboardOf = (hosts: ReadonlyMap<string, NodeId>): Switchboard => {
+const portRegistryOf = (hosts: ReadonlyMap<string, NodeId>): PortRegistry => {
   const ports = new Map<NodeId | undefined, PeerPort>()
   let packets = 0
   return {
@@ -435,7 +435,7 @@ export const make: (options: Options, boot?: Boot) => Effect.Effect<Site, never,
   function* ({ elsewhere, onFailure, onHandshake, programOf, ...options }, boot = Cluster.make) {
     const world = { fork: Effect.runForkWith(yield* Effect.context<never>()), timers: yield* Timers }
     const hosts = new Map<string, NodeId>(options.nodes.map((machine) => [machine, machine]))
-    const switchboard = switchboardOf(hosts)
+    const registry = portRegistryOf(hosts)
     const programs = new Map<NodeId, Program | undefined>()
     // Nodes connect to each other before all machines have started.
     const booted = yield* Deferred.make<Machines>()
@@ -464,7 +464,7 @@ export const make: (options: Options, boot?: Boot) => Effect.Effect<Site, never,
       return Layer.effect(
         Process,
         startProcess(program, {
-          ...{ machine, isReplaced, isTwin, reach, switchboard },
+          ...{ machine, isReplaced, isTwin, reach, registry },
           onFailure: (failure) => onFailure(machine, failure),
           onHandshake: (to, outcome) => onHandshake?.(machine, to, outcome),
         }),

@@ -65,12 +65,12 @@ class Agreement {
   /** The state machine for the nodes. */
   readonly machine: typeof StateMachine = reportingTo((replica, batch, own) => this.#compare(replica, batch, own))
   readonly #outcomes: Array<Outcome> = []
-  #witness: StateMachine | undefined
+  #reference: StateMachine | undefined
 
   #compare({ batches, services }: StateMachine, batch: Batch, own: Outcome): void {
     if (this.difference !== undefined) return
-    this.#witness ??= this.#makeWitness(Array.from(services.values(), ({ service }) => service))
-    if (batches > this.#witness.batches) this.#witness.apply(batch)
+    this.#reference ??= this.#makeReference(Array.from(services.values(), ({ service }) => service))
+    if (batches > this.#reference.batches) this.#reference.apply(batch)
     const expected = this.#outcomes[batches - 1]
     if (expected === undefined) throw new Error(`a replica has applied batch ${batches} before the earlier ones`)
     const part = [...own.keys(), ...expected.keys()].find((part) =>
@@ -83,9 +83,9 @@ class Agreement {
     )
   }
 
-  #makeWitness(services: ReadonlyArray<Compiled>): StateMachine {
-    const Witness = reportingTo((_machine, _batch, outcome) => this.#outcomes.push(outcome))
-    return new Witness(services, () => {}, () => {})
+  #makeReference(services: ReadonlyArray<Compiled>): StateMachine {
+    const Reference = reportingTo((_machine, _batch, outcome) => this.#outcomes.push(outcome))
+    return new Reference(services, () => {}, () => {})
   }
 }
 
@@ -94,7 +94,7 @@ class Agreement {
 // `NODE.CLUSTER`.
 
 /** An open connection between two clusters. */
-interface Line {
+interface Connection {
   readonly ends: ReadonlyArray<string>
   readonly cut: () => void
 }
@@ -102,11 +102,11 @@ interface Line {
 const cutOff = "the test has cut it off"
 
 /** The clusters of one test. */
-class Neighbours {
+class ClusterLinks {
   private readonly names: ReadonlyArray<string>
   private readonly sites = new Map<string, Site.Site>()
   private readonly isolated = new Set<string>()
-  private readonly lines = new Set<Line>()
+  private readonly connections = new Set<Connection>()
 
   constructor(names: ReadonlyArray<string>) {
     this.names = names
@@ -127,7 +127,7 @@ class Neighbours {
   /** Breaks the connections between a cluster and the others, and refuses new ones. */
   isolate(cluster: string): void {
     this.isolated.add(cluster)
-    for (const line of [...this.lines]) if (line.ends.includes(cluster)) line.cut()
+    for (const connection of [...this.connections]) if (connection.ends.includes(cluster)) connection.cut()
   }
 
   heal(cluster: string): void {
@@ -141,24 +141,24 @@ class Neighbours {
     return transport && { address, connect: this.between([from, to], transport) }
   }
 
-  private between(ends: Line["ends"], transport: Transport): Transport["connect"] {
+  private between(ends: Connection["ends"], transport: Transport): Transport["connect"] {
     return (listener) => {
       if (ends.some((end) => this.isolated.has(end))) {
         listener.lost(cutOff)
         return () => {}
       }
       const lost: typeof listener.lost = (problem) => {
-        if (this.lines.delete(line)) listener.lost(problem)
+        if (this.connections.delete(connection)) listener.lost(problem)
       }
       const cut = () => {
         close()
         lost(cutOff)
       }
-      const line: Line = { ends, cut }
-      this.lines.add(line)
+      const connection: Connection = { ends, cut }
+      this.connections.add(connection)
       const close = transport.connect({ ...listener, lost })
       return () => {
-        this.lines.delete(line)
+        this.connections.delete(connection)
         close()
       }
     }
@@ -182,7 +182,7 @@ export interface TestClusterOptions
   readonly others?: { readonly [name: string]: Omit<TestClusterOptions, "others" | "seed"> }
 }
 
-/** The name of a node of a test cluster. There is a node "d" only if the protocol bears lies. */
+/** The name of a node of a test cluster. There is a node "d" only if the protocol is Byzantine. */
 export type TestNode = "a" | "b" | "c" | "d"
 
 /** What a test can do to the nodes. */
@@ -261,43 +261,43 @@ const answer = Effect.fnUntraced(function* (request: Request) {
   return route === undefined ? new Response(null, { status: 404 }) : yield* Effect.promise(() => route.handler(request))
 })
 
-const isWary = ({ protocol = defaultName, protocols }: OneCluster): boolean =>
+const isByzantine = ({ protocol = defaultName, protocols }: OneCluster): boolean =>
   protocols?.some((one) => one.name === protocol && bearsLies(one)) === true
 
 const startCluster = Effect.fnUntraced(function* (
   cluster: string,
   given: OneCluster,
-  neighbours: Neighbours,
+  links: ClusterLinks,
   other: TestClusterService["other"],
 ) {
   const { protocol = defaultName, ...options } = given
-  const names: Names = isWary(given) ? ["a", "b", "c", "d"] : ["a", "b", "c"]
+  const names: Names = isByzantine(given) ? ["a", "b", "c", "d"] : ["a", "b", "c"]
   const nodes = names.map((name) => NodeId.make(name))
   let failure: Server.ServerFailed | undefined
   const deployed = new Map<NodeId, Pick<OneCluster, "services">>()
   const agreement = new Agreement()
-  // Its witness runs the first version of the services.
+  // Its reference machine runs the first version of the services.
   const referencesNow = () =>
-    isWary(given) && deployed.size === 0 ? Context.add(quiet, Machine, agreement.machine) : quiet
+    isByzantine(given) && deployed.size === 0 ? Context.add(quiet, Machine, agreement.machine) : quiet
   yield* Effect.addFinalizer(() => {
     const problem = agreement.difference ?? failure
     return problem === undefined ? Effect.void : Effect.die(problem)
   })
-  const settings = { members: Site.membersOf(nodes), protocol, ...neighbours.settingsOf(cluster) }
+  const settings = { members: Site.membersOf(nodes), protocol, ...links.settingsOf(cluster) }
   const site = yield* Site.make({
     nodes,
     programOf: (node) => ({ ...options, ...deployed.get(node), node, settings, references: referencesNow() }),
-    elsewhere: (address) => neighbours.reach(cluster, address),
+    elsewhere: (address) => links.reach(cluster, address),
     onFailure: (_, { error, hadStarted }) => Effect.sync(() => void (hadStarted && (failure ??= error))),
   })
-  neighbours.add(cluster, site)
+  links.add(cluster, site)
   yield* Effect.forEach(nodes, site.started).pipe(Effect.catchTag("NodeDown", Effect.die))
   // A new cluster needs all its founders once. Afterwards a test may crash any of them.
   yield* Effect.timeoutOption(site.until(() => nodes, Site.isFounded), "1 minute")
   // A node that restarts must see what it saw at its first start, and nothing that the test provides.
   const context = yield* Effect.context<never>()
   const restart = (node: NodeId) => Effect.setContext(Effect.andThen(site.restart(node), site.started(node)), context)
-  const client = yield* isWary(given) ? SimulatedKeys.client(nodes, site.reach) : makeClient(nodes.map(site.reach))
+  const client = yield* isByzantine(given) ? SimulatedKeys.client(nodes, site.reach) : makeClient(nodes.map(site.reach))
   return Context.make(ReplicatedClient, client).pipe(Context.add(TestCluster, {
     nodes: names,
     leader: leaderOf(names, site),
@@ -311,8 +311,8 @@ const startCluster = Effect.fnUntraced(function* (
     }),
     partition: (...groups) =>
       Effect.suspend(() => site.partition(sidesOf(names, groups).map((side) => side.map((name) => NodeId.make(name))))),
-    isolate: Effect.sync(() => neighbours.isolate(cluster)),
-    heal: Effect.map(site.heal, () => neighbours.heal(cluster)),
+    isolate: Effect.sync(() => links.isolate(cluster)),
+    heal: Effect.map(site.heal, () => links.heal(cluster)),
     fetch: (node, path, init) =>
       site.on(NodeId.make(node))(Effect.suspend(() => answer(new Request(new URL(path, `http://${node}`), init)))),
     other,
@@ -322,7 +322,7 @@ const startCluster = Effect.fnUntraced(function* (
 /** Starts all clusters, and returns the first. */
 const startAll = Effect.fnUntraced(function* (first: OneCluster, others: ReadonlyArray<readonly [string, OneCluster]>) {
   const names = [firstName, ...others.map(([name]) => name)]
-  const neighbours = new Neighbours(names)
+  const links = new ClusterLinks(names)
   const started = new Map<string, Context.Context<TestCluster | ReplicatedClient>>()
   const other = (name: string) => {
     const cluster = started.get(name)
@@ -330,7 +330,7 @@ const startAll = Effect.fnUntraced(function* (first: OneCluster, others: Readonl
     throw new Error(`the test has no cluster "${name}", only ${names.join(", ")}; add it to the option "others"`)
   }
   for (const [name, options] of [[firstName, first] as const, ...others]) {
-    started.set(name, yield* startCluster(name, options, neighbours, other))
+    started.set(name, yield* startCluster(name, options, links, other))
   }
   return other(firstName)
 })
@@ -357,7 +357,7 @@ const make = Effect.fnUntraced(function* (given: TestClusterOptions) {
   return Context.merge(cluster, Context.pick(Clock.Clock, Scheduler.Scheduler, Random.Random, Entropy)(world))
 })
 
-/** Three nodes in this process, or four if their protocol bears lies. */
+/** Three nodes in this process, or four if their protocol is Byzantine. */
 export class TestCluster
   extends Context.Service<TestCluster, TestClusterService>()("@synod/synod/testing/TestCluster") {
   /**

@@ -1,5 +1,5 @@
 /**
- * The keys of simulated nodes and clients, where the protocol bears lies. They come from the simulation's `Keyring`, and a
+ * The keys of simulated nodes and clients, where the protocol is Byzantine. They come from the simulation's `Keyring`, and a
  * public key is the name of its owner.
  *
  * @module

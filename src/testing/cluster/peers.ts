@@ -81,7 +81,7 @@ export class PeerPort {
 }
 
 /** The open ports of all machines. */
-export interface Switchboard {
+export interface PortRegistry {
   /** The port that this host leads to; `undefined` if nothing listens there. */
   readonly portAt: (host: string) => PeerPort | undefined
   /** Lets others find a port until the scope closes. */
@@ -93,7 +93,7 @@ export interface Switchboard {
 export type Outcome = "admitted" | "refused"
 
 /** A node, and where it runs. */
-export interface Party {
+export interface LocalNode {
   readonly node: NodeId
   readonly cluster: string
   readonly machine: NodeId
@@ -118,19 +118,19 @@ class Peers {
   readonly incoming = new Map<NodeId, NodeId>()
   /** Opens when a peer connects, which shows that it runs. */
   readonly #seen = new Map<NodeId, Latch.Latch>()
-  readonly #party: Party
-  readonly #switchboard: Switchboard
+  readonly #local: LocalNode
+  readonly #registry: PortRegistry
 
-  constructor(party: Party, switchboard: Switchboard) {
-    this.#party = party
-    this.#switchboard = switchboard
+  constructor(local: LocalNode, registry: PortRegistry) {
+    this.#local = local
+    this.#registry = registry
   }
 
   readonly accept: Accept = Effect.fnUntraced(
     { self: this },
     function* ({ cluster, from, introduction, machine, to }: Hello) {
-      const { admission, node } = this.#party
-      if (cluster !== this.#party.cluster) return { problem: `node "${node}" belongs to another cluster` }
+      const { admission, node } = this.#local
+      if (cluster !== this.#local.cluster) return { problem: `node "${node}" belongs to another cluster` }
       if (to !== node) return { problem: `this is node "${node}", not "${to}"` }
       const refusal = yield* Effect.match(admission.meet(from, introduction), {
         onFailure: (problem) => ({ problem }),
@@ -151,9 +151,9 @@ class Peers {
     let pause = yield* Schedule.toStepWithSleep(backoff({ reconnectMs }))
     while (true) {
       seen.closeUnsafe()
-      const port = this.#switchboard.portAt(host)
+      const port = this.#registry.portAt(host)
       const outcome = port && (yield* this.#shakeHands(own, peer, port))
-      if (port !== undefined && outcome !== undefined) this.#party.onHandshake(port.machine, outcome)
+      if (port !== undefined && outcome !== undefined) this.#local.onHandshake(port.machine, outcome)
       if (port !== undefined && outcome === "admitted") {
         this.outgoing.set(peer, port.machine)
         yield* Effect.ensuring(Effect.flip(Deferred.await(port.closed)), Effect.sync(() => this.outgoing.delete(peer)))
@@ -165,7 +165,7 @@ class Peers {
 
   /** Returns `undefined` if the handshake breaks off. */
   #shakeHands(own: PeerPort, peer: NodeId, port: PeerPort): Effect.Effect<Outcome | undefined> {
-    const { admission, cluster, machine, node } = this.#party
+    const { admission, cluster, machine, node } = this.#local
     const exchange = Effect.gen(function* () {
       const hello = { cluster, from: node, to: peer, machine, introduction: yield* admission.introduce(peer) }
       yield* own.carry("Hello", port)
@@ -186,7 +186,7 @@ class Peers {
 }
 
 /** Dials new peers and new addresses, and gives up guests that two sweeps in a row have not reached. */
-const follow = Effect.fnUntraced(function* (peers: Peers, port: PeerPort, { book, node, onDefect }: Party) {
+const follow = Effect.fnUntraced(function* (peers: Peers, port: PeerPort, { book, node, onDefect }: LocalNode) {
   const dialling = yield* FiberMap.make<NodeId>()
   const changed = yield* Queue.sliding<void>(1)
   book.onChange = () => void Queue.offerUnsafe(changed, undefined)
@@ -212,13 +212,13 @@ const follow = Effect.fnUntraced(function* (peers: Peers, port: PeerPort, { book
 
 /** Makes a node's network on top of `wire`, the network between machines. */
 export const make: (
-  party: Party,
+  local: LocalNode,
   wire: NetworkService,
-  switchboard: Switchboard,
-) => Effect.Effect<NetworkService, never, Scope.Scope> = Effect.fnUntraced(function* (party, wire, switchboard) {
-  const { isTwin = false, machine, node, onDefect } = party
+  registry: PortRegistry,
+) => Effect.Effect<NetworkService, never, Scope.Scope> = Effect.fnUntraced(function* (local, wire, registry) {
+  const { isTwin = false, machine, node, onDefect } = local
   const recorder = yield* Recorder
-  const peers = new Peers(party, switchboard)
+  const peers = new Peers(local, registry)
   const fork = yield* FiberSet.makeRuntime()
   // It runs on this node, so a paused node does not answer.
   const accept = (hello: Hello) =>
@@ -226,7 +226,7 @@ export const make: (
       Fiber.await(fork(Effect.tapDefect(Effect.andThen(Effect.yieldNow, peers.accept(hello)), onDefect)))
     )
       .pipe(Effect.flatMap(Effect.catchCause((cause) => Effect.fail(String(cause)))))
-  const port = new PeerPort(machine, wire, switchboard.nextPacket, accept)
+  const port = new PeerPort(machine, wire, registry.nextPacket, accept)
   let deliver: ((envelope: Envelope) => void) | undefined
   yield* Effect.orDie(wire.attach(machine, (envelope) => {
     if (port.take(envelope)) return
@@ -234,9 +234,9 @@ export const make: (
     if (peer === undefined) recorder?.({ _tag: "Lost", ...envelope, why: "not connected" })
     else deliver?.(between(peer, node, envelope))
   }))
-  if (!isTwin) yield* switchboard.listen(port)
+  if (!isTwin) yield* registry.listen(port)
   yield* Effect.addFinalizer(() => Deferred.fail(port.closed, "the connection broke"))
-  yield* follow(peers, port, party)
+  yield* follow(peers, port, local)
   return {
     send: (envelope) => {
       const to = peers.outgoing.get(envelope.to.node)

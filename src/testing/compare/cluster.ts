@@ -161,59 +161,65 @@ export const hasLeader = ({ firstLeader, kind }: Protocol): boolean =>
   typeof firstLeader === "number" || (firstLeader === "elected" && kind === "log")
 
 /** Every node gets the same members, and the same leader. */
-interface Seat {
+interface MemberConfig {
   readonly node: Required<Pick<Parameters<LogProtocol["make"]>[0], "id" | "members" | "quorums" | "edge" | "timeout">>
   readonly leader: NodeId | undefined
   readonly timing: Timing
 }
 
-const ofLog = Effect.fnUntraced(function* (protocol: LogProtocol, { leader, node, timing: { heartbeatMs } }: Seat) {
-  // No other node stands, however long the process is held up.
-  const timeoutMs = heartbeatMs * (leader === undefined || leader === node.id ? 30 : 864_000)
-  const log = yield* protocol.make({
-    ...node,
-    pace: { heartbeat: heartbeatMs, electionTimeout: [timeoutMs, timeoutMs] },
-  })
-  const known = Effect.map(Stream.runHead(Stream.filter(log.leaderChanges, Option.isSome)), Option.flatten)
-  const follows = (chosen: NodeId) =>
-    Effect.flatMap(
-      known,
-      (found) =>
-        Option.contains(found, chosen)
-          ? Effect.void
-          : Effect.fail(new WrongLeader({ found: Option.getOrElse(found, () => "nobody"), chosen })),
-    )
-  return {
-    commit: (command) => Effect.asVoid(log.propose(command)),
-    ready: leader === undefined ? Effect.void : follows(leader),
-  } satisfies Member
-})
+const ofLog = Effect.fnUntraced(
+  function* (protocol: LogProtocol, { leader, node, timing: { heartbeatMs } }: MemberConfig) {
+    // No other node stands, however long the process is held up.
+    const timeoutMs = heartbeatMs * (leader === undefined || leader === node.id ? 30 : 864_000)
+    const log = yield* protocol.make({
+      ...node,
+      pace: { heartbeat: heartbeatMs, electionTimeout: [timeoutMs, timeoutMs] },
+    })
+    const known = Effect.map(Stream.runHead(Stream.filter(log.leaderChanges, Option.isSome)), Option.flatten)
+    const follows = (chosen: NodeId) =>
+      Effect.flatMap(
+        known,
+        (found) =>
+          Option.contains(found, chosen)
+            ? Effect.void
+            : Effect.fail(new WrongLeader({ found: Option.getOrElse(found, () => "nobody"), chosen })),
+      )
+    return {
+      commit: (command) => Effect.asVoid(log.propose(command)),
+      ready: leader === undefined ? Effect.void : follows(leader),
+    } satisfies Member
+  },
+)
 
 /** If another command is chosen in an instance, the node proposes its own again in the next one. */
-const ofConsensus = Effect.fnUntraced(function* (protocol: ConsensusProtocol, { node, timing: { patience } }: Seat) {
-  const { propose } = yield* protocol.make({ ...node, patience })
-  let commands = 0
-  const commit: Commit = (command, subject) => {
-    const name = `${node.id}.${++commands}`
-    const attempt = (slot: number): ReturnType<Commit> =>
-      Effect.flatMap(
-        propose(`${subject ?? name}.${slot}`, [name, command]),
-        (chosen) => Array.isArray(chosen) && chosen[0] === name ? Effect.void : attempt(slot + 1),
-      )
-    return attempt(0)
-  }
-  return { commit, ready: Effect.void } satisfies Member
-})
+const ofConsensus = Effect.fnUntraced(
+  function* (protocol: ConsensusProtocol, { node, timing: { patience } }: MemberConfig) {
+    const { propose } = yield* protocol.make({ ...node, patience })
+    let commands = 0
+    const commit: Commit = (command, subject) => {
+      const name = `${node.id}.${++commands}`
+      const attempt = (slot: number): ReturnType<Commit> =>
+        Effect.flatMap(
+          propose(`${subject ?? name}.${slot}`, [name, command]),
+          (chosen) => Array.isArray(chosen) && chosen[0] === name ? Effect.void : attempt(slot + 1),
+        )
+      return attempt(0)
+    }
+    return { commit, ready: Effect.void } satisfies Member
+  },
+)
 
 /** If another write gets in its way, the node waits for a random time and writes again. */
-const ofRegister = Effect.fnUntraced(function* (protocol: RegisterProtocol, { node, timing: { patience } }: Seat) {
-  const { write } = yield* protocol.make({ ...node, patience })
-  const pause = Effect.flatMap(Random.nextBetween(0, 2 * patience.backoff), Effect.sleep)
-  let commands = 0
-  const commit: Commit = (command, key = `${node.id}.${++commands}`) =>
-    Effect.catch(write(key, command), () => Effect.andThen(pause, commit(command, key)))
-  return { commit, ready: Effect.void } satisfies Member
-})
+const ofRegister = Effect.fnUntraced(
+  function* (protocol: RegisterProtocol, { node, timing: { patience } }: MemberConfig) {
+    const { write } = yield* protocol.make({ ...node, patience })
+    const pause = Effect.flatMap(Random.nextBetween(0, 2 * patience.backoff), Effect.sleep)
+    let commands = 0
+    const commit: Commit = (command, key = `${node.id}.${++commands}`) =>
+      Effect.catch(write(key, command), () => Effect.andThen(pause, commit(command, key)))
+    return { commit, ready: Effect.void } satisfies Member
+  },
+)
 
 /**
  * Starts the node on one of these machines. The members follow the order of the machines. If the protocol claims one of
@@ -228,7 +234,7 @@ export const startNode = (
   const size = machines.length
   const turn = typeof protocol.firstLeader === "number" ? leader - protocol.firstLeader % size : 0
   const members = machines.map((_, index) => at(machines, (index + turn + size) % size))
-  const seat: Seat = {
+  const config: MemberConfig = {
     // The callers limit the time, so that they can say what took too long.
     node: { id, members, quorums: majority(size), edge, timeout: 2 * timing.limitMs },
     leader: hasLeader(protocol) ? at(machines, leader) : undefined,
@@ -236,11 +242,11 @@ export const startNode = (
   }
   switch (protocol.kind) {
     case "log":
-      return ofLog(protocol, seat)
+      return ofLog(protocol, config)
     case "consensus":
-      return ofConsensus(protocol, seat)
+      return ofConsensus(protocol, config)
     case "register":
-      return ofRegister(protocol, seat)
+      return ofRegister(protocol, config)
   }
 }
 

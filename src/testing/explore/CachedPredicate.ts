@@ -8,7 +8,7 @@ import type { Role } from "../../role/Role.ts"
 import type { Reversals } from "./Canonical.ts"
 import { carries, type Envelope } from "./Event.ts"
 import { InvalidModel } from "./InvalidModel.ts"
-import type { Slot } from "./Layout.ts"
+import type { Actor } from "./Layout.ts"
 import { Pairs } from "./Parts.ts"
 import type { View } from "./Property.ts"
 import type { Tables } from "./Tables.ts"
@@ -55,29 +55,29 @@ class StateView<H> implements View<H> {
     role: Role<State, Receives>,
     node: string,
   ): State => {
-    const slot = this.tables.layout.slotAt.get(node)?.get(role.name)
-    if (slot === undefined) return this.refuse(`the state of ${role.name} at ${node}, which the model does not have`)
-    // A slot holds only states of its role. Roles with the same name are variants with the same kind of state.
-    return this.stateOf(slot) as State
+    const actor = this.tables.layout.actorAt.get(node)?.get(role.name)
+    if (actor === undefined) return this.refuse(`the state of ${role.name} at ${node}, which the model does not have`)
+    // An actor holds only states of its role. Roles with the same name are variants with the same kind of state.
+    return this.stateOf(actor) as State
   }
 
   readonly states = <State extends object, Receives extends Message.Any>(
     role: Role<State, Receives>,
   ): ReadonlyArray<State> => {
-    const slots = this.tables.layout.slotsOfRole.get(role.name)
-    if (slots === undefined) return this.refuse(`the states of ${role.name}, which no node of the model has`)
+    const actors = this.tables.layout.actorsOfRole.get(role.name)
+    if (actors === undefined) return this.refuse(`the states of ${role.name}, which no node of the model has`)
     const states: Array<State> = []
     // As in `state`.
-    for (let i = 0; i < slots.length; i++) states.push(this.stateOf(slots[i]) as State)
+    for (let i = 0; i < actors.length; i++) states.push(this.stateOf(actors[i]) as State)
     return states
   }
 
   get messages(): ReadonlyArray<Envelope> {
     const { layout, parts, sites, width } = this.tables
-    for (const { index } of layout.slots) this.at(width + index)
-    const letters = sites.allLetters(this.row.subarray(0, layout.slots.length))
-    return letters
-      .flatMap((letter) => parts.letters[letter] ?? [])
+    for (const { index } of layout.actors) this.at(width + index)
+    const packets = sites.allPackets(this.row.subarray(0, layout.actors.length))
+    return packets
+      .flatMap((packet) => parts.packets[packet] ?? [])
       .map(({ envelope, reversals }) => ({ ...envelope, message: this.shown(envelope.message, reversals()) }))
   }
 
@@ -91,9 +91,9 @@ class StateView<H> implements View<H> {
   }
 
   readonly down = (node: string): boolean => {
-    const [slot] = this.tables.layout.slotAt.get(node)?.values() ?? []
-    if (slot === undefined) return this.refuse(`whether ${node} is down, a node that the model does not have`)
-    return this.local(slot)?.down === true
+    const [actor] = this.tables.layout.actorAt.get(node)?.values() ?? []
+    if (actor === undefined) return this.refuse(`whether ${node} is down, a node that the model does not have`)
+    return this.local(actor)?.down === true
   }
 
   private at(place: number): number {
@@ -107,13 +107,13 @@ class StateView<H> implements View<H> {
     return reversals.get(this.reversed) ?? value
   }
 
-  private stateOf(slot: Slot | undefined): object | undefined {
-    const local = this.local(slot)
+  private stateOf(actor: Actor | undefined): object | undefined {
+    const local = this.local(actor)
     return local && this.shown(local.state, local.reversals())
   }
 
-  private local(slot: Slot | undefined) {
-    return this.tables.parts.locals[this.at(slot?.index ?? 0)]
+  private local(actor: Actor | undefined) {
+    return this.tables.parts.locals[this.at(actor?.index ?? 0)]
   }
 
   /** The error for a property that does not fit the model. */
@@ -138,7 +138,7 @@ const maxBranches = 100_000
  * Evaluates one predicate on states. It depends only on the parts of a state that it reads, and those that it
  * has read decide which it reads next. So its results form a decision tree, and it runs only where a branch is missing.
  */
-export class Judge<H> {
+export class CachedPredicate<H> {
   /** Its name in errors, such as `property "agreement"`. */
   readonly what: string
   private readonly predicate: (view: View<H>) => boolean

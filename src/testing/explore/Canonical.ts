@@ -47,9 +47,9 @@ export const reverse = <A>(value: A): A =>
 
 /**
  * The value with all keys and entries sorted. Of the entries with equal keys in a Set or a Map, only the last remains,
- * and `onTwin` is called with the key.
+ * and `onDuplicate` is called with the key.
  */
-export const normalise = <A>(value: A, onTwin?: (key: unknown) => void): A =>
+export const normalise = <A>(value: A, onDuplicate?: (key: unknown) => void): A =>
   arrange(value, {
     keys: (keys) => keys.sort(),
     entries: (entries, keyOf) =>
@@ -58,9 +58,9 @@ export const normalise = <A>(value: A, onTwin?: (key: unknown) => void): A =>
         .map((entry) => ({ entry, key: keyOf(entry), text: text(keyOf(entry), Formatter.format) }))
         .sort((a, b) => a.text < b.text ? -1 : a.text > b.text ? 1 : 0)
         .filter(({ key, text }, i, all) => {
-          const isTwin = all[i + 1]?.text === text && Equal.equals(all[i + 1]?.key, key)
-          if (isTwin) onTwin?.(key)
-          return !isTwin
+          const isDuplicate = all[i + 1]?.text === text && Equal.equals(all[i + 1]?.key, key)
+          if (isDuplicate) onDuplicate?.(key)
+          return !isDuplicate
         })
         .map(({ entry }) => entry),
   })
@@ -107,7 +107,7 @@ export const decoder = <A>(
 // such a value also runs on its reverse. This is decided by topic: a field of a role or of a type of message.
 
 /** The name of a role or the tag of a message, and how to encode such values. */
-interface Sort {
+interface ValueType {
   readonly name: string
   readonly encode: Encode
 }
@@ -115,7 +115,7 @@ interface Sort {
 /** A state or a message with one field reversed, by the topic of that field. */
 export type Reversals<A> = ReadonlyMap<string, A>
 
-const refuseTwin = (key: unknown): never => {
+const refuseDuplicate = (key: unknown): never => {
   throw new Error(
     `a Set or a Map holds ${Formatter.format(key)} twice, because it compares objects by identity; ` +
       "use a HashSet or a HashMap, or strings as keys",
@@ -147,20 +147,22 @@ export class Orders {
   }
 
   /** The value as JSON, and a text that is equal for values that count as one. */
-  identify(value: object, { encode, name }: Sort): { readonly json: Schema.Json; readonly identity: string } {
+  identify(value: object, { encode, name }: ValueType): { readonly json: Schema.Json; readonly identity: string } {
     const kept = Object.entries(value).filter(([field]) => this.isDistinct(`${name}.${field}`))
-    const json = encode(kept.reduce((all, [field, own]) => withField(all, field, own), normalise(value, refuseTwin)))
+    const json = encode(
+      kept.reduce((all, [field, own]) => withField(all, field, own), normalise(value, refuseDuplicate)),
+    )
     return { json, identity: kept.length > 0 ? JSON.stringify(json) : text(json) }
   }
 
   /** Notes that a value was taken for a known one. */
-  merge(value: object, known: object, reversals: () => Reversals<object>, { encode }: Sort): void {
+  merge(value: object, known: object, reversals: () => Reversals<object>, { encode }: ValueType): void {
     if (!this.isWatching || this.areMerged || reversals().size === 0) return
     this.areMerged = JSON.stringify(encode(value)) !== JSON.stringify(encode(known))
   }
 
   /** Returns a function that computes the value's reversals once. */
-  reversals<A extends object>(value: A, sort: Sort): () => Reversals<A> {
+  reversals<A extends object>(value: A, sort: ValueType): () => Reversals<A> {
     let known: Reversals<A> | undefined
     return () => this.isWatching ? known ??= new Map(this.reversed(value, sort)) : new Map()
   }
@@ -189,7 +191,7 @@ export class Orders {
     return typeof this.distinct === "boolean" ? this.distinct : this.distinct.includes(topic)
   }
 
-  private *reversed<A extends object>(value: A, { encode, name }: Sort): Generator<readonly [string, A]> {
+  private *reversed<A extends object>(value: A, { encode, name }: ValueType): Generator<readonly [string, A]> {
     const spelling = JSON.stringify(encode(value))
     if (JSON.stringify(encode(reverse(value))) === spelling) return
     for (const [field, own] of Object.entries(value)) {

@@ -67,14 +67,14 @@ export const check: <H>(model: Model<H>, options?: Options) => Effect.Effect<Rep
     if (!(maxBytes > 0)) {
       return yield* new InvalidModel({ model: model.name, problem: `maxBytes is ${maxBytes}; use a number above 0` })
     }
-    const course = exploration(model, yield* Layout.make(model), { keepGoing, maxBytes, maxDepth, maxStates })
+    const search = exploration(model, yield* Layout.make(model), { keepGoing, maxBytes, maxDepth, maxStates })
     const show = yield* statusLine()
     const everyMs = Duration.toMillis(options.progressEvery ?? "1 second")
     const startMs = yield* Clock.currentTimeMillis
     let reportedMs = 0
     let yieldedMs = 0
     for (let pauses = 1;; pauses++) {
-      const pause = yield* guarded(() => course.next())
+      const pause = yield* guarded(() => search.next())
       const progress = timed(pause.value, (yield* Clock.currentTimeMillis) - startMs)
       if (pause.done === true) {
         if (onProgress !== undefined) yield* onProgress(progress)

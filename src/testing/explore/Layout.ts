@@ -49,9 +49,9 @@ function* nodes<H>(model: Model<H>): Generator<string> {
 }
 
 function* known<H>(where: string, named: ReadonlyArray<string>, model: Model<H>): Generator<string> {
-  const stranger = named.find((name) => !Object.hasOwn(model.nodes, name))
-  if (stranger !== undefined) {
-    yield `${where} names ${stranger}; the model's nodes are ${list(Object.keys(model.nodes))}`
+  const unknown = named.find((name) => !Object.hasOwn(model.nodes, name))
+  if (unknown !== undefined) {
+    yield `${where} names ${unknown}; the model's nodes are ${list(Object.keys(model.nodes))}`
   }
   const repeated = firstRepeated(named)
   if (repeated !== undefined) yield `${where} names ${repeated} twice; name each node once`
@@ -212,10 +212,10 @@ export const request = (client: Client, renaming: Renaming = new Map()): string 
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Assigns the slots.
+// Assigns the actors.
 
 /** A role on a node, and its place in a global state. */
-export interface Slot {
+export interface Actor {
   readonly index: number
   /** The index of its node. */
   readonly node: number
@@ -225,16 +225,16 @@ export interface Slot {
   readonly actions: ReadonlyArray<number>
 }
 
-/** A validated model and its slots. */
+/** A validated model and its actors. */
 export interface Layout {
   readonly world: World
   readonly nodes: ReadonlyArray<NodeId>
   readonly members: ReadonlyArray<NodeId>
-  readonly slots: ReadonlyArray<Slot>
-  readonly slotsOfNode: ReadonlyArray<ReadonlyArray<Slot>>
-  readonly slotsOfRole: ReadonlyMap<string, ReadonlyArray<Slot>>
-  /** The slot by node name, then by role name. */
-  readonly slotAt: ReadonlyMap<string, ReadonlyMap<string, Slot>>
+  readonly actors: ReadonlyArray<Actor>
+  readonly actorsOfNode: ReadonlyArray<ReadonlyArray<Actor>>
+  readonly actorsOfRole: ReadonlyMap<string, ReadonlyArray<Actor>>
+  /** The actor by node name, then by role name. */
+  readonly actorAt: ReadonlyMap<string, ReadonlyMap<string, Actor>>
 }
 
 /** The indices of the nodes that may crash in this way, in the model's order. */
@@ -244,28 +244,28 @@ export const crashable = (layout: Layout, crashes: Crashes = 0): ReadonlyArray<n
   return Array.from(layout.nodes.keys()).filter((node) => named.some((name) => name === layout.nodes[node]))
 }
 
-/** Validates the model and assigns its slots. */
+/** Validates the model and assigns its actors. */
 export const make = Effect.fnUntraced(function* <H>(model: Model<H>): Effect.fn.Return<Layout, InvalidModel> {
   for (const problem of problems(model)) return yield* new InvalidModel({ model: model.name, problem })
   const nodes = Object.keys(model.nodes).map((name) => NodeId.make(name))
-  const slots: Array<Slot> = []
-  const slotsOfNode = nodes.map((name, node) =>
+  const actors: Array<Actor> = []
+  const actorsOfNode = nodes.map((name, node) =>
     (model.nodes[name] ?? []).map((role) => {
       const actions = Array.from(model.actions ?? []).flatMap((action, i) => action.role.name === role.name ? [i] : [])
-      const slot = { index: slots.length, node, role, self: Address.make(name, role.name), actions }
-      slots.push(slot)
-      return slot
+      const actor = { index: actors.length, node, role, self: Address.make(name, role.name), actions }
+      actors.push(actor)
+      return actor
     })
   )
   return {
     world: model,
     nodes,
     members: (model.members ?? nodes).map((name) => NodeId.make(name)),
-    slots,
-    slotsOfNode,
-    slotsOfRole: Map.groupBy(slots, (slot) => slot.role.name),
-    slotAt: new Map(
-      slotsOfNode.map((own, node) => [nodes[node] ?? "", new Map(own.map((slot) => [slot.role.name, slot]))]),
+    actors,
+    actorsOfNode,
+    actorsOfRole: Map.groupBy(actors, (actor) => actor.role.name),
+    actorAt: new Map(
+      actorsOfNode.map((own, node) => [nodes[node] ?? "", new Map(own.map((actor) => [actor.role.name, actor]))]),
     ),
   }
 })

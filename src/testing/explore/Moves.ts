@@ -7,10 +7,10 @@
 import { invariant } from "../../internal/invariant.ts"
 import { at } from "../../internal/rows/Rows.ts"
 import * as Address from "../../model/Address.ts"
-import { crashable, type Slot } from "./Layout.ts"
+import { type Actor, crashable } from "./Layout.ts"
 import { type Client, environment } from "./Model.ts"
-import { noLetter, Pairs } from "./Parts.ts"
-import type { Outcome, Outcomes, Remains } from "./Steps.ts"
+import { noPacket, Pairs } from "./Parts.ts"
+import type { Outcome, Outcomes, TornStep } from "./Steps.ts"
 import { spent, type Tables } from "./Tables.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -19,12 +19,12 @@ import { spent, type Tables } from "./Tables.ts"
 /** Something that can happen to a role. A duplicate is a delivery that leaves a copy in the network. */
 export interface Choice {
   readonly kind: "request" | "delivery" | "duplicate" | "loss" | "timer" | "action" | "stop" | "restart"
-  readonly slot: number
-  /** The id of the letter, or the index of the timer, the action or the node. */
+  readonly actor: number
+  /** The id of the packet, or the index of the timer, the action or the node. */
   readonly subject: number
-  /** The letter that leaves the network, or `noLetter`. */
+  /** The packet that leaves the network, or `noPacket`. */
   readonly consumes: number
-  /** For a loss in an ordered link: how many letters are ahead of the lost one. Default: none. */
+  /** For a loss in an ordered link: how many packets are ahead of the lost one. Default: none. */
   readonly ahead?: number
   /** The column of the budget that it uses. */
   readonly column: number
@@ -33,7 +33,7 @@ export interface Choice {
   /** Whether it delivers one of the model's `urgent` messages. */
   readonly isUrgent?: boolean
   /**
-   * Its rank among the choices of all sites: requests, then letters from old to new, timers and actions, and crashes.
+   * Its rank among the choices of all sites: requests, then packets from old to new, timers and actions, and crashes.
    * So a counterexample tells its steps in a natural order.
    */
   readonly rank: number
@@ -44,12 +44,12 @@ export const crashRank = 2 ** 29
 
 const own = (
   kind: "timer" | "action",
-  { index }: Slot,
+  { index }: Actor,
   subject: number,
   column: number,
   isOptional = false,
 ): Choice => (
-  { kind, slot: index, subject, consumes: noLetter, column, isOptional, rank: crashRank - 1 }
+  { kind, actor: index, subject, consumes: noPacket, column, isOptional, rank: crashRank - 1 }
 )
 
 /** The address that a client's requests come from. It differs between clients, and between the nodes that they ask. */
@@ -60,10 +60,10 @@ export class Choices<H> {
   private readonly tables: Tables<H>
   /** By client. */
   readonly requests: ReadonlyArray<Choice>
-  /** By slot. The first slot of a node stands for the node. */
+  /** By actor. The first actor of a node stands for the node. */
   private readonly crashes: ReadonlyMap<number, ReadonlyArray<Choice>>
-  /** By letter. */
-  private readonly fates: Array<ReadonlyArray<Choice> | undefined> = []
+  /** By packet. */
+  private readonly deliveries: Array<ReadonlyArray<Choice> | undefined> = []
 
   constructor(tables: Tables<H>) {
     const { columns, layout, parts } = this.tables = tables
@@ -71,24 +71,24 @@ export class Choices<H> {
       (["stop", "restart"] as const).flatMap((kind, i) =>
         crashable(layout, layout.world.faults?.[`${kind}s`]).map((node) => ({
           kind,
-          slot: layout.slotsOfNode[node]?.[0]?.index ?? 0,
+          actor: layout.actorsOfNode[node]?.[0]?.index ?? 0,
           subject: node,
-          consumes: noLetter,
+          consumes: noPacket,
           column: columns[`${kind}s`],
           isOptional: true,
           rank: crashRank + i,
         }))
       ),
-      ({ slot }) => slot,
+      ({ actor }) => actor,
     )
     this.requests = (layout.world.clients ?? []).map((client, i, { length }) => {
-      const to = layout.slotAt.get(client.node)?.get(client.role.name)
+      const to = layout.actorAt.get(client.node)?.get(client.role.name)
       invariant(to !== undefined, `client ${client.name} asks a role that the model does not have`)
       return {
         kind: "request",
-        slot: to.index,
-        subject: parts.letter(addressOf(client), to, client.message, parts.codecsOf(client.role).receives),
-        consumes: noLetter,
+        actor: to.index,
+        subject: parts.packet(addressOf(client), to, client.message, parts.codecsOf(client.role).receives),
+        consumes: noPacket,
         column: columns.clients[i] ?? columns.unlimited,
         isOptional: client.optional ?? false,
         rank: i - length,
@@ -96,34 +96,36 @@ export class Choices<H> {
     })
   }
 
-  /** The requests without a guard to a site, and what can happen to its letters. */
-  messages({ index }: Slot, site: number, budgets: number): ReadonlyArray<Choice> {
+  /** The requests without a guard to a site, and what can happen to its packets. */
+  messages({ index }: Actor, site: number, budgets: number): ReadonlyArray<Choice> {
     const { clients, faults, network } = this.tables.layout.world
-    const choices = this.requests.filter(({ slot }, i) => slot === index && clients?.[i]?.when === undefined)
-    for (const letter of this.tables.sites.receivable(site)) {
-      choices.push(...this.fates[letter] ??= this.fatesOf(index, letter))
+    const choices = this.requests.filter(({ actor }, i) => actor === index && clients?.[i]?.when === undefined)
+    for (const packet of this.tables.sites.receivable(site)) {
+      choices.push(...this.deliveries[packet] ??= this.deliveriesOf(index, packet))
     }
-    // Only the first letter of an ordered link can arrive, but any can be lost.
-    for (const { ahead, letter } of network === "ordered" && faults?.loss ? this.tables.sites.behind(site) : []) {
-      const fates = this.fates[letter] ??= this.fatesOf(index, letter)
-      choices.push(...fates.filter(({ kind }) => kind === "loss").map((loss) => ({ ...loss, ahead })))
+    // Only the first packet of an ordered link can arrive, but any can be lost.
+    for (const { ahead, packet } of network === "ordered" && faults?.loss ? this.tables.sites.behind(site) : []) {
+      const deliveries = this.deliveries[packet] ??= this.deliveriesOf(index, packet)
+      choices.push(...deliveries.filter(({ kind }) => kind === "loss").map((loss) => ({ ...loss, ahead })))
     }
     return this.affordable(choices, budgets)
   }
 
   /** Everything that can happen at a site, except for guarded actions and requests. */
-  all(slot: Slot, site: number, budgets: number): ReadonlyArray<Choice> {
+  all(actor: Actor, site: number, budgets: number): ReadonlyArray<Choice> {
     const { columns, layout, parts, sites } = this.tables
     const local = parts.locals[sites.locals[site] ?? 0]
-    const messages = this.messages(slot, site, budgets)
+    const messages = this.messages(actor, site, budgets)
     if (local === undefined || local.down) return messages.filter(({ kind }) => kind === "loss")
-    const timers = local.timers.map((i) => own("timer", slot, i, columns.timers[slot.index]?.[i] ?? columns.unlimited))
-    const actions = slot.actions.filter((i) => !layout.world.actions?.[i]?.when).map((i) => this.action(slot, i))
-    return messages.concat(this.affordable(timers.concat(actions, this.crashes.get(slot.index) ?? []), budgets))
+    const timers = local.timers.map((i) =>
+      own("timer", actor, i, columns.timers[actor.index]?.[i] ?? columns.unlimited)
+    )
+    const actions = actor.actions.filter((i) => !layout.world.actions?.[i]?.when).map((i) => this.action(actor, i))
+    return messages.concat(this.affordable(timers.concat(actions, this.crashes.get(actor.index) ?? []), budgets))
   }
 
   /** The names of the timers that are set at a site, and have used up a budget that was not 0. */
-  spentTimers({ index, role }: Slot, site: number, budgets: number): ReadonlyArray<string> {
+  spentTimers({ index, role }: Actor, site: number, budgets: number): ReadonlyArray<string> {
     const { columns, parts, sites } = this.tables
     const set = parts.locals[sites.locals[site] ?? 0]?.timers
     return role.timers.filter((_, timer) => {
@@ -133,30 +135,30 @@ export class Choices<H> {
     })
   }
 
-  action(slot: Slot, index: number): Choice {
+  action(actor: Actor, index: number): Choice {
     const { columns, layout } = this.tables
-    return own("action", slot, index, columns.unlimited, layout.world.actions?.[index]?.optional)
+    return own("action", actor, index, columns.unlimited, layout.world.actions?.[index]?.optional)
   }
 
-  private fatesOf(slot: number, letter: number): ReadonlyArray<Choice> {
+  private deliveriesOf(actor: number, packet: number): ReadonlyArray<Choice> {
     const { columns, layout, parts, sites } = this.tables
-    const envelope = parts.letters[letter]?.envelope
+    const envelope = parts.packets[packet]?.envelope
     const isUrgent = envelope !== undefined && layout.world.urgent?.(envelope) === true
-    const fate = (kind: Choice["kind"], consumes: number, column: number): Choice => ({
+    const choice = (kind: Choice["kind"], consumes: number, column: number): Choice => ({
       kind,
-      slot,
-      subject: letter,
+      actor,
+      subject: packet,
       consumes,
       column,
       isOptional: kind !== "delivery",
       isUrgent: isUrgent && kind === "delivery",
-      rank: sites.queue(letter),
+      rank: sites.queue(packet),
     })
-    // If an urgent letter stayed in a set, its repeats would come before everything else, and after every restart.
-    return layout.world.network === "set" ? [fate("delivery", isUrgent ? letter : noLetter, columns.unlimited)] : [
-      fate("delivery", letter, columns.unlimited),
-      fate("duplicate", noLetter, columns.duplication),
-      fate("loss", letter, columns.loss),
+    // If an urgent packet stayed in a set, its repeats would come before everything else, and after every restart.
+    return layout.world.network === "set" ? [choice("delivery", isUrgent ? packet : noPacket, columns.unlimited)] : [
+      choice("delivery", packet, columns.unlimited),
+      choice("duplicate", noPacket, columns.duplication),
+      choice("loss", packet, columns.loss),
     ]
   }
 
@@ -168,12 +170,12 @@ export class Choices<H> {
 // ---------------------------------------------------------------------------------------------------------------------
 // The choices with their outcomes.
 
-/** A list of letters, each with the slot that it goes to. */
-export interface Post {
-  readonly slot: number
-  readonly letter: number
-  readonly rest: Post | undefined
-  /** The site that the letter last went to, and that site with the letter. Neighbouring states share most sites. */
+/** A list of packets, each with the actor that it goes to. */
+export interface SendList {
+  readonly actor: number
+  readonly packet: number
+  readonly rest: SendList | undefined
+  /** The site that the packet last went to, and that site with the packet. Neighbouring states share most sites. */
   lastSite: number
   lastSum: number
 }
@@ -183,12 +185,12 @@ export interface Move {
   readonly choice: Choice
   /** As in the choice. */
   readonly rank: number
-  readonly slot: number
+  readonly actor: number
   /** The site and the budgets after it. */
   readonly site: number
   readonly budgets: number
-  /** The letters to other slots. */
-  readonly sends: Post | undefined
+  /** The packets to other actors. */
+  readonly sends: SendList | undefined
   /** The ids of its events, and those of the first and the second that the history records, or -1. */
   readonly events: ReadonlyArray<number>
   readonly first: number
@@ -196,9 +198,9 @@ export interface Move {
   /** The history in which it was last tried, and the history after it. */
   lastBefore: number
   lastAfter: number
-  /** Whether it is a transition in every state. Otherwise its letters or its events must change something. */
+  /** Whether it is a transition in every state. Otherwise its packets or its events must change something. */
   readonly isCertain: boolean
-  readonly torn: Remains | undefined
+  readonly torn: TornStep | undefined
   /** Whether it only stands for its choice: a crash that `Crashes` has to enumerate, or a handler with a `defect`. */
   readonly isStub: boolean
   readonly defect: string | undefined
@@ -215,7 +217,7 @@ export class Moves<H> {
   private readonly ids = new Pairs()
   private lists: Array<ReadonlyArray<Move>> = []
   private count = 0
-  /** The loss events, by the letter and the number of letters ahead of it. */
+  /** The loss events, by the packet and the number of packets ahead of it. */
   private readonly losses = new Pairs()
   /** The restart event of each node. */
   private readonly restarts: ReadonlyArray<number>
@@ -230,22 +232,22 @@ export class Moves<H> {
     return this.ids.bytes + 260 * this.count
   }
 
-  /** The moves of a slot in the state with this row, by rank. */
-  of(row: Int32Array, slot: number): ReadonlyArray<Move> {
-    const id = this.ids.get(row[slot] ?? 0, row[this.tables.budget] ?? 0)
+  /** The moves of an actor in the state with this row, by rank. */
+  of(row: Int32Array, actor: number): ReadonlyArray<Move> {
+    const id = this.ids.get(row[actor] ?? 0, row[this.tables.budget] ?? 0)
     if (id >= 0) return this.lists[id] ?? []
     this.prepare(row)
-    return this.of(row, slot)
+    return this.of(row, actor)
   }
 
   /** The moves of one choice in the state with this row. They are not remembered. */
   ofChoice(row: Int32Array, choice: Choice): ReadonlyArray<Move> {
     const moves: Array<Move> = []
-    this.add(moves, choice, at(row, choice.slot), at(row, this.tables.budget))
+    this.add(moves, choice, at(row, choice.actor), at(row, this.tables.budget))
     return moves
   }
 
-  /** Prepares all new sites of a state together. Their steps run by rank, because that ranks the letters they send. */
+  /** Prepares all new sites of a state together. Their steps run by rank, because that ranks the packets they send. */
   private prepare(row: Int32Array): void {
     if (this.count > maxMoves) {
       this.ids.clear()
@@ -253,21 +255,21 @@ export class Moves<H> {
       this.count = 0
     }
     const budgets = at(row, this.tables.budget)
-    const slots = this.tables.layout.slots.filter(({ index }) => this.ids.get(at(row, index), budgets) < 0)
+    const actors = this.tables.layout.actors.filter(({ index }) => this.ids.get(at(row, index), budgets) < 0)
     const choices: Array<Choice> = []
-    for (const slot of slots) choices.push(...this.choices.all(slot, at(row, slot.index), budgets))
-    if (slots.length > 1) choices.sort((a, b) => a.rank - b.rank)
+    for (const actor of actors) choices.push(...this.choices.all(actor, at(row, actor.index), budgets))
+    if (actors.length > 1) choices.sort((a, b) => a.rank - b.rank)
     const moves: Array<Move> = []
-    for (const choice of choices) this.add(moves, choice, at(row, choice.slot), budgets)
-    for (const { index } of slots) {
-      this.ids.add(at(row, index), budgets, this.lists.push(moves.filter(({ slot }) => slot === index)) - 1)
+    for (const choice of choices) this.add(moves, choice, at(row, choice.actor), budgets)
+    for (const { index } of actors) {
+      this.ids.add(at(row, index), budgets, this.lists.push(moves.filter(({ actor }) => actor === index)) - 1)
     }
-    this.count += slots.length + moves.length
+    this.count += actors.length + moves.length
   }
 
   private add(moves: Array<Move>, choice: Choice, before: number, budgetsBefore: number): void {
     const { parts, sites } = this.tables
-    const { ahead, column, consumes, kind, rank, slot } = choice
+    const { ahead, column, consumes, kind, rank, actor } = choice
     const local = sites.locals[before] ?? 0
     const outcomes = this.outcomes(choice, local)
     const defect = outcomes?.defect
@@ -276,13 +278,13 @@ export class Moves<H> {
     for (const outcome of isStub ? [unmoved(local, 0)] : outcomes.all) {
       const { event, idle, torn } = outcome
       let site = sites.with(sites.minus(before, consumes, ahead), outcome.local)
-      for (const letter of outcome.sends) if (parts.targets[letter] === slot) site = sites.plus(site, letter)
+      for (const packet of outcome.sends) if (parts.targets[packet] === actor) site = sites.plus(site, packet)
       // A client's request counts as a step even if the role ignores it.
       const isCertain = site !== before || kind === "request" || isStub
       if (idle && !isCertain && kind !== "restart") continue
       const events = kind === "restart" ? [this.restarts[choice.subject] ?? 0, event] : [event]
       const [first = -1, second = -1] = idle ? events.slice(0, -1) : events
-      const sends = this.post(slot, outcome.sends)
+      const sends = this.sendListOf(actor, outcome.sends)
       // The fields that every state reads come first, so that they share a cache line.
       moves.push({
         isCertain,
@@ -293,7 +295,7 @@ export class Moves<H> {
         first,
         second,
         isStub,
-        slot,
+        actor,
         site,
         budgets,
         events,
@@ -304,17 +306,17 @@ export class Moves<H> {
     }
   }
 
-  private post(from: number, letters: ReadonlyArray<number>): Post | undefined {
-    return letters.reduceRight<Post | undefined>((rest, letter) => {
-      const slot = this.tables.parts.targets[letter] ?? 0
-      return slot === from ? rest : { slot, letter, rest, lastSite: -1, lastSum: -1 }
+  private sendListOf(from: number, packets: ReadonlyArray<number>): SendList | undefined {
+    return packets.reduceRight<SendList | undefined>((rest, packet) => {
+      const actor = this.tables.parts.targets[packet] ?? 0
+      return actor === from ? rest : { actor, packet, rest, lastSite: -1, lastSum: -1 }
     }, undefined)
   }
 
   /** The outcomes of a choice; `undefined` for all crashes but the plain restart of a node with one role. */
   private outcomes({ ahead = 0, kind, subject }: Choice, local: number): Outcomes | undefined {
     const { histories, layout, parts, steps } = this.tables
-    if (kind === "stop" || (kind === "restart" && layout.slotsOfNode[subject]?.length !== 1)) return undefined
+    if (kind === "stop" || (kind === "restart" && layout.actorsOfNode[subject]?.length !== 1)) return undefined
     if (kind === "restart") {
       const kept = steps.restart(local, "kept")
       return kept === steps.restart(local, "lost") && kept.all.every(({ torn }) => torn === undefined)
@@ -323,7 +325,7 @@ export class Moves<H> {
     }
     if (kind === "timer") return steps.fire(local, subject)
     if (kind === "action") return steps.act(local, subject)
-    const envelope = parts.letters[subject]?.envelope
+    const envelope = parts.packets[subject]?.envelope
     if (kind !== "loss" || envelope === undefined) return steps.receive(local, subject)
     const known = this.losses.get(subject, ahead)
     const event = known >= 0
@@ -360,9 +362,9 @@ export class Draft<H> {
     this.events = []
   }
 
-  /** The local state of a slot in `row`. */
-  local(slot: number): number {
-    return this.tables.sites.locals[this.row[slot] ?? 0] ?? 0
+  /** The local state of an actor in `row`. */
+  local(actor: number): number {
+    return this.tables.sites.locals[this.row[actor] ?? 0] ?? 0
   }
 
   /** Whether this bounded choice can still be used in `row`. */
@@ -381,30 +383,30 @@ export class Draft<H> {
     return true
   }
 
-  /** Removes a letter to this slot from the network; none if it is `noLetter`. */
-  consume(slot: number, letter: number): void {
-    this.next[slot] = this.tables.sites.minus(at(this.next, slot), letter)
+  /** Removes a packet to this actor from the network; none if it is `noPacket`. */
+  consume(actor: number, packet: number): void {
+    this.next[actor] = this.tables.sites.minus(at(this.next, actor), packet)
   }
 
-  /** Sets the local state of a slot. */
-  put(slot: number, local: number): void {
-    this.next[slot] = this.tables.sites.with(this.next[slot] ?? 0, local)
+  /** Sets the local state of an actor. */
+  put(actor: number, local: number): void {
+    this.next[actor] = this.tables.sites.with(this.next[actor] ?? 0, local)
   }
 
   /** Sets the role's state after a step. The history does not record an idle step. */
-  become(slot: number, outcome: Outcome): void {
-    this.put(slot, outcome.local)
+  become(actor: number, outcome: Outcome): void {
+    this.put(actor, outcome.local)
     if (outcome.idle) this.events.push(outcome.event)
     else this.happen(outcome.event)
   }
 
-  /** Adds letters to the network. */
-  send(letters: ReadonlyArray<number>): void {
+  /** Adds packets to the network. */
+  send(packets: ReadonlyArray<number>): void {
     const { next, tables } = this
-    for (let i = 0; i < letters.length; i++) {
-      const letter = letters[i] ?? 0
-      const slot = tables.parts.targets[letter] ?? 0
-      next[slot] = tables.sites.plus(next[slot] ?? 0, letter)
+    for (let i = 0; i < packets.length; i++) {
+      const packet = packets[i] ?? 0
+      const actor = tables.parts.targets[packet] ?? 0
+      next[actor] = tables.sites.plus(next[actor] ?? 0, packet)
     }
   }
 

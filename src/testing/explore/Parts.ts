@@ -12,12 +12,12 @@ import type * as Message from "../../role/Message.ts"
 import type { Role } from "../../role/Role.ts"
 import { decoder, type Encode, encoder, type Orders, type Reversals, text } from "./Canonical.ts"
 import type { Envelope } from "./Event.ts"
-import type { Layout, Slot } from "./Layout.ts"
+import type { Actor, Layout } from "./Layout.ts"
 import type { Network, World } from "./Model.ts"
 
 /** The local state of a role on a node, as part of a global state. */
 export interface Local {
-  readonly slot: Slot
+  readonly actor: Actor
   readonly state: object
   readonly reversals: () => Reversals<object>
   readonly json: Schema.Json
@@ -29,7 +29,7 @@ export interface Local {
 }
 
 /** A message in the network to a role of the model. */
-export interface Letter {
+export interface Packet {
   readonly envelope: Envelope
   readonly reversals: () => Reversals<Message.Any>
   readonly json: Schema.Json
@@ -66,17 +66,17 @@ export const bytesOf = (key: string): number => 800 + 16 * key.length
 /** The parts of all states of one exploration. */
 export class Parts {
   readonly locals: Array<Local> = []
-  readonly letters: Array<Letter> = []
-  /** The receiving slot of each letter. */
+  readonly packets: Array<Packet> = []
+  /** The receiving actor of each packet. */
   readonly targets: Array<number> = []
-  /** A number for each letter's pair of sender and receiver. */
+  /** A number for each packet's pair of sender and receiver. */
   readonly links: Array<number> = []
   /** A rough estimate of the memory for all parts. */
   bytes = 0
   readonly orders: Orders
   private readonly layout: Layout
   private readonly localIds = new Map<string, number>()
-  private readonly letterIds = new Map<string, number>()
+  private readonly packetIds = new Map<string, number>()
   private readonly linkIds = new Map<string, number>()
   private readonly codecs = new Map<Role, Codecs>()
 
@@ -104,19 +104,19 @@ export class Parts {
    * The id of a role's local state. Throws if the state does not belong to the role, or if the role's Schema would lose
    * part of it: two different states would then count as equal.
    */
-  local(slot: Slot, state: object, timers: ReadonlyArray<number>, down = false, before?: object): number {
-    const { fields, name } = slot.role
+  local(actor: Actor, state: object, timers: ReadonlyArray<number>, down = false, before?: object): number {
+    const { fields, name } = actor.role
     const stray = Object.keys(state).find((field) => !Object.hasOwn(fields, field))
     // The compiler accepts an extra field, and the Schema would drop it. A misspelt field would silently lose its
     // value.
     if (stray !== undefined) {
       throw new Error(`the state of ${name} has a field "${stray}"; its fields are ${Object.keys(fields).join(", ")}`)
     }
-    const { keep, state: codec } = this.codecsOf(slot.role)
+    const { keep, state: codec } = this.codecsOf(actor.role)
     keep(state, before)
     const sort = { name, encode: codec.encode }
     const { identity, json } = this.orders.identify(state, sort)
-    const key = `${slot.index} ${down} ${timers} ${identity}`
+    const key = `${actor.index} ${down} ${timers} ${identity}`
     const known = this.localIds.get(key)
     if (known !== undefined) {
       const first = this.locals[known]
@@ -125,33 +125,33 @@ export class Parts {
     }
     const isSolid = isSolidThrough(freeze(state))
     const reversals = this.orders.reversals(state, sort)
-    const id = this.locals.push({ slot, state, json, isSolid, timers, down, reversals }) - 1
+    const id = this.locals.push({ actor, state, json, isSolid, timers, down, reversals }) - 1
     this.localIds.set(key, id)
     this.bytes += bytesOf(key)
     return id
   }
 
-  /** The slot at this address, if the model has one. */
-  target(to: Address.Address): Slot | undefined {
-    return to.instance === "" ? this.layout.slotAt.get(to.node)?.get(to.role) : undefined
+  /** The actor at this address, if the model has one. */
+  target(to: Address.Address): Actor | undefined {
+    return to.instance === "" ? this.layout.actorAt.get(to.node)?.get(to.role) : undefined
   }
 
   /** The id of a message to a role of the model. Throws if the message does not match the codec. */
-  letter(from: Address.Address, to: Slot, message: Message.Any, codec: Codec<Message.Any>): number {
+  packet(from: Address.Address, to: Actor, message: Message.Any, codec: Codec<Message.Any>): number {
     const sort = { name: message._tag, encode: codec.encode }
     const { identity, json } = this.orders.identify(message, sort)
     const link = text([Address.format(from), to.index])
     const key = `${link}${identity}`
-    const known = this.letterIds.get(key)
+    const known = this.packetIds.get(key)
     if (known !== undefined) {
-      const first = this.letters[known]
+      const first = this.packets[known]
       if (first !== undefined) this.orders.merge(message, first.envelope.message, first.reversals, sort)
       return known
     }
     freeze(message)
     const envelope = { from, to: to.self, message }
-    const id = this.letters.push({ envelope, json, codec, reversals: this.orders.reversals(message, sort) }) - 1
-    this.letterIds.set(key, id)
+    const id = this.packets.push({ envelope, json, codec, reversals: this.orders.reversals(message, sort) }) - 1
+    this.packetIds.set(key, id)
     this.targets.push(to.index)
     this.links.push(this.linkId(link))
     this.bytes += bytesOf(key)
@@ -166,7 +166,7 @@ export class Parts {
 }
 
 /** The most integers in a grid. */
-const largestGrid = 2 ** 21
+const maxGridLength = 2 ** 21
 
 /** Maps pairs of integers to integers, all from 0. Small pairs are found in a grid, without hashing. */
 export class Pairs {
@@ -213,7 +213,7 @@ export class Pairs {
   private cover(first: number, second: number): void {
     const rows = first < this.rows ? this.rows : 2 * first
     const columns = second < this.columns ? this.columns : second + (second >> 1) + 1
-    if (rows * columns > largestGrid) return
+    if (rows * columns > maxGridLength) return
     this.grid = new Int32Array(rows * columns)
     this.rows = rows
     this.columns = columns
@@ -224,8 +224,8 @@ export class Pairs {
     const { mask, table } = this
     // Knuth's multiplicative hashing, with a different odd constant for each integer.
     const hash = Math.imul(first, 0x9e3779b1) ^ Math.imul(second, 0x85ebca6b)
-    for (let slot = hash ^ (hash >>> 15);; slot++) {
-      const place = 3 * (slot &= mask)
+    for (let bucket = hash ^ (hash >>> 15);; bucket++) {
+      const place = 3 * (bucket &= mask)
       if (table[place] === first && table[place + 1] === second || table[place + 2] === 0) return place
     }
   }
@@ -248,13 +248,13 @@ export class Pairs {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Sites: the local state of a role together with its inbox, the letters on their way to it.
+// Sites: the local state of a role together with its inbox, the packets on their way to it.
 //
 // A model has far fewer sites than networks: Paxos has 1,300 sites in 330,000 states. So a global state keeps its
 // network split by receiver, and every change of a site is computed once.
 
-/** Stands for no letter. */
-export const noLetter = -1
+/** Stands for no packet. */
+export const noPacket = -1
 
 /** The interned sites of one exploration. */
 export class Sites {
@@ -265,13 +265,13 @@ export class Sites {
   private readonly network: Network
   private readonly isTimely: boolean
   private readonly parts: Parts
-  /** The letters of each inbox, sorted by queue. */
+  /** The packets of each inbox, sorted by queue. */
   private readonly contents = new Rows()
   /** Sites, by local state and inbox. */
   private readonly ids = new Pairs()
-  /** Sites with one more letter, by site and letter. */
+  /** Sites with one more packet, by site and packet. */
   private readonly sums = new Pairs()
-  /** Inboxes with one more letter, and with one less, by inbox and letter. */
+  /** Inboxes with one more packet, and with one less, by inbox and packet. */
   private readonly longer = new Pairs()
   private readonly shorter = new Pairs()
 
@@ -296,43 +296,43 @@ export class Sites {
     return this.ids.add(local, inbox, this.locals.push(local) - 1)
   }
 
-  /** The inbox with these letters, sent in this order. */
-  inbox(letters: ReadonlyArray<number>): number {
-    const sorted = this.sorted(letters)
+  /** The inbox with these packets, sent in this order. */
+  inbox(packets: ReadonlyArray<number>): number {
+    const sorted = this.sorted(packets)
     return this.contents.intern(new Int32Array(sorted), sorted.length)
   }
 
-  /** The queue in which a letter waits: its link in an ordered network, and otherwise one for all its copies. */
-  queue(letter: number): number {
-    return this.network === "ordered" ? this.parts.links[letter] ?? 0 : letter
+  /** The queue in which a packet waits: its link in an ordered network, and otherwise one for all its copies. */
+  queue(packet: number): number {
+    return this.network === "ordered" ? this.parts.links[packet] ?? 0 : packet
   }
 
-  letters(site: number): Array<number> {
+  packets(site: number): Array<number> {
     const { contents } = this
     const inbox = this.inboxes[site] ?? 0
-    const letters: Array<number> = []
-    for (let i = contents.start(inbox); i < contents.end(inbox); i++) letters.push(contents.ints[i] ?? 0)
-    return letters
+    const packets: Array<number> = []
+    for (let i = contents.start(inbox); i < contents.end(inbox); i++) packets.push(contents.ints[i] ?? 0)
+    return packets
   }
 
-  /** The letters of all these sites. */
-  allLetters(sites: Iterable<number>): ReadonlyArray<number> {
-    return this.sorted(Array.from(sites).flatMap((site) => this.letters(site)))
+  /** The packets of all these sites. */
+  allPackets(sites: Iterable<number>): ReadonlyArray<number> {
+    return this.sorted(Array.from(sites).flatMap((site) => this.packets(site)))
   }
 
-  /** The letters that can be received next: the first of each queue. */
+  /** The packets that can be received next: the first of each queue. */
   receivable(site: number): ReadonlyArray<number> {
-    return this.letters(site).filter((letter, i, all) => i === 0 || this.queue(letter) !== this.queue(all[i - 1] ?? 0))
+    return this.packets(site).filter((packet, i, all) => i === 0 || this.queue(packet) !== this.queue(all[i - 1] ?? 0))
   }
 
   /**
-   * The letters behind the first of their queue, each with how many are ahead of it. Of equal neighbours it lists only
+   * The packets behind the first of their queue, each with how many are ahead of it. Of equal neighbours it lists only
    * the first, since it makes no difference which of them is lost.
    */
-  behind(site: number): ReadonlyArray<{ readonly letter: number; readonly ahead: number }> {
-    return this.letters(site).flatMap((letter, i, all) => {
-      const ahead = i - this.front(all, letter)
-      return ahead === 0 || all[i - 1] === letter ? [] : { letter, ahead }
+  behind(site: number): ReadonlyArray<{ readonly packet: number; readonly ahead: number }> {
+    return this.packets(site).flatMap((packet, i, all) => {
+      const ahead = i - this.front(all, packet)
+      return ahead === 0 || all[i - 1] === packet ? [] : { packet, ahead }
     })
   }
 
@@ -341,45 +341,45 @@ export class Sites {
     return this.locals[site] === local ? site : this.of(local, this.inboxes[site] ?? 0)
   }
 
-  /** The site after this letter was sent to it. */
-  plus(site: number, letter: number): number {
-    const known = this.sums.get(site, letter)
-    return known >= 0 ? known : this.sums.add(site, letter, this.add(site, letter))
+  /** The site after this packet was sent to it. */
+  plus(site: number, packet: number): number {
+    const known = this.sums.get(site, packet)
+    return known >= 0 ? known : this.sums.add(site, packet, this.add(site, packet))
   }
 
-  /** The site without this letter, which has this many others ahead of it in its queue. */
-  minus(site: number, letter: number, ahead = 0): number {
-    if (letter === noLetter) return site
+  /** The site without this packet, which has this many others ahead of it in its queue. */
+  minus(site: number, packet: number, ahead = 0): number {
+    if (packet === noPacket) return site
     if (ahead > 0) {
-      const letters = this.letters(site)
-      return this.of(this.locals[site] ?? 0, this.inbox(letters.toSpliced(this.front(letters, letter) + ahead, 1)))
+      const packets = this.packets(site)
+      return this.of(this.locals[site] ?? 0, this.inbox(packets.toSpliced(this.front(packets, packet) + ahead, 1)))
     }
-    return this.edit(this.shorter, site, letter, (letters) => letters.toSpliced(letters.indexOf(letter), 1))
+    return this.edit(this.shorter, site, packet, (packets) => packets.toSpliced(packets.indexOf(packet), 1))
   }
 
-  /** The index at which the queue of this letter begins. */
-  private front(letters: ReadonlyArray<number>, letter: number): number {
-    return letters.findIndex((other) => this.queue(other) === this.queue(letter))
+  /** The index at which the queue of this packet begins. */
+  private front(packets: ReadonlyArray<number>, packet: number): number {
+    return packets.findIndex((other) => this.queue(other) === this.queue(packet))
   }
 
-  private add(site: number, letter: number): number {
+  private add(site: number, packet: number): number {
     const isSet = this.network === "set"
-    return this.edit(this.longer, site, letter, (all) => isSet && all.includes(letter) ? all : [...all, letter])
+    return this.edit(this.longer, site, packet, (all) => isSet && all.includes(packet) ? all : [...all, packet])
   }
 
   private edit(
     results: Pairs,
     site: number,
-    letter: number,
-    change: (letters: Array<number>) => Array<number>,
+    packet: number,
+    change: (packets: Array<number>) => Array<number>,
   ): number {
     const inbox = this.inboxes[site] ?? 0
-    const known = results.get(inbox, letter)
-    const next = known >= 0 ? known : results.add(inbox, letter, this.inbox(change(this.letters(site))))
+    const known = results.get(inbox, packet)
+    const next = known >= 0 ? known : results.add(inbox, packet, this.inbox(change(this.packets(site))))
     return this.of(this.locals[site] ?? 0, next)
   }
 
-  private sorted(letters: ReadonlyArray<number>): ReadonlyArray<number> {
-    return letters.toSorted((a, b) => this.queue(a) - this.queue(b))
+  private sorted(packets: ReadonlyArray<number>): ReadonlyArray<number> {
+    return packets.toSorted((a, b) => this.queue(a) - this.queue(b))
   }
 }

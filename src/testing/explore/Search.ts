@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Judge } from "./CachedPredicate.ts"
+import { CachedPredicate } from "./CachedPredicate.ts"
 import { InvalidModel } from "./InvalidModel.ts"
 import type { Model } from "./Model.ts"
 import type { Property } from "./Property.ts"
@@ -148,10 +148,10 @@ class Asymmetry<H> {
   }
 
   /** Throws `InvalidModel` unless the predicate has this verdict in all equivalent states. */
-  checkVerdict(judge: Judge<H>, row: Int32Array, verdict: boolean): void {
-    const differs = (by: Permutation) => judge.holds(this.symmetry.permute(by, row, this.image)) !== verdict
+  checkVerdict(predicate: CachedPredicate<H>, row: Int32Array, verdict: boolean): void {
+    const differs = (by: Permutation) => predicate.holds(this.symmetry.permute(by, row, this.image)) !== verdict
     const culprit = this.symmetry.permutations.find(differs)
-    if (culprit !== undefined) this.refuse(`its ${judge.what} treats`, this.swaps.find(differs) ?? culprit)
+    if (culprit !== undefined) this.refuse(`its ${predicate.what} treats`, this.swaps.find(differs) ?? culprit)
   }
 
   /**
@@ -215,7 +215,7 @@ export const noDefect = "no handler fails"
 /** A property that is not decided yet. */
 interface Open<H> {
   readonly name: string
-  readonly judge: Judge<H>
+  readonly predicate: CachedPredicate<H>
 }
 
 const none = -1
@@ -244,7 +244,7 @@ export class Search<H> implements Visitor {
   private readonly origin: Int32Array | undefined
   private readonly untilReached: boolean
   private readonly symmetry: Symmetry<H> | undefined
-  private readonly constraint: Judge<H> | undefined
+  private readonly constraint: CachedPredicate<H> | undefined
   private always: ReadonlyArray<Open<H>>
   private sometimes: ReadonlyArray<Open<H>>
   private current = none
@@ -269,11 +269,11 @@ export class Search<H> implements Visitor {
     this.untilReached = untilReached
     this.symmetry = symmetry && new Symmetry(tables, symmetry)
     this.asymmetry = this.symmetry && new Asymmetry(tables, this.symmetry, this.successors)
-    this.constraint = constraint && new Judge(tables, "constraint", constraint)
+    this.constraint = constraint && new CachedPredicate(tables, "constraint", constraint)
     const open = (tag: Property["_tag"]) =>
       properties
         .filter(({ _tag }) => _tag === tag)
-        .map(({ holds, name }) => ({ name, judge: new Judge(tables, `property "${name}"`, holds) }))
+        .map(({ holds, name }) => ({ name, predicate: new CachedPredicate(tables, `property "${name}"`, holds) }))
     this.always = open("Always")
     this.sometimes = open("Sometimes")
     this.unreached = new Set(this.sometimes.map(({ name }) => name))
@@ -324,12 +324,12 @@ export class Search<H> implements Visitor {
       this.current = this.explored++
       this.successors.from(this.states.page(this.current), this.states.start(this.current), this)
       this.asymmetry?.checkTransitions(this.states.row(this.current))
-      if (this.explored % 128 === 0) this.weigh(0)
+      if (this.explored % 128 === 0) this.checkMemory(0)
     }
   }
 
   /** Stops the search if its tables and this many other bytes are too much. */
-  weigh(otherBytes: number): void {
+  checkMemory(otherBytes: number): void {
     if (this.bytes + otherBytes > this.limits.maxBytes) this.bound ??= "maxBytes"
   }
 
@@ -341,9 +341,9 @@ export class Search<H> implements Visitor {
   }
 
   /** Whether a predicate holds in a state. Throws `InvalidModel` if that differs among equivalent states. */
-  holds(judge: Judge<H>, row: Int32Array): boolean {
-    const verdict = judge.holds(row)
-    this.asymmetry?.checkVerdict(judge, row, verdict)
+  holds(predicate: CachedPredicate<H>, row: Int32Array): boolean {
+    const verdict = predicate.holds(row)
+    this.asymmetry?.checkVerdict(predicate, row, verdict)
     return verdict
   }
 
@@ -378,7 +378,7 @@ export class Search<H> implements Visitor {
     this.guesses[place] = id + 1
     if (id < known) return
     this.fullStates += this.orbit
-    this.judge(id, next)
+    this.checkProperties(id, next)
     if (this.states.count >= this.limits.maxStates) this.bound = "maxStates"
   }
 
@@ -387,15 +387,15 @@ export class Search<H> implements Visitor {
     this.violations.push({ property: noDefect, state: this.current, defect: message })
   }
 
-  private judge(id: number, row: Int32Array): void {
+  private checkProperties(id: number, row: Int32Array): void {
     if (this.constraint !== undefined) this.asymmetry?.checkVerdict(this.constraint, row, this.constraint.holds(row))
     for (const open of this.always) {
-      if (this.holds(open.judge, row)) continue
+      if (this.holds(open.predicate, row)) continue
       this.violations.push({ property: open.name, state: id, defect: undefined })
       this.always = this.always.toSpliced(this.always.indexOf(open), 1)
     }
     for (const open of this.sometimes) {
-      if (!this.holds(open.judge, row)) continue
+      if (!this.holds(open.predicate, row)) continue
       this.unreached.delete(open.name)
       this.sometimes = this.sometimes.toSpliced(this.sometimes.indexOf(open), 1)
     }

@@ -18,10 +18,10 @@ import type { Output, Step } from "../../role/Step.ts"
 import { normalise, text } from "./Canonical.ts"
 import type { Envelope, Event, Stimulus } from "./Event.ts"
 import { InvalidModel } from "./InvalidModel.ts"
-import type { Layout, Slot } from "./Layout.ts"
+import type { Actor, Layout } from "./Layout.ts"
 import { maxDrawValues } from "./limits.ts"
 import type { History } from "./Model.ts"
-import { bytesOf, type Letter, type Local, Pairs, type Parts } from "./Parts.ts"
+import { bytesOf, type Local, type Packet, Pairs, type Parts } from "./Parts.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // What surrounds a role: its disk, its outputs, its random draws and its keys.
@@ -37,7 +37,7 @@ class Disks {
   }
 
   /** The initial state of a role with an empty disk. Throws `InvalidModel` if the role's `initial` throws. */
-  initial({ role, self }: Slot): object {
+  initial({ role, self }: Actor): object {
     try {
       return role.initial({ self, members: this.layout.members })
     } catch (cause) {
@@ -50,39 +50,39 @@ class Disks {
   }
 
   /** The state of a role that restarts from its disk, with its lazy fields kept or lost. */
-  revived({ slot, state }: Local, lazy: "kept" | "lost"): object {
-    const { durable, lazy: lazyFields } = slot.role
+  recovered({ actor, state }: Local, lazy: "kept" | "lost"): object {
+    const { durable, lazy: lazyFields } = actor.role
     const fields = new Set(lazy === "kept" ? [...durable, ...lazyFields] : durable)
     return {
-      ...this.initial(slot),
+      ...this.initial(actor),
       ...Object.fromEntries(Object.entries(state).filter(([key]) => fields.has(key))),
     }
   }
 
   /** The durable part of a state as text: equal texts mean equal disks of the same role. */
-  durable({ role }: Slot, state: object): string {
+  durable({ role }: Actor, state: object): string {
     const json = this.parts.codecsOf(role).state.encode(state)
     return text(role.durable.map((field) => Object.entries(json ?? {}).find(([key]) => key === field)))
   }
 }
 
-/** Messages that leave, in order. `letters` holds only those to roles of the model. */
-interface Departures {
+/** Messages that leave, in order. `packets` holds only those to roles of the model. */
+interface Outgoing {
   readonly sent: ReadonlyArray<Envelope>
-  readonly letters: ReadonlyArray<number>
+  readonly packets: ReadonlyArray<number>
 }
 
 /** The outputs of a step, grouped by kind. */
-interface Collected extends Departures {
+interface Collected extends Outgoing {
   /** The messages that are sent before the sync. */
-  readonly beforeSync: Departures
+  readonly beforeSync: Outgoing
   readonly emitted: ReadonlyArray<Message.Any>
   /** The timers that are set after the step. */
   readonly timers: ReadonlyArray<number>
 }
 
 /** The addresses that a send or a broadcast goes to. */
-const addressees = (output: Output, self: Address.Address, members: ReadonlyArray<NodeId>, parts: Parts) => {
+const recipients = (output: Output, self: Address.Address, members: ReadonlyArray<NodeId>, parts: Parts) => {
   if (output._tag === "Send") return [output.to]
   if (output._tag !== "Broadcast") return []
   return (output.among ?? members)
@@ -94,20 +94,20 @@ const addressees = (output: Output, self: Address.Address, members: ReadonlyArra
 
 /** Groups the outputs of a step. Throws if the role may not send, emit or set one of them. */
 const collect = (
-  { slot, timers }: Local,
+  { actor, timers }: Local,
   outputs: ReadonlyArray<Output>,
   members: ReadonlyArray<NodeId>,
   parts: Parts,
 ): Collected => {
-  const { emits, sends } = parts.codecsOf(slot.role)
-  const all = { sent: new Array<Envelope>(), letters: new Array<number>() }
-  const beforeSync = { sent: new Array<Envelope>(), letters: new Array<number>() }
+  const { emits, sends } = parts.codecsOf(actor.role)
+  const all = { sent: new Array<Envelope>(), packets: new Array<number>() }
+  const beforeSync = { sent: new Array<Envelope>(), packets: new Array<number>() }
   const emitted: Array<Message.Any> = []
   const set = new Set(timers)
   const timer = (name: string): number => {
-    const index = slot.role.timers.indexOf(name)
+    const index = actor.role.timers.indexOf(name)
     if (index < 0) {
-      throw new Error(`${slot.role.name} has no timer ${name}; its timers are ${slot.role.timers.join(", ")}`)
+      throw new Error(`${actor.role.name} has no timer ${name}; its timers are ${actor.role.timers.join(", ")}`)
     }
     return index
   }
@@ -115,14 +115,14 @@ const collect = (
     switch (output._tag) {
       case "Send":
       case "Broadcast":
-        for (const to of addressees(output, slot.self, members, parts)) {
+        for (const to of recipients(output, actor.self, members, parts)) {
           const { message } = output
           const target = parts.target(to)
           sends.encode(message)
-          const letters = target === undefined ? [] : [parts.letter(slot.self, target, message, sends)]
-          for (const departures of output.beforeSync ? [all, beforeSync] : [all]) {
-            departures.sent.push({ from: slot.self, to, message })
-            departures.letters.push(...letters)
+          const packets = target === undefined ? [] : [parts.packet(actor.self, target, message, sends)]
+          for (const outgoing of output.beforeSync ? [all, beforeSync] : [all]) {
+            outgoing.sent.push({ from: actor.self, to, message })
+            outgoing.packets.push(...packets)
           }
         }
         break
@@ -148,7 +148,7 @@ const collect = (
  *
  * Replays a prefix of choices and then draws 0. `advance` moves on to the next combination.
  */
-class Script {
+class DrawEnumerator {
   private choices: Array<number> = []
   private bounds: Array<number> = []
   private position = 0
@@ -209,10 +209,10 @@ export class Symbols {
 // The outcomes of steps, their events, and the values of the history variable.
 
 /** The part of a step that remains if a crash interrupts it. */
-export interface Remains {
-  /** The letters that are sent before the sync. */
+export interface TornStep {
+  /** The packets that are sent before the sync. */
   readonly sends: ReadonlyArray<number>
-  /** The event in which these letters leave. */
+  /** The event in which these packets leave. */
   readonly event: number
   /** The event in which they do not leave, because an earlier step of the batch changed the durable state. */
   readonly held: number
@@ -222,7 +222,7 @@ export interface Remains {
 export interface Outcome {
   /** The id of the role's local state after the step. */
   readonly local: number
-  /** The letters sent to roles of the model, in order. */
+  /** The packets sent to roles of the model, in order. */
   readonly sends: ReadonlyArray<number>
   readonly event: number
   /** Whether the step changed, sent and emitted nothing. */
@@ -231,7 +231,7 @@ export interface Outcome {
    * What remains if the node crashes before the sync. Set for every step within a batch, and for other steps only if it
    * differs from a crash after the step.
    */
-  readonly torn: Remains | undefined
+  readonly torn: TornStep | undefined
 }
 
 /** All possible outcomes of a step, one for each combination of its random draws. */
@@ -242,14 +242,14 @@ export interface Outcomes {
 }
 
 /** Stores events under ids. */
-interface Chronicle {
+interface EventTable {
   readonly events: ReadonlyArray<Event>
   /** Stores an event and returns its id. */
   event(event: Event): number
 }
 
 /** Interned values of the history variable. */
-export class Histories<H> implements Chronicle {
+export class Histories<H> implements EventTable {
   readonly events: Array<Event> = []
   readonly values: Array<H> = []
   private readonly history: History<H> | undefined
@@ -327,8 +327,8 @@ interface Task {
    */
   readonly id: number
   readonly stimulus: Stimulus
-  /** The letter, if the stimulus is a message. */
-  readonly letter?: Letter
+  /** The packet, if the stimulus is a message. */
+  readonly packet?: Packet
   /** The role whose handler runs, for example one that takes an action. Default: the role of `local`. */
   readonly role?: Role
   /** Whether the step is part of a batch, so that the mailbox is not drained after it. */
@@ -340,10 +340,10 @@ class Runner {
   private readonly layout: Layout
   private readonly parts: Parts
   private readonly disks: Disks
-  private readonly histories: Chronicle
+  private readonly histories: EventTable
   private readonly symbols = new Symbols()
 
-  constructor(layout: Layout, parts: Parts, disks: Disks, histories: Chronicle) {
+  constructor(layout: Layout, parts: Parts, disks: Disks, histories: EventTable) {
     this.layout = layout
     this.parts = parts
     this.disks = disks
@@ -363,7 +363,7 @@ class Runner {
         () => this.effects(orders.unwatched(() => this.runAll({ ...task, ...change }))),
       )
     for (const [topic, state] of task.local.reversals()) compare(topic, { local: { ...task.local, state } })
-    for (const [topic, message] of task.letter?.reversals() ?? []) {
+    for (const [topic, message] of task.packet?.reversals() ?? []) {
       compare(topic, { stimulus: { _tag: "Message", message } })
     }
     return outcomes
@@ -372,7 +372,7 @@ class Runner {
   /** A text that is equal for steps with the same effects. */
   private effects({ all }: Outcomes): string {
     const { links } = this.parts
-    const queue = (letter: number) => this.layout.world.network === "ordered" ? links[letter] ?? 0 : letter
+    const queue = (packet: number) => this.layout.world.network === "ordered" ? links[packet] ?? 0 : packet
     return all.map(({ event, local, sends }) => {
       const happened = this.histories.events[event]
       const emitted = happened?._tag === "Handled" ? happened.emitted : []
@@ -381,37 +381,37 @@ class Runner {
   }
 
   private runAll(task: Task): Outcomes {
-    const script = new Script()
+    const draws = new DrawEnumerator()
     const all: Array<Outcome> = []
     try {
       do {
-        const outcome = this.once(task, script)
+        const outcome = this.once(task, draws)
         if (outcome !== undefined) all.push(outcome)
-      } while (script.advance())
+      } while (draws.advance())
       return { all, defect: undefined }
     } catch (cause) {
       const inner = cause instanceof RoleDefect ? cause.cause : cause
       if (inner instanceof InvalidModel) throw inner
       const problem = cause instanceof RoleDefect ? cause.problem : messageOf(cause)
       const what = inner instanceof InvariantViolation ? `it violates an invariant: ${problem}` : problem
-      return { all: [], defect: `${describe(task.local.slot, task.stimulus)}: ${what}` }
+      return { all: [], defect: `${describe(task.local.actor, task.stimulus)}: ${what}` }
     }
   }
 
   /** One outcome; `undefined` if the handler declines. */
-  private once({ id, inBatch = false, local, stimulus, ...rest }: Task, script: Script): Outcome | undefined {
-    const { slot, state: before } = local
-    const { letter, role = slot.role } = rest
-    const from = letter?.envelope.from ?? slot.self
+  private once({ id, inBatch = false, local, stimulus, ...rest }: Task, draws: DrawEnumerator): Outcome | undefined {
+    const { actor, state: before } = local
+    const { packet, role = actor.role } = rest
+    const from = packet?.envelope.from ?? actor.self
     const outputs: Array<Output> = []
     let isDeclined = false
     const step = (from: Address.Address): Step => ({
-      self: slot.self,
+      self: actor.self,
       members: this.layout.members,
       from,
       outputs,
-      randomInt: (bound) => script.draw(this.checkedBound(slot, bound)),
-      keys: slot.role.signs ? this.symbols.keysOf(slot.self.node) : undefined,
+      randomInt: (bound) => draws.draw(this.checkedBound(actor, bound)),
+      keys: actor.role.signs ? this.symbols.keysOf(actor.self.node) : undefined,
       onDecline: () => isDeclined = true,
     })
     freeze(before)
@@ -419,43 +419,43 @@ class Runner {
     const asked = stimulus._tag === "Action" ? { _tag: "Message" as const, message: stimulus } : stimulus
     let after = runStep(role, before, asked, step(from))
     if (isDeclined) return undefined
-    if (slot.role.handlesDrained && !inBatch) after = runStep(slot.role, after, { _tag: "Drained" }, step(slot.self))
+    if (actor.role.handlesDrained && !inBatch) after = runStep(actor.role, after, { _tag: "Drained" }, step(actor.self))
     if (given !== this.written(local)) throw new Error(changedInPlace)
-    const { beforeSync, emitted, letters, sent, timers } = collect(local, outputs, this.layout.members, this.parts)
+    const { beforeSync, emitted, packets, sent, timers } = collect(local, outputs, this.layout.members, this.parts)
     const known = this.parts.locals[id]
     const isSame = after === known?.state && timers.join() === known.timers.join()
-    const next = isSame ? id : this.parts.local(slot, after, timers, false, before)
-    const { self } = slot
+    const next = isSame ? id : this.parts.local(actor, after, timers, false, before)
+    const { self } = actor
     const event = this.histories.event({ _tag: "Handled", self, from, stimulus, before, after, sent, emitted })
     const cut = (sent: ReadonlyArray<Envelope>) =>
       this.histories.event({ _tag: "Torn", self, from, stimulus, before, sent })
     const isEarly = beforeSync.sent.length > 0
-    let torn: Remains | undefined
-    if (inBatch || (isEarly && this.disks.durable(slot, before) !== this.disks.durable(slot, after))) {
+    let torn: TornStep | undefined
+    if (inBatch || (isEarly && this.disks.durable(actor, before) !== this.disks.durable(actor, after))) {
       const event = cut(beforeSync.sent)
-      torn = { sends: beforeSync.letters, event, held: inBatch && isEarly ? cut([]) : event }
+      torn = { sends: beforeSync.packets, event, held: inBatch && isEarly ? cut([]) : event }
     }
     const idle = next === id && sent.length === 0 && emitted.length === 0
-    return { local: next, sends: letters, event, idle, torn }
+    return { local: next, sends: packets, event, idle, torn }
   }
 
   /** The encoded state, if a handler could change it unnoticed. */
-  private written({ isSolid, slot, state }: Local): string | undefined {
-    return isSolid ? undefined : text(this.parts.codecsOf(slot.role).state.encode(state))
+  private written({ isSolid, actor, state }: Local): string | undefined {
+    return isSolid ? undefined : text(this.parts.codecsOf(actor.role).state.encode(state))
   }
 
-  private checkedBound(slot: Slot, bound: number): number {
+  private checkedBound(actor: Actor, bound: number): number {
     if (Number.isInteger(bound) && bound >= 1 && bound <= maxDrawValues) return bound
     throw new InvalidModel({
       model: this.layout.world.name,
       problem: `${
-        Address.format(slot.self)
+        Address.format(actor.self)
       } draws one of ${bound} numbers, and the explorer tries each of them; draw from 1 to ${maxDrawValues}`,
     })
   }
 }
 
-const describe = ({ self }: Slot, stimulus: Stimulus): string => {
+const describe = ({ self }: Actor, stimulus: Stimulus): string => {
   const where = Address.format(self)
   switch (stimulus._tag) {
     case "Message":
@@ -477,8 +477,8 @@ const describe = ({ self }: Slot, stimulus: Stimulus): string => {
 const none: Outcomes = { all: [], defect: undefined }
 
 /** The steps from one local state that have run so far. */
-class Known {
-  /** By letter. */
+class StepCache {
+  /** By packet. */
   received: Map<number, Outcomes> | undefined
   taken: Map<number, Outcomes> | undefined
   /** By the index of the timer or the action. */
@@ -498,9 +498,9 @@ export class Steps {
   private readonly disks: Disks
   private readonly runner: Runner
   /** By local state. */
-  private readonly known: Array<Known> = []
+  private readonly known: Array<StepCache> = []
 
-  constructor(layout: Layout, parts: Parts, histories: Chronicle) {
+  constructor(layout: Layout, parts: Parts, histories: EventTable) {
     this.layout = layout
     this.parts = parts
     this.disks = new Disks(layout, parts)
@@ -508,13 +508,13 @@ export class Steps {
   }
 
   /** The role receives a message, and its mailbox is drained. */
-  receive(id: number, letter: number): Outcomes {
-    return this.message(this.from(id).received ??= new Map(), id, letter, false)
+  receive(id: number, packet: number): Outcomes {
+    return this.message(this.from(id).received ??= new Map(), id, packet, false)
   }
 
   /** The role receives a message of a batch that continues. */
-  take(id: number, letter: number): Outcomes {
-    return this.message(this.from(id).taken ??= new Map(), id, letter, true)
+  take(id: number, packet: number): Outcomes {
+    return this.message(this.from(id).taken ??= new Map(), id, packet, true)
   }
 
   /** The role's mailbox is drained at the end of a batch. */
@@ -545,45 +545,45 @@ export class Steps {
 
   /** The durable part of a local state as text: equal texts mean equal disks of the same role. */
   disk(id: number): string {
-    const { slot, state } = this.local(id)
-    return this.from(id).disk ??= this.disks.durable(slot, state)
+    const { actor, state } = this.local(id)
+    return this.from(id).disk ??= this.disks.durable(actor, state)
   }
 
   /** The local state of a role that has not started yet. */
-  initial(slot: Slot): number {
-    return this.parts.local(slot, this.disks.initial(slot), [])
+  initial(actor: Actor): number {
+    return this.parts.local(actor, this.disks.initial(actor), [])
   }
 
   /** The local state of a role whose node has stopped for good. */
   stop(id: number): number {
     const before = this.local(id)
-    return this.from(id).stopped ??= this.parts.local(before.slot, this.disks.revived(before, "kept"), [], true)
+    return this.from(id).stopped ??= this.parts.local(before.actor, this.disks.recovered(before, "kept"), [], true)
   }
 
-  private from(id: number): Known {
-    return this.known[id] ??= new Known()
+  private from(id: number): StepCache {
+    return this.known[id] ??= new StepCache()
   }
 
   private local(id: number): Local {
     return this.parts.locals[id] ?? violated(`no local state has the id ${id}`)
   }
 
-  private message(known: Map<number, Outcomes>, id: number, letter: number, inBatch: boolean): Outcomes {
-    let outcomes = known.get(letter)
-    if (outcomes === undefined) known.set(letter, outcomes = this.runMessage(id, letter, inBatch))
+  private message(known: Map<number, Outcomes>, id: number, packet: number, inBatch: boolean): Outcomes {
+    let outcomes = known.get(packet)
+    if (outcomes === undefined) known.set(packet, outcomes = this.runMessage(id, packet, inBatch))
     return outcomes
   }
 
-  private runMessage(id: number, letterId: number, inBatch: boolean): Outcomes {
-    const letter = this.parts.letters[letterId]
-    if (letter === undefined) return none
-    const { message } = letter.envelope
-    return this.runner.run({ local: this.local(id), id, stimulus: { _tag: "Message", message }, letter, inBatch })
+  private runMessage(id: number, packetId: number, inBatch: boolean): Outcomes {
+    const packet = this.parts.packets[packetId]
+    if (packet === undefined) return none
+    const { message } = packet.envelope
+    return this.runner.run({ local: this.local(id), id, stimulus: { _tag: "Message", message }, packet, inBatch })
   }
 
   private runTimer(id: number, timer: number): Outcomes {
     const local = this.local(id)
-    const name = local.slot.role.timers[timer] ?? ""
+    const name = local.actor.role.timers[timer] ?? ""
     const timers = local.timers.filter((other) => other !== timer)
     return this.runner.run({ local: { ...local, timers }, id, stimulus: { _tag: "Timer", name } })
   }
@@ -592,18 +592,18 @@ export class Steps {
     const local = this.local(id)
     const action = this.layout.world.actions?.[index]
     if (action === undefined) return none
-    const role: Role = { ...local.slot.role, handle: (state, _, situation) => action.run(state, situation) }
+    const role: Role = { ...local.actor.role, handle: (state, _, situation) => action.run(state, situation) }
     return this.runner.run({ local, id, stimulus: { _tag: "Action", name: action.name }, role })
   }
 
   private runStart(id: number, lazy: "kept" | "lost"): Outcomes {
     const local = this.local(id)
-    const state = this.disks.revived(local, lazy)
-    const { encode } = this.parts.codecsOf(local.slot.role).state
-    if (lazy === "lost" && text(encode(state)) === text(encode(this.disks.revived(local, "kept")))) {
+    const state = this.disks.recovered(local, lazy)
+    const { encode } = this.parts.codecsOf(local.actor.role).state
+    if (lazy === "lost" && text(encode(state)) === text(encode(this.disks.recovered(local, "kept")))) {
       return this.restart(id, "kept")
     }
-    const reversals = this.parts.orders.reversals(state, { name: local.slot.role.name, encode })
+    const reversals = this.parts.orders.reversals(state, { name: local.actor.role.name, encode })
     return this.runner.run({ local: { ...local, state, reversals, timers: [] }, id, stimulus: { _tag: "Start" } })
   }
 }

@@ -5,11 +5,11 @@
  */
 import { Formatter } from "effect"
 import { at } from "../../internal/rows/Rows.ts"
-import { Judge } from "./CachedPredicate.ts"
-import { crashable, type Slot } from "./Layout.ts"
-import { type Choice, Choices, crashRank, Draft, type Move, Moves, type Post } from "./Moves.ts"
-import { noLetter } from "./Parts.ts"
-import type { Outcome, Remains } from "./Steps.ts"
+import { CachedPredicate } from "./CachedPredicate.ts"
+import { type Actor, crashable } from "./Layout.ts"
+import { type Choice, Choices, crashRank, Draft, type Move, Moves, type SendList } from "./Moves.ts"
+import { noPacket } from "./Parts.ts"
+import type { Outcome, TornStep } from "./Steps.ts"
 import type { Tables } from "./Tables.ts"
 
 /** Receives everything that can happen in a state. */
@@ -28,8 +28,8 @@ export interface Visitor {
 
 /** A step or a batch that a crash interrupts. */
 interface Torn {
-  /** The slot of the role that takes the step. */
-  readonly slot: number
+  /** The actor of the role that takes the step. */
+  readonly actor: number
   /** Adds to a new draft what happened before the crash. Returns false if this transition is not possible. */
   happen(): boolean
 }
@@ -56,30 +56,30 @@ class Crashes<H> {
     }))
   }
 
-  /** Whether the role in this slot belongs to a stopped node. */
-  isDown(slot: number): boolean {
-    return this.stoppable.length > 0 && this.tables.parts.locals[this.draft.local(slot)]?.down === true
+  /** Whether the role in this actor belongs to a stopped node. */
+  isDown(actor: number): boolean {
+    return this.stoppable.length > 0 && this.tables.parts.locals[this.draft.local(actor)]?.down === true
   }
 
   /** Visits every way in which all roles can start. */
   starts(visitor: Visitor): void {
     this.visitor = visitor
-    this.startAll(this.tables.layout.slots, "kept", () => {
+    this.startAll(this.tables.layout.actors, "kept", () => {
       this.draft.begin()
       return true
     }, "first")
   }
 
-  /** Visits every way in which the node of this slot can stop or restart between steps. */
-  between(visitor: Visitor, kind: "stop" | "restart", slot: number): void {
+  /** Visits every way in which the node of this actor can stop or restart between steps. */
+  between(visitor: Visitor, kind: "stop" | "restart", actor: number): void {
     this.visitor = visitor
-    this[kind](this.tables.layout.slots[slot]?.node ?? 0, undefined)
+    this[kind](this.tables.layout.actors[actor]?.node ?? 0, undefined)
   }
 
   /** Visits every crash in the middle of a step. */
   visit(visitor: Visitor, torn: Torn): void {
     const { columns, layout } = this.tables
-    const node = layout.slots[torn.slot]?.node ?? 0
+    const node = layout.actors[torn.actor]?.node ?? 0
     this.visitor = visitor
     if (this.draft.has(columns.stops) && this.stoppable.includes(node)) this.stop(node, torn)
     if (this.draft.has(columns.restarts) && this.restartable.includes(node)) this.restart(node, torn)
@@ -88,7 +88,7 @@ class Crashes<H> {
   private stop(node: number, torn: Torn | undefined): void {
     const { columns, layout, steps } = this.tables
     if (!this.crash("Stopped", node, torn, columns.stops)) return
-    for (const { index } of layout.slotsOfNode[node] ?? []) {
+    for (const { index } of layout.actorsOfNode[node] ?? []) {
       this.draft.put(index, steps.stop(this.draft.local(index)))
     }
     this.visitor.transition(this.draft.next, this.draft.events, true)
@@ -96,14 +96,14 @@ class Crashes<H> {
 
   private restart(node: number, torn: Torn | undefined): void {
     const { columns, layout, steps } = this.tables
-    const slots = layout.slotsOfNode[node] ?? []
+    const actors = layout.actorsOfNode[node] ?? []
     const begin = () => this.crash("Restarted", node, torn, columns.restarts)
-    this.startAll(slots, "kept", begin, "again")
-    const mayLoseMore = slots.some(({ index }) => {
+    this.startAll(actors, "kept", begin, "again")
+    const mayLoseMore = actors.some(({ index }) => {
       const local = this.draft.local(index)
       return steps.restart(local, "lost") !== steps.restart(local, "kept")
     })
-    if (mayLoseMore) this.startAll(slots, "lost", begin, "again")
+    if (mayLoseMore) this.startAll(actors, "lost", begin, "again")
   }
 
   /** Begins a transition with a crash: first the effects of the interrupted step, then the crash event. */
@@ -121,18 +121,18 @@ class Crashes<H> {
    * interrupted once by another crash.
    */
   private startAll(
-    slots: ReadonlyArray<Slot>,
+    actors: ReadonlyArray<Actor>,
     lazy: "kept" | "lost",
     begin: () => boolean,
     which: "first" | "again" | "after a torn one",
   ): void {
-    const starts = slots.map((slot) => this.tables.steps.restart(this.draft.local(slot.index), lazy))
+    const starts = actors.map((actor) => this.tables.steps.restart(this.draft.local(actor.index), lazy))
     for (const { defect } of starts) if (defect !== undefined) this.visitor.defect(defect)
     const combinations = starts.reduce((count, { all }) => count * all.length, 1)
     for (let combination = 0; combination < combinations; combination++) {
       if (!begin()) return
       let rest = combination
-      for (const [i, { index }] of slots.entries()) {
+      for (const [i, { index }] of actors.entries()) {
         const all = starts[i]?.all ?? []
         const outcome = all[rest % all.length]
         rest = Math.floor(rest / all.length)
@@ -145,16 +145,16 @@ class Crashes<H> {
       }
     }
     if (which === "after a torn one") return
-    for (const [i, { node }] of slots.entries()) {
+    for (const [i, { node }] of actors.entries()) {
       if (!this.restartable.includes(node)) continue
       for (const { torn } of starts[i]?.all ?? []) {
-        if (torn !== undefined) this.startAll(slots, lazy, () => begin() && this.tear(node, torn), "after a torn one")
+        if (torn !== undefined) this.startAll(actors, lazy, () => begin() && this.tear(node, torn), "after a torn one")
       }
     }
   }
 
   /** Interrupts a start by a crash; another start follows. */
-  private tear(node: number, torn: Remains): boolean {
+  private tear(node: number, torn: TornStep): boolean {
     const event = this.events[node]?.Restarted
     if (event === undefined || !this.draft.spend(this.tables.columns.restarts)) return false
     this.draft.send(torn.sends)
@@ -183,7 +183,7 @@ class Batches<H> {
   private readonly draft: Draft<H>
   private readonly crashes: Crashes<H>
   private readonly choices: Choices<H>
-  private readonly largest: number
+  private readonly maxLength: number
   /** The messages of the current batch so far. */
   private readonly parts: Array<Part> = []
   private visitor: Visitor = { transition: () => {}, defect: () => {} }
@@ -193,46 +193,46 @@ class Batches<H> {
     this.draft = draft
     this.crashes = crashes
     this.choices = choices
-    this.largest = tables.layout.world.batch ?? 1
+    this.maxLength = tables.layout.world.batch ?? 1
   }
 
   /** Visits every batch that can start in the draft's state. */
   visit(visitor: Visitor): void {
-    if (this.largest === 1) return
+    if (this.maxLength === 1) return
     const { budget, layout } = this.tables
     const { row } = this.draft
     this.visitor = visitor
-    for (const slot of layout.slots) {
-      if (!slot.role.handlesDrained || this.crashes.isDown(slot.index)) continue
-      this.extend(slot, this.draft.local(slot.index), at(row, slot.index), at(row, budget))
+    for (const actor of layout.actors) {
+      if (!actor.role.handlesDrained || this.crashes.isDown(actor.index)) continue
+      this.extend(actor, this.draft.local(actor.index), at(row, actor.index), at(row, budget))
     }
   }
 
   /** Extends the batch by each message that the role may take, given its state, the inbox of a site and the budgets. */
-  private extend(slot: Slot, local: number, site: number, budget: number): void {
+  private extend(actor: Actor, local: number, site: number, budget: number): void {
     const { budgets, sites } = this.tables
-    for (const choice of this.choices.messages(slot, site, budget)) {
+    for (const choice of this.choices.messages(actor, site, budget)) {
       if (choice.kind === "loss") continue
-      this.take(slot, local, choice, sites.minus(site, choice.consumes), budgets.spend(budget, choice.column))
+      this.take(actor, local, choice, sites.minus(site, choice.consumes), budgets.spend(budget, choice.column))
     }
   }
 
-  private take(slot: Slot, before: number, choice: Choice, site: number, budget: number): void {
+  private take(actor: Actor, before: number, choice: Choice, site: number, budget: number): void {
     const { steps } = this.tables
     const { all, defect } = steps.take(before, choice.subject)
     if (defect !== undefined) this.defect(defect)
     for (const outcome of all) {
-      if (outcome.idle && choice.consumes === noLetter && choice.kind === "delivery") continue
+      if (outcome.idle && choice.consumes === noPacket && choice.kind === "delivery") continue
       this.parts.push({ choice, before, outcome })
-      this.tear(slot, this.parts, outcome)
-      if (this.parts.length > 1) this.drain(slot, outcome.local)
-      const goesOn = this.parts.length < this.largest && steps.drain(outcome.local).all.some(({ idle }) => !idle)
-      if (goesOn) this.extend(slot, outcome.local, site, budget)
+      this.tear(actor, this.parts, outcome)
+      if (this.parts.length > 1) this.drain(actor, outcome.local)
+      const goesOn = this.parts.length < this.maxLength && steps.drain(outcome.local).all.some(({ idle }) => !idle)
+      if (goesOn) this.extend(actor, outcome.local, site, budget)
       this.parts.pop()
     }
   }
 
-  private drain(slot: Slot, before: number): void {
+  private drain(actor: Actor, before: number): void {
     const { draft, parts } = this
     const { all, defect } = this.tables.steps.drain(before)
     if (defect !== undefined) this.defect(defect)
@@ -240,29 +240,29 @@ class Batches<H> {
       draft.begin()
       for (const part of parts) {
         this.consume(part)
-        draft.become(slot.index, part.outcome)
+        draft.become(actor.index, part.outcome)
       }
-      draft.become(slot.index, outcome)
+      draft.become(actor.index, outcome)
       draft.send([...parts.flatMap(({ outcome }) => outcome.sends), ...outcome.sends])
       if (draft.isChange || parts.some(({ choice }) => choice.kind === "request")) {
         this.visitor.transition(draft.next, draft.events, parts.some(({ choice }) => choice.isOptional))
       }
-      this.tear(slot, [...parts, { before, outcome }], outcome)
+      this.tear(actor, [...parts, { before, outcome }], outcome)
     }
   }
 
-  private consume({ choice: { column, consumes, slot } }: Part): void {
+  private consume({ choice: { column, consumes, actor } }: Part): void {
     this.draft.spend(column)
-    this.draft.consume(slot, consumes)
+    this.draft.consume(actor, consumes)
   }
 
   /**
    * Crashes the node after these steps of the batch, before the sync. A message marked `beforeSync` has already left,
    * unless an earlier step of the batch changed the durable state: then the message waits for the sync too.
    */
-  private tear(slot: Slot, done: ReadonlyArray<Pick<Part, "before" | "outcome">>, { local }: Outcome): void {
+  private tear(actor: Actor, done: ReadonlyArray<Pick<Part, "before" | "outcome">>, { local }: Outcome): void {
     const { steps } = this.tables
-    const stored = steps.disk(this.draft.local(slot.index))
+    const stored = steps.disk(this.draft.local(actor.index))
     if (steps.disk(local) === stored) return
     const sends: Array<number> = []
     const events: Array<number> = []
@@ -274,7 +274,7 @@ class Batches<H> {
     }
     if (sends.length === 0) return
     this.crashes.visit(this.visitor, {
-      slot: slot.index,
+      actor: actor.index,
       happen: () => {
         for (const part of this.parts) this.consume(part)
         this.draft.send(sends)
@@ -285,8 +285,8 @@ class Batches<H> {
   }
 
   private defect(message: string): void {
-    const { letters } = this.tables.parts
-    const before = this.parts.map(({ choice }) => Formatter.format(letters[choice.subject]?.envelope.message))
+    const { packets } = this.tables.parts
+    const before = this.parts.map(({ choice }) => Formatter.format(packets[choice.subject]?.envelope.message))
     this.visitor.defect(before.length === 0 ? message : `${message} (in a batch, after ${before.join(", ")})`)
   }
 }
@@ -294,13 +294,13 @@ class Batches<H> {
 // ---------------------------------------------------------------------------------------------------------------------
 // Actions and requests with a guard. A guard may read the whole state, so a site alone does not say whether they are possible.
 
-/** An action or a request of one slot, and its guard. */
+/** An action or a request of one actor, and its guard. */
 interface Guarded<H> {
   readonly choice: Choice
-  readonly guard: Judge<H>
+  readonly guard: CachedPredicate<H>
 }
 
-/** The guarded requests and actions of all slots. */
+/** The guarded requests and actions of all actors. */
 const guardedChoices = <H>(tables: Tables<H>, choices: Choices<H>): ReadonlyArray<Guarded<H>> => [
   ...guardedRequests(tables, choices),
   ...guardedActions(tables, choices),
@@ -310,22 +310,25 @@ const guardedRequests = <H>(tables: Tables<H>, { requests }: Choices<H>): Readon
   requests.flatMap((choice, index) => {
     const { name, node, when } = tables.layout.world.clients?.[index] ?? {}
     if (node === undefined || when === undefined) return []
-    return { choice, guard: new Judge(tables, `guard of "${name}"`, (view) => !view.down(node) && when(view)) }
+    return {
+      choice,
+      guard: new CachedPredicate(tables, `guard of "${name}"`, (view) => !view.down(node) && when(view)),
+    }
   })
 
 const guardedActions = <H>(tables: Tables<H>, choices: Choices<H>): ReadonlyArray<Guarded<H>> => {
-  const { members, slots, world } = tables.layout
-  return slots.flatMap((slot) =>
-    slot.actions.flatMap((index) => {
+  const { members, actors, world } = tables.layout
+  return actors.flatMap((actor) =>
+    actor.actions.flatMap((index) => {
       const { name, when } = world.actions?.[index] ?? {}
       if (when === undefined) return []
-      const { role, self } = slot
-      const guard = new Judge(
+      const { role, self } = actor
+      const guard = new CachedPredicate(
         tables,
         `guard of "${name}"`,
         (view) => !view.down(self.node) && when(view.state(role, self.node), { self, members, from: self }, view),
       )
-      return { choice: choices.action(slot, index), guard }
+      return { choice: choices.action(actor, index), guard }
     })
   )
 }
@@ -372,7 +375,7 @@ export class Successors<H> {
   unstarted(): Int32Array {
     const { layout, sites, steps, width } = this.tables
     const row = new Int32Array(width)
-    for (const slot of layout.slots) row[slot.index] = sites.of(steps.initial(slot), 0)
+    for (const actor of layout.actors) row[actor.index] = sites.of(steps.initial(actor), 0)
     return row
   }
 
@@ -405,7 +408,9 @@ export class Successors<H> {
   /** The names of the timers that could fire in this state if they had not used up their budgets. */
   withheld(row: Int32Array): ReadonlyArray<string> {
     const { budget, layout } = this.tables
-    const names = layout.slots.flatMap((slot) => this.choices.spentTimers(slot, at(row, slot.index), at(row, budget)))
+    const names = layout.actors.flatMap((actor) =>
+      this.choices.spentTimers(actor, at(row, actor.index), at(row, budget))
+    )
     if (names.length === 0) return names
     const count = this.gather(row)
     const goesFirst = (move: Move) => move.choice.isUrgent === true || (this.isTimely && isDelivery(move))
@@ -415,10 +420,10 @@ export class Successors<H> {
   /** Delivers the urgent messages of the first role that has any among the gathered moves. Returns whether one has. */
   private takeUrgent(row: Int32Array, count: number, visitor: Visitor): boolean {
     const urgent = this.gathered.filter(({ choice }, i) => i < count && choice.isUrgent === true)
-    const first = Math.min(...urgent.map(({ slot }) => slot))
-    const due = urgent.filter(({ slot }) => slot === first)
+    const first = Math.min(...urgent.map(({ actor }) => actor))
+    const due = urgent.filter(({ actor }) => actor === first)
     const { layout, parts } = this.tables
-    const senderOf = ({ choice }: Move) => parts.letters[choice.subject]?.envelope.from.node
+    const senderOf = ({ choice }: Move) => parts.packets[choice.subject]?.envelope.from.node
     const [next] = layout.world.inTurn === true ? due.map(senderOf).sort() : []
     for (const move of due) if (next === undefined || senderOf(move) === next) this.take(row, move, visitor)
     return urgent.length > 0
@@ -427,10 +432,10 @@ export class Successors<H> {
   /** Gathers the moves that change the state, sorted by rank, and returns their number. */
   private gather(row: Int32Array): number {
     const { gathered } = this
-    const slots = this.tables.layout.slots.length
+    const actors = this.tables.layout.actors.length
     let count = 0
-    for (let slot = 0; slot < slots; slot++) {
-      const moves = this.moves.of(row, slot)
+    for (let actor = 0; actor < actors; actor++) {
+      const moves = this.moves.of(row, actor)
       for (let i = 0; i < moves.length; i++) {
         const move = moves[i]
         if (move === undefined || !this.changes(row, move)) continue
@@ -449,18 +454,18 @@ export class Successors<H> {
   private changes(row: Int32Array, move: Move): boolean {
     if (move.isCertain) return true
     const { history } = this.tables
-    for (let post = move.sends; post !== undefined; post = post.rest) {
-      const site = row[post.slot] ?? 0
-      if (this.siteAfter(site, post) !== site) return true
+    for (let send = move.sends; send !== undefined; send = send.rest) {
+      const site = row[send.actor] ?? 0
+      if (this.siteAfter(site, send) !== site) return true
     }
     const before = row[history] ?? 0
     return this.historyAfter(before, move) !== before
   }
 
-  private siteAfter(site: number, post: Post): number {
-    if (post.lastSite === site) return post.lastSum
-    post.lastSite = site
-    return post.lastSum = this.tables.sites.plus(site, post.letter)
+  private siteAfter(site: number, send: SendList): number {
+    if (send.lastSite === site) return send.lastSum
+    send.lastSite = site
+    return send.lastSum = this.tables.sites.plus(site, send.packet)
   }
 
   private historyAfter(before: number, move: Move): number {
@@ -488,30 +493,30 @@ export class Successors<H> {
     if (move.isStub) return this.takeStub(move, visitor)
     const { draft, tables: { budget, history } } = this
     const { next } = draft
-    for (let slot = 0; slot < history; slot++) next[slot] = row[slot] ?? 0
-    next[move.slot] = move.site
+    for (let actor = 0; actor < history; actor++) next[actor] = row[actor] ?? 0
+    next[move.actor] = move.site
     next[history] = this.historyAfter(row[history] ?? 0, move)
     next[budget] = move.budgets
-    for (let post = move.sends; post !== undefined; post = post.rest) {
-      next[post.slot] = this.siteAfter(next[post.slot] ?? 0, post)
+    for (let send = move.sends; send !== undefined; send = send.rest) {
+      next[send.actor] = this.siteAfter(next[send.actor] ?? 0, send)
     }
     visitor.transition(next, move.events, move.choice.isOptional)
     if (move.torn !== undefined) this.tear(move.choice, move.torn, visitor)
   }
 
-  private takeStub({ choice: { kind, slot }, defect }: Move, visitor: Visitor): void {
+  private takeStub({ choice: { kind, actor }, defect }: Move, visitor: Visitor): void {
     if (defect !== undefined) visitor.defect(defect)
-    else if (kind === "stop" || kind === "restart") this.crashes.between(visitor, kind, slot)
+    else if (kind === "stop" || kind === "restart") this.crashes.between(visitor, kind, actor)
   }
 
-  private tear({ column, consumes, slot }: Choice, { event, sends }: Remains, visitor: Visitor): void {
+  private tear({ column, consumes, actor }: Choice, { event, sends }: TornStep, visitor: Visitor): void {
     const happen = () => {
       if (!this.draft.spend(column)) return false
-      this.draft.consume(slot, consumes)
+      this.draft.consume(actor, consumes)
       this.draft.send(sends)
       this.draft.happen(event)
       return true
     }
-    this.crashes.visit(visitor, { slot, happen })
+    this.crashes.visit(visitor, { actor, happen })
   }
 }

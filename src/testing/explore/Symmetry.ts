@@ -10,7 +10,7 @@ import { at, withRoom } from "../../internal/rows/Rows.ts"
 import * as Address from "../../model/Address.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { permutations, rename, type Renaming } from "./Canonical.ts"
-import { request, type Slot } from "./Layout.ts"
+import { type Actor, request } from "./Layout.ts"
 import type { Tables } from "./Tables.ts"
 
 const unknown = -1
@@ -42,7 +42,7 @@ class Lazy {
 export interface Permutation {
   /** The nodes that it moves. */
   readonly moved: ReadonlyArray<string>
-  /** For each slot, the slot whose role moves there. */
+  /** For each actor, the actor whose role moves there. */
   readonly sources: ReadonlyArray<number>
   readonly local: (id: number) => number
   readonly site: (id: number) => number
@@ -54,7 +54,7 @@ const permutationOf = <H>(tables: Tables<H>, renaming: Renaming): Permutation =>
   const { budgets, columns, histories, layout, parts, sites } = tables
   const address = ({ instance, node, role }: Address.Address) =>
     Address.make(NodeId.make(renaming.get(node) ?? node), role, renaming.get(instance) ?? instance)
-  const slotOf = (slot: Slot): Slot => parts.target(address(slot.self)) ?? slot
+  const actorOf = (actor: Actor): Actor => parts.target(address(actor.self)) ?? actor
   const clients = layout.world.clients ?? []
   const requests = clients.map((client) => request(client))
   const from = columns.limits.map((_, column) => column)
@@ -62,19 +62,19 @@ const permutationOf = <H>(tables: Tables<H>, renaming: Renaming): Permutation =>
     const [source, target] = [columns.clients[i], columns.clients[requests.indexOf(request(client, renaming))]]
     if (source !== undefined && target !== undefined) from[target] = source
   })
-  const targets = layout.slots.map((slot) => slotOf(slot).index)
+  const targets = layout.actors.map((actor) => actorOf(actor).index)
   const local = new Lazy((id) => {
     const local = parts.locals[id]
     if (local === undefined) return id
-    const { decode, encode } = parts.codecsOf(local.slot.role).state
-    return parts.local(slotOf(local.slot), decode(rename(encode(local.state), renaming)), local.timers, local.down)
+    const { decode, encode } = parts.codecsOf(local.actor.role).state
+    return parts.local(actorOf(local.actor), decode(rename(encode(local.state), renaming)), local.timers, local.down)
   }).get
-  const letter = new Lazy((id) => {
-    const letter = parts.letters[id]
-    const to = letter && parts.target(address(letter.envelope.to))
-    if (letter === undefined || to === undefined) return id
-    const { codec, envelope } = letter
-    return parts.letter(
+  const packet = new Lazy((id) => {
+    const packet = parts.packets[id]
+    const to = packet && parts.target(address(packet.envelope.to))
+    if (packet === undefined || to === undefined) return id
+    const { codec, envelope } = packet
+    return parts.packet(
       address(envelope.from),
       to,
       codec.decode(rename(codec.encode(envelope.message), renaming)),
@@ -83,9 +83,9 @@ const permutationOf = <H>(tables: Tables<H>, renaming: Renaming): Permutation =>
   }).get
   return {
     moved: Array.from(renaming).flatMap(([from, to]) => from === to ? [] : from),
-    sources: layout.slots.map(({ index }) => targets.indexOf(index)),
+    sources: layout.actors.map(({ index }) => targets.indexOf(index)),
     local,
-    site: new Lazy((id) => sites.of(local(sites.locals[id] ?? 0), sites.inbox(sites.letters(id).map(letter)))).get,
+    site: new Lazy((id) => sites.of(local(sites.locals[id] ?? 0), sites.inbox(sites.packets(id).map(packet)))).get,
     history: new Lazy((id) => {
       const value = histories.values[id]
       return value === undefined ? id : histories.value(rename(value, renaming))
@@ -109,23 +109,23 @@ export class Symmetry<H> {
 
   /** Changes a row to that of its representative. Returns how many equivalent states there are, itself included. */
   canonicalise(row: Int32Array): number {
-    let ties = 1
+    let matcher = 1
     this.least.set(row)
     for (const by of this.permutations) {
       const order = this.compare(by, row)
-      if (order === 0) ties++
+      if (order === 0) matcher++
       if (order >= 0) continue
-      ties = 1
+      matcher = 1
       this.permute(by, row, this.least)
     }
     row.set(this.least)
-    return (this.permutations.length + 1) / ties
+    return (this.permutations.length + 1) / matcher
   }
 
   /** Writes the permuted row into `image`, and returns that. */
   permute(by: Permutation, row: Int32Array, image: Int32Array): Int32Array {
     const { budget, history } = this.tables
-    for (let slot = 0; slot < by.sources.length; slot++) image[slot] = by.site(at(row, by.sources[slot] ?? 0))
+    for (let actor = 0; actor < by.sources.length; actor++) image[actor] = by.site(at(row, by.sources[actor] ?? 0))
     image[history] = by.history(at(row, history))
     image[budget] = by.budgets(at(row, budget))
     return image
@@ -136,13 +136,13 @@ export class Symmetry<H> {
     const { least, tables: { budget, history, sites: { locals } } } = this
     const { sources } = by
     let order = 0
-    for (let slot = 0; slot < sources.length && order === 0; slot++) {
-      order = by.local(locals[at(row, sources[slot] ?? 0)] ?? 0) - (locals[at(least, slot)] ?? 0)
+    for (let actor = 0; actor < sources.length && order === 0; actor++) {
+      order = by.local(locals[at(row, sources[actor] ?? 0)] ?? 0) - (locals[at(least, actor)] ?? 0)
     }
     order ||= by.history(at(row, history)) - at(least, history)
     order ||= by.budgets(at(row, budget)) - at(least, budget)
-    for (let slot = 0; slot < sources.length && order === 0; slot++) {
-      order = by.site(at(row, sources[slot] ?? 0)) - at(least, slot)
+    for (let actor = 0; actor < sources.length && order === 0; actor++) {
+      order = by.site(at(row, sources[actor] ?? 0)) - at(least, actor)
     }
     return order
   }

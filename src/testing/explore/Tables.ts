@@ -18,7 +18,7 @@ interface Columns {
   readonly duplication: number
   readonly restarts: number
   readonly stops: number
-  /** By slot, then by timer. */
+  /** By actor, then by timer. */
   readonly timers: ReadonlyArray<ReadonlyArray<number>>
   /** By client. */
   readonly clients: ReadonlyArray<number>
@@ -29,7 +29,7 @@ interface Columns {
 const times = (crashes: Crashes = 0): number => typeof crashes === "number" ? crashes : crashes.times
 
 /** Assigns a column to each bounded choice of a model. */
-const columnsOf = ({ nodes, slots, world }: Layout): Columns => {
+const columnsOf = ({ nodes, actors, world }: Layout): Columns => {
   const limits: Array<number> = []
   const column = (limit = 0) => limits.push(limit) - 1
   const unlimited = column(Infinity)
@@ -44,7 +44,7 @@ const columnsOf = ({ nodes, slots, world }: Layout): Columns => {
     duplication: column(world.faults?.duplication),
     restarts: column(times(world.faults?.restarts)),
     stops: column(times(world.faults?.stops)),
-    timers: slots.map(({ node, role }) => role.timers.map((name) => named.get(name)?.[node] ?? unlimited)),
+    timers: actors.map(({ node, role }) => role.timers.map((name) => named.get(name)?.[node] ?? unlimited)),
     clients: (world.clients ?? []).map((client) => column(client.times ?? 1)),
     limits,
   }
@@ -106,7 +106,7 @@ class Budgets {
 }
 
 /**
- * A global state is a row of ids in these tables: the site of each slot, then the
+ * A global state is a row of ids in these tables: the site of each actor, then the
  * history and the budgets.
  */
 export interface Tables<H> {
@@ -129,7 +129,7 @@ export const make = <H>(layout: Layout, history: History<H> | undefined, orders:
   const parts = new Parts(layout, orders)
   const histories = new Histories(layout.world.name, history)
   const columns = columnsOf(layout)
-  const slots = layout.slots.length
+  const actors = layout.actors.length
   return {
     layout,
     parts,
@@ -138,9 +138,9 @@ export const make = <H>(layout: Layout, history: History<H> | undefined, orders:
     columns,
     budgets: new Budgets(columns.limits),
     steps: new Steps(layout, parts, histories),
-    history: slots,
-    budget: slots + 1,
-    width: slots + 2,
+    history: actors,
+    budget: actors + 1,
+    width: actors + 2,
   }
 }
 

@@ -18,14 +18,14 @@ import type { Tables } from "./Tables.ts"
 
 /** The state with this row. */
 export const snapshotOf = <H>({ histories, history, layout, parts, sites }: Tables<H>, row: Int32Array): Snapshot => {
-  const roles = layout.slots.flatMap(({ index, role, self }) => {
+  const roles = layout.actors.flatMap(({ index, role, self }) => {
     const local = parts.locals[sites.locals[at(row, index)] ?? 0]
     if (local === undefined) return []
     const timers = local.timers.flatMap((timer) => role.timers[timer] ?? [])
     return { node: self.node, role: role.name, down: local.down, timers, state: local.json }
   })
-  const messages = sites.allLetters(row.subarray(0, layout.slots.length)).flatMap((letter) => {
-    const { envelope, json } = parts.letters[letter] ?? {}
+  const messages = sites.allPackets(row.subarray(0, layout.actors.length)).flatMap((packet) => {
+    const { envelope, json } = parts.packets[packet] ?? {}
     return envelope === undefined || json === undefined ? [] : messageSnapshot(envelope, json)
   })
   const order = layout.world.network === "ordered" && { isOrdered: true } as const
@@ -57,8 +57,8 @@ const encoded = (parts: Parts, { from, message, to }: Envelope): Schema.Json => 
 
 const handled = <H>({ layout, parts }: Tables<H>, event: Handled | Torn): Happening => {
   const { from, self, sent, stimulus } = event
-  const slot = layout.slotAt.get(self.node)?.get(self.role) ?? violated(`the model has no ${Address.format(self)}`)
-  const { emits, sends, state } = parts.codecsOf(slot.role)
+  const actor = layout.actorAt.get(self.node)?.get(self.role) ?? violated(`the model has no ${Address.format(self)}`)
+  const { emits, sends, state } = parts.codecsOf(actor.role)
   const before = state.encode(event.before)
   return {
     _tag: event._tag,
@@ -108,7 +108,7 @@ export class Tracer<H> {
 
   /** The counterexample that passes through these states from a start. */
   write(property: string, path: ReadonlyArray<number>, ending: Ending): Counterexample {
-    const walk = new Walk(this.search)
+    const walk = new PathReplay(this.search)
     return this.counterexample(property, path.map((id) => this.follow(walk, id)), ending)
   }
 
@@ -119,7 +119,7 @@ export class Tracer<H> {
       const optional = [...actions, ...clients].some(({ optional }) => optional)
       return this.write(property, path, { _tag: "Ends", ...due, ...(optional && { optional }) })
     }
-    const walk = new Walk(this.search)
+    const walk = new PathReplay(this.search)
     const transitions = path.map((id) => this.follow(walk, id))
     const ends: Array<Int32Array> = []
     let loopsTo = none
@@ -142,7 +142,7 @@ export class Tracer<H> {
     return { model: name, ...(members && { members }), property, ending, start, transitions }
   }
 
-  private follow(walk: Walk<H>, id: number, fits: Fits = () => true): Transition {
+  private follow(walk: PathReplay<H>, id: number, fits: Fits = () => true): Transition {
     const events = walk.goTo(id, fits)
     const { tables } = this
     return { happenings: events.map((event) => happeningOf(tables, event)), state: snapshotOf(tables, walk.row) }
@@ -150,7 +150,7 @@ export class Tracer<H> {
 }
 
 /** Follows one behaviour state by state. With symmetry, it finds the actual states behind the representatives. */
-class Walk<H> {
+class PathReplay<H> {
   readonly row: Int32Array
   private readonly search: Search<H>
   private isStarted = false

@@ -8,14 +8,14 @@ import * as Address from "../../model/Address.ts"
 import { textOf } from "../../trace/json.ts"
 import { partAt } from "../../trace/page/picture.ts"
 import { nodeOf } from "../../trace/Trace.ts"
-import { Judge } from "./CachedPredicate.ts"
+import { CachedPredicate } from "./CachedPredicate.ts"
 import { Orders } from "./Canonical.ts"
 import type { Counterexample, Happening, MessageSnapshot } from "./Counterexample.ts"
 import { counterexamplesOf } from "./exploration.ts"
 import type { Layout } from "./Layout.ts"
 import { environment, type Model } from "./Model.ts"
 import { type Choice, Choices, Draft } from "./Moves.ts"
-import { noLetter } from "./Parts.ts"
+import { noPacket } from "./Parts.ts"
 import type { Property } from "./Property.ts"
 import { type Limits, Search } from "./Search.ts"
 import type { Outcomes } from "./Steps.ts"
@@ -35,7 +35,7 @@ export interface Step {
 }
 
 /** Everything that can happen in a state. */
-export interface Fork {
+export interface NextSteps {
   readonly steps: ReadonlyArray<Step>
   /** The failures of handlers. Their steps cannot be taken. */
   readonly defects: ReadonlyArray<string>
@@ -72,7 +72,7 @@ export class Walker<H> {
   private readonly successors: Successors<H>
   private readonly choices: Choices<H>
   private readonly draft: Draft<H>
-  private readonly constraint: Judge<H> | undefined
+  private readonly constraint: CachedPredicate<H> | undefined
   /** By event. */
   private readonly happenings: Array<Happening | undefined> = []
 
@@ -83,16 +83,16 @@ export class Walker<H> {
     this.successors = new Successors(this.tables)
     this.choices = new Choices(this.tables)
     this.draft = new Draft(this.tables)
-    this.constraint = model.constraint && new Judge(this.tables, "constraint", model.constraint)
+    this.constraint = model.constraint && new CachedPredicate(this.tables, "constraint", model.constraint)
   }
 
   /** The ways in which the roles can start. */
-  starts(): Fork {
+  starts(): NextSteps {
     return this.gather(undefined, (visitor) => this.successors.starts(visitor))
   }
 
   /** The steps from the state with this row. */
-  from(row: Int32Array): Fork {
+  from(row: Int32Array): NextSteps {
     const { defects, steps } = this.gather(row, (visitor) => this.successors.from(row, 0, visitor))
     return { defects, steps: [...steps, ...this.stutters(row, steps)] }
   }
@@ -102,13 +102,13 @@ export class Walker<H> {
     return this.constraint === undefined || this.constraint.holds(row)
   }
 
-  private gather(row: Int32Array | undefined, visit: (visitor: Visitor) => void): Fork {
+  private gather(row: Int32Array | undefined, visit: (visitor: Visitor) => void): NextSteps {
     const steps = new Map<string, Step>()
     const defects = new Set<string>()
     visit({
       transition: (next, events, isOptional) => {
         const keepsCopy = row !== undefined && this.keepsCopy(row, next, events)
-        const step = { row: next.slice(), happenings: this.told(events), isOptional, keepsCopy }
+        const step = { row: next.slice(), happenings: this.happeningsOf(events), isOptional, keepsCopy }
         // Many random draws may lead to the same state.
         const identity = `${choiceOf(step)} ${next}`
         if (!steps.has(identity)) steps.set(identity, step)
@@ -126,10 +126,10 @@ export class Walker<H> {
       return event?._tag === "Handled" || event?._tag === "Torn" ? [event] : []
     })
     const received = steps.filter(({ from, stimulus }) => stimulus._tag === "Message" && from.node !== environment)
-    const slot = received[0] && parts.target(received[0].self)
-    if (slot === undefined || this.model.network === "set") return false
-    const arriving = steps.flatMap(({ sent }) => sent).filter(({ to }) => Address.equals(to, slot.self))
-    const size = (state: Int32Array) => sites.letters(at(state, slot.index)).length
+    const actor = received[0] && parts.target(received[0].self)
+    if (actor === undefined || this.model.network === "set") return false
+    const arriving = steps.flatMap(({ sent }) => sent).filter(({ to }) => Address.equals(to, actor.self))
+    const size = (state: Int32Array) => sites.packets(at(state, actor.index)).length
     return size(next) > size(row) - received.length + arriving.length
   }
 
@@ -139,38 +139,43 @@ export class Walker<H> {
     const timersWait = this.model.timely === true &&
       changing.some(({ happenings, isOptional }) => !isOptional && happenings.some(isDelivery))
     draft.row.set(row)
-    return layout.slots
-      .flatMap((slot) => this.choices.all(slot, at(row, slot.index), at(row, budget)))
+    return layout.actors
+      .flatMap((actor) => this.choices.all(actor, at(row, actor.index), at(row, budget)))
       .filter(({ kind }) => kind !== "timer" || !timersWait)
       .flatMap((choice) => {
         if (!this.attempt(choice) || draft.isChange) return []
-        return [{ row, happenings: this.told(draft.events), isOptional: true, keepsCopy: choice.kind === "duplicate" }]
+        return [{
+          row,
+          happenings: this.happeningsOf(draft.events),
+          isOptional: true,
+          keepsCopy: choice.kind === "duplicate",
+        }]
       })
   }
 
   /** Drafts the first outcome of a delivery, a timer or a restart. Returns false if there is none. */
-  private attempt({ consumes, kind, slot, subject }: Choice): boolean {
+  private attempt({ consumes, kind, actor, subject }: Choice): boolean {
     const { draft, tables: { histories, layout, steps } } = this
-    const take = (slot: number, { all: [outcome] }: Outcomes): boolean => {
+    const take = (actor: number, { all: [outcome] }: Outcomes): boolean => {
       if (outcome === undefined) return false
-      draft.become(slot, outcome)
+      draft.become(actor, outcome)
       draft.send(outcome.sends)
       return true
     }
     draft.begin()
-    if (kind === "timer") return take(slot, steps.fire(draft.local(slot), subject))
+    if (kind === "timer") return take(actor, steps.fire(draft.local(actor), subject))
     if (kind === "delivery" || kind === "duplicate") {
-      return consumes === noLetter && take(slot, steps.receive(draft.local(slot), subject))
+      return consumes === noPacket && take(actor, steps.receive(draft.local(actor), subject))
     }
     const node = layout.nodes[subject]
     if (kind !== "restart" || node === undefined) return false
     draft.happen(histories.event({ _tag: "Restarted", node }))
-    return layout.slots.every(({ index, self }) =>
+    return layout.actors.every(({ index, self }) =>
       self.node !== node || take(index, steps.restart(draft.local(index), "kept"))
     )
   }
 
-  private told(events: ReadonlyArray<number>): ReadonlyArray<Happening> {
+  private happeningsOf(events: ReadonlyArray<number>): ReadonlyArray<Happening> {
     return events.map((id) => this.happenings[id] ??= happeningOf(this.tables, id))
   }
 }

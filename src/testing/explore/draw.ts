@@ -9,7 +9,7 @@ import type { Event } from "../../trace/Event.ts"
 import { diff, textOf } from "../../trace/json.ts"
 import type { Note } from "../../trace/Notes.ts"
 import { partAt } from "../../trace/page/picture.ts"
-import { inOrderOf, Ties } from "../../trace/record.ts"
+import { inOrderOf, MessageMatcher } from "../../trace/record.ts"
 import { nodeOf, type Trace, version } from "../../trace/Trace.ts"
 import type { Counterexample, Happening, MessageSnapshot, Snapshot, Transition } from "./Counterexample.ts"
 import { environment } from "./Model.ts"
@@ -56,7 +56,7 @@ const history = `History@${environment}`
 /** Converts one behaviour, step by step. */
 class Drawing {
   readonly events: Array<Event> = []
-  private readonly ties = new Ties("any")
+  private readonly matcher = new MessageMatcher("any")
   private readonly queues: Queues | undefined
   private readonly known = new Map<string, Schema.Json>()
 
@@ -66,7 +66,7 @@ class Drawing {
 
   /** Adds a note. If its message is not given an id, it is matched by its content. */
   note(note: Note, id?: number): void {
-    const event = this.ties.tie(note)
+    const event = this.matcher.match(note)
     if (event._tag === "Sent") this.queues?.sent(event, event.message, event.id)
     this.events.push(id !== undefined && "id" in event ? { ...event, id } : event)
   }

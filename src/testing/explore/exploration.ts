@@ -11,7 +11,7 @@ import { words } from "../../trace/words.ts"
 import { Orders } from "./Canonical.ts"
 import type { Counterexample } from "./Counterexample.ts"
 import type { Layout } from "./Layout.ts"
-import { Region } from "./liveness.ts"
+import { LivenessCheck } from "./liveness.ts"
 import type { Model } from "./Model.ts"
 import type { Growth, Progress, Report } from "./Report.ts"
 import { type Limits, Search } from "./Search.ts"
@@ -26,7 +26,7 @@ const variety = (part: string, all: ReadonlyArray<Schema.Json>): Growth => {
 }
 
 function* fields<H>({ parts }: Tables.Tables<H>): Generator<Growth> {
-  for (const [{ role, self }, locals] of Map.groupBy(parts.locals, ({ slot }) => slot)) {
+  for (const [{ role, self }, locals] of Map.groupBy(parts.locals, ({ actor }) => actor)) {
     for (const field of Object.keys(role.fields)) {
       const values = locals.map(({ json }): Schema.Json => Reflect.get(Object(json), field) ?? null)
       yield variety(`the field ${field} of ${Address.format(self)}`, values)
@@ -35,14 +35,14 @@ function* fields<H>({ parts }: Tables.Tables<H>): Generator<Growth> {
 }
 
 function* network<H>({ parts, sites }: Tables.Tables<H>): Generator<Growth> {
-  for (const [tag, letters] of Map.groupBy(parts.letters, ({ envelope }) => envelope.message._tag)) {
-    yield variety(`the message ${tag}`, letters.map(({ json }) => json))
+  for (const [tag, packets] of Map.groupBy(parts.packets, ({ envelope }) => envelope.message._tag)) {
+    yield variety(`the message ${tag}`, packets.map(({ json }) => json))
   }
-  for (const [slot, own] of Map.groupBy(sites.locals.keys(), (site) => parts.locals[sites.locals[site] ?? 0]?.slot)) {
-    if (slot === undefined) continue
-    const byTag = Map.groupBy(sites.letters(own.at(-1) ?? 0), (letter) => parts.letters[letter]?.envelope.message._tag)
+  for (const [actor, own] of Map.groupBy(sites.locals.keys(), (site) => parts.locals[sites.locals[site] ?? 0]?.actor)) {
+    if (actor === undefined) continue
+    const byTag = Map.groupBy(sites.packets(own.at(-1) ?? 0), (packet) => parts.packets[packet]?.envelope.message._tag)
     yield {
-      part: `the messages on their way to ${Address.format(slot.self)}`,
+      part: `the messages on their way to ${Address.format(actor.self)}`,
       values: new Set(own.map((site) => sites.inboxes[site])).size,
       latest: brief(Array.from(byTag, ([tag, { length }]) => `${length} × ${tag}`).join(", ") || "none"),
     }
@@ -105,16 +105,16 @@ export function* counterexamplesOf<H>(
   )
   for (const property of properties.filter(({ _tag }) => _tag === "Eventually")) {
     if (search.bound !== undefined || (found.length > 0 && !keepGoing)) break
-    const region = new Region(search, property)
-    while (!region.isDone) {
-      search.weigh(region.bytes)
+    const liveness = new LivenessCheck(search, property)
+    while (!liveness.isDone) {
+      search.checkMemory(liveness.bytes)
       if (search.bound !== undefined) return found
-      region.advance(chunk)
+      liveness.advance(chunk)
       yield countsOf(search)
     }
-    const path = region.violation()
+    const path = liveness.violation()
     if (path !== undefined) found.push(tracer.writeComplete(property.name, path))
-    else search.doubts.push(...region.cuts.map((cut) => doubtOf(property.name, cut)))
+    else search.doubts.push(...liveness.cuts.map((cut) => doubtOf(property.name, cut)))
   }
   return found
 }

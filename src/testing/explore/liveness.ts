@@ -9,7 +9,7 @@
 import { Formatter } from "effect"
 import { at, withRoom } from "../../internal/rows/Rows.ts"
 import * as Address from "../../model/Address.ts"
-import { Judge } from "./CachedPredicate.ts"
+import { CachedPredicate } from "./CachedPredicate.ts"
 import { normalise, text } from "./Canonical.ts"
 import type { Event, Handled } from "./Event.ts"
 import { environment, type Fair, type Fairness, type Strength } from "./Model.ts"
@@ -18,10 +18,10 @@ import type { Search } from "./Search.ts"
 import type { Path } from "./Tracer.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Duties: the steps that a model's fairness does not allow to be put off for ever.
+// Obligations: the steps that a model's fairness does not allow to be put off for ever.
 
-/** Stands for no duty. */
-const noDuty = -1
+/** Stands for no obligation. */
+const noObligation = -1
 
 const named = (fair: Fair | undefined, name: string): Strength | undefined =>
   typeof fair !== "object" ? fair : Object.hasOwn(fair, name) ? fair[name] : undefined
@@ -35,9 +35,9 @@ const strengthOf = (fairness: Fairness, { from, stimulus }: Handled): Strength |
     : named(fairness.messages, stimulus.message._tag)
 }
 
-/** Numbers the duties of a model: one for each fair stimulus of each role on each node. */
+/** Numbers the obligations of a model: one for each fair stimulus of each role on each node. */
 class FairnessConstraints {
-  /** By duty. */
+  /** By obligation. */
   readonly strengths: Array<Strength> = []
   private readonly fairness: Fairness | undefined
   private readonly events: ReadonlyArray<Event>
@@ -50,28 +50,30 @@ class FairnessConstraints {
     this.byEvent = new Array(events.length)
   }
 
-  /** The duties that a transition fulfils. Only a batch has several. */
+  /** The obligations that a transition fulfils. Only a batch has several. */
   of(events: ReadonlyArray<number>, isOptional: boolean): ReadonlyArray<number> {
     const { fairness } = this
     if (fairness === undefined || isOptional) return []
-    return events.map((id) => this.byEvent[id] ??= this.dutyOf(fairness, id)).filter((duty) => duty !== noDuty)
+    return events.map((id) => this.byEvent[id] ??= this.obligationOf(fairness, id)).filter((obligation) =>
+      obligation !== noObligation
+    )
   }
 
-  private dutyOf(fairness: Fairness, id: number): number {
+  private obligationOf(fairness: Fairness, id: number): number {
     const event = this.events[id]
-    if (event?._tag !== "Handled") return noDuty
+    if (event?._tag !== "Handled") return noObligation
     const strength = strengthOf(fairness, event)
-    if (strength === undefined) return noDuty
+    if (strength === undefined) return noObligation
     const { from, self, stimulus } = event
     const key = text([Address.format(self), Address.format(from), normalise(stimulus)], Formatter.format)
-    const duty = this.ids.get(key) ?? this.strengths.push(strength) - 1
-    this.ids.set(key, duty)
-    return duty
+    const obligation = this.ids.get(key) ?? this.strengths.push(strength) - 1
+    this.ids.set(key, obligation)
+    return obligation
   }
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// A directed graph whose edges may fulfil duties.
+// A directed graph whose edges may fulfil obligations.
 
 /** The target of an edge that leaves the graph. */
 const outside = -1
@@ -80,7 +82,7 @@ const outside = -1
 class Graph {
   /** The number of vertices whose edges are complete. */
   size = 0
-  /** Two integers per edge: its target and its duty. */
+  /** Two integers per edge: its target and its obligation. */
   private edges = new Int32Array(64)
   private edgeCount = 0
   private firstEdges = new Int32Array(64)
@@ -90,10 +92,10 @@ class Graph {
   }
 
   /** Adds an edge from the vertex `size`. */
-  add(target: number, duty: number): void {
+  add(target: number, obligation: number): void {
     this.edges = withRoom(this.edges, 2 * this.edgeCount + 2)
     this.edges[2 * this.edgeCount] = target
-    this.edges[2 * this.edgeCount++ + 1] = duty
+    this.edges[2 * this.edgeCount++ + 1] = obligation
   }
 
   /** Completes the vertex `size`. */
@@ -106,7 +108,7 @@ class Graph {
     return at(this.edges, 2 * edge)
   }
 
-  duty(edge: number): number {
+  obligation(edge: number): number {
     return at(this.edges, 2 * edge + 1)
   }
 
@@ -173,7 +175,7 @@ class Components {
 // ---------------------------------------------------------------------------------------------------------------------
 // Finds a loop that a fair behaviour can repeat for ever.
 //
-// A loop through a whole component is fair unless it neglects a duty. If a weak duty is neglected, no smaller loop is
+// A loop through a whole component is fair unless it neglects an obligation. If a weak obligation is neglected, no smaller loop is
 // fair either. If a strong one is, a smaller loop may avoid the states in which it is possible (Emerson and Lei,
 // "Modalities for Model Checking: Branching Time Logic Strikes Back", 1987).
 
@@ -183,7 +185,7 @@ interface Loop {
   readonly edges: ReadonlyArray<number>
 }
 
-/** A fair loop through the lowest vertex that has one. `strengths` are those of the duties. */
+/** A fair loop through the lowest vertex that has one. `strengths` are those of the obligations. */
 const fairLoop = (graph: Graph, strengths: ReadonlyArray<Strength>): Loop | undefined => {
   const components = new Components(graph)
   const candidates = components.among(Array.from({ length: graph.size }, (_, vertex) => vertex))
@@ -193,10 +195,12 @@ const fairLoop = (graph: Graph, strengths: ReadonlyArray<Strength>): Loop | unde
     if (best !== undefined && best.start < start) continue
     const members = new Set(component)
     const edges = component.flatMap((vertex) => graph.edgesFrom(vertex).filter((e) => members.has(graph.target(e))))
-    const duties = neglected(graph, strengths, edges)
-    if (duties.length === 0) best = { start, members }
+    const obligations = neglected(graph, strengths, edges)
+    if (obligations.length === 0) best = { start, members }
     else {
-      const rest = component.filter((vertex) => !duties.some((duty) => possibleAt(graph, vertex).has(duty)))
+      const rest = component.filter((vertex) =>
+        !obligations.some((obligation) => possibleAt(graph, vertex).has(obligation))
+      )
       for (const smaller of components.among(rest)) candidates.push(smaller)
     }
   }
@@ -204,37 +208,47 @@ const fairLoop = (graph: Graph, strengths: ReadonlyArray<Strength>): Loop | unde
 }
 
 const possibleAt = (graph: Graph, vertex: number): ReadonlySet<number> =>
-  new Set(graph.edgesFrom(vertex).map((edge) => graph.duty(edge)).filter((duty) => duty !== noDuty))
+  new Set(
+    graph.edgesFrom(vertex).map((edge) => graph.obligation(edge)).filter((obligation) => obligation !== noObligation),
+  )
 
-/** The duties that a behaviour neglects if it takes just these edges for ever. */
+/** The obligations that a behaviour neglects if it takes just these edges for ever. */
 const neglected = (graph: Graph, strengths: ReadonlyArray<Strength>, edges: ReadonlyArray<number>): Array<number> => {
   const vertices = new Set(edges.map((edge) => graph.target(edge)))
   const chances = new Map<number, number>()
   for (const vertex of vertices) {
-    for (const duty of possibleAt(graph, vertex)) chances.set(duty, (chances.get(duty) ?? 0) + 1)
+    for (const obligation of possibleAt(graph, vertex)) chances.set(obligation, (chances.get(obligation) ?? 0) + 1)
   }
-  for (const edge of edges) chances.delete(graph.duty(edge))
-  return Array.from(chances.keys()).filter((duty) =>
-    strengths[duty] === "strong" || chances.get(duty) === vertices.size
+  for (const edge of edges) chances.delete(graph.obligation(edge))
+  return Array.from(chances.keys()).filter((obligation) =>
+    strengths[obligation] === "strong" || chances.get(obligation) === vertices.size
   )
 }
 
-/** A short fair loop in a fair component. It attends to one neglected duty after the other, and then returns. */
+/** A short fair loop in a fair component. It attends to one neglected obligation after the other, and then returns. */
 const tour = (graph: Graph, strengths: ReadonlyArray<Strength>, members: ReadonlySet<number>, start: number) => {
   let edges: ReadonlyArray<number> = []
   for (let here = start;; here = graph.target(edges.at(-1) ?? 0)) {
     const isBack = here === start && edges.length > 0
-    const loop = isBack ? edges : edges.concat(way(graph, members, here, (edge) => graph.target(edge) === start))
-    const [duty] = neglected(graph, strengths, loop)
-    if (duty === undefined) return loop
+    const loop = isBack
+      ? edges
+      : edges.concat(shortestPath(graph, members, here, (edge) => graph.target(edge) === start))
+    const [obligation] = neglected(graph, strengths, loop)
+    if (obligation === undefined) return loop
     const attends = (edge: number) =>
-      graph.duty(edge) === duty || (strengths[duty] === "weak" && !possibleAt(graph, graph.target(edge)).has(duty))
-    edges = edges.concat(way(graph, members, here, attends))
+      graph.obligation(edge) === obligation ||
+      (strengths[obligation] === "weak" && !possibleAt(graph, graph.target(edge)).has(obligation))
+    edges = edges.concat(shortestPath(graph, members, here, attends))
   }
 }
 
 /** The shortest way within a component that ends with a wanted edge. */
-const way = (graph: Graph, members: ReadonlySet<number>, from: number, isWanted: (edge: number) => boolean) => {
+const shortestPath = (
+  graph: Graph,
+  members: ReadonlySet<number>,
+  from: number,
+  isWanted: (edge: number) => boolean,
+) => {
   const arrivals = new Map<number, { readonly vertex: number; readonly edge: number } | undefined>([[from, undefined]])
   for (const vertex of arrivals.keys()) {
     for (const edge of graph.edgesFrom(vertex)) {
@@ -256,11 +270,11 @@ const way = (graph: Graph, members: ReadonlySet<number>, from: number, isWanted:
 const unknown = -2
 
 /** The states of a finished search in which a property is due and does not hold, explored a few at a time. */
-export class Region<H> {
+export class LivenessCheck<H> {
   private readonly search: Search<H>
-  private readonly goal: Judge<H>
-  private readonly trigger: Judge<H> | undefined
-  private readonly duties: FairnessConstraints
+  private readonly goal: CachedPredicate<H>
+  private readonly trigger: CachedPredicate<H> | undefined
+  private readonly obligations: FairnessConstraints
   private readonly graph = new Graph()
   /** The state of each vertex, in breadth-first order. */
   private states = new Int32Array(64)
@@ -280,9 +294,9 @@ export class Region<H> {
 
   constructor(search: Search<H>, { holds, name, whenever }: Property<H>) {
     const { states, tables } = this.search = search
-    this.goal = new Judge(tables, `property "${name}"`, holds)
-    this.trigger = whenever && new Judge(tables, `property "${name}"`, whenever)
-    this.duties = new FairnessConstraints(tables.layout.world.fairness, tables.histories.events)
+    this.goal = new CachedPredicate(tables, `property "${name}"`, holds)
+    this.trigger = whenever && new CachedPredicate(tables, `property "${name}"`, whenever)
+    this.obligations = new FairnessConstraints(tables.layout.world.fairness, tables.histories.events)
     this.vertices = new Int32Array(states.count).fill(unknown)
     if (whenever !== undefined) return
     this.asked = states.count
@@ -307,10 +321,10 @@ export class Region<H> {
     }
   }
 
-  /** A path that breaks the property, if there is one. Call it only once the region is done. */
+  /** A path that breaks the property, if there is one. Call it only once the check is done. */
   violation(): Path | undefined {
-    const { duties, graph } = this
-    const loop = this.end === undefined ? fairLoop(graph, duties.strengths) : { start: this.end, edges: [] }
+    const { obligations, graph } = this
+    const loop = this.end === undefined ? fairLoop(graph, obligations.strengths) : { start: this.end, edges: [] }
     if (loop === undefined) return undefined
     const backwards: Array<number> = []
     for (let back = loop.start; back !== outside; back = at(this.parents, back)) backwards.push(at(this.states, back))
@@ -320,7 +334,8 @@ export class Region<H> {
       due: this.trigger === undefined ? {} : { since: untilDue.length - 1 },
       loop: loop.edges.map((edge) => ({
         state: at(this.states, graph.target(edge)),
-        fits: (...taken) => graph.duty(edge) === noDuty || duties.of(...taken).includes(graph.duty(edge)),
+        fits: (...taken) =>
+          graph.obligation(edge) === noObligation || obligations.of(...taken).includes(graph.obligation(edge)),
       })),
     }
   }
@@ -344,10 +359,10 @@ export class Region<H> {
       transition: (next, events, isOptional) => {
         mustGoOn ||= !isOptional
         const target = this.enter(next, vertex)
-        const duties = this.duties.of(events, isOptional)
-        // An edge that leaves the region still shows that its duty is possible.
-        for (const duty of duties) graph.add(target, duty)
-        if (duties.length === 0 && target !== outside) graph.add(target, noDuty)
+        const obligations = this.obligations.of(events, isOptional)
+        // An edge that leaves the graph still shows that its obligation is possible.
+        for (const obligation of obligations) graph.add(target, obligation)
+        if (obligations.length === 0 && target !== outside) graph.add(target, noObligation)
       },
       defect: () => {},
     })

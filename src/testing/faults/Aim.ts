@@ -17,7 +17,7 @@ import type { Schedule, Strike } from "./Schedule.ts"
 /** The share of all runs that have aimed faults. */
 const aimedShare = 2 / 3
 
-const [shortestEpisodeMs, longestEpisodeMs] = [5000, 15_000]
+const [minEpisodeMs, maxEpisodeMs] = [5000, 15_000]
 
 /** Long enough for the other nodes to begin an election, at usual timeouts. Mostly they finish it too. */
 const longMs = (dice: Dice): number => dice.spread(600, 4000)
@@ -36,7 +36,7 @@ const atLeader = (dice: Dice): Aim =>
 const atElected = (dice: Dice): Aim => ({ cue: "is elected", likelihood: 0.5, lastsMs: longMs(dice) })
 
 /** Any node that takes a step in an election, a recovery or another rare exchange. */
-const atNews = (dice: Dice, lastsMs: number): Aim => ({
+const atRareStep = (dice: Dice, lastsMs: number): Aim => ({
   cue: dice.oneOf("sends a new kind of message", "sends a new kind of message", "changes its mode"),
   selection: dice.below(1000),
   likelihood: dice.oneOf(0.3, 0.7),
@@ -51,9 +51,9 @@ const episode = (dice: Dice, nodes: ReadonlyArray<NodeId>, faulty: ReadonlyArray
   const deposing = dice.oneOf(partition, partition, partition, partition, crash, pause)(atLeader(dice))
   const disturbing: ReadonlyArray<readonly [likelihood: number, fault: Fault]> = [
     [0.5, dice.oneOf(partition, partition, partition, crash)(atElected(dice))],
-    [0.6, { _tag: "CrashOnCue", ...atNews(dice, shortMs(dice)), among: faulty, disk: "lost" }],
-    [0.5, crash(atNews(dice, shortMs(dice)))],
-    [0.2, dice.oneOf(partition, pause)(atNews(dice, dice.spread(20, 2000)))],
+    [0.6, { _tag: "CrashOnCue", ...atRareStep(dice, shortMs(dice)), among: faulty, disk: "lost" }],
+    [0.5, crash(atRareStep(dice, shortMs(dice)))],
+    [0.2, dice.oneOf(partition, pause)(atRareStep(dice, dice.spread(20, 2000)))],
     [0.4, { _tag: "Collide", likelihood: dice.oneOf(0.5, 1), lastsMs: dice.spread(100, 700) }],
     [0.5, { _tag: "Replay", original: "delivered", likelihood: dice.oneOf(0.3, 1) }],
     [0.2, { _tag: "Replay", original: "held", likelihood: dice.oneOf(0.1, 0.3) }],
@@ -85,7 +85,7 @@ export const schedule = (random: Random.Random, options: Draw.Options): Schedule
   if (!dice.isDrawn(aimedShare)) return unaimed
   const aimed: Array<Strike> = []
   for (let atMs = 0; atMs < durationMs;) {
-    const forMs = Math.min(dice.spread(shortestEpisodeMs, longestEpisodeMs), durationMs - atMs)
+    const forMs = Math.min(dice.spread(minEpisodeMs, maxEpisodeMs), durationMs - atMs)
     const faults = episode(dice, nodes, faulty).filter((fault) => isTolerated(fault, options))
     // Each of these keeps one node down at a time.
     const tooMany = faults.filter(({ _tag }) => _tag === "CrashOnCue").slice(maxDown)

@@ -23,9 +23,9 @@ export class Dice {
     return Math.floor(this.#random.nextDoubleUnsafe() * bound)
   }
 
-  /** A whole number from `least` to `most`; each order of magnitude is equally likely. */
-  spread(least: number, most: number): number {
-    return Math.round(least * (most / least) ** this.#random.nextDoubleUnsafe())
+  /** A whole number from `min` to `max`; each order of magnitude is equally likely. */
+  spread(min: number, max: number): number {
+    return Math.round(min * (max / min) ** this.#random.nextDoubleUnsafe())
   }
 
   /** One of the arguments. */

@@ -50,16 +50,16 @@ const isTolerated = ({ isLocal, tag, takes }: Kind, options: Options): boolean =
 interface Rated {
   readonly kind: Kind
   readonly weight: number
-  readonly longestMs: number
+  readonly maxMs: number
 }
 
-const shortestMs = 10
+const minMs = 10
 
 /** Chooses the kinds that are on, and their rates. */
 const mixOf = (dice: Dice, options: Options): ReadonlyArray<Rated> => {
-  const longestMs = Math.max(shortestMs, options.durationMs / 3)
+  const maxMs = Math.max(minMs, options.durationMs / 3)
   return kinds.filter((kind) => isTolerated(kind, options) && dice.isDrawn(1 / 2))
-    .map((kind) => ({ kind, weight: dice.spread(1, 10), longestMs: dice.spread(shortestMs, longestMs) }))
+    .map((kind) => ({ kind, weight: dice.spread(1, 10), maxMs: dice.spread(minMs, maxMs) }))
 }
 
 const byWeight = (dice: Dice, mix: ReadonlyArray<Rated>): Rated | undefined => {
@@ -92,17 +92,17 @@ export const schedule = (random: Random.Random, options: Options): Schedule => {
   const faulty = dice.shuffled(nodes).filter((node) => !needed.includes(node)).slice(0, canLose)
   const mix = mixOf(dice, options)
   const meanMs = dice.spread(durationMs / 200, durationMs / 10)
-  const hasEternal = dice.isDrawn(1 / 4) && canLoseForEver
+  const hasPermanent = dice.isDrawn(1 / 4) && canLoseForEver
 
-  const drawStrike = ({ kind, longestMs }: Rated, atMs: number): Strike | undefined => {
+  const drawStrike = ({ kind, maxMs }: Rated, atMs: number): Strike | undefined => {
     const hit = kind.takes === "disk" ? faulty : nodes
     const node = hit[dice.below(hit.length)]
     if (node === undefined) return undefined
     const fault = kind.draw(dice, node, options)
-    if (hasEternal && kind.isLocal && faulty.includes(node) && dice.isDrawn(1 / 20)) return { atMs, fault }
-    const forMs = Math.min(dice.spread(shortestMs, longestMs), durationMs - atMs)
+    if (hasPermanent && kind.isLocal && faulty.includes(node) && dice.isDrawn(1 / 20)) return { atMs, fault }
+    const forMs = Math.min(dice.spread(minMs, maxMs), durationMs - atMs)
     if (!dice.isDrawn(1 / 5)) return { atMs, forMs, fault }
-    const everyMs = forMs + dice.spread(shortestMs, longestMs)
+    const everyMs = forMs + dice.spread(minMs, maxMs)
     const times = Math.min(dice.spread(1, 10), Math.floor((durationMs - atMs - forMs) / everyMs))
     return times === 0 ? { atMs, forMs, fault } : { atMs, forMs, again: { times, everyMs }, fault }
   }

@@ -158,7 +158,7 @@ export interface LyingOptions {
 /** The lies that nodes of any protocol can tell each other. */
 export const amongPeers: ReadonlyArray<Lie["_tag"]> = ["Twin", "Equivocate", "Misreport", "Resend", "SkipWrites"]
 
-const [shortestEpisodeMs, longestEpisodeMs] = [1000, 15_000]
+const [minEpisodeMs, maxEpisodeMs] = [1000, 15_000]
 
 /** Draws a kind of lie. Returns it for any liar. */
 const drawLie = (
@@ -195,7 +195,7 @@ export const addLies = (dice: Dice, schedule: Schedule, options: LyingOptions): 
   const correct = nodes.filter((node) => !liars.includes(node))
   const strikes: Array<Strike> = []
   for (let atMs = 0; atMs < durationMs;) {
-    const forMs = Math.min(dice.spread(shortestEpisodeMs, longestEpisodeMs), durationMs - atMs)
+    const forMs = Math.min(dice.spread(minEpisodeMs, maxEpisodeMs), durationMs - atMs)
     // The last lies go on while the others must make progress.
     const time = atMs + forMs === durationMs && canLoseForEver ? { atMs } : { atMs, forMs }
     for (const tag of dice.shuffled(tags).slice(0, 1 + dice.below(3))) {

@@ -26,7 +26,7 @@ export interface Means {
 type Change = readonly [before: unknown, after: unknown]
 
 /** How many earlier values of each field to remember. */
-const remembered = 8
+const maxEarlierValues = 8
 
 /** Sooner or later a protocol must refuse a number, however well it is signed. */
 const farStep = 1000
@@ -42,11 +42,11 @@ const fieldsOf = (value: object): ReadonlyArray<readonly [string, unknown]> =>
  * It serves one node, whose messages must be plain JSON.
  */
 export class Forger {
-  readonly #means: Means
+  readonly #options: Means
   readonly #earlier = new Map<string, Array<unknown>>()
 
-  constructor(means: Means) {
-    this.#means = means
+  constructor(options: Means) {
+    this.#options = options
   }
 
   /** Remembers the values in a message, to use them in later ones. */
@@ -56,7 +56,9 @@ export class Forger {
     for (const [field, value] of fieldsOf(message)) {
       const values = this.#earlier.get(field)
       if (values === undefined) this.#earlier.set(field, [value])
-      else if (!values.includes(value)) values[Math.min(values.length, this.#means.dice.below(remembered))] = value
+      else if (!values.includes(value)) {
+        values[Math.min(values.length, this.#options.dice.below(maxEarlierValues))] = value
+      }
       this.note(value)
     }
   }
@@ -65,7 +67,7 @@ export class Forger {
   forge(message: unknown): unknown {
     const changes: Array<Change> = []
     const changed = this.#change(message, "", changes)
-    const { keys } = this.#means
+    const { keys } = this.#options
     if (keys === undefined) return changed
     const digests = new Map<unknown, string>(
       changes.map(([before, after]) => [Signed.digestOf(keys, before), Signed.digestOf(keys, after)]),
@@ -89,14 +91,14 @@ export class Forger {
 
   /** Now and then, another value that this field has had. */
   #earlierThan(value: unknown, field: string): unknown {
-    const { dice } = this.#means
+    const { dice } = this.#options
     const values = this.#earlier.get(field)
     if (values === undefined || !dice.isDrawn(1 / 4)) return undefined
     return dice.shuffled(values).find((other) => JSON.stringify(other) !== JSON.stringify(value))
   }
 
   #near(value: unknown, changes: Array<Change>): unknown {
-    const { dice, nodes } = this.#means
+    const { dice, nodes } = this.#options
     if (typeof value === "boolean") return !value
     if (typeof value === "number") {
       const step = dice.isDrawn(1 / 16) ? farStep : 1 + dice.below(3)
@@ -116,7 +118,7 @@ export class Forger {
 
   /** Drops an item, puts another one in its place, or changes it. */
   #changeItem(items: ReadonlyArray<unknown>, changes: Array<Change>): unknown {
-    const { dice } = this.#means
+    const { dice } = this.#options
     const index = dice.below(items.length)
     if (dice.isDrawn(1 / 4)) return items.toSpliced(index, 1)
     const repeats = items.length > 1 && dice.isDrawn(1 / 4)
@@ -135,7 +137,7 @@ export interface Datagram {
 }
 
 /** How many earlier messages of each kind to keep. */
-const kept = 4
+const maxEarlierMessages = 4
 
 /** Stands between a node and its network, and lies in its name. */
 export class Liar {
@@ -148,9 +150,9 @@ export class Liar {
   /** Earlier messages, its own and those of others, by kind. Rare kinds stay longest. */
   readonly #earlier = new Map<unknown, Array<Datagram>>()
 
-  constructor(means: Means) {
-    this.#dice = means.dice
-    this.#forger = new Forger(means)
+  constructor(options: Means) {
+    this.#dice = options.dice
+    this.#forger = new Forger(options)
   }
 
   /** Sees a datagram that the node receives. */
@@ -159,7 +161,7 @@ export class Liar {
     const kind = Predicate.hasProperty(message, "_tag") ? message._tag : undefined
     const same = this.#earlier.get(kind)
     if (same === undefined) this.#earlier.set(kind, [datagram])
-    else same[Math.min(same.length, this.#dice.below(kept))] = datagram
+    else same[Math.min(same.length, this.#dice.below(maxEarlierMessages))] = datagram
     this.#forger.note(message)
   }
 

@@ -167,34 +167,34 @@ class Incarnation<R> {
 }
 
 /** What the cluster keeps for a node, running or not. */
-interface Place<R> {
+interface Machine<R> {
   readonly hardware: Hardware
   /** Lets only one start or crash run at a time. */
-  readonly turn: Semaphore.Semaphore
+  readonly lock: Semaphore.Semaphore
   /** Counts the calls to crash or start the node. The last call wins. */
-  orders: number
-  life: Incarnation<R> | undefined
-  /** The node that runs here a second time, if this is the place of a twin. */
+  requests: number
+  incarnation: Incarnation<R> | undefined
+  /** The node that runs here a second time, if this is the machine of a twin. */
   readonly original?: NodeId
 }
 
-const placeWith = <R>(hardware: Hardware): Place<R> => ({
+const machineWith = <R>(hardware: Hardware): Machine<R> => ({
   hardware,
-  turn: Semaphore.makeUnsafe(1),
-  orders: 0,
-  life: undefined,
+  lock: Semaphore.makeUnsafe(1),
+  requests: 0,
+  incarnation: undefined,
 })
 
-const end = <R>(place: Place<R>, life: Incarnation<R> | undefined): Effect.Effect<void> =>
+const end = <R>(machine: Machine<R>, incarnation: Incarnation<R> | undefined): Effect.Effect<void> =>
   Effect.uninterruptible(Effect.suspend(() => {
-    if (place.life === life) place.life = undefined
-    return life?.end ?? Effect.void
+    if (machine.incarnation === incarnation) machine.incarnation = undefined
+    return incarnation?.end ?? Effect.void
   }))
 
 /** Kills a node at once, even while it starts. `gone` waits for a turn, and then until the node's fibers have ended. */
-const kill = <R>(place: Place<R>): { readonly order: number; readonly gone: Effect.Effect<void> } => {
-  place.life?.kill()
-  return { order: ++place.orders, gone: place.turn.withPermit(end(place, place.life)) }
+const kill = <R>(machine: Machine<R>): { readonly request: number; readonly gone: Effect.Effect<void> } => {
+  machine.incarnation?.kill()
+  return { request: ++machine.requests, gone: machine.lock.withPermit(end(machine, machine.incarnation)) }
 }
 
 /** Records the events of a node under the name of its twin. */
@@ -206,7 +206,7 @@ const twinRecorder = (node: NodeId): Layer.Layer<never> =>
 
 /** Starts and kills the nodes of a cluster, and their twins. */
 class Supervisor<R, E> {
-  readonly places = new Map<NodeId, Place<R>>()
+  readonly machines = new Map<NodeId, Machine<R>>()
   readonly #options: Options<R, E>
   readonly #network: FaultyNetwork
   readonly #scope: Scope.Scope
@@ -217,53 +217,53 @@ class Supervisor<R, E> {
     this.#scope = scope
   }
 
-  /** A twin gets its place when it is first named. */
-  placeOf(node: NodeId): Place<R> {
-    const place = this.places.get(node)
-    if (place !== undefined) return place
+  /** A twin gets its machine when it is first named. */
+  machineOf(node: NodeId): Machine<R> {
+    const machine = this.machines.get(node)
+    if (machine !== undefined) return machine
     const { nodes } = this.#options
     const original = nodes.find((other) => other === withoutTwin(node))
     if (original === undefined) throw new Error(`the cluster has no node "${node}"; its nodes are ${nodes.join(", ")}`)
-    this.places.set(node, { ...placeWith(this.placeOf(original).hardware.another()), original })
-    return this.placeOf(node)
+    this.machines.set(node, { ...machineWith(this.machineOf(original).hardware.another()), original })
+    return this.machineOf(node)
   }
 
-  readonly crash = (node: NodeId): Effect.Effect<void> => Effect.suspend(() => kill(this.placeOf(node)).gone)
+  readonly crash = (node: NodeId): Effect.Effect<void> => Effect.suspend(() => kill(this.machineOf(node)).gone)
 
   readonly loseDisk = (node: NodeId): Effect.Effect<void> =>
     Effect.suspend(() => {
-      const place = this.placeOf(node)
-      const { gone } = kill(place)
-      place.hardware.disk.replace()
+      const machine = this.machineOf(node)
+      const { gone } = kill(machine)
+      machine.hardware.disk.replace()
       return gone
     })
 
   readonly restart = (node: NodeId): Effect.Effect<void, E | NodeDown> =>
     Effect.suspend(() => {
-      const place = this.placeOf(node)
-      const { order } = kill(place)
-      return place.turn.withPermit(this.#start(node, place, () => place.orders > order))
+      const machine = this.machineOf(node)
+      const { request } = kill(machine)
+      return machine.lock.withPermit(this.#start(node, machine, () => machine.requests > request))
     })
 
-  #start(node: NodeId, place: Place<R>, isOvertaken: () => boolean): Effect.Effect<void, E | NodeDown> {
+  #start(node: NodeId, machine: Machine<R>, isOvertaken: () => boolean): Effect.Effect<void, E | NodeDown> {
     return Effect.gen({ self: this }, function* () {
       if (isOvertaken()) return yield* new NodeDown({ node })
-      yield* end(place, place.life)
-      const life = new Incarnation<R>(node, place.hardware, yield* Scope.fork(this.#scope))
-      place.life = life
-      if (isOvertaken()) life.kill()
-      yield* Effect.onError(this.#boot(life, node, place), () => end(place, life))
+      yield* end(machine, machine.incarnation)
+      const incarnation = new Incarnation<R>(node, machine.hardware, yield* Scope.fork(this.#scope))
+      machine.incarnation = incarnation
+      if (isOvertaken()) incarnation.kill()
+      yield* Effect.onError(this.#boot(incarnation, node, machine), () => end(machine, incarnation))
     })
   }
 
-  #boot(life: Incarnation<R>, node: NodeId, place: Place<R>): Effect.Effect<void, E | NodeDown> {
-    const { hardware: { disk }, original } = place
+  #boot(incarnation: Incarnation<R>, node: NodeId, machine: Machine<R>): Effect.Effect<void, E | NodeDown> {
+    const { hardware: { disk }, original } = machine
     const { layer } = this.#options
-    if (original === undefined) return life.start(layer(node, disk.isReplaced), this.#network)
-    const copied = this.placeOf(original).hardware.disk
+    if (original === undefined) return incarnation.start(layer(node, disk.isReplaced), this.#network)
+    const copied = this.machineOf(original).hardware.disk
     disk.putBack(copied.copy())
     const twin = Layer.provide(layer(original, copied.isReplaced, true), twinRecorder(original))
-    return life.start(twin, this.#network.ofTwin(original))
+    return incarnation.start(twin, this.#network.ofTwin(original))
   }
 }
 
@@ -275,17 +275,19 @@ export const make = <R, E>(options: Options<R, E>): Effect.Effect<Cluster<R, E>,
     const scope = yield* Scope.fork(outer)
     const network = yield* makeFaultyNetwork(nodes, links)
     const supervisor = new Supervisor(options, network, scope)
-    const { crash, loseDisk, places, restart } = supervisor
-    for (const node of nodes) places.set(node, placeWith(yield* makeHardware(syncTime)))
+    const { crash, loseDisk, machines, restart } = supervisor
+    for (const node of nodes) machines.set(node, machineWith(yield* makeHardware(syncTime)))
     // Runs before the nodes end: the finalizers of a paused node would never finish.
-    yield* Scope.addFinalizer(outer, Effect.sync(() => places.forEach(({ hardware }) => hardware.resume())))
+    yield* Scope.addFinalizer(outer, Effect.sync(() => machines.forEach(({ hardware }) => hardware.resume())))
     yield* Effect.forEach(nodes, restart, { concurrency: "unbounded", discard: true })
-    const hardware = (node: NodeId) => supervisor.placeOf(node).hardware
+    const hardware = (node: NodeId) => supervisor.machineOf(node).hardware
     return {
       nodes,
-      up: Effect.sync(() => nodes.filter((node) => places.get(node)?.life?.isAlive)),
+      up: Effect.sync(() => nodes.filter((node) => machines.get(node)?.incarnation?.isAlive)),
       on: (node) => (effect) =>
-        Effect.suspend(() => supervisor.placeOf(node).life?.run(effect) ?? Effect.fail(new NodeDown({ node }))),
+        Effect.suspend(() =>
+          supervisor.machineOf(node).incarnation?.run(effect) ?? Effect.fail(new NodeDown({ node }))
+        ),
       crash,
       restart,
       loseDisk,

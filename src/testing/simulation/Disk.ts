@@ -129,7 +129,7 @@ export class Disk {
   #hasSkipped = false
   #hasFailed = false
   #isReplaced = false
-  #platter: BehavingDisk
+  #medium: BehavingDisk
   readonly #rows = new MemoryEngine(Effect.suspend(() => this.#wait))
   #damage = new Damage()
 
@@ -137,7 +137,7 @@ export class Disk {
     const syncTimeMs = Duration.toMillis(syncTime)
     this.#random = random
     this.#wait = Effect.suspend(() => Effect.sleep(syncTimeMs + this.#slowMs))
-    this.#platter = this.#make()
+    this.#medium = this.#make()
   }
 
   /** Whether the disk has reported a failure to the running node. The node has stopped then. */
@@ -158,10 +158,10 @@ export class Disk {
   readonly storage: StorageService = {
     load: Effect.suspend(() => {
       const { damage } = this
-      return damage === undefined ? this.#platter.storage.load : this.#fail("load", damage)
+      return damage === undefined ? this.#medium.storage.load : this.#fail("load", damage)
     }),
-    write: (writes) => this.#platter.storage.write(writes),
-    sync: Effect.suspend(() => this.#platter.storage.sync),
+    write: (writes) => this.#medium.storage.write(writes),
+    sync: Effect.suspend(() => this.#medium.storage.sync),
     deletesCells: true,
     rows: new Stores(this.#rows),
   }
@@ -169,12 +169,12 @@ export class Disk {
   /** Loses all unsynced writes, as in a crash of the node. */
   crash(): void {
     this.#hasFailed = false
-    this.#platter.crash()
+    this.#medium.crash()
   }
 
   /** Replaces the disk with an empty one. */
   replace(): void {
-    this.#platter = this.#make()
+    this.#medium = this.#make()
     this.#damage = new Damage()
     this.#rows.copyFrom(undefined)
     this.#isReplaced = true
@@ -182,14 +182,14 @@ export class Disk {
 
   /** Copies everything that is synced, as a snapshot of the volume does. The node may be running. */
   copy(): Contents {
-    const contents = this.#platter.contents()
+    const contents = this.#medium.contents()
     copiedRows.set(contents, new MemoryEngine(Effect.void).copyFrom(this.#rows))
     return contents
   }
 
   /** Puts a copy in place of all contents. The node must be down. */
   putBack(copy: Contents): void {
-    this.#platter = this.#make(writesOf(copy))
+    this.#medium = this.#make(writesOf(copy))
     this.#rows.copyFrom(copiedRows.get(copy))
     this.#damage = new Damage()
   }
@@ -221,30 +221,30 @@ export class Disk {
 
   /** Damages a random record, if there is one. */
   damageRecord(problem: string): void {
-    const places = placesIn(this.#platter.contents())
+    const places = placesIn(this.#medium.contents())
     const place = places[this.#below(places.length)]
     if (place !== undefined) this.#damage.note(place, problem)
   }
 
   /** Writes one random record over another: if there are two, neither is where it belongs. */
   misdirectRecord(): void {
-    const places: Array<Place> = [...placesIn(this.#platter.contents())]
+    const places: Array<Place> = [...placesIn(this.#medium.contents())]
     for (const problem of ["holds a record that belongs elsewhere", "is older than the rest"]) {
       const [place] = places.splice(this.#below(places.length), 1)
       if (place !== undefined) this.#damage.note(place, problem)
     }
   }
 
-  /** Makes a platter that holds these writes. No fault touches them. */
+  /** Makes a medium that holds these writes. No fault touches them. */
   #make(initial: ReadonlyArray<Write> = []): BehavingDisk {
     let isInstalled = false
-    const platter = diskThat({
+    const medium = diskThat({
       wait: Effect.suspend(() => isInstalled ? this.#wait : Effect.void),
       settle: (writes) => isInstalled ? this.#settle(writes) : { durable: initial, told: Effect.void },
     })
-    if (initial.length > 0) Effect.runSync(platter.storage.sync)
+    if (initial.length > 0) Effect.runSync(medium.storage.sync)
     isInstalled = true
-    return platter
+    return medium
   }
 
   #settle(writes: ReadonlyArray<Write>): Settled {
@@ -272,7 +272,7 @@ export class Disk {
     const kept = this.#skipped === 0 ? writes : writes.filter(() => this.#random.nextDoubleUnsafe() >= this.#skipped)
     if (kept.length < writes.length) this.#hasSkipped = true
     for (const write of kept) this.#damage.mend(write)
-    return this.#hasSkipped ? this.#damage.bridge(boundsOf(this.#platter.contents()), kept) : kept
+    return this.#hasSkipped ? this.#damage.bridge(boundsOf(this.#medium.contents()), kept) : kept
   }
 
   #fail(operation: "load" | "sync", problem: string): Effect.Effect<never, StorageError> {

@@ -34,7 +34,7 @@ type LinkFault = Extract<
 >
 
 /** How messages in one direction are disturbed. Likelihoods are from 0 to 1. */
-interface Hindrance {
+interface LinkState {
   isCut: boolean
   isClogged: boolean
   /** The likelihood that a message is lost at one of its ends, besides the losses of the link. */
@@ -43,8 +43,8 @@ interface Hindrance {
   link: Link.Link | undefined
 }
 
-/** The hindrance of each direction, by sender and then by receiver. */
-type Hindrances = ReadonlyMap<NodeId, ReadonlyMap<NodeId, Hindrance>>
+/** The state of each direction, by sender and then by receiver. */
+type LinkStates = ReadonlyMap<NodeId, ReadonlyMap<NodeId, LinkState>>
 
 const either = (one: number, other: number): number => 1 - (1 - one) * (1 - other)
 
@@ -52,27 +52,27 @@ const applies = (ends: { readonly from: NodeId; readonly to: NodeId }, from: Nod
   ends.from === from && ends.to === to
 
 /** Adds the effect of a fault to one direction. */
-const addFault = (hindrance: Hindrance, fault: LinkFault, from: NodeId, to: NodeId): void => {
+const addFault = (state: LinkState, fault: LinkFault, from: NodeId, to: NodeId): void => {
   switch (fault._tag) {
     case "OmitSends":
-      if (fault.node === from) hindrance.omission = either(hindrance.omission, fault.likelihood)
+      if (fault.node === from) state.omission = either(state.omission, fault.likelihood)
       return
     case "OmitReceives":
-      if (fault.node === to) hindrance.omission = either(hindrance.omission, fault.likelihood)
+      if (fault.node === to) state.omission = either(state.omission, fault.likelihood)
       return
     case "Clog":
-      if (applies(fault, from, to)) hindrance.isClogged = true
+      if (applies(fault, from, to)) state.isClogged = true
       return
     case "Cut":
-      if (applies(fault, from, to)) hindrance.isCut = true
+      if (applies(fault, from, to)) state.isCut = true
       return
     case "Partition":
-      if (!fault.groups.some((group) => group.includes(from) && group.includes(to))) hindrance.isCut = true
+      if (!fault.groups.some((group) => group.includes(from) && group.includes(to))) state.isCut = true
       return
     case "Disturb": {
       const { directions, duplication, loss, maxDelayMs, minDelayMs, reordering } = fault
       const isHit = directions === "all" || directions.some(([one, other]) => one === from && other === to)
-      if (isHit) hindrance.link = { delay: Link.uniform(minDelayMs, maxDelayMs), loss, duplication, reordering }
+      if (isHit) state.link = { delay: Link.uniform(minDelayMs, maxDelayMs), loss, duplication, reordering }
     }
   }
 }
@@ -81,19 +81,19 @@ const addFault = (hindrance: Hindrance, fault: LinkFault, from: NodeId, to: Node
  * Combines the effects of all these faults. If several disturb one direction, the latest one applies. A twin has the
  * faults of its node, but a partition may put it into another group.
  */
-const hindrances = (
+const linkStatesOf = (
   faults: ReadonlyArray<LinkFault>,
   copies: ReadonlyArray<NodeId>,
   nodeOf: (copy: NodeId) => NodeId,
-): Hindrances => {
-  const between = (from: NodeId, to: NodeId): Hindrance => {
-    const hindrance: Hindrance = { isCut: false, isClogged: false, omission: 0, link: undefined }
+): LinkStates => {
+  const between = (from: NodeId, to: NodeId): LinkState => {
+    const state: LinkState = { isCut: false, isClogged: false, omission: 0, link: undefined }
     for (const fault of faults) {
       const nameOf = (copy: NodeId) =>
         fault._tag === "Partition" && fault.groups.some((group) => group.includes(copy)) ? copy : nodeOf(copy)
-      addFault(hindrance, fault, nameOf(from), nameOf(to))
+      addFault(state, fault, nameOf(from), nameOf(to))
     }
-    return hindrance
+    return state
   }
   return new Map(
     copies.map((from) => [from, new Map(copies.filter((to) => to !== from).map((to) => [to, between(from, to)]))]),
@@ -114,7 +114,7 @@ interface Kept {
 }
 
 /** The likelihood that a message takes an occasion. Otherwise it waits for a later one. */
-const takesOccasion = 0.7
+const replayLikelihood = 0.7
 
 /** An active `Replay`. It keeps the first and the last message for each sender, receiver, kind and mode. */
 class Replayer {
@@ -151,7 +151,7 @@ class Replayer {
 
   #release(isDue: (kept: Kept) => boolean): void {
     for (const [key, kept] of [...this.#kept]) {
-      if (!isDue(kept) || !this.#dice.isDrawn(takesOccasion)) continue
+      if (!isDue(kept) || !this.#dice.isDrawn(replayLikelihood)) continue
       this.#kept.delete(key)
       this.#send(kept.envelope)
     }
@@ -248,14 +248,14 @@ class FaultyLinks {
   readonly faults = new ActiveSet<LinkFault | Twin>((all) => this.#update(all))
   readonly #options: LinkOptions
   readonly #replayers = new Set<Replayer>()
-  #states: Hindrances | undefined
+  #states: LinkStates | undefined
   #clogged: Array<Envelope> = []
 
   constructor(options: LinkOptions) {
     this.#options = options
   }
 
-  stateOf(from: NodeId, to: NodeId): Hindrance | undefined {
+  stateOf(from: NodeId, to: NodeId): LinkState | undefined {
     return this.#states?.get(from)?.get(to)
   }
 
@@ -285,7 +285,7 @@ class FaultyLinks {
     else this.#pass(envelope, state)
   }
 
-  #pass(envelope: Envelope, state: Hindrance | undefined): void {
+  #pass(envelope: Envelope, state: LinkState | undefined): void {
     if (state?.isCut) this.#options.lose(envelope, "partition")
     else if (state?.isClogged) this.#clogged.push(envelope)
     else this.#options.send(envelope)
@@ -295,7 +295,7 @@ class FaultyLinks {
     const { nodes, twins } = this.#options
     twins.set(all.filter((fault) => fault._tag === "Twin"))
     const faults = all.filter((fault) => fault._tag !== "Twin")
-    this.#states = faults.length === 0 ? undefined : hindrances(faults, [...nodes, ...twins.all], twins.nodeOf)
+    this.#states = faults.length === 0 ? undefined : linkStatesOf(faults, [...nodes, ...twins.all], twins.nodeOf)
     const waited = this.#clogged
     this.#clogged = []
     for (const envelope of waited) this.#pass(envelope, this.stateOf(envelope.from.node, envelope.to.node))

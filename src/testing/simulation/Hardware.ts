@@ -99,7 +99,7 @@ export class Gate implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher 
   #isShut = false
   #tasks: Array<readonly [task: Task, priority: number]> = []
   #arrived: Array<Task> = []
-  #rung: Array<Task> = []
+  #expired: Array<Task> = []
 
   constructor(scheduler: Scheduler.Scheduler) {
     this.executionMode = scheduler.executionMode
@@ -119,7 +119,7 @@ export class Gate implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher 
 
   /** Runs a timer's callback, now or when the gate opens. Waiting callbacks keep their order. */
   ring(callback: Task): void {
-    if (this.#isShut) this.#rung.push(callback)
+    if (this.#isShut) this.#expired.push(callback)
     else callback()
   }
 
@@ -130,14 +130,14 @@ export class Gate implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher 
   open(): void {
     if (!this.#isShut) return
     this.#isShut = false
-    const [tasks, arrived, rung] = [this.#tasks, this.#arrived, this.#rung]
+    const [tasks, arrived, expired] = [this.#tasks, this.#arrived, this.#expired]
     this.#tasks = []
     this.#arrived = []
-    this.#rung = []
+    this.#expired = []
     for (const [task, priority] of tasks) this.#dispatcher.scheduleTask(task, priority)
     // The seed decides whether the node first notices the messages or the passage of time, as with all ready tasks.
     this.#dispatcher.scheduleTask(() => arrived.forEach((deliver) => this.arrive(deliver)), 0)
-    this.#dispatcher.scheduleTask(() => rung.forEach((callback) => this.ring(callback)), 0)
+    this.#dispatcher.scheduleTask(() => expired.forEach((callback) => this.ring(callback)), 0)
   }
 
   scheduleTask(task: Task, priority: number): void {

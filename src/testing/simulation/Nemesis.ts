@@ -81,7 +81,7 @@ class Outages<E> {
     this.takeDown(id, node, Effect.andThen(Effect.yieldNow, crash))
   }
 
-  letUp(id: number, node: NodeId): void {
+  release(id: number, node: NodeId): void {
     if (this.#downs.get(node)?.delete(id) && this.#isToBeUp(node)) this.restart(node)
   }
 
@@ -120,7 +120,7 @@ const begin = <E>(target: Target<E>, outages: Outages<E>, id: number, fault: Pla
   switch (fault._tag) {
     case "Crash":
       outages.takeDown(id, node, fault.disk === "lost" ? target.loseDisk(node) : target.crash(node))
-      return () => outages.letUp(id, node)
+      return () => outages.release(id, node)
     case "Pause":
       return pause()
     case "Drift":
@@ -136,7 +136,7 @@ const begin = <E>(target: Target<E>, outages: Outages<E>, id: number, fault: Pla
     case "FailSync":
       return both(disk.failNextSync(), startIfFailed)
     case "TearWrite":
-      return both(disk.tearNextSync(() => outages.tear(id, node)), () => outages.letUp(id, node))
+      return both(disk.tearNextSync(() => outages.tear(id, node)), () => outages.release(id, node))
     case "Twin": {
       const end = target.hinder(fault)
       outages.countTwin(node, 1)
@@ -190,27 +190,30 @@ export const make: <E>(target: Target<E>) => Effect.Effect<Nemesis<E>, never, Sc
     yield* Effect.addFinalizer(() => Effect.sync(() => nodes.forEach((node) => hardwareOf(target, node).resume())))
 
     const listen = yield* Events
-    const means = { nodes, dice: new Dice(yield* Random.Random), timers: yield* Timers, partition: { end: () => {} } }
-    const ambushes = new Set<TriggeredFault>()
-    const cues = new Cues(() => monotonicMs(clock), (given) => ambushes.forEach((ambush) => ambush.take(given)))
+    const options = { nodes, dice: new Dice(yield* Random.Random), timers: yield* Timers, partition: { end: () => {} } }
+    const triggeredFaults = new Set<TriggeredFault>()
+    const cues = new Cues(
+      () => monotonicMs(clock),
+      (trigger) => triggeredFaults.forEach((triggered) => triggered.take(trigger)),
+    )
     const stopListening = listen?.(cues.observe)
     yield* Effect.addFinalizer(() => Effect.sync(() => stopListening?.()))
     const aim = (fault: Fault.AimedFault): () => void => {
       if (listen === undefined) throw notSimulated(fault._tag)
-      const ambush = new TriggeredFault(fault, { ...means, strike: strikeNow })
-      ambushes.add(ambush)
+      const triggered = new TriggeredFault(fault, { ...options, strike: strikeNow })
+      triggeredFaults.add(triggered)
       return () => {
-        ambushes.delete(ambush)
-        ambush.end()
+        triggeredFaults.delete(triggered)
+        triggered.end()
       }
     }
 
     let count = 0
-    const inForce = new Map<number, { readonly fault: Fault.Fault; readonly end: () => void }>()
+    const active = new Map<number, { readonly fault: Fault.Fault; readonly end: () => void }>()
     const end = (id: number) => {
-      const struck = inForce.get(id)
+      const struck = active.get(id)
       if (struck === undefined) return
-      inForce.delete(id)
+      active.delete(id)
       struck.end()
       recorder?.({ _tag: "FaultEnded", fault: String(id) })
     }
@@ -218,14 +221,14 @@ export const make: <E>(target: Target<E>) => Effect.Effect<Nemesis<E>, never, Sc
       const id = ++count
       const concerned = Fault.nodesOf(fault, nodes)
       recorder?.({ _tag: "FaultBegan", fault: String(id), label: Fault.format(fault), nodes: concerned })
-      inForce.set(id, { fault, end: "lastsMs" in fault ? aim(fault) : begin(target, outages, id, fault) })
+      active.set(id, { fault, end: "lastsMs" in fault ? aim(fault) : begin(target, outages, id, fault) })
       return () => end(id)
     }
     const strike = (fault: Fault.Fault) => Effect.sync(() => Effect.sync(strikeNow(fault)))
 
     const heal = Effect.fnUntraced(function* (connected: ReadonlyArray<NodeId> = nodes) {
       const concerns = (fault: Fault.Fault) => Fault.nodesOf(fault, nodes).some((node) => connected.includes(node))
-      for (const [id, { fault }] of inForce) if (concerns(fault)) end(id)
+      for (const [id, { fault }] of active) if (concerns(fault)) end(id)
       const start = (node: NodeId) => recover(target, outages, node)
       yield* Effect.forEach(connected, start, { concurrency: "unbounded", discard: true })
     })

@@ -88,7 +88,7 @@ const isEffectIdentity = (stack: string): boolean =>
   )
 
 /** Receives what the traps catch. */
-export interface Watcher {
+export interface TrapListener {
   /** Called for each use. The program also gets an exception, but may swallow it. */
   readonly caught: (use: RealWorld) => void
   /** A number from 0 (inclusive) to 1 (exclusive), for Effect's own use. */
@@ -100,13 +100,13 @@ type Handler = ProxyHandler<Function>
 
 /** The traps for one synchronous part of a world's run. */
 class Traps {
-  readonly #watcher: Watcher
+  readonly #listener: TrapListener
   readonly #originals: Array<Original> = []
   /** Code that prints for the program may use the real world. */
   #printing = false
 
-  constructor(watcher: Watcher) {
-    this.#watcher = watcher
+  constructor(listener: TrapListener) {
+    this.#listener = listener
   }
 
   set(): void {
@@ -155,7 +155,7 @@ class Traps {
   /** Reports a use of the real world. */
   #note(what: string, cure: string): RealWorld {
     const use = new RealWorld({ what, where: callerIn(new Error().stack ?? ""), cure })
-    this.#watcher.caught(use)
+    this.#listener.caught(use)
     return use
   }
 
@@ -172,7 +172,7 @@ class Traps {
     return {
       apply: (target) => {
         if (this.#printing) return target()
-        if (isEffectIdentity(new Error().stack ?? "")) return this.#watcher.identity()
+        if (isEffectIdentity(new Error().stack ?? "")) return this.#listener.identity()
         throw this.#note("Math.random", useRandom)
       },
     }
@@ -233,8 +233,8 @@ export const localeUsedBy = (body: () => void): RealWorld | undefined => {
 }
 
 /** Runs `body`, which must be synchronous, with the traps set. Removes them however it ends. */
-export const withTraps = <A>(watcher: Watcher, body: () => A): A => {
-  const traps = new Traps(watcher)
+export const withTraps = <A>(listener: TrapListener, body: () => A): A => {
+  const traps = new Traps(listener)
   try {
     traps.set()
     return body()

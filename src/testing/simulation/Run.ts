@@ -74,8 +74,8 @@ export class Run<A, E> {
   /** Makes up to this many steps, synchronously. Returns the report once the run has ended. */
   advance(steps: number): Report<A, E> | undefined {
     const world = this.#world
-    const watcher = { caught: (use: RealWorld) => this.#endBy(use), identity: () => world.identity() }
-    return withoutAsyncContext(() => withTraps(watcher, () => this.#proceed(steps)))
+    const listener = { caught: (use: RealWorld) => this.#endBy(use), identity: () => world.identity() }
+    return withoutAsyncContext(() => withTraps(listener, () => this.#proceed(steps)))
   }
 
   #proceed(steps: number): Report<A, E> | undefined {

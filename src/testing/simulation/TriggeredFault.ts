@@ -13,7 +13,7 @@ import type { AimedFault, Cue, Fault } from "../faults/Fault.ts"
 import { foldValue } from "./Digest.ts"
 
 /** A node gives a cue. `kind` is the tag of its new mode, of its message or of its event. */
-interface Given {
+interface Trigger {
   readonly cue: Cue
   readonly node: NodeId
   readonly kind: string
@@ -22,11 +22,11 @@ interface Given {
 /** The tag of a message or an event. Those without a tag are all of one kind. */
 export const kindOf = (value: unknown): string => Predicate.hasProperty(value, "_tag") ? String(value._tag) : ""
 
-/** A kind of message is news again if its node has not sent it for this long. */
-const newsAfterMs = 1000
+/** A kind of message is new again if its node has not sent it for this long. */
+const newAfterMs = 1000
 
 /** What a node has done in its current life. */
-class Life {
+class NodeActivity {
   /** The mode of each of its roles. */
   readonly modes = new Map<string, string>()
   /** When it last sent each kind of message, since it last changed a mode. */
@@ -39,17 +39,17 @@ class Life {
  * about its leader.
  */
 export class Cues {
-  readonly #lives = new Map<NodeId, Life>()
+  readonly #activities = new Map<NodeId, NodeActivity>()
   readonly #nowMs: () => number
-  readonly #give: (given: Given) => void
+  readonly #onTrigger: (trigger: Trigger) => void
 
-  constructor(nowMs: () => number, give: (given: Given) => void) {
+  constructor(nowMs: () => number, onTrigger: (trigger: Trigger) => void) {
     this.#nowMs = nowMs
-    this.#give = give
+    this.#onTrigger = onTrigger
   }
 
   readonly observe = (event: TraceEvent): void => {
-    if (event._tag === "Started") this.#lives.delete(event.node)
+    if (event._tag === "Started") this.#activities.delete(event.node)
     else if (event._tag === "Became") this.#became(event.self, event.mode)
     else if (event._tag === "Emitted") this.#emitted(event.self.node, kindOf(event.event))
     else if (event._tag === "Sent" && event.from.node !== event.to.node) {
@@ -58,51 +58,51 @@ export class Cues {
   }
 
   #became({ node, role }: Address, kind: string): void {
-    const { modes, sentAtMs } = this.#lifeOf(node)
+    const { modes, sentAtMs } = this.#activityOf(node)
     if (modes.get(role) === kind) return
     modes.set(role, kind)
     sentAtMs.clear()
-    this.#give({ cue: "changes its mode", node, kind })
+    this.#onTrigger({ cue: "changes its mode", node, kind })
   }
 
   #emitted(node: NodeId, kind: string): void {
-    const life = this.#lifeOf(node)
-    if (kind === "Following" || kind === "Leaderless") life.leads = false
-    else if (kind === "Decided" && life.leads) this.#give({ cue: "decides as a leader", node, kind })
+    const activity = this.#activityOf(node)
+    if (kind === "Following" || kind === "Leaderless") activity.leads = false
+    else if (kind === "Decided" && activity.leads) this.#onTrigger({ cue: "decides as a leader", node, kind })
     else if (kind === "Leading") {
-      life.leads = true
-      this.#give({ cue: "is elected", node, kind })
+      activity.leads = true
+      this.#onTrigger({ cue: "is elected", node, kind })
     }
   }
 
   #sent(node: NodeId, kind: string): void {
-    const { leads, sentAtMs } = this.#lifeOf(node)
-    const isNews = this.#nowMs() - (sentAtMs.get(kind) ?? -Infinity) >= newsAfterMs
+    const { leads, sentAtMs } = this.#activityOf(node)
+    const isNew = this.#nowMs() - (sentAtMs.get(kind) ?? -Infinity) >= newAfterMs
     sentAtMs.set(kind, this.#nowMs())
-    if (isNews) this.#give({ cue: "sends a new kind of message", node, kind })
-    if (leads) this.#give({ cue: "sends as a leader", node, kind })
+    if (isNew) this.#onTrigger({ cue: "sends a new kind of message", node, kind })
+    if (leads) this.#onTrigger({ cue: "sends as a leader", node, kind })
   }
 
-  #lifeOf(node: NodeId): Life {
-    const life = this.#lives.get(node) ?? new Life()
-    this.#lives.set(node, life)
-    return life
+  #activityOf(node: NodeId): NodeActivity {
+    const activity = this.#activities.get(node) ?? new NodeActivity()
+    this.#activities.set(node, activity)
+    return activity
   }
 }
 
-/** What an ambush works with. */
-export interface Means {
+/** What a triggered fault works with. */
+export interface TriggerOptions {
   readonly nodes: ReadonlyArray<NodeId>
   readonly dice: Dice
   readonly timers: Timers
-  /** Ends the partition that any ambush has begun last. */
+  /** Ends the partition that any triggered fault has begun last. */
   readonly partition: { end: () => void }
   /** Begins a fault. Returns a function that ends it. */
   readonly strike: (fault: Fault) => () => void
 }
 
 /** The faults that a cue has brought on a node. */
-interface Blow {
+interface Injection {
   readonly kind: string
   readonly end: () => void
 }
@@ -113,75 +113,77 @@ const isSelected = (selection: number, kind: string): boolean => (foldValue(sele
 /** An active aimed fault. */
 export class TriggeredFault {
   readonly #fault: AimedFault
-  readonly #means: Means
-  readonly #blows = new Map<NodeId, Blow>()
+  readonly #options: TriggerOptions
+  readonly #injections = new Map<NodeId, Injection>()
 
-  constructor(fault: AimedFault, means: Means) {
+  constructor(fault: AimedFault, options: TriggerOptions) {
     this.#fault = fault
-    this.#means = means
+    this.#options = options
   }
 
   /** Reacts to a cue, in the middle of the node's step. */
-  take(given: Given): void {
+  take(trigger: Trigger): void {
     const fault = this.#fault
-    const { dice, nodes, partition } = this.#means
-    const { cue, kind, node } = given
+    const { dice, nodes, partition } = this.#options
+    const { cue, kind, node } = trigger
     if (!nodes.includes(node)) return
-    if (fault._tag === "Collide") return cue === "changes its mode" ? this.#collide(given, fault.likelihood) : undefined
-    if (cue !== fault.cue || this.#blows.has(node)) return
+    if (fault._tag === "Collide") {
+      return cue === "changes its mode" ? this.#collide(trigger, fault.likelihood) : undefined
+    }
+    if (cue !== fault.cue || this.#injections.has(node)) return
     if (fault.selection !== undefined && !isSelected(fault.selection, kind)) return
     if (!dice.isDrawn(fault.likelihood)) return
     switch (fault._tag) {
       case "CrashOnCue":
-        if (this.#blows.size > 0 || !fault.among.includes(node)) return
-        return this.#afterStep(given, { _tag: "Crash", node, disk: fault.disk })
+        if (this.#injections.size > 0 || !fault.among.includes(node)) return
+        return this.#afterStep(trigger, { _tag: "Crash", node, disk: fault.disk })
       case "PauseOnCue":
-        return this.#afterStep(given, { _tag: "Pause", node })
+        return this.#afterStep(trigger, { _tag: "Pause", node })
       case "PartitionOnCue": {
         const others = dice.shuffled(nodes.filter((other) => other !== node))
         const minority = [node, ...others.splice(0, dice.below(Math.floor((nodes.length - 1) / 2)))]
         // The nodes of the last minority get no time to catch up.
         partition.end()
-        partition.end = this.#strike(given, [{ _tag: "Partition", groups: [minority, others] }])
+        partition.end = this.#strike(trigger, [{ _tag: "Partition", groups: [minority, others] }])
       }
     }
   }
 
   /** Ends the faults that it has begun. */
   end(): void {
-    for (const { end } of this.#blows.values()) end()
+    for (const { end } of this.#injections.values()) end()
   }
 
-  #collide(given: Given, likelihood: number): void {
-    const { dice, nodes } = this.#means
-    const { kind, node: from } = given
-    this.#blows.get(from)?.end()
-    const rival = this.#blows.values().find((blow) => blow.kind === kind)
+  #collide(trigger: Trigger, likelihood: number): void {
+    const { dice, nodes } = this.#options
+    const { kind, node: from } = trigger
+    this.#injections.get(from)?.end()
+    const rival = this.#injections.values().find((injection) => injection.kind === kind)
     if (rival !== undefined) return rival.end()
     if (!dice.isDrawn(likelihood)) return
-    this.#strike(given, nodes.filter((to) => to !== from).map((to) => ({ _tag: "Clog", from, to })))
+    this.#strike(trigger, nodes.filter((to) => to !== from).map((to) => ({ _tag: "Clog", from, to })))
   }
 
   /** A node cannot be stopped from inside its own step. The step ends first, but no time passes. */
-  #afterStep(given: Given, fault: Fault): void {
-    const cancel = this.#means.timers.after(0, () => this.#strike(given, [fault]))
-    this.#note(given, [cancel])
+  #afterStep(trigger: Trigger, fault: Fault): void {
+    const cancel = this.#options.timers.after(0, () => this.#strike(trigger, [fault]))
+    this.#note(trigger, [cancel])
   }
 
-  #strike(given: Given, faults: ReadonlyArray<Fault>): () => void {
-    const { strike, timers } = this.#means
-    const end: () => void = this.#note(given, [timers.after(this.#fault.lastsMs, () => end()), ...faults.map(strike)])
+  #strike(trigger: Trigger, faults: ReadonlyArray<Fault>): () => void {
+    const { strike, timers } = this.#options
+    const end: () => void = this.#note(trigger, [timers.after(this.#fault.lastsMs, () => end()), ...faults.map(strike)])
     return end
   }
 
-  /** Returns a function that ends the blow. Calling it again does nothing. */
-  #note({ kind, node }: Given, ends: ReadonlyArray<() => void>): () => void {
+  /** Returns a function that ends the injection. Calling it again does nothing. */
+  #note({ kind, node }: Trigger, ends: ReadonlyArray<() => void>): () => void {
     const end = () => {
-      if (this.#blows.get(node)?.end !== end) return
-      this.#blows.delete(node)
+      if (this.#injections.get(node)?.end !== end) return
+      this.#injections.delete(node)
       for (const one of ends) one()
     }
-    this.#blows.set(node, { kind, end })
+    this.#injections.set(node, { kind, end })
     return end
   }
 }

@@ -7,8 +7,8 @@ import { Console, Effect, Schema, type Scope, Semaphore } from "effect"
 import { InvalidModel } from "../explore/InvalidModel.ts"
 import * as Layout from "../explore/Layout.ts"
 import type { History, Model } from "../explore/Model.ts"
-import { look, search, type Seen, type Subject, type Work } from "./answers.ts"
-import { Position, type Sight } from "./api.ts"
+import { look, type PositionState, search, type ServedModel, type Work } from "./answers.ts"
+import { type PageState, Position } from "./api.ts"
 import * as Http from "./http.ts"
 import { maxRequestSeconds } from "./limits.ts"
 import { worldInWords } from "./menu.ts"
@@ -41,25 +41,27 @@ export class NotServed extends Schema.TaggedError<NotServed>()("NotServed", { pr
 }
 
 const problemWith = (models: ReadonlyArray<AnyModel>, { maxStates, port }: Required<Options>): string | undefined => {
-  const twin = models.find(({ name }, index) => models.findIndex((other) => other.name === name) < index)
-  if (twin !== undefined) return `two models have the name "${twin.name}", which links use; rename one of them`
+  const duplicate = models.find(({ name }, index) => models.findIndex((other) => other.name === name) < index)
+  if (duplicate !== undefined) {
+    return `two models have the name "${duplicate.name}", which links use; rename one of them`
+  }
   if (!Number.isInteger(port) || port < 0 || port > 65535) return `the port is ${port}; use a number from 0 to 65535`
   if (!(maxStates >= 1)) return `maxStates is ${maxStates}; use a number from 1`
 }
 
-const subjectsOf = Effect.fnUntraced(function* (models: ReadonlyArray<AnyModel>, most: number) {
-  const subjects = new Map<string, Subject>()
+const validate = Effect.fnUntraced(function* (models: ReadonlyArray<AnyModel>, limit: number) {
+  const byName = new Map<string, ServedModel>()
   for (const any of models) {
     // A model's properties only ever get its own history.
     const model = any as Model
-    const maxStates = Math.min(any.maxStates ?? most, most)
-    subjects.set(model.name, { model, layout: yield* Layout.make(model), world: worldInWords(any), maxStates })
+    const maxStates = Math.min(any.maxStates ?? limit, limit)
+    byName.set(model.name, { model, layout: yield* Layout.make(model), world: worldInWords(any), maxStates })
   }
-  return subjects
+  return byName
 })
 
 /** Does the work, and lets other requests in at each pause. */
-const finish = (work: Work): Effect.Effect<Seen, Http.Refused> =>
+const finish = (work: Work): Effect.Effect<PositionState, Http.Refused> =>
   Effect.gen(function* () {
     for (let pause = work.next();; pause = work.next()) {
       if (pause.done === true) return pause.value
@@ -91,20 +93,20 @@ export const listen: (
     if (first === undefined) return yield* new NotServed({ problem: "there is no model; pass at least one" })
     const problem = problemWith(models, { maxStates, port })
     if (problem !== undefined) return yield* new NotServed({ problem })
-    const subjects = yield* subjectsOf(models, maxStates)
-    const post = (permits: number, work: (subject: Subject, position: Position) => Work) => {
+    const byName = yield* validate(models, maxStates)
+    const post = (permits: number, work: (served: ServedModel, position: Position) => Work) => {
       const turns = Semaphore.makeUnsafe(permits)
-      return Effect.fnUntraced(function* (body: string): Effect.fn.Return<Sight, Http.Refused> {
+      return Effect.fnUntraced(function* (body: string): Effect.fn.Return<PageState, Http.Refused> {
         const position = yield* Effect.mapError(
           decode(body),
           ({ message }) => new Http.Refused({ status: 400, message }),
         )
-        const subject = subjects.get(position.model)
-        if (subject === undefined) {
+        const served = byName.get(position.model)
+        if (served === undefined) {
           return yield* new Http.Refused({ status: 404, message: `this server has no model "${position.model}"` })
         }
-        const seen = yield* turns.withPermit(finish(work(subject, position)))
-        return { ...seen, world: subject.world, models: [...subjects.keys()] }
+        const seen = yield* turns.withPermit(finish(work(served, position)))
+        return { ...seen, world: served.world, models: [...byName.keys()] }
       })
     }
     const posts = new Map([

@@ -4,7 +4,7 @@
  * @module
  */
 import { counted } from "../../internal/counted.ts"
-import { Judge } from "../explore/CachedPredicate.ts"
+import { CachedPredicate } from "../explore/CachedPredicate.ts"
 import type { Counterexample } from "../explore/Counterexample.ts"
 import { drawBehaviour } from "../explore/draw.ts"
 import type { Layout } from "../explore/Layout.ts"
@@ -12,7 +12,7 @@ import type { Model } from "../explore/Model.ts"
 import type { Property } from "../explore/Property.ts"
 import { noDefect } from "../explore/Search.ts"
 import { type Searched, searchFrom, Walker } from "../explore/Walker.ts"
-import type { Position, Sight, Verdict } from "./api.ts"
+import type { PageState, Position, Verdict } from "./api.ts"
 import { maxSearchBytes, maxSteps } from "./limits.ts"
 import { menuOf } from "./menu.ts"
 import { type Taken, Walk } from "./Walk.ts"
@@ -25,8 +25,8 @@ const stepInWords = (step: number): string => step === 0 ? "the start" : `step $
 
 /** For each step up to `at`, whether a predicate of a property holds after it. */
 const along = <H>({ taken, walker }: Walk<H>, at: number, name: string, predicate: Property<H>["holds"]) => {
-  const judge = new Judge(walker.tables, `property "${name}"`, predicate)
-  return taken.slice(0, at + 1).map(({ row }) => judge.holds(row))
+  const cached = new CachedPredicate(walker.tables, `property "${name}"`, predicate)
+  return taken.slice(0, at + 1).map(({ row }) => cached.holds(row))
 }
 
 /** The step since which a liveness property has been due without holding, if there is one. */
@@ -96,22 +96,22 @@ const remainingAt = <H>(walk: Walk<H>, at: number): ReadonlyArray<Property<H>> =
 // The two questions.
 
 /** A model that has been validated. */
-export interface Subject {
+export interface ServedModel {
   readonly model: Model
   readonly layout: Layout
-  /** As in `Sight`. */
+  /** As in `PageState`. */
   readonly world: string
   /** A search stops after this many states. */
   readonly maxStates: number
 }
 
-/** The parts of a sight that depend on the position. */
-export type Seen = Omit<Sight, "models" | "world">
+/** The parts of a `PageState` that depend on the position. */
+export type PositionState = Omit<PageState, "models" | "world">
 
 /** Work that pauses often, so that the server stays responsive. It throws `InvalidModel`. */
-export type Work = Generator<unknown, Seen>
+export type Work = Generator<unknown, PositionState>
 
-type Notice = NonNullable<Sight["notice"]>
+type Notice = NonNullable<PageState["notice"]>
 
 /** Takes the steps of a position for as long as the model allows them. Returns the problem with them, if any. */
 function* replay(walk: Walk<unknown>, { at, steps }: Position): Generator<unknown, string | undefined> {
@@ -131,7 +131,7 @@ function* replay(walk: Walk<unknown>, { at, steps }: Position): Generator<unknow
   return `This link is cut short: it points to step ${at}, but ends at ${stepInWords(walk.taken.length - 1)}.`
 }
 
-const sightOf = (walk: Walk<unknown>, at: number, notice: Notice | undefined): Seen => {
+const pageStateOf = (walk: Walk<unknown>, at: number, notice: Notice | undefined): PositionState => {
   const { model } = walk.walker
   const behaviour = { ...model, model: model.name, start: walk.at(0), transitions: walk.taken.slice(1) }
   return {
@@ -144,10 +144,10 @@ const sightOf = (walk: Walk<unknown>, at: number, notice: Notice | undefined): S
 }
 
 /** What is at a position. */
-export function* look({ layout, model }: Subject, position: Position): Work {
+export function* look({ layout, model }: ServedModel, position: Position): Work {
   const walk = new Walk(new Walker(model, layout))
   const text = yield* replay(walk, position)
-  return sightOf(
+  return pageStateOf(
     walk,
     Math.min(position.at, walk.taken.length - 1),
     text === undefined ? text : { isAlarm: true, text },
@@ -186,17 +186,17 @@ const nothingInWords = (searched: Searched, what: string): string => {
 }
 
 /** Searches from a position. The steps to a violation replace those after it. */
-export function* search({ layout, maxStates, model }: Subject, position: Position): Work {
+export function* search({ layout, maxStates, model }: ServedModel, position: Position): Work {
   const { at } = position
   const walk = new Walk(new Walker(model, layout))
   const text = yield* replay(walk, position)
-  if (text !== undefined) return sightOf(walk, Math.min(at, walk.taken.length - 1), { isAlarm: true, text })
+  if (text !== undefined) return pageStateOf(walk, Math.min(at, walk.taken.length - 1), { isAlarm: true, text })
   const limits = { maxStates, maxBytes: maxSearchBytes, maxDepth: Infinity, keepGoing: false }
   const searched = yield* searchFrom(walk.walker, walk.at(at).row, remainingAt(walk, at), limits)
   const { counterexample } = searched
   if (counterexample === undefined) {
     const isViolated = verdictsOf(walk, at).some(({ standing }) => standing === "violated")
-    return sightOf(walk, at, {
+    return pageStateOf(walk, at, {
       // Later steps may rightly have put a goal out of reach.
       isAlarm: at === 0 && searched.isExhausted && searched.unreached.length > 0,
       text: nothingInWords(searched, isViolated ? "other violation" : "violation"),
@@ -204,9 +204,9 @@ export function* search({ layout, maxStates, model }: Subject, position: Positio
   }
   if (at + counterexample.transitions.length >= maxSteps) {
     const text = `"${counterexample.property}" can be violated, but only in more than the ${maxSteps} steps of a link.`
-    return sightOf(walk, at, { isAlarm: true, text })
+    return pageStateOf(walk, at, { isAlarm: true, text })
   }
   walk.taken.length = at + 1
   for (const transition of counterexample.transitions) yield walk.follow(transition)
-  return sightOf(walk, walk.taken.length - 1, { isAlarm: true, text: foundInWords(counterexample, at) })
+  return pageStateOf(walk, walk.taken.length - 1, { isAlarm: true, text: foundInWords(counterexample, at) })
 }

@@ -39,7 +39,7 @@ export interface Row {
 }
 
 /** The rows of one message, timer or action. */
-export interface MenuSection {
+export interface RowGroup {
   readonly title: string
   readonly detail: string
   readonly rows: ReadonlyArray<Row>
@@ -50,7 +50,7 @@ export interface Section {
   readonly title: string
   /** Whether it is closed until the reader opens it. */
   readonly isFolded: boolean
-  readonly groups: ReadonlyArray<MenuSection>
+  readonly groups: ReadonlyArray<RowGroup>
 }
 
 /** How a property stands at a step. */
@@ -62,7 +62,7 @@ export interface Verdict {
 }
 
 /** Everything that the page shows of a position. */
-export interface Sight {
+export interface PageState {
   /** The position that was asked for, as far as the model allows it. */
   readonly position: Position
   /** What the reader should know: what is wrong with the link, or what a search has found. */

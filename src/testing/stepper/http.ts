@@ -13,7 +13,7 @@ import { maxBodyBytes } from "./limits.ts"
 export class Refused extends Data.Error<{ readonly status: number; readonly message: string }> {}
 
 /** What is served. */
-export interface Site {
+export interface Routes {
   /** The HTML at `/`. */
   readonly page: string
   /** By path: answers the JSON text of a POST. It is interrupted if the browser stops waiting. */
@@ -41,19 +41,21 @@ const bodyOf = (request: IncomingMessage): Effect.Effect<string, Refused> =>
     request.on("end", () => resume(Effect.succeed(Buffer.concat(chunks).toString())))
   })
 
-const answer = Effect.fnUntraced(function* (site: Site, request: IncomingMessage): Effect.fn.Return<Answer, Refused> {
-  const { headers: { host = "", origin }, method, url = "" } = request
-  const refuse = (status: number, message: string) => new Refused({ status, message })
-  if (!loopback.test(host)) return yield* refuse(403, "open this page at 127.0.0.1 or localhost")
-  const [path = ""] = url.split("?")
-  if (method === "GET" && path === "/") return { status: 200, type: "text/html", body: site.page }
-  const post = method === "POST" ? site.posts.get(path) : undefined
-  if (post === undefined) return yield* refuse(404, "there is no such page; open /")
-  if (origin !== undefined && origin !== `http://${host}`) {
-    return yield* refuse(403, "only this server's own page may ask")
-  }
-  return { status: 200, type: "application/json", body: JSON.stringify(yield* post(yield* bodyOf(request))) }
-})
+const answer = Effect.fnUntraced(
+  function* (routes: Routes, request: IncomingMessage): Effect.fn.Return<Answer, Refused> {
+    const { headers: { host = "", origin }, method, url = "" } = request
+    const refuse = (status: number, message: string) => new Refused({ status, message })
+    if (!loopback.test(host)) return yield* refuse(403, "open this page at 127.0.0.1 or localhost")
+    const [path = ""] = url.split("?")
+    if (method === "GET" && path === "/") return { status: 200, type: "text/html", body: routes.page }
+    const post = method === "POST" ? routes.posts.get(path) : undefined
+    if (post === undefined) return yield* refuse(404, "there is no such page; open /")
+    if (origin !== undefined && origin !== `http://${host}`) {
+      return yield* refuse(403, "only this server's own page may ask")
+    }
+    return { status: 200, type: "application/json", body: JSON.stringify(yield* post(yield* bodyOf(request))) }
+  },
+)
 
 const plain = (status: number, body: string): Answer => ({ status, type: "text/plain", body })
 
@@ -67,30 +69,31 @@ const send = (response: ServerResponse, { body, status, type }: Answer): void =>
 }
 
 /** Listens on 127.0.0.1 until the scope closes. Returns the page's URL. */
-export const listen: (site: Site, port: number) => Effect.Effect<string, ListenFailed, Scope.Scope> = Effect.fnUntraced(
-  function* (site, port) {
-    const fork = yield* FiberSet.makeRuntime<never, void, never>()
-    const server = createServer((request, response) => {
-      const fiber = answer(site, request).pipe(
-        Effect.catch(({ message, status }) => Effect.succeed(plain(status, message))),
-        Effect.catchDefect((defect) =>
-          Effect.as(
-            Effect.logError("a request failed", Cause.die(defect)),
-            plain(500, "the server failed; see its log"),
-          )
-        ),
-        Effect.map((it) => send(response, it)),
-        fork,
-      )
-      response.on("close", () => fiber.interruptUnsafe())
-    })
-    const address = yield* open(server, {
-      whom: "browsers",
-      hostname: "127.0.0.1",
-      port,
-      failed: (problem) => fork(Effect.logError(`the port has failed: ${problem}`)),
-      leave: () => server.closeAllConnections(),
-    })
-    return `http://${address}/`
-  },
-)
+export const listen: (routes: Routes, port: number) => Effect.Effect<string, ListenFailed, Scope.Scope> = Effect
+  .fnUntraced(
+    function* (routes, port) {
+      const fork = yield* FiberSet.makeRuntime<never, void, never>()
+      const server = createServer((request, response) => {
+        const fiber = answer(routes, request).pipe(
+          Effect.catch(({ message, status }) => Effect.succeed(plain(status, message))),
+          Effect.catchDefect((defect) =>
+            Effect.as(
+              Effect.logError("a request failed", Cause.die(defect)),
+              plain(500, "the server failed; see its log"),
+            )
+          ),
+          Effect.map((it) => send(response, it)),
+          fork,
+        )
+        response.on("close", () => fiber.interruptUnsafe())
+      })
+      const address = yield* open(server, {
+        whom: "browsers",
+        hostname: "127.0.0.1",
+        port,
+        failed: (problem) => fork(Effect.logError(`the port has failed: ${problem}`)),
+        leave: () => server.closeAllConnections(),
+      })
+      return `http://${address}/`
+    },
+  )

@@ -167,10 +167,10 @@ interface Place {
 /** A step in its place, or a message that has no step, with the reason. */
 type Entry = Place & ({ readonly offer: Offer } | { readonly why: string })
 
-const placeOf = ({ fates, state }: Taken, letter: MessageSnapshot): Place => {
-  const { from, message, to } = letter
-  const section = nodeOf(from) === environment ? "requests" : fates.has(nameOf(letter)) ? "earlier" : "messages"
-  const copies = state.messages.filter((other) => nameOf(other) === nameOf(letter)).length
+const placeOf = ({ fates, state }: Taken, envelope: MessageSnapshot): Place => {
+  const { from, message, to } = envelope
+  const section = nodeOf(from) === environment ? "requests" : fates.has(nameOf(envelope)) ? "earlier" : "messages"
+  const copies = state.messages.filter((other) => nameOf(other) === nameOf(envelope)).length
   return {
     section,
     title: tagOf(message),
@@ -244,10 +244,10 @@ const entryOf = <H>(
 }
 
 /** Why a message in the network might not be delivered now. */
-const obstacleTo = ({ state }: Taken, letter: MessageSnapshot, { network, urgent }: World): string => {
-  if (state.roles.some(({ down, node }) => down && node === nodeOf(letter.to))) return "the node is down"
-  const first = state.messages.find(({ from, to }) => from === letter.from && to === letter.to)
-  const waits = network === "ordered" && first !== undefined && nameOf(first) !== nameOf(letter)
+const obstacleTo = ({ state }: Taken, envelope: MessageSnapshot, { network, urgent }: World): string => {
+  if (state.roles.some(({ down, node }) => down && node === nodeOf(envelope.to))) return "the node is down"
+  const first = state.messages.find(({ from, to }) => from === envelope.from && to === envelope.to)
+  const waits = network === "ordered" && first !== undefined && nameOf(first) !== nameOf(envelope)
   if (waits) return `waits behind ${tagOf(first.message)}`
   return urgent === undefined ? "cannot be handled now" : "waits its turn"
 }
@@ -283,9 +283,9 @@ export const menuOf = <H>(walk: Walk<H>, at: number): ReadonlyArray<Section> => 
   const crashRank = ({ label, section }: Place) =>
     section === "crashes" ? nodes.findIndex((node) => node === label) : -1
   const entries: ReadonlyArray<Entry> = [
-    ...here.state.messages.map((letter) => ({
-      ...placeOf(here, letter),
-      why: obstacleTo(here, letter, walk.walker.model),
+    ...here.state.messages.map((envelope) => ({
+      ...placeOf(here, envelope),
+      why: obstacleTo(here, envelope, walk.walker.model),
     })),
     ...here.next.map((step) => entryOf(walk, here, step, at + 1, sort(here, step))).sort((a, b) =>
       crashRank(a) - crashRank(b)

@@ -4,12 +4,12 @@
  *
  * @module
  */
-import type { Box, Frame, Page } from "../../trace/page/dom.ts"
-import { keeperOf, Viewer } from "../../trace/page/main.ts"
-import { box, byId, clip, sampleOf } from "../../trace/page/panels.ts"
+import type { Document, Element, Window } from "../../trace/page/dom.ts"
+import { hashUpdater, Viewer } from "../../trace/page/main.ts"
+import { byId, clip, element, sampleOf } from "../../trace/page/panels.ts"
 import type { Picture } from "../../trace/page/picture.ts"
 import type { Trace } from "../../trace/Trace.ts"
-import type { MenuSection, Offer, Position, Row, Section, Sight, Verdict } from "./api.ts"
+import type { Offer, PageState, Position, Row, RowGroup, Section, Verdict } from "./api.ts"
 
 /** The steps come last, so that a link that was cut short has fewer of them than `at` says. */
 export const hashOf = ({ at, model, steps }: Position): string =>
@@ -28,7 +28,7 @@ export const positionIn = (hash: string): Position | undefined => {
 
 /** What the parts of the menu need. */
 export interface Menu {
-  readonly page: Page
+  readonly page: Document
   readonly picture: Picture
   /** The titles of the folded sections that the reader has opened. */
   readonly opened: Set<string>
@@ -36,9 +36,9 @@ export interface Menu {
 }
 
 /** A row: its node, what the step would do there, and its buttons. */
-export const rowOf = ({ page, take }: Menu, { detail, title }: MenuSection, { label, note, offers }: Row): Box => {
+export const rowOf = ({ page, take }: Menu, { detail, title }: RowGroup, { label, note, offers }: Row): Element => {
   const buttons = offers.map((offer) => {
-    const button = box(page, "button", offer.verb.toLowerCase().replace(/ .*/, ""), offer.verb)
+    const button = element(page, "button", offer.verb.toLowerCase().replace(/ .*/, ""), offer.verb)
     button.disabled = !offer.isAllowed
     button.setAttribute("type", "button")
     button.setAttribute("title", clip(offer.effects, 600))
@@ -46,64 +46,64 @@ export const rowOf = ({ page, take }: Menu, { detail, title }: MenuSection, { la
     button.addEventListener("click", () => take(offer))
     return button
   })
-  const told = box(page, "span", "note", clip(note, 300))
+  const told = element(page, "span", "note", clip(note, 300))
   told.setAttribute("title", clip(note, 600))
-  return box(page, "li", "", box(page, "b", "", label), told, box(page, "span", "verbs", ...buttons))
+  return element(page, "li", "", element(page, "b", "", label), told, element(page, "span", "verbs", ...buttons))
 }
 
 /** A message, a timer or an action, with its rows. */
-export const groupOf = (menu: Menu, group: MenuSection): Box => {
+export const groupOf = (menu: Menu, group: RowGroup): Element => {
   const { page, picture } = menu
   const { detail, rows, title } = group
   const sample = detail !== "" && picture.tags.includes(title) ? [sampleOf(page, picture, title)] : []
-  const heading = box(page, "p", "", ...sample, box(page, "b", "", title), ` ${clip(detail, 300)}`)
+  const heading = element(page, "p", "", ...sample, element(page, "b", "", title), ` ${clip(detail, 300)}`)
   heading.hidden = title === "" && detail === ""
-  return box(page, "div", "choice", heading, box(page, "ul", "", ...rows.map((row) => rowOf(menu, group, row))))
+  return element(page, "div", "choice", heading, element(page, "ul", "", ...rows.map((row) => rowOf(menu, group, row))))
 }
 
 /** A section of the menu. It stays open or closed from step to step. */
-export const sectionOf = (menu: Menu, { groups, isFolded, title }: Section): Box => {
+export const sectionOf = (menu: Menu, { groups, isFolded, title }: Section): Element => {
   const { opened, page } = menu
   const all = groups.map((group) => groupOf(menu, group))
-  if (!isFolded) return box(page, "section", "", box(page, "h3", "", title), ...all)
-  const summary = box(page, "summary", "", `${title} (${groups.flatMap(({ rows }) => rows).length})`)
+  if (!isFolded) return element(page, "section", "", element(page, "h3", "", title), ...all)
+  const summary = element(page, "summary", "", `${title} (${groups.flatMap(({ rows }) => rows).length})`)
   summary.addEventListener("click", () => opened.delete(title) || opened.add(title))
-  const fold = box(page, "details", "", summary, ...all)
+  const fold = element(page, "details", "", summary, ...all)
   if (opened.has(title)) fold.setAttribute("open", "")
   return fold
 }
 
 /** Shows the steps that can follow. */
-export const showMenu = (menu: Menu, { menu: sections, position: { at, steps } }: Sight): void => {
+export const showMenu = (menu: Menu, { menu: sections, position: { at, steps } }: PageState): void => {
   const { page } = menu
   const later = steps.length - 1 - at
   byId(page, "after").textContent = later === 0
     ? `Choose step ${at + 1}`
     : `Choose step ${at + 1} again, or go on with →`
-  const nothing = sections.length === 0 ? [box(page, "p", "note", "Nothing more can happen.")] : []
+  const nothing = sections.length === 0 ? [element(page, "p", "note", "Nothing more can happen.")] : []
   byId(page, "menu").replaceChildren(...nothing, ...sections.map((section) => sectionOf(menu, section)))
 }
 
 /** Shows how each property stands, by a sign as well as by a colour. */
-export const showProperties = (page: Page, verdicts: ReadonlyArray<Verdict>): void => {
+export const showProperties = (page: Document, verdicts: ReadonlyArray<Verdict>): void => {
   const signs = { holds: "✓", open: "…", violated: "✗" }
   const items = verdicts.map(({ kind, property, standing, text }) =>
-    box(
+    element(
       page,
       "li",
       standing,
-      box(page, "b", "", signs[standing]),
-      box(page, "span", "", box(page, "small", "", kind), ` ${property}`),
-      box(page, "em", "", text),
+      element(page, "b", "", signs[standing]),
+      element(page, "span", "", element(page, "small", "", kind), ` ${property}`),
+      element(page, "em", "", text),
     )
   )
   byId(page, "properties").replaceChildren(...items)
 }
 
 /** Shows the model's name, as a chooser if there are several, and what the model allows. */
-export const showModel = (page: Page, { models, position: { model }, world }: Sight): void => {
+export const showModel = (page: Document, { models, position: { model }, world }: PageState): void => {
   const chooser = byId(page, "models")
-  chooser.replaceChildren(...models.map((name) => Object.assign(box(page, "option", "", name), { value: name })))
+  chooser.replaceChildren(...models.map((name) => Object.assign(element(page, "option", "", name), { value: name })))
   chooser.value = model
   chooser.hidden = models.length === 1
   byId(page, "title").hidden = models.length > 1
@@ -112,7 +112,7 @@ export const showModel = (page: Page, { models, position: { model }, world }: Si
 }
 
 /** Shows a notice, or removes it. */
-export const showNotice = (page: Page, notice: Sight["notice"]): void => {
+export const showNotice = (page: Document, notice: PageState["notice"]): void => {
   const place = byId(page, "notice")
   place.hidden = notice === undefined
   place.className = notice?.isAlarm === true ? "alarm" : ""
@@ -123,7 +123,7 @@ export const showNotice = (page: Page, notice: Sight["notice"]): void => {
 // Asks the server about each position that the reader goes to.
 
 /** The server's answer, or why there is none. */
-export const answerTo = async (path: string, position: Position, signal: AbortSignal): Promise<Sight | string> => {
+export const answerTo = async (path: string, position: Position, signal: AbortSignal): Promise<PageState | string> => {
   try {
     const response = await fetch(path, { method: "POST", body: JSON.stringify(position), signal })
     const text = await response.text()
@@ -146,15 +146,15 @@ export const startOf = (model: string): Position => ({ model, steps: [], at: 0 }
 /** Asks the server one question at a time, and shows whether it is busy. */
 export class ServerClient {
   isSearching = false
-  private readonly page: Page
+  private readonly page: Document
   private asking = new AbortController()
 
-  constructor(page: Page) {
+  constructor(page: Document) {
     this.page = page
   }
 
   /** There is no answer if another question follows meanwhile. */
-  async latest(path: string, asked: Position): Promise<Sight | string | undefined> {
+  async latest(path: string, asked: Position): Promise<PageState | string | undefined> {
     if (this.isSearching) showNotice(this.page, undefined)
     this.asking.abort()
     const { signal } = this.asking = new AbortController()
@@ -166,7 +166,7 @@ export class ServerClient {
   }
 
   /** The same, but it shows a refusal. */
-  async ask(path: string, asked: Position): Promise<Sight | undefined> {
+  async ask(path: string, asked: Position): Promise<PageState | undefined> {
     const answer = await this.latest(path, asked)
     if (typeof answer !== "string") return answer
     showNotice(this.page, { isAlarm: true, text: answer })
@@ -180,58 +180,58 @@ export class ServerClient {
 }
 
 /** Copies the link to a position, or shows it if the browser refuses. */
-export const share = async (page: Page, frame: Frame, position: Position): Promise<void> => {
-  frame.history.replaceState(null, "", hashOf(position))
-  const text = await frame.navigator.clipboard.writeText(frame.location.href).then(
+export const share = async (page: Document, window: Window, position: Position): Promise<void> => {
+  window.history.replaceState(null, "", hashOf(position))
+  const text = await window.navigator.clipboard.writeText(window.location.href).then(
     () => "The link is copied. It opens these steps wherever this model is served.",
-    () => `Copy this link: ${frame.location.href}`,
+    () => `Copy this link: ${window.location.href}`,
   )
   showNotice(page, { isAlarm: false, text })
 }
 
 /** Shows the model that the link names, or else the one whose empty trace this is. */
-export const showStepper = (empty: Trace, page: Page, frame: Frame): void => {
+export const showStepper = (empty: Trace, page: Document, window: Window): void => {
   const server = new ServerClient(page)
   const opened = new Set<string>()
   let position = startOf(empty.title)
 
-  const keep = keeperOf(frame, () => hashOf(position))
-  const viewer: Viewer = new Viewer(empty, page, frame, () => {
+  const updateHash = hashUpdater(window, () => hashOf(position))
+  const viewer: Viewer = new Viewer(empty, page, window, () => {
     if (viewer.view.step === position.at) return
     position = { ...position, at: viewer.view.step }
-    keep()
-    void server.ask("look", position).then((sight) => sight && showStep(sight))
+    updateHash()
+    void server.ask("look", position).then((pageState) => pageState && showStep(pageState))
   })
-  const showStep = (sight: Sight) => {
+  const showStep = (pageState: PageState) => {
     const take = (offer: Offer) =>
       visit("look", positionAfter(position, offer)).then(() => byId(page, "menu").focus({ preventScroll: true }))
-    showMenu({ page, picture: viewer.view.picture, opened, take }, sight)
-    showProperties(page, sight.verdicts)
+    showMenu({ page, picture: viewer.view.picture, opened, take }, pageState)
+    showProperties(page, pageState.verdicts)
   }
-  const showAll = (sight: Sight, notice = sight.notice) => {
-    position = sight.position
-    viewer.replace(sight.trace, position.at)
-    showModel(page, sight)
-    showStep(sight)
-    const broken = sight.verdicts.find(({ standing }) => standing === "violated")
+  const showAll = (pageState: PageState, notice = pageState.notice) => {
+    position = pageState.position
+    viewer.replace(pageState.trace, position.at)
+    showModel(page, pageState)
+    showStep(pageState)
+    const broken = pageState.verdicts.find(({ standing }) => standing === "violated")
     showNotice(page, notice ?? (broken && { isAlarm: true, text: `"${broken.property}": ${broken.text}` }))
     byId(page, "undo").disabled = byId(page, "reset").disabled = position.steps.length < 2
   }
   /** Goes to a position. The browser's Back button returns from it. */
   const visit = async (path: string, asked: Position) => {
-    const sight = await server.ask(path, asked)
-    if (sight === undefined) return
-    if (hashOf(sight.position) !== hashOf(position)) frame.history.pushState(null, "", hashOf(sight.position))
-    showAll(sight)
+    const pageState = await server.ask(path, asked)
+    if (pageState === undefined) return
+    if (hashOf(pageState.position) !== hashOf(position)) window.history.pushState(null, "", hashOf(pageState.position))
+    showAll(pageState)
   }
   /** Opens the link. If it cannot, the page shows the first model and says why. */
   const openLink = async () => {
-    const { hash } = frame.location
+    const { hash } = window.location
     const asked = hash === "" ? startOf(empty.title) : positionIn(hash)
     const answer = asked === undefined ? "It names no model and step." : await server.latest("look", asked)
     if (typeof answer !== "string") return answer && showAll(answer)
-    const sight = await server.ask("look", startOf(empty.title))
-    if (sight !== undefined) showAll(sight, { isAlarm: true, text: `This link cannot be opened. ${answer}` })
+    const pageState = await server.ask("look", startOf(empty.title))
+    if (pageState !== undefined) showAll(pageState, { isAlarm: true, text: `This link cannot be opened. ${answer}` })
   }
   const undo = () => {
     const steps = position.steps.slice(0, -1)
@@ -247,11 +247,11 @@ export const showStepper = (empty: Trace, page: Page, frame: Frame): void => {
   click("undo", undo)
   click("reset", () => visit("look", startOf(position.model)))
   click("search", search)
-  click("share", () => share(page, frame, position))
+  click("share", () => share(page, window, position))
   byId(page, "models").addEventListener("change", () => visit("look", startOf(byId(page, "models").value)))
   page.addEventListener("keydown", ({ altKey, ctrlKey, key, metaKey, target }) => {
     if (key === "u" && !altKey && !ctrlKey && !metaKey && target !== byId(page, "models")) undo()
   })
-  frame.addEventListener("hashchange", openLink)
+  window.addEventListener("hashchange", openLink)
   void openLink()
 }

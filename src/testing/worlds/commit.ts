@@ -96,7 +96,7 @@ const votes = (role: Participant): ReadonlyArray<Model.Action> => [
 ]
 
 /** A participant whose resource says yes within the step that asks it. */
-const willing = (role: Participant): Participant => ({
+const votingYes = (role: Participant): Participant => ({
   ...role,
   *handle(before, stimulus, situation) {
     const state = yield* role.handle(before, stimulus, situation) ?? Role.ignore(before)
@@ -111,7 +111,7 @@ const modelOf = (
   coordinators: Model.World["nodes"],
 ): Model.Model<Losses> => {
   const { live = false, timers = {}, unanimous = false } = world
-  const role = unanimous ? willing(participant) : participant
+  const role = unanimous ? votingYes(participant) : participant
   const participants = names("p", world.participants ?? 2)
   const message = BeginCommit({ parts: participants.map((node) => ({ node, work: null })) })
   return {

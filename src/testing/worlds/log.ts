@@ -120,7 +120,7 @@ const withPending = <State extends Replaceable, Own extends Message.Any>(
 })
 
 /** A replica that stands as soon as its election timer fires, as if all others had just agreed. */
-export const impatient = <State extends Replaceable, Own extends Message.Any>(
+export const skippingPreVotes = <State extends Replaceable, Own extends Message.Any>(
   replica: Role<State, Common | Own>,
 ): Role<State, Common | Own> => ({
   ...replica,
@@ -158,7 +158,7 @@ export const confined = <State extends Replaceable, Own extends Message.Any>(
 export const again = (command: string): string => `${command} again`
 
 /** A replica that knows at its first start that its disk was replaced. */
-const bereft = <State extends Replaceable, Own extends Message.Any>(
+const withLostDisk = <State extends Replaceable, Own extends Message.Any>(
   replica: Role<State, Common | Own>,
 ): Role<State, Common | Own> => ({ ...replica, initial: (start) => ({ ...replica.initial(start), whole: false }) })
 
@@ -223,9 +223,9 @@ export const stage = <State extends Replaceable, Own extends Message.Any>(
   const role = replica({ ...small, founds, quorums, maxBatch: batch, maxTransfer })
   const at = (node: string) => {
     const asked = commands[node] ?? []
-    const mayDo = confined(preVotes ? role : impatient(role), mayStand[node] ?? never, isLost)
+    const mayDo = confined(preVotes ? role : skippingPreVotes(role), mayStand[node] ?? never, isLost)
     const replica = withPending(mayDo, asked)
-    return node === wiped ? wipeable(replica, bereft(withPending(mayDo, asked.map(again)))) : replica
+    return node === wiped ? wipeable(replica, withLostDisk(withPending(mayDo, asked.map(again)))) : replica
   }
   const first = [...Object.values(commands), ...Object.values(requests)].flat()
   const proposed = [...first, ...wiped === undefined ? [] : first.map(again)]

@@ -94,13 +94,13 @@ export const linearizableReads: ReadonlyArray<Property<Readings>> = [
 ]
 
 /** The decisions, the reads, and every leadership that a replica has announced. */
-export interface Annals extends Readings {
+export interface LogHistory extends Readings {
   /** The nodes that have led, by round. */
   readonly leaders: { readonly [round: number]: ReadonlyArray<string> }
 }
 
-/** Records the annals. */
-export const annals: Model.History<Annals> = {
+/** Records decisions, reads and leaders. */
+export const logHistory: Model.History<LogHistory> = {
   initial: { ...readings.initial, leaders: {} },
   record: (history, event) => {
     let { leaders } = history
@@ -112,14 +112,14 @@ export const annals: Model.History<Annals> = {
 }
 
 /** The nodes that have led. */
-export const leadersIn = ({ leaders }: Annals): ReadonlyArray<string> => Object.values(leaders).flat()
+export const leadersIn = ({ leaders }: LogHistory): ReadonlyArray<string> => Object.values(leaders).flat()
 
 /** Whether a replica has decided this command. */
-export const isDecided = (command: string) => ({ history }: View<Annals>): boolean =>
+export const isDecided = (command: string) => ({ history }: View<LogHistory>): boolean =>
   history.decisions.flat(2).includes(command)
 
 /** Whether each decided slot is on this many disks. A disk that was lost counts until its node votes again. */
-const isHeld = ({ role }: Engine, copies: number) => ({ history, states }: View<Annals>): boolean =>
+const isHeld = ({ role }: Engine, copies: number) => ({ history, states }: View<LogHistory>): boolean =>
   history.decisions.every((decided, slot) =>
     decided.every((commands) =>
       states(role).filter(({ log, whole }) =>
@@ -136,14 +136,14 @@ export const ofDecisions = (
   engine: Engine,
   proposed: ReadonlyArray<string>,
   copies: number,
-): ReadonlyArray<Property<Annals>> => [
+): ReadonlyArray<Property<LogHistory>> => [
   agreement,
   validity(proposed),
   always(`durability: a decided command stays on ${copies} or more disks`, isHeld(engine, copies)),
   // In a log that is not ordered, a leadership is a round and a node. So it has one leader by definition.
   ...engine.isOrdered
     ? [
-      always<Annals>("each round has one leader", ({ history }) =>
+      always<LogHistory>("each round has one leader", ({ history }) =>
         Object.values(history.leaders).every((nodes) => nodes.length === 1)),
     ]
     : [],
@@ -154,7 +154,7 @@ export const ofDecisions = (
 export const isAnswered = (read: Read | undefined): boolean => read !== undefined && read.answers.length > 0
 
 /** The safety of reads. Some behaviour must answer one. */
-export const ofReads: ReadonlyArray<Property<Annals>> = [
+export const ofReads: ReadonlyArray<Property<LogHistory>> = [
   ...linearizableReads,
   sometimes("a read is answered", ({ history }) => Object.values(history.reads).some(isAnswered)),
 ]
@@ -165,10 +165,10 @@ export const reaches = (
   { role }: Engine,
   node: string,
   is: (state: Replaceable) => boolean,
-): Property<Annals> => sometimes(what, ({ state }) => is(state(role, node)))
+): Property<LogHistory> => sometimes(what, ({ state }) => is(state(role, node)))
 
 /** Some behaviour must have two leaders. Otherwise a world says nothing about a change of leader. */
-export const takesOver: Property<Annals> = sometimes(
+export const takesOver: Property<LogHistory> = sometimes(
   "a second node leads",
   ({ history }) => new Set(leadersIn(history)).size > 1,
 )

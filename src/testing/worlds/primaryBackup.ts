@@ -104,7 +104,7 @@ const settings: Omit<ServerOptions, "ackEarly"> = {
 const onFirstDisk = (node: string): ServerId => ({ node: NodeId.make(node), disk: 1 })
 
 /** A view service with the real rules, which takes any of the other servers for dead. */
-const suspicious = (first: View, servers: ReadonlyArray<ServerId>, changes: number): Role.Role =>
+const suspectingViewService = (first: View, servers: ReadonlyArray<ServerId>, changes: number): Role.Role =>
   Role.make(viewService.role, {
     receives: [Ping],
     sends: [NewView],
@@ -203,7 +203,7 @@ export const failOver = (name: string, world: World = {}): Model.Model<History> 
     return situation.self.node === wiped && state.disk === 1 ? { ...role.initial(situation), disk: 2 } : state
   })
   const replaced = wiped === undefined ? [] : [{ ...onFirstDisk(wiped), disk: 2 }]
-  const service = { [viewService.node]: [suspicious(first, [...servers, ...replaced], changes)] }
+  const service = { [viewService.node]: [suspectingViewService(first, [...servers, ...replaced], changes)] }
   const commands = Object.values(writes)
 
   return Model.make({

@@ -22,7 +22,7 @@ import { nested, release } from "../../role/nested.ts"
 import { ignore, type Role } from "../../role/Role.ts"
 import * as Model from "../explore/Model.ts"
 import { always, eventually, sometimes } from "../explore/Property.ts"
-import { impatient, type Replaceable, small } from "./log.ts"
+import { type Replaceable, skippingPreVotes, small } from "./log.ts"
 import { client } from "./standard/WorldConfig.ts"
 
 /** A proposal for a view. Its first member is its candidate. */
@@ -92,7 +92,7 @@ const withoutPreVotes = ({ engineOf, name }: Protocol): Protocol => ({
   name,
   engineOf: (options) => {
     const engine = engineOf(options)
-    return { ...engine, role: impatient<Replaceable, Message.Any>(engine.role) }
+    return { ...engine, role: skippingPreVotes<Replaceable, Message.Any>(engine.role) }
   },
 })
 

@@ -5,7 +5,7 @@
  */
 
 /** A user's input event. */
-export interface Input {
+export interface InputEvent {
   readonly key: string
   readonly clientX: number
   readonly clientY: number
@@ -20,7 +20,7 @@ export interface Input {
 }
 
 /** An element. */
-export interface Box {
+export interface Element {
   textContent: string | null
   className: string
   value: string
@@ -31,16 +31,16 @@ export interface Box {
   readonly style: { setProperty(name: string, value: string): void }
   setAttribute(name: string, value: string): void
   getAttribute(name: string): string | null
-  append(...children: ReadonlyArray<Box | string>): void
-  replaceChildren(...children: ReadonlyArray<Box | string>): void
-  addEventListener(type: string, listener: (input: Input) => void, options?: { readonly passive: boolean }): void
+  append(...children: ReadonlyArray<Element | string>): void
+  replaceChildren(...children: ReadonlyArray<Element | string>): void
+  addEventListener(type: string, listener: (input: InputEvent) => void, options?: { readonly passive: boolean }): void
   getBoundingClientRect(): { readonly left: number; readonly top: number }
   setPointerCapture(id: number): void
   focus(options: { readonly preventScroll: boolean }): void
 }
 
 /** A canvas context. Lengths are in CSS pixels. */
-export interface Pen {
+export interface Context2D {
   fillStyle: string
   strokeStyle: string
   lineWidth: number
@@ -68,24 +68,24 @@ export interface Pen {
 }
 
 /** A canvas element. */
-export interface Canvas extends Box {
+export interface Canvas extends Element {
   width: number
   height: number
-  getContext(kind: "2d"): Pen | null
+  getContext(kind: "2d"): Context2D | null
 }
 
 /** The document. */
-export interface Page {
+export interface Document {
   title: string
-  readonly documentElement: Box
-  getElementById(id: string): Box | null
+  readonly documentElement: Element
+  getElementById(id: string): Element | null
   createElement(tag: "canvas"): Canvas
-  createElement(tag: string): Box
-  addEventListener(type: string, listener: (input: Input) => void): void
+  createElement(tag: string): Element
+  addEventListener(type: string, listener: (input: InputEvent) => void): void
 }
 
 /** The window. */
-export interface Frame {
+export interface Window {
   readonly devicePixelRatio: number
   readonly location: { readonly hash: string; readonly href: string }
   readonly history: {
@@ -96,7 +96,7 @@ export interface Frame {
   setTimeout(callback: () => void, ms: number): number
   clearTimeout(timer: number): void
   requestAnimationFrame(callback: () => void): void
-  getComputedStyle(element: Box): { getPropertyValue(name: string): string }
+  getComputedStyle(element: Element): { getPropertyValue(name: string): string }
   matchMedia(query: string): {
     readonly matches: boolean
     addEventListener(type: "change", listener: () => void): void

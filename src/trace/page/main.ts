@@ -4,17 +4,17 @@
  * @module
  */
 import type { Trace } from "../Trace.ts"
-import type { Box, Canvas, Frame, Input, Page, Pen } from "./dom.ts"
-import { colorOf, type Ink, paint, type Spot } from "./paint.ts"
-import { byId, offerTags, showLegend, showMoment, showVerdict } from "./panels.ts"
+import type { Canvas, Context2D, Document, Element, InputEvent, Window } from "./dom.ts"
+import { colorOf, type Hotspot, paint, type Theme } from "./paint.ts"
+import { byId, showLegend, showMoment, showTags, showVerdict } from "./panels.ts"
 import { pictureOf } from "./picture.ts"
 import {
   type Axis,
+  clampView,
   firstZoom,
   follow,
   type Layout,
   layoutOf,
-  settle,
   stepAt,
   stepNear,
   type View,
@@ -23,8 +23,8 @@ import {
 } from "./view.ts"
 
 /** The page's colours in the current theme. */
-export const inkOf = (page: Page, frame: Frame): Ink => {
-  const style = frame.getComputedStyle(page.documentElement)
+export const themeOf = (page: Document, window: Window): Theme => {
+  const style = window.getComputedStyle(page.documentElement)
   const color = (name: string) => style.getPropertyValue(`--${name}`).trim()
   return {
     paper: color("paper"),
@@ -57,12 +57,12 @@ export const stepByKey = (key: string, step: number, last: number): number | und
 }
 
 /** Keeps the chosen step in the page's URL, as `hashOf` writes it. */
-export const keeperOf = (frame: Frame, hashOf: () => string): () => void => {
-  let keeping = 0
+export const hashUpdater = (window: Window, hashOf: () => string): () => void => {
+  let timer = 0
   return () => {
     // Safari throws if the URL changes more than 100 times in 30 seconds. So only a step where the user stops is kept.
-    frame.clearTimeout(keeping)
-    keeping = frame.setTimeout(() => frame.history.replaceState(null, "", hashOf()), 500)
+    window.clearTimeout(timer)
+    timer = window.setTimeout(() => window.history.replaceState(null, "", hashOf()), 500)
   }
 }
 
@@ -71,30 +71,30 @@ export class Viewer {
   readonly view: View
   readonly canvas: Canvas
   layout: Layout
-  ink: Ink
-  spots: ReadonlyArray<Spot> = []
-  private readonly page: Page
-  private readonly frame: Frame
-  private readonly pen: Pen
+  theme: Theme
+  hotspots: ReadonlyArray<Hotspot> = []
+  private readonly page: Document
+  private readonly window: Window
+  private readonly context: Context2D
   private readonly onMove: () => void
   private isDrawDue = false
 
   /** Calls `onMove` whenever the user goes to a step. */
-  constructor(trace: Trace, page: Page, frame: Frame, onMove: () => void) {
+  constructor(trace: Trace, page: Document, window: Window, onMove: () => void) {
     this.page = page
-    this.frame = frame
+    this.window = window
     this.onMove = onMove
     this.canvas = page.createElement("canvas")
     byId(page, "stage").append(this.canvas)
-    const pen = this.canvas.getContext("2d")
-    if (pen === null) throw new Error("this browser cannot draw on a canvas")
-    this.pen = pen
+    const context = this.canvas.getContext("2d")
+    if (context === null) throw new Error("this browser cannot draw on a canvas")
+    this.context = context
     const [picture, width] = [pictureOf(trace), byId(page, "stage").clientWidth]
     this.view = { picture, axis: "order", zoom: 30, left: 0, width, step: 0, hidden: new Set() }
     this.layout = layoutOf(picture, width)
-    this.ink = inkOf(page, frame)
+    this.theme = themeOf(page, window)
     listenToPointer(this, byId(page, "tip"))
-    listenToControls(this, page, frame)
+    listenToControls(this, page, window)
     this.present()
   }
 
@@ -120,7 +120,7 @@ export class Viewer {
 
   scrollTo(left: number): void {
     this.view.left = left
-    settle(this.view, this.layout)
+    clampView(this.view, this.layout)
     this.redraw()
   }
 
@@ -139,7 +139,7 @@ export class Viewer {
   }
 
   retheme(): void {
-    this.ink = inkOf(this.page, this.frame)
+    this.theme = themeOf(this.page, this.window)
     showLegend(this.page, this.view.picture, (mode) => colorOf(this, mode))
     showMoment(this.page, this.view, (mode) => colorOf(this, mode))
     this.redraw()
@@ -157,48 +157,48 @@ export class Viewer {
     byId(page, "slider").max = String(this.lastStep)
     byId(page, "axis").hidden = picture.trace.clock === "steps"
     showVerdict(page, picture.trace, (at) => this.go(stepAt(picture, at)))
-    offerTags(page, picture, hidden, () => this.redraw())
+    showTags(page, picture, hidden, () => this.redraw())
     this.measure()
     this.choose(axis)
     this.retheme()
   }
 
   private measure(): void {
-    const { canvas, frame: { devicePixelRatio: ratio }, view } = this
+    const { canvas, window: { devicePixelRatio: ratio }, view } = this
     view.width = byId(this.page, "stage").clientWidth
     this.layout = layoutOf(view.picture, view.width)
     canvas.width = Math.round(view.width * ratio)
     canvas.height = Math.round(this.layout.height * ratio)
     canvas.style.setProperty("height", `${this.layout.height}px`)
-    this.pen.setTransform(ratio, 0, 0, ratio, 0, 0)
+    this.context.setTransform(ratio, 0, 0, ratio, 0, 0)
     this.scrollTo(view.left)
   }
 
   private redraw(): void {
     if (this.isDrawDue) return
     this.isDrawDue = true
-    this.frame.requestAnimationFrame(() => {
+    this.window.requestAnimationFrame(() => {
       this.isDrawDue = false
-      this.spots = paint(this.pen, this.ink, this.view, this.layout)
+      this.hotspots = paint(this.context, this.theme, this.view, this.layout)
     })
   }
 }
 
 /** Lets the pointer drag, zoom, choose a step, and show a tooltip. */
-export const listenToPointer = (viewer: Viewer, tip: Box): void => {
+export const listenToPointer = (viewer: Viewer, tip: Element): void => {
   const { canvas, view } = viewer
-  const place = ({ clientX, clientY }: Input) => {
+  const place = ({ clientX, clientY }: InputEvent) => {
     const { left, top } = canvas.getBoundingClientRect()
     return { x: clientX - left, y: clientY - top }
   }
-  const spotAt = (input: Input): Spot | undefined => {
+  const hotspotAt = (input: InputEvent): Hotspot | undefined => {
     const { x, y } = place(input)
-    let best: { readonly spot: Spot; readonly far: number } | undefined
-    for (const spot of viewer.spots) {
-      const far = Math.hypot(spot.x - x, spot.y - y)
-      if (far < 16 && far < (best?.far ?? Infinity)) best = { spot, far }
+    let best: { readonly hotspot: Hotspot; readonly far: number } | undefined
+    for (const hotspot of viewer.hotspots) {
+      const far = Math.hypot(hotspot.x - x, hotspot.y - y)
+      if (far < 16 && far < (best?.far ?? Infinity)) best = { hotspot, far }
     }
-    return best?.spot
+    return best?.hotspot
   }
   let drag: { readonly x: number; readonly left: number; hasMoved: boolean } | undefined
   canvas.addEventListener("pointerdown", (input) => {
@@ -211,16 +211,16 @@ export const listenToPointer = (viewer: Viewer, tip: Box): void => {
       drag.hasMoved ||= Math.abs(x - drag.x) > 4
       viewer.scrollTo(drag.left + drag.x - x)
     }
-    const spot = drag === undefined ? spotAt(input) : undefined
-    tip.hidden = spot === undefined
-    if (spot === undefined) return
-    tip.textContent = spot.what()
+    const hotspot = drag === undefined ? hotspotAt(input) : undefined
+    tip.hidden = hotspot === undefined
+    if (hotspot === undefined) return
+    tip.textContent = hotspot.what()
     tip.style.setProperty("left", `${Math.max(8, Math.min(x + 14, view.width - 330))}px`)
     tip.style.setProperty("top", `${y + 16}px`)
   })
   canvas.addEventListener("pointerup", (input) => {
     if (drag?.hasMoved === false && place(input).x > viewer.layout.gutter) {
-      viewer.go(spotAt(input)?.step ?? stepNear(view, viewer.layout, place(input).x))
+      viewer.go(hotspotAt(input)?.step ?? stepNear(view, viewer.layout, place(input).x))
     }
     drag = undefined
   })
@@ -236,7 +236,7 @@ export const listenToPointer = (viewer: Viewer, tip: Box): void => {
 }
 
 /** Follows the keys, the buttons, the slider and the window. */
-export const listenToControls = (viewer: Viewer, page: Page, frame: Frame): void => {
+export const listenToControls = (viewer: Viewer, page: Document, window: Window): void => {
   const { view } = viewer
   const slider = byId(page, "slider")
   page.addEventListener("keydown", (input) => {
@@ -259,23 +259,23 @@ export const listenToControls = (viewer: Viewer, page: Page, frame: Frame): void
   click("order", () => viewer.choose("order"))
   click("time", () => viewer.choose("time"))
   click("theme", () => {
-    const isDark = inkIsDark(page, frame)
+    const isDark = isThemeDark(page, window)
     page.documentElement.setAttribute("data-theme", isDark ? "light" : "dark")
     viewer.retheme()
   })
-  frame.matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => viewer.retheme())
-  frame.addEventListener("resize", () => viewer.resize())
+  window.matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => viewer.retheme())
+  window.addEventListener("resize", () => viewer.resize())
 }
 
 /** Shows a recorded trace, at the step that the URL names. */
-export const showRecorded = (trace: Trace, page: Page, frame: Frame): void => {
-  const viewer: Viewer = new Viewer(trace, page, frame, keeperOf(frame, () => `#${viewer.view.step}`))
-  const asked = Number(frame.location.hash.slice(1))
+export const showRecorded = (trace: Trace, page: Document, window: Window): void => {
+  const viewer: Viewer = new Viewer(trace, page, window, hashUpdater(window, () => `#${viewer.view.step}`))
+  const asked = Number(window.location.hash.slice(1))
   if (Number.isInteger(asked) && asked > 0) viewer.go(asked)
 }
 
 /** Whether the page is dark, by the user's choice or else by the system's setting. */
-export const inkIsDark = (page: Page, frame: Frame): boolean => {
+export const isThemeDark = (page: Document, window: Window): boolean => {
   const chosen = page.documentElement.getAttribute("data-theme")
-  return chosen === null ? frame.matchMedia("(prefers-color-scheme: dark)").matches : chosen === "dark"
+  return chosen === null ? window.matchMedia("(prefers-color-scheme: dark)").matches : chosen === "dark"
 }

@@ -4,13 +4,13 @@
  * @module
  */
 import type { Event } from "../Event.ts"
-import { tell } from "../words.ts"
-import type { Pen } from "./dom.ts"
+import { eventInWords } from "../words.ts"
+import type { Context2D } from "./dom.ts"
 import type { Arrow, Picture, Since, Step, Track } from "./picture.ts"
 import { type Layout, lengthOf, rows, spanOf, type View, xOfStep, xOfTime } from "./view.ts"
 
 /** The colours of the current theme. */
-export interface Ink {
+export interface Theme {
   readonly paper: string
   readonly card: string
   readonly ink: string
@@ -22,7 +22,7 @@ export interface Ink {
 }
 
 /** A drawn item that has a tooltip. */
-export interface Spot {
+export interface Hotspot {
   readonly x: number
   readonly y: number
   readonly step: number
@@ -31,13 +31,13 @@ export interface Spot {
 
 /** Everything that the drawing functions need. */
 export interface Scene {
-  readonly pen: Pen
-  readonly ink: Ink
+  readonly context: Context2D
+  readonly theme: Theme
   readonly view: View
   readonly layout: Layout
-  readonly spots: Array<Spot>
+  readonly hotspots: Array<Hotspot>
   /** How much room each step has, from 0.2 to 1. With little room, lines and marks are faint and small. */
-  readonly ease: number
+  readonly spacing: number
 }
 
 /** The fonts on the canvas. */
@@ -48,8 +48,8 @@ export const fonts = {
 }
 
 /** The colour of a mode. It stays the same throughout a picture. */
-export const colorOf = ({ ink, view }: Pick<Scene, "ink" | "view">, mode: string): string =>
-  ink.series[view.picture.modes.indexOf(mode) % ink.series.length] ?? ink.faint
+export const colorOf = ({ theme, view }: Pick<Scene, "theme" | "view">, mode: string): string =>
+  theme.series[view.picture.modes.indexOf(mode) % theme.series.length] ?? theme.faint
 
 /** How the arrows of one type of message are drawn. */
 export interface Stroke {
@@ -77,31 +77,31 @@ export const strokeOf = ({ tags }: Picture, tag: string): Stroke => {
 }
 
 /** Draws text on its own background, so that it can be read on top of lines. */
-export const label = ({ ink, pen }: Scene, text: string, x: number, y: number, color: string): void => {
-  pen.font = fonts.small
-  pen.textAlign = "center"
-  pen.textBaseline = "middle"
-  const { width } = pen.measureText(text)
-  pen.globalAlpha = 0.88
-  pen.fillStyle = ink.card
-  pen.beginPath()
-  pen.roundRect(x - width / 2 - 4, y - 8, width + 8, 16, 4)
-  pen.fill()
-  pen.globalAlpha = 1
-  pen.fillStyle = color
-  pen.fillText(text, x, y)
+export const label = ({ theme, context }: Scene, text: string, x: number, y: number, color: string): void => {
+  context.font = fonts.small
+  context.textAlign = "center"
+  context.textBaseline = "middle"
+  const { width } = context.measureText(text)
+  context.globalAlpha = 0.88
+  context.fillStyle = theme.card
+  context.beginPath()
+  context.roundRect(x - width / 2 - 4, y - 8, width + 8, 16, 4)
+  context.fill()
+  context.globalAlpha = 1
+  context.fillStyle = color
+  context.fillText(text, x, y)
 }
 
 /** Draws a cross, where a message is lost or a node stops. */
-export const cross = ({ pen }: Scene, x: number, y: number, size: number, color: string): void => {
-  pen.strokeStyle = color
-  pen.lineWidth = 2
-  pen.beginPath()
-  pen.moveTo(x - size, y - size)
-  pen.lineTo(x + size, y + size)
-  pen.moveTo(x - size, y + size)
-  pen.lineTo(x + size, y - size)
-  pen.stroke()
+export const cross = ({ context }: Scene, x: number, y: number, size: number, color: string): void => {
+  context.strokeStyle = color
+  context.lineWidth = 2
+  context.beginPath()
+  context.moveTo(x - size, y - size)
+  context.lineTo(x + size, y + size)
+  context.moveTo(x - size, y + size)
+  context.lineTo(x + size, y - size)
+  context.stroke()
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -122,52 +122,52 @@ export const spans = <A>(
 }
 
 /** Draws a bar along a track. */
-export const bar = ({ pen }: Scene, from: number, to: number, y: number, height: number, color: string): void => {
-  pen.fillStyle = color
-  pen.fillRect(from, y - height / 2, to - from, height)
+export const bar = ({ context }: Scene, from: number, to: number, y: number, height: number, color: string): void => {
+  context.fillStyle = color
+  context.fillRect(from, y - height / 2, to - from, height)
 }
 
 /** Draws one track: a thin line with its modes as bars, interrupted while the node is down. */
 export const paintTrack = (scene: Scene, { modes, node, place }: Track): void => {
-  const { ink, layout, pen, view } = scene
+  const { theme, layout, context, view } = scene
   const y = layout.y.get(place) ?? 0
-  bar(scene, layout.gutter, view.width, y, 1.5, ink.rule)
+  bar(scene, layout.gutter, view.width, y, 1.5, theme.rule)
   spans(scene, modes, (mode, from, to) => {
     bar(scene, from, to, y, 8, colorOf(scene, mode))
     if (to - from < 64) return
-    pen.font = "10px system-ui, sans-serif"
-    pen.textAlign = "left"
-    pen.textBaseline = "middle"
-    pen.fillStyle = ink.faint
-    pen.fillText(mode, from + 8, y - 11, to - from - 12)
+    context.font = "10px system-ui, sans-serif"
+    context.textAlign = "left"
+    context.textBaseline = "middle"
+    context.fillStyle = theme.faint
+    context.fillText(mode, from + 8, y - 11, to - from - 12)
   })
   spans(scene, view.picture.isUp.get(node) ?? [], (isUp, from, to) => {
     if (isUp) return
-    bar(scene, from, to, y, 30, ink.card)
-    pen.strokeStyle = ink.rule
-    pen.lineWidth = 1.5
-    pen.setLineDash([2, 6])
-    pen.beginPath()
-    pen.moveTo(from, y)
-    pen.lineTo(to, y)
-    pen.stroke()
-    pen.setLineDash([])
+    bar(scene, from, to, y, 30, theme.card)
+    context.strokeStyle = theme.rule
+    context.lineWidth = 1.5
+    context.setLineDash([2, 6])
+    context.beginPath()
+    context.moveTo(from, y)
+    context.lineTo(to, y)
+    context.stroke()
+    context.setLineDash([])
   })
 }
 
 /** Draws the lanes and the modes of their roles. */
-export const lanesAndModes = (scene: Scene): void => {
-  const { ink, layout, pen, view } = scene
+export const paintLanes = (scene: Scene): void => {
+  const { theme, layout, context, view } = scene
   for (const { top } of layout.lanes) {
-    pen.fillStyle = ink.rule
-    pen.fillRect(layout.gutter, top, view.width, 1)
+    context.fillStyle = theme.rule
+    context.fillRect(layout.gutter, top, view.width, 1)
   }
   for (const track of view.picture.tracks.values()) if (layout.y.has(track.place)) paintTrack(scene, track)
 }
 
 /** Draws a message as an arrow. It ends early with a cross if the message is lost, and with a ring if it never arrives. */
 export const paintArrow = (scene: Scene, arrow: Arrow): void => {
-  const { ink, layout, pen, view } = scene
+  const { theme, layout, context, view } = scene
   const y = layout.y.get(arrow.from) ?? 0
   const target = layout.y.get(arrow.to) ?? 0
   const x = xOfStep(view, layout, arrow.sent)
@@ -179,44 +179,44 @@ export const paintArrow = (scene: Scene, arrow: Arrow): void => {
   const [toX, toY] = [x + (end - x) * part, y + (target - y) * part]
   const isChosen = arrow.sent === view.step || arrow.end === view.step
   const { dashes, series } = strokeOf(view.picture, arrow.tag)
-  const color = ink.series[series] ?? ink.ink
-  pen.globalAlpha = isChosen ? 1 : scene.ease
-  pen.strokeStyle = color
-  pen.lineWidth = isChosen ? 2.6 : 1.4
-  pen.setLineDash(dashes)
-  pen.beginPath()
-  pen.moveTo(x, y)
-  pen.lineTo(toX, toY)
-  pen.stroke()
-  pen.setLineDash([])
-  if (arrives && (scene.ease > 0.4 || isChosen)) {
+  const color = theme.series[series] ?? theme.ink
+  context.globalAlpha = isChosen ? 1 : scene.spacing
+  context.strokeStyle = color
+  context.lineWidth = isChosen ? 2.6 : 1.4
+  context.setLineDash(dashes)
+  context.beginPath()
+  context.moveTo(x, y)
+  context.lineTo(toX, toY)
+  context.stroke()
+  context.setLineDash([])
+  if (arrives && (scene.spacing > 0.4 || isChosen)) {
     const angle = Math.atan2(toY - y, toX - x)
-    const tip = (turn: number) => pen.lineTo(toX - 9 * Math.cos(angle + turn), toY - 9 * Math.sin(angle + turn))
-    pen.fillStyle = color
-    pen.beginPath()
-    pen.moveTo(toX, toY)
+    const tip = (turn: number) => context.lineTo(toX - 9 * Math.cos(angle + turn), toY - 9 * Math.sin(angle + turn))
+    context.fillStyle = color
+    context.beginPath()
+    context.moveTo(toX, toY)
     tip(0.4)
     tip(-0.4)
-    pen.fill()
-  } else if (isLost) cross(scene, toX, toY, isChosen ? 4 : 2 + 2 * scene.ease, ink.alarm)
+    context.fill()
+  } else if (isLost) cross(scene, toX, toY, isChosen ? 4 : 2 + 2 * scene.spacing, theme.alarm)
   else if (!arrives) {
-    pen.fillStyle = ink.card
-    pen.lineWidth = 1.4
-    pen.beginPath()
-    pen.arc(toX, toY, 2.5, 0, 2 * Math.PI)
-    pen.fill()
-    pen.stroke()
+    context.fillStyle = theme.card
+    context.lineWidth = 1.4
+    context.beginPath()
+    context.arc(toX, toY, 2.5, 0, 2 * Math.PI)
+    context.fill()
+    context.stroke()
   }
-  pen.globalAlpha = 1
+  context.globalAlpha = 1
   const { from, id, to } = arrow
   const message = view.picture.messages.get(id) ?? null
   const what = () =>
-    tell(
+    eventInWords(
       arrow.why === undefined
         ? { _tag: "Sent", at: 0, id, from, to, message }
         : { _tag: "Lost", at: 0, from, to, message, why: arrow.why },
     )
-  scene.spots.push({
+  scene.hotspots.push({
     x: (x + toX) / 2,
     y: (y + toY) / 2,
     step: isLost ? arrow.end ?? arrow.sent : arrow.sent,
@@ -237,7 +237,7 @@ export const paintArrows = (scene: Scene): void => {
 
 /** Names the messages of the chosen step. A name once is enough for the copies of a broadcast. */
 export const paintTags = (scene: Scene): void => {
-  const { ink, layout, view } = scene
+  const { theme, layout, view } = scene
   const named = new Set<string>()
   for (const arrow of arrowsOf(scene, true)) {
     if (named.has(arrow.tag)) continue
@@ -246,50 +246,50 @@ export const paintTags = (scene: Scene): void => {
     const end = arrow.end === undefined ? x + 26 : xOfStep(view, layout, arrow.end)
     const [y, target] = [layout.y.get(arrow.from) ?? 0, layout.y.get(arrow.to) ?? 0]
     const middle = Math.max(layout.gutter + 44, Math.min(view.width - 44, (x + end) / 2))
-    label(scene, arrow.tag, middle, (y + target) / 2, arrow.why !== undefined ? ink.alarm : ink.ink)
+    label(scene, arrow.tag, middle, (y + target) / 2, arrow.why !== undefined ? theme.alarm : theme.ink)
   }
 }
 
 /** Draws the mark of an event. Returns false if it has none. */
 export const paintMark = (scene: Scene, event: Event, x: number, y: number, isChosen: boolean): boolean => {
-  const { ink, pen } = scene
-  const size = isChosen ? 5.5 : 2 + 2 * scene.ease
-  pen.fillStyle = isChosen ? ink.accent : ink.ink
-  pen.strokeStyle = isChosen ? ink.accent : ink.ink
-  pen.lineWidth = 2
-  pen.beginPath()
+  const { theme, context } = scene
+  const size = isChosen ? 5.5 : 2 + 2 * scene.spacing
+  context.fillStyle = isChosen ? theme.accent : theme.ink
+  context.strokeStyle = isChosen ? theme.accent : theme.ink
+  context.lineWidth = 2
+  context.beginPath()
   switch (event._tag) {
     case "Started":
-      pen.arc(x, y, size + 1, 0, 2 * Math.PI)
-      pen.fillStyle = ink.card
-      pen.fill()
-      pen.stroke()
+      context.arc(x, y, size + 1, 0, 2 * Math.PI)
+      context.fillStyle = theme.card
+      context.fill()
+      context.stroke()
       return true
     case "Stopped":
     case "Restarted":
-      cross(scene, x, y, size + 1.5, ink.alarm)
+      cross(scene, x, y, size + 1.5, theme.alarm)
       return true
     case "TimerFired":
-      pen.moveTo(x, y - size - 2)
-      pen.lineTo(x + size + 2, y)
-      pen.lineTo(x, y + size + 2)
-      pen.lineTo(x - size - 2, y)
-      pen.fill()
+      context.moveTo(x, y - size - 2)
+      context.lineTo(x + size + 2, y)
+      context.lineTo(x, y + size + 2)
+      context.lineTo(x - size - 2, y)
+      context.fill()
       return true
     case "Emitted":
-      pen.moveTo(x, y - size - 9)
-      pen.lineTo(x + size, y - size - 3)
-      pen.lineTo(x - size, y - size - 3)
-      pen.fill()
+      context.moveTo(x, y - size - 9)
+      context.lineTo(x + size, y - size - 3)
+      context.lineTo(x - size, y - size - 3)
+      context.fill()
       return true
     case "Received":
     case "Acted":
-      pen.arc(x, y, size, 0, 2 * Math.PI)
-      pen.fill()
+      context.arc(x, y, size, 0, 2 * Math.PI)
+      context.fill()
       return true
     case "Sent":
-      pen.arc(x, y, size * 0.6, 0, 2 * Math.PI)
-      pen.fill()
+      context.arc(x, y, size * 0.6, 0, 2 * Math.PI)
+      context.fill()
       return true
     default:
       return false
@@ -297,7 +297,7 @@ export const paintMark = (scene: Scene, event: Event, x: number, y: number, isCh
 }
 
 /** Draws the marks of all visible events. */
-export const marks = (scene: Scene): void => {
+export const paintMarks = (scene: Scene): void => {
   const { layout, view } = scene
   for (const step of view.picture.steps) {
     const x = xOfStep(view, layout, step.index)
@@ -310,9 +310,9 @@ export const marks = (scene: Scene): void => {
       for (const place of own) {
         const y = layout.y.get(place) ?? 0
         if (event._tag === "Lost" || y === 0) continue
-        if (!paintMark(scene, event, x + asideOf(step, event), y, step.index === view.step)) continue
+        if (!paintMark(scene, event, x + offsetOf(step, event), y, step.index === view.step)) continue
         const sent = "id" in event && event.id !== undefined ? view.picture.messages.get(event.id) : undefined
-        scene.spots.push({ x, y, step: step.index, what: () => tell(event, sent) })
+        scene.hotspots.push({ x, y, step: step.index, what: () => eventInWords(event, sent) })
       }
     }
   }
@@ -322,7 +322,7 @@ export const marks = (scene: Scene): void => {
  * The horizontal offset of an event within its step. If a node stops and starts in the same step, the marks are drawn
  * side by side.
  */
-export const asideOf = ({ events }: Step, { _tag }: Event): number => {
+export const offsetOf = ({ events }: Step, { _tag }: Event): number => {
   if (_tag !== "Started" && _tag !== "Stopped") return 0
   const isBoth = events.some((one) => one._tag === "Started") && events.some((one) => one._tag === "Stopped")
   return !isBoth ? 0 : _tag === "Stopped" ? -9 : 9
@@ -336,71 +336,73 @@ export const tracksOf = ({ view }: Scene, node: string): ReadonlyArray<string> =
 // Around the diagram: faults, clients' operations, times and names.
 
 /** Draws each fault as a label at the top and a shade over the nodes that it affects. */
-export const paintFaults = ({ ink, layout, pen, view }: Scene): void => {
+export const paintFaults = ({ theme, layout, context, view }: Scene): void => {
   const { faults = [] } = view.picture.trace
   faults.forEach(({ from, label, nodes, to }, index) => {
     const left = Math.max(layout.gutter, from === undefined ? -Infinity : xOfTime(view, layout, from))
     const right = Math.min(view.width, to === undefined ? Infinity : xOfTime(view, layout, to))
     if (right < layout.gutter || left > view.width) return
     const width = Math.max(3, right - left)
-    pen.fillStyle = ink.alarm
-    pen.globalAlpha = 0.07
-    for (const { height, node, top } of layout.lanes) if (nodes.includes(node)) pen.fillRect(left, top, width, height)
+    context.fillStyle = theme.alarm
+    context.globalAlpha = 0.07
+    for (const { height, node, top } of layout.lanes) {
+      if (nodes.includes(node)) context.fillRect(left, top, width, height)
+    }
     const top = layout.faultsTop + (layout.faultRows[index] ?? 0) * rows.fault
-    pen.globalAlpha = 0.16
-    pen.beginPath()
-    pen.roundRect(left, top, width, rows.fault - 4, 4)
-    pen.fill()
-    pen.globalAlpha = 1
-    pen.save()
-    pen.beginPath()
-    pen.rect(left, top, width, rows.fault - 4)
-    pen.clip()
-    pen.font = fonts.small
-    pen.textAlign = "left"
-    pen.textBaseline = "middle"
-    pen.fillText(label, left + 7, top + rows.fault / 2 - 1.5)
-    pen.restore()
+    context.globalAlpha = 0.16
+    context.beginPath()
+    context.roundRect(left, top, width, rows.fault - 4, 4)
+    context.fill()
+    context.globalAlpha = 1
+    context.save()
+    context.beginPath()
+    context.rect(left, top, width, rows.fault - 4)
+    context.clip()
+    context.font = fonts.small
+    context.textAlign = "left"
+    context.textBaseline = "middle"
+    context.fillText(label, left + 7, top + rows.fault / 2 - 1.5)
+    context.restore()
   })
 }
 
 /** Draws clients' operations as bars from request to answer. Those of the verdict stand out. */
 export const paintOperations = (scene: Scene): void => {
-  const { ink, layout, pen, view } = scene
+  const { theme, layout, context, view } = scene
   const { operations = [], verdict } = view.picture.trace
   for (const operation of operations) {
     const [from, to] = spanOf(view, layout, operation)
     if (to < layout.gutter || from > view.width) continue
-    const isAccused = verdict?.operations.includes(operation.id) === true
-    const color = isAccused ? ink.alarm : ink.accent
+    const isInVerdict = verdict?.operations.includes(operation.id) === true
+    const color = isInVerdict ? theme.alarm : theme.accent
     const top = layout.clientsTop + layout.clients.indexOf(operation.client) * rows.client + 3
     const height = rows.client - 7
-    pen.beginPath()
-    pen.roundRect(from, top, to - from, height, 5)
-    pen.globalAlpha = isAccused ? 0.3 : 0.12
-    pen.fillStyle = color
-    pen.fill()
-    pen.globalAlpha = 1
-    pen.strokeStyle = color
-    pen.lineWidth = isAccused ? 2 : 1
-    pen.setLineDash(operation.outcome === "unknown" ? [4, 3] : [])
-    pen.stroke()
-    pen.setLineDash([])
-    pen.save()
-    pen.beginPath()
-    pen.rect(Math.max(from, layout.gutter), top, to - Math.max(from, layout.gutter), height)
-    pen.clip()
-    pen.fillStyle = isAccused ? ink.alarm : ink.ink
-    pen.font = fonts.small
-    pen.textAlign = "left"
-    pen.textBaseline = "middle"
+    context.beginPath()
+    context.roundRect(from, top, to - from, height, 5)
+    context.globalAlpha = isInVerdict ? 0.3 : 0.12
+    context.fillStyle = color
+    context.fill()
+    context.globalAlpha = 1
+    context.strokeStyle = color
+    context.lineWidth = isInVerdict ? 2 : 1
+    context.setLineDash(operation.outcome === "unknown" ? [4, 3] : [])
+    context.stroke()
+    context.setLineDash([])
+    context.save()
+    context.beginPath()
+    context.rect(Math.max(from, layout.gutter), top, to - Math.max(from, layout.gutter), height)
+    context.clip()
+    context.fillStyle = isInVerdict ? theme.alarm : theme.ink
+    context.font = fonts.small
+    context.textAlign = "left"
+    context.textBaseline = "middle"
     const answer = operation.outcome === "ok" ? operation.result : operation.outcome
     const what = answer === undefined ? operation.label : `${operation.label} → ${answer}`
-    pen.fillText(what, Math.max(from, layout.gutter) + 7, top + height / 2)
-    pen.restore()
-    if (isAccused && to < view.width) cross(scene, to, top + height / 2, 4, ink.alarm)
+    context.fillText(what, Math.max(from, layout.gutter) + 7, top + height / 2)
+    context.restore()
+    if (isInVerdict && to < view.width) cross(scene, to, top + height / 2, 4, theme.alarm)
     const x = Math.max(from, layout.gutter) + 12
-    scene.spots.push({
+    scene.hotspots.push({
       x,
       y: top + height / 2,
       step: view.step,
@@ -416,18 +418,18 @@ export const timeInWords = ({ trace }: Picture, at: number): string => {
 }
 
 /** Draws the times of the steps, as many as fit. */
-export const paintTimes = ({ ink, layout, pen, view }: Scene): void => {
-  pen.fillStyle = ink.rule
-  pen.fillRect(layout.gutter, layout.bottom, view.width - layout.gutter, 1)
-  pen.font = fonts.small
-  pen.textAlign = "center"
-  pen.textBaseline = "middle"
+export const paintTimes = ({ theme, layout, context, view }: Scene): void => {
+  context.fillStyle = theme.rule
+  context.fillRect(layout.gutter, layout.bottom, view.width - layout.gutter, 1)
+  context.font = fonts.small
+  context.textAlign = "center"
+  context.textBaseline = "middle"
   const told = (step: number, x: number) => {
-    pen.fillText(timeInWords(view.picture, view.picture.steps[step]?.at ?? 0), x, layout.bottom + rows.axis / 2 + 1)
+    context.fillText(timeInWords(view.picture, view.picture.steps[step]?.at ?? 0), x, layout.bottom + rows.axis / 2 + 1)
   }
   const chosen = xOfStep(view, layout, view.step)
   let last = -Infinity
-  pen.fillStyle = ink.faint
+  context.fillStyle = theme.faint
   for (const { index } of view.picture.steps) {
     const x = xOfStep(view, layout, index)
     if (x > view.width) break
@@ -435,61 +437,61 @@ export const paintTimes = ({ ink, layout, pen, view }: Scene): void => {
     told(index, x)
     last = x
   }
-  pen.fillStyle = ink.accent
-  pen.font = fonts.bold
+  context.fillStyle = theme.accent
+  context.font = fonts.bold
   if (chosen > layout.gutter) told(view.step, Math.max(layout.gutter + 40, Math.min(chosen, view.width - 40)))
 }
 
 /** Highlights the chosen step. */
-export const paintCursor = ({ ink, layout, pen, view }: Scene): void => {
+export const paintCursor = ({ theme, layout, context, view }: Scene): void => {
   const x = xOfStep(view, layout, view.step)
-  pen.globalAlpha = 0.1
-  pen.fillStyle = ink.accent
-  pen.fillRect(x - 9, 0, 18, layout.bottom)
-  pen.globalAlpha = 1
-  pen.fillRect(x - 0.75, 0, 1.5, layout.bottom)
+  context.globalAlpha = 0.1
+  context.fillStyle = theme.accent
+  context.fillRect(x - 9, 0, 18, layout.bottom)
+  context.globalAlpha = 1
+  context.fillRect(x - 0.75, 0, 1.5, layout.bottom)
 }
 
 /** Draws the names. They stay in place when the picture scrolls. */
-export const paintNames = ({ ink, layout, pen, view }: Scene): void => {
-  pen.fillStyle = ink.card
-  pen.fillRect(0, 0, layout.gutter, layout.height)
-  pen.fillStyle = ink.rule
-  pen.fillRect(layout.gutter - 1, 0, 1, layout.bottom)
-  pen.textAlign = "left"
-  pen.textBaseline = "middle"
+export const paintNames = ({ theme, layout, context, view }: Scene): void => {
+  context.fillStyle = theme.card
+  context.fillRect(0, 0, layout.gutter, layout.height)
+  context.fillStyle = theme.rule
+  context.fillRect(layout.gutter - 1, 0, 1, layout.bottom)
+  context.textAlign = "left"
+  context.textBaseline = "middle"
   const room = layout.gutter - 20
   layout.clients.forEach((client, row) => {
-    pen.font = fonts.plain
-    pen.fillStyle = ink.faint
-    pen.fillText(client, 12, layout.clientsTop + (row + 0.5) * rows.client, room)
+    context.font = fonts.plain
+    context.fillStyle = theme.faint
+    context.fillText(client, 12, layout.clientsTop + (row + 0.5) * rows.client, room)
   })
   for (const { height, node, top } of layout.lanes) {
-    pen.fillStyle = ink.rule
-    pen.fillRect(0, top, layout.gutter, 1)
+    context.fillStyle = theme.rule
+    context.fillRect(0, top, layout.gutter, 1)
     const own = [...view.picture.tracks.values()].filter((track) => track.node === node)
-    pen.font = fonts.bold
-    pen.fillStyle = ink.ink
-    pen.fillText(node, 12, own.length > 1 ? top + 14 : top + height / 2 - (own.length === 1 ? 8 : 0), room)
-    pen.font = fonts.small
-    pen.fillStyle = ink.faint
-    for (const { place, role } of own) pen.fillText(role, 12, (layout.y.get(place) ?? 0) + 8, room)
+    context.font = fonts.bold
+    context.fillStyle = theme.ink
+    context.fillText(node, 12, own.length > 1 ? top + 14 : top + height / 2 - (own.length === 1 ? 8 : 0), room)
+    context.font = fonts.small
+    context.fillStyle = theme.faint
+    for (const { place, role } of own) context.fillText(role, 12, (layout.y.get(place) ?? 0) + 8, room)
   }
 }
 
 /** Draws everything, and returns the items that have a tooltip. */
-export const paint = (pen: Pen, ink: Ink, view: View, layout: Layout): ReadonlyArray<Spot> => {
+export const paint = (context: Context2D, theme: Theme, view: View, layout: Layout): ReadonlyArray<Hotspot> => {
   const room = view.zoom * lengthOf(view) / Math.max(1, view.picture.steps.length)
-  const scene: Scene = { pen, ink, view, layout, spots: [], ease: Math.max(0.2, Math.min(1, room / 8)) }
-  pen.clearRect(0, 0, view.width, layout.height)
+  const scene: Scene = { context, theme, view, layout, hotspots: [], spacing: Math.max(0.2, Math.min(1, room / 8)) }
+  context.clearRect(0, 0, view.width, layout.height)
   paintFaults(scene)
-  lanesAndModes(scene)
+  paintLanes(scene)
   paintCursor(scene)
   paintArrows(scene)
-  marks(scene)
+  paintMarks(scene)
   paintTags(scene)
   paintOperations(scene)
   paintTimes(scene)
   paintNames(scene)
-  return scene.spots
+  return scene.hotspots
 }

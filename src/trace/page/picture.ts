@@ -137,7 +137,7 @@ export const extendTrack = ({ modes, versions }: Track, step: number, event: Eve
   else if (event._tag === "Changed") versions.push(nextVersion(versions.at(-1), step, event.changes))
   else if (event._tag === "State") {
     become(partAt(event.state, ["mode", "_tag"]))
-    versions.push(stateAnew(versions.at(-1), step, event.state))
+    versions.push(wholeVersion(versions.at(-1), step, event.state))
   }
 }
 
@@ -210,11 +210,11 @@ export interface Version {
   readonly step: number
   readonly state: Schema.Json
   /** Absent if the whole state is new. */
-  readonly news?: ReadonlyArray<News>
+  readonly news?: ReadonlyArray<FieldChange>
 }
 
 /** A changed part, as text: its place, its old value and its new one. */
-export interface News {
+export interface FieldChange {
   readonly field: string
   readonly where: string
   readonly was: string
@@ -266,7 +266,7 @@ export const pathInWords = (state: Schema.Json, path: Path): string => {
 export const nextVersion = (before: Version | undefined, step: number, changes: ReadonlyArray<Change>): Version => {
   let state: Schema.Json = before?.state ?? null
   const earlier = before?.step === step ? before.news ?? [] : []
-  const news = changes.map(({ path, value }): News => {
+  const news = changes.map(({ path, value }): FieldChange => {
     const was = partAt(state, path)
     const where = pathInWords(state, path)
     state = changed(state, path, value)
@@ -284,10 +284,10 @@ export const nextVersion = (before: Version | undefined, step: number, changes: 
  * The version for an event that contains the whole state, such as a start. Fields that differ from the previous state
  * count as changed.
  */
-export const stateAnew = (before: Version | undefined, step: number, state: Schema.Json): Version => {
+export const wholeVersion = (before: Version | undefined, step: number, state: Schema.Json): Version => {
   if (before === undefined) return { step, state }
   const was = new Map(fieldsInWords(before.state))
-  const news = fieldsInWords(state).flatMap(([field, is]): ReadonlyArray<News> =>
+  const news = fieldsInWords(state).flatMap(([field, is]): ReadonlyArray<FieldChange> =>
     was.get(field) === is ? [] : [{ field, where: field, was: was.get(field) ?? "absent", is }]
   )
   return { step, state, news }

@@ -125,7 +125,7 @@ export const stepNear = (view: View, layout: Layout, x: number): number => {
 }
 
 /** Limits zoom and scrolling to the picture. */
-export const settle = (view: View, layout: Layout): void => {
+export const clampView = (view: View, layout: Layout): void => {
   const room = Math.max(40, view.width - layout.gutter - 32)
   const length = Math.max(lengthOf(view), 1e-6)
   view.zoom = Math.max(Math.min(room / length, 120), Math.min(view.zoom, view.axis === "order" ? 160 : 4000))
@@ -136,9 +136,9 @@ export const settle = (view: View, layout: Layout): void => {
 export const zoomBy = (view: View, layout: Layout, factor: number, x: number): void => {
   const along = (x - layout.gutter - 16 + view.left) / view.zoom
   view.zoom *= factor
-  settle(view, layout)
+  clampView(view, layout)
   view.left = along * view.zoom - (x - layout.gutter - 16)
-  settle(view, layout)
+  clampView(view, layout)
 }
 
 /** Scrolls to the chosen step. */
@@ -147,7 +147,7 @@ export const follow = (view: View, layout: Layout): void => {
   const margin = Math.min(120, (view.width - layout.gutter) / 4)
   if (x < layout.gutter + margin) view.left -= layout.gutter + margin - x
   else if (x > view.width - margin) view.left += x - (view.width - margin)
-  settle(view, layout)
+  clampView(view, layout)
 }
 
 /** The initial zoom: a short trace fills the view, and a long one stays readable. */

@@ -74,15 +74,15 @@ describe("the menu", () => {
       expect(reader.buttons()).toEqual([`Deliver ${one}`, `Lose ${one}`, `Deliver ${two}`, `Lose ${two}`])
       yield* reader.press(`Deliver ${one}`, `Lose ${two}`, `Repeat ${one}`)
       expect(reader.notes()).toEqual([`${one}: changes nothing`, `${two}: got → [1, 2]`])
-      expect(reader.sight.menu).toMatchObject([{ title: "Delivered or lost messages", isFolded: true }])
-      const fates = reader.sight.trace.events.flatMap((event) => "id" in event ? [`${event._tag} ${event.id}`] : [])
+      expect(reader.pageState.menu).toMatchObject([{ title: "Delivered or lost messages", isFolded: true }])
+      const fates = reader.pageState.trace.events.flatMap((event) => "id" in event ? [`${event._tag} ${event.id}`] : [])
       expect(fates).toEqual(["Sent 1", "Sent 2", "Received 1", "Lost 2", "Received 1"])
     }))
 
   it.effect("offers losses and repeats on other networks while their budgets last", () =>
     Effect.gen(function* () {
       const reader = yield* reading(listed("multiset", { faults: { loss: 1, duplication: 1 } }))
-      expect(reader.sight.world).toContain("allows 1 lost message and 1 repeated message")
+      expect(reader.pageState.world).toContain("allows 1 lost message and 1 repeated message")
       yield* reader.press(`Repeat ${one}`, `Lose ${two}`)
       expect(reader.buttons()).toEqual([`Deliver ${one}`])
       expect(reader.notes()).toEqual([`${one}: got → [1, 1]`])
@@ -112,7 +112,7 @@ describe("the menu", () => {
     Effect.gen(function* () {
       const nodes = { t: [makeTicker(2)], r: [Keeper] }
       const reader = yield* reading(pings("set", { nodes, clients, faults: { restarts: 1 }, members: ["r", "t"] }))
-      expect(reader.sight.trace.nodes).toEqual(["r", "t", "environment"])
+      expect(reader.pageState.trace.nodes).toEqual(["r", "t", "environment"])
       yield* reader.press("Crash and restart t", "Send Ping from client c: n 3 to r")
       expect(reader.notes()).toEqual([
         "Tick at t: ticks → 1",
@@ -128,7 +128,7 @@ describe("the menu", () => {
       const reader = yield* reading(world)
       yield* reader.press("Fire Election at a")
       yield* reader.press(reader.buttons().find((words) => words.startsWith("Deliver Prepare")) ?? "")
-      const folded = reader.sight.menu.filter(({ isFolded }) => isFolded)
+      const folded = reader.pageState.menu.filter(({ isFolded }) => isFolded)
       expect(folded.map(({ groups, title }) => [title, groups[0]?.title])).toEqual([
         ["Delivered or lost messages", "Prepare"],
         ["Several messages at once", "Promise from b, then Propose from client p"],
@@ -154,12 +154,12 @@ describe("the menu", () => {
       const properties = [Property.eventually("p", () => false)]
       const reader = yield* reading(counter({ constraint: (view) => n(view) < 2, properties }))
       yield* reader.press("Do Up at a")
-      expect(offersIn(reader.sight).get("Do Up at a")?.isAllowed).toBe(false)
+      expect(offersIn(reader.pageState).get("Do Up at a")?.isAllowed).toBe(false)
       expect((yield* reader.go("search")).notice?.text).toMatch(
         /^No violation .* within the model's constraint.* Warning: .*"p"/,
       )
       yield* reader.press("Do Up at a")
-      expect(reader.sight.position.at).toBe(1)
+      expect(reader.pageState.position.at).toBe(1)
     }))
 })
 
@@ -215,7 +215,7 @@ describe("a search", () => {
       expect(notice?.text).toMatch(/^"p" is violated at step 2/)
       yield* reader.go("look", { at: 0 })
       yield* reader.press(`Deliver ${two}`, `Deliver ${one}`)
-      expect(reader.sight.position).toEqual(position)
+      expect(reader.pageState.position).toEqual(position)
     }))
 
   it.effect.each(
@@ -287,8 +287,8 @@ describe("a link", () => {
     Effect.gen(function* () {
       const first = yield* reading(pings("multiset"))
       yield* first.press(`Deliver ${two}`, `Deliver ${one}`)
-      const { position } = first.sight
-      expect(yield* (yield* reading(pings("multiset"))).go("look", position)).toEqual(first.sight)
+      const { position } = first.pageState
+      expect(yield* (yield* reading(pings("multiset"))).go("look", position)).toEqual(first.pageState)
       const changed = yield* reading(pings("multiset", { nodes: { s: [makeSource(3, 2)], r: [Lister] } }))
       expect(yield* changed.go("look", position)).toMatchObject({
         position: { at: 1, steps: position.steps.slice(0, 2) },

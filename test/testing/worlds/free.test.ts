@@ -23,7 +23,9 @@ it.effect("pre-votes, heartbeats and forwarded proposals are real, and any node 
       /^Deliver Propose from b.* to c$/,
     ]
     for (const step of steps) yield* reader.press(reader.buttons().find((words) => step.test(words)) ?? String(step))
-    const appended = reader.sight.trace.events.filter((event) => event._tag === "Changed" && event.self === "Raft@c")
+    const appended = reader.pageState.trace.events.filter((event) =>
+      event._tag === "Changed" && event.self === "Raft@c"
+    )
     expect(JSON.stringify(appended.at(-1))).toContain('"x"')
     yield* reader.press("Crash and restart c", "Crash and restart b", "Crash and restart c", "Crash for good a")
     const { notice } = yield* reader.go("search")

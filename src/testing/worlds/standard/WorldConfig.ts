@@ -1,5 +1,5 @@
 /**
- * What the standard worlds of all kinds share: their nodes, their values, and the faults that a protocol claims to bear.
+ * What the standard worlds of all kinds share: their nodes, their values, and the faults that a protocol claims to tolerate.
  *
  * @module
  */
@@ -28,7 +28,7 @@ export interface Size {
 export interface StandardWorld extends Model.Model {
   /** What happens in it, in a sentence or two. */
   readonly about: string
-  /** What the protocol claims to bear or may do, but this world leaves out to stay small. Its verdict does not cover that. */
+  /** What the protocol claims to tolerate or may do, but this world leaves out to stay small. Its verdict does not cover that. */
   readonly leftOut: ReadonlyArray<string>
   /** Whether `Size.commands` says how many commands compete in it. Default: false, and their number is fixed. */
   readonly takesCommands?: boolean
@@ -42,7 +42,7 @@ export interface StandardWorld extends Model.Model {
 }
 
 /** A world that can say which of its messages are urgent. */
-export interface Sketch extends Model.World, Pick<StandardWorld, "resumption" | "takesCommands"> {
+export interface WorldDefinition extends Model.World, Pick<StandardWorld, "resumption" | "takesCommands"> {
   /** Default: all of them, if it has `urgent`. */
   readonly urgentOnes?: string
 }
@@ -51,8 +51,8 @@ export interface Sketch extends Model.World, Pick<StandardWorld, "resumption" | 
 export type Common<H> = Omit<Model.Model<H>, "name"> & { readonly history: Model.History<H> }
 
 /** The reductions that every model states in the same way. */
-function* reductionsOf(sketch: Sketch): Generator<string> {
-  const { inTurn, network, timely, timers = {}, urgent, urgentOnes = "messages" } = sketch
+function* reductionsOf(definition: WorldDefinition): Generator<string> {
+  const { inTurn, network, timely, timers = {}, urgent, urgentOnes = "messages" } = definition
   if (network === "ordered") yield "lost, repeated and reordered messages"
   if (timely === true) yield "timeouts while a message is on its way"
   const idle = Object.keys(timers).filter((timer) => timers[timer] === 0)
@@ -65,7 +65,7 @@ function* reductionsOf(sketch: Sketch): Generator<string> {
 /** Makes a standard world. `leftOut` names the reductions that are hidden in its roles or its constraint. */
 export const world = <H>(
   about: string,
-  definition: Model.Definition<H> & Sketch,
+  definition: Model.Definition<H> & WorldDefinition,
   leftOut: ReadonlyArray<string> = [],
 ): StandardWorld => ({
   ...Model.erase(Model.make(definition)),
@@ -93,8 +93,8 @@ export interface WorldConfig {
 /** The names of nodes and of values. Their lengths limit the size of a world. */
 export const names = { nodes: "abcdefghi", commands: "xyzuvw" } as const
 
-/** The cast for a protocol in worlds of this size. */
-export const castOf = (claims: Claims, { commands, crashes, nodes }: Size): WorldConfig => {
+/** The configuration for a protocol in worlds of this size. */
+export const configOf = (claims: Claims, { commands, crashes, nodes }: Size): WorldConfig => {
   const members = Array.from(names.nodes.slice(0, nodes))
   const after = (steps: number) => {
     const member = members[((typeof claims.firstLeader === "number" ? claims.firstLeader : 0) + steps) % nodes]
@@ -105,7 +105,7 @@ export const castOf = (claims: Claims, { commands, crashes, nodes }: Size): Worl
   return { claims, members, first: after(0), second: after(1), last: after(nodes - 1), values, crashes }
 }
 
-/** The worst network that the protocol bears. Unless it bears timing faults, no timer fires while a message is late. */
+/** The worst network that the protocol tolerates. Unless it tolerates timing faults, no timer fires while a message is late. */
 export const worstNetwork = ({ bears }: Claims): Pick<Model.World, "network" | "timely"> =>
   bears.includes("timing") ? { network: bears.includes("omission") ? "set" : "ordered" } : {
     network: "ordered",
@@ -113,7 +113,7 @@ export const worstNetwork = ({ bears }: Claims): Pick<Model.World, "network" | "
   }
 
 /** The messages that arrive at once. */
-export interface Haste {
+export interface Urgency {
   /** Whether those within a node do. */
   readonly local: boolean
   /** Those for these roles or these nodes do too. */
@@ -122,7 +122,9 @@ export interface Haste {
 }
 
 /** A world's urgent messages, and the same in words. */
-export const hasten = ({ local, nodes = [], roles = [] }: Haste): Pick<Sketch, "urgent" | "urgentOnes"> => {
+export const urgentMessages = (
+  { local, nodes = [], roles = [] }: Urgency,
+): Pick<WorldDefinition, "urgent" | "urgentOnes"> => {
   const names = roles.map(({ name }) => name)
   const receivers = [...names, ...nodes]
   const kinds = [...local ? ["within a node"] : [], ...receivers.length > 0 ? [`to ${receivers.join(" or ")}`] : []]
@@ -132,7 +134,7 @@ export const hasten = ({ local, nodes = [], roles = [] }: Haste): Pick<Sketch, "
   }
 }
 
-/** A world without budgets, for a reader who chooses each step. It has only the faults that the protocol claims to bear. */
+/** A world without budgets, for a reader who chooses each step. It has only the faults that the protocol claims to tolerate. */
 export const freeOf = <H>(
   { claims, crashes }: WorldConfig,
   definition: Omit<Model.Definition<H>, "name" | "network">,
@@ -154,7 +156,7 @@ export interface Worlds {
   /** Endless, so only for stepping through. */
   readonly free: StandardWorld
   /** Why these worlds do not fit the protocol, with the cure. It runs the roles, so it is an effect. Default: they fit. */
-  readonly misfit?: Effect.Effect<string | undefined>
+  readonly problem?: Effect.Effect<string | undefined>
 }
 
 /** Whether a world has as many commands and as many crashes as its size says. */
@@ -220,9 +222,9 @@ const firings = 3
 
 /** The largest outage that the protocol claims to survive. */
 export const outageOf = ({ claims, first, members }: WorldConfig, roles: ReadonlyArray<Role>): Outage => {
-  const mortal = members.filter((node) => claims.failOver || node !== first)
+  const stoppable = members.filter((node) => claims.failOver || node !== first)
   const times = Math.min(claims.nodesThatMayFail(members.length), members.length - 1)
-  const stopped = ({ down }: View) => mortal.filter(down).length
+  const stopped = ({ down }: View) => stoppable.filter(down).length
   const isFull = (view: View) => stopped(view) === times
   const others = times > 1 ? ` and ${times - 1} more` : ""
   const nameOf = (node: string) => node === first && claims.firstLeader !== "nobody" ? `the leader ${node}` : node
@@ -233,7 +235,7 @@ export const outageOf = ({ claims, first, members }: WorldConfig, roles: Readonl
       network: "ordered",
       timely: true,
       urgent: () => true,
-      faults: { stops: { times, nodes: mortal } },
+      faults: { stops: { times, nodes: stoppable } },
       timers: everyTimer(roles, Object.fromEntries(members.map((node) => [node, firings]))),
       untilReached: true,
     },
@@ -243,7 +245,7 @@ export const outageOf = ({ claims, first, members }: WorldConfig, roles: Readonl
     goals: (what, isDone) =>
       times === 0
         ? [sometimes(what, isDone)]
-        : mortal.map((node) =>
+        : stoppable.map((node) =>
           sometimes(`${what} without ${nameOf(node)}${others}`, (view) => view.down(node) && isDone(view))
         ),
   }
@@ -254,15 +256,15 @@ export const outageOf = ({ claims, first, members }: WorldConfig, roles: Readonl
 // without saying anything about restarts.
 
 /** How far a node has come. A restart counts only once the node has taken part: before that, it has nothing to forget. */
-type Stage = "idle" | "busy" | "restarted" | "back" | "resumed"
+type RestartPhase = "idle" | "busy" | "restarted" | "back" | "resumed"
 
 /** What a protocol achieves, and how much of it a history has recorded. */
-export interface Achievement<H> {
+export interface ProgressMeasure<H> {
   readonly what: string
   count(history: H): number
 }
 
-const stageAfter = (stage: Stage, event: Event, node: string, hasAchieved: boolean): Stage => {
+const phaseAfter = (stage: RestartPhase, event: Event, node: string, hasAchieved: boolean): RestartPhase => {
   if (event._tag === "Restarted") return stage === "busy" ? "restarted" : stage
   const takesPart = event._tag === "Handled" && event.self.node === node && event.stimulus._tag !== "Start" &&
     event.sent.length + event.emitted.length > 0
@@ -275,19 +277,19 @@ const stageAfter = (stage: Stage, event: Event, node: string, hasAchieved: boole
 export const restarting = <H extends object>(
   node: string,
   times: number,
-  { count, what }: Achievement<H>,
-  calm: Sketch & Model.Model<H> & { readonly history: Model.History<H> },
-): Sketch & Model.Model<H> => {
-  if (times === 0) return calm
-  const world = { ...calm, faults: { restarts: { times, nodes: [node] } } }
-  const resumption = Model.make<H & { readonly stage: Stage }>({
+  { count, what }: ProgressMeasure<H>,
+  base: WorldDefinition & Model.Model<H> & { readonly history: Model.History<H> },
+): WorldDefinition & Model.Model<H> => {
+  if (times === 0) return base
+  const world = { ...base, faults: { restarts: { times, nodes: [node] } } }
+  const resumption = Model.make<H & { readonly stage: RestartPhase }>({
     ...world,
     untilReached: true,
     history: {
-      initial: { ...calm.history.initial, stage: "idle" },
+      initial: { ...base.history.initial, stage: "idle" },
       record: (before, event) => {
-        const after = calm.history.record(before, event)
-        return { ...after, stage: stageAfter(before.stage, event, node, count(after) > count(before)) }
+        const after = base.history.record(before, event)
+        return { ...after, stage: phaseAfter(before.stage, event, node, count(after) > count(before)) }
       },
     },
     properties: [sometimes(`${what} after ${node} has restarted`, ({ history }) => history.stage === "resumed")],

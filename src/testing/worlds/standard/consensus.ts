@@ -12,14 +12,14 @@ import { emittedIn, sentIn } from "../../explore/Event.ts"
 import * as Model from "../../explore/Model.ts"
 import { always, sometimes, type View } from "../../explore/Property.ts"
 import {
-  type Achievement,
   askedAtStart,
   type Common,
   everyTimer,
   freeOf,
-  hasten,
   outageOf,
+  type ProgressMeasure,
   restarting,
+  urgentMessages,
   world,
   type WorldConfig,
   type Worlds,
@@ -41,7 +41,7 @@ const decided: Model.History<Values> = {
 
 const isDecided = ({ history }: View<Values>): boolean => history.values.size > 0
 
-const decision: Achievement<Values> = { what: "a value is decided", count: ({ values }) => values.size }
+const decision: ProgressMeasure<Values> = { what: "a value is decided", count: ({ values }) => values.size }
 
 /** What the worlds of one protocol are made of. */
 interface Parts {
@@ -93,10 +93,13 @@ const partsOf = ({ makeRoles }: Roles, { claims, first, members, second, values 
 }
 
 /** The standard worlds of consensus. */
-export const ofConsensus = (protocol: Roles, cast: WorldConfig): Worlds => {
-  const { crashes, first, last, members, second, values } = cast
-  const { common, heardAt, learner, listening, proposal, proposals, proposer, roles, unheard } = partsOf(protocol, cast)
-  const outage = outageOf(cast, roles)
+export const ofConsensus = (protocol: Roles, config: WorldConfig): Worlds => {
+  const { crashes, first, last, members, second, values } = config
+  const { common, heardAt, learner, listening, proposal, proposals, proposer, roles, unheard } = partsOf(
+    protocol,
+    config,
+  )
+  const outage = outageOf(config, roles)
   const standard = [
     world(`A value is decided ${outage.about}.`, {
       ...outage.world,
@@ -113,7 +116,7 @@ export const ofConsensus = (protocol: Roles, cast: WorldConfig): Worlds => {
         name: "duel",
         takesCommands: true,
         clients: proposals([first, second]),
-        ...hasten({ local: true }),
+        ...urgentMessages({ local: true }),
       }),
       unheard([first, second]),
     ),
@@ -127,7 +130,7 @@ export const ofConsensus = (protocol: Roles, cast: WorldConfig): Worlds => {
         nodes: heardAt([first]),
         clients: proposals([first]),
         // The node's own acceptor must be able to miss a message, or it would remind the proposer of its first value.
-        ...hasten({ local: false, roles: learner === proposer ? [] : [learner] }),
+        ...urgentMessages({ local: false, roles: learner === proposer ? [] : [learner] }),
       }),
       unheard([first]),
     ),
@@ -137,11 +140,11 @@ export const ofConsensus = (protocol: Roles, cast: WorldConfig): Worlds => {
       takesCommands: true,
       network: "ordered",
       clients: proposals([first, second]),
-      ...hasten({ local: true, roles: roles.length > 1 ? [learner] : [] }),
+      ...urgentMessages({ local: true, roles: roles.length > 1 ? [learner] : [] }),
       timers: everyTimer(roles, { [first]: 1 }),
     }, unheard([first, second])),
   ]
-  const free = freeOf(cast, {
+  const free = freeOf(config, {
     nodes: Model.everywhere(members, ...listening),
     clients: members.flatMap((node) => values.map((value) => proposal(node, value))),
     history: decided,

@@ -1,5 +1,5 @@
 /**
- * The standard worlds of a log that bears lies. One member is a pair of twins, and only the others are judged.
+ * The standard worlds of a log that is Byzantine. One member is a pair of twins, and only the others are judged.
  *
  * @module
  */
@@ -19,18 +19,18 @@ import { emittedIn } from "../../explore/Event.ts"
 import * as Model from "../../explore/Model.ts"
 import { always, type Property, sometimes, type View } from "../../explore/Property.ts"
 import { small } from "../log.ts"
-import { type Annals, annals, isDecided, validity } from "../logProperties.ts"
-import { decision, misfitOf } from "./log.ts"
+import { isDecided, type LogHistory, logHistory, validity } from "../logProperties.ts"
+import { decision, problemWithLeader } from "./log.ts"
 import {
   askedAtStart,
   client,
   everyTimer,
   freeOf,
-  hasten,
   names,
   outageOf,
   restarting,
   type StandardWorld,
+  urgentMessages,
   world,
   type WorldConfig,
   type Worlds,
@@ -41,7 +41,7 @@ import {
 // others, 2021). Together they contradict themselves, vote twice, and forget what the other one knows.
 
 /** The messages of a twin to other members. Its events, its timers and its clients do not count. */
-const lettersOf = (output: Output, { members, self }: Situation): ReadonlyArray<[Address.Address, Message.Any]> => {
+const messagesOf = (output: Output, { members, self }: Situation): ReadonlyArray<[Address.Address, Message.Any]> => {
   const peers = members.filter((node) => node !== self.node)
   if (output._tag === "Send") return peers.includes(output.to.node) ? [[output.to, output.message]] : []
   return output._tag === "Broadcast" ? peers.map((node) => [Address.make(node, output.role), output.message]) : []
@@ -76,7 +76,7 @@ const twins = (one: Role, other: Role): Role<Twins> => {
       const first = yield* nested(one, state.one, stimulus, situation)
       const second = state.other && (yield* nested(other, state.other, stimulus, situation))
       for (const twin of second === null ? [first] : [first, second]) {
-        for (const [to, message] of twin.outputs.flatMap((output) => lettersOf(output, situation))) {
+        for (const [to, message] of twin.outputs.flatMap((output) => messagesOf(output, situation))) {
           if (ofOther === null || ofOther.includes(to.node) === (twin === second)) yield* send(to, message)
         }
       }
@@ -89,18 +89,19 @@ const twins = (one: Role, other: Role): Role<Twins> => {
 // A run in two periods, as in partial synchrony. While the network is unstable, any message may be lost. Then the
 // election timers of all replicas fire, and the network is stable.
 
-/** The storm is over. */
+/** The network has become stable. */
 const Calm = Message.make("Calm", {})
 
-const isCalm = (stimulus: Stimulus): boolean => stimulus._tag === "Message" && Message.is(Calm, stimulus.message)
+const isStabilization = (stimulus: Stimulus): boolean =>
+  stimulus._tag === "Message" && Message.is(Calm, stimulus.message)
 
-/** A role that tells all members when the storm is over. */
+/** A role that tells all members when the network has become stable. */
 const relaying = (role: Role): Role => ({
   ...role,
   receives: Schema.Union([role.receives, Calm.schema]),
   sends: Schema.Union([role.sends, Calm.schema]),
   *handle(state, stimulus, situation) {
-    if (!isCalm(stimulus) || situation.from.node !== Model.environment) {
+    if (!isStabilization(stimulus) || situation.from.node !== Model.environment) {
       return yield* role.handle(state, stimulus, situation) ?? ignore(state)
     }
     yield* broadcast(role.name, Calm({}))
@@ -109,15 +110,15 @@ const relaying = (role: Role): Role => ({
 })
 
 /**
- * Twins that split the members in the storm, in every way. The first member hears the first twin, since the two could swap.
- * After the storm, either twin goes on alone.
+ * Twins that split the members while the network is unstable, in every way. The first member hears the first twin,
+ * since the two could swap. Afterwards, either twin goes on alone.
  */
 const splitting = (twins: Role<Twins>): Role => {
   const split: Role<Twins> = {
     ...twins,
     *handle(state, stimulus, situation) {
       const peers = situation.members.filter((node) => node !== situation.self.node)
-      if (isCalm(stimulus)) {
+      if (isStabilization(stimulus)) {
         const one = state.other !== null && (yield* randomInt(2)) === 1 ? state.other : state.one
         return { one, other: null, ofOther: null }
       }
@@ -130,25 +131,25 @@ const splitting = (twins: Role<Twins>): Role => {
   return relaying(split)
 }
 
-const weather = {
+const stability = {
   isStormy: Schema.Boolean,
-  /** Whether it has heard something in the storm since it last sent or reported anything. */
+  /** Whether it has heard something in the unstable period since it last sent or reported anything. */
   isMusing: Schema.Boolean,
-  /** The member that it does not hear after the storm. */
+  /** The member that it does not hear in the stable period. */
   unheard: Schema.NullOr(Schema.String),
 }
 
-/** A replica in the storm. If it `leadsNext`, it afterwards misses any one member. That varies its quorum. */
-const exposed = (role: Role, { leadsNext }: { readonly leadsNext: boolean }): Role => {
-  const fields = { ...role.fields, ...weather }
-  const inStorm: Role<Schema.Struct.Type<typeof weather>> = {
+/** A replica that at first may lose any message. If it `leadsNext`, it then misses one member, to vary its quorum. */
+const lossy = (role: Role, { leadsNext }: { readonly leadsNext: boolean }): Role => {
+  const fields = { ...role.fields, ...stability }
+  const wrapped: Role<Schema.Struct.Type<typeof stability>> = {
     ...role,
     fields,
     state: Schema.Struct(fields),
     initial: (start) => ({ ...role.initial(start), isStormy: true, isMusing: false, unheard: null }),
     *handle(state, stimulus, situation) {
       const { from, members, self } = situation
-      if (isCalm(stimulus)) {
+      if (isStabilization(stimulus)) {
         const peers = members.filter((node) => node !== self.node)
         const unheard = leadsNext ? peers[yield* randomInt(peers.length)] ?? null : null
         const next = yield* role.handle(state, { _tag: "Timer", name: "Election" }, situation) ?? ignore(state)
@@ -162,14 +163,14 @@ const exposed = (role: Role, { leadsNext }: { readonly leadsNext: boolean }): Ro
       return { ...state, ...next, isMusing: state.isStormy && hasHeard && outputs.length === 0 }
     },
   }
-  return relaying(inStorm)
+  return relaying(wrapped)
 }
 
 /**
- * The end of the storm, at the node whose messages are taken first. It does not come while a replica has heard something
+ * The stabilization, at the node whose messages are taken first. It does not come while a replica has heard something
  * without acting on it. Another run has lost those messages, and is nearly the same.
  */
-const endOfStorm = (node: string, role: Role): Model.Client =>
+const stabilization = (node: string, role: Role): Model.Client =>
   Model.client("the storm ends", {
     node,
     role: relaying(role),
@@ -182,10 +183,10 @@ const endOfStorm = (node: string, role: Role): Model.Client =>
 
 const proposal = (command: string): Propose => Propose({ client, request: 0, command })
 
-const awaited = (role: Role, command: string): Role => askedAtStart(role, () => [proposal(command)])
+const withProposals = (role: Role, command: string): Role => askedAtStart(role, () => [proposal(command)])
 
 /** The twins report nothing, so the history holds only what correct replicas have decided. */
-const safety: ReadonlyArray<Property<Annals>> = [
+const safety: ReadonlyArray<Property<LogHistory>> = [
   always(
     "agreement: no two correct replicas decide different commands for a slot",
     ({ history }) => agree(history.decisions),
@@ -193,10 +194,10 @@ const safety: ReadonlyArray<Property<Annals>> = [
   validity(["x", "y", "z"]),
 ]
 
-const decides = (command: string): Property<Annals> => sometimes(`${command} is decided`, isDecided(command))
+const decides = (command: string): Property<LogHistory> => sometimes(`${command} is decided`, isDecided(command))
 
 /** A leader that proposes two commands for one slot. */
-const twoFaced = (role: Role) => twins(awaited(role, "x"), awaited(role, "y"))
+const equivocating = (role: Role) => twins(withProposals(role, "x"), withProposals(role, "y"))
 
 const otherLies = ["a second liar", "messages that no correct replica would send"]
 
@@ -207,24 +208,24 @@ const lyingLeader = (role: Role, { crashes, first, last, members }: WorldConfig)
       (crashes > 0 ? ` The follower ${last} crashes and restarts.` : ""),
     restarting(last, crashes, decision, {
       name: "lying-leader",
-      nodes: { ...Model.everywhere(members, role), [first]: [twoFaced(role)] },
+      nodes: { ...Model.everywhere(members, role), [first]: [equivocating(role)] },
       network: "set",
-      ...hasten({ local: false, nodes: [first] }),
+      ...urgentMessages({ local: false, nodes: [first] }),
       timers: everyTimer([role], 0),
-      history: annals,
+      history: logHistory,
       properties: [...safety, decides("x"), decides("y")],
     }),
     otherLies,
   )
 
-/** The leader changes after a storm, and the next one gets a command of its own. */
+/** The leader changes after an unstable period, and the next one gets a command of its own. */
 const takeover = (role: Role, { first, members, second }: WorldConfig): StandardWorld => {
   const roleAt = (node: string) =>
-    node === first ? splitting(twoFaced(role)) : exposed(role, { leadsNext: node === second })
-  const history: Model.History<Annals & { readonly hasDecided: boolean }> = {
-    initial: { ...annals.initial, hasDecided: false },
+    node === first ? splitting(equivocating(role)) : lossy(role, { leadsNext: node === second })
+  const history: Model.History<LogHistory & { readonly hasDecided: boolean }> = {
+    initial: { ...logHistory.initial, hasDecided: false },
     record: (before, event) => ({
-      ...annals.record(before, event),
+      ...logHistory.record(before, event),
       hasDecided: before.hasDecided ||
         (event._tag === "Handled" && event.self.node === second && emittedIn(event, Decided).length > 0),
     }),
@@ -243,7 +244,7 @@ const takeover = (role: Role, { first, members, second }: WorldConfig): Standard
       inTurn: true,
       timers: everyTimer([role], 0),
       clients: [
-        endOfStorm(names.nodes.charAt(0), role),
+        stabilization(names.nodes.charAt(0), role),
         Model.client("z", { node: second, role, message: proposal("z"), when: leadsAfresh }),
       ],
       history,
@@ -256,33 +257,33 @@ const takeover = (role: Role, { first, members, second }: WorldConfig): Standard
 }
 
 /** Nodes stop for good, and the others must decide a command. */
-const progress = (role: Role, cast: WorldConfig): StandardWorld => {
-  const { members } = cast
-  const outage = outageOf(cast, [role])
+const progress = (role: Role, config: WorldConfig): StandardWorld => {
+  const { members } = config
+  const outage = outageOf(config, [role])
   return world(`Commands are decided ${outage.about}.`, {
     ...outage.world,
     inTurn: true,
     timers: { ...everyTimer([role], 0), Election: Object.fromEntries(members.map((node) => [node, 1])) },
     nodes: Model.everywhere(members, role),
     clients: members.map((node) => Model.client("z", { node, role, message: proposal("z"), when: outage.asks(node) })),
-    history: annals,
+    history: logHistory,
     properties: outage.goals("a command is decided", isDecided("z")),
   })
 }
 
-/** The worlds of a log that bears lies. */
-export const ofLiars = (protocol: LogProtocol, cast: WorldConfig): Worlds => {
-  const { first, members } = cast
+/** The worlds of a log that is Byzantine. */
+export const ofLiars = (protocol: LogProtocol, config: WorldConfig): Worlds => {
+  const { first, members } = config
   const role = protocol.makeReplica({ ...small, quorums: majority(members.length) })
-  const opening = progress(role, cast)
+  const opening = progress(role, config)
   return {
-    standard: [opening, lyingLeader(role, cast), takeover(role, cast)],
-    free: freeOf(cast, {
-      nodes: { ...Model.everywhere(members, role), [first]: [twoFaced(role)] },
+    standard: [opening, lyingLeader(role, config), takeover(role, config)],
+    free: freeOf(config, {
+      nodes: { ...Model.everywhere(members, role), [first]: [equivocating(role)] },
       clients: members.map((node) => Model.client("z", { node, role, message: proposal("z") })),
-      history: annals,
+      history: logHistory,
       properties: safety,
     }),
-    misfit: misfitOf(opening, cast),
+    problem: problemWithLeader(opening, config),
   }
 }

@@ -11,19 +11,19 @@ import { Propose, ReadIndex } from "../../../protocols/log/messages.ts"
 import { PreCandidate } from "../../../protocols/log/state.ts"
 import { cancelTimer } from "../../../role/Command.ts"
 import { ignore, type Role } from "../../../role/Role.ts"
-import { Judge } from "../../explore/CachedPredicate.ts"
+import { CachedPredicate } from "../../explore/CachedPredicate.ts"
 import { InvalidModel } from "../../explore/InvalidModel.ts"
 import * as Layout from "../../explore/Layout.ts"
 import * as Model from "../../explore/Model.ts"
 import type { View } from "../../explore/Property.ts"
 import { Walker } from "../../explore/Walker.ts"
-import { again, compaction, confined, impatient, isHeartbeat, small, wipeable } from "../log.ts"
+import { again, compaction, confined, isHeartbeat, skippingPreVotes, small, wipeable } from "../log.ts"
 import {
-  type Annals,
-  annals,
   isAnswered,
   isDecided,
   leadersIn,
+  type LogHistory,
+  logHistory,
   ofDecisions,
   ofReads,
   ofSnapshots,
@@ -31,17 +31,17 @@ import {
   takesOver,
 } from "../logProperties.ts"
 import {
-  type Achievement,
   askedAtStart,
   client,
   freeOf,
-  hasten,
   outageOf,
+  type ProgressMeasure,
   restarting,
-  type Sketch,
   type StandardWorld,
+  urgentMessages,
   world,
   type WorldConfig,
+  type WorldDefinition,
   type Worlds,
   worstNetwork,
 } from "./WorldConfig.ts"
@@ -50,7 +50,7 @@ import {
 // The situations in which a log must stay safe. One world with every fault would be far too large, so each has a few.
 
 /** What sets a world of a log apart. */
-interface Scene {
+interface Scenario {
   readonly name: string
   readonly about: string
   /** As in `StandardWorld`. */
@@ -87,27 +87,31 @@ interface Scene {
 }
 
 /** The node that leads after the first leader's time is over. */
-const heirOf = ({ claims, first, second }: WorldConfig): string => claims.failOver ? second : first
+const successorOf = ({ claims, first, second }: WorldConfig): string => claims.failOver ? second : first
 
-/** The last of several commands waits at the heir, and the others at the first leader. */
-const inTurn = (cast: WorldConfig): Scene["commands"] =>
-  cast.values.map((command, i, { length }) => [i > 0 && i === length - 1 ? heirOf(cast) : cast.first, command])
+/** The last of several commands waits at the successor, and the others at the first leader. */
+const inTurn = (config: WorldConfig): Scenario["commands"] =>
+  config.values.map((
+    command,
+    i,
+    { length },
+  ) => [i > 0 && i === length - 1 ? successorOf(config) : config.first, command])
 
-function* electionScenes(cast: WorldConfig): Generator<Scene> {
-  const { first, members, second, values } = cast
+function* electionScenarios(config: WorldConfig): Generator<Scenario> {
+  const { first, members, second, values } = config
   yield {
     name: "takeover",
     takesCommands: true,
     about: "Two nodes time out at any moment, while commands wait.",
-    commands: inTurn(cast),
+    commands: inTurn(config),
     heartbeats: [first],
-    takesOver: heirOf(cast) !== first && cast.claims.firstLeader !== "nobody",
+    takesOver: successorOf(config) !== first && config.claims.firstLeader !== "nobody",
   }
   yield {
     name: "backlog",
     takesCommands: true,
     about: `The node ${second} lags and times out, and each message holds one slot. The others get messages at once.`,
-    commands: [...values.map((command) => [first, command] as const), [heirOf(cast), "more"]],
+    commands: [...values.map((command) => [first, command] as const), [successorOf(config), "more"]],
     maxTransfer: 1,
     prompt: members.filter((node) => node !== second),
   }
@@ -122,21 +126,21 @@ function* electionScenes(cast: WorldConfig): Generator<Scene> {
   yield {
     name: "snapshot",
     about: `Two nodes time out, and ${first} may compact a slot that ${second} lacks. The others get messages at once.`,
-    commands: [[first, "x"], [heirOf(cast), "y"]],
+    commands: [[first, "x"], [successorOf(config), "y"]],
     compacts: first,
     heartbeats: members,
     prompt: members.filter((node) => node !== second),
   }
 }
 
-function* crashScenes(cast: WorldConfig): Generator<Scene> {
-  const { crashes, first, last, members, second, values } = cast
+function* crashScenarios(config: WorldConfig): Generator<Scenario> {
+  const { crashes, first, last, members, second, values } = config
   if (crashes === 0) return
   yield {
     name: "follower-crash",
     takesCommands: true,
     about: `Two nodes time out while commands wait, and ${last} crashes and restarts.`,
-    commands: inTurn(cast),
+    commands: inTurn(config),
     restarts: last,
   }
   yield {
@@ -151,12 +155,12 @@ function* crashScenes(cast: WorldConfig): Generator<Scene> {
   }
 }
 
-function* readScenes(cast: WorldConfig): Generator<Scene> {
-  const { claims: { failOver }, first, last } = cast
+function* readScenarios(config: WorldConfig): Generator<Scenario> {
+  const { claims: { failOver }, first, last } = config
   yield {
     name: "old-reads",
     about: "A client reads twice at the first leader, while another node times out.",
-    commands: [[heirOf(cast), "x"]],
+    commands: [[successorOf(config), "x"]],
     readers: [first, first],
   }
   yield {
@@ -165,18 +169,18 @@ function* readScenes(cast: WorldConfig): Generator<Scene> {
       failOver ? "taken over" : "restarted"
     }. ${last} gets messages at once.`,
     commands: [[first, "x"]],
-    readers: [heirOf(cast)],
+    readers: [successorOf(config)],
     prompt: [last],
     ...!failOver && { restarts: first },
   }
 }
 
-/** The scenes that the claims of a protocol call for. */
-function* scenesOf(protocol: LogProtocol, cast: WorldConfig): Generator<Scene> {
-  const { first, last, members: { length }, second } = cast
-  yield* electionScenes(cast)
-  yield* crashScenes(cast)
-  if (protocol.reads !== "none") yield* readScenes(cast)
+/** The scenarios that the claims of a protocol call for. */
+function* scenariosOf(protocol: LogProtocol, config: WorldConfig): Generator<Scenario> {
+  const { first, last, members: { length }, second } = config
+  yield* electionScenarios(config)
+  yield* crashScenarios(config)
+  if (protocol.reads !== "none") yield* readScenarios(config)
   const phase1 = protocol.leastToElect?.(length) ?? 1
   if (protocol.flexibleQuorums && phase1 < majority(length).phase1) {
     yield {
@@ -184,7 +188,7 @@ function* scenesOf(protocol: LogProtocol, cast: WorldConfig): Generator<Scene> {
       takesCommands: true,
       about:
         `A quorum of ${phase1} elects. Two nodes time out, ${second} may crash, and ${last} gets messages at once.`,
-      commands: inTurn(cast),
+      commands: inTurn(config),
       restarts: second,
       prompt: [last],
       quorums: { phase1, phase2: length - phase1 + 1 },
@@ -203,10 +207,13 @@ function* scenesOf(protocol: LogProtocol, cast: WorldConfig): Generator<Scene> {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Makes a world of each scene.
+// Makes a world of each scenario.
 
 /** What a log achieves. */
-export const decision: Achievement<Annals> = { what: "a slot is decided", count: ({ decisions }) => decisions.length }
+export const decision: ProgressMeasure<LogHistory> = {
+  what: "a slot is decided",
+  count: ({ decisions }) => decisions.length,
+}
 
 /** Whether a replica holds its elections as the common parts of logs do. Only then can a world skip their first phase. */
 const hasPreVotes = ({ fields: { mode } }: Role): boolean =>
@@ -223,7 +230,7 @@ const firstOnly = (replica: Role<Replaceable>, { ballotOf }: Engine): Role<Repla
 })
 
 /** A replica at which these commands wait. After a restart they are different ones. */
-const awaited = (replica: Role<Replaceable>, commands: ReadonlyArray<string>): Role<Replaceable> =>
+const withProposals = (replica: Role<Replaceable>, commands: ReadonlyArray<string>): Role<Replaceable> =>
   askedAtStart(replica, (state, situation) => {
     const isNew = Equal.equals(state, replica.initial(situation))
     return commands.map((command, request) => Propose({ client, request, command: isNew ? command : again(command) }))
@@ -236,7 +243,7 @@ const readersOf = (role: Role<Replaceable>, nodes: ReadonlyArray<string>): Reado
       node,
       role,
       message: ReadIndex({ client, request, askedMs: 0 }),
-      when: ({ history: { decisions, reads } }: View<Annals>) =>
+      when: ({ history: { decisions, reads } }: View<LogHistory>) =>
         (request === 0 || isAnswered(reads[request - 1])) && (request < nodes.length - 1 || decisions.length > 0),
     })
   )
@@ -244,12 +251,12 @@ const readersOf = (role: Role<Replaceable>, nodes: ReadonlyArray<string>): Reado
 /** The timers of the common parts of logs that never begin an election. */
 const routine = ["Heartbeat", "Lease", "Rejoin"]
 
-/** The network and the timers of a scene. */
+/** The network and the timers of a scenario. */
 const conditionsOf = (
   { claims, first, second }: WorldConfig,
   role: Role,
-  { elections, prompt = [], timers = 0, wiped }: Scene,
-): Pick<Sketch, "network" | "timely" | "urgent" | "urgentOnes" | "timers"> => {
+  { elections, prompt = [], timers = 0, wiped }: Scenario,
+): Pick<WorldDefinition, "network" | "timely" | "urgent" | "urgentOnes" | "timers"> => {
   // An election of the protocol's own may begin with any timer, and no phase of it can be skipped. It is too large for
   // a network that reorders.
   const hasOwnElection = claims.failOver && !hasPreVotes(role) && elections === undefined
@@ -261,7 +268,7 @@ const conditionsOf = (
     ...worstNetwork(claims),
     // A replica that rejoins tells repeated answers from new ones by a nonce, and a small world has only one nonce.
     ...(hasOwnElection || wiped !== undefined) && { network: "ordered" },
-    ...(hasOwnElection || prompt.length > 0) && hasten({ local: true, nodes: prompt }),
+    ...(hasOwnElection || prompt.length > 0) && urgentMessages({ local: true, nodes: prompt }),
     timers: Object.fromEntries(role.timers.map((timer) => [timer, firingsOf(timer)])),
   }
 }
@@ -269,8 +276,12 @@ const conditionsOf = (
 /** On how many disks a decision must be, for the protocol to survive what it claims. */
 const copiesOf = ({ nodesThatMayFail }: LogProtocol, size: number): number => Math.min(nodesThatMayFail(size) + 1, size)
 
-/** What the replicas of a scene never get or do. */
-function* omissionsOf({ first, members }: WorldConfig, { elections, heartbeats = [] }: Scene, skipsPreVotes: boolean) {
+/** What the replicas of a scenario never get or do. */
+function* omissionsOf(
+  { first, members }: WorldConfig,
+  { elections, heartbeats = [] }: Scenario,
+  skipsPreVotes: boolean,
+) {
   const unheard = members.filter((node) => !heartbeats.includes(node))
   yield "forwarded requests"
   if (unheard.length > 0) yield `heartbeats to ${unheard.join(", ")}`
@@ -278,30 +289,30 @@ function* omissionsOf({ first, members }: WorldConfig, { elections, heartbeats =
   if (elections === undefined) yield `elections that node ${first} begins after the first round`
 }
 
-const staged = (protocol: LogProtocol, cast: WorldConfig, scene: Scene): StandardWorld => {
-  const { crashes, first, members } = cast
-  const { commands, compacts, elections, heartbeats = [], readers = [], requests = [], restarts, wiped } = scene
-  const { maxTransfer = 10, quorums = majority(members.length) } = scene
+const staged = (protocol: LogProtocol, config: WorldConfig, scenario: Scenario): StandardWorld => {
+  const { crashes, first, members } = config
+  const { commands, compacts, elections, heartbeats = [], readers = [], requests = [], restarts, wiped } = scenario
+  const { maxTransfer = 10, quorums = majority(members.length) } = scenario
   const options = { ...small, maxPending: commands.length + requests.length + readers.length, maxTransfer, quorums }
   const engine = protocol.engineOf(options)
   const { role } = engine
   const skipsPreVotes = protocol.failOver && hasPreVotes(role)
   const replicaAt = (node: string) => {
     const isLost = heartbeats.includes(node) ? () => false : isHeartbeat
-    const eager = confined(skipsPreVotes ? impatient(role) : role, () => true, isLost)
-    const replica = awaited(
+    const eager = confined(skipsPreVotes ? skippingPreVotes(role) : role, () => true, isLost)
+    const replica = withProposals(
       node === first && elections === undefined ? firstOnly(eager, engine) : eager,
       commands.flatMap(([at, command]) => at === node ? [command] : []),
     )
     return node === wiped ? wipeable(replica, protocol.engineOf({ ...options, rejoin: true }).role) : replica
   }
   const proposed = [...requests, ...commands.flatMap(([, command]) => [command, again(command)])]
-  const copies = scene.quorums?.phase2 ?? copiesOf(protocol, members.length)
+  const copies = scenario.quorums?.phase2 ?? copiesOf(protocol, members.length)
   const definition = {
-    name: scene.name,
-    takesCommands: scene.takesCommands === true,
+    name: scenario.name,
+    takesCommands: scenario.takesCommands === true,
     nodes: Object.fromEntries(members.map((node) => [node, [replicaAt(node)]])),
-    ...conditionsOf(cast, role, scene),
+    ...conditionsOf(config, role, scenario),
     clients: [
       ...requests.map((command, request) =>
         Model.client(command, { node: first, role, message: Propose({ client, request, command }) })
@@ -309,38 +320,38 @@ const staged = (protocol: LogProtocol, cast: WorldConfig, scene: Scene): Standar
       ...readersOf(role, readers),
     ],
     actions: compacts === undefined ? [] : [compaction(role, { [compacts]: 1 })],
-    history: annals,
+    history: logHistory,
     properties: [
       ...ofDecisions(engine, proposed, copies),
       ...readers.length > 0 ? ofReads : [],
-      ...scene.takesOver === true ? [takesOver] : [],
+      ...scenario.takesOver === true ? [takesOver] : [],
       ...compacts === undefined ? [] : [
-        ...ofSnapshots(role, ({ decisions }: Annals) => decisions),
+        ...ofSnapshots(role, ({ decisions }: LogHistory) => decisions),
         reaches(`${compacts} makes a snapshot`, engine, compacts, ({ snapshot }) => snapshot.end > 0),
       ],
       ...wiped === undefined ? [] : [reaches(`${wiped} rejoins`, engine, wiped, ({ hasRejoined }) => hasRejoined)],
     ],
   }
   return world(
-    scene.about,
+    scenario.about,
     restarts === undefined ? definition : restarting(restarts, crashes, decision, definition),
-    [...omissionsOf(cast, scene, skipsPreVotes)],
+    [...omissionsOf(config, scenario, skipsPreVotes)],
   )
 }
 
 /** The first leader decides a command, nodes stop for good, and the others must decide another one. */
-const progress = (protocol: LogProtocol, cast: WorldConfig): StandardWorld => {
-  const { first, members } = cast
+const progress = (protocol: LogProtocol, config: WorldConfig): StandardWorld => {
+  const { first, members } = config
   const { role } = protocol.engineOf({ ...small, quorums: majority(members.length) })
-  const outage = outageOf(cast, [role])
+  const outage = outageOf(config, [role])
   const message = Propose({ client, request: 1, command: "y" })
-  const isFirstAlone = ({ history }: View<Annals>) =>
+  const isFirstAlone = ({ history }: View<LogHistory>) =>
     protocol.firstLeader === "nobody" || leadersIn(history).every((node) => node === first)
   return world(`Commands are decided ${outage.about}.`, {
     ...outage.world,
-    nodes: { ...Model.everywhere(members, role), [first]: [awaited(role, ["x"])] },
+    nodes: { ...Model.everywhere(members, role), [first]: [withProposals(role, ["x"])] },
     clients: members.map((node) => Model.client("y", { node, role, message, when: outage.asks(node) })),
-    history: annals,
+    history: logHistory,
     // Otherwise the first leader might be replaced before it stops, and then nobody would have to take over.
     constraint: (view) =>
       (outage.stopped(view) === 0 || isDecided("x")(view)) && (outage.isFull(view) || isFirstAlone(view)),
@@ -349,30 +360,30 @@ const progress = (protocol: LogProtocol, cast: WorldConfig): StandardWorld => {
 }
 
 /** The replicas as they are, with a client for each command at each node. */
-const free = (protocol: LogProtocol, cast: WorldConfig): StandardWorld => {
-  const { members, values } = cast
+const free = (protocol: LogProtocol, config: WorldConfig): StandardWorld => {
+  const { members, values } = config
   const maxPending = members.length * values.length
   const engine = protocol.engineOf({ ...small, maxPending, quorums: majority(members.length) })
   const { role } = engine
-  return freeOf(cast, {
+  return freeOf(config, {
     nodes: Model.everywhere(members, role),
     clients: members.flatMap((node) =>
       values.map((command, request) =>
         Model.client(command, { node, role, message: Propose({ client, request, command }) })
       )
     ),
-    history: annals,
+    history: logHistory,
     properties: ofDecisions(engine, values, copiesOf(protocol, members.length)),
   })
 }
 
 /** The members that lead in every way in which the world can start. */
-const leadersAtStart = (walker: Walker<Annals>, members: ReadonlyArray<string>): ReadonlyArray<string> => {
+const leadersAtStart = (walker: Walker<LogHistory>, members: ReadonlyArray<string>): ReadonlyArray<string> => {
   const { steps } = walker.starts()
   return members.filter((node) => {
-    const leads = ({ history }: View<Annals>) => leadersIn(history).includes(node)
-    const judge = new Judge(walker.tables, `whether ${node} leads`, leads)
-    return steps.length > 0 && steps.every(({ row }) => judge.holds(row))
+    const leads = ({ history }: View<LogHistory>) => leadersIn(history).includes(node)
+    const cached = new CachedPredicate(walker.tables, `whether ${node} leads`, leads)
+    return steps.length > 0 && steps.every(({ row }) => cached.holds(row))
   })
 }
 
@@ -382,13 +393,13 @@ const leadersAtStart = (walker: Walker<Annals>, members: ReadonlyArray<string>):
  *
  * Returns the problem and its cure. An invalid model is left for its search to report.
  */
-export const misfitOf = (
+export const problemWithLeader = (
   world: Model.Model,
   { claims, first, members }: WorldConfig,
 ): Effect.Effect<string | undefined> =>
   Effect.gen(function* () {
     if (claims.firstLeader === "nobody") return undefined
-    const model: Model.Model<Annals> = { ...world, history: annals }
+    const model: Model.Model<LogHistory> = { ...world, history: logHistory }
     const leaders = leadersAtStart(new Walker(model, yield* Layout.make(model)), members)
     const rival = leaders.find((node) => node !== first)
     if (rival === undefined) return undefined
@@ -401,11 +412,11 @@ export const misfitOf = (
   )
 
 /** The worlds of a log. */
-export const ofLog = (protocol: LogProtocol, cast: WorldConfig): Worlds => {
-  const opening = progress(protocol, cast)
+export const ofLog = (protocol: LogProtocol, config: WorldConfig): Worlds => {
+  const opening = progress(protocol, config)
   return {
-    standard: [opening, ...Array.from(scenesOf(protocol, cast), (scene) => staged(protocol, cast, scene))],
-    free: free(protocol, cast),
-    misfit: misfitOf(opening, cast),
+    standard: [opening, ...Array.from(scenariosOf(protocol, config), (scenario) => staged(protocol, config, scenario))],
+    free: free(protocol, config),
+    problem: problemWithLeader(opening, config),
   }
 }

@@ -13,17 +13,17 @@ import { sentIn } from "../../explore/Event.ts"
 import * as Model from "../../explore/Model.ts"
 import { always, sometimes, type View } from "../../explore/Property.ts"
 import {
-  type Achievement,
   type Common,
   everyTimer,
   freeOf,
-  hasten,
   outageOf,
+  type ProgressMeasure,
   restarting,
-  type Sketch,
   type StandardWorld,
+  urgentMessages,
   world,
   type WorldConfig,
+  type WorldDefinition,
   type Worlds,
   worstNetwork,
 } from "./WorldConfig.ts"
@@ -47,11 +47,11 @@ const answered = (calls: Calls): ReadonlyArray<number> =>
   calls.filter(({ found }) => found.length > 0).map(({ request }) => request)
 
 /** The history of a world. */
-interface Ledger {
+interface CallHistory {
   readonly calls: Calls
 }
 
-const ledger: Model.History<Ledger> = {
+const callHistory: Model.History<CallHistory> = {
   initial: { calls: [] },
   record: (history, event) => {
     let { calls } = history
@@ -83,14 +83,17 @@ const isLinearizable = (open: Calls, value: Schema.Json = null): boolean =>
     isLinearizable(open.filter((other) => other !== call), apply(call.operation, value))
   )
 
-const isAnswered = ({ history }: View<Ledger>): boolean => answered(history.calls).length > 0
+const isAnswered = ({ history }: View<CallHistory>): boolean => answered(history.calls).length > 0
 
-const answer: Achievement<Ledger> = { what: "an operation is answered", count: ({ calls }) => answered(calls).length }
+const answer: ProgressMeasure<CallHistory> = {
+  what: "an operation is answered",
+  count: ({ calls }) => answered(calls).length,
+}
 
 const read: Operation = { _tag: "Read" }
 const write: Operation = { _tag: "Write", value: "x" }
 
-const following = (...requests: ReadonlyArray<number>) => ({ history }: View<Ledger>) =>
+const following = (...requests: ReadonlyArray<number>) => ({ history }: View<CallHistory>) =>
   requests.every((request) => answered(history.calls).includes(request))
 
 /** What the worlds of one protocol are made of. */
@@ -100,12 +103,12 @@ interface Parts extends WorldConfig {
   readonly call: (node: string, operation: Operation, request: number) => Model.Client
   /** A swap of the first value if the protocol has swaps, and otherwise a write. */
   readonly change: (value: string) => Operation
-  readonly common: Common<Ledger>
-  readonly hasty: Pick<Sketch, "urgent" | "urgentOnes">
+  readonly common: Common<CallHistory>
+  readonly urgency: Pick<WorldDefinition, "urgent" | "urgentOnes">
 }
 
-const partsOf = ({ makeRoles, swaps }: RegisterProtocol, cast: WorldConfig): Parts => {
-  const { claims, members } = cast
+const partsOf = ({ makeRoles, swaps }: RegisterProtocol, config: WorldConfig): Parts => {
+  const { claims, members } = config
   const roles = makeRoles({ size: members.length, quorums: majority(members.length), patience })
   const role = receiverOf(roles, Change({ request: 0, operation: read }))
   const call = (node: string, operation: Operation, request: number) =>
@@ -116,22 +119,22 @@ const partsOf = ({ makeRoles, swaps }: RegisterProtocol, cast: WorldConfig): Par
     ...worstNetwork(claims),
     nodes: Model.everywhere(members, ...roles),
     timers: everyTimer(roles, 0),
-    history: ledger,
+    history: callHistory,
     properties: [
-      always<Ledger>("the clients' history is linearizable", ({ history }) => isLinearizable(history.calls)),
+      always<CallHistory>("the clients' history is linearizable", ({ history }) => isLinearizable(history.calls)),
       sometimes("an operation is answered", isAnswered),
     ],
   }
-  const hasty = hasten({ local: true, roles: roles.length > 1 ? [role] : [] })
-  return { ...cast, roles, swaps, call, change, common, hasty }
+  const urgency = urgentMessages({ local: true, roles: roles.length > 1 ? [role] : [] })
+  return { ...config, roles, swaps, call, change, common, urgency }
 }
 
 /**
  * These nodes change the register in turn. A swap tells what it has found, but a write does not. So without swaps, two
  * reads follow, and the network must be kinder to keep the world small.
  */
-const contest = (parts: Parts, ...nodes: ReadonlyArray<string>): Partial<Sketch> => {
-  const { call, change, first, hasty, last, second, swaps, values } = parts
+const contest = (parts: Parts, ...nodes: ReadonlyArray<string>): Partial<WorldDefinition> => {
+  const { call, change, first, urgency, last, second, swaps, values } = parts
   const changes = values.map((value, i) => call(nodes[i % nodes.length] ?? first, change(value), i))
   if (swaps) return { takesCommands: true, clients: changes }
   const { length } = values
@@ -139,18 +142,18 @@ const contest = (parts: Parts, ...nodes: ReadonlyArray<string>): Partial<Sketch>
     { ...call(second, read, length), when: following(...nodes.length > 1 ? values.keys() : [length - 1]) },
     { ...call(last, read, length + 1), when: following(length) },
   ]
-  return { takesCommands: true, clients: [...changes, ...reads], network: "ordered", ...hasty }
+  return { takesCommands: true, clients: [...changes, ...reads], network: "ordered", ...urgency }
 }
 
 /** An operation may find a value that is only half written. A later read must then find it too. */
 const witnessed = (parts: Parts, name: string, does: string, operation: Operation): StandardWorld => {
-  const { call, common, first, hasty, last, second } = parts
+  const { call, common, first, urgency, last, second } = parts
   return world(`One node writes, while another ${does}, and then a third reads.`, {
     ...common,
     name,
     network: "ordered",
     clients: [call(first, write, 0), call(second, operation, 1), { ...call(last, read, 2), when: following(1) }],
-    ...hasty,
+    ...urgency,
   })
 }
 
@@ -164,7 +167,7 @@ const progress = (parts: Parts): StandardWorld => {
       ...members.map((node) => ({ ...call(node, write, 0), when: outage.asks(node) })),
       ...swaps ? [{ ...call(first, change("y"), 1), when: (view: View) => outage.stopped(view) === 0 }] : [],
     ],
-    history: ledger,
+    history: callHistory,
     properties: [
       ...outage.goals("a write is answered", following(0)),
       ...swaps ? [sometimes("a swap is answered", following(1))] : [],
@@ -173,9 +176,9 @@ const progress = (parts: Parts): StandardWorld => {
 }
 
 /** The standard worlds of a register. */
-export const ofRegister = (protocol: RegisterProtocol, cast: WorldConfig): Worlds => {
-  const parts = partsOf(protocol, cast)
-  const { call, change, common, crashes, first, hasty, last, members, roles, second, swaps, values } = parts
+export const ofRegister = (protocol: RegisterProtocol, config: WorldConfig): Worlds => {
+  const parts = partsOf(protocol, config)
+  const { call, change, common, crashes, first, urgency, last, members, roles, second, swaps, values } = parts
   const [tries, triesOften] = swaps ? ["try to swap the first value", "swaps"] : ["write before others read", "writes"]
   const standard = [
     progress(parts),
@@ -184,7 +187,7 @@ export const ofRegister = (protocol: RegisterProtocol, cast: WorldConfig): World
       restarting(last, crashes, answer, {
         ...common,
         name: "duel",
-        ...hasten({ local: true }),
+        ...urgentMessages({ local: true }),
         ...contest(parts, first, second),
       }),
     ),
@@ -204,7 +207,7 @@ export const ofRegister = (protocol: RegisterProtocol, cast: WorldConfig): World
         name: "restart",
         network: "ordered",
         clients: [call(first, write, 0), { ...call(last, read, 1), when: following(0) }],
-        ...hasty,
+        ...urgency,
       }),
     ),
     witnessed(parts, "reads", "reads", read),
@@ -215,14 +218,14 @@ export const ofRegister = (protocol: RegisterProtocol, cast: WorldConfig): World
       network: "ordered",
       ...contest(parts, first, second),
       timers: everyTimer(roles, { [first]: 1 }),
-      ...hasty,
+      ...urgency,
     }),
   ]
   const operations = [read, ...swaps ? [write] : [], ...values.map(change)]
-  const free = freeOf(cast, {
+  const free = freeOf(config, {
     nodes: common.nodes,
     clients: members.flatMap((node, i) => operations.map((one, j) => call(node, one, i * operations.length + j))),
-    history: ledger,
+    history: callHistory,
     properties: common.properties,
   })
   return { standard, free }

@@ -11,7 +11,7 @@ import { ofConsensus } from "./consensus.ts"
 import { ofLiars } from "./liars.ts"
 import { ofLog } from "./log.ts"
 import { ofRegister } from "./register.ts"
-import { castOf, names, type Size, type StandardWorld, type WorldConfig, type Worlds } from "./WorldConfig.ts"
+import { configOf, names, type Size, type StandardWorld, type WorldConfig, type Worlds } from "./WorldConfig.ts"
 
 /** The protocol has no standard world like the one that was asked for. */
 export class NotExplorable extends Schema.TaggedError<NotExplorable>()("NotExplorable", {
@@ -35,14 +35,14 @@ function* problems(protocol: Protocol, size: Size): Generator<string> {
 }
 
 /** Throws if the roles cannot be made, or cannot serve the clients. */
-const worldsOf = (protocol: Protocol, cast: WorldConfig): Worlds => {
+const worldsOf = (protocol: Protocol, config: WorldConfig): Worlds => {
   switch (protocol.kind) {
     case "log":
-      return bearsLies(protocol) ? ofLiars(protocol, cast) : ofLog(protocol, cast)
+      return bearsLies(protocol) ? ofLiars(protocol, config) : ofLog(protocol, config)
     case "consensus":
-      return ofConsensus(protocol, cast)
+      return ofConsensus(protocol, config)
     case "register":
-      return ofRegister(protocol, cast)
+      return ofRegister(protocol, config)
   }
 }
 
@@ -58,15 +58,15 @@ export const allWorlds = (
     const size = { nodes, commands, crashes }
     for (const problem of problems(protocol, size)) return yield* refuse(problem)
     const worlds = yield* Effect.try({
-      try: () => worldsOf(protocol, castOf(protocol, size)),
+      try: () => worldsOf(protocol, configOf(protocol, size)),
       catch: (cause) => refuse(messageOf(cause)),
     })
-    const misfit = yield* worlds.misfit ?? Effect.undefined
-    return misfit === undefined ? worlds : yield* refuse(misfit)
+    const problem = yield* worlds.problem ?? Effect.undefined
+    return problem === undefined ? worlds : yield* refuse(problem)
   })
 
 /**
- * The standard worlds of a protocol. Each has only faults that the protocol claims to bear, and checks what its
+ * The standard worlds of a protocol. Each has only faults that the protocol claims to tolerate, and checks what its
  * interface promises.
  *
  * @example
