@@ -61,7 +61,10 @@ export const membershipOn = ({ cells }: Contents): Membership | undefined =>
 
 const newId = Effect.map(Random.nextInt, (drawn) => Math.abs(drawn).toString(36))
 
-/** The disk of one process. As with a real one, one sync runs at a time, and every operation fails after the first failure. */
+/**
+ * The disk of one process. As with a real one, one sync runs at a time, and every operation fails after the first
+ * failure.
+ */
 export class ProcessDisk {
   #failure: StorageError | undefined
   readonly #storage: StorageService

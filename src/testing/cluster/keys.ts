@@ -1,6 +1,6 @@
 /**
- * The keys of simulated nodes and clients, where the protocol is Byzantine. They come from the simulation's `Keyring`, and a
- * public key is the name of its owner.
+ * The keys of simulated nodes and clients, where the protocol is Byzantine. They come from the simulation's `Keyring`,
+ * and a public key is the name of its owner.
  *
  * @module
  */

@@ -74,7 +74,9 @@ const measurement = "mean of netperf TCP_RR between two Linux VMs, 18 July to 16
 /** The regions below, in the order of `published`. */
 const regions = ["Washington DC", "Frankfurt", "Tokyo", "Sydney", "São Paulo"]
 
-/** The published round trips from row to column, in milliseconds. The two directions of a pair were measured separately. */
+/**
+ * The published round trips from row to column, in milliseconds. The two directions of a pair were measured separately.
+ */
 export const published: ReadonlyArray<ReadonlyArray<number>> = [
   [0, 86, 142, 215, 122],
   [86, 0, 229, 250, 191],

@@ -37,7 +37,10 @@ export class InvalidComparison extends Schema.TaggedError<InvalidComparison>()("
   }
 }
 
-/** The size of a protocol's group where others have this many nodes. One that is Byzantine needs more to tolerate any fault. */
+/**
+ * The size of a protocol's group where others have this many nodes. One that is Byzantine needs more to tolerate any
+ * fault.
+ */
 export const sizeOf = (protocol: Protocol, nodes: number): number =>
   bearsLies(protocol) ? Math.max(nodes, protocol.sizes.least) : nodes
 

@@ -292,7 +292,8 @@ class Batches<H> {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Actions and requests with a guard. A guard may read the whole state, so a site alone does not say whether they are possible.
+// Actions and requests with a guard. A guard may read the whole state, so a site alone does not say whether they are
+// possible.
 
 /** An action or a request of one actor, and its guard. */
 interface Guarded<H> {

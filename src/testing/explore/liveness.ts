@@ -175,9 +175,9 @@ class Components {
 // ---------------------------------------------------------------------------------------------------------------------
 // Finds a loop that a fair behaviour can repeat for ever.
 //
-// A loop through a whole component is fair unless it neglects an obligation. If a weak obligation is neglected, no smaller loop is
-// fair either. If a strong one is, a smaller loop may avoid the states in which it is possible (Emerson and Lei,
-// "Modalities for Model Checking: Branching Time Logic Strikes Back", 1987).
+// A loop through a whole component is fair unless it neglects an obligation. If a weak obligation is neglected, no
+// smaller loop is fair either. If a strong one is, a smaller loop may avoid the states in which it is possible (Emerson
+// and Lei, "Modalities for Model Checking: Branching Time Logic Strikes Back", 1987).
 
 /** Edges that lead from a vertex back to it. */
 interface Loop {

@@ -63,7 +63,10 @@ export class Forger {
     }
   }
 
-  /** The message with one value changed. Digests of that value follow it, and the node's own statements are signed again. */
+  /**
+   * The message with one value changed. Digests of that value follow it, and the node's own statements are signed
+   * again.
+   */
   forge(message: unknown): unknown {
     const changes: Array<Change> = []
     const changed = this.#change(message, "", changes)

@@ -28,7 +28,10 @@ const splitsOf = (copies: number): number => 2 ** (copies - 1) - 1
 /** The number of scenarios: 3,375 for four nodes and one twin. */
 export const count = (nodes: number, twins: number): number => splitsOf(nodes + twins) ** rounds
 
-/** The schedule of a scenario. The first nodes have the twins. Each further `count` of numbers moves them on by one node. */
+/**
+ * The schedule of a scenario. The first nodes have the twins. Each further `count` of numbers moves them on by one
+ * node.
+ */
 export const schedule = (nodes: ReadonlyArray<NodeId>, twins: number, number: number): Schedule => {
   const digit = (unit: number, base: number) => (Math.floor(number / unit) % base + base) % base
   const shift = digit(count(nodes.length, twins), nodes.length)

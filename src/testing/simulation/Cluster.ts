@@ -43,8 +43,8 @@ export interface Cluster<R, E>
    */
   readonly crash: (node: NodeId) => Effect.Effect<void>
   /**
-   * Starts a node from its disk, after crashing it if it is running. Returns once it has started. A twin, such as `a.twin`,
-   * starts from a copy of its node's disk.
+   * Starts a node from its disk, after crashing it if it is running. Returns once it has started. A twin, such as
+   * `a.twin`, starts from a copy of its node's disk.
    */
   readonly restart: (node: NodeId) => Effect.Effect<void, E | NodeDown>
   /** Crashes a node, and replaces its disk with an empty one. */

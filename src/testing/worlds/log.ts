@@ -32,7 +32,10 @@ import {
 } from "./logProperties.ts"
 import { client } from "./standard/WorldConfig.ts"
 
-/** A role that loses its disk when its timer `Wipe` fires, at any moment. It then starts as `afresh` does on an empty one. */
+/**
+ * A role that loses its disk when its timer `Wipe` fires, at any moment. It then starts as `afresh` does on an empty
+ * one.
+ */
 export const wipeable = <State extends object, Receives extends Message.Any>(
   role: Role<State, Receives>,
   afresh: Role<State, Receives>,

@@ -1,6 +1,6 @@
 /**
- * The page's style. The colours of modes and messages can be distinguished with common forms of colour blindness (after Okabe
- * and Ito, "Color Universal Design", 2008). They are lighter in the dark theme.
+ * The page's style. The colours of modes and messages can be distinguished with common forms of colour blindness (after
+ * Okabe and Ito, "Color Universal Design", 2008). They are lighter in the dark theme.
  *
  * @module
  */

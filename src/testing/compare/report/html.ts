@@ -1,6 +1,6 @@
 /**
- * A report as one HTML page that loads nothing. It has no scripts, and its styles and plots are inline. Its content security
- * policy enforces that.
+ * A report as one HTML page that loads nothing. It has no scripts, and its styles and plots are inline. Its content
+ * security policy enforces that.
  *
  * @module
  */

@@ -1,5 +1,6 @@
 /**
- * What the standard worlds of all kinds share: their nodes, their values, and the faults that a protocol claims to tolerate.
+ * What the standard worlds of all kinds share: their nodes, their values, and the faults that a protocol claims to
+ * tolerate.
  *
  * @module
  */
@@ -28,7 +29,10 @@ export interface Size {
 export interface StandardWorld extends Model.Model {
   /** What happens in it, in a sentence or two. */
   readonly about: string
-  /** What the protocol claims to tolerate or may do, but this world leaves out to stay small. Its verdict does not cover that. */
+  /**
+   * What the protocol claims to tolerate or may do, but this world leaves out to stay small. Its verdict does not cover
+   * that.
+   */
   readonly leftOut: ReadonlyArray<string>
   /** Whether `Size.commands` says how many commands compete in it. Default: false, and their number is fixed. */
   readonly takesCommands?: boolean
@@ -105,7 +109,10 @@ export const configOf = (claims: Claims, { commands, crashes, nodes }: Size): Wo
   return { claims, members, first: after(0), second: after(1), last: after(nodes - 1), values, crashes }
 }
 
-/** The worst network that the protocol tolerates. Unless it tolerates timing faults, no timer fires while a message is late. */
+/**
+ * The worst network that the protocol tolerates. Unless it tolerates timing faults, no timer fires while a message is
+ * late.
+ */
 export const worstNetwork = ({ bears }: Claims): Pick<Model.World, "network" | "timely"> =>
   bears.includes("timing") ? { network: bears.includes("omission") ? "set" : "ordered" } : {
     network: "ordered",
@@ -134,7 +141,10 @@ export const urgentMessages = (
   }
 }
 
-/** A world without budgets, for a reader who chooses each step. It has only the faults that the protocol claims to tolerate. */
+/**
+ * A world without budgets, for a reader who chooses each step. It has only the faults that the protocol claims to
+ * tolerate.
+ */
 export const freeOf = <H>(
   { claims, crashes }: WorldConfig,
   definition: Omit<Model.Definition<H>, "name" | "network">,
