@@ -12,15 +12,12 @@ import type { Model } from "./Model.ts"
 import { type Found, Likeliest, search, type Span, spansOf, type Way } from "./search.ts"
 import * as Transactions from "./Transactions.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Says in words why transactions have no serial order.
-
 /** How many orders an explanation shows, and how many of the last transactions of each. */
 const maxOrders = 3
 const maxShown = 6
 
 /** The first call that cannot have had its output, and the state that it met. */
-const misfit = <S, I, O>(model: Model<S, I, O>, state: S, calls: Transactions.Transaction<I, O>): string => {
+const impossibleCall = <S, I, O>(model: Model<S, I, O>, state: S, calls: Transactions.Transaction<I, O>): string => {
   let states: ReadonlyArray<S> = [state]
   for (const call of calls) {
     const nexts = Transactions.statesAfter(model, states, call)
@@ -44,7 +41,7 @@ const explain = <S, I, O>(
     `  #${id} by ${process}: ${describe(input, outcome._tag === "Returned" ? outcome.output : undefined)}`
   const { operation: culprit } = Option.getOrThrow(Array.findFirst(spans, ({ end }) => end === reached))
   const attempt = ({ order, state }: Way<S>): ReadonlyArray<string> => {
-    const why = `${misfit(model, state, culprit.input)}.`
+    const why = `${impossibleCall(model, state, culprit.input)}.`
     if (order.length === 0) return [`If it comes first, ${why}`]
     return [
       "If it follows",
@@ -61,10 +58,6 @@ const explain = <S, I, O>(
   ]
   return { transaction: culprit.id, explanation: lines.join("\n") }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Checks whether transactions can have run one after another (Papadimitriou, "The serializability of concurrent database
-// updates", JACM 1979).
 
 /** The property that was checked. */
 export type Criterion = "serializable" | "strictly serializable"

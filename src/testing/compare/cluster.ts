@@ -1,11 +1,12 @@
 /**
- * Starts a protocol of any kind so that it commits commands, with its leader in a chosen place.
+ * The cluster under measurement: machines in this process, a protocol of any kind with its leader in a chosen place,
+ * and clients that load it.
  *
  * @module
  */
 import { AsyncLocalStorage } from "node:async_hooks"
 import {
-  Array as EffectArray,
+  Array,
   Clock,
   Context,
   Effect,
@@ -14,7 +15,6 @@ import {
   Layer,
   Option,
   Random,
-  Redacted,
   Schema,
   type Scope,
   Stream,
@@ -22,20 +22,17 @@ import {
 import { NodeId } from "../../model/NodeId.ts"
 import { majority } from "../../model/Quorum.ts"
 import { type Links, Network } from "../../network/mod.ts"
-import { make as makeNetwork, type WebSocketNetworkService } from "../../network/websocket/mod.ts"
 import type { ConsensusProtocol } from "../../protocols/consensus/ConsensusProtocol.ts"
 import type { LogProtocol } from "../../protocols/log/LogProtocol.ts"
 import type { Protocol } from "../../protocols/Protocol.ts"
 import type { RegisterProtocol } from "../../protocols/register/RegisterProtocol.ts"
 import { makeDisk, Storage } from "../../storage/mod.ts"
 import { SqliteStorage } from "../../storage/sqlite/mod.ts"
+import { makeLoopback } from "../loopback.ts"
 import { at } from "./at.ts"
 import type { Latency } from "./report/Latency.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The timeouts of a group under measurement. None of them ends while all goes well.
-
-/** Times in milliseconds. */
+/** The timeouts of a group under measurement. None of them ends while all goes well. Times are in milliseconds. */
 interface Timing {
   /** For a log. Its election timeouts are multiples of this. */
   readonly heartbeatMs: number
@@ -74,9 +71,6 @@ export const inTime = <A, E, R>(
 ): Effect.Effect<A, E | Error, R> =>
   Effect.timeoutOrElse(effect, { duration: limitMs, orElse: () => Effect.fail(new Error(problem)) })
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The error of a group whose leader is not in the chosen place.
-
 /** Another member leads than the chosen one. */
 export class WrongLeader extends Schema.TaggedError<WrongLeader>()("WrongLeader", {
   found: Schema.String,
@@ -92,7 +86,7 @@ export class WrongLeader extends Schema.TaggedError<WrongLeader>()("WrongLeader"
 
 /** Names for this many nodes. */
 export const membersOf = (nodes: number): ReadonlyArray<NodeId> =>
-  EffectArray.makeBy(nodes, (index) => NodeId.make(`node-${index}`))
+  Array.makeBy(nodes, (index) => NodeId.make(`node-${index}`))
 
 /** The network and the disk of one node. */
 export interface Host {
@@ -111,18 +105,11 @@ const cluster = "bench"
 
 /** Starts a WebSocket network on loopback for each member, and returns once all of them are connected. */
 export const connectedNetworks = Effect.fnUntraced(function* (members: ReadonlyArray<NodeId>) {
-  const secret = Redacted.make(crypto.randomUUID())
-  const networks = new Map<NodeId, WebSocketNetworkService>()
-  for (const self of members) {
-    const peers = Object.fromEntries([...networks].map(([peer, { url }]) => [peer, url]))
-    const network = yield* makeNetwork({ self, peers, secret, cluster, listen: { hostname: "127.0.0.1", port: 0 } })
-    for (const { connect } of networks.values()) yield* connect(self, network.url)
-    networks.set(self, network)
-  }
-  for (const { peers } of networks.values()) {
+  const networks = yield* Effect.forEach(members, makeLoopback({ cluster }).join)
+  for (const { peers } of networks) {
     while ((yield* peers).some(({ isConnected }) => !isConnected)) yield* Effect.sleep(1)
   }
-  return [...networks.values()]
+  return networks
 })
 
 /** Machines with real disks, connected by WebSockets. The disks lie under `parent` until the scope closes. */
@@ -131,7 +118,7 @@ export const live = Effect.fnUntraced(function* (nodes: number, parent: string) 
   const directory = yield* files.makeTempDirectoryScoped({ directory: parent, prefix: "compare-disks-" })
   const members = membersOf(nodes)
   const networks = yield* connectedNetworks(members)
-  return yield* Effect.forEach(EffectArray.zip(members, networks), ([id, network]) => {
+  return yield* Effect.forEach(Array.zip(members, networks), ([id, network]) => {
     const disk = SqliteStorage.layer({ directory: `${directory}/${id}`, cluster, node: id, start: "new" })
     return Effect.map(
       Layer.build(disk),
@@ -141,7 +128,7 @@ export const live = Effect.fnUntraced(function* (nodes: number, parent: string) 
 })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Starts a protocol of any kind so that it commits commands, with its leader in a chosen place.
+// A protocol of any kind, behind one function that commits a command.
 
 /**
  * Proposes a command, and returns once the node knows that it is chosen. Commands with the same subject compete for one
@@ -174,59 +161,65 @@ export const hasLeader = ({ firstLeader, kind }: Protocol): boolean =>
   typeof firstLeader === "number" || (firstLeader === "elected" && kind === "log")
 
 /** Every node gets the same members, and the same leader. */
-interface Seat {
+interface MemberConfig {
   readonly node: Required<Pick<Parameters<LogProtocol["make"]>[0], "id" | "members" | "quorums" | "edge" | "timeout">>
   readonly leader: NodeId | undefined
   readonly timing: Timing
 }
 
-const ofLog = Effect.fnUntraced(function* (protocol: LogProtocol, { leader, node, timing: { heartbeatMs } }: Seat) {
-  // No other node stands, however long the process is held up.
-  const timeoutMs = heartbeatMs * (leader === undefined || leader === node.id ? 30 : 864_000)
-  const log = yield* protocol.make({
-    ...node,
-    pace: { heartbeat: heartbeatMs, electionTimeout: [timeoutMs, timeoutMs] },
-  })
-  const known = Effect.map(Stream.runHead(Stream.filter(log.leaderChanges, Option.isSome)), Option.flatten)
-  const follows = (chosen: NodeId) =>
-    Effect.flatMap(
-      known,
-      (found) =>
-        Option.contains(found, chosen)
-          ? Effect.void
-          : Effect.fail(new WrongLeader({ found: Option.getOrElse(found, () => "nobody"), chosen })),
-    )
-  return {
-    commit: (command) => Effect.asVoid(log.propose(command)),
-    ready: leader === undefined ? Effect.void : follows(leader),
-  } satisfies Member
-})
+const ofLog = Effect.fnUntraced(
+  function* (protocol: LogProtocol, { leader, node, timing: { heartbeatMs } }: MemberConfig) {
+    // No other node stands, however long the process is held up.
+    const timeoutMs = heartbeatMs * (leader === undefined || leader === node.id ? 30 : 864_000)
+    const log = yield* protocol.make({
+      ...node,
+      pace: { heartbeat: heartbeatMs, electionTimeout: [timeoutMs, timeoutMs] },
+    })
+    const known = Effect.map(Stream.runHead(Stream.filter(log.leaderChanges, Option.isSome)), Option.flatten)
+    const follows = (chosen: NodeId) =>
+      Effect.flatMap(
+        known,
+        (found) =>
+          Option.contains(found, chosen)
+            ? Effect.void
+            : Effect.fail(new WrongLeader({ found: Option.getOrElse(found, () => "nobody"), chosen })),
+      )
+    return {
+      commit: (command) => Effect.asVoid(log.propose(command)),
+      ready: leader === undefined ? Effect.void : follows(leader),
+    } satisfies Member
+  },
+)
 
 /** If another command is chosen in an instance, the node proposes its own again in the next one. */
-const ofConsensus = Effect.fnUntraced(function* (protocol: ConsensusProtocol, { node, timing: { patience } }: Seat) {
-  const { propose } = yield* protocol.make({ ...node, patience })
-  let commands = 0
-  const commit: Commit = (command, subject) => {
-    const name = `${node.id}.${++commands}`
-    const attempt = (slot: number): ReturnType<Commit> =>
-      Effect.flatMap(
-        propose(`${subject ?? name}.${slot}`, [name, command]),
-        (chosen) => Array.isArray(chosen) && chosen[0] === name ? Effect.void : attempt(slot + 1),
-      )
-    return attempt(0)
-  }
-  return { commit, ready: Effect.void } satisfies Member
-})
+const ofConsensus = Effect.fnUntraced(
+  function* (protocol: ConsensusProtocol, { node, timing: { patience } }: MemberConfig) {
+    const { propose } = yield* protocol.make({ ...node, patience })
+    let commands = 0
+    const commit: Commit = (command, subject) => {
+      const name = `${node.id}.${++commands}`
+      const attempt = (slot: number): ReturnType<Commit> =>
+        Effect.flatMap(
+          propose(`${subject ?? name}.${slot}`, [name, command]),
+          (chosen) => Array.isArray(chosen) && chosen[0] === name ? Effect.void : attempt(slot + 1),
+        )
+      return attempt(0)
+    }
+    return { commit, ready: Effect.void } satisfies Member
+  },
+)
 
 /** If another write gets in its way, the node waits for a random time and writes again. */
-const ofRegister = Effect.fnUntraced(function* (protocol: RegisterProtocol, { node, timing: { patience } }: Seat) {
-  const { write } = yield* protocol.make({ ...node, patience })
-  const pause = Effect.flatMap(Random.nextBetween(0, 2 * patience.backoff), Effect.sleep)
-  let commands = 0
-  const commit: Commit = (command, key = `${node.id}.${++commands}`) =>
-    Effect.catch(write(key, command), () => Effect.andThen(pause, commit(command, key)))
-  return { commit, ready: Effect.void } satisfies Member
-})
+const ofRegister = Effect.fnUntraced(
+  function* (protocol: RegisterProtocol, { node, timing: { patience } }: MemberConfig) {
+    const { write } = yield* protocol.make({ ...node, patience })
+    const pause = Effect.flatMap(Random.nextBetween(0, 2 * patience.backoff), Effect.sleep)
+    let commands = 0
+    const commit: Commit = (command, key = `${node.id}.${++commands}`) =>
+      Effect.catch(write(key, command), () => Effect.andThen(pause, commit(command, key)))
+    return { commit, ready: Effect.void } satisfies Member
+  },
+)
 
 /**
  * Starts the node on one of these machines. The members follow the order of the machines. If the protocol claims one of
@@ -241,7 +234,7 @@ export const startNode = (
   const size = machines.length
   const turn = typeof protocol.firstLeader === "number" ? leader - protocol.firstLeader % size : 0
   const members = machines.map((_, index) => at(machines, (index + turn + size) % size))
-  const seat: Seat = {
+  const config: MemberConfig = {
     // The callers limit the time, so that they can say what took too long.
     node: { id, members, quorums: majority(size), edge, timeout: 2 * timing.limitMs },
     leader: hasLeader(protocol) ? at(machines, leader) : undefined,
@@ -249,11 +242,11 @@ export const startNode = (
   }
   switch (protocol.kind) {
     case "log":
-      return ofLog(protocol, seat)
+      return ofLog(protocol, config)
     case "consensus":
-      return ofConsensus(protocol, seat)
+      return ofConsensus(protocol, config)
     case "register":
-      return ofRegister(protocol, seat)
+      return ofRegister(protocol, config)
   }
 }
 

@@ -7,7 +7,8 @@ import { Effect, Schema } from "effect"
 import { bearsLies } from "../../protocols/Claims.ts"
 import type { Protocol } from "../../protocols/Protocol.ts"
 import { at } from "./at.ts"
-import { fiveRegions, keyOf, lan, maxNodes, problemWith, threeRegions, type Topology } from "./regions/Topology.ts"
+import { maxNodes } from "./limits.ts"
+import { fiveRegions, keyOf, lan, problemWith, threeRegions, type Topology } from "./Topology.ts"
 
 /** What to compare. */
 export interface Options {
@@ -36,7 +37,10 @@ export class InvalidComparison extends Schema.TaggedError<InvalidComparison>()("
   }
 }
 
-/** The size of a protocol's group where others have this many nodes. One that bears lies needs more to tolerate any fault. */
+/**
+ * The size of a protocol's group where others have this many nodes. One that is Byzantine needs more to tolerate any
+ * fault.
+ */
 export const sizeOf = (protocol: Protocol, nodes: number): number =>
   bearsLies(protocol) ? Math.max(nodes, protocol.sizes.least) : nodes
 

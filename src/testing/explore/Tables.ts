@@ -1,5 +1,5 @@
 /**
- * The tables of one exploration.
+ * The tables of one exploration, and the budgets of its bounded choices.
  *
  * @module
  */
@@ -10,9 +10,6 @@ import type { Crashes, Firings, History } from "./Model.ts"
 import { Parts, Sites } from "./Parts.ts"
 import { Histories, Steps } from "./Steps.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The bounded choices of a model, and how often each may be used.
-
 /** The column of each bounded choice in the budgets. */
 interface Columns {
   /** The column of every unbounded choice. */
@@ -21,7 +18,7 @@ interface Columns {
   readonly duplication: number
   readonly restarts: number
   readonly stops: number
-  /** By slot, then by timer. */
+  /** By actor, then by timer. */
   readonly timers: ReadonlyArray<ReadonlyArray<number>>
   /** By client. */
   readonly clients: ReadonlyArray<number>
@@ -32,7 +29,7 @@ interface Columns {
 const times = (crashes: Crashes = 0): number => typeof crashes === "number" ? crashes : crashes.times
 
 /** Assigns a column to each bounded choice of a model. */
-const columnsOf = ({ nodes, slots, world }: Layout): Columns => {
+const columnsOf = ({ nodes, actors, world }: Layout): Columns => {
   const limits: Array<number> = []
   const column = (limit = 0) => limits.push(limit) - 1
   const unlimited = column(Infinity)
@@ -47,14 +44,11 @@ const columnsOf = ({ nodes, slots, world }: Layout): Columns => {
     duplication: column(world.faults?.duplication),
     restarts: column(times(world.faults?.restarts)),
     stops: column(times(world.faults?.stops)),
-    timers: slots.map(({ node, role }) => role.timers.map((name) => named.get(name)?.[node] ?? unlimited)),
+    timers: actors.map(({ node, role }) => role.timers.map((name) => named.get(name)?.[node] ?? unlimited)),
     clients: (world.clients ?? []).map((client) => column(client.times ?? 1)),
     limits,
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// How often each bounded choice may still be used in a behaviour.
 
 const unbounded = -1
 const unknown = -2
@@ -62,7 +56,7 @@ const unknown = -2
 /** The result of spending from an empty budget. */
 export const spent = -1
 
-/** Interned budget vectors, with one column for each bounded choice. */
+/** How often each bounded choice may still be used in a behaviour: interned vectors, with a column for each choice. */
 class Budgets {
   private readonly rows = new Rows()
   private readonly columns: number
@@ -111,11 +105,8 @@ class Budgets {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The tables of one exploration.
-
 /**
- * The tables of one exploration. A global state is a row of ids in these tables: the site of each slot, then the
+ * A global state is a row of ids in these tables: the site of each actor, then the
  * history and the budgets.
  */
 export interface Tables<H> {
@@ -138,7 +129,7 @@ export const make = <H>(layout: Layout, history: History<H> | undefined, orders:
   const parts = new Parts(layout, orders)
   const histories = new Histories(layout.world.name, history)
   const columns = columnsOf(layout)
-  const slots = layout.slots.length
+  const actors = layout.actors.length
   return {
     layout,
     parts,
@@ -147,9 +138,9 @@ export const make = <H>(layout: Layout, history: History<H> | undefined, orders:
     columns,
     budgets: new Budgets(columns.limits),
     steps: new Steps(layout, parts, histories),
-    history: slots,
-    budget: slots + 1,
-    width: slots + 2,
+    history: actors,
+    budget: actors + 1,
+    width: actors + 2,
   }
 }
 

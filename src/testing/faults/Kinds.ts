@@ -1,5 +1,5 @@
 /**
- * The kinds of faults, and how to draw one of each.
+ * The kinds of faults, and how to draw one of each. Lies are drawn for a whole run at once.
  *
  * @module
  */
@@ -95,7 +95,7 @@ const between = <Tag extends Fault["_tag"]>(
 
 const likelihood = (dice: Dice): number => dice.oneOf(0.02, 0.1, 0.3, 1)
 
-/** Every kind of fault that can be drawn at a random time. `Lying` draws the lies. */
+/** Every kind of fault that can be drawn at a random time. `addLies` draws the lies. */
 export const kinds: ReadonlyArray<Kind> = [
   local("Crash", "node", (_, node) => ({ _tag: "Crash", node, disk: "kept" })),
   local("Crash", "disk", (_, node) => ({ _tag: "Crash", node, disk: "lost" })),
@@ -158,7 +158,7 @@ export interface LyingOptions {
 /** The lies that nodes of any protocol can tell each other. */
 export const amongPeers: ReadonlyArray<Lie["_tag"]> = ["Twin", "Equivocate", "Misreport", "Resend", "SkipWrites"]
 
-const [shortestEpisodeMs, longestEpisodeMs] = [1000, 15_000]
+const [minEpisodeMs, maxEpisodeMs] = [1000, 15_000]
 
 /** Draws a kind of lie. Returns it for any liar. */
 const drawLie = (
@@ -195,7 +195,7 @@ export const addLies = (dice: Dice, schedule: Schedule, options: LyingOptions): 
   const correct = nodes.filter((node) => !liars.includes(node))
   const strikes: Array<Strike> = []
   for (let atMs = 0; atMs < durationMs;) {
-    const forMs = Math.min(dice.spread(shortestEpisodeMs, longestEpisodeMs), durationMs - atMs)
+    const forMs = Math.min(dice.spread(minEpisodeMs, maxEpisodeMs), durationMs - atMs)
     // The last lies go on while the others must make progress.
     const time = atMs + forMs === durationMs && canLoseForEver ? { atMs } : { atMs, forMs }
     for (const tag of dice.shuffled(tags).slice(0, 1 + dice.below(3))) {

@@ -1,5 +1,6 @@
 /**
- * Stands between a node and its network, and lies in its name. It knows no protocol, and needs no simulation.
+ * Lies in the name of a node: to its peers, and in signed answers to its clients. It knows no protocol, and needs no
+ * simulation.
  *
  * @module
  */
@@ -13,10 +14,6 @@ import { statements } from "../../replicated/wire/signed.ts"
 import type { Dice } from "./Dice.ts"
 import type { Fault } from "./Fault.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Changes one value in a message of any protocol, and signs the result. As in ByzzFuzz (Winter and others, OOPSLA 2023),
-// the new value is near the old one or was used before, so the message gets past the checks of its form.
-
 /** Who forges, and among whom. */
 export interface Means {
   readonly nodes: ReadonlyArray<NodeId>
@@ -29,7 +26,7 @@ export interface Means {
 type Change = readonly [before: unknown, after: unknown]
 
 /** How many earlier values of each field to remember. */
-const remembered = 8
+const maxEarlierValues = 8
 
 /** Sooner or later a protocol must refuse a number, however well it is signed. */
 const farStep = 1000
@@ -38,13 +35,18 @@ const farStep = 1000
 const fieldsOf = (value: object): ReadonlyArray<readonly [string, unknown]> =>
   Object.entries(value).filter(([key]) => !key.startsWith("_") && !(key === "signature" && Signed.is(value)))
 
-/** Forges the messages of one node. They must be plain JSON. */
+/**
+ * Changes one value in a message of any protocol, and signs the result. As in ByzzFuzz (Winter and others, OOPSLA
+ * 2023), the new value is near the old one or was used before, so the message gets past the checks of its form.
+ *
+ * It serves one node, whose messages must be plain JSON.
+ */
 export class Forger {
-  readonly #means: Means
+  readonly #options: Means
   readonly #earlier = new Map<string, Array<unknown>>()
 
-  constructor(means: Means) {
-    this.#means = means
+  constructor(options: Means) {
+    this.#options = options
   }
 
   /** Remembers the values in a message, to use them in later ones. */
@@ -54,16 +56,21 @@ export class Forger {
     for (const [field, value] of fieldsOf(message)) {
       const values = this.#earlier.get(field)
       if (values === undefined) this.#earlier.set(field, [value])
-      else if (!values.includes(value)) values[Math.min(values.length, this.#means.dice.below(remembered))] = value
+      else if (!values.includes(value)) {
+        values[Math.min(values.length, this.#options.dice.below(maxEarlierValues))] = value
+      }
       this.note(value)
     }
   }
 
-  /** The message with one value changed. Digests of that value follow it, and the node's own statements are signed again. */
+  /**
+   * The message with one value changed. Digests of that value follow it, and the node's own statements are signed
+   * again.
+   */
   forge(message: unknown): unknown {
     const changes: Array<Change> = []
     const changed = this.#change(message, "", changes)
-    const { keys } = this.#means
+    const { keys } = this.#options
     if (keys === undefined) return changed
     const digests = new Map<unknown, string>(
       changes.map(([before, after]) => [Signed.digestOf(keys, before), Signed.digestOf(keys, after)]),
@@ -87,14 +94,14 @@ export class Forger {
 
   /** Now and then, another value that this field has had. */
   #earlierThan(value: unknown, field: string): unknown {
-    const { dice } = this.#means
+    const { dice } = this.#options
     const values = this.#earlier.get(field)
     if (values === undefined || !dice.isDrawn(1 / 4)) return undefined
     return dice.shuffled(values).find((other) => JSON.stringify(other) !== JSON.stringify(value))
   }
 
   #near(value: unknown, changes: Array<Change>): unknown {
-    const { dice, nodes } = this.#means
+    const { dice, nodes } = this.#options
     if (typeof value === "boolean") return !value
     if (typeof value === "number") {
       const step = dice.isDrawn(1 / 16) ? farStep : 1 + dice.below(3)
@@ -114,16 +121,13 @@ export class Forger {
 
   /** Drops an item, puts another one in its place, or changes it. */
   #changeItem(items: ReadonlyArray<unknown>, changes: Array<Change>): unknown {
-    const { dice } = this.#means
+    const { dice } = this.#options
     const index = dice.below(items.length)
     if (dice.isDrawn(1 / 4)) return items.toSpliced(index, 1)
     const repeats = items.length > 1 && dice.isDrawn(1 / 4)
     return items.with(index, repeats ? items.at(index - 1) : this.#change(items[index], "", changes))
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Stands between a node and its network, and lies in its name.
 
 /** A lie in the messages of a node. */
 export type Falsehood = Extract<Fault, { readonly _tag: "Misreport" | "Equivocate" | "Resend" | "Misanswer" }>
@@ -136,9 +140,9 @@ export interface Datagram {
 }
 
 /** How many earlier messages of each kind to keep. */
-const kept = 4
+const maxEarlierMessages = 4
 
-/** The voice of a lying node. */
+/** Stands between a node and its network, and lies in its name. */
 export class Liar {
   /** The lies that it tells now. */
   lies: ReadonlyArray<Falsehood> = []
@@ -149,9 +153,9 @@ export class Liar {
   /** Earlier messages, its own and those of others, by kind. Rare kinds stay longest. */
   readonly #earlier = new Map<unknown, Array<Datagram>>()
 
-  constructor(means: Means) {
-    this.#dice = means.dice
-    this.#forger = new Forger(means)
+  constructor(options: Means) {
+    this.#dice = options.dice
+    this.#forger = new Forger(options)
   }
 
   /** Sees a datagram that the node receives. */
@@ -160,7 +164,7 @@ export class Liar {
     const kind = Predicate.hasProperty(message, "_tag") ? message._tag : undefined
     const same = this.#earlier.get(kind)
     if (same === undefined) this.#earlier.set(kind, [datagram])
-    else same[Math.min(same.length, this.#dice.below(kept))] = datagram
+    else same[Math.min(same.length, this.#dice.below(maxEarlierMessages))] = datagram
     this.#forger.note(message)
   }
 
@@ -202,9 +206,6 @@ export class Liar {
     return this.lies.some((lie) => lie._tag === tag && this.#dice.isDrawn(lie.likelihood))
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Lets a node give wrong answers to its clients, and sign them. It needs no simulation.
 
 /** One connection of a client to a lying node. */
 interface Misanswering {

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Duration, Effect, type Random } from "effect"
+import { Duration, Effect, Number, type Random } from "effect"
 import { MemoryEngine } from "../../storage/rows/MemoryEngine.ts"
 import { Stores } from "../../storage/rows/Store.ts"
 import {
@@ -16,9 +16,6 @@ import {
   type Write,
 } from "../../storage/Storage.ts"
 import { ActiveSet } from "./ActiveSet.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The records on a simulated disk, and which of them are damaged.
 
 /** Where a record is stored. */
 type Place =
@@ -99,14 +96,6 @@ const isReplaced = (place: Place, write: Write): boolean => {
   return place.index < firstIndex || place.index >= endIndex || writes.some(({ index }) => index === place.index)
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The disk of a simulated node.
-
-const failing = (operation: "load" | "sync", problem: string): Effect.Effect<never, StorageError> =>
-  Effect.fail(new StorageError({ operation, problem }))
-
-const sum = (amounts: ReadonlyArray<number>): number => amounts.reduce((total, ms) => total + ms, 0)
-
 /** The writes that put these contents on an empty disk. */
 const writesOf = ({ cells, logs }: Contents): ReadonlyArray<Write> => [
   ...Array.from(cells, ([cell, value]): Write => ({ _tag: "SetCell", cell, value })),
@@ -128,7 +117,7 @@ const copiedRows = new WeakMap<Contents, MemoryEngine>()
 export class Disk {
   readonly #random: Random.Random
   readonly #wait: Effect.Effect<void>
-  readonly #slow = new ActiveSet<number>((amounts) => this.#slowMs = sum(amounts))
+  readonly #slow = new ActiveSet<number>((amounts) => this.#slowMs = Number.sumAll(amounts))
   readonly #refusals = new ActiveSet<string>((all) => this.#refusal = all[0])
   readonly #failures = new ActiveSet<true>()
   readonly #tears = new ActiveSet<() => void>((all) => this.#torn = all[0])
@@ -140,7 +129,7 @@ export class Disk {
   #hasSkipped = false
   #hasFailed = false
   #isReplaced = false
-  #platter: BehavingDisk
+  #medium: BehavingDisk
   readonly #rows = new MemoryEngine(Effect.suspend(() => this.#wait))
   #damage = new Damage()
 
@@ -148,7 +137,7 @@ export class Disk {
     const syncTimeMs = Duration.toMillis(syncTime)
     this.#random = random
     this.#wait = Effect.suspend(() => Effect.sleep(syncTimeMs + this.#slowMs))
-    this.#platter = this.#make()
+    this.#medium = this.#make()
   }
 
   /** Whether the disk has reported a failure to the running node. The node has stopped then. */
@@ -169,10 +158,10 @@ export class Disk {
   readonly storage: StorageService = {
     load: Effect.suspend(() => {
       const { damage } = this
-      return damage === undefined ? this.#platter.storage.load : this.#fail("load", damage)
+      return damage === undefined ? this.#medium.storage.load : this.#fail("load", damage)
     }),
-    write: (writes) => this.#platter.storage.write(writes),
-    sync: Effect.suspend(() => this.#platter.storage.sync),
+    write: (writes) => this.#medium.storage.write(writes),
+    sync: Effect.suspend(() => this.#medium.storage.sync),
     deletesCells: true,
     rows: new Stores(this.#rows),
   }
@@ -180,12 +169,12 @@ export class Disk {
   /** Loses all unsynced writes, as in a crash of the node. */
   crash(): void {
     this.#hasFailed = false
-    this.#platter.crash()
+    this.#medium.crash()
   }
 
   /** Replaces the disk with an empty one. */
   replace(): void {
-    this.#platter = this.#make()
+    this.#medium = this.#make()
     this.#damage = new Damage()
     this.#rows.copyFrom(undefined)
     this.#isReplaced = true
@@ -193,14 +182,14 @@ export class Disk {
 
   /** Copies everything that is synced, as a snapshot of the volume does. The node may be running. */
   copy(): Contents {
-    const contents = this.#platter.contents()
+    const contents = this.#medium.contents()
     copiedRows.set(contents, new MemoryEngine(Effect.void).copyFrom(this.#rows))
     return contents
   }
 
   /** Puts a copy in place of all contents. The node must be down. */
   putBack(copy: Contents): void {
-    this.#platter = this.#make(writesOf(copy))
+    this.#medium = this.#make(writesOf(copy))
     this.#rows.copyFrom(copiedRows.get(copy))
     this.#damage = new Damage()
   }
@@ -232,30 +221,30 @@ export class Disk {
 
   /** Damages a random record, if there is one. */
   damageRecord(problem: string): void {
-    const places = placesIn(this.#platter.contents())
+    const places = placesIn(this.#medium.contents())
     const place = places[this.#below(places.length)]
     if (place !== undefined) this.#damage.note(place, problem)
   }
 
   /** Writes one random record over another: if there are two, neither is where it belongs. */
   misdirectRecord(): void {
-    const places: Array<Place> = [...placesIn(this.#platter.contents())]
+    const places: Array<Place> = [...placesIn(this.#medium.contents())]
     for (const problem of ["holds a record that belongs elsewhere", "is older than the rest"]) {
       const [place] = places.splice(this.#below(places.length), 1)
       if (place !== undefined) this.#damage.note(place, problem)
     }
   }
 
-  /** Makes a platter that holds these writes. No fault touches them. */
+  /** Makes a medium that holds these writes. No fault touches them. */
   #make(initial: ReadonlyArray<Write> = []): BehavingDisk {
     let isInstalled = false
-    const platter = diskThat({
+    const medium = diskThat({
       wait: Effect.suspend(() => isInstalled ? this.#wait : Effect.void),
       settle: (writes) => isInstalled ? this.#settle(writes) : { durable: initial, told: Effect.void },
     })
-    if (initial.length > 0) Effect.runSync(platter.storage.sync)
+    if (initial.length > 0) Effect.runSync(medium.storage.sync)
     isInstalled = true
-    return platter
+    return medium
   }
 
   #settle(writes: ReadonlyArray<Write>): Settled {
@@ -283,12 +272,12 @@ export class Disk {
     const kept = this.#skipped === 0 ? writes : writes.filter(() => this.#random.nextDoubleUnsafe() >= this.#skipped)
     if (kept.length < writes.length) this.#hasSkipped = true
     for (const write of kept) this.#damage.mend(write)
-    return this.#hasSkipped ? this.#damage.bridge(boundsOf(this.#platter.contents()), kept) : kept
+    return this.#hasSkipped ? this.#damage.bridge(boundsOf(this.#medium.contents()), kept) : kept
   }
 
   #fail(operation: "load" | "sync", problem: string): Effect.Effect<never, StorageError> {
     this.#hasFailed = true
-    return failing(operation, problem)
+    return Effect.fail(new StorageError({ operation, problem }))
   }
 
   #below(bound: number): number {

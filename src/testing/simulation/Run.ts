@@ -1,5 +1,6 @@
 /**
- * Runs one program in a simulated world, from start to end.
+ * Drives a simulated world: either from the start of one program to its end, or in the background of an ordinary
+ * program.
  *
  * @module
  */
@@ -73,8 +74,8 @@ export class Run<A, E> {
   /** Makes up to this many steps, synchronously. Returns the report once the run has ended. */
   advance(steps: number): Report<A, E> | undefined {
     const world = this.#world
-    const watcher = { caught: (use: RealWorld) => this.#endBy(use), identity: () => world.identity() }
-    return withoutAsyncContext(() => withTraps(watcher, () => this.#proceed(steps)))
+    const listener = { caught: (use: RealWorld) => this.#endBy(use), identity: () => world.identity() }
+    return withoutAsyncContext(() => withTraps(listener, () => this.#proceed(steps)))
   }
 
   #proceed(steps: number): Report<A, E> | undefined {

@@ -5,8 +5,9 @@
  */
 import type { Schema } from "effect"
 import type { Event } from "../Event.ts"
+import type { Change, Path } from "../json.ts"
 import type { Trace } from "../Trace.ts"
-import { lastUpTo, nextVersion, partAt, stateAnew, type Version } from "./state.ts"
+import { fieldsInWords, words } from "../words.ts"
 
 /** An event and its direct effects, all at the same time and place. */
 export interface Step {
@@ -110,73 +111,72 @@ export const stepsOf = ({ clock, events }: Trace): ReadonlyArray<Step> => {
   return steps
 }
 
-/** Makes the picture of a trace. */
-export const pictureOf = (trace: Trace): Picture => {
-  const steps = stepsOf(trace)
+/** The track of each role, in the order in which the roles first appear. */
+export const tracksIn = (steps: ReadonlyArray<Step>): ReadonlyMap<string, Track> => {
   const tracks = new Map<string, Track>()
-  const isUp = new Map<string, Array<Since<boolean>>>(trace.nodes.map((node) => [node, []]))
+  for (const { events, index: step } of steps) {
+    for (const event of events) {
+      if ("node" in event || event._tag === "Lost") continue
+      const place = whereOf(event)
+      const node = nodeOfPlace(place)
+      const track = tracks.get(place) ??
+        { place, node, role: place.slice(0, -node.length - 1), versions: [], modes: [] }
+      tracks.set(place, track)
+      extendTrack(track, step, event)
+    }
+  }
+  return tracks
+}
+
+/** Adds what an event says about the mode and the state of its role. */
+export const extendTrack = ({ modes, versions }: Track, step: number, event: Event): void => {
+  const become = (mode: Schema.Json | undefined) => {
+    if (typeof mode === "string" && modes.at(-1)?.is !== mode) modes.push({ step, is: mode })
+  }
+  if (event._tag === "Became") become(event.mode)
+  else if (event._tag === "Changed") versions.push(nextVersion(versions.at(-1), step, event.changes))
+  else if (event._tag === "State") {
+    become(partAt(event.state, ["mode", "_tag"]))
+    versions.push(wholeVersion(versions.at(-1), step, event.state))
+  }
+}
+
+/** The messages, and the arrows of those whose receiver has a track. A duplicated message has two arrows. */
+export const messagesIn = (
+  steps: ReadonlyArray<Step>,
+  tracks: Picture["tracks"],
+): Pick<Picture, "arrows" | "messages" | "tags"> => {
   const messages = new Map<number, Schema.Json>()
   const sent = new Map<number, Arrow>()
   const arrows: Array<Arrow> = []
-  const trackOf = (place: string): Track => {
-    const known = tracks.get(place)
-    if (known !== undefined) return known
-    const node = nodeOfPlace(place)
-    const track = { place, node, role: place.slice(0, place.length - node.length - 1), versions: [], modes: [] }
-    tracks.set(place, track)
-    return track
-  }
-  const arrive = (id: number | undefined, step: number, how: Pick<Arrow, "to" | "why">) => {
-    const arrow = id === undefined ? undefined : sent.get(id)
-    if (arrow !== undefined) arrows.push({ ...arrow, end: step, ...how })
-  }
-  const become = (place: string, step: number, mode: string) => {
-    const { modes } = trackOf(place)
-    if (modes[modes.length - 1]?.is !== mode) modes.push({ step, is: mode })
-  }
-  const take = (event: Event, step: number) => {
-    switch (event._tag) {
-      case "Started":
-      case "Stopped":
-        isUp.get(event.node)?.push({ step, is: event._tag === "Started" })
-        return
-      case "Sent":
-        trackOf(event.from)
-        messages.set(event.id, event.message)
-        sent.set(event.id, {
-          id: event.id,
-          from: event.from,
-          to: event.to,
-          tag: tagOf(event.message),
-          sent: step,
-        })
-        return
-      case "Received":
-        trackOf(event.to)
-        return arrive(event.id, step, { to: event.to })
-      case "Lost":
-        return arrive(event.id, step, { to: event.to, why: event.why })
-      case "Became":
-        return become(event.self, step, event.mode)
-      case "State": {
-        const track = trackOf(event.self)
-        const mode = partAt(event.state, ["mode", "_tag"])
-        if (typeof mode === "string") become(event.self, step, mode)
-        track.versions.push(stateAnew(track.versions[track.versions.length - 1], step, event.state))
-        return
+  for (const { events, index: step } of steps) {
+    for (const event of events) {
+      if (event._tag === "Sent") {
+        const { from, id, message, to } = event
+        messages.set(id, message)
+        sent.set(id, { id, from, to, tag: tagOf(message), sent: step })
+      } else if (event._tag === "Received" || event._tag === "Lost") {
+        const arrow = event.id === undefined ? undefined : sent.get(event.id)
+        if (arrow === undefined) continue
+        arrows.push({ ...arrow, end: step, to: event.to, ...event._tag === "Lost" && { why: event.why } })
       }
-      case "Changed": {
-        const track = trackOf(event.self)
-        track.versions.push(nextVersion(track.versions[track.versions.length - 1], step, event.changes))
-        return
-      }
-      default:
-        trackOf(event.self)
     }
   }
-  for (const step of steps) for (const event of step.events) take(event, step.index)
   const ended = new Set(arrows.map(({ id }) => id))
   for (const [id, arrow] of sent) if (!ended.has(id)) arrows.push(arrow)
+  const isDrawn = ({ to }: Arrow) => tracks.has(to)
+  const tags = [...new Set([...sent.values()].filter(isDrawn).map(({ tag }) => tag))]
+  return { arrows: arrows.filter(isDrawn), messages, tags }
+}
+
+/** Makes the picture of a trace. */
+export const pictureOf = (trace: Trace): Picture => {
+  const steps = stepsOf(trace)
+  const tracks = tracksIn(steps)
+  const isUp = new Map<string, Array<Since<boolean>>>(trace.nodes.map((node) => [node, []]))
+  for (const { events, index: step } of steps) {
+    for (const event of events) if ("node" in event) isUp.get(event.node)?.push({ step, is: event._tag === "Started" })
+  }
   const acting = new Set(
     trace.events.filter(({ _tag }) => _tag !== "State" && _tag !== "Changed").map(whereOf).map(nodeOfPlace),
   )
@@ -184,17 +184,14 @@ export const pictureOf = (trace: Trace): Picture => {
   const sorted = [...tracks].sort(([, a], [, b]) =>
     trace.nodes.indexOf(a.node) - trace.nodes.indexOf(b.node) || roles.indexOf(a.role) - roles.indexOf(b.role)
   )
-  const isDrawn = ({ to }: Arrow) => tracks.has(to)
   return {
     trace,
     steps,
-    arrows: arrows.filter(isDrawn),
+    ...messagesIn(steps, tracks),
     tracks: new Map(sorted),
     lanes: trace.nodes.filter((node) => acting.has(node)),
     isUp,
-    messages,
     modes: [...new Set([...tracks.values()].flatMap(({ modes }) => modes.map(({ is }) => is)))],
-    tags: [...new Set([...sent.values()].filter(isDrawn).map(({ tag }) => tag))],
   }
 }
 
@@ -203,4 +200,107 @@ export const isUpAt = (picture: Picture, node: string, step: number): boolean =>
   const told = picture.isUp.get(node) ?? []
   const last = lastUpTo(told, step)
   return last === undefined ? told[0]?.is !== true : last.is
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The state of each role at each step.
+
+/** A role's state from a step on, and what has changed in it. */
+export interface Version {
+  readonly step: number
+  readonly state: Schema.Json
+  /** Absent if the whole state is new. */
+  readonly news?: ReadonlyArray<FieldChange>
+}
+
+/** A changed part, as text: its place, its old value and its new one. */
+export interface FieldChange {
+  readonly field: string
+  readonly where: string
+  readonly was: string
+  readonly is: string
+}
+
+/** The part of a state at a path, if there is one. */
+export const partAt = (state: Schema.Json | undefined, path: Path): Schema.Json | undefined => {
+  let part: Schema.Json | undefined = state
+  for (const key of path) {
+    if (typeof part !== "object" || part === null || !Object.hasOwn(part, key)) return undefined
+    part = (part as { readonly [key: string]: Schema.Json })[key]
+  }
+  return part
+}
+
+/** Returns the state after a change. It shares all other parts with the old one. */
+export const changed = (state: Schema.Json | undefined, path: Path, value: Schema.Json | undefined): Schema.Json => {
+  const [key, ...rest] = path
+  if (key === undefined) return value ?? null
+  const isGone = rest.length === 0 && value === undefined
+  if (Array.isArray(state) && typeof key === "number") {
+    const copy: Array<Schema.Json> = state.slice()
+    // An array can only grow by one element at a time, so an invalid file cannot leave holes in it.
+    const index = Math.min(key, copy.length)
+    if (isGone) copy.length = index
+    else copy[index] = changed(copy[index], rest, value)
+    return copy
+  }
+  const fields = typeof state === "object" && state !== null ? state as Schema.JsonObject : {}
+  const { [key]: before, ...others } = fields
+  return isGone ? others : { ...fields, [key]: changed(Object.hasOwn(fields, key) ? before : undefined, rest, value) }
+}
+
+/** Formats a path, as in `log[17].ballot`. The entries of a log are numbered by their index in the log. */
+export const pathInWords = (state: Schema.Json, path: Path): string => {
+  let text = ""
+  path.forEach((key, depth) => {
+    const log = partAt(state, path.slice(0, depth - 1))
+    const first = typeof key === "number" && path[depth - 1] === "entries" ? partAt(log, ["firstIndex"]) : undefined
+    if (typeof first === "number") text = `${text.replace(/\.?entries$/, "")}[${first + Number(key)}]`
+    else if (typeof key === "number") text += `[${key}]`
+    else text += text === "" ? key : `.${key}`
+  })
+  return text
+}
+
+/** The next version of a role's state. */
+export const nextVersion = (before: Version | undefined, step: number, changes: ReadonlyArray<Change>): Version => {
+  let state: Schema.Json = before?.state ?? null
+  const earlier = before?.step === step ? before.news ?? [] : []
+  const news = changes.map(({ path, value }): FieldChange => {
+    const was = partAt(state, path)
+    const where = pathInWords(state, path)
+    state = changed(state, path, value)
+    return {
+      field: String(path[0] ?? ""),
+      where,
+      was: was === undefined ? "absent" : words(was),
+      is: value === undefined ? "gone" : words(value),
+    }
+  })
+  return { step, state, news: [...earlier, ...news] }
+}
+
+/**
+ * The version for an event that contains the whole state, such as a start. Fields that differ from the previous state
+ * count as changed.
+ */
+export const wholeVersion = (before: Version | undefined, step: number, state: Schema.Json): Version => {
+  if (before === undefined) return { step, state }
+  const was = new Map(fieldsInWords(before.state))
+  const news = fieldsInWords(state).flatMap(([field, is]): ReadonlyArray<FieldChange> =>
+    was.get(field) === is ? [] : [{ field, where: field, was: was.get(field) ?? "absent", is }]
+  )
+  return { step, state, news }
+}
+
+/** The last of these that is not after the step. */
+export const lastUpTo = <A extends { readonly step: number }>(all: ReadonlyArray<A>, step: number): A | undefined => {
+  let low = 0
+  let high = all.length
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if ((all[middle]?.step ?? Infinity) <= step) low = middle + 1
+    else high = middle
+  }
+  return all[low - 1]
 }

@@ -3,44 +3,15 @@
  *
  * @module
  */
-import { Schema } from "effect"
 import type * as Message from "../../role/Message.ts"
 import type { Role } from "../../role/Role.ts"
 import type { Reversals } from "./Canonical.ts"
-import type { Envelope, Event, Handled } from "./Event.ts"
+import { carries, type Envelope } from "./Event.ts"
 import { InvalidModel } from "./InvalidModel.ts"
-import type { Slot } from "./Layout.ts"
+import type { Actor } from "./Layout.ts"
 import { Pairs } from "./Parts.ts"
 import type { View } from "./Property.ts"
 import type { Tables } from "./Tables.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Gives events and messages the types of a model's roles.
-
-// Two protocols may use the same tag, so the Schema has the last word.
-const isOf = <M extends Message.Any>({ schema, tag }: Message.Kind<M>, message: Message.Any): message is M =>
-  message._tag === tag && Schema.is(schema)(message)
-
-/** Whether an envelope holds a message of this type. */
-const carries = <M extends Message.Any>(kind: Message.Kind<M>) => (envelope: Envelope): envelope is Envelope<M> =>
-  isOf(kind, envelope.message)
-
-/** Whether the event is a completed step of this role. Its states and its message then have the role's types. */
-export const isStepOf = <State extends object, Receives extends Message.Any>(
-  event: Event,
-  role: Role<State, Receives>,
-): event is Handled<State, Receives> => event._tag === "Handled" && event.self.role === role.name
-
-/** The messages of this type that have left in an event, one for each receiver. */
-export const sentIn = <M extends Message.Any>(event: Event, kind: Message.Kind<M>): ReadonlyArray<Envelope<M>> =>
-  "sent" in event ? event.sent.filter(carries(kind)) : []
-
-/** Everything of this type that a role has emitted in an event. */
-export const emittedIn = <M extends Message.Any>(event: Event, kind: Message.Kind<M>): ReadonlyArray<M> =>
-  event._tag === "Handled" ? event.emitted.filter((emitted) => isOf(kind, emitted)) : []
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Gives predicates access to a global state.
 
 /** One view serves all states; `show` moves it to another state. */
 class StateView<H> implements View<H> {
@@ -84,29 +55,29 @@ class StateView<H> implements View<H> {
     role: Role<State, Receives>,
     node: string,
   ): State => {
-    const slot = this.tables.layout.slotAt.get(node)?.get(role.name)
-    if (slot === undefined) return this.refuse(`the state of ${role.name} at ${node}, which the model does not have`)
-    // A slot holds only states of its role. Roles with the same name are variants with the same kind of state.
-    return this.stateOf(slot) as State
+    const actor = this.tables.layout.actorAt.get(node)?.get(role.name)
+    if (actor === undefined) return this.refuse(`the state of ${role.name} at ${node}, which the model does not have`)
+    // An actor holds only states of its role. Roles with the same name are variants with the same kind of state.
+    return this.stateOf(actor) as State
   }
 
   readonly states = <State extends object, Receives extends Message.Any>(
     role: Role<State, Receives>,
   ): ReadonlyArray<State> => {
-    const slots = this.tables.layout.slotsOfRole.get(role.name)
-    if (slots === undefined) return this.refuse(`the states of ${role.name}, which no node of the model has`)
+    const actors = this.tables.layout.actorsOfRole.get(role.name)
+    if (actors === undefined) return this.refuse(`the states of ${role.name}, which no node of the model has`)
     const states: Array<State> = []
     // As in `state`.
-    for (let i = 0; i < slots.length; i++) states.push(this.stateOf(slots[i]) as State)
+    for (let i = 0; i < actors.length; i++) states.push(this.stateOf(actors[i]) as State)
     return states
   }
 
   get messages(): ReadonlyArray<Envelope> {
     const { layout, parts, sites, width } = this.tables
-    for (const { index } of layout.slots) this.at(width + index)
-    const letters = sites.allLetters(this.row.subarray(0, layout.slots.length))
-    return letters
-      .flatMap((letter) => parts.letters[letter] ?? [])
+    for (const { index } of layout.actors) this.at(width + index)
+    const packets = sites.allPackets(this.row.subarray(0, layout.actors.length))
+    return packets
+      .flatMap((packet) => parts.packets[packet] ?? [])
       .map(({ envelope, reversals }) => ({ ...envelope, message: this.shown(envelope.message, reversals()) }))
   }
 
@@ -120,9 +91,9 @@ class StateView<H> implements View<H> {
   }
 
   readonly down = (node: string): boolean => {
-    const [slot] = this.tables.layout.slotAt.get(node)?.values() ?? []
-    if (slot === undefined) return this.refuse(`whether ${node} is down, a node that the model does not have`)
-    return this.local(slot)?.down === true
+    const [actor] = this.tables.layout.actorAt.get(node)?.values() ?? []
+    if (actor === undefined) return this.refuse(`whether ${node} is down, a node that the model does not have`)
+    return this.local(actor)?.down === true
   }
 
   private at(place: number): number {
@@ -136,13 +107,13 @@ class StateView<H> implements View<H> {
     return reversals.get(this.reversed) ?? value
   }
 
-  private stateOf(slot: Slot | undefined): object | undefined {
-    const local = this.local(slot)
+  private stateOf(actor: Actor | undefined): object | undefined {
+    const local = this.local(actor)
     return local && this.shown(local.state, local.reversals())
   }
 
-  private local(slot: Slot | undefined) {
-    return this.tables.parts.locals[this.at(slot?.index ?? 0)]
+  private local(actor: Actor | undefined) {
+    return this.tables.parts.locals[this.at(actor?.index ?? 0)]
   }
 
   /** The error for a property that does not fit the model. */
@@ -154,9 +125,6 @@ class StateView<H> implements View<H> {
     throw this.problem(`a property reads ${what}; use a role and a node of the model`)
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Evaluates a predicate on states, and remembers the results.
 
 // The first nodes of the tree: its two leaves, and its root.
 const fails = 0
@@ -170,7 +138,7 @@ const maxBranches = 100_000
  * Evaluates one predicate on states. It depends only on the parts of a state that it reads, and those that it
  * has read decide which it reads next. So its results form a decision tree, and it runs only where a branch is missing.
  */
-export class Judge<H> {
+export class CachedPredicate<H> {
   /** Its name in errors, such as `property "agreement"`. */
   readonly what: string
   private readonly predicate: (view: View<H>) => boolean

@@ -8,20 +8,23 @@ import { counted } from "../../internal/counted.ts"
 import type { Event } from "../../trace/Event.ts"
 import { diff, textOf } from "../../trace/json.ts"
 import type { Note } from "../../trace/Notes.ts"
-import { inOrderOf, Ties } from "../../trace/record.ts"
+import { partAt } from "../../trace/page/picture.ts"
+import { inOrderOf, MessageMatcher } from "../../trace/record.ts"
 import { nodeOf, type Trace, version } from "../../trace/Trace.ts"
 import type { Counterexample, Happening, MessageSnapshot, Snapshot, Transition } from "./Counterexample.ts"
 import { environment } from "./Model.ts"
 import { ending } from "./Transcript.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Tells which message arrives or is lost on an ordered link. Its content does not say, because a link may hold equal ones.
-
 type Ends = Pick<MessageSnapshot, "from" | "to">
 
 const linkOf = ({ from, to }: Ends): string => `${from} ${to}`
 
-/** The messages in each link of one behaviour, each with its id in the trace. */
+/**
+ * Tells which message arrives or is lost on an ordered link. Its content does not say, because a link may hold equal
+ * ones.
+ *
+ * It keeps the messages in each link of one behaviour, each with its id in the trace.
+ */
 class Queues {
   private readonly links = new Map<string, Array<{ readonly id: number; readonly text: string }>>()
 
@@ -47,19 +50,13 @@ class Queues {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Converts counterexamples to traces that can be drawn.
-
-const fieldOf = (json: Schema.Json | undefined, field: string): Schema.Json | undefined =>
-  typeof json === "object" && json !== null && field in json ? (json as Schema.JsonObject)[field] : undefined
-
 /** The lane in which the history variable is drawn. */
 const history = `History@${environment}`
 
 /** Converts one behaviour, step by step. */
 class Drawing {
   readonly events: Array<Event> = []
-  private readonly ties = new Ties("any")
+  private readonly matcher = new MessageMatcher("any")
   private readonly queues: Queues | undefined
   private readonly known = new Map<string, Schema.Json>()
 
@@ -69,7 +66,7 @@ class Drawing {
 
   /** Adds a note. If its message is not given an id, it is matched by its content. */
   note(note: Note, id?: number): void {
-    const event = this.ties.tie(note)
+    const event = this.matcher.match(note)
     if (event._tag === "Sent") this.queues?.sent(event, event.message, event.id)
     this.events.push(id !== undefined && "id" in event ? { ...event, id } : event)
   }
@@ -102,10 +99,10 @@ class Drawing {
   private handled(at: number, happening: Extract<Happening, { readonly role: string }>): void {
     const self = `${happening.role}@${happening.node}`
     const { after, emitted, from, sent, stimulus } = happening
-    const name = String(fieldOf(stimulus, "name") ?? "")
-    switch (fieldOf(stimulus, "_tag")) {
+    const name = String(partAt(stimulus, ["name"]) ?? "")
+    switch (partAt(stimulus, ["_tag"])) {
       case "Message": {
-        const arrival = { from, to: self, message: fieldOf(stimulus, "message") ?? null }
+        const arrival = { from, to: self, message: partAt(stimulus, ["message"]) ?? null }
         this.note({ _tag: "Received", at, ...arrival }, this.queues?.received(arrival, arrival.message))
         break
       }
@@ -132,8 +129,8 @@ class Drawing {
     const changes = before === undefined ? [] : diff(before, state)
     if (before === undefined) this.note({ _tag: "State", at, self, state })
     else if (changes.length > 0) this.note({ _tag: "Changed", at, self, changes })
-    const mode = fieldOf(fieldOf(state, "mode"), "_tag")
-    if (typeof mode === "string" && mode !== fieldOf(fieldOf(before, "mode"), "_tag")) {
+    const mode = partAt(state, ["mode", "_tag"])
+    if (typeof mode === "string" && mode !== partAt(before, ["mode", "_tag"])) {
       this.note({ _tag: "Became", at, self, mode })
     }
   }
