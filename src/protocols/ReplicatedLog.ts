@@ -6,8 +6,8 @@
 import { Context, Effect, Layer, Schema, Stream } from "effect"
 import { NodeId } from "../model/NodeId.ts"
 import type { NodeFailed } from "../runtime/Node.ts"
+import { maxPartLength } from "./limits.ts"
 import * as memory from "./log/client/memory.ts"
-import { maxPartLength, type Snapshot, type SnapshotDraft } from "./log/client/Snapshot.ts"
 import {
   type Decided,
   type DecidedSlot,
@@ -18,7 +18,7 @@ import {
 
 export * from "./ReplicatedLogService.ts"
 
-export { maxPartLength, type NodeFailed, type Snapshot, type SnapshotDraft }
+export { maxPartLength, type NodeFailed }
 
 /**
  * This node's replicated log, whatever the protocol.

@@ -1,16 +1,13 @@
 /**
- * The interface of every protocol for a replicated log.
+ * The interface of every protocol for a replicated log, and its errors.
  *
  * @module
  */
 import { type Effect, type Option, Schema, type Stream } from "effect"
 import type { NodeId } from "../model/NodeId.ts"
+import type { Attachment } from "../model/RowStore.ts"
 import { Slot } from "../model/Slot.ts"
 import type { NodeFailed } from "../runtime/Node.ts"
-import type { Snapshot, SnapshotDraft } from "./log/client/Snapshot.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The errors of a replicated log, each with its cure.
 
 /** There was no answer in time. The log may contain the command, now or later. */
 export class ProposalTimeout extends Schema.TaggedError<ProposalTimeout>()("ProposalTimeout", {}) {
@@ -19,7 +16,7 @@ export class ProposalTimeout extends Schema.TaggedError<ProposalTimeout>()("Prop
   }
 }
 
-/** The leader lost its office while it worked on the command. The log may contain the command, now or later. */
+/** The leader stepped down while it worked on the command. The log may contain the command, now or later. */
 export class LeaderChanged extends Schema.TaggedError<LeaderChanged>()("LeaderChanged", {}) {
   override get message(): string {
     return "the leader changed while the command was in progress; it may still be decided: look for it in the log"
@@ -75,9 +72,6 @@ export class NotConfirmed extends Schema.TaggedError<NotConfirmed>()("NotConfirm
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The interface of every protocol for a replicated log.
-
 /** The state of the log on one node, for its operator. */
 export interface LogStatus {
   readonly leader: Option.Option<NodeId>
@@ -114,6 +108,26 @@ export interface DecidedSlot<out A> {
 
 /** Receives a decided slot. Return true to get the next one at once, or false to get it in a later turn. */
 export type Take = (decided: DecidedSlot<Schema.Json>) => boolean
+
+/** The result of all commands in the slots below `end`. It replaces these slots. */
+export interface Snapshot {
+  readonly end: Slot
+  /**
+   * The content, in one or more parts. Only the service that wrote them reads them. A log may read each part from its disk
+   * when it is used, so read the parts while the node runs.
+   */
+  readonly parts: ReadonlyArray<string>
+  /** A checkpoint on this node's disk that belongs to it. Other nodes get its parts after those above, as ordinary ones. */
+  readonly attachment?: Attachment | undefined
+}
+
+/** A snapshot that is still being written. Its parts go to the disk as they come, so its text is never in memory as a whole. */
+export interface SnapshotDraft {
+  /** Adds the next part, from the second on. Let the node do its other work after every few parts. */
+  readonly add: (part: string) => void
+  /** Returns the snapshot for `compact`. The first part comes last, so that it can describe the others. */
+  readonly finish: (first: string, attachment?: Attachment) => Snapshot
+}
 
 /** How a snapshot replaces the slots below its end. */
 export interface CompactOptions {
@@ -221,6 +235,6 @@ export interface ReplicatedLogService extends TypedReplicatedLog<Schema.Json> {
   readonly handOver?: (to: NodeId) => Effect.Effect<void>
   /** Set if `propose` returns before the command is safe, so that a fail-over may lose it. Replicated services refuse such a log. */
   readonly acksEarly?: boolean
-  /** Set if the log bears members that lie. */
+  /** Set if the log tolerates Byzantine members. */
   readonly byzantine?: Byzantine
 }

@@ -1,25 +1,23 @@
 /**
- * What the protocols without a log share: each member runs the same roles, once per instance.
+ * Starts a node of a protocol without a log: each member runs the same roles, once per instance. Logs share the check
+ * of the members and quorums.
  *
  * @module
  */
 import { type Duration, Effect, Schema, type Scope } from "effect"
+import { invariant } from "../internal/invariant.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import * as Configuration from "../model/Configuration.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import { InvalidQuorums, majority, type Quorums, type Sets } from "../model/Quorum.ts"
 import type { Network, NodeIdTaken } from "../network/Network.ts"
-import { invariant } from "../internal/invariant.ts"
 import type * as Message from "../role/Message.ts"
 import { throwFirst } from "../role/mistakes.ts"
 import type { Role } from "../role/Role.ts"
 import * as Node from "../runtime/Node.ts"
 import type { Storage } from "../storage/Storage.ts"
 import { type Claims, problemWithSize, usual } from "./Claims.ts"
-import { type Patience, patience } from "./Patience.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The members and quorums of a node, checked against the claims of its protocol.
+import { defaultTimeouts, type Timeouts } from "./Timeouts.ts"
 
 /** The configuration of a node, if the protocol claims to work with it. */
 export const configure: (
@@ -42,17 +40,12 @@ export const configure: (
     },
   )
 
-// ---------------------------------------------------------------------------------------------------------------------
-// What the protocols without a log share: each member runs the same roles, once per instance.
-
-export { type Patience, patience }
-
 /** The settings of the roles, the same at every member. */
 export interface RoleOptions {
   /** The number of members. */
   readonly size: number
   readonly quorums: Quorums
-  readonly patience: Patience
+  readonly patience: Timeouts
 }
 
 /** The roles of a protocol, with its name and claims. */
@@ -72,7 +65,7 @@ export interface Definition extends Pick<Roles, "name" | "makeRoles" | "setsOf">
 export interface Options extends Omit<Node.Options, "roles"> {
   /** Default: a majority in both phases, which requires an odd number of members. */
   readonly quorums?: Quorums
-  readonly patience?: Patience
+  readonly patience?: Timeouts
   /** How long a request may take before it fails. Default: 5 seconds. */
   readonly timeout?: Duration.Input
 }
@@ -95,13 +88,13 @@ export interface Started {
 }
 
 /** Examples of the messages between an interface and the roles behind it. */
-export interface Dialogue {
+export interface ClientMessages {
   readonly requests: ReadonlyArray<Message.Any>
   readonly answer: Message.Any
 }
 
 /** Makes the roles. Throws if they cannot serve the clients. */
-const rolesOf = (protocol: Roles, options: RoleOptions, { answer, requests }: Dialogue): ReadonlyArray<Role> => {
+const rolesOf = (protocol: Roles, options: RoleOptions, { answer, requests }: ClientMessages): ReadonlyArray<Role> => {
   const roles = protocol.makeRoles(options)
   for (const role of roles) throwFirst(role.mistakes?.() ?? [])
   for (const request of requests) receiverOf(roles, request)
@@ -113,16 +106,19 @@ const rolesOf = (protocol: Roles, options: RoleOptions, { answer, requests }: Di
 /** Starts the roles on a node, until the scope closes. */
 export const start: (
   protocol: Roles,
-  dialogue: Dialogue,
+  messages: ClientMessages,
   options: Options,
 ) => Effect.Effect<Started, Refused, Network | Storage | Scope.Scope> = Effect.fnUntraced(
-  function* (protocol, dialogue, options) {
-    const { patience: given = patience, quorums: _, timeout: __, ...ofNode } = options
+  function* (protocol, messages, options) {
+    const { patience = defaultTimeouts, quorums: _, timeout: __, ...ofNode } = options
     const { members, quorums } = yield* configure(protocol, options.members, options.quorums)
     const roles = yield* Effect.try({
-      try: () => rolesOf(protocol, { size: members.length, quorums, patience: given }, dialogue),
+      try: () => rolesOf(protocol, { size: members.length, quorums, patience }, messages),
       catch: (cause) => new Node.InvalidNode({ node: options.id, problem: `in ${protocol.name}, ${messageOf(cause)}` }),
     })
     return { roles, node: yield* Node.make({ ...ofNode, roles }) }
   },
 )
+
+export { type Timeouts as Patience } from "./Timeouts.ts" // FORWARD
+export { defaultTimeouts as patience } from "./Timeouts.ts" // FORWARD

@@ -5,7 +5,7 @@
  */
 export * from "./AtomicCommit.ts"
 export * from "./Consensus.ts"
-export * from "./FailureDetector.ts"
+export { FailureDetector, type FailureDetectorService } from "./FailureDetector.ts"
 export * from "./Register.ts"
 export * from "./ReplicatedLog.ts"
 export * from "./Views.ts"

@@ -11,8 +11,7 @@ import type { Address } from "../model/Address.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import * as Message from "./Message.ts"
 import * as Mistakes from "./mistakes.ts"
-import { isUnchecked } from "./mistakes.ts"
-import type { AnyProgram, Program, Situation } from "./Step.ts"
+import type { AnyProgram, Program, StepContext } from "./Step.ts"
 
 /** The address of a role that starts, and the members of its cluster. */
 export interface Start {
@@ -60,17 +59,17 @@ export interface Role<State extends object = object, Receives extends Message.An
   /** The state on the very first start. */
   initial(start: Start): State
   /** The handler's program for a stimulus, or `undefined` if the role ignores it. */
-  handle(state: State, stimulus: Stimulus<Receives>, situation: Situation): AnyProgram<State> | undefined
+  handle(state: State, stimulus: Stimulus<Receives>, context: StepContext): AnyProgram<State> | undefined
 }
 
-type Handler<State, Input, P> = (state: State, input: Input, situation: Situation) => P
+type Handler<State, Input, P> = (state: State, input: Input, context: StepContext) => P
 
 type MessageHandlers<State, Next, Receives extends Message.Any, M, T, E> = {
   readonly [Tag in Receives["_tag"]]: Handler<State, Extract<Receives, { readonly _tag: Tag }>, Program<Next, M, T, E>>
 }
 
 type TimerHandlers<State, Next, M, T extends string, E> = {
-  readonly [Name in T]: (state: State, situation: Situation) => Program<Next, M, T, E>
+  readonly [Name in T]: (state: State, context: StepContext) => Program<Next, M, T, E>
 }
 
 type ModeOf<State> = State extends { readonly mode: infer Mode extends Message.Any } ? Mode : never
@@ -81,7 +80,7 @@ type InMode<State, Tag> = State & { readonly mode: Extract<ModeOf<State>, { read
 interface ModeHandlers<State, Next, Receives extends Message.Any, M, T extends string, E> {
   readonly on?: Partial<MessageHandlers<State, Next, Receives, M, T, E>>
   readonly onTimer?: Partial<TimerHandlers<State, Next, M, T, E>>
-  readonly onDrained?: (state: State, situation: Situation) => Program<Next, M, T, E>
+  readonly onDrained?: (state: State, context: StepContext) => Program<Next, M, T, E>
 }
 
 /** The fields of a state, each with its Schema. */
@@ -137,7 +136,7 @@ export type Definition<
 type Kinds = ReadonlyArray<Message.Kind>
 
 /**
- * A role's handlers. Each takes the state, the message if there is one, and the situation. It returns the next state.
+ * A role's handlers. Each takes the state, the message if there is one, and the context. It returns the next state.
  */
 export type Handlers<
   State extends object,
@@ -149,9 +148,9 @@ export type Handlers<
   & {
     readonly on: MessageHandlers<State, State, Receives, Sends, Timer, Emits>
     /** Runs first after every start and restart. */
-    readonly onStart?: (state: State, situation: Situation) => Program<State, Sends, Timer, Emits>
+    readonly onStart?: (state: State, context: StepContext) => Program<State, Sends, Timer, Emits>
     /** Runs when everything that was waiting in the mailbox has been handled. */
-    readonly onDrained?: (state: State, situation: Situation) => Program<State, Sends, Timer, Emits>
+    readonly onDrained?: (state: State, context: StepContext) => Program<State, Sends, Timer, Emits>
   }
   & ([ModeOf<State>] extends [never] ? { readonly modes?: undefined }
     : {
@@ -168,11 +167,11 @@ export function* ignore<State>(state: State): Program<State> {
   return state
 }
 
-type Run<State> = (state: State, situation: Situation) => AnyProgram<State>
+type Run<State> = (state: State, context: StepContext) => AnyProgram<State>
 
 /** A definition's handlers, without the types of their messages and timers. */
 interface Erased<State> {
-  readonly on?: { readonly [tag: string]: (state: State, input: unknown, situation: Situation) => AnyProgram<State> }
+  readonly on?: { readonly [tag: string]: (state: State, input: unknown, context: StepContext) => AnyProgram<State> }
   readonly onTimer?: { readonly [name: string]: Run<State> }
   readonly onStart?: Run<State>
   readonly onDrained?: Run<State>
@@ -266,21 +265,21 @@ export const make = <
     lazy: definition.lazy ?? [],
     handlesDrained: [handlers, ...inMode.values()].some((table) => table.onDrained !== undefined),
     signs: definition.signs ?? false,
-    unchecked: isUnchecked(definition),
-    vouched: isUnchecked(definition),
+    unchecked: Mistakes.isUnchecked(definition),
+    vouched: Mistakes.isUnchecked(definition),
     mistakes: () => mistakesIn(role, handlers, definition.receives),
     initial: definition.initial,
-    handle(state, stimulus, situation) {
+    handle(state, stimulus, context) {
       const table = inForce(state)
       switch (stimulus._tag) {
         case "Message":
-          return table.on?.[stimulus.message._tag]?.(state, stimulus.message, situation)
+          return table.on?.[stimulus.message._tag]?.(state, stimulus.message, context)
         case "Timer":
-          return table.onTimer?.[stimulus.name]?.(state, situation)
+          return table.onTimer?.[stimulus.name]?.(state, context)
         case "Drained":
-          return table.onDrained?.(state, situation)
+          return table.onDrained?.(state, context)
         case "Start":
-          return table.onStart?.(state, situation)
+          return table.onStart?.(state, context)
       }
     },
   }

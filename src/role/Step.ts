@@ -10,7 +10,7 @@ import type { NodeId } from "../model/NodeId.ts"
 import type * as Message from "./Message.ts"
 
 /** The addresses that a handler gets besides its state and its stimulus. */
-export interface Situation {
+export interface StepContext {
   /** The role's own address. */
   readonly self: Address
   /** Every node of the configuration, including this one. */
@@ -49,7 +49,7 @@ export type Output =
   | { readonly _tag: "Become"; readonly mode: string }
 
 /** A running step. Its host (a Node, the explorer or a test) makes one and reads its outputs. */
-export interface Step extends Situation {
+export interface Step extends StepContext {
   readonly outputs: Array<Output>
   /** A random whole number from 0 to `bound - 1`. */
   readonly randomInt: (bound: number) => number
@@ -86,3 +86,4 @@ export type Program<State, M = never, Name = never, E = never> = Generator<
 
 /** A handler's program with any messages, timers and events. */
 export type AnyProgram<State> = Program<State, unknown, unknown, unknown>
+export { type StepContext as Situation } from "./Step.ts" // FORWARD

@@ -3,15 +3,18 @@
  *
  * @module
  */
+import type { StepContext } from "./Step.ts"
+
 export * from "./Command.ts"
-export { decline } from "./runStep.ts"
 export * from "../internal/invariant.ts"
 export * as Message from "./Message.ts"
 export type { Overrides, Replaced } from "./variants.ts"
 export * as Role from "./Role.ts"
-export { changedInPlace, RoleDefect, runStep } from "./runStep.ts"
-export * from "./signing.ts"
+export { changedInPlace, decline, RoleDefect, runStep } from "./runStep.ts"
 export * from "./Step.ts"
 
 // The nouns of the field
 export { Address, Ballot, Configuration, Keys, Log, NodeId, Quorum, Signed, Slot, Text, View } from "../model/mod.ts"
+
+/** @deprecated Use `StepContext`. */
+export type Situation = StepContext

@@ -1,57 +1,18 @@
 /**
- * Runs one handler to completion without a fiber.
+ * Runs one handler to completion without a fiber: for a host, or within the step of another role.
  *
  * @module
  */
-import { Cause, Clock, Context, Effect, Exit, Formatter, Random, Scheduler } from "effect"
+import { Cause, Clock, Context, Effect, Exit, Formatter, Random } from "effect"
 import { messageOf } from "../internal/messageOf.ts"
 import * as Address from "../model/Address.ts"
 import { isChangeInPlace } from "../model/storable/freeze.ts"
 import { Command } from "./Command.ts"
+import { complete, forbidden, sealed } from "./complete.ts"
 import type * as Message from "./Message.ts"
 import { isProgram, noProgram } from "./mistakes.ts"
 import type { Role, Stimulus } from "./Role.ts"
-import { type AnyProgram, Step } from "./Step.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Runs an Effect to completion at once, on a scheduler that never lets it wait.
-
-/**
- * A function that throws: it stands in for a feature that handlers may not use, and its error says what to do instead.
- */
-export const forbidden = (what: string, cure: string) => (): never => {
-  throw new Error(`a handler may not use ${what}; ${cure}`)
-}
-
-const noFibers = forbidden("other fibers", "it runs to completion on its own")
-
-const atOnce: Scheduler.Scheduler = {
-  executionMode: "sync",
-  // Yielding would suspend the program, so it never yields, however long it runs.
-  shouldYield: () => false,
-  makeDispatcher: () => ({ scheduleTask: noFibers, flush: () => {} }),
-}
-
-/** The context with a scheduler on which nothing can wait. */
-export const sealed = <R>(context: Context.Context<R>): Context.Context<R> =>
-  Context.add(context, Scheduler.Scheduler, atOnce)
-
-/**
- * Runs an effect in a sealed context and returns its exit. If the effect suspends, it is interrupted, and the result is
- * `undefined`.
- */
-export const complete = <A, E, R>(
-  effect: Effect.Effect<A, E, R>,
-  context: Context.Context<R>,
-): Exit.Exit<A, E> | undefined => {
-  const fiber = Effect.runForkWith(context)(effect)
-  const exit = fiber.pollUnsafe()
-  if (exit === undefined) fiber.interruptUnsafe()
-  return exit
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The command with which a handler declines its message.
+import { type AnyProgram, type Output, Step, type StepContext } from "./Step.ts"
 
 /** Ends a handler that declines. `runStep` catches it, and reports it only if there was no message. */
 const declined: Error = new Error("it declined, but only a message can be declined; return the state instead")
@@ -67,9 +28,6 @@ class Decline extends Command<never, never> {
  * keeps the message in the network for later. A running node drops the message, as its network may at any time.
  */
 export const decline: Command<never, never> = new Decline()
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Runs one handler to completion without a fiber.
 
 /**
  * A handler threw, suspended, or used something outside its role. This is a bug in the role, never a fault in its
@@ -177,3 +135,42 @@ export const runStep = <State extends object, Receives extends Message.Any>(
     throw new RoleDefect(step.self, stimulus, state, problem, cause)
   }
 }
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Commands for a role that runs another role inside itself.
+
+/** The result of a step whose outputs have not left. */
+export interface Outcome<State> {
+  readonly state: State
+  readonly outputs: ReadonlyArray<Output>
+}
+
+class OnStep<A> extends Command<A, never> {
+  override readonly perform: (step: Step) => A
+  constructor(perform: (step: Step) => A) {
+    super()
+    this.perform = perform
+  }
+}
+
+/** Runs one step of the inner role, and holds its outputs back. */
+export const nested = <State extends object>(
+  role: Role<State>,
+  state: State,
+  stimulus: Stimulus,
+  { from, members, self }: StepContext,
+): Command<Outcome<State>, never> =>
+  new OnStep(({ keys, randomInt }) => {
+    const outputs: Array<Output> = []
+    return { state: runStep(role, state, stimulus, { self, members, from, outputs, randomInt, keys }), outputs }
+  })
+
+/** Makes these outputs the outer role's own. */
+export const release = (outputs: ReadonlyArray<Output>): Command<void, never> =>
+  new OnStep((step) => {
+    for (const output of outputs) step.outputs.push(output)
+  })
+
+export { complete } from "./complete.ts" // FORWARD
+export { forbidden } from "./complete.ts" // FORWARD
+export { sealed } from "./complete.ts" // FORWARD

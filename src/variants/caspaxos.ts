@@ -1,5 +1,5 @@
 /**
- * CASPaxos as a value.
+ * CASPaxos ("CASPaxos: Replicated State Machines without logs", Rystsov 2018). Each key is a register of its own.
  *
  * @module
  */
@@ -21,9 +21,6 @@ import {
   send,
   setTimer,
 } from "../role/mod.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The messages between the proposers and acceptors of CASPaxos.
 
 /** The state of a register. */
 const Contents = Schema.Struct({
@@ -132,7 +129,7 @@ interface Applied {
  * Applies the batch to the register's current state. An earlier attempt may be part of that state, even if it met a
  * conflict: another proposer may have adopted it. Then the state stays as it is.
  */
-const apply = (batch: Batch, current: Contents, { node, round }: Ballot.Ballot): Applied => {
+const applyBatch = (batch: Batch, current: Contents, { node, round }: Ballot.Ballot): Applied => {
   const last = current.changedIn[node]
   const earlier = last === undefined ? undefined : batch.found[last]
   if (earlier !== undefined) return { batch, found: earlier, contents: current }
@@ -146,7 +143,7 @@ const apply = (batch: Batch, current: Contents, { node, round }: Ballot.Ballot):
 }
 
 /** The answer to each request, if the first one found this value. */
-export function* answers(batch: Batch, found: Schema.Json): Generator<[Address.Address, RegisterProtocol.Changed]> {
+export function* answersOf(batch: Batch, found: Schema.Json): Generator<[Address.Address, RegisterProtocol.Changed]> {
   let before = found
   for (const { client, operation, request } of batch.requests) {
     yield [client, RegisterProtocol.Changed({ request, before })]
@@ -172,7 +169,7 @@ const Accepting = Message.make("Accepting", {
   found: Schema.Json,
 })
 
-const state = {
+const proposerFields = {
   /** The round of its last ballot. It is durable, so no ballot is used twice. */
   round: Schema.Natural,
   /** The round of the highest conflict with that ballot; 0 if it has met none. */
@@ -182,7 +179,7 @@ const state = {
   waiting: Schema.Array(Request),
   mode: Message.union([Idle, Preparing, Accepting]),
 }
-type State = Role.StateOf<typeof state>
+type State = Role.StateOf<typeof proposerFields>
 
 const receives = [Change, Promise, Accepted, Conflict] as const
 
@@ -191,7 +188,7 @@ const isCurrent = (ballot: Ballot.Ballot, { round }: State): boolean => ballot.r
 /** A proposer for these quorums. */
 export const makeProposer = (
   quorums: Quorum.Quorums,
-  { backoff, timeout }: RegisterProtocol.Patience,
+  { backoff, timeout }: RegisterProtocol.Timeouts,
 ): Role.Role<State, Message.Of<typeof receives>> => {
   /** Generate a ballot above all known ones, and send it to the acceptors. */
   function* prepare(state: State, { node }: Address.Address): Program<State, typeof Prepare.Type, "Retry"> {
@@ -223,7 +220,7 @@ export const makeProposer = (
     receives,
     sends: [Prepare, Accept, Changed, Abandoned],
     timers: ["Retry"],
-    state,
+    state: proposerFields,
     durable: ["round"],
     initial: () => ({ round: 0, outbid: 0, batch: makeBatch([]), waiting: [], mode: Idle({}) }),
     on: {
@@ -259,7 +256,7 @@ export const makeProposer = (
             const promises = { ...state.mode.promises, [from.node]: accepted }
             if (Object.keys(promises).length < quorums.phase1) return { ...state, mode: Preparing({ promises }) }
             const current = Object.values(promises).reduce((a, b) => Ballot.isLessThan(a.ballot, b.ballot) ? b : a)
-            const { batch, contents, found } = apply(state.batch, current.contents, ballot)
+            const { batch, contents, found } = applyBatch(state.batch, current.contents, ballot)
             yield* broadcast("Acceptor", Accept({ proposal: { ballot, contents } }))
             yield* setTimer("Retry", timeout)
             return yield* become({ ...state, batch }, Accepting({ confirmed: {}, found }))
@@ -273,7 +270,7 @@ export const makeProposer = (
             if (!isCurrent(ballot, state)) return state
             const mode = Accepting({ ...state.mode, confirmed: { ...state.mode.confirmed, [from.node]: true } })
             if (Object.keys(mode.confirmed).length < quorums.phase2) return { ...state, mode }
-            for (const [client, changed] of answers(state.batch, mode.found)) yield* send(client, changed)
+            for (const [client, changed] of answersOf(state.batch, mode.found)) yield* send(client, changed)
             return yield* next(state, self)
           },
         },
@@ -281,9 +278,6 @@ export const makeProposer = (
     },
   })
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// CASPaxos as a value.
 
 /** CASPaxos (Rystsov 2018): registers without a log or a leader. An operation takes two round trips from any node. */
 export const casPaxos: RegisterProtocol.RegisterProtocol = RegisterProtocol.make({

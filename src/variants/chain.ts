@@ -1,14 +1,12 @@
 /**
- * Chain replication as a value.
+ * Chain replication ("Chain Replication for Supporting High Throughput and Availability", van Renesse and Schneider
+ * 2004).
  *
  * @module
  */
 import { Schema } from "effect"
 import { LogParts, type LogProtocol, OrderedLog, Raft } from "../protocols/mod.ts"
-import { Ballot, Log, Message, NodeId, send, type Situation, Slot } from "../role/mod.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The messages that travel along the chain.
+import { Ballot, Log, Message, NodeId, send, Slot, type StepContext } from "../role/mod.ts"
 
 /** Entries on their way from the head to the tail. `chain` lists the servers behind the head, in order. */
 export const Pass = Message.make("Pass", { append: OrderedLog.Append.schema, chain: Schema.Array(NodeId.NodeId) })
@@ -22,45 +20,42 @@ export type Ack = typeof Ack.Type
 export const Missing = Message.make("Missing", { ballot: Ballot.Ballot, first: Slot.Slot })
 export type Missing = typeof Missing.Type
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The state of a server. Its log is the paper's history, and the entries from `chosen` on are its list `Sent`.
-
 /** A server behind the head. `silence` counts the heartbeats since its last answer. */
 const Link = Schema.Struct({ node: NodeId.NodeId, silence: Schema.Natural })
 
 /** `links` is the chain behind the head, with the tail last. Only the head keeps it, and only in memory. */
 const fields = { ...Raft.ownFields, links: Schema.Array(Link) }
 
+/** The state of a server. Its log is the paper's history, and the entries from `chosen` on are its list `Sent`. */
 export type State = OrderedLog.State<"term", typeof fields, Raft.Candidate>
 
 type Head = OrderedLog.Leading<State>
 
-type ChainRules = Raft.Rules<State, Pass | Ack | Missing>
+type ChainRules = Raft.RaftRules<State, Pass | Ack | Missing>
 
 type Action<Next = State> = LogParts.Action<Next, Raft.Internal<Pass | Ack | Missing>>
 
 // ---------------------------------------------------------------------------------------------------------------------
-// How an update travels from the head to the tail ("Chain Replication for Supporting High Throughput and Availability", van
-// Renesse and Schneider 2004, section 3).
+// How an update travels from the head to the tail (section 3).
 //
-// A server syncs an entry before it passes it on. So it holds all that its successor has got from it, which is the paper's
-// Update Propagation Invariant, and every server holds what reaches the tail.
+// A server syncs an entry before it passes it on. So it holds all that its successor has got from it, which is the
+// paper's Update Propagation Invariant, and every server holds what reaches the tail.
 
 /** The head hands entries to its successor. */
-function* spread({ links }: Head, append: OrderedLog.Append, { self }: Situation): Action<void> {
+function* spread({ links }: Head, append: OrderedLog.Append, { self }: StepContext): Action<void> {
   const chain = links.map(({ node }) => node)
   const [successor] = chain
   if (successor !== undefined) yield* send({ ...self, node: successor }, Pass({ append, chain }))
 }
 
 /** A server appends the entries, and passes them to its successor. The tail acknowledges them. */
-function* pass(state: State, message: Pass, situation: Situation, rules: ChainRules): Action {
+function* pass(state: State, message: Pass, context: StepContext, rules: ChainRules): Action {
   const { append, chain } = message
   const { ballot, chosen, entries, first } = append
-  const { self } = situation
+  const { self } = context
   const head = { ...self, node: ballot.node }
   if (rules.compare(ballot, state) < 0) return state
-  const server = yield* LogParts.follow(state, ballot, situation, rules)
+  const server = yield* LogParts.follow(state, ballot, context, rules)
   if (!OrderedLog.continues(server, append)) {
     if (!server.asked) yield* send(head, Missing({ ballot, first: OrderedLog.matchedEnd(server) }))
     return { ...server, asked: true }
@@ -76,11 +71,11 @@ const holdsAll = ({ links }: Head, { holders }: OrderedLog.Held): boolean =>
   links.every(({ node }) => holders.includes(node))
 
 /** The head counts the copies that the tail vouches for. */
-function* acknowledged(state: Head, { ballot, chain, end }: Ack, situation: Situation, rules: ChainRules): Action {
+function* acknowledged(state: Head, { ballot, chain, end }: Ack, context: StepContext, rules: ChainRules): Action {
   let head = state
   for (const node of chain) {
-    const from = { ...situation.self, node }
-    head = yield* OrderedLog.appended<State>(head, OrderedLog.Appended({ ballot, end }), { ...situation, from }, rules)
+    const from = { ...context.self, node }
+    head = yield* OrderedLog.appended<State>(head, OrderedLog.Appended({ ballot, end }), { ...context, from }, rules)
   }
   return head
 }
@@ -90,17 +85,17 @@ const isNear = ({ chosen, log }: Head, end: Slot.Slot, { maxTransfer }: ChainRul
   end >= Math.max(Log.firstIndex(log), chosen - maxTransfer)
 
 /** The head sends its entries from a slot on down the chain again. Servers that have them only pass them on. */
-function* resend(head: Head, from: Slot.Slot, situation: Situation, rules: ChainRules): Action<void> {
+function* resend(head: Head, from: Slot.Slot, context: StepContext, rules: ChainRules): Action<void> {
   for (let first = from; first < Log.endIndex(head.log);) {
-    const append = OrderedLog.appendFrom(head, first, rules.ballotOf(head, situation), rules)
-    yield* rules.spread(head, append, situation)
+    const append = OrderedLog.appendFrom(head, first, rules.ballotOf(head, context), rules)
+    yield* rules.spread(head, append, context)
     first = Slot.advance(first, append.entries.length)
   }
 }
 
 /** The head fills a gap in a server's log. A server that is far behind catches up at the next heartbeat instead. */
-function* fillGap(head: Head, { ballot, first }: Missing, situation: Situation, rules: ChainRules): Action {
-  if (rules.compare(ballot, head) === 0 && isNear(head, first, rules)) yield* resend(head, first, situation, rules)
+function* fillGap(head: Head, { ballot, first }: Missing, context: StepContext, rules: ChainRules): Action {
+  if (rules.compare(ballot, head) === 0 && isNear(head, first, rules)) yield* resend(head, first, context, rules)
   return head
 }
 
@@ -117,42 +112,42 @@ const isLinked = ({ links }: Head, member: NodeId.NodeId): boolean => links.some
 function* elected(
   state: State & { readonly mode: Raft.Candidate },
   vote: Raft.Vote,
-  situation: Situation,
+  context: StepContext,
   rules: ChainRules,
 ): Action {
-  const next: State = yield* Raft.Election.elected(state, vote, situation, rules)
+  const next: State = yield* Raft.Election.elected(state, vote, context, rules)
   const { mode } = next
-  if (mode._tag === "Leader") yield* invite({ ...next, mode }, situation, rules)
+  if (mode._tag === "Leader") yield* invite({ ...next, mode }, context, rules)
   return next
 }
 
 /** Asks the members outside the chain how much of the log they hold. They fetch what they lack before they answer. */
-function* invite(head: Head, situation: Situation, rules: ChainRules): Action<void> {
-  const { members, self } = situation
+function* invite(head: Head, context: StepContext, rules: ChainRules): Action<void> {
+  const { members, self } = context
   const { chosen } = head
-  const ballot = rules.ballotOf(head, situation)
+  const ballot = rules.ballotOf(head, context)
   const round = OrderedLog.roundBefore(head, chosen)
   const question = OrderedLog.Append({ ballot, first: chosen, round, entries: [], chosen })
   for (const node of members) if (node !== self.node && !isLinked(head, node)) yield* send({ ...self, node }, question)
 }
 
 /** Extending a chain: a member becomes the new tail once it has nearly caught up. The chain brings it the rest. */
-function* extend(state: Head, answer: OrderedLog.Appended, situation: Situation, rules: ChainRules): Action {
-  const { node } = situation.from
-  const head = yield* OrderedLog.appended<State>(state, answer, situation, rules)
+function* extend(state: Head, answer: OrderedLog.Appended, context: StepContext, rules: ChainRules): Action {
+  const { node } = context.from
+  const head = yield* OrderedLog.appended<State>(state, answer, context, rules)
   const isReady = rules.compare(answer.ballot, head) === 0 && isNear(head, answer.end, rules)
   if (!isReady || isLinked(head, node)) return head
   const extended = { ...head, links: [...head.links, { node, silence: 0 }] }
-  yield* resend(extended, answer.end, situation, rules)
+  yield* resend(extended, answer.end, context, rules)
   return extended
 }
 
 /** A server that answers a heartbeat is alive. */
-function* heard(state: Head, answer: LogParts.Confirmed, situation: Situation, rules: ChainRules): Action {
-  const head = yield* LogParts.confirmed<State, Head>(state, answer, situation, rules)
+function* heard(state: Head, answer: LogParts.Confirmed, context: StepContext, rules: ChainRules): Action {
+  const head = yield* LogParts.confirmed<State, Head>(state, answer, context, rules)
   return {
     ...head,
-    links: head.links.map((link) => link.node === situation.from.node ? { ...link, silence: 0 } : link),
+    links: head.links.map((link) => link.node === context.from.node ? { ...link, silence: 0 } : link),
   }
 }
 
@@ -160,21 +155,21 @@ function* heard(state: Head, answer: LogParts.Confirmed, situation: Situation, r
  * Failure of the tail, and of other servers: the head removes those that have been silent for an election timeout. What is
  * in flight may have been lost with them, so it goes down the shorter chain again.
  */
-function* remove(state: Head, situation: Situation, rules: ChainRules): Action<Head> {
+function* remove(state: Head, context: StepContext, rules: ChainRules): Action<Head> {
   const links = state.links
     .filter(({ silence }) => silence * rules.heartbeatMs < rules.electionTimeout.minMs)
     .map(({ node, silence }) => ({ node, silence: silence + 1 }))
   if (links.length === state.links.length) return { ...state, links }
-  const head = yield* OrderedLog.decideHeld<State>({ ...state, links }, situation, rules)
-  yield* resend(head, head.chosen, situation, rules)
+  const head = yield* OrderedLog.decideHeld<State>({ ...state, links }, context, rules)
+  yield* resend(head, head.chosen, context, rules)
   return head
 }
 
 /** With every heartbeat, the head mends the chain. */
-function* beat(state: Head, situation: Situation, rules: ChainRules): Action {
-  const head = yield* remove(state, situation, rules)
-  yield* invite(head, situation, rules)
-  return yield* OrderedLog.beat<State>(head, situation, rules)
+function* beat(state: Head, context: StepContext, rules: ChainRules): Action {
+  const head = yield* remove(state, context, rules)
+  yield* invite(head, context, rules)
+  return yield* OrderedLog.beat<State>(head, context, rules)
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -198,7 +193,7 @@ export const typed = OrderedLog.make({
       ...voting,
       // A head that steps down forgets its chain.
       enter: (state, ballot) => ({ ...voting.enter(state, ballot), links: [] }),
-      spread: spread,
+      spread,
       commits: (head, held) => usual.commits(head, held) && holdsAll(head, held),
     }
   },
@@ -212,9 +207,6 @@ export const typed = OrderedLog.make({
     },
   },
 })
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Chain replication as a value.
 
 /** Chain replication (van Renesse and Schneider 2004): a log whose entries pass through all members, one after another. */
 export const chain: LogProtocol.LogProtocol = typed

@@ -1,5 +1,6 @@
 /**
- * Fast Paxos as a value.
+ * Fast Paxos (Lamport 2006): consensus on one value, in one round trip from any node. It has the messages of Paxos, and
+ * two more.
  *
  * @module
  */
@@ -23,9 +24,6 @@ import {
   setTimer,
   violated,
 } from "../role/mod.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The messages of Fast Paxos: those of Paxos, and two more.
 
 export const { Accept, Accepted, Ask, Decided, Learn, Nack, Prepare, Promise, Propose } = Paxos
 
@@ -146,13 +144,13 @@ const Learning = Message.make("Learning", {
   waiting: Schema.Array(Address.Address),
 })
 
-const learnerState = { mode: Message.union([Learning, Decided]) }
+const learnerFields = { mode: Message.union([Learning, Decided]) }
 
 /** A learner for these quorums. While somebody waits, it asks the acceptors every `poll`. */
 export const makeLearner = (
   quorums: Quorums,
   poll: Duration.Input,
-): Role.Role<Role.StateOf<typeof learnerState>, Paxos.Accepted | Paxos.Learn> => {
+): Role.Role<Role.StateOf<typeof learnerFields>, Paxos.Accepted | Paxos.Learn> => {
   /** Whether a quorum has voted in the fast round, for more than one value. */
   const collide = (votes: ReadonlyArray<Paxos.Proposal>): boolean =>
     votes.length >= quorums.phase1 && votes.every((vote) => isFast(vote.ballot) && support(votes, vote) < votes.length)
@@ -162,7 +160,7 @@ export const makeLearner = (
     sends: [Ask, Propose, Collision, Decided],
     emits: [Decided],
     timers: ["Poll"],
-    state: learnerState,
+    state: learnerFields,
     initial: () => ({ mode: Learning({ votes: {}, waiting: [] }) }),
     on: { Accepted: Role.ignore, Learn: Role.ignore },
     onTimer: { Poll: Role.ignore },
@@ -231,33 +229,33 @@ const Preparing = Message.make("Preparing", { promises: Schema.Record(Schema.Str
 /** A value has been decided. */
 const Done = Message.make("Done", {})
 
-const proposerState = {
+const proposerFields = {
   /** The highest round that it has begun or heard of: the paper's crnd. It is durable, so no round begins twice. */
   round: Schema.Natural,
   /** The value that its client wants chosen, if it is working for one. */
   value: Schema.Json,
   mode: Message.union([Idle, Waiting, Preparing, Done]),
 }
-type State = Role.StateOf<typeof proposerState>
+type ProposerState = Role.StateOf<typeof proposerFields>
 
 const receives = [Propose, Collision, Promise, Nack, Decided] as const
 
-const ballotOf = ({ round }: State, { node }: Address.Address): Ballot.Ballot => ({ round, node })
+const ballotOf = ({ round }: ProposerState, { node }: Address.Address): Ballot.Ballot => ({ round, node })
 
 /** The longest wait after a rejection, in milliseconds. It doubles with every round, up to four timeouts. */
-const backoffMs = ({ backoff, timeout }: ConsensusProtocol.Patience, round: number): number =>
+const backoffMs = ({ backoff, timeout }: ConsensusProtocol.Timeouts, round: number): number =>
   Math.min(Duration.toMillis(backoff) * 2 ** Math.min(round, 30), 4 * Duration.toMillis(timeout))
 
 /** A proposer for these quorums. */
 export const makeProposer = (
   quorums: Quorums,
-  patience: ConsensusProtocol.Patience,
-): Role.Role<State, Message.Of<typeof receives>> =>
+  timeouts: ConsensusProtocol.Timeouts,
+): Role.Role<ProposerState, Message.Of<typeof receives>> =>
   Role.make("Proposer", {
     receives,
     sends: [Offer, Prepare, Accept, Learn],
     timers: ["Retry"],
-    state: proposerState,
+    state: proposerFields,
     durable: ["round"],
     initial: () => ({ round: 0, value: null, mode: Idle({}) }),
     on: {
@@ -275,7 +273,7 @@ export const makeProposer = (
       // Give up a round that is lower than a promised one, and let the other coordinator finish.
       *Nack(state, { promised }, { self }) {
         if (!Ballot.isGreaterThan(promised, ballotOf(state, self))) return state
-        yield* setTimer("Retry", between(0, backoffMs(patience, promised.round)))
+        yield* setTimer("Retry", between(0, backoffMs(timeouts, promised.round)))
         return yield* become({ ...state, round: promised.round }, Waiting({}))
       },
 
@@ -290,7 +288,7 @@ export const makeProposer = (
         const state = { ...old, round: old.round + 1 }
         yield* broadcast("Acceptor", Prepare({ ballot: ballotOf(state, self) }))
         yield* send({ ...self, role: "Learner" }, Learn({}))
-        yield* setTimer("Retry", patience.timeout)
+        yield* setTimer("Retry", timeouts.timeout)
         return yield* become(state, Preparing({ promises: {} }))
       },
     },
@@ -301,7 +299,7 @@ export const makeProposer = (
           *Propose(state, { value }, { self }) {
             yield* broadcast("Acceptor", Offer({ value }))
             yield* send({ ...self, role: "Learner" }, Learn({}))
-            yield* setTimer("Retry", patience.timeout)
+            yield* setTimer("Retry", timeouts.timeout)
             return yield* become({ ...state, value }, Waiting({}))
           },
           Nack: Role.ignore,
@@ -317,7 +315,7 @@ export const makeProposer = (
             const votes = Object.values(promises).filter((vote) => vote !== null)
             const value = votes.length === 0 ? state.value : pick(votes)
             yield* broadcast("Acceptor", Accept({ proposal: { ballot, value } }))
-            yield* setTimer("Retry", patience.timeout)
+            yield* setTimer("Retry", timeouts.timeout)
             return yield* become(state, Waiting({}))
           },
         },
@@ -325,9 +323,6 @@ export const makeProposer = (
       Done: { on: { Collision: Role.ignore, Nack: Role.ignore } },
     },
   })
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Fast Paxos as a value.
 
 /**
  * Fast Paxos (Lamport 2006). Any node decides in one round trip, unless proposals collide or no fast quorum is up. It

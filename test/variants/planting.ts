@@ -25,13 +25,13 @@ export const seeing = <M extends Message.Any>(
 ) =>
 (role: Role.Role): Role.Role => ({
   ...role,
-  handle: (state, stimulus, situation) => {
+  handle: (state, stimulus, context) => {
     if (stimulus._tag !== "Message" || stimulus.message._tag !== kind.tag) {
-      return role.handle(state, stimulus, situation)
+      return role.handle(state, stimulus, context)
     }
     const seen = eyes(stimulus.message as M, state)
     const message = { ...stimulus.message, ...seen.message }
-    return role.handle({ ...state, ...seen.state }, { ...stimulus, message }, situation)
+    return role.handle({ ...state, ...seen.state }, { ...stimulus, message }, context)
   },
 })
 

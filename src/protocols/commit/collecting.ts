@@ -1,18 +1,16 @@
 /**
- * The messages by which nodes find out which records they may delete, and the role that carries them.
+ * How nodes find out which records they may delete. Each initiator numbers its transactions, so a few numbers can say
+ * which of them have ended, in place of their records.
  *
  * @module
  */
-import { Predicate, Schema } from "effect"
+import { Schema } from "effect"
 import * as Address from "../../model/Address.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { send } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
 import * as Role from "../../role/Role.ts"
-import type { Part } from "./messages.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Each initiator numbers its transactions. So a few numbers can say which of them have ended, in place of their records.
+import { maxListedTransactions } from "../limits.ts"
 
 /** A transaction of an initiator. Its name may be used again, but its number never is. */
 export const Numbered = Schema.Struct({ name: Schema.String, number: Schema.Natural })
@@ -39,13 +37,10 @@ export type Ended = typeof Ended.Type
 /** No transaction has ended. */
 export const noneEnded: Ended = { below: 0, except: [] }
 
-/** The most transactions that one message lists. */
-export const maxListed = 4096
-
 /** All below `next` that are not `open`, as far as one message can say it. `open` must ascend. */
 export const endedOf = (next: number, open: ReadonlyArray<number>): Ended => ({
-  below: open[maxListed] ?? next,
-  except: open.slice(0, maxListed),
+  below: open[maxListedTransactions] ?? next,
+  except: open.slice(0, maxListedTransactions),
 })
 
 /** Whether the transaction with this number is among them. */
@@ -56,9 +51,6 @@ export const hasEnded = ({ below, except }: Ended, number: number): boolean =>
 export const isNewer = (one: Ended, other: Ended): boolean =>
   one.below - one.except.length > other.below - other.except.length
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The messages by which nodes find out which records they may delete, and the role that carries them.
-
 /** An initiator asks a member to finish transactions whose outcome it knows, and says which have ended everywhere. */
 export const Finish = Message.make("Finish", { transactions: Schema.Array(Numbered), ended: Ended })
 export type Finish = typeof Finish.Type
@@ -67,12 +59,12 @@ export type Finish = typeof Finish.Type
 export const Finished = Message.make("Finished", { transactions: Schema.Array(Numbered), ended: Ended })
 export type Finished = typeof Finished.Type
 
-/** A collector hands its courier a message for the collector of a member. */
+/** A collector hands the forwarder a message for the collector of a member. */
 export const Post = Message.make("Post", { to: NodeId, message: Message.union([Finish, Finished]) })
 export type Post = typeof Post.Type
 
-/** A collector waits for resources, so it is no role, and only a role can send to another node. */
-export const Courier: Role.Role<object, Post> = Role.make("Courier", {
+/** Only a role can send to another node. A collector waits for resources, so it is none, and this role sends for it. */
+export const Forwarder: Role.Role<object, Post> = Role.make("Courier", {
   receives: [Post],
   sends: [Finish, Finished],
   state: {},
@@ -84,17 +76,3 @@ export const Courier: Role.Role<object, Post> = Role.make("Courier", {
     },
   },
 })
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Tells the work of two calls apart, without keeping it.
-
-const withSortedKeys = (_: string, value: unknown): unknown =>
-  Predicate.isObject(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => a < b ? -1 : 1)) : value
-
-/** The 32-bit FNV-1a hash of the parts' JSON, whatever the order of their keys. Disks hold it, so it must never change. */
-export const fingerprintOf = (parts: ReadonlyArray<Part>): number => {
-  const text = JSON.stringify(parts, withSortedKeys)
-  let hash = 0x811c9dc5
-  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193)
-  return hash >>> 0
-}

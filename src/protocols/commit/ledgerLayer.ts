@@ -3,14 +3,15 @@
  *
  * @module
  */
-import { Effect, Schema, SubscriptionRef } from "effect"
+import { Effect, Predicate, Schema, SubscriptionRef } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
 import type { Retirement } from "../../runtime/Retirement.ts"
 import { type Contents, Storage, StorageError, type StorageService } from "../../storage/Storage.ts"
 import { Ended, hasEnded, isNewer, noneEnded, numberOf, transactionOf } from "./collecting.ts"
+import type { Part } from "./messages.ts"
 
 /** A map on the disk, one cell per entry. */
-export class Cells<A extends Schema.Json | object> {
+class Cells<A extends Schema.Json | object> {
   readonly #storage: StorageService
   readonly #prefix: string
   readonly #values: Map<string, A>
@@ -41,6 +42,17 @@ export class Cells<A extends Schema.Json | object> {
       for (const key of keys) this.#values.delete(key)
     })
   }
+}
+
+const withSortedKeys = (_: string, value: unknown): unknown =>
+  Predicate.isObject(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => a < b ? -1 : 1)) : value
+
+/** The 32-bit FNV-1a hash of the parts' JSON, whatever the order of their keys. Disks hold it, so it must never change. */
+export const fingerprintOf = (parts: ReadonlyArray<Part>): number => {
+  const text = JSON.stringify(parts, withSortedKeys)
+  let hash = 0x811c9dc5
+  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193)
+  return hash >>> 0
 }
 
 const Begun = Schema.Struct({
@@ -89,7 +101,7 @@ const cellsOf = <A extends Schema.Json | object>(
 }
 
 /** Reads the ledger from the disk. */
-export const open: Effect.Effect<Ledger, StorageError, Storage> = Effect.gen(function* () {
+export const openLedger: Effect.Effect<Ledger, StorageError, Storage> = Effect.gen(function* () {
   const storage = yield* Storage
   const contents = yield* storage.load
   const begun = yield* cellsOf(storage, contents, "begun", Begun)

@@ -3,6 +3,16 @@
  *
  * @module
  */
-export * from "./layer.ts"
+export {
+  check,
+  claimDisk,
+  coordinatorsOf,
+  type FaultTolerantOptions,
+  type Needs,
+  type Options,
+  type Refused,
+  type Settings,
+  start,
+} from "./layer.ts"
 export * from "./messages.ts"
 export * as Participant from "./participating.ts"

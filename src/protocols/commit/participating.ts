@@ -8,7 +8,7 @@ import { type Duration, Schema } from "effect"
 import { Address } from "../../model/Address.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { cancelTimer, reply, send, setTimer } from "../../role/Command.ts"
-import type { Program, Situation } from "../../role/Step.ts"
+import type { Program, StepContext } from "../../role/Step.ts"
 import { participantsOf } from "./coordinating.ts"
 import { type Abort, Aborted, type BeginCommit, type Commit, Decided, Part, Prepare, type Vote } from "./messages.ts"
 
@@ -75,7 +75,7 @@ function* askResource<S extends State>(
   state: S,
   transaction: Transaction,
   work: Schema.Json,
-  { from, self }: Situation,
+  { from, self }: StepContext,
 ): Program<S, Prepare> {
   if (state.asked !== null) return state
   yield* send({ ...self, role: "Resource" }, Prepare({ participants: transaction.participants, work }))
@@ -92,7 +92,7 @@ export interface Handlers<S, M> {
     readonly [R in Receives as R["_tag"]]: (
       state: S,
       message: R,
-      situation: Situation,
+      context: StepContext,
     ) => Program<S, M | Prepare | Aborted | Decided, "InDoubt">
   }
 }
@@ -100,35 +100,35 @@ export interface Handlers<S, M> {
 /** The handlers of a participant. `sayYes` runs once it is prepared, and again whenever it is asked again. */
 export const handlers = <S extends State, M>(
   timeout: Duration.Input,
-  sayYes: (state: S, situation: Situation) => Program<S, M, "InDoubt">,
+  sayYes: (state: S, context: StepContext) => Program<S, M, "InDoubt">,
 ): Handlers<S, M> => ({
   *onStart(state) {
     if (state.status === "prepared") yield* setTimer("InDoubt", timeout)
     return state
   },
   on: {
-    *BeginCommit(state, { parts }, situation) {
+    *BeginCommit(state, { parts }, context) {
       const [own] = parts
-      if (state.status !== "working" || own === undefined) return yield* report(state, situation.self)
-      return yield* askResource(state, { participants: participantsOf(parts), parts }, own.work, situation)
+      if (state.status !== "working" || own === undefined) return yield* report(state, context.self)
+      return yield* askResource(state, { participants: participantsOf(parts), parts }, own.work, context)
     },
 
-    *Prepare(state, { participants, work }, situation) {
-      if (state.status === "working") return yield* askResource(state, { participants, parts: [] }, work, situation)
-      if (state.status === "prepared") return yield* sayYes(state, situation)
+    *Prepare(state, { participants, work }, context) {
+      if (state.status === "working") return yield* askResource(state, { participants, parts: [] }, work, context)
+      if (state.status === "prepared") return yield* sayYes(state, context)
       if (state.status === "aborted") yield* reply(Aborted({}))
       return state
     },
 
     // Until its yes is on disk, a participant may abort alone. It does so too if a crash made it forget the request.
-    *Vote(state, { vote }, situation) {
+    *Vote(state, { vote }, context) {
       const { asked, status } = state
-      if (status !== "working") return yield* report(state, situation.self)
+      if (status !== "working") return yield* report(state, context.self)
       if (vote === "yes" && asked !== null) {
         yield* setTimer("InDoubt", timeout)
-        return yield* sayYes(recording(state, "prepared"), situation)
+        return yield* sayYes(recording(state, "prepared"), context)
       }
-      const aborted = yield* decide(state, "aborted", situation.self)
+      const aborted = yield* decide(state, "aborted", context.self)
       if (asked !== null && !isInitiator(aborted)) yield* send(asked.by, Aborted({}))
       return aborted
     },

@@ -1,5 +1,5 @@
 /**
- * A protocol for consensus on single values as a value.
+ * A protocol for consensus on single values as a value, and its roles on a node, behind the `Consensus` interface.
  *
  * @module
  */
@@ -9,15 +9,77 @@ import type { Network } from "../../network/Network.ts"
 import type { Storage } from "../../storage/Storage.ts"
 import { usual } from "../Claims.ts"
 import { Consensus, type ConsensusService, Timeout } from "../Consensus.ts"
-import { type Definition, type Dialogue, type Options, receiverOf, type Refused, type Roles, start } from "../Roles.ts"
+import {
+  type ClientMessages,
+  type Definition,
+  type Options,
+  receiverOf,
+  type Refused,
+  type Roles,
+  start,
+} from "../Roles.ts"
+import type { Timeouts } from "../Timeouts.ts"
 import { Decided, Learn, Propose } from "./messages.ts"
-import { Pending } from "./Pending.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The roles of a protocol on a node, behind the `Consensus` interface.
+export type { Definition, Options, Refused, RoleOptions } from "../Roles.ts"
+export * from "./messages.ts"
+export type { Timeouts }
+
+/** A request for the chosen value. */
+interface Request {
+  /** Sends the request, or sends it again. */
+  readonly ask: () => void
+  readonly answer: (value: Schema.Json) => void
+}
+
+/** Calls back once after `delayMs`, unless the returned function is called first. */
+type After = (delayMs: number, callback: () => void) => () => void
+
+/** How often to repeat a request until it is answered. A role that has crashed no longer knows who was waiting. */
+const askAgainMs = 1000
+
+/** The waiting requests by instance. While there are any, a single timer repeats them all. */
+class Pending {
+  readonly #requests = new Map<string, Set<Request>>()
+  readonly #after: After
+  #disarm: (() => void) | undefined
+
+  constructor(after: After) {
+    this.#after = after
+  }
+
+  add(instance: string, request: Request): void {
+    const others = this.#requests.get(instance) ?? new Set()
+    this.#requests.set(instance, others.add(request))
+    this.#disarm ??= this.#after(askAgainMs, () => this.#askAgain())
+  }
+
+  drop(instance: string, request: Request): void {
+    const others = this.#requests.get(instance)
+    if (others?.delete(request) && others.size === 0) this.#requests.delete(instance)
+  }
+
+  answer(instance: string, value: Schema.Json): void {
+    const answered = this.#requests.get(instance) ?? []
+    this.#requests.delete(instance)
+    for (const { answer } of answered) answer(value)
+  }
+
+  /** Stops repeating requests. */
+  stop(): void {
+    this.#disarm?.()
+  }
+
+  #askAgain(): void {
+    this.#disarm = undefined
+    if (this.#requests.size === 0) return
+    for (const requests of this.#requests.values()) for (const { ask } of requests) ask()
+    this.#disarm = this.#after(askAgainMs, () => this.#askAgain())
+  }
+}
 
 const proposal = Propose({ value: null })
-const dialogue: Dialogue = { requests: [proposal, Learn({})], answer: Decided({ value: null }) }
+const clientMessages: ClientMessages = { requests: [proposal, Learn({})], answer: Decided({ value: null }) }
 
 /** Starts a node and returns its `Consensus`. The node stops when the scope closes. */
 const makeConsensus: (
@@ -26,7 +88,7 @@ const makeConsensus: (
 ) => Effect.Effect<ConsensusService, Refused, Network | Storage | Scope.Scope> = Effect.fnUntraced(
   function* (protocol, options) {
     const { timeout = "5 seconds" } = options
-    const { node, roles } = yield* start(protocol, dialogue, options)
+    const { node, roles } = yield* start(protocol, clientMessages, options)
     const [proposer, learner] = [receiverOf(roles, proposal).name, receiverOf(roles, Learn({})).name]
     const { after } = yield* Timers
     const pending = yield* Effect.acquireRelease(
@@ -58,12 +120,6 @@ const makeConsensus: (
   },
 )
 
-// ---------------------------------------------------------------------------------------------------------------------
-// A protocol for consensus on single values as a value.
-
-export type { Definition, Options, Patience, Refused, RoleOptions } from "../Roles.ts"
-export * from "./messages.ts"
-
 /**
  * A protocol behind `Consensus`. One of its roles receives `Propose`, and one receives `Learn`, which it answers with
  * `Decided`. A client repeats both until it has the answer.
@@ -89,3 +145,6 @@ export const make = (definition: Definition): ConsensusProtocol => {
     layer: (options) => Layer.effect(Consensus, makeConsensus(roles, options)),
   }
 }
+
+/** @deprecated Use `Timeouts`. */
+export type Patience = Timeouts

@@ -9,12 +9,41 @@ import { broadcastToPeers, emit, reply, setTimer } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
 import * as Role from "../../role/Role.ts"
 import { Suspecting } from "../DetectorRole.ts"
-import type { Criterion } from "./Criterion.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The messages and events of failure detectors.
+// When to suspect a silent member. Failure detectors differ only in this.
+//
+// A role has no clock, so it counts the ticks of a timer. A silence of `n` ticks has lasted more than `n - 1` and at
+// most `n` times the tick. If the process was held up and the timer was late, it has lasted longer.
 
-export { Suspecting } from "../DetectorRole.ts"
+/** A rule for suspecting a member. `Memory` is what it remembers about each member. */
+export interface Criterion<Memory> {
+  readonly memory: Schema.Codec<Memory, unknown>
+  /** The memory for a member that has not been heard yet. */
+  readonly initial: Memory
+  /** How many ticks a member may be silent before it is suspected. This need not be a whole number. */
+  readonly limitTicks: (memory: Memory) => number
+  /**
+   * The new memory when a member is heard again. `silentTicks` stops counting once a member is suspected, since the
+   * length of an outage says nothing about the pace of later heartbeats.
+   */
+  readonly heard: (memory: Memory, silentTicks: number, wasSuspected: boolean) => Memory
+}
+
+/**
+ * Suspects a member that is silent for longer than the timeout. After each false suspicion of a member, its timeout
+ * grows, like Δ in Chandra and Toueg's figure 10. So false suspicions end if the network's delays are bounded, however
+ * long they are. Without growth, they end only if the timeout is longer than the network's delays.
+ */
+export const timeout = (timeoutTicks: number, growthTicks: number): Criterion<number> => ({
+  memory: Schema.Finite,
+  initial: timeoutTicks,
+  limitTicks: (limit) => limit,
+  heard: (limit, _, wasSuspected) => wasSuspected ? limit + growthTicks : limit,
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The role.
 
 /** A heartbeat: the sender is up. Sent regularly (push), or as an answer (pull). */
 export const Alive = Message.make("Alive", {})
@@ -24,11 +53,8 @@ export type Alive = typeof Alive.Type
 export const AreYouAlive = Message.make("AreYouAlive", {})
 export type AreYouAlive = typeof AreYouAlive.Type
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The failure detector: listens to all other members, and suspects those that are silent for too long.
-
 /** A detector's record of one member. */
-export interface Watch<Memory> {
+export interface PeerRecord<Memory> {
   /** The ticks since it was last heard, or since the start. The count stops once the member is suspected. */
   readonly silentTicks: number
   readonly isSuspected: boolean
@@ -40,7 +66,7 @@ export interface Watch<Memory> {
  * afresh.
  */
 export interface DetectorState<Memory> {
-  readonly watches: { readonly [node: string]: Watch<Memory> }
+  readonly watches: { readonly [node: string]: PeerRecord<Memory> }
 }
 
 /** The settings of a detector. They must be the same on every member. */
@@ -64,8 +90,8 @@ export const makeDetector = <Memory>(
   { criterion, every, hearing, tick }: DetectorOptions<Memory>,
 ): Role.Role<DetectorState<Memory>, Alive | AreYouAlive> => {
   const { heard, initial, limitTicks, memory } = criterion
-  const unheard: Watch<Memory> = { silentTicks: 0, isSuspected: false, memory: initial }
-  const Watch: Schema.Codec<Watch<Memory>, unknown> = Schema.Struct({
+  const unheard: PeerRecord<Memory> = { silentTicks: 0, isSuspected: false, memory: initial }
+  const PeerRecord: Schema.Codec<PeerRecord<Memory>, unknown> = Schema.Struct({
     silentTicks: Schema.Natural,
     isSuspected: Schema.Boolean,
     memory,
@@ -75,10 +101,10 @@ export const makeDetector = <Memory>(
    * Counts one more tick of silence. The silence may have begun within a tick, so one tick more than the limit must
    * pass.
    */
-  const afterTick = (watch: Watch<Memory>): Watch<Memory> => {
-    if (watch.isSuspected) return watch
-    const silentTicks = watch.silentTicks + 1
-    return { ...watch, silentTicks, isSuspected: silentTicks > Math.ceil(limitTicks(watch.memory)) }
+  const afterTick = (peer: PeerRecord<Memory>): PeerRecord<Memory> => {
+    if (peer.isSuspected) return peer
+    const silentTicks = peer.silentTicks + 1
+    return { ...peer, silentTicks, isSuspected: silentTicks > Math.ceil(limitTicks(peer.memory)) }
   }
 
   return Role.make("Detector", {
@@ -86,7 +112,7 @@ export const makeDetector = <Memory>(
     sends: [Alive, AreYouAlive],
     emits: [Suspecting],
     timers: ["Beat", "Tick"],
-    state: { watches: Schema.Record(Schema.String, Watch) },
+    state: { watches: Schema.Record(Schema.String, PeerRecord) },
     initial: ({ members, self }) => ({
       watches: Object.fromEntries(members.filter((member) => member !== self.node).map((member) => [member, unheard])),
     }),
@@ -98,9 +124,9 @@ export const makeDetector = <Memory>(
     },
     on: {
       *Alive(state, _, { from, members }) {
-        const watch = state.watches[from.node]
-        if (watch === undefined) return state
-        const { isSuspected, memory, silentTicks } = watch
+        const peer = state.watches[from.node]
+        if (peer === undefined) return state
+        const { isSuspected, memory, silentTicks } = peer
         const trusted = { silentTicks: 0, isSuspected: false, memory: heard(memory, silentTicks, isSuspected) }
         const next = { watches: { ...state.watches, [from.node]: trusted } }
         if (isSuspected) yield* emit(Suspecting({ nodes: suspectsOf(next, members) }))
@@ -120,7 +146,7 @@ export const makeDetector = <Memory>(
       *Tick(state, { members }) {
         yield* setTimer("Tick", tick)
         const watches = Object.fromEntries(
-          Object.entries(state.watches).map(([node, watch]) => [node, afterTick(watch)]),
+          Object.entries(state.watches).map(([node, peer]) => [node, afterTick(peer)]),
         )
         const before = suspectsOf(state, members)
         const nodes = suspectsOf({ watches }, members)
@@ -130,3 +156,5 @@ export const makeDetector = <Memory>(
     },
   })
 }
+
+export { Suspecting } from "../DetectorRole.ts" // FORWARD

@@ -8,8 +8,7 @@ import type { Network, NodeIdTaken } from "../../network/Network.ts"
 import * as Node from "../../runtime/Node.ts"
 import type { Storage } from "../../storage/Storage.ts"
 import type { Detector, InvalidDetector } from "../DetectorRole.ts"
-import { FailureDetector, type FailureDetectorService } from "../FailureDetector.ts"
-import { observe } from "../Suspicions.ts"
+import { FailureDetector, type FailureDetectorService, observe } from "../FailureDetector.ts"
 
 export { observe }
 

@@ -3,9 +3,21 @@
  *
  * @module
  */
-export { type Criterion } from "./Criterion.ts"
-export * from "./Detector.ts"
-export * from "./layer.ts"
+import type { PeerRecord } from "./Detector.ts"
 
+export {
+  Alive,
+  AreYouAlive,
+  type Criterion,
+  type DetectorOptions,
+  type DetectorState,
+  makeDetector,
+  type PeerRecord,
+} from "./Detector.ts"
+export { Suspecting } from "../DetectorRole.ts"
+export * from "./layer.ts"
 export * as Phi from "./phi.ts"
 export * from "./settings.ts"
+
+/** @deprecated Use `PeerRecord`. */
+export type Watch<Memory> = PeerRecord<Memory>

@@ -5,12 +5,9 @@
  */
 import { Schema } from "effect"
 import * as Log from "../../model/Log.ts"
-import type { Criterion } from "./Criterion.ts"
+import type { Criterion } from "./Detector.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The upper tail of the standard normal distribution.
-
-/** From this many deviations on, the continued fraction converges quickly, and the series loses precision. */
+/** From this many deviations on, the continued fraction for the normal tail converges quickly, and the series loses precision. */
 const far = 3
 
 const density = (deviations: number): number => Math.exp(-deviations * deviations / 2) / Math.sqrt(2 * Math.PI)
@@ -35,9 +32,6 @@ const beyond = (deviations: number): number => {
 
 /** The probability that a normal variable is at least this many standard deviations above its mean. For 0 and above. */
 const tail = (deviations: number): number => deviations < far ? near(deviations) : beyond(deviations)
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The criterion of phi accrual (Hayashibara, Défago, Yared and Katayama, "The φ accrual failure detector", SRDS 2004).
 
 const Arrivals = Schema.Struct({
   intervals: Log.schema(Schema.Finite),

@@ -5,8 +5,7 @@
  */
 import { Duration, Effect } from "effect"
 import { type Detector, InvalidDetector } from "../DetectorRole.ts"
-import { timeout as timeoutCriterion } from "./Criterion.ts"
-import { makeDetector } from "./Detector.ts"
+import { makeDetector, timeout as timeoutCriterion } from "./Detector.ts"
 import { maxThreshold, phiAccrual as phiCriterion } from "./phi.ts"
 
 export { type Detector, InvalidDetector }
@@ -47,7 +46,7 @@ export interface PhiAccrualOptions extends Options {
 const ticksPerBeat = 10
 
 /** Half of all heartbeats have a φ of log 2 or more, so the threshold must be higher. */
-const leastThreshold = 0.31
+const minThreshold = 0.31
 
 const isLength = (ms: number): boolean => ms > 0 && ms < Infinity
 
@@ -85,8 +84,8 @@ export const phiAccrual = (
   const minDeviationMs = minDeviation === undefined ? everyMs / 4 : Duration.toMillis(minDeviation)
   function* problems() {
     if (!isLength(everyMs)) yield `every is ${everyMs} ms; it must be positive and finite`
-    if (!(threshold >= leastThreshold && threshold <= maxThreshold)) {
-      yield `threshold is ${threshold}; set it between ${leastThreshold}, just above the φ of a heartbeat on time, and ${maxThreshold}`
+    if (!(threshold >= minThreshold && threshold <= maxThreshold)) {
+      yield `threshold is ${threshold}; set it between ${minThreshold}, just above the φ of a heartbeat on time, and ${maxThreshold}`
     }
     if (!(Number.isSafeInteger(window) && window >= 2)) {
       yield `window is ${window}; it must be a whole number of at least 2`

@@ -7,7 +7,7 @@ import type { Effect } from "effect"
 import type { Ballot } from "../../model/Ballot.ts"
 import type { Sets } from "../../model/Quorum.ts"
 import type { Slot } from "../../model/Slot.ts"
-import type { Program, Situation, Step } from "../../role/Step.ts"
+import type { Program, Step, StepContext } from "../../role/Step.ts"
 import type {
   Decided,
   Following,
@@ -40,7 +40,7 @@ import type {
   Suspect,
   Withdraw,
 } from "./messages.ts"
-import type { ReplicaOptions } from "./ReplicaOptions.ts"
+import type { ReplicaOptions } from "./settings.ts"
 import type { Follower, LogState, PreCandidate } from "./state.ts"
 
 /** The messages that every replica receives, whatever its protocol. */
@@ -89,7 +89,7 @@ export type Action<State, Own = never> = Program<
  * A leadership is named by a `Ballot`: its round, and the node that leads in it. Raft calls the round a term,
  * Viewstamped Replication calls it a view.
  */
-export interface Rules<State extends LogState, Own = unknown> extends ReplicaOptions, Partial<Sets> {
+export interface LogRules<State extends LogState, Own = unknown> extends ReplicaOptions, Partial<Sets> {
   /**
    * Whether a replica takes an entry only behind one that it shares with the leader. Then a snapshot names the round of the
    * last entry that it covers. False where slots are accepted in any order.
@@ -101,7 +101,7 @@ export interface Rules<State extends LogState, Own = unknown> extends ReplicaOpt
    */
   readonly compare: (ballot: Ballot, state: State) => number
   /** The leadership of a replica that leads. */
-  readonly ballotOf: (state: State, situation: Situation) => Ballot
+  readonly ballotOf: (state: State, context: StepContext) => Ballot
   /** The state of a replica that takes part in this leadership, and in no earlier one any more. The mode stays. */
   readonly enter: (state: State, ballot: Ballot) => State
   /** `become` of `role/Command.ts`, for this type of state. */
@@ -115,7 +115,7 @@ export interface Rules<State extends LogState, Own = unknown> extends ReplicaOpt
   /** Whether this replica would vote for one with such a log. */
   readonly wouldVote: (state: State, question: PreVote) => boolean
   /** Stands for election at once. */
-  readonly stand: (state: State, situation: Situation) => Action<State, Own>
+  readonly stand: (state: State, context: StepContext) => Action<State, Own>
 }
 
 /** The program of a replica's handler. */

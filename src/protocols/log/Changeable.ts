@@ -8,10 +8,10 @@ import { throwFirst, unknownOptions } from "../../role/mistakes.ts"
 import type { Role } from "../../role/Role.ts"
 import { changeRules, override, type Overrides, type RuleChange } from "../../role/variants.ts"
 import { type LogClaims, namesOfLog } from "../Claims.ts"
-import type { Handling, Rules as LogRules } from "./Action.ts"
+import type { Handling, LogRules } from "./Action.ts"
 import type { Replaceable } from "./Engine.ts"
 import * as LogProtocol from "./LogProtocol.ts"
-import type { ReplicaOptions } from "./ReplicaOptions.ts"
+import type { ReplicaOptions } from "./settings.ts"
 
 /** How a variant differs from its original. It keeps every claim that it does not state. */
 export interface Changes<State, Receives extends Message.Any, Rules>

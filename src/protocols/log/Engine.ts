@@ -1,5 +1,5 @@
 /**
- * A replica as code outside its protocol sees it, whatever its state.
+ * A replica as code outside its protocol sees it: how it starts on an empty disk, or on a log that others have decided.
  *
  * @module
  */
@@ -13,16 +13,45 @@ import * as Slot from "../../model/Slot.ts"
 import type { Text } from "../../model/Text.ts"
 import type { Role } from "../../role/Role.ts"
 import { runStep } from "../../role/runStep.ts"
-import type { Delay, Situation } from "../../role/Step.ts"
-import type { Rules } from "./Action.ts"
+import type { Delay, StepContext } from "../../role/Step.ts"
+import type { LogRules } from "./Action.ts"
 import * as Image from "./Image.ts"
-import type { ReplicaOptions } from "./ReplicaOptions.ts"
+import type { ReplicaOptions } from "./settings.ts"
 import { Follower, type LogState, nothing } from "./state.ts"
+
+/** The state of a replica that can lose its disk. */
+export interface Replaceable extends LogState {
+  /** False while the replica may have forgotten votes or entries. Durable. */
+  readonly whole: boolean
+}
+
+/** The role of a replica, with the rules that start it on a log that others have decided. They are those of `LogRules`. */
+export interface Engine extends Partial<Sets> {
+  readonly role: Role<Replaceable>
+  readonly isOrdered: boolean
+  /** The quorums that the rules count with. Default: those of the settings. */
+  readonly quorums?: Quorums
+  /** The latest leadership in which the replica takes part. */
+  ballotOf(state: Replaceable, context: StepContext): Ballot
+  /** The state of a replica that takes part in this leadership. */
+  enter(state: Replaceable, ballot: Ballot): Replaceable
+}
+
+/** When a replica without a vote asks the others again. Founders start at about the same time, so they ask often. */
+export const askAgainAfter = ({ electionTimeout, founds, heartbeatMs }: ReplicaOptions): Delay =>
+  founds ? { minMs: heartbeatMs, maxMs: heartbeatMs } : electionTimeout
+
+/** Starts a replica on an empty disk, apart from any node, and tells whether it has a vote at once. */
+export const votesAtOnce = ({ role }: Engine, members: ReadonlyArray<NodeId>, node: NodeId): boolean => {
+  const self = Address.make(node, role.name)
+  const step = { self, members, from: self, outputs: [], randomInt: () => 0 }
+  return runStep(role, role.initial({ self, members }), { _tag: "Start" }, step).whole
+}
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Makes the first state of a new cluster from the disk of one replica of an old cluster, or from its decided slots.
 //
-// All of them begin with the same state: the snapshot, the log as far as that replica knew it to be decided, and what it had
+// All new replicas begin with the same state: the snapshot, the log as far as that replica knew it to be decided, and what it had
 // voted. A run of the protocol can lead there: all replicas took part in the same leadership, all accepted these
 // entries, then all crashed and every message was lost. So the new cluster is safe:
 //
@@ -34,12 +63,6 @@ import { Follower, type LogState, nothing } from "./state.ts"
 // The new cluster drops all entries from `chosen` on. Another value may have won there, and clients may have seen
 // it; then the log would go on from something that never happened. Without it the new cluster goes on from a state that the
 // old one was really in.
-
-/** The state of a replica that can lose its disk. */
-export interface Replaceable extends LogState {
-  /** False while the replica may have forgotten votes or entries. Durable. */
-  readonly whole: boolean
-}
 
 /** The state that a replica keeps on its disk, whatever its protocol. */
 export interface Kept {
@@ -104,7 +127,7 @@ export const restore = <State extends LogState>(state: State): Restored<State> =
 export const adopt = <State extends LogState>(
   initial: State,
   { ballot, state: { chosen, log, parts, snapshot } }: Kept,
-  { enter, isOrdered }: Pick<Rules<State>, "enter" | "isOrdered">,
+  { enter, isOrdered }: Pick<LogRules<State>, "enter" | "isOrdered">,
 ): State => {
   const first = Log.firstIndex(log)
   const entries = Log.slice(log, first, Log.endIndex(log)).map(({ commands }) => ({ ballot, commands }))
@@ -117,33 +140,4 @@ export const adopt = <State extends LogState>(
     snapshot: length === 0 ? snapshot : { end, length, checksum, ...more, ...isOrdered ? { round: ballot.round } : {} },
   }
   return ballot.round === 0 ? state : enter(state, ballot)
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A replica as code outside its protocol sees it, whatever its state.
-
-/** The role of a replica, with the rules that start it on a log that others have decided. They are those of `Rules`. */
-export interface Engine extends Partial<Sets> {
-  readonly role: Role<Replaceable>
-  readonly isOrdered: boolean
-  /** The quorums that the rules count with. Default: those of the settings. */
-  readonly quorums?: Quorums
-  /** The latest leadership in which the replica takes part. */
-  ballotOf(state: Replaceable, situation: Situation): Ballot
-  /** The state of a replica that takes part in this leadership. */
-  enter(state: Replaceable, ballot: Ballot): Replaceable
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Replicas that start on an empty disk, with the option `founds` or `rejoin`.
-
-/** When a replica without a vote asks the others again. Founders start at about the same time, so they ask often. */
-export const askAgainAfter = ({ electionTimeout, founds, heartbeatMs }: ReplicaOptions): Delay =>
-  founds ? { minMs: heartbeatMs, maxMs: heartbeatMs } : electionTimeout
-
-/** Starts a replica on an empty disk, apart from any node, and tells whether it has a vote at once. */
-export const votesAtOnce = ({ role }: Engine, members: ReadonlyArray<NodeId>, node: NodeId): boolean => {
-  const self = Address.make(node, role.name)
-  const step = { self, members, from: self, outputs: [], randomInt: () => 0 }
-  return runStep(role, role.initial({ self, members }), { _tag: "Start" }, step).whole
 }

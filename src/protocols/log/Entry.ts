@@ -4,14 +4,14 @@
  * @module
  */
 import { Schema } from "effect"
+import { violated } from "../../internal/invariant.ts"
 import * as Ballot from "../../model/Ballot.ts"
 import { CheckedJson } from "../../model/Json.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import * as JsonText from "../../model/JsonText.ts"
 import * as Log from "../../model/Log.ts"
 import type { Slot } from "../../model/Slot.ts"
-import { violated } from "../../internal/invariant.ts"
-import type { ReplicaOptions } from "./ReplicaOptions.ts"
+import type { ReplicaOptions } from "./settings.ts"
 
 /** The commands in a slot, in order, and the leadership in which they were proposed. A no-op has no commands. */
 export const Entry = Schema.Struct({ ballot: Ballot.Ballot, commands: Schema.Array(CheckedJson) })

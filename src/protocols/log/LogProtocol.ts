@@ -10,10 +10,10 @@ import type { Role } from "../../role/Role.ts"
 import type { Storage } from "../../storage/Storage.ts"
 import { type LogClaims, usualOfLog } from "../Claims.ts"
 import { ReplicatedLog, type ReplicatedLogService } from "../ReplicatedLog.ts"
-import type { Rules } from "./Action.ts"
+import type { LogRules } from "./Action.ts"
 import type { Engine, Replaceable } from "./Engine.ts"
 import { check, type Invalid, make as makeNode, type Options, type Protocol, type Refused } from "./layer.ts"
-import type { ReplicaOptions } from "./ReplicaOptions.ts"
+import type { ReplicaOptions } from "./settings.ts"
 
 /** A protocol for a replicated log. */
 export interface LogProtocol extends Protocol, LogClaims {
@@ -31,7 +31,7 @@ export interface LogProtocol extends Protocol, LogClaims {
   readonly make: (options: Options) => Effect.Effect<ReplicatedLogService, Refused, Network | Storage | Scope.Scope>
   /** A node as the `ReplicatedLog` of the services on it. */
   readonly layer: (options: Options) => Layer.Layer<ReplicatedLog, Refused, Network | Storage>
-  /** A replica with these settings, for a view to run. A protocol that bears lies has none, and may throw. */
+  /** A replica with these settings, for a view to run. A Byzantine protocol has none, and may throw. */
   readonly engineOf: (options: ReplicaOptions) => Engine
 }
 
@@ -39,7 +39,7 @@ export interface LogProtocol extends Protocol, LogClaims {
 export interface Definition<State extends Replaceable, Receives extends Message.Any>
   extends Pick<LogProtocol, "name" | "latest" | "leastToElect">, Partial<LogClaims> {
   readonly makeReplica: (options: ReplicaOptions) => Role<State, Receives>
-  readonly rulesOf: (options: ReplicaOptions) => Pick<Rules<State>, "isOrdered" | "ballotOf" | "enter">
+  readonly rulesOf: (options: ReplicaOptions) => Pick<LogRules<State>, "isOrdered" | "ballotOf" | "enter">
 }
 
 /** The protocol that these replicas speak. */

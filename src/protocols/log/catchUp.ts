@@ -6,51 +6,50 @@
 import * as Ballot from "../../model/Ballot.ts"
 import * as Slot from "../../model/Slot.ts"
 import { emit, reply } from "../../role/Command.ts"
-import type { Situation } from "../../role/Step.ts"
-import type { Action, Rules } from "./Action.ts"
+import type { StepContext } from "../../role/Step.ts"
+import type { Action, LogRules } from "./Action.ts"
 import { Served } from "./events.ts"
 import { follow } from "./following.ts"
 import type { Image } from "./Image.ts"
 import { CatchUp, Part } from "./messages.ts"
-import type { ReplicaOptions } from "./ReplicaOptions.ts"
+import type { ReplicaOptions } from "./settings.ts"
 import type { Leads, LogState } from "./state.ts"
 import * as Transfer from "./transfer.ts"
-import { noteSent } from "./transfer.ts"
 
 /** Sends a follower the next parts of the snapshot. */
 export function* sendParts<State extends LogState, Leading extends State & Leads>(
   state: Leading,
   request: CatchUp,
-  situation: Situation,
-  rules: Rules<State>,
+  context: StepContext,
+  rules: LogRules<State>,
 ): Action<Leading> {
-  const ballot = rules.ballotOf(state, situation)
-  const { image, index, parts } = yield* Transfer.serve(state, request, situation, rules)
+  const ballot = rules.ballotOf(state, context)
+  const { image, index, parts } = yield* Transfer.serve(state, request, context, rules)
   for (const [offset, part] of parts.entries()) yield* reply(Part({ ballot, image, index: index + offset, part }))
-  return noteSent(state, { end: image.end, parts: index + parts.length }, situation, rules)
+  return Transfer.noteSent(state, { end: image.end, parts: index + parts.length }, context, rules)
 }
 
 /** Notes that a follower has been sent `count` slots from `first` on. */
 export function* sentSlots<Leading extends Leads>(
   state: Leading,
   { count, first }: { readonly first: Slot.Slot; readonly count: number },
-  situation: Situation,
+  context: StepContext,
   options: ReplicaOptions,
 ): Action<Leading> {
   const end = Slot.advance(first, count)
-  yield* emit(Served({ node: situation.from.node, first, received: null, isLast: end >= state.chosen }))
-  return noteSent(state, { end, parts: null }, situation, options)
+  yield* emit(Served({ node: context.from.node, first, received: null, isLast: end >= state.chosen }))
+  return Transfer.noteSent(state, { end, parts: null }, context, options)
 }
 
 /** Takes a part of the leader's snapshot. Then the follower asks for more, or installs the complete snapshot. */
 export function* takePart<State extends LogState>(
   state: State,
   { ballot, image, index, part }: Part,
-  situation: Situation,
-  rules: Rules<State>,
+  context: StepContext,
+  rules: LogRules<State>,
 ): Action<State> {
   if (rules.compare(ballot, state) < 0) return state
-  const follower = makeReady(yield* follow(state, ballot, situation, rules), ballot, image)
+  const follower = makeReady(yield* follow(state, ballot, context, rules), ballot, image)
   const taken = yield* Transfer.take(follower, { image, index, parts: [part] }, ballot)
   if (Transfer.expects(taken, image) && Transfer.complete(taken) !== null) {
     const installed = yield* Transfer.install(taken, image)

@@ -5,18 +5,16 @@
  */
 import { emit, setTimer } from "../../role/Command.ts"
 import { ignore } from "../../role/Role.ts"
-import type { Situation } from "../../role/Step.ts"
-import type { Action, Common, Rules } from "./Action.ts"
+import type { StepContext } from "../../role/Step.ts"
+import type { Action, Common, LogRules } from "./Action.ts"
 import { takePart } from "./catchUp.ts"
 import * as Event from "./events.ts"
 import { heartbeat } from "./heartbeat.ts"
 import * as Message from "./messages.ts"
 import * as PreVoting from "./prevote.ts"
-import { takeOver } from "./prevote.ts"
 import { propose, withdraw } from "./proposals.ts"
 import * as Reading from "./reading.ts"
-import { bindToLease, releaseLease } from "./reading.ts"
-import { compact, tellAgain } from "./snapshots.ts"
+import { compact, reportLog } from "./snapshots.ts"
 import type { Leads, LogState, PreCandidate } from "./state.ts"
 
 /** The kinds of messages that every replica receives. */
@@ -63,7 +61,7 @@ export type On<Tags extends Common["_tag"], In, State, Own> = {
   readonly [Tag in Tags]: (
     state: In,
     message: Extract<Common, { readonly _tag: Tag }>,
-    situation: Situation,
+    context: StepContext,
   ) => Action<State, Own>
 }
 
@@ -71,7 +69,7 @@ export type On<Tags extends Common["_tag"], In, State, Own> = {
 export interface Handlers<State extends LogState, Own> {
   readonly on: On<Common["_tag"], State, State, Own>
   readonly onTimer: {
-    readonly [Timer in typeof timers[number]]: (state: State, situation: Situation) => Action<State, Own>
+    readonly [Timer in typeof timers[number]]: (state: State, context: StepContext) => Action<State, Own>
   }
   /** For the mode `PreCandidate`. */
   readonly onOfPreCandidate: On<"PreVoted", State & { readonly mode: PreCandidate }, State, Own>
@@ -80,41 +78,41 @@ export interface Handlers<State extends LogState, Own> {
 }
 
 /** The shared handlers of a protocol with these rules. */
-export const handlersOf = <State extends LogState, Own>(rules: Rules<State, Own>): Handlers<State, Own> => ({
+export const handlersOf = <State extends LogState, Own>(rules: LogRules<State, Own>): Handlers<State, Own> => ({
   on: {
-    Propose: (state, message, situation) => propose(state, message, situation, rules),
-    Withdraw: (state, message, situation) => withdraw(state, message, situation),
+    Propose: (state, message, context) => propose(state, message, context, rules),
+    Withdraw: (state, message, context) => withdraw(state, message, context),
     Suspect: (state, message) => PreVoting.suspect(state, message, rules),
     Resign: ignore,
-    Handover: (state, message, situation) => takeOver(state, message, situation, rules),
+    Handover: (state, message, context) => PreVoting.takeOver(state, message, context, rules),
     PreVote: (state, message) => PreVoting.answer(state, message, rules),
     PreVoted: ignore,
-    Heartbeat: (state, message, situation) => heartbeat(state, message, situation, rules),
+    Heartbeat: (state, message, context) => heartbeat(state, message, context, rules),
     CatchUp: ignore,
-    Part: (state, message, situation) => takePart(state, message, situation, rules),
-    Compact: (state, message, situation) => compact(state, message, situation, rules),
-    ReadIndex: (state, message, situation) => Reading.read(state, message, situation, rules),
-    Confirm: (state, message, situation) => Reading.confirm(state, message, situation, rules),
+    Part: (state, message, context) => takePart(state, message, context, rules),
+    Compact: (state, message, context) => compact(state, message, context, rules),
+    ReadIndex: (state, message, context) => Reading.read(state, message, context, rules),
+    Confirm: (state, message, context) => Reading.confirm(state, message, context, rules),
     Confirmed: ignore,
   },
   onTimer: {
-    Election: (state, situation) => PreVoting.miss(state, situation, rules),
+    Election: (state, context) => PreVoting.miss(state, context, rules),
     Heartbeat: ignore,
-    Lease: (state) => releaseLease(state),
+    Lease: (state) => Reading.releaseLease(state),
   },
   onOfPreCandidate: {
-    PreVoted: (state, message, situation) => PreVoting.agreed(state, message, situation, rules),
+    PreVoted: (state, message, context) => PreVoting.agreed(state, message, context, rules),
   },
   onOfLeader: {
     PreVote: ignore,
-    ReadIndex: (state, message, situation) => Reading.readOfLeader(state, message, situation, rules),
-    Confirmed: (state, message, situation) => Reading.confirmed(state, message, situation, rules),
+    ReadIndex: (state, message, context) => Reading.readOfLeader(state, message, context, rules),
+    Confirmed: (state, message, context) => Reading.confirmed(state, message, context, rules),
   },
 })
 
 /** Call this first after every start: the replica waits for a leader, and reports everything that it knows to be decided. */
-export function* start<State extends LogState>(state: State, rules: Rules<State>): Action<State> {
+export function* start<State extends LogState>(state: State, rules: LogRules<State>): Action<State> {
   yield* setTimer("Election", rules.electionTimeout)
   yield* emit(Event.Leaderless({}))
-  return yield* tellAgain(yield* bindToLease(state, rules))
+  return yield* reportLog(yield* Reading.bindToLease(state, rules))
 }

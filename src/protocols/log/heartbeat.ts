@@ -10,12 +10,12 @@
  */
 import * as Log from "../../model/Log.ts"
 import { broadcastToPeers, reply, setTimer } from "../../role/Command.ts"
-import type { Situation } from "../../role/Step.ts"
-import type { Action, Rules } from "./Action.ts"
+import type { StepContext } from "../../role/Step.ts"
+import type { Action, LogRules } from "./Action.ts"
 import { follow } from "./following.ts"
 import { CatchUp, Confirm, type Heartbeat } from "./messages.ts"
 import { chooses, type Counting } from "./quorums.ts"
-import type { ReplicaOptions } from "./ReplicaOptions.ts"
+import type { ReplicaOptions } from "./settings.ts"
 import { include, type Lead, type Leads, type LogState } from "./state.ts"
 import { nextBeat, numbered, received } from "./transfer.ts"
 
@@ -23,11 +23,11 @@ import { nextBeat, numbered, received } from "./transfer.ts"
 export function* heartbeat<State extends LogState, Own>(
   state: State,
   { ballot, beat, chosen }: Heartbeat | Confirm,
-  situation: Situation,
-  rules: Rules<State, Own>,
+  context: StepContext,
+  rules: LogRules<State, Own>,
 ): Action<State, Own> {
   if (rules.compare(ballot, state) < 0) return yield* rules.refuse(state)
-  const follower = yield* rules.learn(yield* follow(state, ballot, situation, rules), ballot, chosen)
+  const follower = yield* rules.learn(yield* follow(state, ballot, context, rules), ballot, chosen)
   if (follower.chosen < chosen) {
     yield* reply(CatchUp({ first: follower.chosen, received: received(follower), ...numbered(beat) }))
   }
@@ -41,31 +41,31 @@ export const hasLostQuorum = ({ unanswered }: Lead, { electionTimeout, heartbeat
 /** Sends a heartbeat that all others answer, also for the reads that wait. */
 export function* beat<State extends LogState, Leading extends State & Leads>(
   state: Leading,
-  situation: Situation,
-  rules: Rules<State>,
+  context: StepContext,
+  rules: LogRules<State>,
 ): Action<Leading> {
   const { chosen, mode } = state
   yield* setTimer("Heartbeat", rules.heartbeatMs)
   const round = Log.endIndex(mode.rounds) - 1
   const beats = nextBeat(mode, rules)
-  const ballot = rules.ballotOf(state, situation)
-  yield* broadcastToPeers(situation.self.role, Confirm({ ballot, chosen, round, ...numbered(beats) }))
+  const ballot = rules.ballotOf(state, context)
+  yield* broadcastToPeers(context.self.role, Confirm({ ballot, chosen, round, ...numbered(beats) }))
   // A leader that is a quorum by itself needs no answer.
-  const unanswered = chooses(mode.heard, situation, rules) ? 0 : mode.unanswered + 1
+  const unanswered = chooses(mode.heard, context, rules) ? 0 : mode.unanswered + 1
   return { ...state, mode: { ...mode, beats, unanswered, spare: [] } }
 }
 
 /** Notes that a member has answered, until a quorum has. */
 export const hear = <Leading extends Leads>(
   state: Leading,
-  situation: Situation,
+  context: StepContext,
   rules: Counting,
 ): Leading => {
-  const { from, members, self } = situation
+  const { from, members, self } = context
   const { mode } = state
   if (mode.unanswered === 0) return state
   const heard = include(members, mode.heard, from.node)
-  const isQuorum = chooses(heard, situation, rules)
+  const isQuorum = chooses(heard, context, rules)
   return {
     ...state,
     mode: isQuorum ? { ...mode, unanswered: 0, heard: [self.node] } : { ...mode, heard },

@@ -22,6 +22,7 @@ import * as Node from "../../runtime/Node.ts"
 import type { NodeFailed } from "../../runtime/Node.ts"
 import { type Contents, Storage, StorageError, type StorageService } from "../../storage/Storage.ts"
 import type { Detector, InvalidDetector } from "../DetectorRole.ts"
+import { observe } from "../FailureDetector.ts"
 import {
   type CommandCheck,
   CommandTooLong,
@@ -35,77 +36,17 @@ import {
   type ProposeError,
   type ReplicatedLogService,
 } from "../ReplicatedLog.ts"
+import type { Snapshot, SnapshotDraft } from "../ReplicatedLogService.ts"
 import { configure } from "../Roles.ts"
-import * as Detection from "../Suspicions.ts"
 import type { Event } from "./Action.ts"
 import { Feed, Receivers } from "./client/Feed.ts"
-import { checkCommand, OpenReads, Requests } from "./client/Requests.ts"
-import { check as checkSnapshot, type Snapshot, type SnapshotDraft } from "./client/Snapshot.ts"
+import { checkCommand, checkSnapshot, OpenReads, Requests } from "./client/Requests.ts"
 import { Served } from "./events.ts"
 import { answers } from "./handlers.ts"
 import { type Compact, Propose, ReadIndex, Resign, Suspect, Withdraw } from "./messages.ts"
-import type { ReplicaOptions } from "./ReplicaOptions.ts"
-import { type InvalidPace, type LeaseOptions, type Pace, settle } from "./settings.ts"
+import { type InvalidPace, type LeaseOptions, type ReplicaOptions, settle, type Tuning } from "./settings.ts"
 import { Draft } from "./snapshots.ts"
 import { maxWait } from "./transfer.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The side of a log that takes the snapshots of its service.
-
-/** A replica that crashes may forget the request. So the node repeats it until the replica has kept the snapshot. */
-const compactAgain = Duration.seconds(1)
-
-/** Takes the parts of a snapshot that was made without a draft, with pauses for the replica to write them. */
-const fill = Effect.fnUntraced(function* (draft: Draft, [first = "", ...others]: Snapshot["parts"]) {
-  draft.begin(first)
-  for (const part of others) if (draft.add(part)) yield* longRest
-  return draft
-})
-
-/** `send` gives a message to the replica of this node. */
-const makeSnapshot = (
-  feed: Feed<NodeFailed>,
-  receivers: Receivers<NodeFailed>,
-  send: (message: Compact) => void,
-): Required<Pick<ReplicatedLogService, "compact" | "draft">> => {
-  const drafts = new WeakMap<Snapshot, Draft>()
-  const keep: (draft: Draft, options?: CompactOptions) => Effect.Effect<void, NodeFailed> = Effect.fnUntraced(
-    function* (draft, options) {
-      for (const message of draft.repeats()) {
-        send(message)
-        yield* longRest
-      }
-      yield* receivers.letFinish(draft.end)
-      send(options?.dropsAll === true ? { ...draft.whole, dropsAll: true } : draft.whole)
-      yield* Effect.timeoutOrElse(feed.kept(draft.end), { duration: compactAgain, orElse: () => keep(draft, options) })
-    },
-  )
-  return {
-    draft: (end: Slot): SnapshotDraft => {
-      const draft = new Draft(end, send)
-      return {
-        add: (part) => void draft.add(part),
-        finish: (first, attachment) => {
-          draft.begin(first, attachment)
-          const snapshot = { end, parts: Text.lazily(draft.parts), ...attachment && { attachment } }
-          drafts.set(snapshot, draft)
-          return snapshot
-        },
-      }
-    },
-    compact: (snapshot, options) =>
-      Effect.suspend(() => {
-        const draft = drafts.get(snapshot)
-        checkSnapshot(draft ?? snapshot, feed.decidedEnd)
-        return draft === undefined
-          ? Effect.flatMap(fill(new Draft(snapshot.end, send), snapshot.parts), (filled) => keep(filled, options))
-          : keep(draft, options)
-      }),
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A replica on a node, behind the `ReplicatedLog` interface, whatever its protocol.
 
 /** The replicas of a protocol, as a node runs them. */
 export interface Protocol {
@@ -121,7 +62,7 @@ export interface Protocol {
 export interface Options extends Omit<Node.Options, "roles" | "onEvent" | "admitsAll"> {
   /** Default: a majority in both phases, of an odd number of members. */
   readonly quorums?: Quorums
-  readonly pace?: Pace
+  readonly pace?: Tuning
   /**
    * Lets the leader answer reads of its own node for a while without asking a quorum each time. Then reads depend on an
    * assumption about clocks. All members must have the same lease: stop all of them before you change it. Default: no lease.
@@ -147,7 +88,7 @@ export interface Options extends Omit<Node.Options, "roles" | "onEvent" | "admit
    * follower gives up its leader after a silence of the shortest election timeout.
    */
   readonly detector?: Effect.Effect<Detector, InvalidDetector>
-  /** Checks the commands of the leader. Only a log that bears lies takes it. Default: any JSON passes. */
+  /** Checks the commands of the leader. Only a Byzantine log takes it. Default: any JSON passes. */
   readonly checkCommand?: CommandCheck
   /** How long a proposal or a read waits before it fails with `ProposalTimeout` or `NotConfirmed`. Default: 5 seconds. */
   readonly timeout?: Duration.Input
@@ -209,7 +150,7 @@ type Log = (message: string) => void
 const ifItLasts = "if it keeps waiting, synod status says why"
 
 /** Passes an event on to the feed, and logs what an operator should know. */
-const tell = (
+const feedEvent = (
   feed: Feed<Node.NodeFailed>,
   { info, warn }: { readonly info: Log; readonly warn: Log },
   event: Event,
@@ -302,6 +243,58 @@ export interface Running {
   readonly settings: ReplicaOptions
 }
 
+/** A replica that crashes may forget the request. So the node repeats it until the replica has kept the snapshot. */
+const compactAgain = Duration.seconds(1)
+
+/** Takes the parts of a snapshot that was made without a draft, with pauses for the replica to write them. */
+const fill = Effect.fnUntraced(function* (draft: Draft, [first = "", ...others]: Snapshot["parts"]) {
+  draft.begin(first)
+  for (const part of others) if (draft.add(part)) yield* longRest
+  return draft
+})
+
+/** `send` gives a message to the replica of this node. */
+const makeCompaction = (
+  feed: Feed<NodeFailed>,
+  receivers: Receivers<NodeFailed>,
+  send: (message: Compact) => void,
+): Required<Pick<ReplicatedLogService, "compact" | "draft">> => {
+  const drafts = new WeakMap<Snapshot, Draft>()
+  const keep: (draft: Draft, options?: CompactOptions) => Effect.Effect<void, NodeFailed> = Effect.fnUntraced(
+    function* (draft, options) {
+      for (const message of draft.repeats()) {
+        send(message)
+        yield* longRest
+      }
+      yield* receivers.letFinish(draft.end)
+      send(options?.dropsAll === true ? { ...draft.whole, dropsAll: true } : draft.whole)
+      yield* Effect.timeoutOrElse(feed.kept(draft.end), { duration: compactAgain, orElse: () => keep(draft, options) })
+    },
+  )
+  return {
+    draft: (end: Slot): SnapshotDraft => {
+      const draft = new Draft(end, send)
+      return {
+        add: (part) => void draft.add(part),
+        finish: (first, attachment) => {
+          draft.begin(first, attachment)
+          const snapshot = { end, parts: Text.lazily(draft.parts), ...attachment && { attachment } }
+          drafts.set(snapshot, draft)
+          return snapshot
+        },
+      }
+    },
+    compact: (snapshot, options) =>
+      Effect.suspend(() => {
+        const draft = drafts.get(snapshot)
+        checkSnapshot(draft ?? snapshot, feed.decidedEnd)
+        return draft === undefined
+          ? Effect.flatMap(fill(new Draft(snapshot.end, send), snapshot.parts), (filled) => keep(filled, options))
+          : keep(draft, options)
+      }),
+  }
+}
+
 /** Runs a replica on a node until the scope closes. */
 export const run: (
   options: Options & Pick<Node.Options, "admitsAll">,
@@ -331,7 +324,7 @@ export const run: (
     const isOther = (leader: Option.Option<NodeId>) => Option.exists(leader, (id) => id !== options.id)
     const openReads = () =>
       new OpenReads(first, {
-        watch,
+        stopwatch: watch,
         timeoutMs,
         againMs: settings.heartbeatMs,
         ask: (request) =>
@@ -351,7 +344,7 @@ export const run: (
         [replica.name]: (event) => {
           onEvent?.(event)
           // `tell` ignores events that only some replicas have.
-          tell(feed, logs, event as Event, options)
+          feedEvent(feed, logs, event as Event, options)
           if (event._tag === "Leading" || event._tag === "Following") reads.askAgain()
           if (Message.is(Served, event)) receivers.note(event)
         },
@@ -382,7 +375,7 @@ export const run: (
       },
     })
     if (Option.isSome(detecting)) {
-      const { changes } = yield* Detection.observe(node, detecting.value)
+      const { changes } = yield* observe(node, detecting.value)
       const tell = (suspects: ReadonlySet<NodeId>) =>
         Effect.sync(() => client.send(replica.name, "", Suspect({ nodes: [...suspects] })))
       yield* Effect.forkScoped(Effect.ignore(Stream.runForEach(changes, tell)))
@@ -421,7 +414,7 @@ export const run: (
       readIndex: Effect.callback((resume) => Effect.sync(reads.open(resume))),
       // A node that has failed has no snapshot to show.
       snapshot: Effect.catch(feed.snapshot, () => Effect.succeedNone),
-      ...makeSnapshot(feed, receivers, (message) => client.send(replica.name, "", message)),
+      ...makeCompaction(feed, receivers, (message) => client.send(replica.name, "", message)),
       status: Effect.map(Effect.ignore(feed.snapshot), () => feed.status),
       leader: Effect.sync(() => feed.leader),
       leaderChanges: feed.leaderChanges,

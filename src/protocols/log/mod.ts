@@ -3,10 +3,14 @@
  *
  * @module
  */
+import type { LogRules } from "./Action.ts"
+import type { Tuning } from "./settings.ts"
+import type { LogState } from "./state.ts"
+
 export * from "./Action.ts"
 export { sendParts, sentSlots } from "./catchUp.ts"
 export type { Changeable, Changes } from "./Changeable.ts"
-export { decide } from "./proposals.ts"
+export { askersOf, decide, nextBatch } from "./proposals.ts"
 export * from "./Entry.ts"
 export * from "./events.ts"
 export * from "./following.ts"
@@ -18,13 +22,23 @@ export * from "./invariants.ts"
 export type { Invalid, Options, Protocol, Refused } from "./layer.ts"
 export * as LogProtocol from "./LogProtocol.ts"
 export * from "./messages.ts"
-export { isPair } from "./quorums.ts"
-export { askersOf, nextBatch } from "./proposals.ts"
-export { chooses, type Counting, elects } from "./quorums.ts"
+export { chooses, type Counting, elects, isPair } from "./quorums.ts"
 export { confirmed, serveReads } from "./reading.ts"
-export * from "./ReplicaOptions.ts"
+export {
+  InvalidPace,
+  type Lease,
+  type LeaseOptions,
+  type Member,
+  type ReplicaOptions,
+  settle,
+  type Tuning,
+} from "./settings.ts"
 export { isOnItsWay, resendLost } from "./transfer.ts"
-export type { Kept, Replaceable } from "./Engine.ts"
-export { InvalidPace, type LeaseOptions, type Member, type Pace, settle } from "./settings.ts"
+export type { Engine, Kept, Replaceable } from "./Engine.ts"
 export * from "./state.ts"
-export type { Engine } from "./Engine.ts"
+
+/** @deprecated Use `LogRules`. */
+export type Rules<State extends LogState, Own = unknown> = LogRules<State, Own>
+
+/** @deprecated Use `Tuning`. */
+export type Pace = Tuning

@@ -1,38 +1,41 @@
 /**
- * Pre-vote: a replica that hears no leader asks whether a quorum hears none either, before it stands for election
- * ("Consensus: Bridging Theory and Practice", Ongaro 2014, section 9.6). So a replica that was stopped or cut off for a
- * while does not depose a leader that works.
- *
- * Pre-votes are advice, and safety does not depend on them: they name no ballot and change nothing on any disk. Every
- * quorum that elects meets every quorum that chooses. So while a quorum hears the leader, no other quorum agrees that it
- * is gone.
+ * When a replica stands for election: after a pre-vote, or when its leader hands over.
  *
  * @module
  */
 import type { NodeId } from "../../model/NodeId.ts"
 import { broadcastToPeers, cancelTimer, emit, randomInt, reply, setTimer } from "../../role/Command.ts"
-import type { Situation } from "../../role/Step.ts"
-import type { Action, Rules } from "./Action.ts"
+import type { StepContext } from "../../role/Step.ts"
+import type { Action, LogRules } from "./Action.ts"
 import { Leaderless } from "./events.ts"
 import { stepDownAndWait } from "./following.ts"
 import { Handover, PreVote, PreVoted, type Suspect } from "./messages.ts"
 import { elects, needsVotes } from "./quorums.ts"
 import { Follower, followsAny, include, leaderOf, type Leads, type LogState, PreCandidate } from "./state.ts"
 
+// ---------------------------------------------------------------------------------------------------------------------
+// Pre-vote: a replica that hears no leader asks whether a quorum hears none either, before it stands for election
+// ("Consensus: Bridging Theory and Practice", Ongaro 2014, section 9.6). So a replica that was stopped or cut off for a
+// while does not depose a leader that works.
+//
+// Pre-votes are advice, and safety does not depend on them: they name no ballot and change nothing on any disk. Every
+// quorum that elects meets every quorum that chooses. So while a quorum hears the leader, no other quorum agrees that
+// it is gone.
+
 /** The election timer fired: a follower gives up its silent leader, and a replica without a leader asks for pre-votes. */
 export function* miss<State extends LogState, Own>(
   state: State,
-  situation: Situation,
-  rules: Rules<State, Own>,
+  context: StepContext,
+  rules: LogRules<State, Own>,
 ): Action<State, Own> {
-  return leaderOf(state) === null ? yield* ask(state, situation, rules) : yield* giveUp(state, rules)
+  return leaderOf(state) === null ? yield* ask(state, context, rules) : yield* giveUp(state, rules)
 }
 
 /** Gives up the leader at once if the failure detector suspects it. If the suspicion was wrong, the next heartbeat ends it. */
 export function* suspect<State extends LogState>(
   state: State,
   { nodes }: Suspect,
-  rules: Rules<State>,
+  rules: LogRules<State>,
 ): Action<State> {
   return followsAny(state, nodes) ? yield* giveUp(state, rules) : state
 }
@@ -41,7 +44,7 @@ export function* suspect<State extends LogState>(
  * Gives up the leader. From now on the replica agrees when others ask. It waits for the random part of the election timeout
  * before it asks itself; if only this replica was late, the heartbeats that have piled up arrive first.
  */
-export function* giveUp<State extends LogState>(state: State, rules: Rules<State>): Action<State> {
+export function* giveUp<State extends LogState>(state: State, rules: LogRules<State>): Action<State> {
   const { electionTimeout: { maxMs, minMs } } = rules
   yield* emit(Leaderless({}))
   yield* setTimer("Election", { minMs: 0, maxMs: maxMs - minMs })
@@ -51,21 +54,25 @@ export function* giveUp<State extends LogState>(state: State, rules: Rules<State
 /** Asks all others, and asks again after an election timeout if too few agree. */
 function* ask<State extends LogState, Own>(
   state: State,
-  situation: Situation,
-  rules: Rules<State, Own>,
+  context: StepContext,
+  rules: LogRules<State, Own>,
 ): Action<State, Own> {
-  const { self } = situation
+  const { self } = context
   yield* setTimer("Election", rules.electionTimeout)
   // A leader may hold a lease that depends on this replica.
   if (state.bound) return state
   const nonce = yield* randomInt(rules.nonces)
   yield* broadcastToPeers(self.role, PreVote({ nonce, ...rules.question(state) }))
   const mode = PreCandidate({ nonce, agreed: [self.node] })
-  return yield* standIfAgreed(yield* rules.become(state, mode), mode, situation, rules)
+  return yield* standIfAgreed(yield* rules.become(state, mode), mode, context, rules)
 }
 
 /** Agrees if this replica hears no leader either, and would vote for the one that asks. */
-export function* answer<State extends LogState>(state: State, question: PreVote, rules: Rules<State>): Action<State> {
+export function* answer<State extends LogState>(
+  state: State,
+  question: PreVote,
+  rules: LogRules<State>,
+): Action<State> {
   if (leaderOf(state) === null && !state.bound && rules.wouldVote(state, question)) {
     yield* reply(PreVoted({ nonce: question.nonce }))
   }
@@ -76,12 +83,12 @@ export function* answer<State extends LogState>(state: State, question: PreVote,
 export function* agreed<State extends LogState, Own>(
   state: State & { readonly mode: PreCandidate },
   { nonce }: PreVoted,
-  situation: Situation,
-  rules: Rules<State, Own>,
+  context: StepContext,
+  rules: LogRules<State, Own>,
 ): Action<State, Own> {
   if (nonce !== state.mode.nonce) return state
-  const mode = PreCandidate({ nonce, agreed: include(situation.members, state.mode.agreed, situation.from.node) })
-  return yield* standIfAgreed({ ...state, mode }, mode, situation, rules)
+  const mode = PreCandidate({ nonce, agreed: include(context.members, state.mode.agreed, context.from.node) })
+  return yield* standIfAgreed({ ...state, mode }, mode, context, rules)
 }
 
 /**
@@ -92,21 +99,21 @@ export function* agreed<State extends LogState, Own>(
 const areEnough = <State extends LogState>(
   state: State,
   { agreed }: PreCandidate,
-  situation: Situation,
-  rules: Rules<State>,
+  context: StepContext,
+  rules: LogRules<State>,
 ): boolean => {
-  const isFirst = rules.founds && rules.ballotOf(state, situation).round === 0
-  if (isFirst && needsVotes(situation, rules) && agreed.length < situation.members.length - 1) return false
-  return elects(agreed, situation, rules)
+  const isFirst = rules.founds && rules.ballotOf(state, context).round === 0
+  if (isFirst && needsVotes(context, rules) && agreed.length < context.members.length - 1) return false
+  return elects(agreed, context, rules)
 }
 
 function* standIfAgreed<State extends LogState, Own>(
   state: State,
   mode: PreCandidate,
-  situation: Situation,
-  rules: Rules<State, Own>,
+  context: StepContext,
+  rules: LogRules<State, Own>,
 ): Action<State, Own> {
-  return areEnough(state, mode, situation, rules) ? yield* rules.stand(state, situation) : state
+  return areEnough(state, mode, context, rules) ? yield* rules.stand(state, context) : state
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -120,14 +127,14 @@ function* standIfAgreed<State extends LogState, Own>(
 export function* resign<State extends LogState>(
   state: State & Leads,
   successors: ReadonlyArray<NodeId>,
-  situation: Situation,
-  rules: Rules<State>,
+  context: StepContext,
+  rules: LogRules<State>,
 ): Action<State> {
-  const { members, self } = situation
+  const { members, self } = context
   const to = [...successors, ...members].find((member) => member !== self.node)
   // The only member has nobody to hand over to.
   if (to === undefined) return state
-  const ballot = rules.ballotOf(state, situation)
+  const ballot = rules.ballotOf(state, context)
   yield* broadcastToPeers(self.role, Handover({ ballot, to }))
   return yield* stepDownAndWait<State>(state, ballot, rules)
 }
@@ -139,12 +146,12 @@ export function* resign<State extends LogState>(
 export function* takeOver<State extends LogState, Own>(
   state: State,
   { ballot, to }: Handover,
-  situation: Situation,
-  rules: Rules<State, Own>,
+  context: StepContext,
+  rules: LogRules<State, Own>,
 ): Action<State, Own> {
   if (rules.compare(ballot, state) !== 0) return state
   if (state.bound) yield* cancelTimer("Lease")
   const free: State = { ...state, bound: false }
   const leaderless = leaderOf(free) === null ? free : yield* giveUp(free, rules)
-  return to === situation.self.node ? yield* rules.stand(leaderless, situation) : leaderless
+  return to === context.self.node ? yield* rules.stand(leaderless, context) : leaderless
 }

@@ -1,8 +1,10 @@
 /**
- * Proposals that wait for a slot or a leader, and the answers to their clients.
+ * The way of a proposal: it waits for a leader and a slot, the leader decides that slot, and its client gets the
+ * answer.
  *
  * @module
  */
+import { invariant } from "../../internal/invariant.ts"
 import * as Address from "../../model/Address.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import * as JsonText from "../../model/JsonText.ts"
@@ -10,9 +12,8 @@ import * as Log from "../../model/Log.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as Slot from "../../model/Slot.ts"
 import { broadcastToPeers, emit, send } from "../../role/Command.ts"
-import { invariant } from "../../internal/invariant.ts"
-import type { Situation } from "../../role/Step.ts"
-import type { Action, Rules } from "./Action.ts"
+import type { StepContext } from "../../role/Step.ts"
+import type { Action, LogRules } from "./Action.ts"
 import { entryAt } from "./Entry.ts"
 import { Decided } from "./events.ts"
 import {
@@ -25,7 +26,7 @@ import {
   type ReadIndex,
   type Withdraw,
 } from "./messages.ts"
-import type { ReplicaOptions } from "./ReplicaOptions.ts"
+import type { ReplicaOptions } from "./settings.ts"
 import { type Asker, leaderOf, type Leads, type LogState } from "./state.ts"
 import { numbered } from "./transfer.ts"
 
@@ -37,7 +38,7 @@ export function* passOn(
   { whole = true }: LogState & { readonly whole?: boolean },
   request: Propose | ReadIndex,
   leader: NodeId,
-  { from, self }: Situation,
+  { from, self }: StepContext,
 ): Action<void> {
   if (whole || from.node === self.node) yield* send(Address.make(leader, self.role, self.instance), request)
 }
@@ -46,18 +47,18 @@ export function* passOn(
 export function* propose<State extends LogState>(
   state: State,
   proposal: Propose,
-  situation: Situation,
+  context: StepContext,
   { maxPending }: ReplicaOptions,
 ): Action<State> {
   const { mode, pending } = state
   const leader = leaderOf(state)
   if (leader !== null) {
-    yield* passOn(state, proposal, leader, situation)
+    yield* passOn(state, proposal, leader, context)
     return state
   }
   if (Log.length(pending) < maxPending) return { ...state, pending: Log.append(pending, proposal) }
   // The network may have delivered a forwarded proposal twice. Only one that comes from the client itself is surely not proposed.
-  if (Address.equals(proposal.client, situation.from)) {
+  if (Address.equals(proposal.client, context.from)) {
     const reason = mode._tag === "Leader" ? "Overloaded" : "NoLeader"
     yield* send(proposal.client, ProposalRefused({ request: proposal.request, reason }))
   }
@@ -68,7 +69,7 @@ export function* propose<State extends LogState>(
 export function* withdraw<State extends LogState>(
   state: State,
   { client, upTo }: Withdraw,
-  { from }: Situation,
+  { from }: StepContext,
 ): Action<State> {
   if (!Address.equals(client, from)) return state
   const open = Array.from(state.pending).filter((one) => one.request > upTo || !Address.equals(one.client, client))
@@ -76,7 +77,7 @@ export function* withdraw<State extends LogState>(
 }
 
 /** Passes all waiting proposals and reads on to a leader. */
-export function* forward<State extends LogState>(state: State, leader: NodeId, { self }: Situation): Action<State> {
+export function* forward<State extends LogState>(state: State, leader: NodeId, { self }: StepContext): Action<State> {
   if (Log.isEmpty(state.pending) && Log.isEmpty(state.reads)) return state
   const to = Address.make(leader, self.role, self.instance)
   for (const proposal of state.pending) yield* send(to, proposal)
@@ -128,16 +129,13 @@ export const askersOf = (proposals: ReadonlyArray<Propose | ReadIndex>): Readonl
   return askers
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// How a leader decides slots.
-
 /** Decides all slots below `end`, which a quorum holds, and tells their clients. `mode` takes the place of the leader's mode. */
 export function* decide<State extends LogState, Leading extends State & Leads>(
   state: Leading,
   mode: Leading["mode"],
   end: Slot.Slot,
-  situation: Situation,
-  rules: Rules<State>,
+  context: StepContext,
+  rules: LogRules<State>,
 ): Action<Leading> {
   const { log, pending } = state
   let slot = state.chosen
@@ -154,8 +152,8 @@ export function* decide<State extends LogState, Leading extends State & Leads>(
   const inFlight = Log.dropBefore(mode.inFlight, slot)
   // Otherwise the next entry tells the followers at once.
   if (Log.isEmpty(inFlight) && Log.isEmpty(pending)) {
-    const heartbeat = Heartbeat({ ballot: rules.ballotOf(state, situation), chosen: slot, ...numbered(mode.beats) })
-    yield* broadcastToPeers(situation.self.role, heartbeat, { whenQuiet: true })
+    const heartbeat = Heartbeat({ ballot: rules.ballotOf(state, context), chosen: slot, ...numbered(mode.beats) })
+    yield* broadcastToPeers(context.self.role, heartbeat, { whenQuiet: true })
   }
   return { ...state, chosen: slot, mode: { ...mode, inFlight } }
 }

@@ -1,14 +1,65 @@
 /**
- * The settings of a replica that users may choose. The defaults suit round trips of up to 50 ms.
+ * The settings of a replica, and those that users may choose. The defaults suit round trips of up to 50 ms.
  *
  * @module
  */
 import { Duration, Effect, Schema } from "effect"
 import type { Quorums } from "../../model/Quorum.ts"
-import type { ReplicaOptions } from "./ReplicaOptions.ts"
+import type { Delay } from "../../role/Step.ts"
+
+/** How long a replica that confirms a leader votes for nobody else, and how far apart clocks may run meanwhile. */
+export interface Lease {
+  readonly durationMs: number
+  readonly maxClockDrift: number
+}
+
+/** The settings of a replica. All members have the same, except for `rejoin` and `founds`. */
+export interface ReplicaOptions {
+  /** Whether an empty disk means that this replica lost it. Then it has to rejoin before it votes. */
+  readonly rejoin: boolean
+  /** Whether an empty disk means that this replica founds a cluster. Then it votes once all members have taken part. */
+  readonly founds: boolean
+  /** The leader's lease. `null`: the leader asks a quorum for every read. */
+  readonly lease: Lease | null
+  /**
+   * Nonces and the numbers of heartbeats stay below this. It is so large that no two of them are equal. A small world sets
+   * it to 1, and so stays finite.
+   */
+  readonly nonces: number
+  /** How many members suffice to elect a leader (phase 1), and to choose a slot (phase 2). */
+  readonly quorums: Quorums
+  /**
+   * How long a replica without a leader waits before it stands for election, and how long a candidate waits for votes. A
+   * leader steps down when no quorum has answered it for the longest election timeout.
+   */
+  readonly electionTimeout: Delay
+  /** How long a leader may be silent before a follower gives it up, in milliseconds. */
+  readonly silenceMs: number
+  /** How often a leader sends a heartbeat, in milliseconds. An election timeout is several times as long. */
+  readonly heartbeatMs: number
+  /** How many slots, and how many rounds of confirmation, may be in flight at once. At least 1. */
+  readonly window: number
+  /** How many commands a slot may hold. At least 1. */
+  readonly maxBatch: number
+  /** How many proposals may wait at a replica, and how many reads. */
+  readonly maxPending: number
+  /** How many slots one message may carry. */
+  readonly maxTransfer: number
+  /** How long the commands in one message may be together, as `JsonLength` counts. One command is always carried. */
+  readonly maxMessageLength: number
+  /** How many parts of a snapshot may be on their way to a follower at once. At least 1. */
+  readonly maxParts: number
+  /**
+   * How many slots a replica keeps below the end of its own snapshot, for followers that lag a little. It keeps fewer if they
+   * are longer together than a message and than the snapshot.
+   */
+  readonly keep: number
+  /** Reads a part of a checkpoint on the replica's disk. A checkpoint never changes. */
+  readonly readAttached?: ((checkpoint: string, index: number) => string) | undefined
+}
 
 /** Times and sizes that replicas keep to. Safety does not depend on them. */
-export interface Pace {
+export interface Tuning {
   /** How often a leader sends a heartbeat. Default: 100 milliseconds. */
   readonly heartbeat?: Duration.Input
   /** The shortest and the longest time that a replica waits for a leader before it stands. Default: 0.5 and 1 second. */
@@ -49,7 +100,7 @@ export interface LeaseOptions {
   readonly maxClockDrift: number
 }
 
-/** The settings of one member besides the quorums and the pace. */
+/** The settings of one member besides the quorums and the tuning. */
 export interface Member {
   readonly lease?: LeaseOptions | undefined
   readonly rejoin?: boolean
@@ -58,7 +109,7 @@ export interface Member {
   readonly isTold?: boolean
 }
 
-/** With this pace, replicas could decide nothing, or would stand for election all the time. */
+/** With this tuning, replicas could decide nothing, or would stand for election all the time. */
 export class InvalidPace extends Schema.TaggedError<InvalidPace>()("InvalidPace", { problem: Schema.String }) {
   override get message(): string {
     return `the pace of the log: ${this.problem}`
@@ -95,13 +146,13 @@ function* problems(
   if (!Number.isSafeInteger(keep) || keep < 0) yield `keep is ${keep}; make it a whole number from 0`
 }
 
-/** The settings of a replica with these quorums and this pace. */
+/** The settings of a replica with these quorums and this tuning. */
 export const settle = (
   quorums: Quorums,
-  pace: Pace = {},
+  tuning: Tuning = {},
   { founds = false, isTold = false, lease, rejoin = false }: Member = {},
 ): Effect.Effect<ReplicaOptions, InvalidPace> => {
-  const [min, max] = pace.electionTimeout ?? ["500 millis", "1 second"]
+  const [min, max] = tuning.electionTimeout ?? ["500 millis", "1 second"]
   const electionTimeout = { minMs: Duration.toMillis(min), maxMs: Duration.toMillis(max) }
   const options: ReplicaOptions = {
     rejoin,
@@ -114,15 +165,17 @@ export const settle = (
     electionTimeout,
     // A node that is up may have stopped leading, and no failure detector reports that. So silence counts too, but later.
     silenceMs: isTold ? 2 * electionTimeout.maxMs : electionTimeout.minMs,
-    heartbeatMs: Duration.toMillis(pace.heartbeat ?? "100 millis"),
-    window: pace.window ?? 64,
-    maxBatch: pace.maxBatch ?? 1024,
-    maxPending: pace.maxPending ?? 65_536,
-    maxTransfer: pace.maxTransfer ?? 1024,
-    maxMessageLength: pace.maxMessageLength ?? 2 ** 21,
-    maxParts: pace.maxParts ?? 4,
-    keep: pace.keep ?? 1024,
+    heartbeatMs: Duration.toMillis(tuning.heartbeat ?? "100 millis"),
+    window: tuning.window ?? 64,
+    maxBatch: tuning.maxBatch ?? 1024,
+    maxPending: tuning.maxPending ?? 65_536,
+    maxTransfer: tuning.maxTransfer ?? 1024,
+    maxMessageLength: tuning.maxMessageLength ?? 2 ** 21,
+    maxParts: tuning.maxParts ?? 4,
+    keep: tuning.keep ?? 1024,
   }
   for (const problem of problems(options)) return Effect.fail(new InvalidPace({ problem }))
   return Effect.succeed(options)
 }
+
+export { type Tuning as Pace } from "./settings.ts" // FORWARD

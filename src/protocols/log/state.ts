@@ -10,7 +10,7 @@ import { NodeId } from "../../model/NodeId.ts"
 import { Slot } from "../../model/Slot.ts"
 import * as Text from "../../model/Text.ts"
 import * as Message from "../../role/Message.ts"
-import type { Situation } from "../../role/Step.ts"
+import type { StepContext } from "../../role/Step.ts"
 import { Entry } from "./Entry.ts"
 import { Image, Incoming, none, type Snapshots } from "./Image.ts"
 import { Placed, Propose, ReadIndex } from "./messages.ts"
@@ -201,5 +201,5 @@ export const include = (
   nodes.includes(node) ? nodes : members.filter((member) => member === node || nodes.includes(member))
 
 /** Whether every member but this one is among `nodes`. */
-export const hasAllOthers = (nodes: ReadonlyArray<NodeId>, { members, self }: Situation): boolean =>
+export const hasAllOthers = (nodes: ReadonlyArray<NodeId>, { members, self }: StepContext): boolean =>
   members.every((member) => member === self.node || nodes.includes(member))

@@ -1,26 +1,27 @@
 /**
- * The transfer of a snapshot to a node that lacks slots which its source has dropped, a few parts at a time.
+ * The transfer of a snapshot to a node that lacks slots which its source has dropped, a few parts at a time, and the rule
+ * by which a leader resends lost data.
  *
  * The receiver stores the parts behind those of its own snapshot, and says in each request how many it has. Followers
  * get them from their leader (catchUp.ts). Learners fetch them from any node that is ahead (reconfiguration/copying.ts).
  *
  * @module
  */
+import { invariant } from "../../internal/invariant.ts"
 import * as Address from "../../model/Address.ts"
 import type { Ballot } from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
 import * as Text from "../../model/Text.ts"
 import { emit } from "../../role/Command.ts"
-import { invariant } from "../../internal/invariant.ts"
-import type { Situation } from "../../role/Step.ts"
+import type { StepContext } from "../../role/Step.ts"
 import type { Action } from "./Action.ts"
 import { Served, SnapshotRefused } from "./events.ts"
 import * as Image from "./Image.ts"
 import type { CatchUp, Confirmed, Received } from "./messages.ts"
 import { chooses, type Counting } from "./quorums.ts"
-import type { ReplicaOptions } from "./ReplicaOptions.ts"
-import { tellOfSnapshot } from "./snapshots.ts"
+import type { ReplicaOptions } from "./settings.ts"
+import { reportSnapshot } from "./snapshots.ts"
 import { include, type Lead, type Leads, type LogState, type Transfer } from "./state.ts"
 
 /** Parts of a snapshot, from `index` on. */
@@ -55,7 +56,7 @@ export const nextPart = ({ snapshot }: LogState, received: Received | null): num
 export function* serve(
   state: LogState,
   { first, received }: Pick<CatchUp, "first" | "received">,
-  { from }: Situation,
+  { from }: StepContext,
   { maxParts, readAttached }: ReplicaOptions,
 ): Action<Parts> {
   const [image, { attachment, length: own }] = [Image.sent(state.snapshot), state.snapshot]
@@ -117,7 +118,7 @@ const above = ({ log }: LogState, { end, round }: Image.Image): LogState["log"] 
 /** Replaces all slots below the end of the complete snapshot, whatever the node held there: some of it may never have been chosen. */
 export function* install<State extends LogState>(state: State, snapshot: Image.Image): Action<State> {
   invariant(snapshot.end > state.chosen, () => `a snapshot that ends at ${snapshot.end} would undo decided slots`)
-  return yield* tellOfSnapshot<State>({
+  return yield* reportSnapshot<State>({
     ...state,
     snapshot,
     incoming: null,
@@ -144,7 +145,7 @@ export const nextBeat = ({ beats }: Lead, { nonces }: ReplicaOptions): number =>
 export const isOnItsWay = (
   state: Leads,
   { beat = state.mode.beats, first, received }: Omit<CatchUp, "_tag">,
-  { from }: Situation,
+  { from }: StepContext,
 ): boolean => {
   const sent = state.mode.transfers.find(({ node }) => node === from.node)
   if (sent === undefined || beat >= sent.beat || first >= sent.end) return false
@@ -155,7 +156,7 @@ export const isOnItsWay = (
 export const noteSent = <Leading extends Leads>(
   state: Leading,
   sent: Pick<Transfer, "end" | "parts">,
-  { from: { node } }: Situation,
+  { from: { node } }: StepContext,
   options: ReplicaOptions,
 ): Leading => {
   const { mode } = state
@@ -170,7 +171,7 @@ export const noteSent = <Leading extends Leads>(
 export const noteAnswer = <Leading extends Leads>(
   state: Leading,
   { beat = state.mode.beats }: Confirmed,
-  { from, members }: Situation,
+  { from, members }: StepContext,
 ): Leading => {
   const { probe } = state.mode
   if (probe === null || beat < probe.beat) return state
@@ -183,15 +184,15 @@ export const noteAnswer = <Leading extends Leads>(
  */
 export function* resendLost<Leading extends Leads & { readonly mode: { readonly overdue: Slot.Slot } }, Own>(
   state: Leading,
-  situation: Situation,
+  context: StepContext,
   options: ReplicaOptions & Counting,
   resend: (to: Address.Address) => Action<void, Own>,
 ): Action<Leading, Own> {
-  const { self } = situation
+  const { self } = context
   const { chosen, log, mode } = state
   const { overdue, probe, transfers } = mode
   if (probe !== null && chosen < overdue) {
-    if (!chooses(probe.by, situation, options)) return state
+    if (!chooses(probe.by, context, options)) return state
     for (const member of probe.by) {
       // A member that still catches up would drop these slots.
       const isCatchingUp = transfers.some(({ beat, node }) => node === member && beat > probe.beat)

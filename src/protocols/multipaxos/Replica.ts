@@ -6,43 +6,45 @@
  */
 import * as Ballot from "../../model/Ballot.ts"
 import * as Command from "../../role/Command.ts"
-import { emit } from "../../role/Command.ts"
 import * as Role from "../../role/Role.ts"
 import * as Event from "../log/events.ts"
 import * as Shared from "../log/handlers.ts"
 import { resign } from "../log/prevote.ts"
 import { bySize, isPair } from "../log/quorums.ts"
 import { serveReads } from "../log/reading.ts"
-import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
+import type { ReplicaOptions } from "../log/settings.ts"
 import { Follower, followsAny, nothing, type PreCandidate } from "../log/state.ts"
 import * as Acceptor from "./acceptor.ts"
-import { lags, learn, refuse } from "./acceptor.ts"
-import * as Leadership from "./leader.ts"
-import { answerCatchUp, beat, promised, refused, stand } from "./leader.ts"
-import { Accept, Accepted, Blank, Learn, Nack, Prepare, Promise, Rejoin, Rejoined } from "./messages.ts"
-import * as Rejoining from "./rejoin.ts"
+import * as Leader from "./leader.ts"
+import * as Recovery from "./rejoin.ts"
 import {
+  Accept,
+  Accepted,
+  Blank,
   fields,
   type Internal,
   isHigher,
+  Learn,
   type MultiPaxosRules,
-  Rejoining as MultipaxosRejoining,
+  Nack,
+  Prepare,
+  Promise,
+  Rejoin,
+  Rejoined,
+  Rejoining,
   type ReplicaState,
 } from "./state.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Multi-Paxos as the shared actions of all logs see it. A leadership is a ballot, and to take part in it is to promise it.
 
 /** A replica that rejoins follows a leader like any other, but stays in its mode: it has no vote yet. */
 const become = (state: ReplicaState, mode: Follower | PreCandidate): ReturnType<MultiPaxosRules["become"]> =>
   state.mode._tag === "Rejoining" && mode._tag === "Follower"
-    ? Command.become(state, MultipaxosRejoining({ ...state.mode, leader: mode.leader }))
+    ? Command.become(state, Rejoining({ ...state.mode, leader: mode.leader }))
     : Command.become(state, mode)
 
 /** An acceptor takes part in a ballot unless it has promised a higher one (PMS 2.2, P1a). */
 const isCurrent = ({ promised }: ReplicaState, ballot: Ballot.Ballot): boolean => !Ballot.isLessThan(ballot, promised)
 
-/** The rules of a replica with these settings. `final` has the changes of a variant. */
+/** A leadership is a ballot, and to take part in it is to promise it. `final` has the changes of a variant. */
 export const rulesOf = (options: ReplicaOptions, final: () => MultiPaxosRules): MultiPaxosRules => ({
   ...options,
   ...bySize(final),
@@ -51,21 +53,15 @@ export const rulesOf = (options: ReplicaOptions, final: () => MultiPaxosRules): 
   ballotOf: ({ promised }) => promised,
   enter: (state, promised) => ({ ...state, promised }),
   become,
-  refuse,
-  learn,
+  refuse: Acceptor.refuse,
+  learn: Acceptor.learn,
   question: ({ chosen }) => ({ first: chosen }),
-  wouldVote: (state, { first }) => !lags(state, first, final()),
-  stand: (state, situation) => stand(state, situation, final()),
+  wouldVote: (state, { first }) => !Acceptor.lags(state, first, final()),
+  stand: (state, context) => Leader.stand(state, context, final()),
   promises: isCurrent,
   accepts: isCurrent,
   prefers: isHigher,
 })
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The replica of Multi-Paxos: proposer, acceptor and learner of every slot in one ("Paxos Made Simple", Lamport 2001,
-// section 3).
-
-export type { ReplicaOptions }
 
 const received = [
   ...Shared.received,
@@ -93,19 +89,19 @@ export const replicaOf = (rules: MultiPaxosRules): Role.Role<ReplicaState, Inter
     lazy: Shared.lazy,
     unchecked: true,
     initial: () => ({ promised: Ballot.zero, ...nothing, whole: true, mode: Follower({ leader: null }) }),
-    *onStart(state, situation) {
+    *onStart(state, context) {
       const isEmpty = Ballot.equals(state.promised, Ballot.zero) && !state.hasRejoined
       const votes = state.whole && !(isEmpty && (rules.rejoin || rules.founds))
-      if (!votes) yield* emit(Event.VoteLost({}))
+      if (!votes) yield* Command.emit(Event.VoteLost({}))
       const started = yield* Shared.start(state, rules)
-      return votes ? started : yield* Rejoining.begin(started, situation, rules)
+      return votes ? started : yield* Recovery.begin(started, context, rules)
     },
     on: {
       ...shared.on,
       Prepare: (state, message) => Acceptor.prepare(state, message, rules),
-      Accept: (state, message, situation) => Acceptor.accept(state, message, situation, rules),
-      Learn: (state, message, situation) => Acceptor.catchUp(state, message, situation, rules),
-      Rejoin: (state, message) => Rejoining.answer(state, message, rules),
+      Accept: (state, message, context) => Acceptor.accept(state, message, context, rules),
+      Learn: (state, message, context) => Acceptor.catchUp(state, message, context, rules),
+      Rejoin: (state, message) => Recovery.answer(state, message, rules),
       Promise: Role.ignore,
       Nack: Role.ignore,
       Accepted: Role.ignore,
@@ -117,47 +113,47 @@ export const replicaOf = (rules: MultiPaxosRules): Role.Role<ReplicaState, Inter
       Rejoining: {
         // The replica learns what is chosen. It votes for nobody and accepts nothing, except in a pair.
         on: {
-          Suspect: (state, { nodes }) => followsAny(state, nodes) ? Rejoining.loseLeader(state) : Role.ignore(state),
+          Suspect: (state, { nodes }) => followsAny(state, nodes) ? Recovery.loseLeader(state) : Role.ignore(state),
           Handover: (state, { ballot }) =>
-            followsAny(state, [ballot.node]) ? Rejoining.loseLeader(state) : Role.ignore(state),
-          PreVote: (state, message, situation) =>
-            isPair(situation, rules) ? shared.on.PreVote(state, message, situation) : Role.ignore(state),
-          Prepare: (state, message, situation) =>
-            isPair(situation, rules) ? Acceptor.prepare(state, message, rules) : Role.ignore(state),
-          Accept: (state, message, situation) =>
-            isPair(situation, rules) ? Acceptor.accept(state, message, situation, rules) : Role.ignore(state),
-          Confirm: (state, message, situation) => Rejoining.hearLeader(state, message, situation, rules),
-          Rejoin: (state, message) => Rejoining.answerBlank(state, message, rules),
-          Rejoined: (state, message, situation) => Rejoining.answered(state, message, situation, rules),
-          Blank: (state, message, situation) => Rejoining.answeredBlank(state, message, situation, rules),
+            followsAny(state, [ballot.node]) ? Recovery.loseLeader(state) : Role.ignore(state),
+          PreVote: (state, message, context) =>
+            isPair(context, rules) ? shared.on.PreVote(state, message, context) : Role.ignore(state),
+          Prepare: (state, message, context) =>
+            isPair(context, rules) ? Acceptor.prepare(state, message, rules) : Role.ignore(state),
+          Accept: (state, message, context) =>
+            isPair(context, rules) ? Acceptor.accept(state, message, context, rules) : Role.ignore(state),
+          Confirm: (state, message, context) => Recovery.hearLeader(state, message, context, rules),
+          Rejoin: (state, message) => Recovery.answerBlank(state, message, rules),
+          Rejoined: (state, message, context) => Recovery.answered(state, message, context, rules),
+          Blank: (state, message, context) => Recovery.answeredBlank(state, message, context, rules),
         },
         onTimer: {
-          Election: (state) => Rejoining.loseLeader(state),
-          Rejoin: (state, situation) => Rejoining.ask(state, situation, rules),
+          Election: (state) => Recovery.loseLeader(state),
+          Rejoin: (state, context) => Recovery.ask(state, context, rules),
         },
       },
       PreCandidate: { on: shared.onOfPreCandidate },
       Candidate: {
         on: {
-          Promise: (state, message, situation) => promised(state, message, situation, rules),
-          Nack: (state, message) => refused(state, message, rules),
+          Promise: (state, message, context) => Leader.countPromise(state, message, context, rules),
+          Nack: (state, message) => Leader.giveWay(state, message, rules),
         },
       },
       Leader: {
         on: {
           ...shared.onOfLeader,
-          Accepted: (state, message, situation) => Leadership.accepted(state, message, situation, rules),
-          Nack: (state, message) => refused(state, message, rules),
-          CatchUp: (state, message, situation) => answerCatchUp(state, message, situation, rules),
+          Accepted: (state, message, context) => Leader.countAcceptance(state, message, context, rules),
+          Nack: (state, message) => Leader.giveWay(state, message, rules),
+          CatchUp: (state, message, context) => Leader.answerCatchUp(state, message, context, rules),
           // The successor should know what was decided last.
-          Resign: (state, { to }, situation) => resign(state, to ? [to] : state.mode.quorum, situation, rules),
+          Resign: (state, { to }, context) => resign(state, to ? [to] : state.mode.quorum, context, rules),
         },
         onTimer: {
-          Heartbeat: (state, situation) => beat(state, situation, rules),
+          Heartbeat: (state, context) => Leader.beat(state, context, rules),
         },
-        *onDrained(state, situation) {
-          const leading = yield* Leadership.fillSlots(state, situation, rules)
-          return yield* serveReads(leading, situation, rules)
+        *onDrained(state, context) {
+          const leading = yield* Leader.fillSlots(state, context, rules)
+          return yield* serveReads(leading, context, rules)
         },
       },
     },

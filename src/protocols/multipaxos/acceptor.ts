@@ -8,15 +8,26 @@ import * as Log from "../../model/Log.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as Slot from "../../model/Slot.ts"
 import { emit, reply, setTimer } from "../../role/Command.ts"
-import type { Situation } from "../../role/Step.ts"
+import type { StepContext } from "../../role/Step.ts"
 import * as Entry from "../log/Entry.ts"
 import { Decided } from "../log/events.ts"
 import { follow, stepDown, stepDownAndWait } from "../log/following.ts"
 import { CatchUp } from "../log/messages.ts"
-import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
+import type { ReplicaOptions } from "../log/settings.ts"
 import { received } from "../log/transfer.ts"
-import * as Message from "./messages.ts"
-import { type Action, type Continued, type MultiPaxosRules, type ReplicaState, withAccepted } from "./state.ts"
+import {
+  type Accept,
+  Accepted,
+  type Action,
+  type Continued,
+  type Learn,
+  type MultiPaxosRules,
+  Nack,
+  type Prepare,
+  Promise,
+  type ReplicaState,
+  withAccepted,
+} from "./state.ts"
 
 /** Whether this replica knows more slots from `first` on to be chosen than one message holds, or has dropped some of them. */
 export const lags = ({ chosen, log }: ReplicaState, first: Slot.Slot, options: ReplicaOptions): boolean =>
@@ -27,7 +38,7 @@ export const report = (
   { log }: ReplicaState,
   first: Slot.Slot,
   options: ReplicaOptions,
-): Pick<Message.Promise, "first" | "entries" | "hasMore"> => {
+): Pick<Promise, "first" | "entries" | "hasMore"> => {
   const entries = Entry.fitting(log, first, Log.endIndex(log), options)
   return { first, entries, hasMore: first + entries.length < Log.endIndex(log) }
 }
@@ -38,14 +49,14 @@ export const restOf = (continued: Continued, member: NodeId): Slot.Slot =>
 
 /** Answers a ballot below the promised one. */
 export function* refuse(state: ReplicaState): Action {
-  yield* reply(Message.Nack({ promised: state.promised }))
+  yield* reply(Nack({ promised: state.promised }))
   return state
 }
 
 /** Phase 1b (PMS 2.2, and section 3 for many slots at once). */
 export function* prepare(
   state: ReplicaState,
-  { ballot, first, nonce }: Message.Prepare,
+  { ballot, first, nonce }: Prepare,
   rules: MultiPaxosRules,
 ): Action {
   if (!rules.promises(state, ballot)) return yield* rules.refuse(state)
@@ -55,7 +66,7 @@ export function* prepare(
   // A candidate that lags has to catch up with another leader first.
   const isLate = lags(state, first, rules)
   if (!isLate) {
-    const told = Message.Promise({ ballot, ...report(state, first, rules), ...nonce === undefined ? {} : { nonce } })
+    const told = Promise({ ballot, ...report(state, first, rules), ...nonce === undefined ? {} : { nonce } })
     yield* reply(told)
     // The candidate needs time to ask for the rest.
     if (told.hasMore) yield* setTimer("Election", rules.electionTimeout)
@@ -74,15 +85,15 @@ const note = (state: ReplicaState, ballot: Ballot.Ballot, rules: MultiPaxosRules
 /** Phase 2b (PMS 2.2). The slots may come in any order. */
 export function* accept(
   state: ReplicaState,
-  { ballot, chosen, commands, slot }: Message.Accept,
-  situation: Situation,
+  { ballot, chosen, commands, slot }: Accept,
+  context: StepContext,
   rules: MultiPaxosRules,
 ): Action {
   if (!rules.accepts(state, ballot)) return yield* rules.refuse(state)
-  const follower = yield* follow(state, ballot, situation, rules)
+  const follower = yield* follow(state, ballot, context, rules)
   // A replica that was away catches up before it accepts again. Otherwise its log would be full of holes.
   if (slot - Log.endIndex(state.log) >= rules.window) return follower
-  yield* reply(Message.Accepted({ ballot, slot }))
+  yield* reply(Accepted({ ballot, slot }))
   const log = withAccepted(state, slot, { ballot, commands })
   return yield* rules.learn({ ...follower, log }, ballot, chosen)
 }
@@ -104,12 +115,12 @@ export function* learn(state: ReplicaState, ballot: Ballot.Ballot, chosen: Slot.
 /** Takes what the leader tells to be chosen as if it had been accepted in the leader's ballot, and asks for more if there is more. */
 export function* catchUp(
   state: ReplicaState,
-  { ballot, chosen, first, slots }: Message.Learn,
-  situation: Situation,
+  { ballot, chosen, first, slots }: Learn,
+  context: StepContext,
   rules: MultiPaxosRules,
 ): Action {
   if (Ballot.isLessThan(ballot, state.promised)) return state
-  const follower = yield* follow(state, ballot, situation, rules)
+  const follower = yield* follow(state, ballot, context, rules)
   let { log } = follower
   for (const [offset, commands] of slots.entries()) {
     const slot = Slot.advance(first, offset)

@@ -1,8 +1,9 @@
 /**
- * Phase 2, slot after slot, by a leader whose phase 1 is done.
+ * The proposer of Multi-Paxos: a replica stands for election, and then leads ("Paxos Made Simple", section 3).
  *
  * @module
  */
+import { invariant, violated } from "../../internal/invariant.ts"
 import * as Ballot from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
@@ -17,33 +18,88 @@ import {
   type SendOptions,
   setTimer,
 } from "../../role/Command.ts"
-import { invariant, violated } from "../../internal/invariant.ts"
 import { ignore } from "../../role/Role.ts"
-import type { Situation } from "../../role/Step.ts"
+import type { StepContext } from "../../role/Step.ts"
 import { sendParts, sentSlots } from "../log/catchUp.ts"
-import * as Entry from "../log/Entry.ts"
-import { entryAt } from "../log/Entry.ts"
+import { entryAt, fitting } from "../log/Entry.ts"
 import { Leading } from "../log/events.ts"
 import { stepDownAndWait } from "../log/following.ts"
-import * as Heartbeat from "../log/heartbeat.ts"
-import { type CatchUp, Heartbeat as LogHeartbeat } from "../log/messages.ts"
+import * as Heartbeats from "../log/heartbeat.ts"
+import { type CatchUp, Heartbeat } from "../log/messages.ts"
 import { askersOf, decide, nextBatch } from "../log/proposals.ts"
 import { needsVotes } from "../log/quorums.ts"
 import { include, newLead } from "../log/state.ts"
 import { isOnItsWay, resendLost } from "../log/transfer.ts"
 import { restOf } from "./acceptor.ts"
-import { Accept, type Accepted, Learn, type Nack, Prepare, type Promise } from "./messages.ts"
 import {
+  Accept,
+  type Accepted,
   type Action,
   Candidate,
   type InFlight,
   type InMode,
   Leader,
+  Learn,
   type MultiPaxosRules,
+  type Nack,
+  Prepare,
+  type Promise,
   put,
   putHighest,
   type ReplicaState,
 } from "./state.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Phase 1, done once for all slots to come.
+
+/** Phase 1a (PMS section 3): asks to lead in a new ballot. The replica promises that ballot first itself. */
+export function* stand(state: ReplicaState, context: StepContext, rules: MultiPaxosRules): Action {
+  const { self } = context
+  const ballot = Ballot.above(state.promised, self.node)
+  const nonce = yield* randomInt(rules.nonces)
+  yield* setTimer("Election", rules.electionTimeout)
+  yield* broadcastToPeers(self.role, Prepare({ ballot, first: state.chosen, nonce }))
+  const mode = Candidate({ nonce, promises: [self.node], reported: state.log })
+  const candidate = yield* become({ ...state, promised: ballot }, mode)
+  return yield* leadIfPromised({ ...candidate, mode }, context, rules)
+}
+
+/** Takes a promise, or a part of one. With promises of a quorum the candidate becomes the leader. */
+export function* countPromise(
+  state: InMode<Candidate>,
+  { ballot, entries, first, hasMore, nonce: returned }: Promise,
+  context: StepContext,
+  rules: MultiPaxosRules,
+): Action {
+  const { continued = {}, nonce = 0 } = state.mode
+  const { from: { node }, members } = context
+  if (!Ballot.equals(ballot, state.promised) || (returned ?? nonce) !== nonce) return state
+  // A repeated part must not make the candidate ask for the rest again.
+  if (first < restOf(continued, node)) return state
+  const reported = putHighest(state.mode.reported, first, entries, rules.prefers)
+  if (hasMore) {
+    const next = Slot.advance(first, entries.length)
+    yield* setTimer("Election", rules.electionTimeout)
+    yield* reply(Prepare({ ballot, first: next, nonce }))
+    return { ...state, mode: Candidate({ ...state.mode, reported, continued: { ...continued, [node]: next } }) }
+  }
+  const promises = include(members, state.mode.promises, node)
+  return yield* leadIfPromised({ ...state, mode: Candidate({ ...state.mode, promises, reported }) }, context, rules)
+}
+
+function* leadIfPromised(state: InMode<Candidate>, context: StepContext, rules: MultiPaxosRules): Action {
+  return rules.elects(state.mode.promises, context.members) ? yield* lead(state, context, rules) : state
+}
+
+/** Gives way to a higher ballot. The replica waits as long as a follower would before it stands again. */
+export function* giveWay(state: ReplicaState, nack: Nack, rules: MultiPaxosRules): Action {
+  return Ballot.isGreaterThan(nack.promised, state.promised)
+    ? yield* stepDownAndWait(state, nack.promised, rules)
+    : state
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Phase 2, slot after slot.
 
 /**
  * An Accept may leave before the leader's own acceptance is synced. Acceptors are independent (PMS 2.2), and the leader's
@@ -51,16 +107,16 @@ import {
  * be on disk, or the leader could use the ballot again after a crash. It is on disk once a peer has answered the Prepare. A
  * leader that needs no peer's promise waits.
  */
-const early = (situation: Situation, rules: MultiPaxosRules): SendOptions => ({
-  beforeSync: needsVotes(situation, rules),
+const early = (context: StepContext, rules: MultiPaxosRules): SendOptions => ({
+  beforeSync: needsVotes(context, rules),
 })
 
 /**
  * Phase 1 is done. The leader proposes again what may have been chosen in earlier ballots, and fills the gaps between with
  * no-ops (PMS section 3).
  */
-export function* lead(state: InMode<Candidate>, situation: Situation, rules: MultiPaxosRules): Action {
-  const { members, self } = situation
+export function* lead(state: InMode<Candidate>, context: StepContext, rules: MultiPaxosRules): Action {
+  const { members, self } = context
   const { chosen, mode, promised: ballot } = state
   yield* cancelTimer("Election")
   yield* setTimer("Heartbeat", rules.heartbeatMs)
@@ -69,28 +125,28 @@ export function* lead(state: InMode<Candidate>, situation: Situation, rules: Mul
   let inFlight = Log.empty<InFlight>(chosen)
   for (let slot = chosen; slot < Log.endIndex(mode.reported); slot = Slot.advance(slot)) {
     const { commands } = entryAt(mode.reported, slot)
-    yield* broadcastToPeers(self.role, Accept({ ballot, slot, commands, chosen }), early(situation, rules))
+    yield* broadcastToPeers(self.role, Accept({ ballot, slot, commands, chosen }), early(context, rules))
     log = put(log, slot, { ballot, commands })
     inFlight = Log.append(inFlight, { accepted: [self.node], askers: [] })
   }
   // An Accept announces the leader as well as a heartbeat does.
   if (Log.isEmpty(inFlight) && Log.isEmpty(state.pending)) {
-    yield* broadcastToPeers(self.role, LogHeartbeat({ ballot, chosen }))
+    yield* broadcastToPeers(self.role, Heartbeat({ ballot, chosen }))
   }
   const leader = Leader({ inFlight, quorum: members, overdue: chosen, ...newLead(self.node) })
   const leading = yield* become({ ...state, log }, leader)
-  return yield* decideAccepted({ ...leading, mode: leader }, situation, rules)
+  return yield* decideAccepted({ ...leading, mode: leader }, context, rules)
 }
 
 /** Puts waiting proposals into slots, as long as the window has room. */
 export function* fillSlots(
   state: InMode<Leader>,
-  situation: Situation,
+  context: StepContext,
   rules: MultiPaxosRules,
 ): Action<InMode<Leader>> {
   let leading = state
   while (!Log.isEmpty(leading.pending) && Log.length(leading.mode.inFlight) < rules.window) {
-    leading = yield* decideAccepted(yield* fillSlot(leading, situation, rules), situation, rules)
+    leading = yield* decideAccepted(yield* fillSlot(leading, context, rules), context, rules)
   }
   return leading
 }
@@ -100,8 +156,8 @@ export function* fillSlots(
  * suffice for this slot too, so the Accept to the others need not hurry ("thrifty", Moraru et al., SOSP 2013). If one of
  * the quorum fails, the others answer in its place as soon as the network has sent them what it held back.
  */
-function* fillSlot(state: InMode<Leader>, situation: Situation, rules: MultiPaxosRules): Action<InMode<Leader>> {
-  const { members, self } = situation
+function* fillSlot(state: InMode<Leader>, context: StepContext, rules: MultiPaxosRules): Action<InMode<Leader>> {
+  const { members, self } = context
   const { chosen, log, mode, promised: ballot } = state
   const slot = Slot.advance(chosen, Log.length(mode.inFlight))
   invariant(
@@ -112,7 +168,7 @@ function* fillSlot(state: InMode<Leader>, situation: Situation, rules: MultiPaxo
   const commands = proposals.map(({ command }) => command)
   const unhurried = members.filter((member) => !mode.quorum.includes(member))
   yield* broadcastToPeers(self.role, Accept({ ballot, slot, commands, chosen }), {
-    ...early(situation, rules),
+    ...early(context, rules),
     unhurried,
   })
   const slotInFlight = { accepted: [self.node], askers: askersOf(proposals) }
@@ -125,103 +181,54 @@ function* fillSlot(state: InMode<Leader>, situation: Situation, rules: MultiPaxo
 }
 
 /** Counts an acceptance. */
-export function* accepted(
+export function* countAcceptance(
   state: InMode<Leader>,
   { ballot, slot }: Accepted,
-  situation: Situation,
+  context: StepContext,
   rules: MultiPaxosRules,
 ): Action {
   const slotInFlight = Log.get(state.mode.inFlight, slot)
   if (slotInFlight === undefined || !Ballot.equals(ballot, state.promised)) return state
-  const counted = { ...slotInFlight, accepted: include(situation.members, slotInFlight.accepted, situation.from.node) }
+  const counted = { ...slotInFlight, accepted: include(context.members, slotInFlight.accepted, context.from.node) }
   const mode = { ...state.mode, inFlight: Log.set(state.mode.inFlight, slot, counted) }
-  return yield* decideAccepted({ ...state, mode }, situation, rules)
+  return yield* decideAccepted({ ...state, mode }, context, rules)
 }
 
 /** Decides the slots that a quorum has accepted, up to the first that none has. */
 const decideAccepted = (
   state: InMode<Leader>,
-  situation: Situation,
+  context: StepContext,
   rules: MultiPaxosRules,
 ): Action<InMode<Leader>> => {
   let { chosen, mode: { quorum } } = state
   for (const { accepted } of state.mode.inFlight) {
-    if (!rules.chooses(accepted, situation.members)) break
+    if (!rules.chooses(accepted, context.members)) break
     chosen = Slot.advance(chosen)
     quorum = accepted
   }
   if (chosen === state.chosen) return ignore(state)
-  return decide(state, { ...state.mode, quorum }, chosen, situation, rules)
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Phase 1, done once for all slots to come.
-
-/** Phase 1a (PMS section 3): asks to lead in a new ballot. The replica promises that ballot first itself. */
-export function* stand(state: ReplicaState, situation: Situation, rules: MultiPaxosRules): Action {
-  const { self } = situation
-  const ballot = Ballot.above(state.promised, self.node)
-  const nonce = yield* randomInt(rules.nonces)
-  yield* setTimer("Election", rules.electionTimeout)
-  yield* broadcastToPeers(self.role, Prepare({ ballot, first: state.chosen, nonce }))
-  const mode = Candidate({ nonce, promises: [self.node], reported: state.log })
-  const candidate = yield* become({ ...state, promised: ballot }, mode)
-  return yield* leadIfPromised({ ...candidate, mode }, situation, rules)
-}
-
-/** Takes a promise, or a part of one. With promises of a quorum the candidate becomes the leader. */
-export function* promised(
-  state: InMode<Candidate>,
-  { ballot, entries, first, hasMore, nonce: returned }: Promise,
-  situation: Situation,
-  rules: MultiPaxosRules,
-): Action {
-  const { continued = {}, nonce = 0 } = state.mode
-  const { from: { node }, members } = situation
-  if (!Ballot.equals(ballot, state.promised) || (returned ?? nonce) !== nonce) return state
-  // A repeated part must not make the candidate ask for the rest again.
-  if (first < restOf(continued, node)) return state
-  const reported = putHighest(state.mode.reported, first, entries, rules.prefers)
-  if (hasMore) {
-    const next = Slot.advance(first, entries.length)
-    yield* setTimer("Election", rules.electionTimeout)
-    yield* reply(Prepare({ ballot, first: next, nonce }))
-    return { ...state, mode: Candidate({ ...state.mode, reported, continued: { ...continued, [node]: next } }) }
-  }
-  const promises = include(members, state.mode.promises, node)
-  return yield* leadIfPromised({ ...state, mode: Candidate({ ...state.mode, promises, reported }) }, situation, rules)
-}
-
-function* leadIfPromised(state: InMode<Candidate>, situation: Situation, rules: MultiPaxosRules): Action {
-  return rules.elects(state.mode.promises, situation.members) ? yield* lead(state, situation, rules) : state
-}
-
-/** Gives way to a higher ballot. The replica waits as long as a follower would before it stands again. */
-export function* refused(state: ReplicaState, nack: Nack, rules: MultiPaxosRules): Action {
-  return Ballot.isGreaterThan(nack.promised, state.promised)
-    ? yield* stepDownAndWait(state, nack.promised, rules)
-    : state
+  return decide(state, { ...state.mode, quorum }, chosen, context, rules)
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
 // How a leader helps followers that miss something: it repeats slots in flight, and sends chosen ones.
 
 /** Sends a heartbeat. Members that have lost slots in flight get them again. */
-export function* beat(state: InMode<Leader>, situation: Situation, rules: MultiPaxosRules): Action {
+export function* beat(state: InMode<Leader>, context: StepContext, rules: MultiPaxosRules): Action {
   const { chosen, log, mode: { inFlight, overdue }, promised: ballot } = state
   // This ballot is over. The next leader takes a higher one, even if it is this replica again.
-  if (Heartbeat.hasLostQuorum(state.mode, rules)) return yield* stepDownAndWait(state, ballot, rules)
-  const repaired = yield* resendLost(state, situation, rules, function* (to): Action<void> {
+  if (Heartbeats.hasLostQuorum(state.mode, rules)) return yield* stepDownAndWait(state, ballot, rules)
+  const repaired = yield* resendLost(state, context, rules, function* (to): Action<void> {
     for (let slot = chosen; slot < overdue; slot = Slot.advance(slot)) {
       const { accepted } = Log.get(inFlight, slot) ?? violated(`slot ${slot} is neither decided nor in flight`)
-      const { commands } = Entry.entryAt(log, slot)
+      const { commands } = entryAt(log, slot)
       if (!accepted.includes(to.node)) yield* send(to, Accept({ ballot, slot, commands, chosen }))
     }
   })
-  const leading = yield* Heartbeat.beat(repaired, situation, rules)
+  const leading = yield* Heartbeats.beat(repaired, context, rules)
   // Ask all members first again. Otherwise a slow member, not slow enough for others to step in, would stay in the quorum for ever.
   // The last quorum stays in front, because the leader hands over to the first of them.
-  const quorum = [...new Set([...leading.mode.quorum, ...situation.members])]
+  const quorum = [...new Set([...leading.mode.quorum, ...context.members])]
   return { ...leading, mode: { ...leading.mode, quorum } }
 }
 
@@ -229,14 +236,14 @@ export function* beat(state: InMode<Leader>, situation: Situation, rules: MultiP
 export function* answerCatchUp(
   state: InMode<Leader>,
   request: CatchUp,
-  situation: Situation,
+  context: StepContext,
   rules: MultiPaxosRules,
 ): Action {
   const { chosen, log, promised: ballot } = state
   const { first } = request
-  if (first >= chosen || isOnItsWay(state, request, situation)) return state
-  if (first < Log.firstIndex(log)) return yield* sendParts(state, request, situation, rules)
-  const slots = Entry.fitting(log, first, chosen, rules).map(({ commands }) => commands)
+  if (first >= chosen || isOnItsWay(state, request, context)) return state
+  if (first < Log.firstIndex(log)) return yield* sendParts(state, request, context, rules)
+  const slots = fitting(log, first, chosen, rules).map(({ commands }) => commands)
   yield* reply(Learn({ ballot, first, slots, chosen }))
-  return yield* sentSlots(state, { first, count: slots.length }, situation, rules)
+  return yield* sentSlots(state, { first, count: slots.length }, context, rules)
 }

@@ -3,6 +3,9 @@
  *
  * @module
  */
+import type { Tuning } from "../log/settings.ts"
+import type { MultiPaxosRules } from "./state.ts"
+
 export type { Answer, Common, Event } from "../log/Action.ts"
 export { Entry } from "../log/Entry.ts"
 export * from "../log/events.ts"
@@ -10,8 +13,15 @@ export * as Image from "../log/Image.ts"
 export type { Invalid, Protocol } from "../log/layer.ts"
 export type { LogProtocol } from "../log/LogProtocol.ts"
 export * from "../log/messages.ts"
-export type { Lease } from "../log/ReplicaOptions.ts"
-export { InvalidPace, type LeaseOptions, type Member, type Pace, settle } from "../log/settings.ts"
+export {
+  InvalidPace,
+  type Lease,
+  type LeaseOptions,
+  type Member,
+  type ReplicaOptions,
+  settle,
+  type Tuning,
+} from "../log/settings.ts"
 export {
   Asker,
   type Askers,
@@ -25,17 +35,33 @@ export {
   PreCandidate,
   Round,
 } from "../log/state.ts"
-export type { Action, Internal, MultiPaxosRules as Rules } from "./state.ts"
-export * from "./layer.ts"
-export * from "./messages.ts"
-export { makeReplica, type ReplicaOptions } from "./Replica.ts"
 export {
+  Accept,
+  Accepted,
+  type Action,
+  Blank,
   Candidate,
   type Continued,
   fields,
   InFlight,
   type InMode,
+  type Internal,
   Leader,
+  Learn,
+  type MultiPaxosRules,
+  Nack,
+  Prepare,
+  Promise,
+  Rejoin,
+  Rejoined,
   Rejoining,
   type ReplicaState,
 } from "./state.ts"
+export * from "./layer.ts"
+export { makeReplica } from "./Replica.ts"
+
+/** @deprecated Use `Tuning`. */
+export type Pace = Tuning
+
+/** @deprecated Use `MultiPaxosRules`. */
+export type Rules = MultiPaxosRules

@@ -8,13 +8,13 @@
  *
  * @module
  */
+import { invariant } from "../../internal/invariant.ts"
 import * as Address from "../../model/Address.ts"
 import * as Ballot from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
 import { become, cancelTimer, emit, randomInt, reply, send, setTimer } from "../../role/Command.ts"
-import { invariant } from "../../internal/invariant.ts"
-import type { Situation } from "../../role/Step.ts"
+import type { StepContext } from "../../role/Step.ts"
 import { askAgainAfter } from "../log/Engine.ts"
 import { Leaderless, VoteRegained } from "../log/events.ts"
 import { stepDownAndWait } from "../log/following.ts"
@@ -22,16 +22,18 @@ import { heartbeat } from "../log/heartbeat.ts"
 import type { Confirm } from "../log/messages.ts"
 import { isPair } from "../log/quorums.ts"
 import { confirm } from "../log/reading.ts"
-import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
+import type { ReplicaOptions } from "../log/settings.ts"
 import { Follower, hasAllOthers, include } from "../log/state.ts"
 import { lags, report, restOf } from "./acceptor.ts"
-import { Blank, Rejoin, Rejoined } from "./messages.ts"
 import {
   type Action,
+  Blank,
   type InMode,
   type Internal,
   type MultiPaxosRules,
   putHighest,
+  Rejoin,
+  Rejoined,
   Rejoining,
   type ReplicaState,
 } from "./state.ts"
@@ -50,10 +52,10 @@ const learnNoMore = (state: InMode<Rejoining>): InMode<Rejoining> =>
   mustLearn(state) ? { ...state, mode: unanswered(state, state.mode) } : state
 
 /** Begins without a vote, also after a crash on the way. The new nonce tells answers from those to earlier lives. */
-export function* begin(state: ReplicaState, situation: Situation, options: ReplicaOptions): Rejoins {
+export function* begin(state: ReplicaState, context: StepContext, options: ReplicaOptions): Rejoins {
   const mode = unanswered(state, { leader: null, nonce: yield* randomInt(options.nonces) })
   const rejoining = yield* become({ ...state, whole: false }, mode)
-  return yield* ask({ ...rejoining, mode }, situation, options)
+  return yield* ask({ ...rejoining, mode }, context, options)
 }
 
 const question = ({ leader, nonce }: Rejoining, first: Slot.Slot): Rejoin =>
@@ -63,7 +65,7 @@ const question = ({ leader, nonce }: Rejoining, first: Slot.Slot): Rejoin =>
  * Asks the members that have not answered yet what this one may have promised and accepted. It learns what is chosen as any
  * follower does.
  */
-export function* ask(old: InMode<Rejoining>, { members, self }: Situation, options: ReplicaOptions): Rejoins {
+export function* ask(old: InMode<Rejoining>, { members, self }: StepContext, options: ReplicaOptions): Rejoins {
   const state = old.mode.leader === null ? learnNoMore(old) : old
   const { answered, continued = {} } = state.mode
   yield* setTimer("Rejoin", askAgainAfter(options))
@@ -96,11 +98,11 @@ export function* answerBlank(state: InMode<Rejoining>, { nonce }: Rejoin, option
 export function* answered(
   state: InMode<Rejoining>,
   { entries, first, hasMore, nonce, promised }: Rejoined,
-  situation: Situation,
+  context: StepContext,
   rules: MultiPaxosRules,
 ): Rejoins {
   const { continued = {} } = state.mode
-  const { members, from: { node } } = situation
+  const { members, from: { node } } = context
   // A repeated part must not make the replica ask for the rest again.
   if (nonce !== state.mode.nonce || first < restOf(continued, node)) return state
   const next = Slot.advance(first, entries.length)
@@ -118,27 +120,27 @@ export function* answered(
     promised: Ballot.max(state.mode.promised, promised),
     reported: putHighest(Log.dropBefore(state.mode.reported, skipped), first, entries),
   })
-  return yield* voteIfAllHaveAnswered({ ...state, mode }, situation, rules)
+  return yield* voteIfAllHaveAnswered({ ...state, mode }, context, rules)
 }
 
 /** Notes that another disk is empty too. */
 export function* answeredBlank(
   state: InMode<Rejoining>,
   { nonce }: Blank,
-  situation: Situation,
+  context: StepContext,
   rules: MultiPaxosRules,
 ): Rejoins {
   const { mode } = state
-  const { members, from: { node } } = situation
+  const { members, from: { node } } = context
   if (!rules.founds || nonce !== mode.nonce || mode.answered.includes(node)) return state
   const noted = Rejoining({ ...mode, blank: include(members, mode.blank, node) })
-  return yield* voteIfAllHaveAnswered({ ...state, mode: noted }, situation, rules)
+  return yield* voteIfAllHaveAnswered({ ...state, mode: noted }, context, rules)
 }
 
 /** After the last answer the replica is whole: its promise and its log take the highest ballots from the answers. */
-function* voteIfAllHaveAnswered(state: InMode<Rejoining>, situation: Situation, rules: MultiPaxosRules): Rejoins {
+function* voteIfAllHaveAnswered(state: InMode<Rejoining>, context: StepContext, rules: MultiPaxosRules): Rejoins {
   const { mode } = state
-  if (!hasAllOthers([...mode.answered, ...mode.blank], situation) || mustLearn(state)) return state
+  if (!hasAllOthers([...mode.answered, ...mode.blank], context) || mustLearn(state)) return state
   const isFirst = hasPromisedNothing(state) && Ballot.equals(mode.promised, Ballot.zero)
   // Some disks are empty although members have voted. The lost disks may have held the only copies.
   if (mode.blank.length > 0 && !isFirst) return state
@@ -157,20 +159,20 @@ function* voteIfAllHaveAnswered(state: InMode<Rejoining>, situation: Situation, 
 export function* hearLeader(
   state: InMode<Rejoining>,
   message: Confirm,
-  situation: Situation,
+  context: StepContext,
   rules: MultiPaxosRules,
 ): Rejoins {
-  const follower = yield* (isPair(situation, rules) ? confirm : heartbeat)<ReplicaState, Internal>(
+  const follower = yield* (isPair(context, rules) ? confirm : heartbeat)<ReplicaState, Internal>(
     state,
     message,
-    situation,
+    context,
     rules,
   )
   const { chosen, mode } = follower
   invariant(mode._tag === "Rejoining", "a heartbeat has given the replica a vote")
   const rejoining = { ...follower, mode }
   const hasLearnedAll = chosen >= message.chosen && Ballot.equals(message.ballot, follower.promised)
-  return yield* voteIfAllHaveAnswered(hasLearnedAll ? learnNoMore(rejoining) : rejoining, situation, rules)
+  return yield* voteIfAllHaveAnswered(hasLearnedAll ? learnNoMore(rejoining) : rejoining, context, rules)
 }
 
 /** The leader is silent. The replica cannot stand in its place. */

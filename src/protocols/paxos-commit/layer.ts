@@ -6,9 +6,7 @@
 import { Effect, Layer } from "effect"
 import { AtomicCommit } from "../AtomicCommit.ts"
 import * as Commit from "../commit/layer.ts"
-import { makeAcceptor } from "./Acceptor.ts"
-import { makeLeader } from "./Leader.ts"
-import { makeParticipant } from "./Participant.ts"
+import { makeAcceptor, makeLeader, makeParticipant } from "./roles.ts"
 
 /** Starts a node of Paxos Commit. Transactions end as long as a majority of the coordinators is up and connected. */
 export const layer = (options: Commit.FaultTolerantOptions): Layer.Layer<AtomicCommit, Commit.Refused, Commit.Needs> =>

@@ -3,8 +3,5 @@
  *
  * @module
  */
-export * from "./Acceptor.ts"
+export * from "./roles.ts"
 export * from "./layer.ts"
-export * from "./Leader.ts"
-export * from "./messages.ts"
-export * from "./Participant.ts"

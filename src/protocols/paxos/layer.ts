@@ -1,5 +1,5 @@
 /**
- * Runs Paxos on a node, behind the `Consensus` interface.
+ * Paxos and its variants on a node, behind the `Consensus` interface.
  *
  * @module
  */
@@ -10,12 +10,18 @@ import type { Program } from "../../role/Step.ts"
 import { changeRules, override, type Overrides, type RuleChange } from "../../role/variants.ts"
 import { type Claims, names } from "../Claims.ts"
 import * as ConsensusProtocol from "../consensus/ConsensusProtocol.ts"
-import { type AcceptorState, makeAcceptor } from "./Acceptor.ts"
-import { type LearnerState, makeLearner } from "./Learner.ts"
 import type { Accept, Accepted, Ask, Decided, Learn, Nack, Prepare, Promise, Propose } from "./messages.ts"
-import { makeProposer, type ProposerState } from "./Proposer.ts"
-import { makeRoles } from "./roles.ts"
-import { type Rules, rulesOf } from "./rules.ts"
+import {
+  type AcceptorState,
+  type LearnerState,
+  makeAcceptor,
+  makeLearner,
+  makeProposer,
+  makeRoles,
+  type PaxosRules,
+  type ProposerState,
+  rulesOf,
+} from "./roles.ts"
 
 export type { Options, Refused } from "../Roles.ts"
 
@@ -46,22 +52,19 @@ export const make: ConsensusProtocol.ConsensusProtocol["make"] = paxos.make
  */
 export const layer: ConsensusProtocol.ConsensusProtocol["layer"] = paxos.layer
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Protocols that differ from Paxos in a rule or a handler.
-
 /** Handlers that replace those of one role, in every mode. */
 export type Handlers<State, Receives extends Message.Any, Sends, Timer = never, Emits = never> = Overrides<
   State,
   Receives,
   Program<State, Sends, Timer, Emits>,
-  Rules
+  PaxosRules
 >
 
 /** How a variant differs from Paxos. It keeps every claim that it does not state. */
 export interface Changes extends Partial<Claims> {
   readonly name: string
   /** Takes the rules of Paxos, and returns those that differ. */
-  readonly rules?: RuleChange<Rules>
+  readonly rules?: RuleChange<PaxosRules>
   /** The handlers that differ, by role. */
   readonly on?: {
     readonly Acceptor?: Handlers<AcceptorState, Prepare | Accept | Ask, Promise | Nack | Accepted>
@@ -73,7 +76,7 @@ export interface Changes extends Partial<Claims> {
 /** Paxos with these changes, as a protocol of its own. */
 export const variant = (changes: Changes): ConsensusProtocol.ConsensusProtocol => {
   const { on = {}, rules: change, ...claims } = changes
-  const changed = (quorums: Quorums): Rules => changeRules(claims.name, rulesOf(quorums), change)
+  const changed = (quorums: Quorums): PaxosRules => changeRules(claims.name, rulesOf(quorums), change)
   return ConsensusProtocol.make({
     ...paxos,
     ...claims,

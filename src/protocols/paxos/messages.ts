@@ -7,9 +7,6 @@ import { Schema } from "effect"
 import * as Ballot from "../../model/Ballot.ts"
 import * as Message from "../../role/Message.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Proposals: values with their ballots.
-
 /** A value proposed under a ballot. Each ballot has at most one value. */
 export const Proposal = Schema.Struct({ ballot: Ballot.Ballot, value: Schema.Json })
 export type Proposal = typeof Proposal.Type
@@ -24,9 +21,6 @@ export const highest = (proposals: Iterable<Proposal | null>): Proposal | null =
   }
   return highest
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The messages between the roles of Paxos, with the paper's names.
 
 export { Decided, Learn, Propose } from "../consensus/messages.ts"
 

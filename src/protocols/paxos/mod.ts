@@ -3,12 +3,37 @@
  *
  * @module
  */
-export * from "./Acceptor.ts"
+import { defaultTimeouts, type Timeouts } from "../Timeouts.ts"
+import type { PaxosRules } from "./roles.ts"
+
+export {
+  Acceptor,
+  type AcceptorRules,
+  type AcceptorState,
+  type Done,
+  type Idle,
+  type LearnerState,
+  type Learning,
+  makeAcceptor,
+  makeLearner,
+  makeProposer,
+  makeRoles,
+  type PaxosRules,
+  type Preparing,
+  type ProposerState,
+  type Retry,
+  type Waiting,
+} from "./roles.ts"
 export * as Invariants from "./invariants.ts"
 export * from "./layer.ts"
-export * from "./Learner.ts"
 export * from "./messages.ts"
+export * from "../Timeouts.ts"
 
-export * from "./Proposer.ts"
-export * from "./roles.ts"
-export type { AcceptorRules, Rules } from "./rules.ts"
+/** @deprecated Use `PaxosRules`. */
+export type Rules = PaxosRules
+
+/** @deprecated Use `Timeouts`. */
+export type Patience = Timeouts
+
+/** @deprecated Use `defaultTimeouts`. */
+export const patience: Timeouts = defaultTimeouts

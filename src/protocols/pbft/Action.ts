@@ -1,22 +1,21 @@
 /**
- * What every action of a replica works with: its rules, and its place in the cluster.
+ * What every action of a replica works with: its rules, its place in the cluster, its peers, and certificates.
  *
  * @module
  */
 import { Array as Arr } from "effect"
+import { violated } from "../../internal/invariant.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as Signed from "../../model/Signed.ts"
-import { emit, reply } from "../../role/Command.ts"
-import { violated } from "../../internal/invariant.ts"
-import { verify } from "../../role/signing.ts"
+import { emit, reply, verify } from "../../role/Command.ts"
 import type { Program } from "../../role/Step.ts"
+import { maxServedLength } from "../limits.ts"
 import type * as Events from "../log/events.ts"
 import type * as Clients from "../log/messages.ts"
-import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
+import type { ReplicaOptions } from "../log/settings.ts"
 import type * as M from "./messages.ts"
-import { Caught } from "./messages.ts"
+import { type Begun, Caught, type Certificate, type Left, type Placement } from "./messages.ts"
 import { isActive, type Peer, type State } from "./state.ts"
-import type { Begun, Certificate, Left, Placement } from "./statements.ts"
 
 /** The name of a replica's role. */
 export const role = "Pbft"
@@ -118,7 +117,7 @@ export const leads = (state: State, context: Context): boolean =>
 export const quorumOf = ({ members, rules }: Context): number => rules.quorum(members.length)
 
 /** The longest election timeout, in heartbeats. */
-export const patienceOf = ({ rules }: Context): number => Math.ceil(rules.electionTimeout.maxMs / rules.heartbeatMs)
+export const timeoutBeatsOf = ({ rules }: Context): number => Math.ceil(rules.electionTimeout.maxMs / rules.heartbeatMs)
 
 /** How many slots the primary keeps open, and how many bundles a node sends ahead. Few, so that batches grow under load. */
 export const pipelineOf = ({ rules }: Context): number => Math.min(rules.window, 8)
@@ -139,18 +138,15 @@ export const noted = (state: State, context: Context, news: Partial<Peer>): Stat
 /** Ignores the sender for an election timeout. A forgery costs nothing to send, and much to check. */
 export function* caught(state: State, context: Context, what: string): Action {
   yield* emit(Caught({ node: context.from, what }))
-  return noted(state, context, { muted: patienceOf(context) })
+  return noted(state, context, { muted: timeoutBeatsOf(context) })
 }
-
-/** The length of the answers that a member may get between two heartbeats. The last one may exceed it. */
-const allowance = 2 ** 21
 
 /** The length that every answer counts for, besides its content. */
 const overhead = 4096
 
 /** Whether the sender may get another answer before the next heartbeat. */
 export const mayServe = (state: State, context: Context): boolean =>
-  peerOf(state, context.from, context).served < allowance
+  peerOf(state, context.from, context).served < maxServedLength
 
 /** Answers the sender, and charges it for this length. */
 export function* serve(state: State, context: Context, answer: Between, length = 0): Action {
@@ -158,12 +154,12 @@ export function* serve(state: State, context: Context, answer: Between, length =
   return noted(state, context, { served: peerOf(state, context.from, context).served + overhead + length })
 }
 
-/** The state after a heartbeat: every member has its allowance again. */
+/** The state after a heartbeat: every member may get answers again. */
 export const refreshed = (state: State, context: Context): State => ({
   ...state,
   peers: state.peers.map((peer) => ({
     ...peer,
-    silence: Math.min(peer.silence + 1, patienceOf(context)),
+    silence: Math.min(peer.silence + 1, timeoutBeatsOf(context)),
     served: 0,
     muted: Math.max(0, peer.muted - 1),
   })),
@@ -171,7 +167,9 @@ export const refreshed = (state: State, context: Context): State => ({
 
 /** The other members whose status has come within an election timeout. Only they get repeated messages. */
 export const reachableOf = (state: State, context: Context): ReadonlyArray<NodeId> =>
-  context.members.filter((node) => node !== context.self && peerOf(state, node, context).silence < patienceOf(context))
+  context.members.filter((node) =>
+    node !== context.self && peerOf(state, node, context).silence < timeoutBeatsOf(context)
+  )
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Counts signed statements, and checks certificates.

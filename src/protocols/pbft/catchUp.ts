@@ -1,8 +1,5 @@
 /**
- * A replica that lags fetches slots, or a snapshot, from any other member (section 4.3).
- *
- * It believes nothing of that member. Each slot comes with the commits of a quorum, and each part of a snapshot must have
- * a digest that a quorum has signed.
+ * How a replica gets what it has missed: by state transfer (section 4.3), by retransmission, and from its own disk.
  *
  * @module
  */
@@ -11,8 +8,8 @@ import * as Log from "../../model/Log.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as Slot from "../../model/Slot.ts"
 import * as Text from "../../model/Text.ts"
-import { randomInt, send, setTimer } from "../../role/Command.ts"
-import { digest, sign } from "../../role/signing.ts"
+import { digest, randomInt, send, setTimer, sign } from "../../role/Command.ts"
+import { maxFetchedSlots } from "../limits.ts"
 import {
   type Action,
   caught,
@@ -22,7 +19,6 @@ import {
   leads,
   mayServe,
   noted,
-  patienceOf,
   peerOf,
   primaryOf,
   reachableOf,
@@ -30,28 +26,35 @@ import {
   role,
   serve,
   tallied,
+  timeoutBeatsOf,
 } from "./Action.ts"
-import { checkpoint, isBeyond, nextOf, promote, staged, tellOfSnapshot, vouch } from "./checkpoints.ts"
+import { checkpoint, isBeyond, nextOf, promote, reportSnapshot, signCheckpoint, staged } from "./checkpoints.ts"
 import {
+  Accepted,
   Checkpoint,
   Commit,
   type Committed,
+  endOf,
   Fetch,
   isWellFormed,
   Manifest,
   Parts,
   Prepare,
+  Prepared,
   PrePrepare,
   Slots,
   Stable,
   type Status,
   weightOf,
 } from "./messages.ts"
-import { decide, isPrepared, proceed, restOf, tellOfSlot } from "./ordering.ts"
-import { abandon, bide, insist, suspect, tellStatus, wait } from "./requests.ts"
+import { decide, isPrepared, maxIdleBeatsOf, proceed, reportSlot } from "./ordering.ts"
+import { abandon, ageSuspicion, broadcastStatus, resendBundles, restartTimeout, suspect } from "./requests.ts"
 import { at, begunOf, hasOpenSlot, isActive, type State } from "./state.ts"
-import { Accepted, endOf, Prepared } from "./statements.ts"
-import { fetchBatches, report, tellOfLeader } from "./viewChange.ts"
+import { fetchBatches, reportLeader, sendViewChange } from "./viewChange.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A replica that lags fetches slots, or a snapshot, from any other member. It believes nothing of that member. Each
+// slot comes with the commits of a quorum, and each part of a snapshot must have a digest that a quorum has signed.
 
 /** Asks the replica's source for what it lacks. */
 function* ask(state: State): Action {
@@ -74,22 +77,22 @@ export function* catchUp(state: State, context: Context): Action {
     return peer.chosen > chosen && peer.muted === 0
   })
   if (ahead.length === 0) return { ...state, source: null }
-  const patience = patienceOf(context)
-  if (idle === 0 && (source === null || source.age < patience)) {
+  const timeoutBeats = timeoutBeatsOf(context)
+  if (idle === 0 && (source === null || source.age < timeoutBeats)) {
     return { ...state, source: source && { ...source, age: source.age + 1 } }
   }
   const node = ahead[yield* randomInt(ahead.length)]
   // The others may have replaced the snapshot by now.
-  const incoming = idle < patience ? state.incoming : null
+  const incoming = idle < timeoutBeats ? state.incoming : null
   return yield* ask({ ...state, incoming, source: node === undefined ? null : { node, age: 0 } })
 }
 
-/** The most slots in one answer, and the weight at which it is full. Checking it must not stop the receiver for long. */
-const [maxSlots, fullWeight] = [64, 2 ** 18]
+/** The weight at which an answer with slots is full. Checking it must not stop the receiver for long. */
+const fullWeight = 2 ** 18
 
 function* serveSlots(state: State, first: number, context: Context): Action {
   const { chosen, log, proofs, stable } = state
-  const end = Math.min(chosen, first + Math.min(maxSlots, context.rules.maxTransfer))
+  const end = Math.min(chosen, first + Math.min(maxFetchedSlots, context.rules.maxTransfer))
   const slots: Array<Committed> = []
   let weight = 0
   for (let slot = first; slot < end; slot++) {
@@ -123,7 +126,7 @@ export function* onFetch(state: State, { first, receiving }: Fetch, context: Con
 /** Decides the slots that come with their proofs. */
 export function* onSlots(state: State, { chosen, slots }: Slots, context: Context): Action {
   let next = state
-  for (const committed of slots.slice(0, maxSlots)) {
+  for (const committed of slots.slice(0, maxFetchedSlots)) {
     const { batch, commits } = committed
     const [{ statement }] = commits
     if (statement.slot !== next.chosen) continue
@@ -175,14 +178,14 @@ export function* onParts(state: State, { end, index, parts }: Parts, context: Co
   if (arrived === manifest.digests.length) return yield* ask(yield* install(next, manifest, context))
   next = { ...next, incoming: { manifest, arrived }, idle: 0 }
   // A replica that is this far behind cannot judge the primary.
-  return yield* ask(isActive(next) ? yield* wait(next, context) : next)
+  return yield* ask(isActive(next) ? yield* restartTimeout(next, context) : next)
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Repeats what the network has lost, and what a restart has forgotten. The paper leaves both out.
 
 /** Signs the votes on the disk again. They are the same statements, so the replica does not contradict itself. */
-function* recall(state: State): Action {
+function* signVotesAgain(state: State): Action {
   let { commits, prepares } = state
   for (let slot = state.chosen; slot < Log.endIndex(state.votes); slot = Slot.advance(slot)) {
     const vote = Log.get(state.votes, slot)
@@ -196,14 +199,14 @@ function* recall(state: State): Action {
 
 /** Reports what the disk holds, and goes on from there. */
 export function* onStart(state: State, context: Context): Action {
-  yield* tellOfSnapshot(state)
+  yield* reportSnapshot(state)
   for (let slot = Slot.Slot.make(Log.firstIndex(state.log)); slot < state.chosen; slot = Slot.advance(slot)) {
-    yield* tellOfSlot(state, slot)
+    yield* reportSlot(state, slot)
   }
   yield* setTimer("Heartbeat", context.rules.heartbeatMs)
-  const waiting = yield* wait(yield* tellOfLeader(yield* recall(state), context), context)
+  const waiting = yield* restartTimeout(yield* reportLeader(yield* signVotesAgain(state), context), context)
   const next = yield* checkpoint(waiting, endOf(state.stable), context)
-  return next.tentative === null ? next : yield* vouch(next, next.tentative.statement, context)
+  return next.tentative === null ? next : yield* signCheckpoint(next, next.tentative.statement, context)
 }
 
 /** Whether to send batches again. They may be long and still on their way, so the pauses grow. */
@@ -226,8 +229,8 @@ function* repeatVotes(state: State, node: NodeId, context: Context): Action<void
 /** The work of every heartbeat. */
 export function* onHeartbeat(state: State, context: Context): Action {
   yield* setTimer("Heartbeat", context.rules.heartbeatMs)
-  const told = yield* tellStatus(yield* bide(refreshed(state, context), context))
-  const next = yield* catchUp(yield* insist(told, context), context)
+  const told = yield* broadcastStatus(yield* ageSuspicion(refreshed(state, context), context))
+  const next = yield* catchUp(yield* resendBundles(told, context), context)
   const counted = { ...next, idle: next.idle + 1, stalled: hasOpenSlot(next) ? next.stalled + 1 : 0 }
   const [reachable, primary] = [reachableOf(counted, context), primaryOf(counted.view, context)]
   if (isActive(counted)) {
@@ -235,7 +238,7 @@ export function* onHeartbeat(state: State, context: Context): Action {
     return counted
   }
   for (const change of counted.changes) if (reachable.includes(change.signer)) yield* fetchBatches(counted, change)
-  return primary === context.self || reachable.includes(primary) ? yield* report(counted, context) : counted
+  return primary === context.self || reachable.includes(primary) ? yield* sendViewChange(counted, context) : counted
 }
 
 /** Sends a member the view and the checkpoints that its status lacks. */
@@ -261,8 +264,9 @@ function* fillIn(state: State, status: Status, context: Context): Action {
 /** A backup trusts a primary that is heard, as long as it owes no slot. */
 function* hearPrimary(state: State, { begun, wish }: Status, context: Context): Action {
   if (wish > state.view) return yield* suspect(state, context, "it has resigned")
-  const owesNothing = begun === state.view && isActive(state) && !hasOpenSlot(state) && state.idle < 2 * restOf(context)
-  return owesNothing ? yield* wait(state, context) : state
+  const owesNothing = begun === state.view && isActive(state) && !hasOpenSlot(state) &&
+    state.idle < 2 * maxIdleBeatsOf(context)
+  return owesNothing ? yield* restartTimeout(state, context) : state
 }
 
 /** Notes where another member stands. */

@@ -6,13 +6,13 @@
  *
  * @module
  */
+import { invariant, violated } from "../../internal/invariant.ts"
 import * as Log from "../../model/Log.ts"
 import type { Signed } from "../../model/Signed.ts"
 import { advance, Slot } from "../../model/Slot.ts"
 import * as Text from "../../model/Text.ts"
-import { broadcastToPeers, emit } from "../../role/Command.ts"
-import { invariant, violated } from "../../internal/invariant.ts"
-import { digest, sign, verify } from "../../role/signing.ts"
+import { broadcastToPeers, digest, emit, sign, verify } from "../../role/Command.ts"
+import { maxCheckpointsPerMember } from "../limits.ts"
 import { Snapshotted } from "../log/events.ts"
 import type { Compact } from "../log/messages.ts"
 import {
@@ -27,62 +27,17 @@ import {
   reachableOf,
   role,
 } from "./Action.ts"
-import { Checkpoint, Outvoted, Reconciled, type Stable } from "./messages.ts"
+import {
+  type Certificate,
+  Checkpoint,
+  endOf,
+  type Image,
+  Outvoted,
+  Reached,
+  Reconciled,
+  type Stable,
+} from "./messages.ts"
 import { at, put, type State } from "./state.ts"
-import { type Certificate, endOf, type Image, Reached } from "./statements.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The parts of snapshots on a replica's disk: those of the stable one, and behind them those of the next.
-
-/** The number of parts of the snapshot that a statement names. */
-const countOf = ({ end, image }: Reached): number =>
-  image?.parts ?? violated(`the checkpoint at slot ${end} names no snapshot`)
-
-/** The index at which the parts of the next snapshot begin. */
-export const nextOf = ({ parts, snapshot }: State): number =>
-  Log.firstIndex(parts) + (snapshot === null ? 0 : countOf(snapshot[0].statement))
-
-/** The state with a part of the next snapshot. It overwrites a tentative one. */
-export const staged = (state: State, index: number, part: Text.Text, digest: string): State => ({
-  ...state,
-  tentative: null,
-  parts: put(state.parts, nextOf(state) + index, part, ""),
-  digests: put(state.digests, nextOf(state) + index, digest, ""),
-})
-
-/** Reports the latest snapshot, stable or not, and where the log begins. */
-export function* tellOfSnapshot(state: State): Action {
-  const { parts, snapshot, tentative } = state
-  const next = nextOf(state)
-  const texts = tentative === null
-    ? Log.slice(parts, Log.firstIndex(parts), next)
-    : Log.slice(parts, next, next + countOf(tentative.statement))
-  const end = tentative === null ? endOf(snapshot) : tentative.statement.end
-  yield* emit(Snapshotted({ first: Slot.make(Log.firstIndex(state.log)), end, parts: Text.lazily(texts) }))
-  return state
-}
-
-/** Makes the next snapshot the stable one, and drops the slots below `first`. */
-export function* promote(state: State, snapshot: Certificate<Reached>, first: number): Action {
-  const next = nextOf(state)
-  const only = <A>(log: Log.Log<A>) =>
-    Log.dropBefore(Log.truncateFrom(log, next + countOf(snapshot[0].statement)), next)
-  if (state.outvotedAt !== null) yield* emit(Reconciled({}))
-  return yield* tellOfSnapshot({
-    ...state,
-    outvotedAt: null,
-    snapshot,
-    tentative: null,
-    incoming: null,
-    parts: only(state.parts),
-    digests: only(state.digests),
-    log: Log.dropBefore(state.log, first),
-    proofs: Log.dropBefore(state.proofs, first),
-  })
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Checkpoints and watermarks (section 4.3).
 
 /** Whether a slot is undecided, and below the high watermark. A replica keeps nothing for any other. */
 export const isInWindow = ({ chosen, stable }: State, slot: number, { rules }: Context): boolean =>
@@ -153,9 +108,6 @@ export function* stabilize(state: State, certificate: Certificate<Reached>, cont
   return { ...next, checkpoints: next.checkpoints.filter((vote) => isUnstable(next, vote.statement)) }
 }
 
-/** How many checkpoints of each kind a replica keeps per member. */
-const maxPerMember = 4
-
 /** The checkpoints of the same member and kind. */
 const rivalsOf = ({ checkpoints }: State, { signer, statement: { image } }: Signed<Reached>) =>
   checkpoints.filter((known) => known.signer === signer && (known.statement.image === null) === (image === null))
@@ -164,7 +116,7 @@ const rivalsOf = ({ checkpoints }: State, { signer, statement: { image } }: Sign
 function* count(state: State, vote: Signed<Reached>, context: Context): Action {
   const rivals = rivalsOf(state, vote)
   const outdated = rivals.filter(({ statement }, index) =>
-    statement.end === vote.statement.end || index <= rivals.length - maxPerMember
+    statement.end === vote.statement.end || index <= rivals.length - maxCheckpointsPerMember
   )
   const checkpoints = [...state.checkpoints.filter((known) => !outdated.includes(known)), vote]
     .sort((one, other) => one.statement.end - other.statement.end || bySigner(one, other))
@@ -174,7 +126,7 @@ function* count(state: State, vote: Signed<Reached>, context: Context): Action {
 }
 
 /** Signs a checkpoint of this replica, and tells the others. */
-export function* vouch(state: State, statement: Reached, context: Context): Action {
+export function* signCheckpoint(state: State, statement: Reached, context: Context): Action {
   const vote = yield* sign(statement)
   yield* broadcastToPeers(role, Checkpoint({ vote }))
   return yield* count(state, vote, context)
@@ -184,7 +136,7 @@ export function* vouch(state: State, statement: Reached, context: Context): Acti
 export function* checkpoint(state: State, since: Slot, context: Context): Action {
   const end = advance(state.chosen, -(state.chosen % context.rules.checkpointInterval))
   const isDue = end > since && end > endOf(state.stable)
-  return isDue ? yield* vouch(state, statementAt(state, end, null), context) : state
+  return isDue ? yield* signCheckpoint(state, statementAt(state, end, null), context) : state
 }
 
 /** Counts the checkpoint of another member. */
@@ -192,7 +144,7 @@ export function* onCheckpoint(state: State, { vote }: Checkpoint, context: Conte
   const { end } = vote.statement
   const rivals = rivalsOf(state, vote)
   const isNews = rivals.every(({ statement }) => statement.end !== end) &&
-    rivals.filter(({ statement }) => statement.end > end).length < maxPerMember
+    rivals.filter(({ statement }) => statement.end > end).length < maxCheckpointsPerMember
   const isNear = isUnstable(state, vote.statement) && end <= state.chosen + context.rules.span
   if (vote.signer !== context.from || !isNews || !isNear) return state
   return (yield* verify(vote))
@@ -223,5 +175,59 @@ export function* onCompact(state: State, { dropsAll = false, end, parts, upTo }:
   if (upTo !== undefined) return next
   const image = { parts: parts.length, digest: yield* digest(Log.slice(next.digests, first, first + parts.length)) }
   const statement = statementAt(state, end, image)
-  return yield* vouch(yield* tellOfSnapshot({ ...next, tentative: { statement, dropsAll } }), statement, context)
+  return yield* signCheckpoint(
+    yield* reportSnapshot({ ...next, tentative: { statement, dropsAll } }),
+    statement,
+    context,
+  )
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The parts of snapshots on a replica's disk: those of the stable one, and behind them those of the next.
+
+/** The number of parts of the snapshot that a statement names. */
+const countOf = ({ end, image }: Reached): number =>
+  image?.parts ?? violated(`the checkpoint at slot ${end} names no snapshot`)
+
+/** The index at which the parts of the next snapshot begin. */
+export const nextOf = ({ parts, snapshot }: State): number =>
+  Log.firstIndex(parts) + (snapshot === null ? 0 : countOf(snapshot[0].statement))
+
+/** The state with a part of the next snapshot. It overwrites a tentative one. */
+export const staged = (state: State, index: number, part: Text.Text, digest: string): State => ({
+  ...state,
+  tentative: null,
+  parts: put(state.parts, nextOf(state) + index, part, ""),
+  digests: put(state.digests, nextOf(state) + index, digest, ""),
+})
+
+/** Reports the latest snapshot, stable or not, and where the log begins. */
+export function* reportSnapshot(state: State): Action {
+  const { parts, snapshot, tentative } = state
+  const next = nextOf(state)
+  const texts = tentative === null
+    ? Log.slice(parts, Log.firstIndex(parts), next)
+    : Log.slice(parts, next, next + countOf(tentative.statement))
+  const end = tentative === null ? endOf(snapshot) : tentative.statement.end
+  yield* emit(Snapshotted({ first: Slot.make(Log.firstIndex(state.log)), end, parts: Text.lazily(texts) }))
+  return state
+}
+
+/** Makes the next snapshot the stable one, and drops the slots below `first`. */
+export function* promote(state: State, snapshot: Certificate<Reached>, first: number): Action {
+  const next = nextOf(state)
+  const only = <A>(log: Log.Log<A>) =>
+    Log.dropBefore(Log.truncateFrom(log, next + countOf(snapshot[0].statement)), next)
+  if (state.outvotedAt !== null) yield* emit(Reconciled({}))
+  return yield* reportSnapshot({
+    ...state,
+    outvotedAt: null,
+    snapshot,
+    tentative: null,
+    incoming: null,
+    parts: only(state.parts),
+    digests: only(state.digests),
+    log: Log.dropBefore(state.log, first),
+    proofs: Log.dropBefore(state.proofs, first),
+  })
 }

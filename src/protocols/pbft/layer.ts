@@ -1,9 +1,9 @@
 /**
- * A replica of PBFT on a node, behind the `ReplicatedLog` interface.
+ * PBFT as a value, and its replica on a node, behind the `ReplicatedLog` interface.
  *
  * @module
  */
-import { Cause, Effect, Queue, type Schema, type Scope } from "effect"
+import { Cause, Effect, Layer, Queue, type Schema, type Scope } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import * as ThrottledLog from "../../internal/time/ThrottledLog.ts"
 import { InvalidConfiguration } from "../../model/Configuration.ts"
@@ -12,41 +12,39 @@ import type { NodeId } from "../../model/NodeId.ts"
 import { InvalidQuorums, majority } from "../../model/Quorum.ts"
 import { type Envelope, Network, type NetworkService } from "../../network/Network.ts"
 import * as Message from "../../role/Message.ts"
+import { throwFirst, unknownOptions } from "../../role/mistakes.ts"
 import type { Role } from "../../role/Role.ts"
+import { changeRules, override, type Overrides, type RuleChange } from "../../role/variants.ts"
 import type { Storage } from "../../storage/Storage.ts"
-import { type LogClaims, maxLiars } from "../Claims.ts"
+import { type LogClaims, maxLiars, namesOfLog, usualOfLog } from "../Claims.ts"
+import { maxCommandDepth, maxUncheckedSlots, maxWaitingFullMessages, maxWaitingMessages } from "../limits.ts"
 import { checkCommand } from "../log/client/Requests.ts"
 import { Snapshotted } from "../log/events.ts"
 import { type Invalid, type Options, type Refused, run } from "../log/layer.ts"
+import type { LogProtocol } from "../log/LogProtocol.ts"
 import { settle } from "../log/settings.ts"
-import type { CommandCheck, Dissent, ReplicatedLogService } from "../ReplicatedLog.ts"
+import { type CommandCheck, type Dissent, ReplicatedLog, type ReplicatedLogService } from "../ReplicatedLog.ts"
 import { configure } from "../Roles.ts"
-import type { Settings } from "./Action.ts"
+import { type Action, type Between, type Local, type PbftRules, role, type Settings } from "./Action.ts"
 import {
   Caught,
   Checked,
   Distrust,
   isCanonical,
-  maxDepth,
   Milestone,
   Outvoted,
   Reconciled,
   Suspected,
   Unchecked,
 } from "./messages.ts"
-import { quorum } from "./replica.ts"
+import { quorum, replicaOf, rulesOf } from "./replica.ts"
+import type { State } from "./state.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Stands between the network and a replica whose peers may lie.
 //
 // A node would pass a message to any of its endpoints, start an instance of a role for any name, and let one sender fill
 // a mailbox. The gate allows none of that.
-
-/** How many messages of one member may wait for the replica. */
-const maxMessages = 2048
-
-/** How long they may be together, in messages of the greatest length. The last one may exceed it. */
-const maxFullMessages = 8
 
 /** The levels of a message around a command. */
 const envelopeDepth = 16
@@ -57,23 +55,25 @@ export const gated = (
   network: NetworkService,
   maxMessageLength: number,
 ): { readonly replica: Role; readonly network: NetworkService } => {
-  const mostLength = maxFullMessages * Math.max(maxMessageLength, 2 ** 20)
+  const maxLength = maxWaitingFullMessages * Math.max(maxMessageLength, 2 ** 20)
   const waiting = new Map<NodeId, { readonly count: number; readonly length: number }>()
   const admits = ({ from, message, to }: Envelope): boolean => {
     if (from.node === to.node || [from, to].some(({ instance, role }) => role !== replica.name || instance !== "")) {
       return false
     }
     const { count, length } = waiting.get(from.node) ?? { count: 0, length: 0 }
-    if (count >= maxMessages || length >= mostLength || !isCanonical(message, maxDepth + envelopeDepth)) return false
+    if (count >= maxWaitingMessages || length >= maxLength || !isCanonical(message, maxCommandDepth + envelopeDepth)) {
+      return false
+    }
     waiting.set(from.node, { count: count + 1, length: length + JsonLength.of(message) })
     return true
   }
   return {
     replica: {
       ...replica,
-      handle(state, stimulus, situation) {
+      handle(state, stimulus, context) {
         if (stimulus._tag === "Drained") waiting.clear()
-        return replica.handle(state, stimulus, situation)
+        return replica.handle(state, stimulus, context)
       },
     },
     network: {
@@ -85,10 +85,10 @@ export const gated = (
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// A replica of PBFT on a node, behind the `ReplicatedLog` interface.
+// The node.
 
 /** PBFT, or a variant of it. */
-export interface Protocol extends Pick<LogClaims, "sizes"> {
+interface Protocol extends Pick<LogClaims, "sizes"> {
   readonly name: string
   readonly makeReplica: (settings: Settings) => Role
 }
@@ -102,7 +102,7 @@ function* problems({ detector, founds, lease, rejoin }: Options): Generator<stri
 }
 
 /** Checks the options and fills in the defaults. */
-export const settled: (protocol: Protocol, options: Options) => Effect.Effect<Settings, Invalid> = Effect.fnUntraced(
+const settled: (protocol: Protocol, options: Options) => Effect.Effect<Settings, Invalid> = Effect.fnUntraced(
   function* ({ name, sizes }, options) {
     const { checkCommand, members, pace } = options
     const usual = majority(members.length)
@@ -124,10 +124,10 @@ export const settled: (protocol: Protocol, options: Options) => Effect.Effect<Se
 /** The command as the other replicas will read it. Throws if they would refuse it. */
 const canonical = (command: Schema.Json): Schema.Json => {
   checkCommand(command)
-  if (isCanonical(command, maxDepth)) return command
+  if (isCanonical(command, maxCommandDepth)) return command
   const copy: unknown = JSON.parse(JSON.stringify(command))
-  if (isCanonical(copy, maxDepth)) return copy
-  throw new RangeError(`the command nests more than ${maxDepth} levels deep: flatten it`)
+  if (isCanonical(copy, maxCommandDepth)) return copy
+  throw new RangeError(`the command nests more than ${maxCommandDepth} levels deep: flatten it`)
 }
 
 /** The verdict on the commands of a slot. A check that throws on a liar's command has refused it. */
@@ -136,9 +136,6 @@ const verdictOn = ({ commands, ...placement }: Unchecked, check: CommandCheck): 
     onSuccess: () => Checked({ ...placement, refusal: null }),
     onFailure: (cause) => Checked({ ...placement, refusal: messageOf(Cause.squash(cause)) }),
   })
-
-/** More than the watermarks let wait. If a slow check falls further behind, the oldest slots are decided or given up. */
-const maxUnchecked = 128
 
 /** A liar must not fill the disk with warnings about it. */
 const warnAgainMs = 60_000
@@ -152,7 +149,7 @@ const dissentOf = ({ end, quorum }: Outvoted): Dissent => ({
 })
 
 /** Starts a node of this protocol and returns its side of the log. The node stops with the scope. */
-export const make: (
+const make: (
   protocol: Protocol,
   options: Options,
 ) => Effect.Effect<ReplicatedLogService, Refused, Network | Storage | Scope.Scope> = Effect.fnUntraced(
@@ -163,7 +160,7 @@ export const make: (
     const throttled = yield* ThrottledLog.make
     const warn = (kind: string, text: string) =>
       throttled(kind, Effect.logWarning(`${protocol.name} at ${id}: ${text}`), warnAgainMs)
-    const unchecked = yield* Queue.sliding<Unchecked>(maxUnchecked)
+    const unchecked = yield* Queue.sliding<Unchecked>(maxUncheckedSlots)
     const spacings = new Map<number, number>()
     let dissent: Dissent | undefined
     const onEvent = (event: Message.Any) => {
@@ -214,4 +211,71 @@ export const make: (
       },
     }
   },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// PBFT as a value.
+
+/** How a variant differs from its original. It keeps every claim that it does not state. */
+export interface Changes extends Partial<LogClaims> {
+  readonly name: string
+  /** Takes the rules of the original, and returns those that differ. */
+  readonly rules?: RuleChange<PbftRules>
+  /** Handlers that replace those of the original. They also get the messages of members that the replica ignores. */
+  readonly on?: Overrides<State, Between | Local, Action, PbftRules>
+}
+
+/** PBFT, or a variant of it. */
+export interface Pbft extends LogProtocol {
+  readonly makeReplica: (settings: Settings) => Role<State, Between | Local>
+  /** The rules of a replica with these settings. */
+  readonly rulesOf: (settings: Settings) => PbftRules
+  /** Another protocol, with these changes. */
+  readonly variant: (changes: Changes) => Pbft
+}
+
+const protocolOf = (
+  claims: LogClaims & { readonly name: string },
+  rulesOf: Pbft["rulesOf"],
+  replicaOf: (rules: PbftRules) => Role<State, Between | Local>,
+): Pbft => {
+  const makeReplica = (settings: Settings) => replicaOf(rulesOf(settings))
+  const protocol = { ...claims, makeReplica }
+  return {
+    ...protocol,
+    kind: "log",
+    madeOf: makeReplica,
+    latest: `${role}.view/`,
+    check: (options) => Effect.asVoid(settled(protocol, options)),
+    make: (options) => make(protocol, options),
+    layer: (options) => Layer.effect(ReplicatedLog, make(protocol, options)),
+    engineOf: () => {
+      throw new TypeError(`${claims.name} has fixed members, and cannot run in views: they trust every member`)
+    },
+    rulesOf,
+    variant: ({ on = {}, rules: change, ...stated }) => {
+      throwFirst(unknownOptions(stated.name, stated, ["name", "rules", "on", ...namesOfLog]))
+      return protocolOf(
+        { ...claims, ...stated },
+        (settings) => changeRules(stated.name, rulesOf(settings), change),
+        (rules) => override(replicaOf(rules), on, rules),
+      )
+    },
+  }
+}
+
+/** Practical Byzantine Fault Tolerance (Castro and Liskov, 1999). Of 3f + 1 members, f may do anything. */
+export const pbft: Pbft = protocolOf(
+  {
+    ...usualOfLog({}),
+    name: "pbft",
+    sizes: { least: 4, most: Infinity },
+    bears: ["crash", "omission", "timing", "response", "arbitrary"],
+    nodesThatMayFail: maxLiars,
+    flexibleQuorums: false,
+    firstLeader: 0,
+    reads: "custom",
+  },
+  rulesOf,
+  replicaOf,
 )

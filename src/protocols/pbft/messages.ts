@@ -1,18 +1,93 @@
 /**
- * The messages and events that PBFT adds to those of every log.
+ * What the replicas of PBFT sign, order, send and report.
  *
  * @module
  */
 import { Predicate, Schema } from "effect"
+import type { NonEmptyReadonlyArray } from "effect/Array"
 import { CheckedJson } from "../../model/Json.ts"
 import * as JsonText from "../../model/JsonText.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import * as Signed from "../../model/Signed.ts"
 import { Slot } from "../../model/Slot.ts"
 import * as Message from "../../role/Message.ts"
+import { maxBundles, maxCommandDepth, maxDigestLength, maxTicketLength } from "../limits.ts"
 import { hasSameCommands } from "../log/Entry.ts"
-import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
-import { Accepted, Begun, certificateOf, Left, Prepared, Reached } from "./statements.ts"
+import type { ReplicaOptions } from "../log/settings.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// What replicas sign. The keys add the cluster to each statement.
+
+/** One statement, signed by a quorum. It convinces a replica whoever passes it on. */
+export type Certificate<A extends Signed.Statement> = NonEmptyReadonlyArray<Signed.Signed<A>>
+
+/** The Schema of a certificate. It checks the form, not the signatures. */
+export const certificateOf = <A extends Signed.Statement>(
+  kind: Message.Kind<A>,
+): Schema.Codec<Certificate<A>, unknown> => Schema.NonEmptyArray(Signed.schema(kind.schema))
+
+const Digest = Schema.String.check(Schema.isMaxLength(maxDigestLength))
+
+/** A batch in a slot, in a view. */
+export interface Placement {
+  readonly view: number
+  readonly slot: Slot
+  readonly digest: string
+}
+
+const placement = { view: Schema.Natural, slot: Slot, digest: Digest }
+
+/** The signer has accepted this batch, and no other for the view and the slot. The primary signs it as its pre-prepare. */
+export interface Accepted extends Placement {
+  readonly _tag: "Accepted"
+}
+export const Accepted: Message.Message<Accepted> = Message.make("Accepted", placement)
+
+/** The signer knows that a quorum has accepted this batch, and will say so in every view change. */
+export interface Prepared extends Placement {
+  readonly _tag: "Prepared"
+}
+export const Prepared: Message.Message<Prepared> = Message.make("Prepared", placement)
+
+const Image = Schema.Struct({ parts: Schema.Natural, digest: Digest })
+/** Names a snapshot: the number of its parts, and the digest of the list of their digests. */
+export type Image = typeof Image.Type
+
+/** The signer has decided all slots below `end`. */
+export const Reached = Message.make("Reached", {
+  end: Slot,
+  /** A chain of the digests of these slots. */
+  history: Digest,
+  /** Their weight together. */
+  weight: Schema.Natural,
+  /** The snapshot of these slots, if the signer has made one. */
+  image: Schema.NullOr(Image),
+})
+export type Reached = typeof Reached.Type
+
+/** The signer has left all views before this one. */
+export const Left = Message.make("Left", {
+  view: Schema.Natural,
+  /** Its stable checkpoint: C in the paper. */
+  stable: Schema.NullOr(certificateOf(Reached)),
+  /** For each later slot, the latest batch that it has prepared: P in the paper. */
+  prepared: Schema.Array(certificateOf(Accepted)),
+})
+export type Left = typeof Left.Type
+
+/** The primary begins its view with these batches in the slots from `first` on: O in the paper. */
+export const Begun = Message.make("Begun", { view: Schema.Natural, first: Slot, digests: Schema.Array(Digest) })
+export type Begun = typeof Begun.Type
+
+/** The signer's client has made these requests. The signature is the ticket of their bundle. */
+export const Asked = Message.make("Asked", { proposal: Schema.NullOr(Schema.Int), read: Schema.NullOr(Schema.Int) })
+export type Asked = typeof Asked.Type
+
+/** The slot below which a checkpoint covers the log. */
+export const endOf = (checkpoint: Certificate<Reached> | null): Slot =>
+  checkpoint === null ? zero : checkpoint[0].statement.end
+
+const zero = Slot.make(0)
 
 // ---------------------------------------------------------------------------------------------------------------------
 // What a slot holds.
@@ -20,7 +95,7 @@ import { Accepted, Begun, certificateOf, Left, Prepared, Reached } from "./state
 /** The commands that one node has asked for at once. A bundle for a read has none. */
 export const Bundle = Schema.Struct({
   /** The node finds its bundle in the log by this. Nobody else can guess it. */
-  ticket: Schema.String.check(Schema.isMaxLength(256)),
+  ticket: Schema.String.check(Schema.isMaxLength(maxTicketLength)),
   commands: Schema.Array(CheckedJson),
 })
 export type Bundle = typeof Bundle.Type
@@ -35,9 +110,6 @@ export const indexOf = (bundles: ReadonlyArray<Bundle>, bundle: Bundle): number 
   return found !== undefined && hasSameCommands(found, bundle) ? index : -1
 }
 
-/** The most bundles in a batch. */
-const maxBundles = 64
-
 /** The bundles of one slot. The paper's null request is a batch without any. */
 export const Batch = Schema.Array(Bundle).check(Schema.isMaxLength(maxBundles))
 export type Batch = typeof Batch.Type
@@ -51,9 +123,6 @@ const lengthOf = (batch: Batch): number =>
 
 /** The length of a decided slot, with its tickets and its certificate, roughly. */
 export const weightOf = (batch: Batch): number => 1024 + 128 * batch.length + lengthOf(batch)
-
-/** How deep a command may nest. Hashing and encoding recurse, and must not overflow the stack at any replica. */
-export const maxDepth = 200
 
 /**
  * Whether a value nests at most `levels` deep, and is the only one with its JSON text. A parser also returns -0 and
@@ -70,7 +139,7 @@ export const isCanonical = (value: unknown, levels: number): value is Schema.Jso
 
 /** Whether it is safe to measure and to hash a batch from another node. */
 export const isWellFormed = (batch: Batch): boolean =>
-  batch.every(({ commands }) => isCanonical(commands, maxDepth + 1))
+  batch.every(({ commands }) => isCanonical(commands, maxCommandDepth + 1))
 
 /** Whether a primary may put this much into one slot. */
 export const fits = (batch: Batch, limits: Pick<ReplicaOptions, "maxBatch" | "maxMessageLength">): boolean =>

@@ -3,26 +3,50 @@
  *
  * @module
  */
-export type { Action, Answer, Between, Context, Event, Local, PbftRules as Rules, Settings } from "./Action.ts"
-export type { Batch, Bundle } from "./messages.ts"
-export { isProven, isQuorum } from "./Action.ts"
+import type { PbftRules } from "./Action.ts"
+
 export {
+  type Action,
+  type Answer,
+  type Between,
+  type Context,
+  type Event,
+  isProven,
+  isQuorum,
+  type Local,
+  type PbftRules,
+  type Settings,
+} from "./Action.ts"
+export {
+  Accepted,
+  Asked,
+  type Batch,
+  Begun,
+  type Bundle,
   Caught,
+  type Certificate,
+  certificateOf,
   Checked,
   Checkpoint,
   Commit,
   type Committed,
   Distrust,
+  endOf,
   Fetch,
   FetchBatch,
   FetchedBatch,
+  type Image,
+  Left,
   Manifest,
   Milestone,
   NewView,
   Outvoted,
   Parts,
+  type Placement,
   Prepare,
+  Prepared,
   PrePrepare,
+  Reached,
   Reconciled,
   Request,
   Slots,
@@ -32,6 +56,8 @@ export {
   Unchecked,
   ViewChange,
 } from "./messages.ts"
-export * from "./pbftProtocol.ts"
+export { type Changes, type Pbft, pbft } from "./layer.ts"
 export type { Durable, Peer, Proof, Sent, State, Vote } from "./state.ts"
-export * from "./statements.ts"
+
+/** @deprecated Use `PbftRules`. */
+export type Rules = PbftRules

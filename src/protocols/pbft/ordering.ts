@@ -6,8 +6,7 @@
 import * as Log from "../../model/Log.ts"
 import type { Signed } from "../../model/Signed.ts"
 import * as Slot from "../../model/Slot.ts"
-import { broadcastToPeers, emit } from "../../role/Command.ts"
-import { digest, sign, verify } from "../../role/signing.ts"
+import { broadcastToPeers, digest, emit, sign, verify } from "../../role/Command.ts"
 import { Decided } from "../log/events.ts"
 import {
   type Action,
@@ -17,109 +16,34 @@ import {
   isAlike,
   isNews,
   leads,
-  patienceOf,
   pipelineOf,
   primaryOf,
   quorumOf,
   role,
   tallied,
+  timeoutBeatsOf,
 } from "./Action.ts"
 import { checkpoint, isInWindow, summaryOf } from "./checkpoints.ts"
 import {
+  Accepted,
   type Batch,
   type Checked,
   commandsOf,
   Commit,
   type Committed,
+  endOf,
   fits,
   isWellFormed,
   Milestone,
+  type Placement,
   Prepare,
+  Prepared,
   PrePrepare,
   Unchecked,
   weightOf,
 } from "./messages.ts"
-import { answer, suspect, wait } from "./requests.ts"
+import { answer, restartTimeout, suspect } from "./requests.ts"
 import { at, firstFree, hasOpenSlot, isActive, put, type State } from "./state.ts"
-import { Accepted, endOf, type Placement, Prepared } from "./statements.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Decides slots in order. The paper says that a replica executes them (section 4.2).
-
-/** Milestones are at least this far apart. */
-const leastSpacing = 4096
-
-/** The greatest power of two that has a multiple in (before, after]. */
-const spacingOf = (before: number, after: number): number => {
-  let spacing = 1
-  while (Math.floor(after / (2 * spacing)) > Math.floor(before / (2 * spacing))) spacing *= 2
-  return spacing
-}
-
-/** Reports a decided slot. */
-export function* tellOfSlot({ log, proofs }: State, slot: Slot.Slot): Action<void> {
-  const { spacing } = at(proofs, slot)
-  if (spacing >= leastSpacing) yield* emit(Milestone({ end: Slot.advance(slot), spacing }))
-  yield* emit(Decided({ slot, commands: commandsOf(at(log, slot)) }))
-}
-
-/** Decides the next slot. */
-export function* decide(state: State, { batch, commits }: Committed): Action {
-  const { chosen: slot, votes } = state
-  const [{ statement }] = commits
-  const before = summaryOf(state, slot)
-  const weight = before.weight + weightOf(batch)
-  const history = yield* digest([before.history, statement.digest])
-  const vote = Log.get(votes, slot)
-  const isHeld = vote?.digest === statement.digest
-  const next: State = {
-    ...state,
-    chosen: Slot.advance(slot),
-    log: isHeld ? state.log : put(state.log, slot, batch, []),
-    proofs: Log.append(state.proofs, { commits, history, weight, spacing: spacingOf(before.weight, weight) }),
-    // A vote for another batch has lost for good.
-    votes: isHeld || vote === undefined ? votes : Log.set(votes, slot, null),
-  }
-  yield* tellOfSlot(next, slot)
-  return yield* answer(next, slot, batch)
-}
-
-/** The next slot, if a quorum has prepared a batch that the replica holds: committed-local in the paper. */
-const nextCommitted = (state: State, context: Context): Committed | undefined => {
-  const { chosen, log, unchecked, votes } = state
-  const cast = state.commits.filter(({ statement }) => statement.slot === chosen)
-  for (const { statement } of cast) {
-    const commits = certify(cast.filter((other) => isAlike(other.statement, statement)), context)
-    if (commits === undefined) continue
-    const batch = Log.get(votes, chosen)?.digest === statement.digest
-      ? at(log, chosen)
-      : unchecked.find(({ vote }) => isAlike(vote.statement, statement))?.batch
-    return batch && { batch, commits }
-  }
-}
-
-/** Decides every slot that it can. If the replica is then beyond slot `since`, the primary has done its job. */
-export function* proceed(state: State, since: Slot.Slot, context: Context): Action {
-  let next = state
-  for (let committed; (committed = nextCommitted(next, context)) !== undefined;) next = yield* decide(next, committed)
-  const { chosen, incoming } = next
-  if (chosen === since) return next
-  next = {
-    ...next,
-    prepares: next.prepares.filter(({ statement }) => statement.slot >= chosen),
-    commits: next.commits.filter(({ statement }) => statement.slot >= chosen),
-    unchecked: next.unchecked.filter(({ vote }) => vote.statement.slot >= chosen),
-    incoming: incoming !== null && endOf(incoming.manifest.certificate) > chosen ? incoming : null,
-    idle: 0,
-    stalled: 0,
-  }
-  // Slots of earlier views say nothing for a primary whose view has not begun.
-  if (isActive(next)) next = yield* wait({ ...next, failures: 0 }, context)
-  return yield* checkpoint(next, since, context)
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The normal case: pre-prepare, prepare and commit (section 4.2).
 
 /** Whether the replica has prepared a batch for the slot in its view. */
 export const isPrepared = ({ view, votes }: State, slot: Slot.Slot): boolean =>
@@ -160,12 +84,12 @@ export function* prePrepare(state: State, slot: Slot.Slot, batch: Batch, context
 }
 
 /** After this many idle heartbeats the primary orders a null request, to show that it still can. */
-export const restOf = (context: Context): number => 10 * patienceOf(context)
+export const maxIdleBeatsOf = (context: Context): number => 10 * timeoutBeatsOf(context)
 
 /** The primary puts the waiting bundles into slots, as far as the pipeline and the watermarks allow. */
 export function* order(state: State, context: Context): Action {
   const { chosen, idle, queue, votes } = state
-  const isDue = queue.length > 0 || (idle >= restOf(context) && !hasOpenSlot(state))
+  const isDue = queue.length > 0 || (idle >= maxIdleBeatsOf(context) && !hasOpenSlot(state))
   if (!isDue || !leads(state, context)) return state
   const slot = Math.max(chosen, firstFree(state), Log.endIndex(votes))
   if (slot >= chosen + pipelineOf(context) || !isInWindow(state, slot, context)) return state
@@ -243,4 +167,79 @@ export function* onCommit(state: State, { vote }: Commit, context: Context): Act
   if (!isNeeded || !isTimely(state, vote, context) || !isNews(state.commits, vote)) return state
   if (!(yield* verify(vote))) return yield* caught(state, context, "a forged commit")
   return yield* proceed({ ...state, commits: tallied(state.commits, vote) }, state.chosen, context)
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Decides slots in order. The paper says that a replica executes them (section 4.2).
+
+/** Milestones are at least this far apart. */
+const minSpacing = 4096
+
+/** The greatest power of two that has a multiple in (before, after]. */
+const spacingOf = (before: number, after: number): number => {
+  let spacing = 1
+  while (Math.floor(after / (2 * spacing)) > Math.floor(before / (2 * spacing))) spacing *= 2
+  return spacing
+}
+
+/** Reports a decided slot. */
+export function* reportSlot({ log, proofs }: State, slot: Slot.Slot): Action<void> {
+  const { spacing } = at(proofs, slot)
+  if (spacing >= minSpacing) yield* emit(Milestone({ end: Slot.advance(slot), spacing }))
+  yield* emit(Decided({ slot, commands: commandsOf(at(log, slot)) }))
+}
+
+/** Decides the next slot. */
+export function* decide(state: State, { batch, commits }: Committed): Action {
+  const { chosen: slot, votes } = state
+  const [{ statement }] = commits
+  const before = summaryOf(state, slot)
+  const weight = before.weight + weightOf(batch)
+  const history = yield* digest([before.history, statement.digest])
+  const vote = Log.get(votes, slot)
+  const isHeld = vote?.digest === statement.digest
+  const next: State = {
+    ...state,
+    chosen: Slot.advance(slot),
+    log: isHeld ? state.log : put(state.log, slot, batch, []),
+    proofs: Log.append(state.proofs, { commits, history, weight, spacing: spacingOf(before.weight, weight) }),
+    // A vote for another batch has lost for good.
+    votes: isHeld || vote === undefined ? votes : Log.set(votes, slot, null),
+  }
+  yield* reportSlot(next, slot)
+  return yield* answer(next, slot, batch)
+}
+
+/** The next slot, if a quorum has prepared a batch that the replica holds: committed-local in the paper. */
+const nextCommitted = (state: State, context: Context): Committed | undefined => {
+  const { chosen, log, unchecked, votes } = state
+  const cast = state.commits.filter(({ statement }) => statement.slot === chosen)
+  for (const { statement } of cast) {
+    const commits = certify(cast.filter((other) => isAlike(other.statement, statement)), context)
+    if (commits === undefined) continue
+    const batch = Log.get(votes, chosen)?.digest === statement.digest
+      ? at(log, chosen)
+      : unchecked.find(({ vote }) => isAlike(vote.statement, statement))?.batch
+    return batch && { batch, commits }
+  }
+}
+
+/** Decides every slot that it can. If the replica is then beyond slot `since`, the primary has done its job. */
+export function* proceed(state: State, since: Slot.Slot, context: Context): Action {
+  let next = state
+  for (let committed; (committed = nextCommitted(next, context)) !== undefined;) next = yield* decide(next, committed)
+  const { chosen, incoming } = next
+  if (chosen === since) return next
+  next = {
+    ...next,
+    prepares: next.prepares.filter(({ statement }) => statement.slot >= chosen),
+    commits: next.commits.filter(({ statement }) => statement.slot >= chosen),
+    unchecked: next.unchecked.filter(({ vote }) => vote.statement.slot >= chosen),
+    incoming: incoming !== null && endOf(incoming.manifest.certificate) > chosen ? incoming : null,
+    idle: 0,
+    stalled: 0,
+  }
+  // Slots of earlier views say nothing for a primary whose view has not begun.
+  if (isActive(next)) next = yield* restartTimeout({ ...next, failures: 0 }, context)
+  return yield* checkpoint(next, since, context)
 }

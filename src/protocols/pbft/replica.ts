@@ -1,10 +1,10 @@
 /**
- * The role of a replica.
+ * The rules of PBFT, which a variant may change, and the role of a replica.
  *
  * @module
  */
 import * as Role from "../../role/Role.ts"
-import type { Situation } from "../../role/Step.ts"
+import type { StepContext } from "../../role/Step.ts"
 import { maxLiars } from "../Claims.ts"
 import * as Events from "../log/events.ts"
 import * as Clients from "../log/messages.ts"
@@ -24,7 +24,7 @@ import { onFetch, onHeartbeat, onManifest, onParts, onSlots, onStart, onStatus }
 import { onCheckpoint, onCompact, onStable } from "./checkpoints.ts"
 import * as M from "./messages.ts"
 import { onChecked, onCommit, onPrepare, onPrePrepare, order } from "./ordering.ts"
-import { bundle, join, onPropose, onRequest, suspect, tellStatus, withdrawn } from "./requests.ts"
+import { broadcastStatus, bundle, join, onPropose, onRequest, suspect, withdrawn } from "./requests.ts"
 import { durable, fields, initial, isActive, type State } from "./state.ts"
 import {
   announce,
@@ -37,6 +37,24 @@ import {
   onViewChange,
   plan,
 } from "./viewChange.ts"
+
+/** The least number of members such that any two such sets share f + 1. Of 3f + 1 members, that is 2f + 1. */
+export const quorum = (members: number): number => Math.ceil((members + maxLiars(members) + 1) / 2)
+
+/** The rules of a replica with these settings. */
+export const rulesOf = ({ checks = false, ...options }: Settings): PbftRules => ({
+  ...options,
+  checks,
+  checkpointInterval: 16,
+  span: 64,
+  quorum,
+  joinAt: (members) => maxLiars(members) + 1,
+  leaveAt: quorum,
+  certifies,
+  brings,
+  isSound,
+  plan,
+})
 
 const between = [
   ...[M.Request, M.PrePrepare, M.Prepare, M.Commit, M.Checkpoint, M.Stable],
@@ -69,20 +87,20 @@ function* onDrained(state: State, context: Context): Action {
 
 /** A replica that follows these rules. */
 export const replicaOf = (rules: PbftRules): Role.Role<State, Between | Local> => {
-  const contextOf = ({ from, members, self }: Situation): Context => ({
+  const contextOf = ({ from, members, self }: StepContext): Context => ({
     self: self.node,
     from: from.node,
     members,
     rules,
   })
   const isPeer = ({ from, members, self }: Context) => from !== self && members.includes(from)
-  const fromPeer = <M>(handle: Handler<M>) => (state: State, message: M, situation: Situation): Action => {
-    const context = contextOf(situation)
+  const fromPeer = <M>(handle: Handler<M>) => (state: State, message: M, step: StepContext): Action => {
+    const context = contextOf(step)
     const isHeard = isPeer(context) && peerOf(state, context.from, context).muted === 0
     return isHeard ? handle(state, message, context) : Role.ignore(state)
   }
-  const local = <M>(handle: Handler<M>) => (state: State, message: M, situation: Situation): Action => {
-    const context = contextOf(situation)
+  const local = <M>(handle: Handler<M>) => (state: State, message: M, step: StepContext): Action => {
+    const context = contextOf(step)
     return isPeer(context) ? Role.ignore(state) : handle(state, message, context)
   }
   return Role.make(role, {
@@ -95,11 +113,11 @@ export const replicaOf = (rules: PbftRules): Role.Role<State, Between | Local> =
     signs: true,
     unchecked: true,
     initial,
-    onStart: (state, situation) => onStart(state, contextOf(situation)),
-    onDrained: (state, situation) => onDrained(state, contextOf(situation)),
+    onStart: (state, step) => onStart(state, contextOf(step)),
+    onDrained: (state, step) => onDrained(state, contextOf(step)),
     onTimer: {
-      Heartbeat: (state, situation) => onHeartbeat(state, contextOf(situation)),
-      Election: (state, situation) => suspect(state, contextOf(situation), "it has made no progress in time"),
+      Heartbeat: (state, step) => onHeartbeat(state, contextOf(step)),
+      Election: (state, step) => suspect(state, contextOf(step), "it has made no progress in time"),
     },
     on: {
       Propose: local(onPropose),
@@ -112,7 +130,7 @@ export const replicaOf = (rules: PbftRules): Role.Role<State, Between | Local> =
       ),
       Resign: local((state, _, context) =>
         leads(state, context)
-          ? tellStatus({ ...state, wish: Math.max(state.wish, state.view + 1) })
+          ? broadcastStatus({ ...state, wish: Math.max(state.wish, state.view + 1) })
           : Role.ignore(state)
       ),
       Request: fromPeer(onRequest),
@@ -133,24 +151,3 @@ export const replicaOf = (rules: PbftRules): Role.Role<State, Between | Local> =
     },
   })
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The rules of PBFT. A variant replaces some of them.
-
-/** The least number of members such that any two such sets share f + 1. Of 3f + 1 members, that is 2f + 1. */
-export const quorum = (members: number): number => Math.ceil((members + maxLiars(members) + 1) / 2)
-
-/** The rules of a replica with these settings. */
-export const rulesOf = ({ checks = false, ...options }: Settings): PbftRules => ({
-  ...options,
-  checks,
-  checkpointInterval: 16,
-  span: 64,
-  quorum,
-  joinAt: (members) => maxLiars(members) + 1,
-  leaveAt: quorum,
-  certifies,
-  brings,
-  isSound,
-  plan,
-})

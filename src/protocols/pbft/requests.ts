@@ -1,5 +1,6 @@
 /**
- * The requests of a replica's own node, on their way into the log (section 4.1).
+ * The requests of a replica's own node, on their way into the log (section 4.1), and the suspicion of a primary that
+ * makes no progress.
  *
  * The replica believes no answer of another node. It answers its client when it finds the request in a slot that it has
  * decided itself. A read is a request without a command. If a request is overdue, the replica asks all backups to pass it
@@ -13,8 +14,7 @@ import * as JsonText from "../../model/JsonText.ts"
 import * as Log from "../../model/Log.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as Slot from "../../model/Slot.ts"
-import { broadcastToPeers, cancelTimer, emit, send, setTimer } from "../../role/Command.ts"
-import { sign } from "../../role/signing.ts"
+import { broadcastToPeers, cancelTimer, emit, send, setTimer, sign } from "../../role/Command.ts"
 import {
   ProposalRefused,
   ProposalsDecided,
@@ -27,17 +27,19 @@ import {
   type Action,
   type Context,
   leads,
-  patienceOf,
   peerOf,
   pipelineOf,
   primaryOf,
   quorumOf,
   role,
+  timeoutBeatsOf,
 } from "./Action.ts"
 import {
+  Asked,
   type Batch,
   type Bundle,
   commandsOf,
+  endOf,
   fits,
   indexOf,
   isWellFormed,
@@ -46,82 +48,6 @@ import {
   Suspected,
 } from "./messages.ts"
 import { begunOf, isActive, type Sent, type State } from "./state.ts"
-import { Asked, endOf } from "./statements.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// When a replica wants another primary (sections 4.4 and 4.5.2).
-//
-// A replica first only suspects, and forgives a primary that works again. So the mishaps of single backups do not add up. If
-// f + 1 members suspect at once, it wishes for the next view. Others may leave their view on that word, so it never takes a
-// wish back. It goes on voting until a quorum shares the wish.
-
-/** The first view whose primary the replica does not suspect. */
-const trustedOf = ({ suspicion, view, wish }: State): number => Math.max(wish, suspicion === null ? view : view + 1)
-
-/** Tells the others where the replica stands. */
-export function* tellStatus(state: State): Action {
-  const { chosen, snapshot, stable, wish } = state
-  const ends = { chosen, stable: endOf(stable), snapshot: endOf(snapshot) }
-  yield* broadcastToPeers(role, Status({ begun: begunOf(state), wish, suspects: trustedOf(state), ...ends }))
-  return state
-}
-
-/** A suspicion lasts at least this many election timeouts. The other backups need that time to find the same fault. */
-const timeoutsPerSuspicion = 4
-
-/** Suspects the primary for a while, and after that until it does its job. */
-export function* suspect(state: State, context: Context, reason: string): Action {
-  if (state.wish > state.view) return state
-  const suspecting = { ...state, suspicion: timeoutsPerSuspicion * patienceOf(context) }
-  if (state.suspicion !== null) return suspecting
-  yield* emit(Suspected({ primary: primaryOf(state.view, context), reason }))
-  return yield* tellStatus(suspecting)
-}
-
-/** A timeout doubles at most this often. */
-const maxDoublings = 4
-
-/** By how much the timeouts have grown. They double with each further view in which nothing is decided. */
-const growthOf = ({ failures }: State): number => 2 ** Math.min(Math.max(0, failures - 1), maxDoublings)
-
-/** Gives the primary another timeout, and drops a suspicion that has had its time. */
-export function* wait(state: State, context: Context): Action {
-  const { maxMs, minMs } = context.rules.electionTimeout
-  const growth = growthOf(state)
-  if (leads(state, context)) yield* cancelTimer("Election")
-  else yield* setTimer("Election", { minMs: minMs * growth, maxMs: maxMs * growth })
-  return state.suspicion === 0 ? { ...state, suspicion: null } : state
-}
-
-/** Links open late. So after a start, a replica cannot judge the primary until it has heard it, or a quorum without it. */
-const canJudge = (state: State, context: Context): boolean => {
-  const heard = context.members.filter((node) => node === context.self || peerOf(state, node, context).isHeard)
-  return heard.includes(primaryOf(state.view, context)) || heard.length >= quorumOf(context)
-}
-
-/** At a heartbeat, a suspicion ages, and a replica that cannot judge yet puts off its timeout. */
-export function* bide(state: State, context: Context): Action {
-  const aged = { ...state, suspicion: state.suspicion === null ? null : Math.max(0, state.suspicion - 1) }
-  return canJudge(state, context) ? aged : yield* wait(aged, context)
-}
-
-/** The highest view that this many members name or exceed. */
-const sharedBy = (count: number, own: number, ofPeers: ReadonlyArray<number>, { members, self }: Context): number =>
-  Math.min(...ofPeers.with(members.indexOf(self), own).sort((one, other) => other - one).slice(0, count))
-
-/** The highest view that this many members wish for or beyond. */
-export const wishOf = ({ peers, wish }: State, context: Context, count: number): number =>
-  sharedBy(count, wish, peers.map((peer) => peer.wish), context)
-
-/** Wishes for a later view once f + 1 members suspect, since one of them is correct. A wish counts as a suspicion. */
-export function* join(state: State, context: Context): Action {
-  const ofPeers = state.peers.map(({ suspects, wish }) => Math.max(suspects, wish))
-  const wish = sharedBy(context.rules.joinAt(context.members.length), trustedOf(state), ofPeers, context)
-  return wish > state.wish ? yield* tellStatus({ ...state, wish }) : state
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The requests of a replica's own node, on their way into the log (section 4.1).
 
 /** Lets a proposal wait for the next bundle. */
 export function* onPropose(state: State, proposal: Propose, context: Context): Action {
@@ -228,20 +154,92 @@ export function* abandon(state: State, { rules }: Context): Action {
  * At a heartbeat, a backup repeats the bundles that have no slot yet. Its own go to all once they are overdue, or if it
  * lags. A backup that lags may install snapshots often, and each one ends its bundles before they become overdue.
  */
-export function* insist(state: State, context: Context): Action {
+export function* resendBundles(state: State, context: Context): Action {
   if (leads(state, context)) return state
-  const patience = patienceOf(context)
-  const deadline = 2 * patience * growthOf(state)
+  const timeoutBeats = timeoutBeatsOf(context)
+  const deadline = 2 * timeoutBeats * growthOf(state)
   const lags = state.peers.some(({ chosen }) => chosen > state.chosen)
   const sent = state.sent.map((one) => ({ ...one, age: one.age + 1 })).filter(({ age }) => age < 4 * deadline)
   for (const one of sent) {
-    const isDue = one.age === 2 || one.age % Math.ceil(patience / 2) === 0
+    const isDue = one.age === 2 || one.age % Math.ceil(timeoutBeats / 2) === 0
     if (!isDue || holds(state, state.chosen, one.bundle)) continue
     const request = requestOf(state, one.bundle)
-    if (one.node === context.self && (lags || one.age >= patience)) yield* broadcastToPeers(role, request)
+    if (one.node === context.self && (lags || one.age >= timeoutBeats)) yield* broadcastToPeers(role, request)
     else yield* send(Address.make(primaryOf(state.view, context), role), request)
   }
   const ignored = sent.find(({ age, node }) => node !== context.self && age >= deadline)
   const next = { ...state, sent }
   return ignored === undefined ? next : yield* suspect(next, context, `it has not ordered a request of ${ignored.node}`)
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// When a replica wants another primary (sections 4.4 and 4.5.2).
+//
+// A replica first only suspects, and forgives a primary that works again. So the mishaps of single backups do not add up. If
+// f + 1 members suspect at once, it wishes for the next view. Others may leave their view on that wish, so it never takes a
+// wish back. It goes on voting until a quorum shares the wish.
+
+/** The first view whose primary the replica does not suspect. */
+const trustedOf = ({ suspicion, view, wish }: State): number => Math.max(wish, suspicion === null ? view : view + 1)
+
+/** Tells the others where the replica stands. */
+export function* broadcastStatus(state: State): Action {
+  const { chosen, snapshot, stable, wish } = state
+  const ends = { chosen, stable: endOf(stable), snapshot: endOf(snapshot) }
+  yield* broadcastToPeers(role, Status({ begun: begunOf(state), wish, suspects: trustedOf(state), ...ends }))
+  return state
+}
+
+/** A suspicion lasts at least this many election timeouts. The other backups need that time to find the same fault. */
+const timeoutsPerSuspicion = 4
+
+/** Suspects the primary for a while, and after that until it does its job. */
+export function* suspect(state: State, context: Context, reason: string): Action {
+  if (state.wish > state.view) return state
+  const suspecting = { ...state, suspicion: timeoutsPerSuspicion * timeoutBeatsOf(context) }
+  if (state.suspicion !== null) return suspecting
+  yield* emit(Suspected({ primary: primaryOf(state.view, context), reason }))
+  return yield* broadcastStatus(suspecting)
+}
+
+/** A timeout doubles at most this often. */
+const maxDoublings = 4
+
+/** By how much the timeouts have grown. They double with each further view in which nothing is decided. */
+const growthOf = ({ failures }: State): number => 2 ** Math.min(Math.max(0, failures - 1), maxDoublings)
+
+/** Gives the primary another timeout, and drops a suspicion that has had its time. */
+export function* restartTimeout(state: State, context: Context): Action {
+  const { maxMs, minMs } = context.rules.electionTimeout
+  const growth = growthOf(state)
+  if (leads(state, context)) yield* cancelTimer("Election")
+  else yield* setTimer("Election", { minMs: minMs * growth, maxMs: maxMs * growth })
+  return state.suspicion === 0 ? { ...state, suspicion: null } : state
+}
+
+/** Links open late. So after a start, a replica cannot judge the primary until it has heard it, or a quorum without it. */
+const canJudge = (state: State, context: Context): boolean => {
+  const heard = context.members.filter((node) => node === context.self || peerOf(state, node, context).isHeard)
+  return heard.includes(primaryOf(state.view, context)) || heard.length >= quorumOf(context)
+}
+
+/** At a heartbeat, a suspicion ages, and a replica that cannot judge yet puts off its timeout. */
+export function* ageSuspicion(state: State, context: Context): Action {
+  const aged = { ...state, suspicion: state.suspicion === null ? null : Math.max(0, state.suspicion - 1) }
+  return canJudge(state, context) ? aged : yield* restartTimeout(aged, context)
+}
+
+/** The highest view that this many members name or exceed. */
+const sharedBy = (count: number, own: number, ofPeers: ReadonlyArray<number>, { members, self }: Context): number =>
+  Math.min(...ofPeers.with(members.indexOf(self), own).sort((one, other) => other - one).slice(0, count))
+
+/** The highest view that this many members wish for or beyond. */
+export const wishOf = ({ peers, wish }: State, context: Context, count: number): number =>
+  sharedBy(count, wish, peers.map((peer) => peer.wish), context)
+
+/** Wishes for a later view once f + 1 members suspect, since one of them is correct. A wish counts as a suspicion. */
+export function* join(state: State, context: Context): Action {
+  const ofPeers = state.peers.map(({ suspects, wish }) => Math.max(suspects, wish))
+  const wish = sharedBy(context.rules.joinAt(context.members.length), trustedOf(state), ofPeers, context)
+  return wish > state.wish ? yield* broadcastStatus({ ...state, wish }) : state
 }

@@ -4,16 +4,27 @@
  * @module
  */
 import { Schema } from "effect"
+import { violated } from "../../internal/invariant.ts"
 import * as Log from "../../model/Log.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import * as Signed from "../../model/Signed.ts"
 import { Slot } from "../../model/Slot.ts"
 import * as Text from "../../model/Text.ts"
-import { violated } from "../../internal/invariant.ts"
 import type { Start } from "../../role/Role.ts"
 import { Propose, ReadIndex } from "../log/messages.ts"
-import { Batch, Bundle, Manifest, NewView, PrePrepare } from "./messages.ts"
-import { Accepted, type Certificate, certificateOf, Left, Prepared, Reached } from "./statements.ts"
+import {
+  Accepted,
+  Batch,
+  Bundle,
+  type Certificate,
+  certificateOf,
+  Left,
+  Manifest,
+  NewView,
+  Prepared,
+  PrePrepare,
+  Reached,
+} from "./messages.ts"
 
 /** The latest pre-prepare that the replica has accepted for a slot. */
 export interface Vote {

@@ -7,8 +7,7 @@ import * as Address from "../../model/Address.ts"
 import * as Log from "../../model/Log.ts"
 import type { Signed } from "../../model/Signed.ts"
 import * as Slot from "../../model/Slot.ts"
-import { broadcastToPeers, emit, send } from "../../role/Command.ts"
-import { digest, sign, verify } from "../../role/signing.ts"
+import { broadcastToPeers, digest, emit, send, sign, verify } from "../../role/Command.ts"
 import { Following, Leaderless, Leading } from "../log/events.ts"
 import {
   type Action,
@@ -25,56 +24,25 @@ import {
   serve,
 } from "./Action.ts"
 import { stabilize } from "./checkpoints.ts"
-import { type Batch, FetchBatch, FetchedBatch, isWellFormed, NewView, ViewChange, weightOf } from "./messages.ts"
+import {
+  type Accepted,
+  type Batch,
+  Begun,
+  endOf,
+  FetchBatch,
+  FetchedBatch,
+  isWellFormed,
+  Left,
+  NewView,
+  ViewChange,
+  weightOf,
+} from "./messages.ts"
 import { prePrepare } from "./ordering.ts"
-import { abandon, wait, wishOf } from "./requests.ts"
+import { abandon, restartTimeout, wishOf } from "./requests.ts"
 import { at, begunOf, firstFree, isActive, type State } from "./state.ts"
-import { type Accepted, Begun, endOf, Left } from "./statements.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// What a new view must take over from the earlier ones (section 4.4). The primary computes it, and each backup does so again.
-
-/** The certificates of everything that a replica has prepared since its stable checkpoint. */
-export const brings = ({ votes }: State): Left["prepared"] =>
-  Array.from(votes).flatMap((vote) => vote === null || vote.prepared === null ? [] : [vote.prepared])
-
-/** What a view change claims to be prepared. */
-const claimsOf = ({ prepared }: Left): ReadonlyArray<Accepted> => prepared.map(([{ statement }]) => statement)
-
-/**
- * Whether every certificate in a view change is valid. If not, its sender lies, and the whole view change does not count.
- * So an invalid certificate never competes with a valid one.
- */
-export function* isSound(change: Left, context: Context): Action<boolean> {
-  const { prepared, stable, view } = change
-  const [low, { span }] = [endOf(stable), context.rules]
-  const fits = ({ slot, view: earlier }: Accepted) => earlier < view && slot >= low && slot < low + span
-  if (prepared.length > span || !claimsOf(change).every(fits)) return false
-  for (const certificate of stable === null ? prepared : [stable, ...prepared]) {
-    if (!(yield* isProven(certificate, context))) return false
-  }
-  return true
-}
-
-/** The latest of the stable checkpoints: min-s in the paper. */
-const stableOf = (changes: ReadonlyArray<Left>): Left["stable"] =>
-  changes.reduce((latest: Left["stable"], { stable }) => endOf(stable) > endOf(latest) ? stable : latest, null)
-
-/** Each slot after that checkpoint gets the batch that was prepared in the latest view, or else a null request. */
-export function* plan(view: number, changes: ReadonlyArray<Left>): Action<Begun> {
-  const first = endOf(stableOf(changes))
-  const claims = changes.flatMap(claimsOf).sort((one, other) => other.view - one.view)
-  const end = Math.max(first, ...claims.map(({ slot }) => slot + 1))
-  const none = yield* digest([])
-  const digestAt = (slot: number) => claims.find((claim) => claim.slot === slot)?.digest ?? none
-  return Begun({ view, first, digests: Array.from({ length: end - first }, (_, offset) => digestAt(first + offset)) })
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// View changes (section 4.4).
 
 /** Reports who leads, if anybody does. */
-export function* tellOfLeader(state: State, context: Context): Action {
+export function* reportLeader(state: State, context: Context): Action {
   const ballot = { round: state.view, node: primaryOf(state.view, context) }
   if (!isActive(state)) yield* emit(Leaderless({}))
   else if (ballot.node === context.self) yield* emit(Leading({ ballot }))
@@ -89,7 +57,7 @@ const collected = (state: State, change: Signed<Left>): State => ({
 })
 
 /** Hands the primary of the next view what the replica has prepared. */
-export function* report(state: State, context: Context): Action {
+export function* sendViewChange(state: State, context: Context): Action {
   const { stable, view } = state
   const change = yield* sign(Left({ view, stable, prepared: context.rules.brings(state) }))
   const primary = primaryOf(view, context)
@@ -117,8 +85,8 @@ function* leave(state: State, view: number, context: Context): Action {
 export function* changeView(state: State, context: Context): Action {
   const view = wishOf(state, context, context.rules.leaveAt(context.members.length))
   if (view <= state.view) return state
-  const left = yield* tellOfLeader(yield* leave(state, view, context), context)
-  return yield* report(yield* wait(left, context), context)
+  const left = yield* reportLeader(yield* leave(state, view, context), context)
+  return yield* sendViewChange(yield* restartTimeout(left, context), context)
 }
 
 /** The batch with this digest for an undecided slot, if the replica has it. */
@@ -185,7 +153,7 @@ function* begin(state: State, newView: NewView, context: Context): Action {
     idle: 0,
     stalled: 0,
   }
-  return yield* wait(yield* tellOfLeader(begun, context), context)
+  return yield* restartTimeout(yield* reportLeader(begun, context), context)
 }
 
 /**
@@ -226,4 +194,43 @@ export function* onNewView(state: State, newView: NewView, context: Context): Ac
   if (view < state.view || view <= begunOf(state)) return state
   if (!(yield* isJustified(newView, context))) return yield* caught(state, context, "an invalid new view")
   return yield* begin(view > state.view ? yield* leave(state, view, context) : state, newView, context)
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// What a new view must take over from the earlier ones (section 4.4). The primary computes it, and each backup does so again.
+
+/** The certificates of everything that a replica has prepared since its stable checkpoint. */
+export const brings = ({ votes }: State): Left["prepared"] =>
+  Array.from(votes).flatMap((vote) => vote === null || vote.prepared === null ? [] : [vote.prepared])
+
+/** What a view change claims to be prepared. */
+const claimsOf = ({ prepared }: Left): ReadonlyArray<Accepted> => prepared.map(([{ statement }]) => statement)
+
+/**
+ * Whether every certificate in a view change is valid. If not, its sender lies, and the whole view change does not count.
+ * So an invalid certificate never competes with a valid one.
+ */
+export function* isSound(change: Left, context: Context): Action<boolean> {
+  const { prepared, stable, view } = change
+  const [low, { span }] = [endOf(stable), context.rules]
+  const fits = ({ slot, view: earlier }: Accepted) => earlier < view && slot >= low && slot < low + span
+  if (prepared.length > span || !claimsOf(change).every(fits)) return false
+  for (const certificate of stable === null ? prepared : [stable, ...prepared]) {
+    if (!(yield* isProven(certificate, context))) return false
+  }
+  return true
+}
+
+/** The latest of the stable checkpoints: min-s in the paper. */
+const stableOf = (changes: ReadonlyArray<Left>): Left["stable"] =>
+  changes.reduce((latest: Left["stable"], { stable }) => endOf(stable) > endOf(latest) ? stable : latest, null)
+
+/** Each slot after that checkpoint gets the batch that was prepared in the latest view, or else a null request. */
+export function* plan(view: number, changes: ReadonlyArray<Left>): Action<Begun> {
+  const first = endOf(stableOf(changes))
+  const claims = changes.flatMap(claimsOf).sort((one, other) => other.view - one.view)
+  const end = Math.max(first, ...claims.map(({ slot }) => slot + 1))
+  const none = yield* digest([])
+  const digestAt = (slot: number) => claims.find((claim) => claim.slot === slot)?.digest ?? none
+  return Begun({ view, first, digests: Array.from({ length: end - first }, (_, offset) => digestAt(first + offset)) })
 }

@@ -10,14 +10,12 @@ import { Schema } from "effect"
 import { majority } from "../../model/Quorum.ts"
 import { send, setTimer } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
-import { nested } from "../../role/nested.ts"
 import type { Role } from "../../role/Role.ts"
-import type { Program, Situation } from "../../role/Step.ts"
-import { Acceptor } from "../paxos/Acceptor.ts"
-import { makeLearner } from "../paxos/Learner.ts"
+import { nested } from "../../role/runStep.ts"
+import type { Program, StepContext } from "../../role/Step.ts"
 import { Accept, Accepted, Nack, Prepare, Promise, Propose } from "../paxos/messages.ts"
-import { makeProposer } from "../paxos/Proposer.ts"
-import { patience } from "../paxos/roles.ts"
+import { Acceptor, makeLearner, makeProposer } from "../paxos/roles.ts"
+import { defaultTimeouts } from "../Timeouts.ts"
 import { nodesOf, View } from "./View.ts"
 
 const Phase = Message.union([Prepare, Promise, Nack, Accept, Accepted])
@@ -27,8 +25,8 @@ const isPhase = Schema.is(Phase)
 export const Paxos = Message.make("Paxos", { instance: Schema.Natural, message: Phase })
 export type Paxos = typeof Paxos.Type
 
-const proposerAmong = (acceptors: number) => makeProposer(majority(acceptors), patience)
-const learnerAmong = (acceptors: number) => makeLearner(majority(acceptors), patience.poll)
+const proposerAmong = (acceptors: number) => makeProposer(majority(acceptors), defaultTimeouts)
+const learnerAmong = (acceptors: number) => makeLearner(majority(acceptors), defaultTimeouts.poll)
 
 /** The states of the roles do not depend on their quorums. */
 const [Proposer, Learner] = [proposerAmong(1), learnerAmong(1)]
@@ -38,16 +36,16 @@ export const Decree = Schema.Struct({ acceptor: Acceptor.state, proposer: Propos
 export type Decree = typeof Decree.Type
 
 /** An instance in which nothing has happened. */
-export const initial = (start: Omit<Situation, "from">): Decree => ({
+export const initial = (start: Omit<StepContext, "from">): Decree => ({
   acceptor: Acceptor.initial(start),
   proposer: Proposer.initial(start),
   learner: Learner.initial(start),
 })
 
 /** Gives up a proposal, but not its round. The next attempt proposes the view that is due by then. */
-export const abandon = (decree: Decree, situation: Situation): Decree => ({
+export const abandon = (decree: Decree, context: StepContext): Decree => ({
   ...decree,
-  proposer: { ...Proposer.initial(situation), round: decree.proposer.round },
+  proposer: { ...Proposer.initial(context), round: decree.proposer.round },
 })
 
 const json = Schema.toCodecJson(View)
@@ -64,7 +62,7 @@ export function* handle(
   decree: Decree,
   view: View,
   message: Paxos["message"] | Propose,
-  { from, self }: Situation,
+  { from, self }: StepContext,
 ): Program<Decree, Paxos, "Retry"> {
   const members = nodesOf(view)
   function* run<State extends object, Receives extends Message.Any>(

@@ -9,7 +9,7 @@ import { majority } from "../../model/Quorum.ts"
 import { reply } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
 import { ignore, type Role, type Stimulus } from "../../role/Role.ts"
-import type { AnyProgram, Situation } from "../../role/Step.ts"
+import type { AnyProgram, StepContext } from "../../role/Step.ts"
 import type { Common } from "../log/Action.ts"
 import { answers } from "../log/handlers.ts"
 import * as Decree from "./Decree.ts"
@@ -51,56 +51,56 @@ const hearsMajority = ({ roster, view }: MemberState): boolean =>
  */
 export const makeMember = (
   options: ServerOptions & Policy,
-  firstView?: (members: Situation["members"]) => View,
+  firstView?: (members: StepContext["members"]) => View,
 ): Role<MemberState, Common | Own | Decree.Paxos> => {
   const server = makeServer(options, "all members")
 
   /** Takes a step as a server. Each view has an instance of its own. */
-  function* serve(state: MemberState, stimulus: Stimulus<Common | Own>, situation: Situation): Action {
-    const next = yield* server.handle(state, stimulus, situation) ?? ignore(state)
+  function* serve(state: MemberState, stimulus: Stimulus<Common | Own>, context: StepContext): Action {
+    const next = yield* server.handle(state, stimulus, context) ?? ignore(state)
     if (next === state) return state
-    const decree = next.view.number === state.view.number ? state.decree : Decree.initial(situation)
+    const decree = next.view.number === state.view.number ? state.decree : Decree.initial(context)
     return { ...next, roster: state.roster, decree }
   }
 
-  const enter = (state: MemberState, view: View, situation: Situation): Action =>
-    serve(state, { _tag: "Message", message: NewView({ view }) }, situation)
+  const enter = (state: MemberState, view: View, context: StepContext): Action =>
+    serve(state, { _tag: "Message", message: NewView({ view }) }, context)
 
-  function* start(state: MemberState, situation: Situation): Action {
-    const started = yield* serve(state, { _tag: "Start" }, situation)
-    const entered = firstView === undefined ? started : yield* enter(started, firstView(situation.members), situation)
+  function* start(state: MemberState, context: StepContext): Action {
+    const started = yield* serve(state, { _tag: "Start" }, context)
+    const entered = firstView === undefined ? started : yield* enter(started, firstView(context.members), context)
     return { ...entered, roster: Roster.presume(serversOf(entered.view)) }
   }
 
   /** At each of its own pings, a member proposes the next view if it is to be its primary. */
-  function* propose(state: MemberState, ping: Ping, situation: Situation): Action {
+  function* propose(state: MemberState, ping: Ping, context: StepContext): Action {
     const { decree, roster, view } = state
     const next = nextView(view, ping, roster, options.backups)
     if (next === undefined) return state
     if (view.primary === null) {
-      const founds = situation.self.node === situation.members[0] && !options.rejoin
-      return founds ? yield* enter(state, next, situation) : state
+      const founds = context.self.node === context.members[0] && !options.rejoin
+      return founds ? yield* enter(state, next, context) : state
     }
     if (!hearsMajority(state)) return state
-    return { ...state, decree: yield* Decree.handle(decree, view, Decree.proposal(next), situation) }
+    return { ...state, decree: yield* Decree.handle(decree, view, Decree.proposal(next), context) }
   }
 
-  function* pinged(state: MemberState, ping: Ping, situation: Situation): Action {
+  function* pinged(state: MemberState, ping: Ping, context: StepContext): Action {
     const { roster, view } = state
-    if (ping.server.node === situation.self.node) {
-      return yield* propose({ ...state, roster: Roster.count(roster, ping, options.missedPings) }, ping, situation)
+    if (ping.server.node === context.self.node) {
+      return yield* propose({ ...state, roster: Roster.count(roster, ping, options.missedPings) }, ping, context)
     }
     if (ping.view < view.number) yield* reply(NewView({ view }))
     return { ...state, roster: Roster.hear(roster, ping) }
   }
 
   /** Only the servers of the view take part. So a node that has lost its promises with its disk does not. */
-  function* vote(state: MemberState, { instance, message }: Decree.Paxos, situation: Situation): Action {
+  function* vote(state: MemberState, { instance, message }: Decree.Paxos, context: StepContext): Action {
     const { view } = state
-    if (instance !== view.number + 1 || !includes(view, idOf(state, situation))) return state
-    const decree = yield* Decree.handle(state.decree, view, message, situation)
+    if (instance !== view.number + 1 || !includes(view, idOf(state, context))) return state
+    const decree = yield* Decree.handle(state.decree, view, message, context)
     const next = Decree.chosen(decree)
-    return next === undefined ? { ...state, decree } : yield* enter(state, next, situation)
+    return next === undefined ? { ...state, decree } : yield* enter(state, next, context)
   }
 
   return {
@@ -113,42 +113,42 @@ export const makeMember = (
     fields,
     durable: [...server.durable, "decree"],
     initial: (start) => ({ ...server.initial(start), roster: [], decree: Decree.initial(start) }),
-    handle(state, stimulus, situation) {
-      const abandoned = (): MemberState => ({ ...state, decree: Decree.abandon(state.decree, situation) })
+    handle(state, stimulus, context) {
+      const abandoned = (): MemberState => ({ ...state, decree: Decree.abandon(state.decree, context) })
       switch (stimulus._tag) {
         case "Start":
-          return start(abandoned(), situation)
+          return start(abandoned(), context)
         case "Timer":
-          return stimulus.name === "Retry" ? ignore(abandoned()) : serve(state, stimulus, situation)
+          return stimulus.name === "Retry" ? ignore(abandoned()) : serve(state, stimulus, context)
         case "Drained":
-          return serve(state, stimulus, situation)
+          return serve(state, stimulus, context)
         case "Message": {
           const { message } = stimulus
-          if (message._tag === "Ping") return pinged(state, message, situation)
-          if (message._tag === "Paxos") return vote(state, message, situation)
-          return serve(state, { _tag: "Message", message }, situation)
+          if (message._tag === "Ping") return pinged(state, message, context)
+          if (message._tag === "Paxos") return vote(state, message, context)
+          return serve(state, { _tag: "Message", message }, context)
         }
       }
     },
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// A member that also takes its primary for dead when it has missed its heartbeats, as the followers of other logs do.
-
-/** At its election timeout, this member proposes the next view at once, if it is to be its primary. */
-export const watchful = (member: Role<MemberState>): Role<MemberState> => {
-  function* timeOut(state: MemberState, situation: Situation): AnyProgram<MemberState> {
-    const waiting = yield* member.handle(state, { _tag: "Timer", name: "Election" }, situation) ?? ignore(state)
+/**
+ * A member that also takes its primary for dead when it has missed its heartbeats, as the followers of other logs do.
+ * At its election timeout it proposes the next view at once, if it is to be its primary.
+ */
+export const withElectionTimeout = (member: Role<MemberState>): Role<MemberState> => {
+  function* timeOut(state: MemberState, context: StepContext): AnyProgram<MemberState> {
+    const waiting = yield* member.handle(state, { _tag: "Timer", name: "Election" }, context) ?? ignore(state)
     const roster = waiting.roster.filter(({ ping }) => !isSame(ping.server, waiting.view.primary))
-    const ping = { _tag: "Message", message: pingOf(waiting, situation) } as const
-    return yield* member.handle({ ...waiting, roster }, ping, situation) ?? ignore(waiting)
+    const ping = { _tag: "Message", message: pingOf(waiting, context) } as const
+    return yield* member.handle({ ...waiting, roster }, ping, context) ?? ignore(waiting)
   }
   return {
     ...member,
-    handle: (state, stimulus, situation) =>
+    handle: (state, stimulus, context) =>
       stimulus._tag === "Timer" && stimulus.name === "Election"
-        ? timeOut(state, situation)
-        : member.handle(state, stimulus, situation),
+        ? timeOut(state, context)
+        : member.handle(state, stimulus, context),
   }
 }

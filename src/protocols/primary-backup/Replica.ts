@@ -6,17 +6,18 @@
  * @module
  */
 import { Schema, Struct } from "effect"
+import { invariant } from "../../internal/invariant.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { broadcastToPeers, emit, randomInt, reply, send } from "../../role/Command.ts"
-import { invariant } from "../../internal/invariant.ts"
 import * as Message from "../../role/Message.ts"
 import { type Fields, ignore, type Role, type Stimulus } from "../../role/Role.ts"
-import type { AnyProgram, Situation } from "../../role/Step.ts"
-import type { Common, Rules } from "../log/Action.ts"
+import type { AnyProgram, StepContext } from "../../role/Step.ts"
+import { maxMissedPings } from "../limits.ts"
+import type { Common, LogRules } from "../log/Action.ts"
 import type { Replaceable } from "../log/Engine.ts"
 import { answers, emitted } from "../log/handlers.ts"
 import { Notice } from "../log/Notice.ts"
-import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
+import type { ReplicaOptions } from "../log/settings.ts"
 import { GroupPing, type Ping, viewService } from "./messages.ts"
 import {
   fields as serverFields,
@@ -26,7 +27,7 @@ import {
   type ServerOptions,
   type ServerState,
 } from "./Server.ts"
-import { maxMissedPings, type Policy } from "./succession.ts"
+import type { Policy } from "./succession.ts"
 import { format, type ServerId, View } from "./View.ts"
 
 /** The state of a replica. It also holds the other fields of its server, which only that reads. */
@@ -53,7 +54,7 @@ export const serverOptionsOf = (options: ReplicaOptions): ServerOptions & Policy
 }
 
 /** The views of a group begin at 1, whatever leadership has decided the log that it takes over. */
-export const rules: Pick<Rules<ReplicaState>, "isOrdered" | "ballotOf" | "enter"> = {
+export const rules: Pick<LogRules<ReplicaState>, "isOrdered" | "ballotOf" | "enter"> = {
   isOrdered: true,
   ballotOf: ({ groupViewNumber: round }, { self: { node } }) => ({ round, node }),
   enter: (state) => ({ ...state, groupViewNumber: Math.max(state.groupViewNumber, 1) }),
@@ -67,7 +68,7 @@ const pair = "a view of two survives no failure, because both must accept the ne
 type Decider = "members" | "view service"
 
 /** Tells the operator of a view. Every group with a view service passes through a first view without backups. */
-const noticeOf = (view: View, { members, self }: Situation, decider: Decider): Notice => {
+const noticeOf = (view: View, { members, self }: StepContext, decider: Decider): Notice => {
   const text = format(view)
   if (view.primary?.node !== self.node) return Notice({ text })
   if (view.backups.length === 0 && members.length > 1 && view.number > 1) return Notice({ text, warning: alone })
@@ -88,13 +89,13 @@ export const replicaOf = <State extends ServerState>(
     before: ReplicaState,
     inner: object,
     step: AnyProgram<State>,
-    situation: Situation,
+    context: StepContext,
   ): AnyProgram<ReplicaState> {
     const next = yield* step
     if (next === inner) return before
     const { disk: _, view, ...rest } = next
     if (view.number === before.groupView.number) return { ...before, ...rest }
-    yield* emit(noticeOf(view, situation, decider))
+    yield* emit(noticeOf(view, context, decider))
     return { ...before, ...rest, groupView: view, groupViewNumber: view.number }
   }
   return {
@@ -108,12 +109,12 @@ export const replicaOf = <State extends ServerState>(
       const { disk: _, view, ...rest } = server.initial(start)
       return { ...rest, groupView: view, groupViewNumber: 0, whole: true }
     },
-    handle(state, stimulus, situation) {
+    handle(state, stimulus, context) {
       invariant(!rejoin || state.groupViewNumber > 0, "primary/backup cannot take back a member that has lost its disk")
       // `initial` has put the other fields of the server there.
       const renamed: object = { ...state, disk, view: state.groupView }
-      const step = server.handle(renamed as State, stimulus, situation)
-      return step && after(state, renamed, step, situation)
+      const step = server.handle(renamed as State, stimulus, context)
+      return step && after(state, renamed, step, context)
     },
   }
 }
@@ -145,18 +146,18 @@ export const makeSubscriber = (
   const server = makeServer(options, "itself")
   const { backups, missedPings, nonces } = options
 
-  function* serve(state: SubscriberState, stimulus: Stimulus<Common | Own>, situation: Situation): Action {
-    const next = yield* server.handle(state, stimulus, situation) ?? ignore(state)
+  function* serve(state: SubscriberState, stimulus: Stimulus<Common | Own>, context: StepContext): Action {
+    const next = yield* server.handle(state, stimulus, context) ?? ignore(state)
     return next === state ? state : { ...next, groupNumber: state.groupNumber }
   }
 
-  function* start(state: SubscriberState, situation: Situation): Action {
-    const draws = state.groupNumber === 0 && situation.self.node === situation.members[0]
+  function* start(state: SubscriberState, context: StepContext): Action {
+    const draws = state.groupNumber === 0 && context.self.node === context.members[0]
     const groupNumber = draws ? 1 + (yield* randomInt(nonces)) : state.groupNumber
-    return yield* serve({ ...state, groupNumber }, { _tag: "Start" }, situation)
+    return yield* serve({ ...state, groupNumber }, { _tag: "Start" }, context)
   }
 
-  function* passOn(state: SubscriberState, ping: Ping, { self }: Situation): Action {
+  function* passOn(state: SubscriberState, ping: Ping, { self }: StepContext): Action {
     const { groupNumber } = state
     if (groupNumber === 0) yield* broadcastToPeers(self.role, Group({ groupNumber }))
     else yield* send(viewService, GroupPing({ groupNumber, ping, backups, missedPings }))
@@ -177,13 +178,13 @@ export const makeSubscriber = (
     fields,
     durable: [...server.durable, "groupNumber"],
     initial: (start) => ({ ...server.initial(start), groupNumber: 0 }),
-    handle(state, stimulus, situation) {
-      if (stimulus._tag === "Start") return start(state, situation)
-      if (stimulus._tag !== "Message") return serve(state, stimulus, situation)
+    handle(state, stimulus, context) {
+      if (stimulus._tag === "Start") return start(state, context)
+      if (stimulus._tag !== "Message") return serve(state, stimulus, context)
       const { message } = stimulus
-      if (message._tag === "Ping") return passOn(state, message, situation)
+      if (message._tag === "Ping") return passOn(state, message, context)
       if (message._tag === "Group") return share(state, message)
-      return message._tag === "GroupPing" ? undefined : serve(state, { _tag: "Message", message }, situation)
+      return message._tag === "GroupPing" ? undefined : serve(state, { _tag: "Message", message }, context)
     },
   }
 }

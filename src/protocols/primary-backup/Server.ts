@@ -4,15 +4,14 @@
  * @module
  */
 import { Schema } from "effect"
+import { violated } from "../../internal/invariant.ts"
 import type { Ballot } from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import { Slot } from "../../model/Slot.ts"
 import { become, broadcast, broadcastToPeers, randomInt, reply, send, setTimer } from "../../role/Command.ts"
-import { violated } from "../../internal/invariant.ts"
 import * as Message from "../../role/Message.ts"
 import * as Role from "../../role/Role.ts"
-import { ignore } from "../../role/Role.ts"
-import type { Situation } from "../../role/Step.ts"
+import type { StepContext } from "../../role/Step.ts"
 import type { Action as LogAction, Common } from "../log/Action.ts"
 import { takePart } from "../log/catchUp.ts"
 import * as Event from "../log/events.ts"
@@ -20,7 +19,7 @@ import { stepDown } from "../log/following.ts"
 import * as Shared from "../log/handlers.ts"
 import { heartbeat } from "../log/heartbeat.ts"
 import { type Confirm, ProposalsDecided } from "../log/messages.ts"
-import { received as handlersReceived } from "../log/ordered/replica.ts"
+import * as Ordered from "../log/ordered/replica.ts"
 import { answerCatchUp, append, appended, beat, fillSlots, lead, learn } from "../log/ordered/replication.ts"
 import {
   type Append,
@@ -34,8 +33,7 @@ import {
 } from "../log/ordered/state.ts"
 import { decide } from "../log/proposals.ts"
 import * as Reading from "../log/reading.ts"
-import { confirmed, serveReads } from "../log/reading.ts"
-import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
+import type { ReplicaOptions } from "../log/settings.ts"
 import { commonFields, Follower, nothing } from "../log/state.ts"
 import { NewView, Ping, StartView, viewService, WrongView } from "./messages.ts"
 import { includes, isSame, nodesOf, none, type ServerId, View } from "./View.ts"
@@ -68,7 +66,7 @@ export const fields: { readonly [K in keyof ServerState]: Schema.Codec<ServerSta
 }
 
 /** This server, as views name it. */
-export const idOf = ({ disk }: ServerState, { self }: Situation): ServerId => ({ node: self.node, disk })
+export const idOf = ({ disk }: ServerState, { self }: StepContext): ServerId => ({ node: self.node, disk })
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Primary/backup as the shared actions of all logs see it: an ordered log whose quorum is the whole view, and which
@@ -99,7 +97,7 @@ const rulesOf = (options: ReplicaOptions): PrimaryBackupRules => ({
   learn: (state, _, chosen) => learn(state, chosen),
   question: ({ chosen }) => ({ first: chosen }),
   wouldVote: () => false,
-  stand: ignore,
+  stand: Role.ignore,
 })
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -113,20 +111,20 @@ const noteProgress = (state: ServerState): ServerState =>
 
 /** Handles a forwarded message only if it comes from the primary of this server's view. A primary refuses them all. */
 const fromPrimary = <Forwarded extends { readonly ballot: Ballot }>(
-  take: (state: ServerState, message: Forwarded, situation: Situation, rules: PrimaryBackupRules) => Action,
+  take: (state: ServerState, message: Forwarded, context: StepContext, rules: PrimaryBackupRules) => Action,
   rules: PrimaryBackupRules,
 ) =>
-  function* (state: ServerState, message: Forwarded, situation: Situation): Action {
+  function* (state: ServerState, message: Forwarded, context: StepContext): Action {
     const { start, view } = state
     if (start === null || message.ballot.round !== view.number) return yield* rules.refuse(state)
     // The view counts on a disk that this node has lost. An answer would pass for one from that disk.
-    if (nodesOf(view).includes(situation.self.node) && !includes(view, idOf(state, situation))) return state
-    return noteProgress(yield* take(state, message, situation, rules))
+    if (nodesOf(view).includes(context.self.node) && !includes(view, idOf(state, context))) return state
+    return noteProgress(yield* take(state, message, context, rules))
   }
 
 /** Answers a heartbeat. While the backup still copies, its answer confirms no round of reads. */
-const confirm = (state: ServerState, message: Confirm, situation: Situation, rules: PrimaryBackupRules): Action =>
-  Reading.confirm(state, state.inStep === state.view.number ? message : { ...message, round: -1 }, situation, rules)
+const confirm = (state: ServerState, message: Confirm, context: StepContext, rules: PrimaryBackupRules): Action =>
+  Reading.confirm(state, state.inStep === state.view.number ? message : { ...message, round: -1 }, context, rules)
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The primary orders commands, forwards them, and answers when every backup has them.
@@ -140,19 +138,19 @@ type Primary = Leading<ServerState>
  */
 const withinView = (
   { view }: ServerState,
-  situation: Situation,
+  context: StepContext,
   rules: PrimaryBackupRules,
-): readonly [Situation, PrimaryBackupRules] => {
+): readonly [StepContext, PrimaryBackupRules] => {
   const members = nodesOf(view)
   const quorums = { phase1: members.length, phase2: members.length }
-  return [{ self: situation.self, from: situation.from, members }, { ...rules, quorums }]
+  return [{ self: context.self, from: context.from, members }, { ...rules, quorums }]
 }
 
 /** Begins to serve in `state.view`, and so acknowledges it. A primary that goes on keeps the clients that wait. */
-function* begin(state: ServerState, situation: Situation, rules: PrimaryBackupRules): Action {
+function* begin(state: ServerState, context: StepContext, rules: PrimaryBackupRules): Action {
   const { log, mode: before, view } = state
-  yield* broadcastToPeers(situation.self.role, StartView({ view, start: Slot.make(Log.endIndex(log)) }))
-  const [within] = withinView(state, situation, rules)
+  yield* broadcastToPeers(context.self.role, StartView({ view, start: Slot.make(Log.endIndex(log)) }))
+  const [within] = withinView(state, context, rules)
   // With these quorums nothing leaves before the view is on disk, and nothing is decided without its clients.
   const held = { ...rules, quorums: { phase1: 1, phase2: Infinity } }
   const begun = yield* lead<ServerState>({ ...state, inStep: view.number }, within, held)
@@ -182,37 +180,37 @@ function* acknowledgeEarly(state: Primary): Action<Primary> {
 // each read, and this one no longer helps.
 
 /** Stops serving as primary, or stops passing requests on to one. */
-const standBy = (state: ServerState, situation: Situation, rules: PrimaryBackupRules): Action =>
-  stepDown(state, rules.ballotOf(state, situation), rules)
+const standBy = (state: ServerState, context: StepContext, rules: PrimaryBackupRules): Action =>
+  stepDown(state, rules.ballotOf(state, context), rules)
 
 /** Enters a view if it is a later one. The view is durable, so no primary begins it twice. */
-function* enter(state: ServerState, view: View, situation: Situation, rules: PrimaryBackupRules): Action {
+function* enter(state: ServerState, view: View, context: StepContext, rules: PrimaryBackupRules): Action {
   if (view.number <= state.view.number) return state
-  const act = isSame(idOf(state, situation), view.primary) ? begin : standBy
-  return yield* act({ ...state, view, start: null }, situation, rules)
+  const act = isSame(idOf(state, context), view.primary) ? begin : standBy
+  return yield* act({ ...state, view, start: null }, context, rules)
 }
 
 /** Learns from the primary how much of the log makes the whole state. */
 function* started(
   state: ServerState,
   { start, view }: StartView,
-  situation: Situation,
+  context: StepContext,
   rules: PrimaryBackupRules,
 ): Action {
-  const entered = yield* enter(state, view, situation, rules)
+  const entered = yield* enter(state, view, context, rules)
   return view.number === entered.view.number ? noteProgress({ ...entered, start }) : entered
 }
 
 /** After a refusal, the server in the earlier view learns the later one. */
-function* refused(state: ServerState, { view }: WrongView, situation: Situation, rules: PrimaryBackupRules): Action {
+function* refused(state: ServerState, { view }: WrongView, context: StepContext, rules: PrimaryBackupRules): Action {
   const { mode } = state
-  if (view.number > state.view.number) return yield* enter(state, view, situation, rules)
+  if (view.number > state.view.number) return yield* enter(state, view, context, rules)
   if (mode._tag === "Leader") yield* reply(StartView({ view: state.view, start: mode.from }))
   return state
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// A server: primary, backup or idle, as its view says.
+// The role.
 
 /** The settings of a server. */
 export interface ServerOptions extends ReplicaOptions {
@@ -225,13 +223,13 @@ export interface ServerOptions extends ReplicaOptions {
 }
 
 /** The kinds of messages that a server receives. */
-export const received = [...Shared.received, ...handlersReceived, Ping, NewView, StartView, WrongView] as const
+export const received = [...Shared.received, ...Ordered.received, Ping, NewView, StartView, WrongView] as const
 const sent = [...received, ...Shared.answers] as const
 
 /** The ping of a server in this state. */
-export const pingOf = (state: ServerState, situation: Situation): Ping =>
+export const pingOf = (state: ServerState, context: StepContext): Ping =>
   Ping({
-    server: idOf(state, situation),
+    server: idOf(state, context),
     view: state.view.number,
     viewstamp: { view: state.inStep, slot: Slot.make(Log.endIndex(state.log)) },
     serves: state.mode._tag === "Leader",
@@ -244,9 +242,9 @@ export const makeServer = (
 ): Role.Role<ServerState, Common | Own> => {
   const rules = rulesOf(options)
   const shared = Shared.handlersOf(rules)
-  function* ping(state: ServerState, situation: Situation, more: Pick<Ping, "leaves"> = {}): Action {
-    const message = { ...pingOf(state, situation), ...more }
-    const { self } = situation
+  function* ping(state: ServerState, context: StepContext, more: Pick<Ping, "leaves"> = {}): Action {
+    const message = { ...pingOf(state, context), ...more }
+    const { self } = context
     yield* pings === "all members"
       ? broadcast(self.role, message)
       : send(pings === "itself" ? self : viewService, message)
@@ -283,40 +281,41 @@ export const makeServer = (
       Part: fromPrimary(takePart, rules),
       Appended: Role.ignore,
       Ping: Role.ignore,
-      NewView: (state, { view }, situation) => enter(state, view, situation, rules),
-      StartView: (state, message, situation) => started(state, message, situation, rules),
-      WrongView: (state, message, situation) => refused(state, message, situation, rules),
+      NewView: (state, { view }, context) => enter(state, view, context, rules),
+      StartView: (state, message, context) => started(state, message, context, rules),
+      WrongView: (state, message, context) => refused(state, message, context, rules),
     },
     onTimer: {
       ...shared.onTimer,
       // The primary is silent. Requests wait here until one is heard again.
-      Election: (state, situation) => standBy(state, situation, rules),
-      *Ping(state, situation) {
+      Election: (state, context) => standBy(state, context, rules),
+      *Ping(state, context) {
         yield* setTimer("Ping", options.pingMs)
-        return yield* ping(state, situation)
+        return yield* ping(state, context)
       },
     },
     modes: {
       Leader: {
         on: {
-          Appended: (state, message, situation) => appended(state, message, ...withinView(state, situation, rules)),
-          Confirmed: (state, message, situation) => confirmed(state, message, ...withinView(state, situation, rules)),
-          CatchUp: (state, message, situation) => answerCatchUp(state, message, situation, rules),
-          *Resign(state, _, situation) {
+          Appended: (state, message, context) => appended(state, message, ...withinView(state, context, rules)),
+          Confirmed: (state, message, context) =>
+            Reading.confirmed(state, message, ...withinView(state, context, rules)),
+          CatchUp: (state, message, context) => answerCatchUp(state, message, context, rules),
+          *Resign(state, _, context) {
             if (state.view.backups.length === 0) return state
-            const waiting = yield* standBy(state, situation, rules)
+            const waiting = yield* standBy(state, context, rules)
             // Members that decide their views never leave a single copy.
-            if (pings === "all members" && state.view.backups.length === 1) return yield* ping(waiting, situation)
+            if (pings === "all members" && state.view.backups.length === 1) return yield* ping(waiting, context)
             // A further ping would bring it back as a backup, just before it stops.
             yield* setTimer("Ping", options.pingMs * options.missedPings)
-            return yield* ping(waiting, situation, { leaves: true })
+            return yield* ping(waiting, context, { leaves: true })
           },
         },
-        onTimer: { Heartbeat: (state, situation) => beat(state, ...withinView(state, situation, rules)) },
-        *onDrained(state, situation) {
-          const within = withinView(state, situation, rules)
+        onTimer: { Heartbeat: (state, context) => beat(state, ...withinView(state, context, rules)) },
+        *onDrained(state, context) {
+          const within = withinView(state, context, rules)
           const filled = yield* fillSlots(state, ...within)
-          return yield* serveReads(options.ackEarly ? yield* acknowledgeEarly(filled) : filled, ...within)
+          return yield* Reading.serveReads(options.ackEarly ? yield* acknowledgeEarly(filled) : filled, ...within)
         },
       },
     },

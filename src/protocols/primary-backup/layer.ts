@@ -3,93 +3,19 @@
  *
  * @module
  */
-import { Cause, Context, Duration, Effect, FiberHandle, Layer, Option, Schema, Stream } from "effect"
-import { messageOf } from "../../internal/messageOf.ts"
-import * as ThrottledLog from "../../internal/time/ThrottledLog.ts"
-import { type Envelope, Network } from "../../network/Network.ts"
+import { Duration, Effect, Layer, Option, Schema, Stream } from "effect"
+import type { Network } from "../../network/Network.ts"
 import type { Role } from "../../role/Role.ts"
 import type { Storage } from "../../storage/Storage.ts"
+import { maxMissedPings } from "../limits.ts"
 import * as Log from "../log/layer.ts"
-import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
+import type { ReplicaOptions } from "../log/settings.ts"
 import { ReplicatedLog, type ReplicatedLogService } from "../ReplicatedLog.ts"
 import { makeMember } from "./Member.ts"
-import { NewView, Ping, viewService } from "./messages.ts"
+import { viewService } from "./messages.ts"
 import { makeServer, type ServerOptions } from "./Server.ts"
-import { maxMissedPings, type Policy } from "./succession.ts"
-import type { View } from "./View.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// How the pings of a server reach a view service, which is no member of its network.
-
-/** The view service, as the servers of one group see it. */
-export interface ViewSourceService {
-  /** Delivers a ping, and returns the group's view. The server logs a failure, and pings again. */
-  readonly ping: (ping: Ping, policy: Policy) => Effect.Effect<View, Error>
-}
-
-/** The source of this server's views. `ViewService.layer` provides it. */
-export class ViewSource
-  extends Context.Service<ViewSource, ViewSourceService>()("@synod/synod/protocols/primary-backup/ViewSource") {}
-
-const isPing = Schema.is(Ping.schema)
-
-/** The shortest time between two warnings about failed pings. */
-const warnEveryMs = 10_000
-
-/**
- * The network of one server, on which `ask` takes the messages for the view service, and may answer them. One ping is under
- * way at a time: pings that piled up would arrive together, and make the other servers look silent. Only the last ping of
- * a server that leaves takes the place of the one under way.
- */
-export const relay = (
-  ask: (message: Envelope["message"]) => Effect.Effect<Envelope["message"] | undefined, Error>,
-  isLast: (message: Envelope["message"]) => boolean,
-): Layer.Layer<Network, never, Network> =>
-  Layer.effect(
-    Network,
-    Effect.gen(function* () {
-      const network = yield* Network
-      const log = yield* ThrottledLog.make
-      const run = yield* FiberHandle.makeRuntime<never>()
-      let deliver: ((envelope: Envelope) => void) | undefined
-      const call = ({ from: server, message }: Envelope) =>
-        Effect.matchCause(Effect.suspend(() => ask(message)), {
-          onSuccess: (answer) => {
-            // A node takes messages from members only.
-            const from = { ...viewService, node: server.node }
-            if (answer !== undefined) deliver?.({ from, to: server, message: answer })
-          },
-          onFailure: (cause) => {
-            const line = `${server.node} cannot ping the view service: ${messageOf(Cause.squash(cause))}`
-            log("ping", Effect.logWarning(line), warnEveryMs)
-          },
-        })
-      return {
-        ...network,
-        attach: (node, own) => Effect.tap(network.attach(node, own), Effect.sync(() => deliver = own)),
-        send: (envelope) => {
-          const { node, role } = envelope.to
-          if (node !== viewService.node || role !== viewService.role) network.send(envelope)
-          else run(call(envelope), { onlyIfMissing: !isLast(envelope.message) })
-        },
-      }
-    }),
-  )
-
-/** The network of one server, on which the address of the view service leads to the `ViewSource`. */
-const gateway = (policy: Policy): Layer.Layer<Network, never, Network | ViewSource> =>
-  Layer.unwrap(
-    Effect.map(ViewSource, (source) =>
-      relay((ping) =>
-        isPing(ping)
-          ? Effect.map(source.ping(ping, policy), (view) =>
-            view.number > ping.view ? NewView({ view }) : undefined)
-          : Effect.die(new Error("only pings go to the view service")), (ping) =>
-        isPing(ping) && ping.leaves === true)),
-  )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Primary/backup on a node, behind the `ReplicatedLog` interface.
+import type { Policy } from "./succession.ts"
+import { gateway, type ViewSource } from "./viewSourceLayer.ts"
 
 /** How a node takes part in a group. `members` are all its servers, idle ones too. Give each the same options. */
 export interface Options extends Omit<Log.Options, "quorums" | "lease" | "detector" | "founds" | "rejoin"> {
@@ -129,9 +55,9 @@ const policyOf = ({ members, backups = Math.max(0, members.length - 1), missedPi
 
 /** The faults of the options, each with its cure. */
 function* problems({ members }: Options, { backups, missedPings }: Policy, pingMs: number): Generator<string> {
-  const most = Math.max(0, members.length - 1)
-  if (!Number.isInteger(backups) || backups < 0 || backups > most) {
-    yield `backups is ${backups}; make it a whole number from 0 to ${most}, or add members`
+  const maxBackups = Math.max(0, members.length - 1)
+  if (!Number.isInteger(backups) || backups < 0 || backups > maxBackups) {
+    yield `backups is ${backups}; make it a whole number from 0 to ${maxBackups}, or add members`
   }
   if (!Number.isInteger(missedPings) || missedPings < 1 || missedPings > maxMissedPings) {
     yield `missedPings is ${missedPings}; make it a whole number from 1 to ${maxMissedPings}`
@@ -179,3 +105,6 @@ export const layer = (options: Options): Layer.Layer<ReplicatedLog, Refused, Net
 /** A server that decides the views with the other members, by Paxos. The first of `members` founds the group. */
 export const layerPaxos = (options: PaxosOptions): Layer.Layer<ReplicatedLog, Refused, Network | Storage> =>
   layerOf(makeMember, options)
+
+export { ViewSource } from "./viewSourceLayer.ts" // FORWARD
+export { relay } from "./viewSourceLayer.ts" // FORWARD

@@ -9,9 +9,9 @@ import type { NodeId } from "../../model/NodeId.ts"
 import type { Role } from "../../role/Role.ts"
 import type { Options } from "../log/layer.ts"
 import * as LogProtocol from "../log/LogProtocol.ts"
-import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
+import type { ReplicaOptions } from "../log/settings.ts"
 import { ReplicatedLog } from "../ReplicatedLog.ts"
-import { makeMember, watchful } from "./Member.ts"
+import { makeMember, withElectionTimeout } from "./Member.ts"
 import { makeSubscriber, replicaOf, type ReplicaState, rules, serverOf, serverOptionsOf } from "./Replica.ts"
 import type { View } from "./View.ts"
 
@@ -63,7 +63,7 @@ export interface WithViewService {
 export const primaryBackup: LogProtocol.LogProtocol & WithViewService = {
   ...protocolOf(
     "primary-backup",
-    (options) => replicaOf(watchful(makeMember(serverOptionsOf(options), firstView)), options, "members"),
+    (options) => replicaOf(withElectionTimeout(makeMember(serverOptionsOf(options), firstView)), options, "members"),
   ),
   withViewService: protocolOf(
     "primary-backup-view-service",

@@ -15,9 +15,6 @@ export interface Policy {
   readonly missedPings: number
 }
 
-/** The highest `missedPings`. A roster grows with it. */
-export const maxMissedPings = 100
-
 const highestFirst = ({ viewstamp: a }: Ping, { viewstamp: b }: Ping): number => b.view - a.view || b.slot - a.slot
 
 /**
@@ -54,3 +51,4 @@ export const nextView = (view: View, ping: Ping, roster: Roster, wanted: number)
     ? undefined
     : { number: view.number + 1, primary: ping.server, backups: next.map(({ server }) => server) }
 }
+export { maxMissedPings } from "../limits.ts" // FORWARD

@@ -7,7 +7,7 @@
 import type { NodeId } from "../../model/NodeId.ts"
 import { majority } from "../../model/Quorum.ts"
 import { become, broadcastToPeers, randomInt, reply, setTimer } from "../../role/Command.ts"
-import type { Situation } from "../../role/Step.ts"
+import type { StepContext } from "../../role/Step.ts"
 import type { Action as LogAction } from "../log/Action.ts"
 import { stepDown, stepDownAndWait } from "../log/following.ts"
 import type * as Ordered from "../log/ordered/Definition.ts"
@@ -32,7 +32,7 @@ export interface Voting {
 }
 
 /** The settings of a replica, and the rules of Raft. A variant may change each. */
-export type Rules<State extends RaftState = RaftState, Own = never> =
+export type RaftRules<State extends RaftState = RaftState, Own = never> =
   & Ordered.Rules<State, RequestVote | Vote | Outdated | Own>
   & Voting
 
@@ -47,8 +47,8 @@ export const leastToElect = (members: number): number => majority(members).phase
 
 /** The common rules that differ where each replica has one vote per term. */
 export const oneVotePerTerm = <State extends RaftState, Own>(
-  usual: Rules<State, Own>,
-): Pick<Rules<State, Own>, "enter" | "refuse" | "spendVote"> => ({
+  usual: RaftRules<State, Own>,
+): Pick<RaftRules<State, Own>, "enter" | "refuse" | "spendVote"> => ({
   // The vote belongs to the term, so it stays as long as the term does.
   enter: (state, ballot) => ({
     ...usual.enter(state, ballot),
@@ -67,25 +67,25 @@ function* refuse<State extends RaftState>(state: State): Action<State> {
 /** Begins an election: increments the term, votes for itself, and asks all others for their votes. */
 export function* stand<State extends RaftState, Own>(
   state: State,
-  situation: Situation,
-  rules: Rules<State, Own>,
+  context: StepContext,
+  rules: RaftRules<State, Own>,
 ): Action<State, Own> {
-  const { self } = situation
+  const { self } = context
   const term = state.term + 1
   const nonce = yield* randomInt(rules.nonces)
   const { end, round: lastTerm } = extentOf(state)
   yield* setTimer("Election", rules.electionTimeout)
   yield* broadcastToPeers(self.role, RequestVote({ term, lastTerm, end, nonce }))
   const { mode } = yield* become(state, Candidate({ nonce, votes: [self.node] }))
-  return yield* leadIfElected<State, Own>({ ...state, ...noMatch, term, votedFor: self.node, mode }, situation, rules)
+  return yield* leadIfElected<State, Own>({ ...state, ...noMatch, term, votedFor: self.node, mode }, context, rules)
 }
 
 /** Answers a candidate. */
 export function* vote<State extends RaftState, Own>(
   state: State,
   { end, lastTerm, nonce, term }: RequestVote,
-  { from }: Situation,
-  rules: Rules<State, Own>,
+  { from }: StepContext,
+  rules: RaftRules<State, Own>,
 ): Action<State, Own> {
   if (term < state.term) return yield* rules.refuse(state)
   // A leader may hold a lease that depends on this replica.
@@ -105,29 +105,32 @@ export function* vote<State extends RaftState, Own>(
 export function* elected<State extends RaftState, Own>(
   state: NoInfer<State> & { readonly mode: Candidate },
   { nonce, term }: Vote,
-  situation: Situation,
-  rules: Rules<State, Own>,
+  context: StepContext,
+  rules: RaftRules<State, Own>,
 ): Action<State, Own> {
   if (term !== state.term || nonce !== state.mode.nonce) return state
-  const mode = Candidate({ nonce, votes: include(situation.members, state.mode.votes, situation.from.node) })
-  return yield* leadIfElected<State, Own>({ ...state, mode }, situation, rules)
+  const mode = Candidate({ nonce, votes: include(context.members, state.mode.votes, context.from.node) })
+  return yield* leadIfElected<State, Own>({ ...state, mode }, context, rules)
 }
 
 function* leadIfElected<State extends RaftState, Own>(
   state: State & { readonly mode: Candidate },
-  situation: Situation,
-  rules: Rules<State, Own>,
+  context: StepContext,
+  rules: RaftRules<State, Own>,
 ): Action<State, Own> {
-  if (!rules.elects(state.mode.votes, situation.members)) return state
-  return yield* lead<State, Internal<Own>>(state, situation, rules)
+  if (!rules.elects(state.mode.votes, context.members)) return state
+  return yield* lead<State, Internal<Own>>(state, context, rules)
 }
 
 /** Steps down for a later term. The replica learns the term, so it can stand in one above it. */
 export function* outdated<State extends RaftState, Own>(
   state: NoInfer<State>,
   { term }: Outdated,
-  { from }: Situation,
-  rules: Rules<State, Own>,
+  { from }: StepContext,
+  rules: RaftRules<State, Own>,
 ): Action<State, Own> {
   return term > state.term ? yield* stepDownAndWait(state, { round: term, node: from.node }, rules) : state
 }
+
+/** @deprecated Use `RaftRules`. */
+export type Rules<State extends RaftState = RaftState, Own = never> = RaftRules<State, Own>

@@ -1,5 +1,6 @@
 /**
- * Raft on a node, behind the `ReplicatedLog` interface.
+ * Raft as a value: an ordered log with its election ("In Search of an Understandable Consensus Algorithm", Ongaro and
+ * Ousterhout 2014, Figure 2). Follower, candidate and leader are one role.
  *
  * @module
  */
@@ -7,17 +8,12 @@ import type { Role } from "../../role/Role.ts"
 import type { Changeable } from "../log/Changeable.ts"
 import type { LogProtocol } from "../log/LogProtocol.ts"
 import { make } from "../log/ordered/make.ts"
-import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
+import type { ReplicaOptions } from "../log/settings.ts"
 import * as Election from "./election.ts"
-import type { Internal, Rules } from "./election.ts"
 import { Candidate, ownFields, type RaftState } from "./state.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// A Raft replica: follower, candidate and leader in one role ("In Search of an Understandable Consensus Algorithm", Ongaro and
-// Ousterhout 2014, Figure 2). It is an ordered log with Raft's election.
-
 /** Raft, with the types of its state and its rules. */
-export const typed: Changeable<RaftState, Election.Internal, Election.Rules> = make({
+export const typed: Changeable<RaftState, Election.Internal, Election.RaftRules> = make({
   name: "raft",
   leastToElect: Election.leastToElect,
   round: "term",
@@ -39,16 +35,11 @@ export const typed: Changeable<RaftState, Election.Internal, Election.Rules> = m
 /** A replica. Replicas of the same instance on all members agree on one log. */
 export const makeReplica: (options: ReplicaOptions) => Role<RaftState, Election.Internal> = typed.makeReplica
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Raft on a node, behind the `ReplicatedLog` interface.
-
-export type { Options, Refused } from "../log/layer.ts"
-
 /** Raft as a value, for programs that take the protocol as a parameter. */
 export const raft: LogProtocol = typed
 
 /** A protocol that differs from Raft in some rules or handlers. */
-export const variant: Changeable<RaftState, Internal, Rules>["variant"] = typed.variant
+export const variant: Changeable<RaftState, Election.Internal, Election.RaftRules>["variant"] = typed.variant
 
 /** A node of Raft as the `ReplicatedLog` of the services on it. */
 export const layer: LogProtocol["layer"] = raft.layer

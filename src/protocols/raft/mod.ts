@@ -4,7 +4,7 @@
  * @module
  */
 export * as Election from "./election.ts"
-export type { Internal, Rules } from "./election.ts"
-export { layer, type Options, raft, type Refused, variant } from "./layer.ts"
+export type { Internal, RaftRules, Rules } from "./election.ts"
+export { layer, makeReplica, raft, variant } from "./layer.ts"
+export type { Options, Refused } from "../log/layer.ts"
 export * from "./state.ts"
-export { makeReplica } from "./layer.ts"

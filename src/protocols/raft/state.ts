@@ -1,6 +1,6 @@
 /**
- * The state of a Raft replica (Figure 2, State). The log, the commit index (`chosen`) and the snapshot are common to all
- * logs; `ends` in the mode `Leader` is `matchIndex`.
+ * The state and the messages of a Raft replica (Figure 2). The log, the commit index (`chosen`) and the snapshot are
+ * common to all logs; `ends` in the mode `Leader` is `matchIndex`.
  *
  * @module
  */

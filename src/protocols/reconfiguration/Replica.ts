@@ -10,42 +10,45 @@ import { send } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
 import { isUnchecked } from "../../role/mistakes.ts"
 import type { Fields, Role } from "../../role/Role.ts"
-import type { Situation } from "../../role/Step.ts"
+import type { StepContext } from "../../role/Step.ts"
+import { maxEarlyMessages } from "../limits.ts"
 import { Compact, ProposalRefused, ProposalsUnresolved, Propose, ReadIndex, ReadRefused } from "../log/messages.ts"
 import { Notice } from "../log/Notice.ts"
-import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
+import type { ReplicaOptions } from "../log/settings.ts"
 import * as Copying from "./copying.ts"
 import { announce, gossip, report } from "./gossip.ts"
+import * as Setup from "./Setup.ts"
 import {
+  type Action,
   Announce,
   between,
+  durable,
   Entered,
   Fetch,
   FetchedParts,
   FetchedSlots,
+  fieldsOf,
   Greeting,
+  initial,
   type InView,
   inView,
   isInView,
   Poll,
   Report,
   Sidelined,
-} from "./messages.ts"
-import * as Setup from "./Setup.ts"
-import { type Action, durable, fieldsOf, initial, Standby, type State } from "./state.ts"
-import { deliver, greet, isOfClient, meet, run, start, startReplica, unmetBy } from "./succession.ts"
-
-/** How many messages of later views a node keeps. They save the first election of a view from a timeout. */
-const maxEarly = 16
+  Standby,
+  type State,
+} from "./state.ts"
+import { deliver, greetFounders, isOfClient, meetFounder, run, start, startReplica, unmetBy } from "./succession.ts"
 
 /** Keeps a message of a later view, and catches up with its sender. */
-const postpone = (state: State, message: InView, situation: Situation, setup: Setup.Setup): Action => {
-  const early = [...state.early, { from: situation.from, message }].slice(-maxEarly)
-  return Copying.catchUp({ ...state, early }, situation, setup)
+const postpone = (state: State, message: InView, context: StepContext, setup: Setup.Setup): Action => {
+  const early = [...state.early, { from: context.from, message }].slice(-maxEarlyMessages)
+  return Copying.catchUp({ ...state, early }, context, setup)
 }
 
 /** A node that runs no replica serves no client. */
-function* refuse(state: State, message: Message.Any, { from }: Situation): Action {
+function* refuse(state: State, message: Message.Any, { from }: StepContext): Action {
   if (Message.is(Propose, message)) {
     const { client, request } = message
     // The network may have delivered a forwarded proposal before.
@@ -61,34 +64,34 @@ function* refuse(state: State, message: Message.Any, { from }: Situation): Actio
 }
 
 /** Chooses the action for a message. */
-const receive = (state: State, message: Message.Any, situation: Situation, setup: Setup.Setup): Action | undefined => {
+const receive = (state: State, message: Message.Any, context: StepContext, setup: Setup.Setup): Action | undefined => {
   const { omitsViewNumber, view } = setup.stageOf(state)
   if (isInView(message)) {
-    if (message.inView > view.number) return postpone(state, message, situation, setup)
-    if (message.inView < view.number) return announce(state, [situation.from.node], situation)
-    return message.protocol === view.protocol ? deliver(state, message.message, situation, setup) : undefined
+    if (message.inView > view.number) return postpone(state, message, context, setup)
+    if (message.inView < view.number) return announce(state, [context.from.node], context)
+    return message.protocol === view.protocol ? deliver(state, message.message, context, setup) : undefined
   }
   if (isOfClient(message)) {
     const isRefused = state.mode._tag === "Standby" && !Message.is(Compact, message)
-    return isRefused ? refuse(state, message, situation) : run(state, { _tag: "Message", message }, situation, setup)
+    return isRefused ? refuse(state, message, context) : run(state, { _tag: "Message", message }, context, setup)
   }
-  if (Message.is(Announce, message)) return Copying.announced(state, message, situation, setup)
-  if (Message.is(Fetch, message)) return Copying.serve(state, message, situation, setup)
-  if (Message.is(FetchedParts, message)) return Copying.takeParts(state, message, situation, setup)
-  if (Message.is(FetchedSlots, message)) return Copying.takeSlots(state, message, situation, setup)
-  if (Message.is(Poll, message)) return report(state, message, situation, setup)
+  if (Message.is(Announce, message)) return Copying.announced(state, message, context, setup)
+  if (Message.is(Fetch, message)) return Copying.serve(state, message, context, setup)
+  if (Message.is(FetchedParts, message)) return Copying.takeParts(state, message, context, setup)
+  if (Message.is(FetchedSlots, message)) return Copying.takeSlots(state, message, context, setup)
+  if (Message.is(Poll, message)) return report(state, message, context, setup)
   if (Message.is(Greeting, message)) {
-    return meet(state, message, situation, (met) => startReplica(met, situation, setup))
+    return meetFounder(state, message, context, (met) => startReplica(met, context, setup))
   }
   // Any other message belongs to view 1.
-  return omitsViewNumber ? deliver(state, message, situation, setup) : announce(state, [situation.from.node], situation)
+  return omitsViewNumber ? deliver(state, message, context, setup) : announce(state, [context.from.node], context)
 }
 
 const drained = { _tag: "Drained" } as const
 
 /** Most batches end without anything to do. Asking the replica for its program does not run that. */
-const actsWhenDrained = (state: State, situation: Situation, setup: Setup.Setup): boolean =>
-  state.mode._tag !== "Standby" && setup.stageOf(state).engine.role.handle(state, drained, situation) !== undefined
+const actsWhenDrained = (state: State, context: StepContext, setup: Setup.Setup): boolean =>
+  state.mode._tag !== "Standby" && setup.stageOf(state).engine.role.handle(state, drained, context) !== undefined
 
 type Schemas = Pick<Role<State>, "receives" | "sends" | "emits" | "fields" | "state">
 
@@ -134,20 +137,20 @@ export const makeReplica = (cluster: Setup.Cluster, options: ReplicaOptions): Ro
     unchecked: roles.every(isUnchecked),
     initial: (start) =>
       roles.reduce((all, role) => ({ ...role.initial(start), ...all }), { ...defaultRole.initial(start), ...initial }),
-    handle(state, stimulus, situation) {
+    handle(state, stimulus, context) {
       switch (stimulus._tag) {
         case "Start":
-          return start(state, situation, setup)
+          return start(state, context, setup)
         case "Message":
-          return receive(state, stimulus.message, situation, setup)
+          return receive(state, stimulus.message, context, setup)
         case "Timer":
-          if (stimulus.name === "Fetch") return Copying.timeOut(state, situation, setup)
-          if (stimulus.name !== "Gossip") return run(state, stimulus, situation, setup)
+          if (stimulus.name === "Fetch") return Copying.timeOut(state, context, setup)
+          if (stimulus.name !== "Gossip") return run(state, stimulus, context, setup)
           return unmetBy(state).length > 0
-            ? greet(state, situation, setup)
-            : gossip(state, state.mode._tag === "Leader", situation, setup)
+            ? greetFounders(state, context, setup)
+            : gossip(state, state.mode._tag === "Leader", context, setup)
         case "Drained":
-          return actsWhenDrained(state, situation, setup) ? run(state, stimulus, situation, setup) : undefined
+          return actsWhenDrained(state, context, setup) ? run(state, stimulus, context, setup) : undefined
       }
     },
   }

@@ -5,13 +5,13 @@
  */
 import type { NonEmptyReadonlyArray } from "effect/Array"
 import { memoize } from "effect/Function"
+import { invariant } from "../../internal/invariant.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { majority } from "../../model/Quorum.ts"
 import * as View from "../../model/View.ts"
-import { invariant } from "../../internal/invariant.ts"
 import type { LogClaims } from "../Claims.ts"
 import type { Engine } from "../log/Engine.ts"
-import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
+import type { ReplicaOptions } from "../log/settings.ts"
 import type { State } from "./state.ts"
 
 /** A protocol that a view can run. Every `LogProtocol` is one. */

@@ -1,12 +1,12 @@
 /**
- * What the claims of a protocol mean for a cluster that runs it.
+ * Which protocols a cluster can run, and what their claims mean for it.
  *
  * @module
  */
 import { Schema } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
 import { type LogClaims, usual, usualOfLog } from "../Claims.ts"
-import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
+import type { ReplicaOptions } from "../log/settings.ts"
 import type { Protocol } from "./Setup.ts"
 import { fieldsOf } from "./state.ts"
 
@@ -30,10 +30,7 @@ export const goesByMajority = ({ failOver, nodesThatMayFail }: LogClaims, member
 export const takesNoneBack = ({ disksThatMayBeLost }: Partial<LogClaims>, members: number): boolean =>
   disksThatMayBeLost?.(Math.max(members, 2)) === 0
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Finds protocols that cannot run in one node. Views keep the fields of all protocols in one state.
-
-/** The first clash of names among these protocols, with its cure; `undefined` if there is none. */
+/** Views keep the fields of all protocols in one state. Returns the first clash of names, if any, with its cure. */
 export const clashAmong = (protocols: ReadonlyArray<Protocol>, options: ReplicaOptions): string | undefined => {
   const twice = protocols.find(({ name }, index) => protocols.findIndex((other) => other.name === name) !== index)
   if (twice !== undefined) return `two protocols are named "${twice.name}": give each a name of its own`
@@ -52,9 +49,6 @@ export const clashAmong = (protocols: ReadonlyArray<Protocol>, options: ReplicaO
     }
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The error of a node whose program lacks a protocol.
 
 /** The cluster runs a protocol that the program does not have, or has run one whose state is still on the disk. */
 export class ProtocolMissing extends Schema.TaggedError<ProtocolMissing>()("ProtocolMissing", {

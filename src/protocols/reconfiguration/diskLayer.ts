@@ -10,7 +10,7 @@ import type { NodeId } from "../../model/NodeId.ts"
 import { majority } from "../../model/Quorum.ts"
 import * as Text from "../../model/Text.ts"
 import * as View from "../../model/View.ts"
-import type { Situation } from "../../role/Step.ts"
+import type { StepContext } from "../../role/Step.ts"
 import * as Durable from "../../runtime/Durable.ts"
 import type { Contents, StorageError, Write } from "../../storage/Storage.ts"
 import { adopt, type Kept } from "../log/Engine.ts"
@@ -55,8 +55,8 @@ export const make: (protocols: Cluster["protocols"], node: NodeId) => Effect.Eff
     const [defaultProtocol] = protocols
     const role = makeReplica({ protocols, first: View.first([], defaultProtocol.name), address: "" }, options)
     const self = Address.make(node, role.name)
-    const situation: Situation = { self, from: self, members: [node] }
-    const initial = role.initial(situation)
+    const context: StepContext = { self, from: self, members: [node] }
+    const initial = role.initial(context)
     const durable = Durable.make(role, initial)
     const engineOf = (protocol: string, isPast = false) => {
       const engine = protocols.find(({ name }) => name === protocol)?.engineOf(options)
@@ -71,7 +71,7 @@ export const make: (protocols: Cluster["protocols"], node: NodeId) => Effect.Eff
         const state: State = { ...initial, ...restored }
         // Programs without views ran the first protocol, and did not record that.
         const protocol = state.current?.protocol ?? (state.firstProtocol || defaultProtocol.name)
-        const ballot = (yield* engineOf(protocol)).ballotOf(state, situation)
+        const ballot = (yield* engineOf(protocol)).ballotOf(state, context)
         for (const past of state.pastProtocols) yield* engineOf(past, true)
         return { state, ballot, protocol: restored === undefined ? undefined : protocol }
       }),

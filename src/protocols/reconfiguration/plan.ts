@@ -10,40 +10,15 @@
  * @module
  */
 import { counted } from "../../internal/counted.ts"
+import { violated } from "../../internal/invariant.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Change, Health } from "../../model/Reconfiguration.ts"
 import type { Slot } from "../../model/Slot.ts"
 import * as View from "../../model/View.ts"
-import type { Contact } from "../../model/View.ts"
-import { violated } from "../../internal/invariant.ts"
 import { problemWithSize } from "../Claims.ts"
+import { maxNodes, maxVacated } from "../limits.ts"
 import { goesByMajority, type Known, takesNoneBack } from "./claims.ts"
-import type { Report } from "./messages.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Finds the node or the protocol that an operator probably meant by an unknown name.
-
-/** Shorter names differ by one character without any mistake, like `a` and `b`. */
-const leastLength = 3
-
-/** Whether one character was added, dropped or changed, or two neighbours were swapped. */
-const isOneTypoApart = (one: string, other: string): boolean => {
-  const at = Array.from({ length: one.length + 1 }).findIndex((_, index) => one[index] !== other[index])
-  const [rest, otherRest] = [one.slice(at), other.slice(at)]
-  const swapped = rest.slice(1, 2) + rest.slice(0, 1) + rest.slice(2)
-  return [rest.slice(1), swapped].includes(otherRest) || [rest, rest.slice(1)].includes(otherRest.slice(1))
-}
-
-/** The nodes that have this name in another case, or as their host. If there are none, those that are one typo away. */
-export const meantBy = (name: string, nodes: ReadonlyArray<Contact>): ReadonlyArray<Contact> => {
-  const typed = name.toLowerCase()
-  const same = nodes.filter(({ address, node }) => node.toLowerCase() === typed || address.startsWith(`${name}:`))
-  return same.length > 0
-    ? same
-    : nodes.filter(({ node }) =>
-      Math.max(node.length, name.length) >= leastLength && isOneTypoApart(node.toLowerCase(), typed)
-    )
-}
+import type { Report } from "./state.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The state of a cluster, as one node finds it by asking all nodes of its view.
@@ -90,18 +65,12 @@ export const whereMembersRun = ({ reports, view }: Survey): ReadonlyArray<View.M
   })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Works out the next step of a change from the current view and the health of its nodes.
+// The steps of each change.
 
 /** The next step of a change. */
 export type Plan =
   | { readonly _tag: "Done" | "Wait" | "Refuse"; readonly note: string }
   | { readonly _tag: "Seal"; readonly note: string; readonly next: View.Proposal }
-
-/** The most members and learners of a view. */
-const maxNodes = 25
-
-/** How many vacated addresses a view remembers. */
-const maxVacated = 64
 
 const done = (note: string): Plan => ({ _tag: "Done", note })
 const wait = (note: string): Plan => ({ _tag: "Wait", note })
@@ -397,4 +366,29 @@ export const plan = (survey: Survey, change: Change): Plan => {
   // Without this, two running commands that contradict each other would correct each other for ever.
   const isOverruled = "isBegun" in change && change.isBegun && !isBegun(survey.view, change) && step._tag !== "Done"
   return isOverruled ? refuse("a later change has overruled it. Repeat it if you still want it") : step
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Finds the node or the protocol that an operator probably meant by an unknown name.
+
+/** Shorter names differ by one character without any mistake, like `a` and `b`. */
+const minTypoLength = 3
+
+/** Whether one character was added, dropped or changed, or two neighbours were swapped. */
+const isOneTypoApart = (one: string, other: string): boolean => {
+  const at = Array.from({ length: one.length + 1 }).findIndex((_, index) => one[index] !== other[index])
+  const [rest, otherRest] = [one.slice(at), other.slice(at)]
+  const swapped = rest.slice(1, 2) + rest.slice(0, 1) + rest.slice(2)
+  return [rest.slice(1), swapped].includes(otherRest) || [rest, rest.slice(1)].includes(otherRest.slice(1))
+}
+
+/** The nodes that have this name in another case, or as their host. If there are none, those that are one typo away. */
+export const meantBy = (name: string, nodes: ReadonlyArray<View.Contact>): ReadonlyArray<View.Contact> => {
+  const typed = name.toLowerCase()
+  const same = nodes.filter(({ address, node }) => node.toLowerCase() === typed || address.startsWith(`${name}:`))
+  return same.length > 0
+    ? same
+    : nodes.filter(({ node }) =>
+      Math.max(node.length, name.length) >= minTypoLength && isOneTypoApart(node.toLowerCase(), typed)
+    )
 }

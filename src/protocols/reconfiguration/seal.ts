@@ -7,10 +7,10 @@
  * @module
  */
 import { Option, Predicate, Schema } from "effect"
+import { violated } from "../../internal/invariant.ts"
 import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
 import * as View from "../../model/View.ts"
-import { violated } from "../../internal/invariant.ts"
 import type { LogState } from "../log/state.ts"
 
 /** The key that marks a command as a seal. */

@@ -1,20 +1,115 @@
 /**
- * The state of a node across views. All protocols keep their log and their snapshot in the same fields, so the replica
- * of a new view takes them over without a copy.
+ * The messages and the state of a node across views.
  *
  * @module
  */
 import { Schema } from "effect"
 import { Address } from "../../model/Address.ts"
+import { Ballot } from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import { NodeId } from "../../model/NodeId.ts"
+import { Slot } from "../../model/Slot.ts"
 import { View } from "../../model/View.ts"
 import * as Message from "../../role/Message.ts"
 import type { Fields } from "../../role/Role.ts"
 import type { AnyProgram } from "../../role/Step.ts"
 import type { Replaceable } from "../log/Engine.ts"
 import { Entry } from "../log/Entry.ts"
-import type { InView } from "./messages.ts"
+import { Image } from "../log/Image.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The messages by which nodes learn of views and copy the state, and the event that reports a view.
+
+/** A message between the replicas of one view. It keeps the tag of the message inside, for traces and metrics. */
+export interface InView extends Message.Any {
+  readonly inView: number
+  readonly protocol: string
+  readonly message: Message.Any
+}
+
+/** The Schema of the messages of one protocol, in any view. */
+export const inView = (protocol: string, message: Schema.Codec<Message.Any, unknown>): Schema.Codec<InView, unknown> =>
+  Schema.Struct({ _tag: Schema.String, inView: Schema.Natural, protocol: Schema.Literal(protocol), message })
+
+/** Whether a message names its view. */
+export const isInView = (message: Message.Any): message is InView => "inView" in message
+
+/** The sender is in this view, and holds all slots below `chosen`. */
+export const Announce = Message.make("Announce", {
+  view: Schema.Natural,
+  chosen: Slot,
+  /** Whether the receiver is a member or a learner of that view. */
+  isListed: Schema.Boolean,
+})
+export type Announce = typeof Announce.Type
+
+/** Asks for the decided slots from `first` on, or for the rest of the snapshot that has replaced them. */
+export const Fetch = Message.make("Fetch", {
+  first: Slot,
+  received: Schema.NullOr(Schema.Struct({ image: Image, length: Schema.Natural })),
+})
+export type Fetch = typeof Fetch.Type
+
+/** Decided slots from `first` on. The sender is in `view`, and holds all slots below `chosen`. */
+export const FetchedSlots = Message.make("FetchedSlots", {
+  view: View,
+  chosen: Slot,
+  first: Slot,
+  entries: Schema.Array(Entry),
+  /** The latest leadership in which the sender takes part. Absent until it holds a decided slot of `view`, and in older versions. */
+  ballot: Schema.optionalKey(Ballot),
+})
+export type FetchedSlots = typeof FetchedSlots.Type
+
+/** Parts of the sender's snapshot, from `index` on. */
+export const FetchedParts = Message.make("FetchedParts", {
+  image: Image,
+  index: Schema.Natural,
+  parts: Schema.Array(Schema.String),
+})
+export type FetchedParts = typeof FetchedParts.Type
+
+/** A founder runs, and has admitted the receiver. */
+export const Greeting = Message.make("Greeting", { isAnswer: Schema.Boolean })
+export type Greeting = typeof Greeting.Type
+
+/** Asks for a report to the client. The client's own node passes it on to all others of its view. */
+export const Poll = Message.make("Poll", { client: Address, nonce: Schema.Natural })
+export type Poll = typeof Poll.Type
+
+/** The state of a node. It holds all slots below `chosen` on its disk. */
+export const Report = Message.make("Report", {
+  nonce: Schema.Natural,
+  view: Schema.Natural,
+  chosen: Slot,
+  disk: Schema.Natural,
+  votes: Schema.Boolean,
+  /** The address at which the node runs, by its own settings. */
+  address: Schema.String,
+  /** How much of a snapshot the node has copied, in percent; `null` unless it is copying one. */
+  copied: Schema.NullOr(Schema.Natural),
+  /** The names of the protocols that the node can run. Absent if it knows only the common ones. */
+  protocols: Schema.optionalKey(Schema.Array(Schema.String)),
+})
+export type Report = typeof Report.Type
+
+/** This node is in a view, and holds all slots before its start. Emitted after each start, too. */
+export const Entered = Message.make("Entered", { view: View })
+export type Entered = typeof Entered.Type
+
+/** This member has lost its disk, and has no vote for the rest of the view. It follows `Entered`. */
+export const Sidelined = Message.make("Sidelined", {})
+export type Sidelined = typeof Sidelined.Type
+
+/** The messages that nodes exchange across views. */
+type Between = Announce | Fetch | FetchedSlots | FetchedParts | Greeting | Poll
+
+/** The kinds of those messages. */
+export const between = [Announce, Fetch, FetchedSlots, FetchedParts, Greeting, Poll] as const
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The state. All protocols keep their log and their snapshot in the same fields, so the replica of a new view takes
+// them over without a copy.
 
 /** The node runs no replica: it is a learner, the view does not list it, it still copies, or its disk is empty. */
 export const Standby = Message.make("Standby", {

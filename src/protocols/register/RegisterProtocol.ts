@@ -1,5 +1,5 @@
 /**
- * A protocol for registers as a value.
+ * A protocol for registers as a value, and its roles on a node, behind the `Register` interface.
  *
  * @module
  */
@@ -9,21 +9,23 @@ import type { Storage } from "../../storage/Storage.ts"
 import { type RegisterClaims, usualOfRegister } from "../Claims.ts"
 import { Register, type RegisterService, UnknownOutcome } from "../Register.ts"
 import {
+  type ClientMessages,
   type Definition as Common,
-  type Dialogue,
   type Options,
   receiverOf,
   type Refused,
   type Roles,
   start,
 } from "../Roles.ts"
+import type { Timeouts } from "../Timeouts.ts"
 import { Abandoned, Change, Changed, type Operation } from "./messages.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The roles of a protocol on a node, behind the `Register` interface.
+export type { Options, Refused, RoleOptions } from "../Roles.ts"
+export * from "./messages.ts"
+export type { Timeouts }
 
 const read = Change({ request: 0, operation: { _tag: "Read" } })
-const dialogue: Dialogue = { requests: [read], answer: Changed({ request: 0, before: null }) }
+const clientMessages: ClientMessages = { requests: [read], answer: Changed({ request: 0, before: null }) }
 
 const isJson = Schema.is(Schema.Json)
 
@@ -40,7 +42,7 @@ const makeRegister: (
 ) => Effect.Effect<RegisterService, Refused, Network | Storage | Scope.Scope> = Effect.fnUntraced(
   function* (protocol, options) {
     const { timeout = "5 seconds" } = options
-    const { node, roles } = yield* start(protocol, dialogue, options)
+    const { node, roles } = yield* start(protocol, clientMessages, options)
     const proposer = receiverOf(roles, read).name
     const waiting = new Map<number, (before: Option.Option<Schema.Json>) => void>()
     // Answers to the requests of an earlier run may still arrive.
@@ -78,12 +80,6 @@ const makeRegister: (
   },
 )
 
-// ---------------------------------------------------------------------------------------------------------------------
-// A protocol for registers as a value.
-
-export type { Options, Patience, Refused, RoleOptions } from "../Roles.ts"
-export * from "./messages.ts"
-
 /** A protocol behind `Register`. One of its roles receives `Change`, which it answers with `Changed` or `Abandoned`. */
 export interface RegisterProtocol extends Roles, RegisterClaims {
   readonly kind: "register"
@@ -109,3 +105,6 @@ export const make = (definition: Definition): RegisterProtocol => {
     layer: (options) => Layer.effect(Register, makeRegister(roles, options)),
   }
 }
+
+/** @deprecated Use `Timeouts`. */
+export type Patience = Timeouts

@@ -10,7 +10,7 @@ import { NodeId } from "../../model/NodeId.ts"
 import { reply, setTimer } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
 import * as Role from "../../role/Role.ts"
-import type { Program, Situation } from "../../role/Step.ts"
+import type { Program, StepContext } from "../../role/Step.ts"
 import { askForVotes, tell, without } from "../commit/coordinating.ts"
 import {
   Abort,
@@ -25,9 +25,6 @@ import {
   Vote,
 } from "../commit/messages.ts"
 import { decide, fields, handlers, initial, isInitiator, type Receives, type State } from "../commit/participating.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The messages that three-phase commit adds to those of every commit protocol.
 
 /** A coordinator moves a site to the buffer state, "prepared to commit": all sites have voted yes. */
 export const PreCommit = Message.make("PreCommit", {})
@@ -48,9 +45,6 @@ export type Operational = typeof Operational.Type
 /** Answers a poll: the site is in doubt, and has crashed since it voted. */
 export const Recovered = Message.make("Recovered", {})
 export type Recovered = typeof Recovered.Type
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A site of three-phase commit (Skeen 1981).
 
 /** The state of a site. What it adds to a participant's state matters only while it is in doubt, and is not durable. */
 export interface SiteState extends State {
@@ -92,43 +86,43 @@ const learn = (state: SiteState, outcome: Decided["outcome"], self: Address): St
   decide<SiteState>({ ...state, ...following, phase: "waiting" }, outcome, self)
 
 /** Phase 3: commit from the buffer state, and abort from any other. */
-function* finish(state: SiteState, { self }: Situation): Step {
+function* finish(state: SiteState, { self }: StepContext): Step {
   const outcome = state.phase === "precommitted" ? "committed" : "aborted"
   yield* tell(self, "Participant", others(state, self), announcing(outcome))
   return yield* learn(state, outcome, self)
 }
 
 /** The answer of a site that is not in doubt. If it has not voted, it aborts. */
-function* answerOutcome(state: SiteState, { self }: Situation): Step {
+function* answerOutcome(state: SiteState, { self }: StepContext): Step {
   const outcome = state.status === "committed" ? "committed" : "aborted"
   yield* reply(announcing(outcome))
   return yield* learn(state, outcome, self)
 }
 
-function* answerMove(state: SiteState, { _tag }: PreCommit | PreAbort, situation: Situation): Step {
-  if (state.status !== "prepared") return yield* answerOutcome(state, situation)
+function* answerMove(state: SiteState, { _tag }: PreCommit | PreAbort, context: StepContext): Step {
+  if (state.status !== "prepared") return yield* answerOutcome(state, context)
   yield* reply(Ack({}))
   return state.phase === "recovered" ? state : { ...state, phase: _tag === "PreCommit" ? "precommitted" : "waiting" }
 }
 
-function* answerPoll(state: SiteState, _: Poll, situation: Situation): Step {
-  if (state.status !== "prepared") return yield* answerOutcome(state, situation)
+function* answerPoll(state: SiteState, _: Poll, context: StepContext): Step {
+  if (state.status !== "prepared") return yield* answerOutcome(state, context)
   yield* reply(state.phase === "recovered" ? Recovered({}) : Operational({}))
   return state
 }
 
 /** Counts an answer, and takes the next step once all sites have answered. */
-const whenAllAnswer = (next: (state: SiteState, situation: Situation) => Step) =>
-  function* (state: SiteState, _: unknown, situation: Situation): Step {
-    const missing = without(state.missing, situation.from)
-    return missing.length > 0 ? { ...state, missing } : yield* next(state, situation)
+const whenAllAnswer = (next: (state: SiteState, context: StepContext) => Step) =>
+  function* (state: SiteState, _: unknown, context: StepContext): Step {
+    const missing = without(state.missing, context.from)
+    return missing.length > 0 ? { ...state, missing } : yield* next(state, context)
   }
 
 /** A site that takes another for crashed if it has not answered within `timeout`. */
 export const makeSite = (timeout: Duration.Input): Role.Role<SiteState, SiteReceives> => {
   /** Phase 1. */
-  function* sayYes(state: SiteState, situation: Situation): Step {
-    const { self } = situation
+  function* sayYes(state: SiteState, context: StepContext): Step {
+    const { self } = context
     const { participants, parts } = state.transaction
     if (!isInitiator(state)) {
       yield* tell(self, "Participant", participants.slice(0, 1), Prepared({}))
@@ -152,10 +146,10 @@ export const makeSite = (timeout: Duration.Input): Role.Role<SiteState, SiteRece
   }
 
   /** Phase 2: move all sites to this site's phase, so that any successor decides as this site will. */
-  const move = (state: SiteState, { self }: Situation): Step =>
+  const move = (state: SiteState, { self }: StepContext): Step =>
     askAll(state, { _tag: "Moving" }, state.phase === "precommitted" ? PreCommit({}) : PreAbort({}), self)
 
-  const poll = (state: SiteState, { self }: Situation): Step => askAll(state, { _tag: "Polling" }, Poll({}), self)
+  const poll = (state: SiteState, { self }: StepContext): Step => askAll(state, { _tag: "Polling" }, Poll({}), self)
 
   const { on, onStart } = handlers(timeout, sayYes)
 
@@ -189,8 +183,8 @@ export const makeSite = (timeout: Duration.Input): Role.Role<SiteState, SiteRece
     modes: {
       Voting: {
         on: {
-          Prepared: whenAllAnswer((state, situation) => move({ ...state, phase: "precommitted" }, situation)),
-          Aborted: (state, _, situation) => finish(state, situation),
+          Prepared: whenAllAnswer((state, context) => move({ ...state, phase: "precommitted" }, context)),
+          Aborted: (state, _, context) => finish(state, context),
         },
         onTimer: { InDoubt: finish },
       },
@@ -210,10 +204,10 @@ export const makeSite = (timeout: Duration.Input): Role.Role<SiteState, SiteRece
           },
         },
         onTimer: {
-          *InDoubt(state, situation) {
-            if (state.phase !== "recovered") return yield* move(state, situation)
+          *InDoubt(state, context) {
+            if (state.phase !== "recovered") return yield* move(state, context)
             // If every site has crashed in doubt, none has committed. Otherwise a recovered site must wait.
-            return yield* (state.missing.length === 0 ? finish : poll)(state, situation)
+            return yield* (state.missing.length === 0 ? finish : poll)(state, context)
           },
         },
       },

@@ -7,8 +7,7 @@ import { Effect, Layer } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import { AtomicCommit } from "../AtomicCommit.ts"
 import * as Commit from "../commit/layer.ts"
-import { makeCoordinator } from "./Coordinator.ts"
-import { makeParticipant } from "./Participant.ts"
+import { makeCoordinator, makeParticipant } from "./roles.ts"
 
 /** The options of a node of two-phase commit. */
 export interface Options extends Commit.Options {

@@ -3,7 +3,6 @@
  *
  * @module
  */
-export * from "./Coordinator.ts"
+export * from "./roles.ts"
 export * from "./layer.ts"
-export * from "./Participant.ts"
 export { layerReplicated, type ReplicatedOptions } from "./replicatedLayer.ts"

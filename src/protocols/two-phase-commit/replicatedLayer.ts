@@ -12,14 +12,12 @@ import * as Node from "../../runtime/Node.ts"
 import { Storage, StorageError, type StorageService, type Write } from "../../storage/Storage.ts"
 import { AtomicCommit } from "../AtomicCommit.ts"
 import * as Commit from "../commit/layer.ts"
-import { sharedDisk, startNode } from "../commit/nodeLayer.ts"
 import type { Refused } from "../log/layer.ts"
 import type { LogProtocol } from "../log/LogProtocol.ts"
-import type { Pace } from "../log/settings.ts"
+import type { Tuning } from "../log/settings.ts"
 import { type DecidedSlot, maxPartLength, type NodeFailed, type ReplicatedLogService } from "../ReplicatedLog.ts"
 import { Signal } from "../Signal.ts"
-import { makeCoordinator } from "./Coordinator.ts"
-import { makeParticipant } from "./Participant.ts"
+import { makeCoordinator, makeParticipant } from "./roles.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The coordinator's disk, kept in a replicated log.
@@ -183,14 +181,14 @@ const shareNetwork: (
 )
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Two-phase commit with a replicated coordinator.
+// The node.
 
 /** The options of a node of two-phase commit with a replicated coordinator. */
 export interface ReplicatedOptions extends Commit.FaultTolerantOptions {
   /** The protocol of the log that the coordinators run, such as `raft`. */
   readonly log: LogProtocol
   /** The timeouts of that log. */
-  readonly pace?: Pace
+  readonly pace?: Tuning
 }
 
 /** Keeps this node's replica of the coordinator's disk, and runs the coordinator whenever this node leads the log. */
@@ -239,11 +237,11 @@ export const layerReplicated = (
     const settings = yield* Commit.check(options, replicas)
     yield* Commit.claimDisk(id, `two-phase commit on ${protocol.name}`, replicas)
     const networkOf = yield* shareNetwork(id, replicas)
-    const onDisk = Effect.provideService(Storage, yield* sharedDisk)
+    const onDisk = Effect.provideService(Storage, yield* Commit.sharedDisk)
 
     const withCoordinator = { ...options, members: [...members, coordinator] }
     const roles = [makeParticipant(coordinator, settings.stepMs)]
-    const { retirement, service: participant } = yield* startNode({ ...withCoordinator, roles }, settings)
+    const { retirement, service: participant } = yield* Commit.startNode({ ...withCoordinator, roles }, settings)
       .pipe(onDisk, Effect.provideService(Network, networkOf("Participant")))
     if (!replicas.includes(id)) return participant
 

@@ -1,5 +1,6 @@
 /**
- * Viewstamped Replication on a node, behind the `ReplicatedLog` interface.
+ * Viewstamped Replication as a value: an ordered log with view changes ("Viewstamped Replication Revisited", Liskov and
+ * Cowling 2012, Figures 2 and 3). Backup and primary are one role.
  *
  * @module
  */
@@ -7,17 +8,13 @@ import { ignore, type Role } from "../../role/Role.ts"
 import type { Changeable } from "../log/Changeable.ts"
 import type { LogProtocol } from "../log/LogProtocol.ts"
 import { make } from "../log/ordered/make.ts"
-import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
+import type { ReplicaOptions } from "../log/settings.ts"
 import { Changing, DoViewChange, GetState, NewState, StartViewChange, type ViewstampedState } from "./state.ts"
 import * as ViewChange from "./viewChange.ts"
-import type { Internal, Rules } from "./viewChange.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A replica of Viewstamped Replication: backup and primary in one role ("Viewstamped Replication Revisited", Liskov and Cowling
-// 2012, Figures 2 and 3). It is an ordered log with view changes.
+import type { Internal, ViewstampedRules } from "./viewChange.ts"
 
 /** Viewstamped Replication, with the types of its state and its rules. */
-const typed: Changeable<ViewstampedState, ViewChange.Internal, ViewChange.Rules> = make({
+const typed: Changeable<ViewstampedState, Internal, ViewstampedRules> = make({
   name: "viewstamped",
   // The first change of view leads to view 1.
   firstLeader: 1,
@@ -35,7 +32,7 @@ const typed: Changeable<ViewstampedState, ViewChange.Internal, ViewChange.Rules>
   stand: ViewChange.stand,
   on: {
     StartViewChange: ViewChange.started,
-    GetState: (state, message, _, rules) => ViewChange.tell(state, message, rules),
+    GetState: (state, message, _, rules) => ViewChange.sendState(state, message, rules),
   },
   modes: {
     Changing: { on: { DoViewChange: ViewChange.reported, NewState: ViewChange.takeOver } },
@@ -45,18 +42,13 @@ const typed: Changeable<ViewstampedState, ViewChange.Internal, ViewChange.Rules>
 })
 
 /** A replica. Replicas of the same instance on all members agree on one log. */
-export const makeReplica: (options: ReplicaOptions) => Role<ViewstampedState, ViewChange.Internal> = typed.makeReplica
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Viewstamped Replication on a node, behind the `ReplicatedLog` interface.
-
-export type { Options, Refused } from "../log/layer.ts"
+export const makeReplica: (options: ReplicaOptions) => Role<ViewstampedState, Internal> = typed.makeReplica
 
 /** Viewstamped Replication as a value, for programs that take the protocol as a parameter. */
 export const viewstamped: LogProtocol = typed
 
 /** A protocol that differs from Viewstamped Replication in some rules or handlers. */
-export const variant: Changeable<ViewstampedState, Internal, Rules>["variant"] = typed.variant
+export const variant: Changeable<ViewstampedState, Internal, ViewstampedRules>["variant"] = typed.variant
 
 /** A node of Viewstamped Replication as the `ReplicatedLog` of the services on it. */
 export const layer: LogProtocol["layer"] = viewstamped.layer

@@ -3,8 +3,12 @@
  *
  * @module
  */
-export { layer, type Options, type Refused, variant, viewstamped } from "./layer.ts"
-export * from "./state.ts"
-export { makeReplica } from "./layer.ts"
+import type { ViewstampedRules } from "./viewChange.ts"
 
-export type { Internal, Own, Rules } from "./viewChange.ts"
+export { layer, makeReplica, variant, viewstamped } from "./layer.ts"
+export type { Options, Refused } from "../log/layer.ts"
+export * from "./state.ts"
+export type { Internal, Own, ViewstampedRules } from "./viewChange.ts"
+
+/** @deprecated Use `ViewstampedRules`. */
+export type Rules = ViewstampedRules

@@ -1,5 +1,5 @@
 /**
- * The state of a replica of Viewstamped Replication. The log and its commit number (`chosen`) are common to all logs.
+ * The state and the messages of Viewstamped Replication. The log and its commit number (`chosen`) are common to all logs.
  *
  * Every entry carries the view in which it was proposed. View and slot together are its viewstamp ("Viewstamped Replication",
  * Oki and Liskov 1988, section 3).

@@ -13,7 +13,7 @@ import * as Log from "../../model/Log.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as Slot from "../../model/Slot.ts"
 import { become, broadcastToPeers, randomInt, reply, send, setTimer } from "../../role/Command.ts"
-import type { Situation } from "../../role/Step.ts"
+import type { StepContext } from "../../role/Step.ts"
 import type { Action as LogAction } from "../log/Action.ts"
 import { fitting } from "../log/Entry.ts"
 import { stepDownAndWait } from "../log/following.ts"
@@ -32,7 +32,7 @@ export type Internal = Ordered.Internal<Own>
 export type Action<State = ViewstampedState> = LogAction<State, Internal>
 
 /** The settings of a replica, and the rules of Viewstamped Replication. A variant may change each. */
-export interface Rules extends Ordered.Rules<ViewstampedState, Own> {
+export interface ViewstampedRules extends Ordered.Rules<ViewstampedState, Own> {
   /** The primary of a view. All members must name the same. */
   readonly primaryOf: (view: number, members: ReadonlyArray<NodeId>) => NodeId | undefined
 }
@@ -44,8 +44,8 @@ export const primaryOf = (view: number, members: ReadonlyArray<NodeId>): NodeId 
   members[view % members.length]
 
 /** Enters a later view, and tells all others. */
-function* change(state: ViewstampedState, view: number, situation: Situation, rules: Rules): Action {
-  const { members, self } = situation
+function* change(state: ViewstampedState, view: number, context: StepContext, rules: ViewstampedRules): Action {
+  const { members, self } = context
   const isPrimary = rules.primaryOf(view, members) === self.node
   const follower = yield* stepDownAndWait(state, { round: view, node: self.node }, rules)
   // A replica that recovers from a lost disk only reports. If it is the primary, the view does not begin.
@@ -54,12 +54,12 @@ function* change(state: ViewstampedState, view: number, situation: Situation, ru
   yield* broadcastToPeers(self.role, StartViewChange({ view, nonce }))
   const mode = Changing({ nonce, reports: [] })
   const changing = { ...yield* become(follower, mode), mode }
-  return isPrimary ? yield* beginIfReported(changing, situation, rules) : changing
+  return isPrimary ? yield* beginIfReported(changing, context, rules) : changing
 }
 
 /** Starts the change to the next view. */
-export function* stand(state: ViewstampedState, situation: Situation, rules: Rules): Action {
-  return yield* change(state, state.view + 1, situation, rules)
+export function* stand(state: ViewstampedState, context: StepContext, rules: ViewstampedRules): Action {
+  return yield* change(state, state.view + 1, context, rules)
 }
 
 /** Tells a member of an earlier view about the current one. */
@@ -76,13 +76,13 @@ export function* refuse(state: ViewstampedState): Action {
 export function* started(
   state: ViewstampedState,
   { nonce, view }: StartViewChange,
-  situation: Situation,
-  rules: Rules,
+  context: StepContext,
+  rules: ViewstampedRules,
 ): Action {
   if (view < state.view) return yield* refuse(state)
   // A primary may hold a lease that depends on this replica.
   if (view > state.view && state.bound) return state
-  const entered = view > state.view ? yield* change(state, view, situation, rules) : state
+  const entered = view > state.view ? yield* change(state, view, context, rules) : state
   if (nonce !== null && (entered.mode._tag === "Changing" || !entered.whole)) {
     yield* reply(DoViewChange({ view, nonce, extent: extentOf(entered) }))
   }
@@ -93,39 +93,43 @@ export function* started(
 export function* reported(
   state: InChange,
   { extent, nonce, view }: DoViewChange,
-  situation: Situation,
-  rules: Rules,
+  context: StepContext,
+  rules: ViewstampedRules,
 ): Action {
   const { mode } = state
-  const { from: { node } } = situation
+  const { from: { node } } = context
   if (view !== state.view || nonce !== mode.nonce) return state
   // The first quorum decides whose log the primary fetches, so that all parts come from one log.
-  if (hasQuorum(mode, situation, rules) || hasReported(mode, node)) return state
+  if (hasQuorum(mode, context, rules) || hasReported(mode, node)) return state
   const counted = Changing({ ...mode, reports: [...mode.reports, { node, extent }] })
-  return yield* beginIfReported({ ...state, mode: counted }, situation, rules)
+  return yield* beginIfReported({ ...state, mode: counted }, context, rules)
 }
 
 const hasReported = ({ reports }: Changing, member: NodeId): boolean => reports.some(({ node }) => node === member)
 
 /** Whether a quorum has reported, the primary included. It counts members, so no report can count twice. */
-const hasQuorum = (mode: Changing, { members, self }: Situation, rules: Rules): boolean =>
+const hasQuorum = (mode: Changing, { members, self }: StepContext, rules: ViewstampedRules): boolean =>
   rules.elects(members.filter((member) => member === self.node || hasReported(mode, member)), members)
 
 /** Begins the view if a quorum has reported and none of them has a later log. Otherwise it asks for that log. */
-function* beginIfReported(state: InChange, situation: Situation, rules: Rules): Action {
+function* beginIfReported(state: InChange, context: StepContext, rules: ViewstampedRules): Action {
   const { mode: { reports }, view } = state
-  const { self } = situation
-  if (!hasQuorum(state.mode, situation, rules)) return state
+  const { self } = context
+  if (!hasQuorum(state.mode, context, rules)) return state
   const own = { node: self.node, extent: extentOf(state) }
   const best = reports.reduce((best, report) => isAtLeast(best.extent, report.extent) ? best : report, own)
-  if (best === own) return yield* lead<ViewstampedState, Internal>(state, situation, rules)
+  if (best === own) return yield* lead<ViewstampedState, Internal>(state, context, rules)
   const to = Address.make(best.node, self.role, self.instance)
   yield* send(to, GetState({ view, extent: best.extent, first: matchedEnd(state) }))
   return state
 }
 
 /** Sends the primary of the new view the end of this log. If the log begins later, another primary has to take over. */
-export function* tell(state: ViewstampedState, { extent, first, view }: GetState, rules: Rules): Action {
+export function* sendState(
+  state: ViewstampedState,
+  { extent, first, view }: GetState,
+  rules: ViewstampedRules,
+): Action {
   const { log } = state
   if (view !== state.view || first < Log.firstIndex(log)) return state
   // A replica that has lost its disk since its report may hold another log now.
@@ -138,8 +142,8 @@ export function* tell(state: ViewstampedState, { extent, first, view }: GetState
 export function* takeOver(
   state: InChange,
   { entries, first, view }: NewState,
-  situation: Situation,
-  rules: Rules,
+  context: StepContext,
+  rules: ViewstampedRules,
 ): Action {
   if (view !== state.view || first !== matchedEnd(state) || entries.length === 0) return state
   yield* setTimer("Election", rules.electionTimeout)
@@ -148,5 +152,5 @@ export function* takeOver(
     log: put(state.log, first, entries, state.chosen),
     matched: Slot.advance(first, entries.length),
   }
-  return yield* beginIfReported(taken, situation, rules)
+  return yield* beginIfReported(taken, context, rules)
 }

@@ -1,9 +1,8 @@
 /** The commit protocols with one mistake each. */
 import { decide } from "../../../src/protocols/commit/participating.ts"
-import { makeAcceptor } from "../../../src/protocols/paxos-commit/Acceptor.ts"
+import { makeAcceptor } from "../../../src/protocols/paxos-commit/roles.ts"
 import { makeSite } from "../../../src/protocols/three-phase-commit/Site.ts"
-import { makeCoordinator } from "../../../src/protocols/two-phase-commit/Coordinator.ts"
-import { makeParticipant } from "../../../src/protocols/two-phase-commit/Participant.ts"
+import { makeCoordinator, makeParticipant } from "../../../src/protocols/two-phase-commit/roles.ts"
 import { type Message, Role } from "../../../src/role/mod.ts"
 import { CommitProtocols, ofCommit } from "../../../src/testing/campaign/mod.ts"
 import { paxos, threePhase, twoPhase } from "../../../src/testing/worlds/commit.ts"
@@ -36,8 +35,8 @@ export const mutants: ReadonlyArray<Bug> = [
     wrong: {
       participant: mistaken(
         makeParticipant,
-        (role) => (state, { _tag }, situation) =>
-          _tag === "Start" && state.status === "prepared" ? Role.ignore(role.initial(situation)) : undefined,
+        (role) => (state, { _tag }, context) =>
+          _tag === "Start" && state.status === "prepared" ? Role.ignore(role.initial(context)) : undefined,
       ),
     },
   }),
@@ -59,8 +58,8 @@ export const mutants: ReadonlyArray<Bug> = [
     wrong: {
       coordinator: mistaken(
         makeCoordinator,
-        (role) => (state, { _tag }, situation) =>
-          _tag === "Start" && state.decision === "abort" ? Role.ignore(role.initial(situation)) : undefined,
+        (role) => (state, { _tag }, context) =>
+          _tag === "Start" && state.decision === "abort" ? Role.ignore(role.initial(context)) : undefined,
       ),
     },
   }),
@@ -71,9 +70,9 @@ export const mutants: ReadonlyArray<Bug> = [
     wrong: {
       coordinator: mistaken(
         makeCoordinator,
-        (role) => (state, stimulus, situation) =>
+        (role) => (state, stimulus, context) =>
           state.mode._tag === "Committing" && stimulus._tag === "Message" && stimulus.message._tag === "Ack"
-            ? role.handle({ ...state, mode: { ...state.mode, missing: [] } }, stimulus, situation)
+            ? role.handle({ ...state, mode: { ...state.mode, missing: [] } }, stimulus, context)
             : undefined,
       ),
     },

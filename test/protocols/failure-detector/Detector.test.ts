@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import { NodeId } from "../../../src/model/mod.ts"
-import { timeout } from "../../../src/protocols/failure-detector/Criterion.ts"
+import { timeout } from "../../../src/protocols/failure-detector/Detector.ts"
 import { Alive, AreYouAlive, makeDetector, Phi, Suspecting } from "../../../src/protocols/failure-detector/mod.ts"
 import { Actor, emits, sets, to, toEvery } from "../Actor.ts"
 

@@ -1,8 +1,8 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Explore, type Model } from "../../../src/testing/explore/mod.ts"
 import { type Alive, type AreYouAlive, makeDetector } from "../../../src/protocols/failure-detector/mod.ts"
 import type { Role } from "../../../src/role/mod.ts"
+import { Explore, type Model } from "../../../src/testing/explore/mod.ts"
 import { doubt, silence } from "../../../src/testing/worlds/failureDetector.ts"
 
 const explored = <H>(model: Model.Model<H>, states: number) =>
@@ -27,9 +27,9 @@ const hearing = (
   const role = makeDetector(options)
   return {
     ...role,
-    handle: (state, stimulus, situation) => {
+    handle: (state, stimulus, context) => {
       const changed = change(stimulus)
-      return changed && role.handle(state, changed, situation)
+      return changed && role.handle(state, changed, context)
     },
   }
 }

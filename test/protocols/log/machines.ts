@@ -5,7 +5,7 @@ import { Effect, Exit, Option, Scope, Stream } from "effect"
 import { NodeId, Slot } from "../../../src/model/mod.ts"
 import type * as Log from "../../../src/protocols/log/layer.ts"
 import type { LogProtocol } from "../../../src/protocols/log/LogProtocol.ts"
-import type { Pace } from "../../../src/protocols/log/settings.ts"
+import type { Tuning } from "../../../src/protocols/log/settings.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/mod.ts"
 import { multiPaxos } from "../../../src/protocols/multipaxos/mod.ts"
 import { makeDisk, type MemoryDisk, Storage } from "../../../src/storage/mod.ts"
@@ -54,7 +54,7 @@ export class Machine {
 
 export const id = (name: string): NodeId.NodeId => NodeId.NodeId.make(name)
 
-export const pace: Pace = {
+export const pace: Tuning = {
   heartbeat: heartbeatMs,
   electionTimeout: [electionTimeoutMs / 2, electionTimeoutMs],
 }

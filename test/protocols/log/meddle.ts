@@ -1,5 +1,5 @@
 /** Plants a mistake in a replica, between a stimulus and its handler. */
-import type { ReplicaOptions } from "../../../src/protocols/log/ReplicaOptions.ts"
+import type { ReplicaOptions } from "../../../src/protocols/log/settings.ts"
 import type { Message, Role } from "../../../src/role/mod.ts"
 
 type Make<State extends object, Receives extends Message.Any> = (options: ReplicaOptions) => Role.Role<State, Receives>

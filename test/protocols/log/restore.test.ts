@@ -18,11 +18,11 @@ for (const { engineOf, name } of [multiPaxos, raft, viewstamped]) {
   describe(`${name}: a replica that adopts the log of an old cluster`, () => {
     const engine = engineOf(options(3))
     const self = Address.make(id("a"), engine.role.name)
-    const situation = { self, from: self, members: Array.from("abc", id) }
-    const initial = engine.role.initial(situation)
+    const context = { self, from: self, members: Array.from("abc", id) }
+    const initial = engine.role.initial(context)
 
     it("takes part in the old leadership, so that new entries outrank the old ones", () => {
-      expect(engine.ballotOf(adopt(initial, old, engine), situation).round).toBe(5)
+      expect(engine.ballotOf(adopt(initial, old, engine), context).round).toBe(5)
     })
 
     it("names that round in the snapshot if its own log is ordered, and otherwise none", () => {

@@ -2,9 +2,9 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
 import { majority } from "../../../src/model/Quorum.ts"
-import { InvalidPace, type LeaseOptions, type Pace, settle } from "../../../src/protocols/log/settings.ts"
+import { InvalidPace, type LeaseOptions, settle, type Tuning } from "../../../src/protocols/log/settings.ts"
 
-type Settings = Pace & { readonly lease?: LeaseOptions }
+type Settings = Tuning & { readonly lease?: LeaseOptions }
 
 const settled = ({ lease, ...pace }: Settings) => settle(majority(3), pace, { lease })
 
@@ -62,7 +62,7 @@ it.effect("a replica accepts each setting at its limit", () =>
 
 it.effect("a leader may be silent for the shortest election timeout, and with a failure detector for twice the longest", () =>
   Effect.gen(function* () {
-    const pace: Pace = { electionTimeout: [300, 400] }
+    const pace: Tuning = { electionTimeout: [300, 400] }
     expect(yield* settle(majority(3), pace)).toMatchObject({ silenceMs: 300 })
     expect(yield* settle(majority(3), pace, { isTold: true })).toMatchObject({ silenceMs: 800 })
   }))

@@ -1,4 +1,5 @@
-import { makeReplica, type ReplicaOptions } from "../../../src/protocols/multipaxos/Replica.ts"
+import type { ReplicaOptions } from "../../../src/protocols/log/settings.ts"
+import { makeReplica } from "../../../src/protocols/multipaxos/Replica.ts"
 import type { Internal, ReplicaState } from "../../../src/protocols/multipaxos/state.ts"
 import { among, type Flight as AnyFlight, Replicas } from "../log/Replicas.ts"
 

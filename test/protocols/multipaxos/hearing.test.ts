@@ -1,6 +1,6 @@
 import { expect, it } from "vitest"
 import { Confirm } from "../../../src/protocols/log/messages.ts"
-import type { ReplicaOptions } from "../../../src/protocols/multipaxos/Replica.ts"
+import type { ReplicaOptions } from "../../../src/protocols/log/settings.ts"
 import { among, ballot, clientOf, Cluster, options, slot } from "./Cluster.ts"
 
 const { electionTimeout, heartbeatMs } = options(3)

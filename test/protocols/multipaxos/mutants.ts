@@ -1,8 +1,7 @@
 /** Multi-Paxos with a single mistake. The explorer must find each. */
 import { Log } from "../../../src/model/mod.ts"
-import { Promise } from "../../../src/protocols/multipaxos/messages.ts"
 import { makeReplica } from "../../../src/protocols/multipaxos/Replica.ts"
-import { hole, type Internal, type ReplicaState } from "../../../src/protocols/multipaxos/state.ts"
+import { hole, type Internal, Promise, type ReplicaState } from "../../../src/protocols/multipaxos/state.ts"
 import { Command, Role, type Step } from "../../../src/role/mod.ts"
 import { takeover } from "../../../src/testing/worlds/multiPaxos.ts"
 import type { Bug } from "../../catalogue/Bug.ts"
@@ -22,27 +21,27 @@ export const meddle = (
 
 /** Does not hear what has been accepted in one slot. */
 const deafAbout = (slot: number) =>
-  meddle((handle, state, stimulus, situation) => {
-    if (stimulus._tag !== "Message" || stimulus.message._tag !== "Promise") return handle(state, stimulus, situation)
+  meddle((handle, state, stimulus, context) => {
+    if (stimulus._tag !== "Message" || stimulus.message._tag !== "Promise") return handle(state, stimulus, context)
     const { first } = stimulus.message
     const entries = stimulus.message.entries.map((entry, offset) => first + offset === slot ? hole : entry)
-    return handle(state, { _tag: "Message", message: Promise({ ...stimulus.message, entries }) }, situation)
+    return handle(state, { _tag: "Message", message: Promise({ ...stimulus.message, entries }) }, context)
   })
 
 /** Takes the first part of a promise for the whole. */
-const hasty = meddle((handle, state, stimulus, situation) => {
-  if (stimulus._tag !== "Message" || stimulus.message._tag !== "Promise") return handle(state, stimulus, situation)
+const hasty = meddle((handle, state, stimulus, context) => {
+  if (stimulus._tag !== "Message" || stimulus.message._tag !== "Promise") return handle(state, stimulus, context)
   const message = Promise({ ...stimulus.message, hasMore: false })
-  return handle(state, { _tag: "Message", message }, situation)
+  return handle(state, { _tag: "Message", message }, context)
 })
 
 /** At a heartbeat, takes whatever its log holds for what the leader has chosen. */
-const credulous = meddle(function* (handle, state, stimulus, situation) {
+const credulous = meddle(function* (handle, state, stimulus, context) {
   const isHeartbeat = stimulus._tag === "Message" && stimulus.message._tag === "Heartbeat"
   const ballot = isHeartbeat ? stimulus.message.ballot : undefined
   const mistaken = Array.from(state.log, (entry) => ({ ...entry, ballot: ballot ?? entry.ballot }))
   const { log } = state
-  const next = yield* handle({ ...state, log: Log.fromIterable(mistaken) }, stimulus, situation) ?? Role.ignore(state)
+  const next = yield* handle({ ...state, log: Log.fromIterable(mistaken) }, stimulus, context) ?? Role.ignore(state)
   return ballot === undefined ? next : { ...next, log }
 })
 
@@ -66,8 +65,8 @@ class Early extends Command<unknown, never> {
 }
 
 /** Proposes before its own promise is synced, although nobody else has promised. */
-const rash = meddle(function* (handle, state, stimulus, situation) {
-  const program = handle(state, stimulus, situation) ?? Role.ignore(state)
+const rash = meddle(function* (handle, state, stimulus, context) {
+  const program = handle(state, stimulus, context) ?? Role.ignore(state)
   let result = program.next()
   while (result.done !== true) {
     const { value } = result

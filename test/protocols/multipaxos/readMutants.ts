@@ -11,8 +11,8 @@ import * as worlds from "./readWorlds.ts"
 
 /** The replica, with its rounds of confirmation changed after every step. */
 const withRounds = (change: (mode: Leader, state: ReplicaState) => Leader) =>
-  meddle(function* (handle, state, stimulus, situation) {
-    const next = yield* handle(state, stimulus, situation) ?? Role.ignore(state)
+  meddle(function* (handle, state, stimulus, context) {
+    const next = yield* handle(state, stimulus, context) ?? Role.ignore(state)
     return next.mode._tag === "Leader" ? { ...next, mode: change(next.mode, next) } : next
   })
 
@@ -29,18 +29,18 @@ const ignorant = withRounds((mode, { chosen }) => ({
 }))
 
 /** Takes the confirmation of any round for one of the latest. */
-const hasty = meddle((handle, state, stimulus, situation) => {
+const hasty = meddle((handle, state, stimulus, context) => {
   if (stimulus._tag !== "Message" || stimulus.message._tag !== "Confirmed" || state.mode._tag !== "Leader") {
-    return handle(state, stimulus, situation)
+    return handle(state, stimulus, context)
   }
   const message = Confirmed({ ...stimulus.message, round: Math.max(0, Log.endIndex(state.mode.rounds) - 1) })
-  return handle(state, { _tag: "Message", message }, situation)
+  return handle(state, { _tag: "Message", message }, context)
 })
 
 /** Confirms every leader that asks, whatever it has promised since. */
-const obliging = meddle(function* (handle, state, stimulus, situation) {
+const obliging = meddle(function* (handle, state, stimulus, context) {
   if (stimulus._tag !== "Message" || stimulus.message._tag !== "Confirm") {
-    return yield* handle(state, stimulus, situation) ?? Role.ignore(state)
+    return yield* handle(state, stimulus, context) ?? Role.ignore(state)
   }
   const { ballot, round } = stimulus.message
   yield* reply(Confirmed({ ballot, round }))

@@ -1,6 +1,6 @@
 /** Multi-Paxos with a single mistake in how a replica recovers from a lost disk. The explorer must find each. */
 import { Ballot } from "../../../src/model/mod.ts"
-import { Rejoined } from "../../../src/protocols/multipaxos/messages.ts"
+import { Rejoined } from "../../../src/protocols/multipaxos/state.ts"
 import { takeover } from "../../../src/testing/worlds/multiPaxos.ts"
 import type { Bug } from "../../catalogue/Bug.ts"
 import { exploring } from "../../catalogue/exploring.ts"
@@ -8,28 +8,28 @@ import { meddle } from "./mutants.ts"
 import { acceptorWiped as world, foundingWiped } from "./worlds.ts"
 
 /** Starts as if its disk were complete. */
-const forgetful = meddle((handle, state, stimulus, situation) =>
-  handle(stimulus._tag === "Start" ? { ...state, whole: true } : state, stimulus, situation)
+const forgetful = meddle((handle, state, stimulus, context) =>
+  handle(stimulus._tag === "Start" ? { ...state, whole: true } : state, stimulus, context)
 )
 
 /** Takes one answer for the answers of all. */
-const content = meddle((handle, state, stimulus, situation) => {
-  if (stimulus._tag !== "Message" || stimulus.message._tag !== "Rejoined") return handle(state, stimulus, situation)
-  return handle(state, stimulus, { ...situation, members: [situation.self.node, situation.from.node] })
+const content = meddle((handle, state, stimulus, context) => {
+  if (stimulus._tag !== "Message" || stimulus.message._tag !== "Rejoined") return handle(state, stimulus, context)
+  return handle(state, stimulus, { ...context, members: [context.self.node, context.from.node] })
 })
 
 /** Replaces a part of each answer. */
 const deafTo = (part: Partial<Rejoined>) =>
-  meddle((handle, state, stimulus, situation) => {
-    if (stimulus._tag !== "Message" || stimulus.message._tag !== "Rejoined") return handle(state, stimulus, situation)
+  meddle((handle, state, stimulus, context) => {
+    if (stimulus._tag !== "Message" || stimulus.message._tag !== "Rejoined") return handle(state, stimulus, context)
     const message = Rejoined({ ...stimulus.message, ...part })
-    return handle(state, { _tag: "Message", message }, situation)
+    return handle(state, { _tag: "Message", message }, context)
   })
 
 /** Founds a cluster with the first replica that answers. */
-const rash = meddle((handle, state, stimulus, situation) => {
-  if (stimulus._tag !== "Message" || stimulus.message._tag !== "Blank") return handle(state, stimulus, situation)
-  return handle(state, stimulus, { ...situation, members: [situation.self.node, situation.from.node] })
+const rash = meddle((handle, state, stimulus, context) => {
+  if (stimulus._tag !== "Message" || stimulus.message._tag !== "Blank") return handle(state, stimulus, context)
+  return handle(state, stimulus, { ...context, members: [context.self.node, context.from.node] })
 })
 
 const mutant = exploring(takeover, /^a decided command is held/)

@@ -1,8 +1,7 @@
 /** Snapshots of Multi-Paxos with a single mistake. The explorer must find each. */
 import { Log } from "../../../src/model/mod.ts"
-import { Learn } from "../../../src/protocols/multipaxos/messages.ts"
 import { makeReplica } from "../../../src/protocols/multipaxos/Replica.ts"
-import { hole, type ReplicaState } from "../../../src/protocols/multipaxos/state.ts"
+import { hole, Learn, type ReplicaState } from "../../../src/protocols/multipaxos/state.ts"
 import { reply, Role } from "../../../src/role/mod.ts"
 import { snapshots } from "../../../src/testing/worlds/multiPaxosSnapshots.ts"
 import type { Bug } from "../../catalogue/Bug.ts"
@@ -11,19 +10,19 @@ import { meddle } from "./mutants.ts"
 import * as worlds from "./snapshotWorlds.ts"
 
 /** Promises a candidate that asks for slots which it has dropped. */
-const forgiving = meddle(function* (handle, state, stimulus, situation) {
+const forgiving = meddle(function* (handle, state, stimulus, context) {
   const isPrepare = stimulus._tag === "Message" && stimulus.message._tag === "Prepare"
   const { log } = state
-  if (!isPrepare || Log.firstIndex(log) === 0) return yield* handle(state, stimulus, situation) ?? Role.ignore(state)
+  if (!isPrepare || Log.firstIndex(log) === 0) return yield* handle(state, stimulus, context) ?? Role.ignore(state)
   const full = Log.fromIterable([...Array.from({ length: Log.firstIndex(log) }, () => hole), ...log])
-  return { ...yield* handle({ ...state, log: full }, stimulus, situation) ?? Role.ignore(state), log }
+  return { ...yield* handle({ ...state, log: full }, stimulus, context) ?? Role.ignore(state), log }
 })
 
 /** Answers a request for dropped slots with the slots that it still has. */
-const gappy = meddle(function* (handle, state, stimulus, situation) {
+const gappy = meddle(function* (handle, state, stimulus, context) {
   const asked = stimulus._tag === "Message" && stimulus.message._tag === "CatchUp" ? stimulus.message : undefined
   if (asked === undefined || state.mode._tag !== "Leader" || asked.first >= Log.firstIndex(state.log)) {
-    return yield* handle(state, stimulus, situation) ?? Role.ignore(state)
+    return yield* handle(state, stimulus, context) ?? Role.ignore(state)
   }
   const slots = Log.slice(state.log, asked.first, state.chosen).map(({ commands }) => commands)
   yield* reply(Learn({ ballot: state.promised, first: asked.first, slots, chosen: state.chosen }))
@@ -32,8 +31,8 @@ const gappy = meddle(function* (handle, state, stimulus, situation) {
 
 /** Changes the log in another way when it installs a snapshot. */
 const installing = (logOf: (before: ReplicaState, after: ReplicaState) => ReplicaState["log"]) =>
-  meddle(function* (handle, state, stimulus, situation) {
-    const next = yield* handle(state, stimulus, situation) ?? Role.ignore(state)
+  meddle(function* (handle, state, stimulus, context) {
+    const next = yield* handle(state, stimulus, context) ?? Role.ignore(state)
     const isInstalled = stimulus._tag === "Message" && stimulus.message._tag === "Part" &&
       next.snapshot !== state.snapshot
     return isInstalled ? { ...next, log: logOf(state, next) } : next

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest"
-import { Acceptor } from "../../../src/protocols/paxos/Acceptor.ts"
 import { Accept, Accepted, Ask, Nack, Prepare, Promise } from "../../../src/protocols/paxos/messages.ts"
+import { Acceptor } from "../../../src/protocols/paxos/roles.ts"
 import { Actor, to, toEvery } from "../Actor.ts"
 import { ballot, proposal } from "./proposals.ts"
 

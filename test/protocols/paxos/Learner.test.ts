@@ -1,7 +1,7 @@
 import { expect, it } from "vitest"
 import { Quorum } from "../../../src/model/mod.ts"
-import { makeLearner } from "../../../src/protocols/paxos/Learner.ts"
 import { Accepted, Ask, Decided, Learn, Propose } from "../../../src/protocols/paxos/messages.ts"
+import { makeLearner } from "../../../src/protocols/paxos/roles.ts"
 import { Actor, becomes, cancels, emits, sets, to, toEvery } from "../Actor.ts"
 import { proposal } from "./proposals.ts"
 

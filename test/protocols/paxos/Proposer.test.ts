@@ -1,7 +1,7 @@
 import { expect, it } from "vitest"
 import { Quorum } from "../../../src/model/mod.ts"
 import { Accept, Decided, Learn, Nack, Prepare, Promise, Propose } from "../../../src/protocols/paxos/messages.ts"
-import { makeProposer } from "../../../src/protocols/paxos/Proposer.ts"
+import { makeProposer } from "../../../src/protocols/paxos/roles.ts"
 import { Actor, becomes, cancels, sets, to, toEvery } from "../Actor.ts"
 import { ballot, proposal } from "./proposals.ts"
 

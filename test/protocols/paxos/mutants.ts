@@ -1,8 +1,7 @@
 /** Paxos with one mistake each. All have been made in practice, and the explorer must find every one. */
 import * as Ballot from "../../../src/model/Ballot.ts"
-import { Acceptor } from "../../../src/protocols/paxos/Acceptor.ts"
 import { Promise } from "../../../src/protocols/paxos/messages.ts"
-import { makeProposer } from "../../../src/protocols/paxos/Proposer.ts"
+import { Acceptor, makeProposer } from "../../../src/protocols/paxos/roles.ts"
 import type { Message, Role } from "../../../src/role/mod.ts"
 import { duel } from "../../../src/testing/worlds/paxos.ts"
 import type { Bug } from "../../catalogue/Bug.ts"
@@ -14,7 +13,7 @@ const seeing = <State extends object, Receives extends Message.Any>(
   eyes: (state: State, stimulus: Role.Stimulus<Receives>) => readonly [State, Role.Stimulus<Receives>],
 ): Role.Role<State, Receives> => ({
   ...role,
-  handle: (state, stimulus, situation) => role.handle(...eyes(state, stimulus), situation),
+  handle: (state, stimulus, context) => role.handle(...eyes(state, stimulus), context),
 })
 
 const hears = (stimulus: Role.Stimulus, tag: string): boolean =>

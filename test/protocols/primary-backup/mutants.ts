@@ -33,11 +33,11 @@ export const mutants: ReadonlyArray<Bug> = [
     wrong: {
       mistake: (server) => ({
         ...server,
-        handle(state, stimulus, situation) {
+        handle(state, stimulus, context) {
           const paxos = stimulus._tag === "Message" && stimulus.message._tag === "Paxos" ? stimulus.message : undefined
-          if (paxos?.message._tag !== "Promise") return server.handle(state, stimulus, situation)
+          if (paxos?.message._tag !== "Promise") return server.handle(state, stimulus, context)
           const message = { ...paxos, message: { ...paxos.message, accepted: null } }
-          return server.handle(state, { _tag: "Message", message }, situation)
+          return server.handle(state, { _tag: "Message", message }, context)
         },
       }),
     },

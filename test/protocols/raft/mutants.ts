@@ -21,23 +21,23 @@ import * as worlds from "./worlds.ts"
 const meddle = meddling(makeReplica)
 
 /** Forgets its vote whenever it steps down or finds a leader, although the term goes on. */
-const forgetful = meddle(function* (handle, state, stimulus, situation) {
-  const next = yield* handle(state, stimulus, situation) ?? Role.ignore(state)
+const forgetful = meddle(function* (handle, state, stimulus, context) {
+  const next = yield* handle(state, stimulus, context) ?? Role.ignore(state)
   const becomesFollower = next.mode._tag === "Follower" && next.mode !== state.mode
   return becomesFollower && next.term === state.term ? { ...next, votedFor: null } : next
 })
 
 /** Votes for a candidate whose log lacks entries. */
-const generous = meddle((handle, state, stimulus, situation) => {
-  if (stimulus._tag !== "Message" || stimulus.message._tag !== "RequestVote") return handle(state, stimulus, situation)
-  return handle(state, { _tag: "Message", message: { ...stimulus.message, lastTerm: 100 } }, situation)
+const generous = meddle((handle, state, stimulus, context) => {
+  if (stimulus._tag !== "Message" || stimulus.message._tag !== "RequestVote") return handle(state, stimulus, context)
+  return handle(state, { _tag: "Message", message: { ...stimulus.message, lastTerm: 100 } }, context)
 })
 
 /** Decides an entry of an earlier term as soon as a quorum holds it. */
-const counting = meddle((handle, state, stimulus, situation) => {
+const counting = meddle((handle, state, stimulus, context) => {
   const { mode } = state
   const leading = mode._tag === "Leader" ? { ...state, mode: { ...mode, from: Slot.Slot.make(0) } } : state
-  return handle(leading, stimulus, situation)
+  return handle(leading, stimulus, context)
 })
 
 /** Each leads twice, in turn. Of the first two leaders nobody hears more than that they are elected. */
@@ -52,59 +52,59 @@ const figure8: World = {
 }
 
 /** Answers reads from its own commit index, and ignores entries that earlier leaders may have committed. */
-const ignorant = meddle(function* (handle, state, stimulus, situation) {
-  const next = yield* handle(state, stimulus, situation) ?? Role.ignore(state)
+const ignorant = meddle(function* (handle, state, stimulus, context) {
+  const next = yield* handle(state, stimulus, context) ?? Role.ignore(state)
   if (next.mode._tag !== "Leader") return next
   const rounds = Array.from(next.mode.rounds, (round) => ({ ...round, slot: next.chosen }))
   return { ...next, mode: { ...next.mode, rounds: Log.fromIterable(rounds, Log.firstIndex(next.mode.rounds)) } }
 })
 
 /** Once a quorum has confirmed one read, answers later ones without asking again. */
-const reusing = meddle(function* (handle, state, stimulus, situation) {
+const reusing = meddle(function* (handle, state, stimulus, context) {
   const isConfirmed = state.mode._tag === "Leader" && state.mode.confirmed > 0
   if (!isConfirmed || stimulus._tag !== "Message" || stimulus.message._tag !== "ReadIndex") {
-    return yield* handle(state, stimulus, situation) ?? Role.ignore(state)
+    return yield* handle(state, stimulus, context) ?? Role.ignore(state)
   }
   yield* send(stimulus.message.client, ReadAt({ slot: state.chosen, requests: [stimulus.message.request] }))
   return state
 })
 
 /** Without its disk, helps whoever asks, as if they were the only two members. */
-const paired = meddle((handle, state, stimulus, situation) => {
+const paired = meddle((handle, state, stimulus, context) => {
   const isAsked = !state.whole && stimulus._tag === "Message" && stimulus.message._tag === "RequestVote"
   return handle(
     state,
     stimulus,
-    isAsked ? { ...situation, members: [situation.self.node, situation.from.node] } : situation,
+    isAsked ? { ...context, members: [context.self.node, context.from.node] } : context,
   )
 })
 
 /** Compares only the entries that are still in its log when it votes. */
-const shortSighted = meddle(function* (handle, state, stimulus, situation) {
+const shortSighted = meddle(function* (handle, state, stimulus, context) {
   const isAsked = stimulus._tag === "Message" && stimulus.message._tag === "RequestVote"
-  if (!isAsked || !Log.isEmpty(state.log)) return yield* handle(state, stimulus, situation) ?? Role.ignore(state)
-  return { ...yield* handle({ ...state, log: Log.empty() }, stimulus, situation) ?? Role.ignore(state), log: state.log }
+  if (!isAsked || !Log.isEmpty(state.log)) return yield* handle(state, stimulus, context) ?? Role.ignore(state)
+  return { ...yield* handle({ ...state, log: Log.empty() }, stimulus, context) ?? Role.ignore(state), log: state.log }
 })
 
 /** Takes no commands during a leadership transfer, and never notes that the transfer is over. */
 const transferring: typeof makeReplica = (options) => {
   let isTransferring = false
-  return meddle((handle, state, stimulus, situation) => {
+  return meddle((handle, state, stimulus, context) => {
     const asked = state.mode._tag === "Leader" && stimulus._tag === "Message" ? stimulus.message._tag : undefined
     isTransferring ||= asked === "Resign"
-    return isTransferring && asked === "Propose" ? undefined : handle(state, stimulus, situation)
+    return isTransferring && asked === "Propose" ? undefined : handle(state, stimulus, context)
   })(options)
 }
 
 /** Refuses a pre-vote for a term that is not above its own, and does not say why. The nonce carries that term. */
-const secretive = meddle(function* (handle, state, stimulus, situation) {
+const secretive = meddle(function* (handle, state, stimulus, context) {
   if (stimulus._tag === "Message" && stimulus.message._tag === "PreVote" && stimulus.message.nonce <= state.term) {
     return state
   }
-  const next = yield* handle(state, stimulus, situation) ?? Role.ignore(state)
+  const next = yield* handle(state, stimulus, context) ?? Role.ignore(state)
   if (stimulus._tag !== "Timer" || next.mode._tag !== "PreCandidate") return next
   const [nonce, { end, round }] = [next.term + 1, extentOf(next)]
-  yield* broadcastToPeers(situation.self.role, PreVote({ nonce, first: end, round }))
+  yield* broadcastToPeers(context.self.role, PreVote({ nonce, first: end, round }))
   return { ...next, mode: { ...next.mode, nonce } }
 })
 
@@ -125,8 +125,8 @@ const divided = (name: string, { replica = makeReplica }: World) => {
       return {
         ...role,
         initial: (start) => ({ ...role.initial(start), ...disks[start.self.node] }),
-        handle: (state, stimulus, situation) =>
-          situation.self.node === "c" ? undefined : role.handle(state, stimulus, situation),
+        handle: (state, stimulus, context) =>
+          context.self.node === "c" ? undefined : role.handle(state, stimulus, context),
       }
     },
   })

@@ -94,8 +94,8 @@ it("a protocol whose handlers return only the fields that they know leaves the n
     name: raft.name,
     engineOf: (options) => {
       const { role, ...engine } = raft.engineOf(options)
-      const handle: typeof role.handle = function* (state, stimulus, situation) {
-        const next = { ...yield* role.handle(state, stimulus, situation) ?? ignore(state) }
+      const handle: typeof role.handle = function* (state, stimulus, context) {
+        const next = { ...yield* role.handle(state, stimulus, context) ?? ignore(state) }
         for (const field of Object.keys(next)) if (!(field in role.fields)) Reflect.deleteProperty(next, field)
         return next
       }

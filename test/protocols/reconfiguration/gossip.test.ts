@@ -1,7 +1,7 @@
 /** What nodes tell each other about their views, step by step. */
 import { describe, expect, it } from "vitest"
 import * as Image from "../../../src/protocols/log/Image.ts"
-import { FetchedParts, Poll } from "../../../src/protocols/reconfiguration/messages.ts"
+import { FetchedParts, Poll } from "../../../src/protocols/reconfiguration/state.ts"
 import { clientOf, slot } from "../log/Replicas.ts"
 import { announcing, brief, Nodes, slotsOf, viewOf } from "./Nodes.ts"
 

@@ -3,7 +3,7 @@ import { expect, it } from "vitest"
 import { Decided, VoteRegained } from "../../../src/protocols/log/events.ts"
 import * as Messages from "../../../src/protocols/log/messages.ts"
 import * as Seal from "../../../src/protocols/reconfiguration/seal.ts"
-import { before } from "../../../src/protocols/reconfiguration/succession.ts"
+import { outputsBefore } from "../../../src/protocols/reconfiguration/succession.ts"
 import * as Message from "../../../src/role/Message.ts"
 import type { Output } from "../../../src/role/Step.ts"
 import { among, ballot, clientOf, slot } from "../log/Replicas.ts"
@@ -31,7 +31,7 @@ it("keeps the decisions up to the seal, but no later one, no read index, and not
     send(Messages.Confirmed({ ballot: ballot(1, "a"), round: 0 })),
     { _tag: "CancelTimer", name: "Election" },
   ]
-  expect(before(slot(5), [...kept, ...dropped])).toEqual(kept)
+  expect(outputsBefore(slot(5), [...kept, ...dropped])).toEqual(kept)
 })
 
 /**

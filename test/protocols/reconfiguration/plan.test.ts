@@ -3,7 +3,6 @@ import { describe, expect, it } from "@effect/vitest"
 import { Slot, View } from "../../../src/model/mod.ts"
 import type { Change } from "../../../src/model/Reconfiguration.ts"
 import { usualOfLog } from "../../../src/protocols/Claims.ts"
-import type { Report } from "../../../src/protocols/reconfiguration/messages.ts"
 import {
   healthOf,
   isBegun,
@@ -13,6 +12,7 @@ import {
   promote,
   type Survey,
 } from "../../../src/protocols/reconfiguration/plan.ts"
+import type { Report } from "../../../src/protocols/reconfiguration/state.ts"
 import { id } from "../log/machines.ts"
 
 const protocols = ["multi-paxos", "raft"].map((name) => ({

@@ -1,11 +1,11 @@
 /** A member that enters a view by copying meets a leader whose time is over, step by step. */
 import { expect, it } from "vitest"
 import * as View from "../../../src/model/View.ts"
+import { Propose } from "../../../src/protocols/log/messages.ts"
 import { raft } from "../../../src/protocols/raft/mod.ts"
 import { makeReplica } from "../../../src/protocols/reconfiguration/Replica.ts"
 import * as Seal from "../../../src/protocols/reconfiguration/seal.ts"
 import type { State } from "../../../src/protocols/reconfiguration/state.ts"
-import { Propose } from "../../../src/protocols/log/messages.ts"
 import type * as Message from "../../../src/role/Message.ts"
 import { among, clientOf, type Flight, id, Replicas } from "../log/Replicas.ts"
 

@@ -16,37 +16,37 @@ import * as worlds from "./worlds.ts"
 const meddle = meddling(makeReplica)
 
 /** Takes part in view changes although it has lost its disk. */
-const early = meddle((handle, state, stimulus, situation) => {
+const early = meddle((handle, state, stimulus, context) => {
   const joins = state.mode._tag === "Rejoining" && stimulus._tag === "Message" &&
     stimulus.message._tag === "StartViewChange"
-  return handle(joins ? { ...state, whole: true, mode: Follower({ leader: null }) } : state, stimulus, situation)
+  return handle(joins ? { ...state, whole: true, mode: Follower({ leader: null }) } : state, stimulus, context)
 })
 
 /** Recovers the log of the others, but not the view to which it had agreed before it lost its memory. */
-const diskless = meddle((handle, state, stimulus, situation) => {
-  if (stimulus._tag !== "Message" || stimulus.message._tag !== "Rejoined") return handle(state, stimulus, situation)
-  return handle(state, { _tag: "Message", message: { ...stimulus.message, latest: state.view } }, situation)
+const diskless = meddle((handle, state, stimulus, context) => {
+  if (stimulus._tag !== "Message" || stimulus.message._tag !== "Rejoined") return handle(state, stimulus, context)
+  return handle(state, { _tag: "Message", message: { ...stimulus.message, latest: state.view } }, context)
 })
 
 /** Drops all that it does not know to be decided before it asks for what is missing. */
-const dropping = meddle(function* (handle, state, stimulus, situation) {
-  const next = yield* handle(state, stimulus, situation) ?? Role.ignore(state)
+const dropping = meddle(function* (handle, state, stimulus, context) {
+  const next = yield* handle(state, stimulus, context) ?? Role.ignore(state)
   return next.asked && !state.asked ? { ...next, log: Log.truncateFrom(next.log, next.chosen) } : next
 })
 
 /** Takes every round of reads for confirmed as soon as it has asked. */
-const presumptuous = meddle(function* (handle, state, stimulus, situation) {
-  const next = yield* handle(state, stimulus, situation) ?? Role.ignore(state)
+const presumptuous = meddle(function* (handle, state, stimulus, context) {
+  const next = yield* handle(state, stimulus, context) ?? Role.ignore(state)
   return next.mode._tag === "Leader"
     ? { ...next, mode: { ...next.mode, confirmed: Log.endIndex(next.mode.rounds) } }
     : next
 })
 
 /** Reports an empty log to a new primary if all its entries are in its snapshot. */
-const shortSighted = meddle(function* (handle, state, stimulus, situation) {
+const shortSighted = meddle(function* (handle, state, stimulus, context) {
   const isAsked = stimulus._tag === "Message" && stimulus.message._tag === "StartViewChange"
-  if (!isAsked || !Log.isEmpty(state.log)) return yield* handle(state, stimulus, situation) ?? Role.ignore(state)
-  return { ...yield* handle({ ...state, log: Log.empty() }, stimulus, situation) ?? Role.ignore(state), log: state.log }
+  if (!isAsked || !Log.isEmpty(state.log)) return yield* handle(state, stimulus, context) ?? Role.ignore(state)
+  return { ...yield* handle({ ...state, log: Log.empty() }, stimulus, context) ?? Role.ignore(state), log: state.log }
 })
 
 /** `b` is the primary of the first view, and `a` ends it whenever it likes. */

@@ -3,7 +3,7 @@ import { Equal } from "effect"
 import { RegisterProtocol } from "../../../src/protocols/mod.ts"
 import { type Role, runStep, send } from "../../../src/role/mod.ts"
 import type { Model } from "../../../src/testing/explore/mod.ts"
-import { answers, makeBatch, type makeProposer, Promise } from "../../../src/variants/caspaxos.ts"
+import { answersOf, makeBatch, type makeProposer, Promise } from "../../../src/variants/caspaxos.ts"
 import { casPaxos } from "../../../src/variants/mod.ts"
 import type { Bug } from "../../catalogue/Bug.ts"
 import { exploring } from "../../catalogue/exploring.ts"
@@ -38,16 +38,16 @@ type Proposer = ReturnType<typeof makeProposer>
 /** A proposer that answers right after phase 1, if the requests are all of this type and change nothing. */
 const hasty = (tag: RegisterProtocol.Operation["_tag"]) => (role: Role.Role): Role.Role => ({
   ...role,
-  handle: (state, stimulus, situation) => {
-    const next = runStep(role, state, stimulus, { ...situation, outputs: [], randomInt: () => 0 })
+  handle: (state, stimulus, context) => {
+    const next = runStep(role, state, stimulus, { ...context, outputs: [], randomInt: () => 0 })
     const { batch, mode } = next as ReturnType<Proposer["initial"]>
     const isHarmless = mode._tag === "Accepting" &&
       batch.requests.every(({ operation }) =>
         operation._tag === tag && Equal.equals(RegisterProtocol.apply(operation, mode.found), mode.found)
       )
-    if (!isHarmless) return role.handle(state, stimulus, situation)
+    if (!isHarmless) return role.handle(state, stimulus, context)
     return (function* () {
-      for (const [client, changed] of answers(batch, mode.found)) yield* send(client, changed)
+      for (const [client, changed] of answersOf(batch, mode.found)) yield* send(client, changed)
       return { ...next, batch: makeBatch([]), mode: { _tag: "Idle" } }
     })()
   },

@@ -1,6 +1,6 @@
 /** Chain replication with one thing wrong: the explorer or a campaign has to find every one. */
 import { OrderedLog, type Raft } from "../../../src/protocols/mod.ts"
-import { Role, send, type Situation, Slot } from "../../../src/role/mod.ts"
+import { Role, send, Slot, type StepContext } from "../../../src/role/mod.ts"
 import { ofProtocol } from "../../../src/testing/campaign/mod.ts"
 import * as Log from "../../../src/testing/worlds/log.ts"
 import { Ack, type Missing, type Pass, type State, typed as chain } from "../../../src/variants/chain.ts"
@@ -26,7 +26,7 @@ const planted = (changes: Omit<Parameters<typeof chain.variant>[0], "name">) => 
 })
 
 /** What a tail would say, and to whom. */
-const ackOf = ({ append: { ballot, entries, first }, chain }: Pass, { self }: Situation) =>
+const ackOf = ({ append: { ballot, entries, first }, chain }: Pass, { self }: StepContext) =>
   [{ ...self, node: ballot.node }, Ack({ ballot, end: Slot.advance(first, entries.length), chain })] as const
 
 /** `a` is the only head. */
@@ -51,8 +51,8 @@ export const mutants: ReadonlyArray<Bug> = [
     world: { ...oneHead, faults: { restarts: 1 } },
     wrong: planted({
       on: {
-        *Pass(state, pass, situation, { original }) {
-          if (pass.chain.at(-1) === situation.self.node) yield* send(...ackOf(pass, situation), { beforeSync: true })
+        *Pass(state, pass, context, { original }) {
+          if (pass.chain.at(-1) === context.self.node) yield* send(...ackOf(pass, context), { beforeSync: true })
           return yield* original(state, pass)
         },
       },
@@ -64,8 +64,8 @@ export const mutants: ReadonlyArray<Bug> = [
     world: { ...oneHead, requests: { a: ["y"] } },
     wrong: planted({
       on: {
-        *Pass(state, pass, situation, { original }) {
-          if (!OrderedLog.continues(state, pass.append)) yield* send(...ackOf(pass, situation))
+        *Pass(state, pass, context, { original }) {
+          if (!OrderedLog.continues(state, pass.append)) yield* send(...ackOf(pass, context))
           return yield* original(state, pass)
         },
       },
@@ -77,8 +77,8 @@ export const mutants: ReadonlyArray<Bug> = [
     world: twoHeads,
     wrong: planted({
       on: {
-        *Pass(state, pass, situation, { original }) {
-          if (pass.append.ballot.round < state.term) yield* send(...ackOf(pass, situation))
+        *Pass(state, pass, context, { original }) {
+          if (pass.append.ballot.round < state.term) yield* send(...ackOf(pass, context))
           return yield* original(state, pass)
         },
       },

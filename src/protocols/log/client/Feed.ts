@@ -1,6 +1,6 @@
 /**
- * The state of the log at one node, collected from its events: the decided slots that it still holds, the snapshot that covers
- * the slots before, and the leader.
+ * The state of the log at one node, collected from its events: the decided slots that it still holds, the snapshot that
+ * covers the slots before, the leader, and the nodes that copy from it.
  *
  * @module
  */
@@ -11,9 +11,16 @@ import * as JsonLength from "../../../model/JsonLength.ts"
 import * as Log from "../../../model/Log.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import * as Slot from "../../../model/Slot.ts"
-import { Compacted, type Decided, type DecidedSlot, type LogStatus, type Take } from "../../ReplicatedLogService.ts"
+import { maxPartLength } from "../../limits.ts"
+import {
+  Compacted,
+  type Decided,
+  type DecidedSlot,
+  type LogStatus,
+  type Snapshot,
+  type Take,
+} from "../../ReplicatedLogService.ts"
 import { Signal } from "../../Signal.ts"
-import { maxPartLength, type Snapshot } from "./Snapshot.ts"
 
 type Commands = ReadonlyArray<Schema.Json>
 
@@ -206,7 +213,7 @@ const placed = (from: Slot.Slot, page: ReadonlyArray<Commands>): ReadonlyArray<D
 // progress, and not once the log has grown by the length of the snapshot: that link is slower than the writes.
 
 /** An answer of the replica, as its event `Served` reports it. */
-export interface Served {
+export interface ServedEvent {
   readonly node: NodeId
   readonly first: Slot.Slot
   readonly received:
@@ -230,7 +237,7 @@ const slotLength = 32
 
 interface Receiver {
   /** Its latest request, and when it first made it. */
-  readonly served: Served
+  readonly served: ServedEvent
   readonly sinceMs: number
 }
 
@@ -248,7 +255,7 @@ export class Receivers<in out E> {
   }
 
   /** Notes what the replica has sent. A node counts from its first part until it has been sent all slots. */
-  note(served: Served): void {
+  note(served: ServedEvent): void {
     const { first, isLast, node, received } = served
     const last = this.receivers.get(node)?.served
     if (isLast) return void this.receivers.delete(node)

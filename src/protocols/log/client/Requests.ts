@@ -1,5 +1,5 @@
 /**
- * Requests that wait for an answer, each with a deadline.
+ * The requests of a log's clients: their checks, and those that wait for an answer, each with a deadline.
  *
  * @module
  */
@@ -8,6 +8,35 @@ import { InFlight } from "../../../internal/InFlight.ts"
 import { Deadlines, type Stopwatch } from "../../../internal/time/Deadlines.ts"
 import { isJson } from "../../../model/Json.ts"
 import type { Slot } from "../../../model/Slot.ts"
+import { maxPartLength } from "../../limits.ts"
+
+/** Throws if the command is not JSON, whatever its type says. Other replicas would read something else, and differ. */
+export const checkCommand = (command: Schema.Json): void => {
+  if (!isJson(command)) {
+    throw new TypeError(
+      "the command is not JSON: use null, booleans, finite numbers, strings, arrays and plain objects",
+    )
+  }
+}
+
+/** Throws a RangeError that names the fault, unless this can be a snapshot of a log that is decided up to `decidedEnd`. */
+export const checkSnapshot = (
+  { end, parts }: { readonly end: Slot; readonly parts: ReadonlyArray<{ readonly length: number }> },
+  decidedEnd: Slot,
+): void => {
+  if (end > decidedEnd) {
+    throw new RangeError(
+      `the snapshot covers the slots below ${end}, but the log is decided only up to ${decidedEnd}; cover fewer slots`,
+    )
+  }
+  if (parts.length === 0) throw new RangeError("the snapshot has no parts; give at least one, which may be empty")
+  const long = parts.find(({ length }) => length > maxPartLength)
+  if (long !== undefined) {
+    throw new RangeError(
+      `a part of the snapshot has length ${long.length}, and ${maxPartLength} is the limit; split it`,
+    )
+  }
+}
 
 /** Ends a request with its outcome. */
 export type Resume<A, E> = (outcome: Effect.Effect<A, E>) => void
@@ -27,14 +56,14 @@ export class Requests<in out A, in out E> {
   constructor(
     first: number,
     timeoutMs: number,
-    watch: Stopwatch,
+    stopwatch: Stopwatch,
     onTimeout: Effect.Effect<A, E>,
     onExpired: (upTo: number) => void = () => {},
   ) {
     this.first = first
     this.lastIssued = first - 1
     this.onTimeout = onTimeout
-    this.deadlines = new Deadlines(timeoutMs, watch, (expired) => {
+    this.deadlines = new Deadlines(timeoutMs, stopwatch, (expired) => {
       // First, because a caller may open its next request as soon as this one ends.
       onExpired(expired.at(-1) ?? this.lastIssued)
       for (const request of expired) this.close(request, onTimeout)
@@ -101,7 +130,7 @@ export class Requests<in out A, in out E> {
 
 /** The settings and surroundings of open reads. */
 interface OpenReadsDependencies<out E> {
-  readonly watch: Stopwatch
+  readonly stopwatch: Stopwatch
   /** How long a read may wait. */
   readonly timeoutMs: number
   /** The node repeats its request when a read has waited this long; at the latest after twice this time. */
@@ -125,7 +154,12 @@ export class OpenReads<in out E> {
   /** Numbers the reads from `first` on. */
   constructor(first: number, dependencies: OpenReadsDependencies<E>) {
     this.with = dependencies
-    this.requests = new Requests<Slot, E>(first, dependencies.timeoutMs, dependencies.watch, dependencies.unanswered)
+    this.requests = new Requests<Slot, E>(
+      first,
+      dependencies.timeoutMs,
+      dependencies.stopwatch,
+      dependencies.unanswered,
+    )
   }
 
   /** Starts a read. Call the returned function to give it up. */
@@ -159,24 +193,12 @@ export class OpenReads<in out E> {
 
   private arm(): void {
     this.lastBefore = this.requests.last
-    this.disarm = this.with.watch.after(this.with.againMs, () => {
+    this.disarm = this.with.stopwatch.after(this.with.againMs, () => {
       this.disarm = undefined
       const { oldest } = this.requests
       if (oldest === undefined) return
       if (oldest <= this.lastBefore && this.with.isPassedOn()) this.askAgain()
       this.arm()
     })
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The check of a command before it is proposed.
-
-/** Throws if the command is not JSON, whatever its type says. Other replicas would read something else, and differ. */
-export const checkCommand = (command: Schema.Json): void => {
-  if (!isJson(command)) {
-    throw new TypeError(
-      "the command is not JSON: use null, booleans, finite numbers, strings, arrays and plain objects",
-    )
   }
 }

@@ -8,8 +8,7 @@ import type { NodeId } from "../../../model/NodeId.ts"
 import { Slot } from "../../../model/Slot.ts"
 import type { ReplicatedLogService } from "../../ReplicatedLogService.ts"
 import { Feed } from "./Feed.ts"
-import { checkCommand } from "./Requests.ts"
-import * as Snapshot from "./Snapshot.ts"
+import { checkCommand, checkSnapshot } from "./Requests.ts"
 
 /** Makes an empty log that `self` leads; each command has a slot of its own. */
 export const make = (self: NodeId): Effect.Effect<ReplicatedLogService> =>
@@ -32,7 +31,7 @@ export const make = (self: NodeId): Effect.Effect<ReplicatedLogService> =>
       snapshot: feed.snapshot,
       compact: (snapshot) =>
         Effect.sync(() => {
-          Snapshot.check(snapshot, feed.decidedEnd)
+          checkSnapshot(snapshot, feed.decidedEnd)
           if (snapshot.end > feed.status.snapshotEnd) feed.begin(snapshot.end, Option.some(snapshot))
         }),
       status: Effect.sync(() => feed.status),

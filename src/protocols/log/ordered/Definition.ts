@@ -6,7 +6,7 @@
 import type { Sets } from "../../../model/Quorum.ts"
 import type * as Message from "../../../role/Message.ts"
 import type { Fields, StateOf } from "../../../role/Role.ts"
-import type { Situation } from "../../../role/Step.ts"
+import type { StepContext } from "../../../role/Step.ts"
 import type { RuleChange } from "../../../role/variants.ts"
 import type { LogClaims } from "../../Claims.ts"
 import type { Action, Common, Handling } from "../Action.ts"
@@ -31,12 +31,12 @@ export interface Rules<S extends Replaceable, Own = never>
 /** Handlers for a replica in a state of type `In`. Each replaces the common one, and gets the rules last. */
 export interface Table<In, Receives extends Message.Any, Timer extends string, R, P> {
   readonly on?: {
-    readonly [M in Receives as M["_tag"]]?: (state: In, message: M, situation: Situation, rules: R) => P
+    readonly [M in Receives as M["_tag"]]?: (state: In, message: M, context: StepContext, rules: R) => P
   }
   readonly onTimer?: {
-    readonly [Name in "Election" | "Heartbeat" | Timer]?: (state: In, situation: Situation, rules: R) => P
+    readonly [Name in "Election" | "Heartbeat" | Timer]?: (state: In, context: StepContext, rules: R) => P
   }
-  readonly onDrained?: (state: In, situation: Situation, rules: R) => P
+  readonly onDrained?: (state: In, context: StepContext, rules: R) => P
 }
 
 /** How the replicas of a protocol behave. `R` are their rules. */
@@ -45,9 +45,9 @@ export interface Behaviour<S extends Replaceable, Own extends Message.Any, Timer
   /** Takes the usual rules, and returns those in which the paper differs. */
   readonly rules?: RuleChange<R>
   /** Stands for election, after a pre-vote or a hand-over. The winner calls `lead`. */
-  readonly stand: (state: S, situation: Situation, rules: R) => Action<S, Internal<Own>>
+  readonly stand: (state: S, context: StepContext, rules: R) => Action<S, Internal<Own>>
   /** Runs after every start at which the replica has a vote. */
-  readonly onStart?: (state: S, situation: Situation, rules: R) => Handling<S, Internal<Own>, Timer>
+  readonly onStart?: (state: S, context: StepContext, rules: R) => Handling<S, Internal<Own>, Timer>
   /**
    * The handlers that apply only in a mode. A replica in the mode `Rejoining` has no vote. It ignores the paper's messages,
    * unless they have a handler in that mode, or the cluster has only two members.

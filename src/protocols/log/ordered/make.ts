@@ -26,9 +26,9 @@ import { type Erased, programOf, replicaOf, roleNameOf, usualRules } from "./rep
  *   name: "fixed",
  *   failOver: false,
  *   rules: ({ quorums }) => ({ quorums: { ...quorums, phase1: 1 } }),
- *   stand: (state, situation, rules) =>
- *     situation.self.node === situation.members[0]
- *       ? OrderedLog.lead({ ...state, round: state.round + 1 }, situation, rules)
+ *   stand: (state, context, rules) =>
+ *     context.self.node === context.members[0]
+ *       ? OrderedLog.lead({ ...state, round: state.round + 1 }, context, rules)
  *       : Role.ignore(state),
  * })
  * ```
@@ -76,7 +76,7 @@ export function make(checked: object): object {
         {
           ...usualRules(round, options, final),
           ...ownRules,
-          stand: (state, situation) => programOf("stand", stand(state, situation, final())),
+          stand: (state, context) => programOf("stand", stand(state, context, final())),
         },
         change,
         definition.unchecked,

@@ -8,7 +8,7 @@
  * follows the leader without a say, until its own log is as up-to-date as that one was. If some others have empty disks
  * too, it votes only if nobody has voted yet: then the members found the cluster together.
  *
- * In a cluster of two, the member helps its peer to lead meanwhile (pair.ts).
+ * In a cluster of two, the member helps its peer to lead meanwhile (`isPair`).
  *
  * @module
  */
@@ -18,7 +18,7 @@ import * as Slot from "../../../model/Slot.ts"
 import { broadcastToPeers, cancelTimer, emit, randomInt, reply, setTimer } from "../../../role/Command.ts"
 import * as Message from "../../../role/Message.ts"
 import { ignore } from "../../../role/Role.ts"
-import type { Program, Situation, Step } from "../../../role/Step.ts"
+import type { Program, Step, StepContext } from "../../../role/Step.ts"
 import type { Answer, Common, Event } from "../Action.ts"
 import { askAgainAfter } from "../Engine.ts"
 import { Leaderless, VoteLost, VoteRegained } from "../events.ts"
@@ -28,7 +28,7 @@ import { CatchUp, type Confirm, type Handover, type PreVote, type Suspect } from
 import * as PreVoting from "../prevote.ts"
 import { isPair } from "../quorums.ts"
 import { confirm } from "../reading.ts"
-import type { ReplicaOptions } from "../ReplicaOptions.ts"
+import type { ReplicaOptions } from "../settings.ts"
 import { Follower, followsAny, hasAllOthers, include, type PreCandidate } from "../state.ts"
 import { numbered } from "../transfer.ts"
 import { addOwnEntry } from "./replication.ts"
@@ -101,7 +101,7 @@ export interface RejoinRules<State extends Replaceable, Own = unknown> extends O
     mode: Follower | PreCandidate | Leader | Rejoining,
   ) => Effect.Effect<State, never, Step>
   /** The state of a replica that may have voted in its present round already. */
-  readonly spendVote: (state: State, situation: Situation) => State
+  readonly spendVote: (state: State, context: StepContext) => State
 }
 
 type Action<State, Own> = Program<
@@ -124,22 +124,22 @@ export const nextMode = <Mode extends Message.Any>({ mode, whole }: Replaceable,
 /** Call this first after every start: a replica with a vote waits for a leader, and one without it begins to rejoin. */
 export function* start<State extends Replaceable, Own>(
   state: State,
-  situation: Situation,
+  context: StepContext,
   rules: RejoinRules<State, Own>,
 ): Action<State, Own> {
-  const isEmpty = rules.ballotOf(state, situation).round === 0 && !state.hasRejoined
+  const isEmpty = rules.ballotOf(state, context).round === 0 && !state.hasRejoined
   const votes = state.whole && !(isEmpty && (rules.rejoin || rules.founds))
   if (!votes) yield* emit(VoteLost({}))
   const started = yield* startLog(state, rules)
   if (votes) return started
   const nonce = yield* randomInt(rules.nonces)
   const mode = Rejoining({ leader: null, nonce, answered: [], blank: [], latest: 0, extent: emptyExtent })
-  return yield* ask({ ...yield* rules.become({ ...started, whole: false }, mode), mode }, situation, rules)
+  return yield* ask({ ...yield* rules.become({ ...started, whole: false }, mode), mode }, context, rules)
 }
 
 function* ask<State extends Replaceable>(
   state: InRejoining<State>,
-  { self }: Situation,
+  { self }: StepContext,
   options: ReplicaOptions,
 ): Action<State, never> {
   yield* setTimer("Rejoin", askAgainAfter(options))
@@ -155,14 +155,14 @@ function* ask<State extends Replaceable>(
 function* answer<State extends Replaceable, Own>(
   state: State,
   { needs = emptyExtent, nonce }: Rejoin,
-  situation: Situation,
+  context: StepContext,
   rules: RejoinRules<State, Own>,
 ): Action<State, Own | Append> {
   const { mode } = state
   const extent = extentOf(state)
-  yield* reply(Rejoined({ nonce, latest: rules.ballotOf(state, situation).round, extent }))
+  yield* reply(Rejoined({ nonce, latest: rules.ballotOf(state, context).round, extent }))
   return isLeader(mode) && !isAtLeast(extent, needs)
-    ? yield* addOwnEntry<State, Own>({ ...state, mode }, situation, rules)
+    ? yield* addOwnEntry<State, Own>({ ...state, mode }, context, rules)
     : state
 }
 
@@ -170,10 +170,10 @@ function* answer<State extends Replaceable, Own>(
 function* answerBlank<State extends Replaceable, Own>(
   state: State,
   { nonce }: Rejoin,
-  situation: Situation,
+  context: StepContext,
   rules: RejoinRules<State, Own>,
 ): Action<State, Own> {
-  if (rules.founds && rules.ballotOf(state, situation).round === 0) yield* reply(Blank({ nonce }))
+  if (rules.founds && rules.ballotOf(state, context).round === 0) yield* reply(Blank({ nonce }))
   return state
 }
 
@@ -181,17 +181,17 @@ function* answerBlank<State extends Replaceable, Own>(
 function* answered<State extends Replaceable, Own>(
   state: InRejoining<State>,
   message: Rejoined | Blank,
-  situation: Situation,
+  context: StepContext,
   rules: RejoinRules<State, Own>,
 ): Action<State, Own> {
   const { mode } = state
-  const { from: { node }, members } = situation
+  const { from: { node }, members } = context
   if (message.nonce !== mode.nonce) return state
-  if (mode.answered.includes(node)) return yield* voteIfWhole(state, situation, rules)
+  if (mode.answered.includes(node)) return yield* voteIfWhole(state, context, rules)
   if (message._tag === "Blank") {
     if (!rules.founds) return state
     const noted = Rejoining({ ...mode, blank: include(members, mode.blank, node) })
-    return yield* voteIfWhole({ ...state, mode: noted }, situation, rules)
+    return yield* voteIfWhole({ ...state, mode: noted }, context, rules)
   }
   const { extent, latest } = message
   const noted = Rejoining({
@@ -201,19 +201,19 @@ function* answered<State extends Replaceable, Own>(
     latest: Math.max(mode.latest, latest),
     extent: isAtLeast(mode.extent, extent) ? mode.extent : extent,
   })
-  return yield* voteIfWhole({ ...state, mode: noted }, situation, rules)
+  return yield* voteIfWhole({ ...state, mode: noted }, context, rules)
 }
 
 /** Regains the vote once all others have answered, and the log is as up-to-date as theirs. */
 function* voteIfWhole<State extends Replaceable, Own>(
   state: InRejoining<State>,
-  situation: Situation,
+  context: StepContext,
   rules: RejoinRules<State, Own>,
 ): Action<State, Own> {
   const { mode } = state
-  const { self } = situation
-  const { round } = rules.ballotOf(state, situation)
-  if (!hasAllOthers([...mode.answered, ...mode.blank], situation)) return state
+  const { self } = context
+  const { round } = rules.ballotOf(state, context)
+  if (!hasAllOthers([...mode.answered, ...mode.blank], context)) return state
   // Some disks are empty although members have voted. The lost disks may have held the only copies.
   if (mode.blank.length > 0 && (round > 0 || mode.latest > 0)) return state
   if (!isAtLeast(extentOf(state), mode.extent)) return state
@@ -223,7 +223,7 @@ function* voteIfWhole<State extends Replaceable, Own>(
   const isLater = mode.latest > round
   const entered: State = isLater ? rules.enter(state, { round: mode.latest, node: self.node }) : state
   if (isLater && mode.leader !== null) yield* emit(Leaderless({}))
-  const whole: State = { ...rules.spendVote(entered, situation), whole: true, hasRejoined: true }
+  const whole: State = { ...rules.spendVote(entered, context), whole: true, hasRejoined: true }
   return yield* rules.become(whole, Follower({ leader: isLater ? null : mode.leader }))
 }
 
@@ -234,17 +234,17 @@ function* voteIfWhole<State extends Replaceable, Own>(
 function* hearLeader<State extends Replaceable, Own>(
   state: State,
   message: Confirm,
-  situation: Situation,
+  context: StepContext,
   rules: RejoinRules<State, Own>,
 ): Action<State, Own> {
-  const follower = yield* (isPair(situation, rules) ? confirm : heartbeat)(state, message, situation, rules)
+  const follower = yield* (isPair(context, rules) ? confirm : heartbeat)(state, message, context, rules)
   const { chosen, matched, mode } = follower
   if (!isRejoining(mode) || rules.compare(message.ballot, follower) !== 0) return follower
   if (chosen >= message.chosen && !isAtLeast(extentOf(follower), mode.extent)) {
     const first = Slot.Slot.make(Math.max(chosen, matched))
     yield* reply(CatchUp({ first, received: null, ...numbered(message.beat) }))
   }
-  return yield* voteIfWhole({ ...follower, mode }, situation, rules)
+  return yield* voteIfWhole({ ...follower, mode }, context, rules)
 }
 
 /** The leader is gone. The replica cannot stand in its place. */
@@ -254,7 +254,7 @@ function* loseLeader<State extends Replaceable>(state: InRejoining<State>): Acti
   return { ...state, mode: { ...state.mode, leader: null } }
 }
 
-type Handler<In, M, State, Own> = (state: In, message: M, situation: Situation) => Action<State, Own>
+type Handler<In, M, State, Own> = (state: In, message: M, context: StepContext) => Action<State, Own>
 
 /** The handlers, to be spread among those of a role. */
 export interface Handlers<State extends Replaceable, Own> {
@@ -275,29 +275,29 @@ export interface Handlers<State extends Replaceable, Own> {
   }
   readonly onTimerOfRejoining: {
     readonly Election: (state: InRejoining<State>) => Action<State, Own>
-    readonly Rejoin: (state: InRejoining<State>, situation: Situation) => Action<State, Own>
+    readonly Rejoin: (state: InRejoining<State>, context: StepContext) => Action<State, Own>
   }
 }
 
 /** The shared handlers of a protocol with these rules. */
 export const handlersOf = <State extends Replaceable, Own>(rules: RejoinRules<State, Own>): Handlers<State, Own> => ({
   on: {
-    Rejoin: (state, message, situation) => answer(state, message, situation, rules),
+    Rejoin: (state, message, context) => answer(state, message, context, rules),
     Rejoined: ignore,
     Blank: ignore,
   },
   onOfRejoining: {
     Suspect: (state, { nodes }) => followsAny(state, nodes) ? loseLeader(state) : ignore<State>(state),
     Handover: (state, { ballot }) => followsAny(state, [ballot.node]) ? loseLeader(state) : ignore<State>(state),
-    PreVote: (state, message, situation) =>
-      isPair(situation, rules) ? PreVoting.answer(state, message, rules) : ignore(state),
-    Confirm: (state, message, situation) => hearLeader(state, message, situation, rules),
-    Rejoin: (state, message, situation) => answerBlank(state, message, situation, rules),
-    Rejoined: (state, message, situation) => answered(state, message, situation, rules),
-    Blank: (state, message, situation) => answered(state, message, situation, rules),
+    PreVote: (state, message, context) =>
+      isPair(context, rules) ? PreVoting.answer(state, message, rules) : ignore(state),
+    Confirm: (state, message, context) => hearLeader(state, message, context, rules),
+    Rejoin: (state, message, context) => answerBlank(state, message, context, rules),
+    Rejoined: (state, message, context) => answered(state, message, context, rules),
+    Blank: (state, message, context) => answered(state, message, context, rules),
   },
   onTimerOfRejoining: {
     Election: (state) => loseLeader(state),
-    Rejoin: (state, situation) => ask(state, situation, rules),
+    Rejoin: (state, context) => ask(state, context, rules),
   },
 })

@@ -1,5 +1,6 @@
 /**
- * The role of an ordered log: the common handlers, and over them those of a paper.
+ * The role of an ordered log: the usual rules and the common handlers, and over them those of a paper. A leadership is
+ * a round with one leader.
  *
  * @module
  */
@@ -8,10 +9,8 @@ import { memoize } from "effect/Function"
 import { become } from "../../../role/Command.ts"
 import type * as Message from "../../../role/Message.ts"
 import * as Mistakes from "../../../role/mistakes.ts"
-import { failWithoutProgram, isProgram, throwFirst } from "../../../role/mistakes.ts"
 import * as Role from "../../../role/Role.ts"
-import { type Fields, ignore } from "../../../role/Role.ts"
-import type { AnyProgram, Situation } from "../../../role/Step.ts"
+import type { AnyProgram, StepContext } from "../../../role/Step.ts"
 import { namesOfLog } from "../../Claims.ts"
 import type { Action } from "../Action.ts"
 import * as Shared from "../handlers.ts"
@@ -19,13 +18,21 @@ import type { CatchUp, Resign } from "../messages.ts"
 import { resign } from "../prevote.ts"
 import { bySize, isPair } from "../quorums.ts"
 import { serveReads } from "../reading.ts"
-import type { ReplicaOptions } from "../ReplicaOptions.ts"
+import type { ReplicaOptions } from "../settings.ts"
 import { commonFields, Follower, nothing, PreCandidate } from "../state.ts"
 import type { Behaviour, Declarations, Internal, Kinds, Rules, State } from "./Definition.ts"
 import * as Rejoin from "./rejoin.ts"
-import { nextMode } from "./rejoin.ts"
-import * as Replicating from "./replication.ts"
-import { append, endsWithOwnEntry, learn, sendToAll } from "./replication.ts"
+import {
+  answerCatchUp,
+  append,
+  appended,
+  beat,
+  endsWithOwnEntry,
+  fillSlots,
+  learn,
+  sendToAll,
+  successors,
+} from "./replication.ts"
 import {
   Append,
   Appended,
@@ -40,6 +47,82 @@ import {
   type Replication,
 } from "./state.ts"
 
+/** The usual rules of a replica that keeps its latest round in the field `name`. Only the election has no default. */
+export const usualRules = (
+  name: "round",
+  options: ReplicaOptions,
+  final: () => Rules<State>,
+): Omit<Rules<State>, "stand"> => ({
+  ...options,
+  ...bySize(final),
+  isOrdered: true,
+  compare: ({ round }, state) => round - state[name],
+  ballotOf: (state, { self }) => ({ round: state[name], node: self.node }),
+  enter: (state, { round }) => ({ ...state, ...noMatch, [name]: round }),
+  become: (state, mode) => become(state, Rejoin.nextMode(state, mode)),
+  refuse: Role.ignore,
+  learn: (state, _, chosen) => learn(state, chosen),
+  question: (state) => {
+    const { end, round } = extentOf(state)
+    return { first: end, round }
+  },
+  wouldVote: (state, { first, round = 0 }) => isAtLeast({ round, end: first }, extentOf(state)),
+  spendVote: (state) => state,
+  spread: (state, append, context) => sendToAll(state, append, context, final()),
+  commits: endsWithOwnEntry,
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The messages and handlers that all protocols share which fill logs in order. They come on top of those in
+// `log/handlers.ts`.
+
+/** The kinds of messages that replicas of an ordered log receive besides the common ones. */
+export const received = [Append, Appended] as const
+
+/** The handler of a message. */
+export type Handler<In, Message, State, Own> = (
+  state: In,
+  message: Message,
+  context: StepContext,
+) => Action<State, Own | Append | Appended>
+
+/** The handlers, to be spread among those of a role. */
+export interface Handlers<State extends OrderedState, Own> {
+  readonly on: {
+    readonly Append: Handler<State, Append, State, Own>
+    readonly Appended: Handler<State, Appended, State, Own>
+  }
+  /** For the mode `Leader`. */
+  readonly onOfLeader: {
+    readonly Appended: Handler<Leading<State>, Appended, State, Own>
+    readonly CatchUp: Handler<Leading<State>, CatchUp, State, Own>
+    readonly Resign: Handler<Leading<State>, Resign, State, Own>
+  }
+  /** For the timer `Heartbeat` of the mode `Leader`. */
+  readonly beat: (state: Leading<State>, context: StepContext) => Action<State, Own | Append>
+  /** For `onDrained` of the mode `Leader`. */
+  readonly replicate: (state: Leading<State>, context: StepContext) => Action<State, Own | Append>
+}
+
+/** The shared handlers of a protocol with these rules. */
+export const handlersOf = <State extends OrderedState, Own>(
+  rules: OrderedRules<State, Own> & Partial<Replication<State, Own>>,
+): Handlers<State, Own> => ({
+  on: {
+    Append: (state, message, context) => append(state, message, context, rules),
+    Appended: Role.ignore,
+  },
+  onOfLeader: {
+    Appended: (state, message, context) => appended(state, message, context, rules),
+    CatchUp: (state, message, context) => answerCatchUp(state, message, context, rules),
+    Resign: (state, { to }, context) => resign(state, to ? [to] : successors(state, context), context, rules),
+  },
+  beat: (state, context) => beat(state, context, rules),
+  *replicate(state, context) {
+    return yield* serveReads(yield* fillSlots(state, context, rules), context, rules)
+  },
+})
+
 // ---------------------------------------------------------------------------------------------------------------------
 // The mistakes in the definition of an ordered log, each with its cure.
 
@@ -52,7 +135,8 @@ interface Common {
   readonly modes: Kinds
 }
 
-interface Definition extends Declarations<string, Fields, Kinds, Kinds, string, unknown>, Mistakes.Handlers {
+interface UncheckedDefinition
+  extends Declarations<string, Role.Fields, Kinds, Kinds, string, unknown>, Mistakes.Handlers {
   readonly stand: unknown
 }
 
@@ -67,15 +151,15 @@ const declarations = [
   "timers",
   "unchecked",
 ]
-const options = [...declarations, "rules", "stand", "on", "onTimer", "onStart", "onDrained", "modes", ...namesOfLog]
+const optionNames = [...declarations, "rules", "stand", "on", "onTimer", "onStart", "onDrained", "modes", ...namesOfLog]
 
 const tagsOf = (...lists: ReadonlyArray<Kinds>): ReadonlyArray<string> => lists.flat().map(({ tag }) => tag)
 
 /** The mistakes of a definition. Only the first one is reliable. */
-function* mistakesIn(definition: Definition, common: Common): Generator<string> {
+function* mistakesIn(definition: UncheckedDefinition, common: Common): Generator<string> {
   const { messages = [], name, ownModes = [], stand, state = { fields: {}, initial: {} }, timers = [] } = definition
   const { durable = [], fields = {} } = state
-  yield* Mistakes.unknownOptions(name, definition, options)
+  yield* Mistakes.unknownOptions(name, definition, optionNames)
   yield* Mistakes.unknownOptions(name, state, ["fields", "initial", "durable"], "state.")
   yield* Mistakes.notLists(name, { messages, ownModes, timers, "state.durable": durable })
   if (!Predicate.isFunction(stand)) yield `${name}: stand must be a function. It says how a replica stands for election`
@@ -95,69 +179,17 @@ function* mistakesIn(definition: Definition, common: Common): Generator<string> 
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The messages and handlers that all protocols share which fill logs in order. They come on top of those in
-// `log/handlers.ts`.
+// The role.
 
-/** The kinds of messages that replicas of an ordered log receive besides the common ones. */
-export const received = [Append, Appended] as const
-
-/** The handler of a message. */
-export type Handler<In, Message, State, Own> = (
-  state: In,
-  message: Message,
-  situation: Situation,
-) => Action<State, Own | Append | Appended>
-
-/** The handlers, to be spread among those of a role. */
-export interface Handlers<State extends OrderedState, Own> {
-  readonly on: {
-    readonly Append: Handler<State, Append, State, Own>
-    readonly Appended: Handler<State, Appended, State, Own>
-  }
-  /** For the mode `Leader`. */
-  readonly onOfLeader: {
-    readonly Appended: Handler<Leading<State>, Appended, State, Own>
-    readonly CatchUp: Handler<Leading<State>, CatchUp, State, Own>
-    readonly Resign: Handler<Leading<State>, Resign, State, Own>
-  }
-  /** For the timer `Heartbeat` of the mode `Leader`. */
-  readonly beat: (state: Leading<State>, situation: Situation) => Action<State, Own | Append>
-  /** For `onDrained` of the mode `Leader`. */
-  readonly replicate: (state: Leading<State>, situation: Situation) => Action<State, Own | Append>
-}
-
-/** The shared handlers of a protocol with these rules. */
-export const handlersOf = <State extends OrderedState, Own>(
-  rules: OrderedRules<State, Own> & Partial<Replication<State, Own>>,
-): Handlers<State, Own> => ({
-  on: {
-    Append: (state, message, situation) => append(state, message, situation, rules),
-    Appended: ignore,
-  },
-  onOfLeader: {
-    Appended: (state, message, situation) => Replicating.appended(state, message, situation, rules),
-    CatchUp: (state, message, situation) => Replicating.answerCatchUp(state, message, situation, rules),
-    Resign: (state, { to }, situation) =>
-      resign(state, to ? [to] : Replicating.successors(state, situation), situation, rules),
-  },
-  beat: (state, situation) => Replicating.beat(state, situation, rules),
-  *replicate(state, situation) {
-    return yield* serveReads(yield* Replicating.fillSlots(state, situation, rules), situation, rules)
-  },
-})
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The role of an ordered log: the common handlers, and over them those of a paper.
-
-type ReplicaHandler<Input extends ReadonlyArray<unknown>> = (
+type ErasedHandler<Input extends ReadonlyArray<unknown>> = (
   state: State,
-  ...rest: [...Input, situation: Situation, rules: Rules<State>]
+  ...rest: [...Input, context: StepContext, rules: Rules<State>]
 ) => AnyProgram<State>
 
 interface Table {
-  readonly on?: { readonly [tag: string]: ReplicaHandler<[message: Message.Any]> }
-  readonly onTimer?: { readonly [name: string]: ReplicaHandler<[]> }
-  readonly onDrained?: ReplicaHandler<[]>
+  readonly on?: { readonly [tag: string]: ErasedHandler<[message: Message.Any]> }
+  readonly onTimer?: { readonly [name: string]: ErasedHandler<[]> }
+  readonly onDrained?: ErasedHandler<[]>
 }
 
 /** A definition as the common parts see it. They know none of its own fields, messages and timers, nor its word for a round. */
@@ -194,12 +226,12 @@ const overlay = <Common extends { readonly on?: object; readonly onTimer?: objec
   { on = {}, onDrained, onTimer = {} }: Table = {},
   rules: Rules<State>,
 ): Common => {
-  const withRules = (handle: ReplicaHandler<[]>) => (state: State, situation: Situation) =>
-    handle(state, situation, rules) ?? failWithoutProgram()
+  const withRules = (handle: ErasedHandler<[]>) => (state: State, context: StepContext) =>
+    handle(state, context, rules) ?? Mistakes.failWithoutProgram()
   const ofMessages = Record.map(
     on,
-    (handle) => (state: State, message: Message.Any, situation: Situation) =>
-      handle(state, message, situation, rules) ?? failWithoutProgram(),
+    (handle) => (state: State, message: Message.Any, context: StepContext) =>
+      handle(state, message, context, rules) ?? Mistakes.failWithoutProgram(),
   )
   return {
     ...common,
@@ -209,20 +241,21 @@ const overlay = <Common extends { readonly on?: object; readonly onTimer?: objec
   }
 }
 
-/** The handlers of a replica without a vote. It takes no part in the paper's protocol, except in a pair (pair.ts). */
+/** The handlers of a replica without a vote. It takes no part in the paper's protocol, except in a pair (`isPair`). */
 const withoutVote = ({ modes = {}, on = {} }: Erased, messages: Kinds): Table => {
   const inPair = Record.map(
     Record.filter(on, (_, own) => messages.some(({ tag }) => tag === own)),
-    (handle): ReplicaHandler<[Message.Any]> => (state, message, situation, rules) =>
-      isPair(situation, rules) ? handle(state, message, situation, rules) : Role.ignore(state),
+    (handle): ErasedHandler<[Message.Any]> => (state, message, context, rules) =>
+      isPair(context, rules) ? handle(state, message, context, rules) : Role.ignore(state),
   )
   return { ...modes.Rejoining, on: { ...inPair, ...modes.Rejoining?.on } }
 }
 
-const common = [...Shared.received, ...received, ...Rejoin.received] as const
+const commonMessages = [...Shared.received, ...received, ...Rejoin.received] as const
 
 /** The result of a handler that other handlers call. Throws if it is no program. */
-export const programOf = <P>(handler: string, result: P): P => isProgram(result) ? result : failWithoutProgram(handler)
+export const programOf = <P>(handler: string, result: P): P =>
+  Mistakes.isProgram(result) ? result : Mistakes.failWithoutProgram(handler)
 
 /** The name of a protocol's role: `"my-log"` gives `MyLog`. */
 export const roleNameOf = ({ name = "" }: Partial<Erased>): string =>
@@ -234,9 +267,9 @@ export const roleNameOf = ({ name = "" }: Partial<Erased>): string =>
  */
 export const replicaOf: (definition: Erased) => (rules: Rules<State>) => Role.Role<State, Internal> = memoize(
   (definition: Erased) => {
-    throwFirst(mistakesIn(definition, {
+    Mistakes.throwFirst(mistakesIn(definition, {
       fields: [definition.round ?? "round", ...Object.keys(fieldsWith([]))],
-      messages: common,
+      messages: commonMessages,
       answers: Shared.answers,
       timers: [...Shared.timers, "Rejoin"],
       modes: [Follower, PreCandidate, Leader, Rejoin.Rejoining],
@@ -245,7 +278,7 @@ export const replicaOf: (definition: Erased) => (rules: Rules<State>) => Role.Ro
     const { failOver = true, handOver = failOver, messages = [], modes = {}, onStart, ownModes = [] } = definition
     const { round = "round", state: own, timers = [], unchecked = false } = definition
     const fields = { [round]: Schema.Natural, ...fieldsWith(ownModes) }
-    const receives = [...common, ...messages] as const
+    const receives = [...commonMessages, ...messages] as const
     const sends = [...receives, ...Shared.answers] as const
     const ignoring = (names: ReadonlyArray<string>): object => Object.fromEntries(names.map((it) => [it, Role.ignore]))
     return (rules: Rules<State>): Role.Role<State, Internal> => {
@@ -280,10 +313,10 @@ export const replicaOf: (definition: Erased) => (rules: Rules<State>) => Role.Ro
           ...noMatch,
           mode: Follower({ leader: null }),
         }),
-        *onStart(state, situation) {
-          const started = yield* Rejoin.start(state, situation, rules)
+        *onStart(state, context) {
+          const started = yield* Rejoin.start(state, context, rules)
           return started.whole && onStart !== undefined
-            ? yield* programOf("onStart", onStart(started, situation, rules))
+            ? yield* programOf("onStart", onStart(started, context, rules))
             : started
         },
         ...overlay(inAnyMode, definition, rules),
@@ -297,31 +330,3 @@ export const replicaOf: (definition: Erased) => (rules: Rules<State>) => Role.Ro
     }
   },
 )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The rules of an ordered log, unless its paper says otherwise. A leadership is a round with one leader.
-
-/** The usual rules of a replica that keeps its latest round in the field `name`. Only the election has no default. */
-export const usualRules = (
-  name: "round",
-  options: ReplicaOptions,
-  final: () => Rules<State>,
-): Omit<Rules<State>, "stand"> => ({
-  ...options,
-  ...bySize(final),
-  isOrdered: true,
-  compare: ({ round }, state) => round - state[name],
-  ballotOf: (state, { self }) => ({ round: state[name], node: self.node }),
-  enter: (state, { round }) => ({ ...state, ...noMatch, [name]: round }),
-  become: (state, mode) => become(state, nextMode(state, mode)),
-  refuse: ignore,
-  learn: (state, _, chosen) => learn(state, chosen),
-  question: (state) => {
-    const { end, round } = extentOf(state)
-    return { first: end, round }
-  },
-  wouldVote: (state, { first, round = 0 }) => isAtLeast({ round, end: first }, extentOf(state)),
-  spendVote: (state) => state,
-  spread: (state, append, situation) => sendToAll(state, append, situation, final()),
-  commits: endsWithOwnEntry,
-})

@@ -1,16 +1,16 @@
 /**
- * How a leader fills the logs of its followers in order, and decides what a quorum holds.
+ * Log replication in order: the leader sends entries and decides what a quorum holds, and its followers append them.
  *
  * @module
  */
+import { invariant, violated } from "../../../internal/invariant.ts"
 import type { Ballot } from "../../../model/Ballot.ts"
 import * as Log from "../../../model/Log.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import * as Slot from "../../../model/Slot.ts"
 import { broadcastToPeers, cancelTimer, emit, reply, send, setTimer } from "../../../role/Command.ts"
-import { invariant, violated } from "../../../internal/invariant.ts"
-import type { Situation } from "../../../role/Step.ts"
-import type { Action, Rules } from "../Action.ts"
+import type { StepContext } from "../../../role/Step.ts"
+import type { Action, LogRules } from "../Action.ts"
 import { sendParts, sentSlots } from "../catchUp.ts"
 import { type Entry, entryAt, fitting, hasSameCommands } from "../Entry.ts"
 import { Decided, Leading as Leads } from "../events.ts"
@@ -19,7 +19,7 @@ import * as Heartbeats from "../heartbeat.ts"
 import { CatchUp, Heartbeat } from "../messages.ts"
 import { askersOf, decide, nextBatch } from "../proposals.ts"
 import { chooses, type Counting, isPair, needsVotes } from "../quorums.ts"
-import type { ReplicaOptions } from "../ReplicaOptions.ts"
+import type { ReplicaOptions } from "../settings.ts"
 import { type Askers, type LogState, newLead } from "../state.ts"
 import { isOnItsWay, received, resendLost } from "../transfer.ts"
 import {
@@ -46,11 +46,11 @@ import {
 export function* sendToAll(
   { mode }: Leading<OrderedState>,
   append: Append,
-  situation: Situation,
+  context: StepContext,
   rules: Counting,
 ): Action<void, Append> {
-  const unhurried = situation.members.filter((member) => !mode.quorum.includes(member))
-  yield* broadcastToPeers(situation.self.role, append, { beforeSync: needsVotes(situation, rules), unhurried })
+  const unhurried = context.members.filter((member) => !mode.quorum.includes(member))
+  yield* broadcastToPeers(context.self.role, append, { beforeSync: needsVotes(context, rules), unhurried })
 }
 
 /**
@@ -62,9 +62,9 @@ export const endsWithOwnEntry = ({ mode }: Leading<OrderedState>, { end }: Held)
 const spread = <State extends OrderedState, Own>(
   state: Leading<State>,
   append: Append,
-  situation: Situation,
+  context: StepContext,
   rules: LeaderRules<State, Own>,
-): Action<void, Own | Append> => rules.spread?.(state, append, situation) ?? sendToAll(state, append, situation, rules)
+): Action<void, Own | Append> => rules.spread?.(state, append, context) ?? sendToAll(state, append, context, rules)
 
 /** The end of what the member with this index has appended. */
 export const endAt = (ends: ReadonlyArray<Slot.Slot>, index: number): Slot.Slot =>
@@ -84,12 +84,12 @@ export const appendFrom = (state: LogState, first: Slot.Slot, ballot: Ballot, op
  */
 export function* lead<State extends OrderedState, Own = never>(
   state: State,
-  situation: Situation,
+  context: StepContext,
   rules: LeaderRules<State, Own>,
 ): Action<State, Own | Append> {
-  const { members, self } = situation
+  const { members, self } = context
   const { chosen, pending } = state
-  const ballot = rules.ballotOf(state, situation)
+  const ballot = rules.ballotOf(state, context)
   yield* cancelTimer("Election")
   yield* setTimer("Heartbeat", rules.heartbeatMs)
   yield* emit(Leads({ ballot }))
@@ -103,20 +103,20 @@ export function* lead<State extends OrderedState, Own = never>(
   const ends = members.map(() => noMatch.matched)
   const mode = Leader({ inFlight, from, ends, quorum: members, overdue: chosen, ...newLead(self.node) })
   const leading = { ...yield* rules.become({ ...state, log }, mode), mode }
-  if (isOpen) yield* spread<State, Own>(leading, appendFrom(leading, chosen, ballot, rules), situation, rules)
+  if (isOpen) yield* spread<State, Own>(leading, appendFrom(leading, chosen, ballot, rules), context, rules)
   else if (Log.isEmpty(pending)) yield* broadcastToPeers(self.role, Heartbeat({ ballot, chosen }))
-  return yield* decideHeld(leading, situation, rules)
+  return yield* decideHeld(leading, context, rules)
 }
 
 /** Puts waiting proposals into slots, as long as the window has room. */
 export function* fillSlots<State extends OrderedState, Own = never>(
   state: Leading<State>,
-  situation: Situation,
+  context: StepContext,
   rules: LeaderRules<State, Own>,
 ): Action<Leading<State>, Own | Append> {
   let leading = state
   while (!Log.isEmpty(leading.pending) && Log.length(leading.mode.inFlight) < rules.window) {
-    leading = yield* decideHeld(yield* fillSlot(leading, situation, rules), situation, rules)
+    leading = yield* decideHeld(yield* fillSlot(leading, context, rules), context, rules)
   }
   return leading
 }
@@ -124,26 +124,26 @@ export function* fillSlots<State extends OrderedState, Own = never>(
 /** Fills a slot, with a no-op if no command waits, unless the leader has an entry of its own already. */
 export function* addOwnEntry<State extends OrderedState, Own = never>(
   state: Leading<State>,
-  situation: Situation,
+  context: StepContext,
   rules: LeaderRules<State, Own>,
 ): Action<Leading<State>, Own | Append> {
   if (state.mode.from < Log.endIndex(state.log)) return state
-  return yield* decideHeld(yield* fillSlot(state, situation, rules), situation, rules)
+  return yield* decideHeld(yield* fillSlot(state, context, rules), context, rules)
 }
 
 /** Puts as many waiting commands into the next slot as it may hold. */
 function* fillSlot<State extends OrderedState, Own>(
   state: Leading<State>,
-  situation: Situation,
+  context: StepContext,
   rules: LeaderRules<State, Own>,
 ): Action<Leading<State>, Own | Append> {
   const { chosen, log, mode } = state
-  const ballot = rules.ballotOf(state, situation)
+  const ballot = rules.ballotOf(state, context)
   const first = Slot.Slot.make(Log.endIndex(log))
   const { pending, proposals } = nextBatch(state, rules)
   const entry = { ballot, commands: proposals.map(({ command }) => command) }
   const message = Append({ ballot, first, round: roundBefore(state, first), entries: [entry], chosen })
-  yield* spread(state, message, situation, rules)
+  yield* spread(state, message, context, rules)
   const inFlight = Log.append(mode.inFlight, { askers: askersOf(proposals) })
   return { ...state, log: Log.append(log, entry), pending, mode: { ...mode, inFlight } }
 }
@@ -152,28 +152,28 @@ function* fillSlot<State extends OrderedState, Own>(
 export function* appended<State extends OrderedState>(
   state: Leading<State>,
   { ballot, end }: Appended,
-  situation: Situation,
+  context: StepContext,
   rules: LeaderRules<State>,
 ): Action<Leading<State>> {
   const { mode } = state
-  const index = situation.members.indexOf(situation.from.node)
+  const index = context.members.indexOf(context.from.node)
   if (rules.compare(ballot, state) !== 0 || index < 0 || end <= endAt(mode.ends, index)) return state
   invariant(
     end <= Log.endIndex(state.log),
-    () => `${situation.from.node} holds the leader's slots below ${end}, but the leader's log is shorter`,
+    () => `${context.from.node} holds the leader's slots below ${end}, but the leader's log is shorter`,
   )
   const noted: Leading<State> = { ...state, mode: { ...mode, ends: mode.ends.with(index, end) } }
-  return yield* decideHeld(noted, situation, rules)
+  return yield* decideHeld(noted, context, rules)
 }
 
 /** Decides as much as a quorum holds and the rule `commits` allows. */
 export function* decideHeld<State extends OrderedState>(
   state: Leading<State>,
-  situation: Situation,
+  context: StepContext,
   rules: LeaderRules<State>,
 ): Action<Leading<State>> {
   const { log, mode } = state
-  const { members, self } = situation
+  const { members, self } = context
   const { commits = endsWithOwnEntry } = rules
   const ends = members.map((member, index) =>
     member === self.node ? Slot.Slot.make(Log.endIndex(log)) : endAt(mode.ends, index)
@@ -181,8 +181,8 @@ export function* decideHeld<State extends OrderedState>(
   for (const end of ends.toSorted((a, b) => b - a)) {
     if (end <= state.chosen) break
     const holders = members.filter((_, index) => endAt(ends, index) >= end)
-    if (chooses(holders, situation, rules) && commits(state, { end, holders })) {
-      return yield* decide(state, { ...mode, quorum: holders }, end, situation, rules)
+    if (chooses(holders, context, rules) && commits(state, { end, holders })) {
+      return yield* decide(state, { ...mode, quorum: holders }, end, context, rules)
     }
   }
   return state
@@ -191,19 +191,19 @@ export function* decideHeld<State extends OrderedState>(
 /** Sends a heartbeat. Members that have lost entries in flight get them again. */
 export function* beat<State extends OrderedState>(
   state: Leading<State>,
-  situation: Situation,
+  context: StepContext,
   rules: OrderedRules<State>,
 ): Action<State, Append> {
   const { chosen, mode: { ends, overdue } } = state
-  const { members } = situation
-  const ballot = rules.ballotOf(state, situation)
+  const { members } = context
+  const ballot = rules.ballotOf(state, context)
   if (Heartbeats.hasLostQuorum(state.mode, rules)) return yield* stepDownAndWait<State>(state, ballot, rules)
-  const repaired = yield* resendLost(state, situation, rules, function* (to): Action<void, Append> {
+  const repaired = yield* resendLost(state, context, rules, function* (to): Action<void, Append> {
     // Members that lack what is chosen learn that from the heartbeat, and ask.
     const end = Slot.Slot.make(Math.max(endAt(ends, members.indexOf(to.node)), chosen))
     if (end < overdue) yield* send(to, appendFrom(state, end, ballot, rules))
   })
-  const leading = yield* Heartbeats.beat(repaired, situation, rules)
+  const leading = yield* Heartbeats.beat(repaired, context, rules)
   return { ...leading, mode: { ...leading.mode, quorum: members } }
 }
 
@@ -211,21 +211,21 @@ export function* beat<State extends OrderedState>(
 export function* answerCatchUp<State extends OrderedState>(
   state: Leading<State>,
   request: CatchUp,
-  situation: Situation,
+  context: StepContext,
   rules: OrderedRules<State>,
 ): Action<Leading<State>, Append> {
   const { first } = request
-  if (first >= Log.endIndex(state.log) || isOnItsWay(state, request, situation)) return state
-  if (first < Log.firstIndex(state.log)) return yield* sendParts(state, request, situation, rules)
-  const message = appendFrom(state, first, rules.ballotOf(state, situation), rules)
+  if (first >= Log.endIndex(state.log) || isOnItsWay(state, request, context)) return state
+  if (first < Log.firstIndex(state.log)) return yield* sendParts(state, request, context, rules)
+  const message = appendFrom(state, first, rules.ballotOf(state, context), rules)
   yield* reply(message)
-  return yield* sentSlots(state, { first, count: message.entries.length }, situation, rules)
+  return yield* sentSlots(state, { first, count: message.entries.length }, context, rules)
 }
 
 /** The members in the order in which they should take over: longest log first. */
 export const successors = <State extends OrderedState>(
   { mode: { ends } }: Leading<State>,
-  { members }: Situation,
+  { members }: StepContext,
 ): ReadonlyArray<NodeId> =>
   members.map((member, index) => ({ member, end: endAt(ends, index) })).toSorted((a, b) => b.end - a.end)
     .map(({ member }) => member)
@@ -287,12 +287,12 @@ export const withEntries = <State extends OrderedState>(follower: State, { entri
 export function* append<State extends OrderedState, Own>(
   state: State,
   message: Append,
-  situation: Situation,
-  rules: Rules<State, Own>,
+  context: StepContext,
+  rules: LogRules<State, Own>,
 ): Action<State, Own | Appended> {
   const { ballot, chosen, end = chosen } = message
   if (rules.compare(ballot, state) < 0) return yield* rules.refuse(state)
-  const follower = yield* follow(state, ballot, situation, rules)
+  const follower = yield* follow(state, ballot, context, rules)
   if (!continues(follower, message)) {
     // One question is enough, however many messages have overtaken the missing one. Heartbeats repeat it.
     if (!follower.asked) yield* reply(CatchUp({ first: matchedEnd(follower), received: received(follower) }))
@@ -301,7 +301,7 @@ export function* append<State extends OrderedState, Own>(
   const extended = withEntries(follower, message)
   const { asked, matched } = extended
   // A replica that lost its disk may have voted for a later leader, so its copy must not count for this one.
-  if (follower.mode._tag !== "Rejoining" || isPair(situation, rules)) yield* reply(Appended({ ballot, end: matched }))
+  if (follower.mode._tag !== "Rejoining" || isPair(context, rules)) yield* reply(Appended({ ballot, end: matched }))
   const learned = yield* rules.learn(extended, ballot, chosen)
   if (asked || matched >= end) return learned
   yield* reply(CatchUp({ first: matched, received: received(learned) }))

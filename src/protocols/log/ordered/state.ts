@@ -1,5 +1,5 @@
 /**
- * What a replica of an ordered log knows besides the common state.
+ * The messages, the state and the rules that an ordered log adds to those of every log.
  *
  * @module
  */
@@ -9,13 +9,10 @@ import * as Log from "../../../model/Log.ts"
 import { NodeId } from "../../../model/NodeId.ts"
 import { Slot } from "../../../model/Slot.ts"
 import * as Message from "../../../role/Message.ts"
-import type { Situation, Step } from "../../../role/Step.ts"
-import type { Action, Rules } from "../Action.ts"
+import type { Step, StepContext } from "../../../role/Step.ts"
+import type { Action, LogRules } from "../Action.ts"
 import { Entry } from "../Entry.ts"
 import { Asker, type Askers, type Follower, type Lead, leadFields, type LogState, type PreCandidate } from "../state.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The messages with which a leader fills the logs of its followers in order.
 
 /** The leader of `ballot` holds these entries from slot `first` on. It knows that all slots below `chosen` are chosen. */
 export const Append = Message.make("Append", {
@@ -33,9 +30,6 @@ export type Append = typeof Append.Type
 /** The sender's log is the same as that of the leader of `ballot` in all slots below `end`. */
 export const Appended = Message.make("Appended", { ballot: Ballot, end: Slot })
 export type Appended = typeof Appended.Type
-
-// ---------------------------------------------------------------------------------------------------------------------
-// What a replica of an ordered log knows besides the common state.
 
 /** What a follower knows about the log of its leader. Not durable. */
 export interface Match {
@@ -87,7 +81,7 @@ export const Leader: Message.Message<Leader> = Message.make("Leader", {
 export type Leading<State extends OrderedState> = State & { readonly mode: Leader }
 
 /** The rules of a protocol that fills logs in order. */
-export interface OrderedRules<State extends OrderedState, Own = unknown> extends Rules<State, Own> {
+export interface OrderedRules<State extends OrderedState, Own = unknown> extends LogRules<State, Own> {
   readonly isOrdered: true
   readonly become: (state: State, mode: Follower | PreCandidate | Leader) => Effect.Effect<State, never, Step>
 }
@@ -101,7 +95,7 @@ export interface Held {
 /** How a leader replicates. `Own` are the messages that it sends for that. */
 export interface Replication<State extends OrderedState, Own = never> {
   /** Sends new entries on their way. Default: to all followers at once. */
-  readonly spread: (state: Leading<State>, append: Append, situation: Situation) => Action<void, Own | Append>
+  readonly spread: (state: Leading<State>, append: Append, context: StepContext) => Action<void, Own | Append>
   /** Whether the leader may decide what a quorum holds. Default: if the last of it is an entry of its own. */
   readonly commits: (state: Leading<State>, held: Held) => boolean
 }

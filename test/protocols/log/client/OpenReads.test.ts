@@ -13,7 +13,7 @@ const opened = () => {
   const ends: Array<string> = []
   const node = { hasRoom: true, isPassedOn: true }
   const reads = new OpenReads(7, {
-    watch,
+    stopwatch: watch,
     timeoutMs,
     againMs,
     ask: (request) => {

@@ -3,22 +3,27 @@ import { expect, it } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import * as JsonLength from "../../../../src/model/JsonLength.ts"
-import { Feed, Receivers, type Served } from "../../../../src/protocols/log/client/Feed.ts"
-import { maxPartLength } from "../../../../src/protocols/log/client/Snapshot.ts"
+import { maxPartLength } from "../../../../src/protocols/limits.ts"
+import { Feed, Receivers, type ServedEvent } from "../../../../src/protocols/log/client/Feed.ts"
 import { id, slot } from "../Replicas.ts"
 
 /** Node c had `length` of the two parts of a snapshot, and is sent more. */
-const part = (length: number, end = 5): Served => ({
+const part = (length: number, end = 5): ServedEvent => ({
   node: id("c"),
   first: slot(0),
   received: { image: { end: slot(end), length: 2 }, length },
   isLast: false,
 })
 
-const slots = (first: number, isLast = false): Served => ({ node: id("c"), first: slot(first), received: null, isLast })
+const slots = (first: number, isLast = false): ServedEvent => ({
+  node: id("c"),
+  first: slot(first),
+  received: null,
+  isLast,
+})
 
 /** The replica serves these at intervals of 60 ms. Then a snapshot of the slots below 9 is ready. */
-const waiting = Effect.fnUntraced(function* (...served: ReadonlyArray<Served>) {
+const waiting = Effect.fnUntraced(function* (...served: ReadonlyArray<ServedEvent>) {
   const clock = yield* Clock.Clock
   const nowMs = () => clock.currentTimeMillisUnsafe()
   const feed = new Feed<never>()

@@ -2,6 +2,7 @@ import { expect, it } from "@effect/vitest"
 import { Clock, Effect, Fiber, Option, Result, Schema, Stream } from "effect"
 import { Slot } from "../../../../src/model/mod.ts"
 import { MemoryNetwork } from "../../../../src/network/mod.ts"
+import { InvalidPace } from "../../../../src/protocols/log/settings.ts"
 import {
   CommandTooLong,
   LeaderChanged,
@@ -10,7 +11,6 @@ import {
   ProposalTimeout,
   ReplicatedLog,
 } from "../../../../src/protocols/mod.ts"
-import { InvalidPace } from "../../../../src/protocols/log/settings.ts"
 import { makeDisk, StorageError } from "../../../../src/storage/mod.ts"
 import { delayMs, simulate } from "../../../support/simulate.ts"
 import {

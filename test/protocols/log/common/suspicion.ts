@@ -2,12 +2,12 @@ import { expect, it } from "@effect/vitest"
 import { Clock, Effect, Option } from "effect"
 import { heartbeat, phiAccrual } from "../../../../src/protocols/failure-detector/mod.ts"
 import type { Options } from "../../../../src/protocols/log/layer.ts"
-import type { Pace } from "../../../../src/protocols/log/settings.ts"
+import type { Tuning } from "../../../../src/protocols/log/settings.ts"
 import { simulate } from "../../../support/simulate.ts"
 import { decided, elected, machines, type Running, startAll } from "../machines.ts"
 
 /** Election timeouts so long that only a detector can have reported the leader sooner. */
-const pace: Pace = { heartbeat: 50, electionTimeout: ["10 seconds", "10.1 seconds"] }
+const pace: Tuning = { heartbeat: 50, electionTimeout: ["10 seconds", "10.1 seconds"] }
 const silenceMs = 20_200
 
 const started = (detector: Pick<Options, "detector">) =>

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest"
 import { CatchUp, Confirm, PreVote } from "../../../../src/protocols/log/messages.ts"
 import { Blank, Rejoin, Rejoined } from "../../../../src/protocols/log/ordered/rejoin.ts"
 import { Append } from "../../../../src/protocols/log/ordered/state.ts"
-import type { ReplicaOptions } from "../../../../src/protocols/log/ReplicaOptions.ts"
+import type { ReplicaOptions } from "../../../../src/protocols/log/settings.ts"
 import { type Internal, makeReplica, type RaftState, RequestVote } from "../../../../src/protocols/raft/mod.ts"
 import { ballot, Replicas, slot } from "../Replicas.ts"
 

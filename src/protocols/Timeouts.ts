@@ -6,7 +6,7 @@
 import type { Duration } from "effect"
 
 /** The timeouts of the roles. Safety does not depend on them. */
-export interface Patience {
+export interface Timeouts {
   /** How long a phase may take before it counts as failed. */
   readonly timeout: Duration.Input
   /** About how long a proposer waits after its first failure. */
@@ -19,4 +19,4 @@ export interface Patience {
 }
 
 /** Timeouts for round trips of up to half a second. */
-export const patience: Patience = { timeout: "1 second", backoff: "10 millis", poll: "1 second" }
+export const defaultTimeouts: Timeouts = { timeout: "1 second", backoff: "10 millis", poll: "1 second" }
