@@ -185,38 +185,38 @@ const receives = [Change, Promise, Accepted, Conflict] as const
 
 const isCurrent = (ballot: Ballot.Ballot, { round }: State): boolean => ballot.round === round
 
+type Action = Program<State, typeof Prepare.Type, "Retry">
+
+/** Generate a ballot above all known ones, and send it to the acceptors. */
+function* prepare(state: State, { node }: Address.Address, { timeout }: RegisterProtocol.Timeouts): Action {
+  const round = Math.max(state.round, state.outbid) + 1
+  const batch = { ...state.batch, attempts: state.batch.attempts + 1 }
+  yield* broadcast("Acceptor", Prepare({ ballot: { round, node } }))
+  yield* setTimer("Retry", timeout)
+  return yield* become({ ...state, round, outbid: 0, batch }, Preparing({ promises: {} }))
+}
+
+/** Begin with the requests that wait, if there are any. */
+function* next(old: State, self: Address.Address, timeouts: RegisterProtocol.Timeouts): Action {
+  const state = { ...old, batch: makeBatch(old.waiting), waiting: [] }
+  if (old.waiting.length > 0) return yield* prepare(state, self, timeouts)
+  yield* cancelTimer("Retry")
+  return yield* become({ ...state, outbid: 0 }, Idle({}))
+}
+
+/**
+ * A rejected `Prepare` is repeated at once: after a wait, a busy rival would be ahead again. After a rejected `Accept`,
+ * the proposer lets its rival finish. The limit of that wait doubles with every attempt, up to the timeout.
+ */
+const pauseMs = ({ batch, mode }: State, { backoff, timeout }: RegisterProtocol.Timeouts): number =>
+  mode._tag === "Preparing" ? 0 : Math.min(Duration.toMillis(backoff) * 2 ** batch.attempts, Duration.toMillis(timeout))
+
 /** A proposer for these quorums. */
 export const makeProposer = (
   quorums: Quorum.Quorums,
-  { backoff, timeout }: RegisterProtocol.Timeouts,
-): Role.Role<State, Message.Of<typeof receives>> => {
-  /** Generate a ballot above all known ones, and send it to the acceptors. */
-  function* prepare(state: State, { node }: Address.Address): Program<State, typeof Prepare.Type, "Retry"> {
-    const round = Math.max(state.round, state.outbid) + 1
-    const batch = { ...state.batch, attempts: state.batch.attempts + 1 }
-    yield* broadcast("Acceptor", Prepare({ ballot: { round, node } }))
-    yield* setTimer("Retry", timeout)
-    return yield* become({ ...state, round, outbid: 0, batch }, Preparing({ promises: {} }))
-  }
-
-  /** Begin with the requests that wait, if there are any. */
-  function* next(old: State, self: Address.Address): Program<State, typeof Prepare.Type, "Retry"> {
-    const state = { ...old, batch: makeBatch(old.waiting), waiting: [] }
-    if (old.waiting.length > 0) return yield* prepare(state, self)
-    yield* cancelTimer("Retry")
-    return yield* become({ ...state, outbid: 0 }, Idle({}))
-  }
-
-  /**
-   * A rejected `Prepare` is repeated at once: after a wait, a busy rival would be ahead again. After a rejected `Accept`,
-   * the proposer lets its rival finish. The limit of that wait doubles with every attempt, up to the timeout.
-   */
-  const pauseMs = ({ batch, mode }: State): number =>
-    mode._tag === "Preparing"
-      ? 0
-      : Math.min(Duration.toMillis(backoff) * 2 ** batch.attempts, Duration.toMillis(timeout))
-
-  return Role.make("Proposer", {
+  timeouts: RegisterProtocol.Timeouts,
+): Role.Role<State, Message.Of<typeof receives>> =>
+  Role.make("Proposer", {
     receives,
     sends: [Prepare, Accept, Changed, Abandoned],
     timers: ["Retry"],
@@ -226,7 +226,7 @@ export const makeProposer = (
     on: {
       *Change(old, { operation, request }, { from, self }) {
         const state = { ...old, waiting: [...old.waiting, { client: from, request, operation }] }
-        return state.mode._tag === "Idle" ? yield* next(state, self) : state
+        return state.mode._tag === "Idle" ? yield* next(state, self, timeouts) : state
       },
       Promise: Role.ignore,
       Accepted: Role.ignore,
@@ -234,15 +234,15 @@ export const makeProposer = (
       // Try again soon, with a ballot above the conflict. Until then, the other acceptors may still make a quorum.
       *Conflict(state, { ballot, round }) {
         if (!isCurrent(ballot, state)) return state
-        yield* setTimer("Retry", between(0, pauseMs(state)))
+        yield* setTimer("Retry", between(0, pauseMs(state, timeouts)))
         return { ...state, outbid: Math.max(state.outbid, round) }
       },
     },
     onTimer: {
       *Retry(state, { self }) {
-        if (state.batch.attempts < maxAttempts) return yield* prepare(state, self)
+        if (state.batch.attempts < maxAttempts) return yield* prepare(state, self, timeouts)
         for (const { client, request } of state.batch.requests) yield* send(client, Abandoned({ request }))
-        return yield* next(state, self)
+        return yield* next(state, self, timeouts)
       },
     },
     modes: {
@@ -258,7 +258,7 @@ export const makeProposer = (
             const current = Object.values(promises).reduce((a, b) => Ballot.isLessThan(a.ballot, b.ballot) ? b : a)
             const { batch, contents, found } = applyBatch(state.batch, current.contents, ballot)
             yield* broadcast("Acceptor", Accept({ proposal: { ballot, contents } }))
-            yield* setTimer("Retry", timeout)
+            yield* setTimer("Retry", timeouts.timeout)
             return yield* become({ ...state, batch }, Accepting({ confirmed: {}, found }))
           },
         },
@@ -271,13 +271,12 @@ export const makeProposer = (
             const mode = Accepting({ ...state.mode, confirmed: { ...state.mode.confirmed, [from.node]: true } })
             if (Object.keys(mode.confirmed).length < quorums.phase2) return { ...state, mode }
             for (const [client, changed] of answersOf(state.batch, mode.found)) yield* send(client, changed)
-            return yield* next(state, self)
+            return yield* next(state, self, timeouts)
           },
         },
       },
     },
   })
-}
 
 /** CASPaxos (Rystsov 2018): registers without a log or a leader. An operation takes two round trips from any node. */
 export const casPaxos: RegisterProtocol.RegisterProtocol = RegisterProtocol.make({

@@ -17,6 +17,7 @@ import {
   invariant,
   Message,
   type NodeId,
+  type Program,
   type Quorum,
   reply,
   Role,
@@ -246,6 +247,19 @@ const ballotOf = ({ round }: ProposerState, { node }: Address.Address): Ballot.B
 const backoffMs = ({ backoff, timeout }: ConsensusProtocol.Timeouts, round: number): number =>
   Math.min(Duration.toMillis(backoff) * 2 ** Math.min(round, 30), 4 * Duration.toMillis(timeout))
 
+/** Phase 1a: the last round has failed, so begin a classic one. It needs no fast quorum and no particular node. */
+function* prepare(
+  old: ProposerState,
+  self: Address.Address,
+  { timeout }: ConsensusProtocol.Timeouts,
+): Program<ProposerState, Paxos.Prepare | Paxos.Learn, "Retry"> {
+  const state = { ...old, round: old.round + 1 }
+  yield* broadcast("Acceptor", Prepare({ ballot: ballotOf(state, self) }))
+  yield* send({ ...self, role: "Learner" }, Learn({}))
+  yield* setTimer("Retry", timeout)
+  return yield* become(state, Preparing({ promises: {} }))
+}
+
 /** A proposer for these quorums. */
 export const makeProposer = (
   quorums: Quorums,
@@ -282,16 +296,7 @@ export const makeProposer = (
         return yield* become({ ...state, value: null }, Done({}))
       },
     },
-    onTimer: {
-      // Phase 1a: the last round has failed, so begin a classic one. It needs no fast quorum and no particular node.
-      *Retry(old, { self }) {
-        const state = { ...old, round: old.round + 1 }
-        yield* broadcast("Acceptor", Prepare({ ballot: ballotOf(state, self) }))
-        yield* send({ ...self, role: "Learner" }, Learn({}))
-        yield* setTimer("Retry", timeouts.timeout)
-        return yield* become(state, Preparing({ promises: {} }))
-      },
-    },
+    onTimer: { Retry: (state, { self }) => prepare(state, self, timeouts) },
     modes: {
       Idle: {
         on: {

@@ -28,6 +28,7 @@ import {
   InvalidTransaction,
   type Outcome,
   Resource,
+  type ResourceService,
   type Work,
 } from "../AtomicCommit.ts"
 import { maxListedTransactions, maxTransactionNameLength } from "../limits.ts"
@@ -279,6 +280,29 @@ interface Recovered {
   readonly outcomes: ReadonlyMap<string, Outcome>
 }
 
+/** The calls to a resource, which never fail. A vote that fails is a no, and an outcome is repeated until it is applied. */
+const callsTo = (resource: ResourceService, id: NodeId, stepTimeoutMs: number) => {
+  const prepare = (transaction: string, work: Schema.Json): Effect.Effect<Vote["vote"]> =>
+    Effect.suspend(() => resource.prepare(transaction, work)).pipe(
+      Effect.timeout(stepTimeoutMs),
+      Effect.tapCause((cause) => Effect.logWarning(`${id} could not prepare ${transaction}, and votes no`, cause)),
+      Effect.catchCause(() => Effect.succeed("no" as const)),
+    )
+
+  const apply = (transaction: string, outcome: Outcome) => {
+    const action = outcome === "committed" ? "commit" : "abort"
+    return Effect.suspend(() => resource[action](transaction)).pipe(
+      Effect.tapCause((cause) =>
+        Effect.logWarning(`${id} could not ${action} ${transaction}, and will try again`, cause)
+      ),
+      Effect.sandbox,
+      Effect.retry(Schedule.spaced(stepTimeoutMs)),
+    )
+  }
+
+  return { prepare, apply }
+}
+
 /** Serves the participant of a node, with one fiber per open transaction. */
 const serveResource: (
   node: Node.Node,
@@ -287,7 +311,7 @@ const serveResource: (
   stepTimeoutMs: number,
 ) => Effect.Effect<Participation, Node.InvalidNode, Resource | Scope.Scope> = Effect.fnUntraced(
   function* (node, ledger, recovered, stepTimeoutMs) {
-    const resource = yield* Resource
+    const { apply, prepare } = callsTo(yield* Resource, node.id, stepTimeoutMs)
     const open = yield* FiberMap.make<string>()
     const fork = yield* FiberMap.runtime(open)()
     const waiting = new Map<string, Set<(decided: Effect.Effect<Decided>) => void>>()
@@ -303,26 +327,6 @@ const serveResource: (
           if (waiting.get(instance)?.size === 0) waiting.delete(instance)
         })
       }).pipe(Effect.timeout(stepTimeoutMs), Effect.eventually)
-
-    const prepare = (transaction: string, work: Schema.Json): Effect.Effect<Vote["vote"]> =>
-      Effect.suspend(() => resource.prepare(transaction, work)).pipe(
-        Effect.timeout(stepTimeoutMs),
-        Effect.tapCause((cause) =>
-          Effect.logWarning(`${node.id} could not prepare ${transaction}, and votes no`, cause)
-        ),
-        Effect.catchCause(() => Effect.succeed("no" as const)),
-      )
-
-    const apply = (transaction: string, outcome: Outcome) => {
-      const action = outcome === "committed" ? "commit" : "abort"
-      return Effect.suspend(() => resource[action](transaction)).pipe(
-        Effect.tapCause((cause) =>
-          Effect.logWarning(`${node.id} could not ${action} ${transaction}, and will try again`, cause)
-        ),
-        Effect.sandbox,
-        Effect.retry(Schedule.spaced(stepTimeoutMs)),
-      )
-    }
 
     const takePart = Effect.fnUntraced(function* (instance: string, name: string, voting: Effect.Effect<Vote["vote"]>) {
       // The resource must not run within the participant's step.

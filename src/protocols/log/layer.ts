@@ -19,7 +19,7 @@ import type { Network, NodeIdTaken } from "../../network/Network.ts"
 import * as Message from "../../role/Message.ts"
 import type { Role } from "../../role/Role.ts"
 import * as Node from "../../runtime/Node.ts"
-import type { NodeFailed } from "../../runtime/Node.ts"
+import type { Endpoint } from "../../runtime/Router.ts"
 import { type Contents, Storage, StorageError, type StorageService } from "../../storage/Storage.ts"
 import type { Detector, InvalidDetector } from "../DetectorRole.ts"
 import { observe } from "../FailureDetector.ts"
@@ -38,7 +38,7 @@ import {
 } from "../ReplicatedLog.ts"
 import type { Snapshot, SnapshotDraft } from "../ReplicatedLogService.ts"
 import { configure } from "../Roles.ts"
-import type { Event } from "./Action.ts"
+import type { Answer, Event } from "./Action.ts"
 import { Feed, Receivers } from "./client/Feed.ts"
 import { checkCommand, checkSnapshot, OpenReads, Requests } from "./client/Requests.ts"
 import { Served } from "./events.ts"
@@ -99,13 +99,6 @@ export type Invalid = Configuration.InvalidConfiguration | InvalidQuorums | Inva
 
 /** Why a node cannot take part. */
 export type Refused = Invalid | InvalidDetector | Node.InvalidNode | NodeIdTaken
-
-/** Answers to the requests of an earlier run may still arrive, so a client starts with a random number. */
-const firstRequest = Random.nextIntBetween(0, 2 ** 52)
-
-const timedOut = Effect.fail(new ProposalTimeout())
-const notConfirmed = Effect.fail(new NotConfirmed())
-const refusals = { NoLeader: Effect.fail(new NoLeader()), Overloaded: Effect.fail(new Overloaded()) }
 
 /** A member can recover from a lost disk only if everything on it was also on another disk. */
 const outlivesADisk = ({ members, quorums }: Configuration.Configuration): Effect.Effect<void, InvalidQuorums> =>
@@ -184,9 +177,6 @@ const feedEvent = (
   }
 }
 
-/** How long a node that is about to stop waits for another leader. The other nodes may be stopping too. */
-const resignTimeout = Duration.millis(300)
-
 /** Checks the options and fills in the defaults. */
 const settled = Effect.fnUntraced(function* (protocol: Protocol, options: Options) {
   const { detector, founds = false, lease, members, pace, quorums, rejoin = false } = options
@@ -243,6 +233,173 @@ export interface Running {
   readonly settings: ReplicaOptions
 }
 
+/** Tells the replica whom the detector on its node suspects, until the scope closes. */
+const forwardSuspicions = Effect.fnUntraced(
+  function* (node: Node.Node, detector: Detector, client: Endpoint, replica: Role) {
+    const { changes } = yield* observe(node, detector)
+    const tell = (suspects: ReadonlySet<NodeId>) =>
+      Effect.sync(() => client.send(replica.name, "", Suspect({ nodes: [...suspects] })))
+    yield* Effect.forkScoped(Effect.ignore(Stream.runForEach(changes, tell)))
+  },
+)
+
+/** Runs a replica on a node until the scope closes. */
+export const run: (
+  options: Options & Pick<Node.Options, "admitsAll">,
+  prepared: Prepared,
+) => Effect.Effect<Running, Refused, Network | Storage | Scope.Scope> = Effect.fnUntraced(
+  function* (options, prepared) {
+    const { name, onEvent, replica, settings } = prepared
+    const { detector, timeout = "5 seconds" } = options
+    const clock = yield* Clock.Clock
+    const { after } = yield* Timers
+    const first = yield* firstRequest
+    const readClock = () => monotonicMs(clock)
+    const stopwatch = { nowMs: readClock, after }
+    const timeoutMs = Duration.toMillis(timeout)
+    const withdraw = (upTo: number) => void client.send(replica.name, "", Withdraw({ client: client.address, upTo }))
+    const proposals = yield* Effect.acquireRelease(
+      Effect.sync(() => new Requests<Position, ProposeError>(first, timeoutMs, stopwatch, timedOut, withdraw)),
+      (proposals) => Effect.sync(() => proposals.stop()),
+    )
+    const detecting = yield* Effect.transposeOption(Option.fromUndefinedOr(detector))
+    const feed = new Feed<Node.NodeFailed>()
+    const receivers = new Receivers(feed, {
+      nowMs: readClock,
+      checkMs: settings.heartbeatMs,
+      maxWaitMs: maxWait * settings.electionTimeout.minMs,
+      maxMessageLength: settings.maxMessageLength,
+    })
+    const openReads = () =>
+      new OpenReads(first, {
+        stopwatch,
+        timeoutMs,
+        againMs: settings.heartbeatMs,
+        ask: (request) =>
+          client.send(replica.name, "", ReadIndex({ client: client.address, request, askedMs: readClock() })),
+        unanswered: notConfirmed,
+        isPassedOn: () => isOther(feed.leader, options.id),
+      })
+    const reads = yield* Effect.acquireRelease(Effect.sync(openReads), (reads) => Effect.sync(() => reads.stop()))
+    const runFork = Effect.runForkWith(yield* Effect.context<never>())
+    const say = (level: typeof Effect.logInfo): Log => (message) =>
+      void runFork(level(`${name()} at ${options.id}: ${message}`))
+    const logs = { info: say(Effect.logInfo), warn: say(Effect.logWarning) }
+    const node = yield* Node.make({
+      ...options,
+      roles: [replica, ...Option.toArray(detecting)],
+      onEvent: {
+        [replica.name]: (event) => {
+          onEvent?.(event)
+          // `feedEvent` ignores events that only some replicas have.
+          feedEvent(feed, logs, event as Event, options)
+          if (event._tag === "Leading" || event._tag === "Following") reads.askAgain()
+          if (Message.is(Served, event)) receivers.note(event)
+        },
+      },
+    }).pipe(Effect.provideService(Storage, ownDisk(yield* Storage, replica)))
+    yield* Effect.forkScoped(Effect.catch(node.failure, (error) => Effect.sync(() => feed.fail(error))))
+
+    const onMessage = answering(proposals, reads)
+    const client = yield* node.endpoint({ name: "ReplicatedLog", receives: answers, onMessage })
+    if (Option.isSome(detecting)) yield* forwardSuspicions(node, detecting.value, client, replica)
+    const log = serviceOf(options.id, prepared, { client, feed, proposals, reads, receivers })
+    return { log, node, role: replica.name, settings }
+  },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The node's side of the log: each call becomes a message to its replica, and waits for the answer.
+
+/** Answers to the requests of an earlier run may still arrive, so a client starts with a random number. */
+const firstRequest = Random.nextIntBetween(0, 2 ** 52)
+
+const timedOut = Effect.fail(new ProposalTimeout())
+const notConfirmed = Effect.fail(new NotConfirmed())
+const refusals = { NoLeader: Effect.fail(new NoLeader()), Overloaded: Effect.fail(new Overloaded()) }
+
+/** How long a node that is about to stop waits for another leader. The other nodes may be stopping too. */
+const resignTimeout = Duration.millis(300)
+
+const isOther = (leader: Option.Option<NodeId>, self: NodeId): boolean => Option.exists(leader, (id) => id !== self)
+
+/** The endpoint of a node's clients, their open requests, and what the replica has reported. */
+interface ClientSide {
+  readonly client: Endpoint
+  readonly proposals: Requests<Position, ProposeError>
+  readonly reads: OpenReads<NotConfirmed>
+  readonly feed: Feed<Node.NodeFailed>
+  readonly receivers: Receivers<Node.NodeFailed>
+}
+
+const serviceOf = (
+  self: NodeId,
+  { isAlone, replica, settings }: Prepared,
+  { client, feed, proposals, reads, receivers }: ClientSide,
+): ReplicatedLogService => {
+  const { maxMessageLength: maxLength } = settings
+  /** Asks the replica of this node. The answer comes from the replica that decides the command. */
+  const propose = (command: Schema.Json): Effect.Effect<Position, ProposeError> =>
+    Effect.callback((resume) => {
+      checkCommand(command)
+      const length = JsonLength.of(command)
+      if (length > maxLength) return resume(Effect.fail(new CommandTooLong({ length, maxLength })))
+      JsonText.remember(command, length)
+      const request = proposals.open((outcome) => {
+        JsonText.forget(command)
+        resume(outcome)
+      })
+      const isTaken = client.send(replica.name, "", Propose({ client: client.address, request, command }))
+      if (!isTaken) proposals.close(request, refusals.Overloaded)
+      return Effect.sync(() => {
+        JsonText.forget(command)
+        proposals.drop(request)
+      })
+    })
+  const resign = (request: Resign) =>
+    Effect.suspend(() => {
+      if (isAlone()) return Effect.void
+      client.send(replica.name, "", request)
+      const next = Stream.runHead(Stream.filter(feed.leaderChanges, (leader) => isOther(leader, self)))
+      return Effect.asVoid(Effect.timeoutOption(Effect.ignore(next), resignTimeout))
+    })
+  return {
+    propose,
+    decided: (from) => feed.decided(from),
+    decidedSlots: (from) => feed.decidedSlots(from),
+    follow: (from, take) => feed.follow(from, take),
+    readIndex: Effect.callback((resume) => Effect.sync(reads.open(resume))),
+    // A node that has failed has no snapshot to show.
+    snapshot: Effect.catch(feed.snapshot, () => Effect.succeedNone),
+    ...makeCompaction(feed, receivers, (message) => client.send(replica.name, "", message)),
+    status: Effect.map(Effect.ignore(feed.snapshot), () => feed.status),
+    leader: Effect.sync(() => feed.leader),
+    leaderChanges: feed.leaderChanges,
+    resign: resign(Resign({})),
+    handOver: (to) => resign(Resign({ to })),
+  }
+}
+
+/** Ends the requests that an answer names. */
+const answering = (proposals: ClientSide["proposals"], reads: ClientSide["reads"]) => (answer: Answer): void => {
+  switch (answer._tag) {
+    case "ProposalsDecided": {
+      const { slot } = answer
+      for (const { index, request } of answer.requests) proposals.close(request, Effect.succeed({ slot, index }))
+      return
+    }
+    case "ProposalsUnresolved":
+      for (const request of answer.requests) proposals.close(request, Effect.fail(new LeaderChanged()))
+      return
+    case "ProposalRefused":
+      return proposals.close(answer.request, refusals[answer.reason])
+    case "ReadAt":
+      return reads.answered(answer.slot, answer.requests)
+    case "ReadRefused":
+      return reads.refused(answer.request)
+  }
+}
+
 /** A replica that crashes may forget the request. So the node repeats it until the replica has kept the snapshot. */
 const compactAgain = Duration.seconds(1)
 
@@ -255,12 +412,12 @@ const fill = Effect.fnUntraced(function* (draft: Draft, [first = "", ...others]:
 
 /** `send` gives a message to the replica of this node. */
 const makeCompaction = (
-  feed: Feed<NodeFailed>,
-  receivers: Receivers<NodeFailed>,
+  feed: Feed<Node.NodeFailed>,
+  receivers: Receivers<Node.NodeFailed>,
   send: (message: Compact) => void,
 ): Required<Pick<ReplicatedLogService, "compact" | "draft">> => {
   const drafts = new WeakMap<Snapshot, Draft>()
-  const keep: (draft: Draft, options?: CompactOptions) => Effect.Effect<void, NodeFailed> = Effect.fnUntraced(
+  const keep: (draft: Draft, options?: CompactOptions) => Effect.Effect<void, Node.NodeFailed> = Effect.fnUntraced(
     function* (draft, options) {
       for (const message of draft.repeats()) {
         send(message)
@@ -294,133 +451,3 @@ const makeCompaction = (
       }),
   }
 }
-
-/** Runs a replica on a node until the scope closes. */
-export const run: (
-  options: Options & Pick<Node.Options, "admitsAll">,
-  prepared: Prepared,
-) => Effect.Effect<Running, Refused, Network | Storage | Scope.Scope> = Effect.fnUntraced(
-  function* (options, { isAlone, name, onEvent, replica, settings }) {
-    const { detector, timeout = "5 seconds" } = options
-    const clock = yield* Clock.Clock
-    const { after } = yield* Timers
-    const first = yield* firstRequest
-    const readClock = () => monotonicMs(clock)
-    const watch = { nowMs: readClock, after }
-    const timeoutMs = Duration.toMillis(timeout)
-    const withdraw = (upTo: number) => void client.send(replica.name, "", Withdraw({ client: client.address, upTo }))
-    const proposals = yield* Effect.acquireRelease(
-      Effect.sync(() => new Requests<Position, ProposeError>(first, timeoutMs, watch, timedOut, withdraw)),
-      (proposals) => Effect.sync(() => proposals.stop()),
-    )
-    const detecting = yield* Effect.transposeOption(Option.fromUndefinedOr(detector))
-    const feed = new Feed<Node.NodeFailed>()
-    const receivers = new Receivers(feed, {
-      nowMs: readClock,
-      checkMs: settings.heartbeatMs,
-      maxWaitMs: maxWait * settings.electionTimeout.minMs,
-      maxMessageLength: settings.maxMessageLength,
-    })
-    const isOther = (leader: Option.Option<NodeId>) => Option.exists(leader, (id) => id !== options.id)
-    const openReads = () =>
-      new OpenReads(first, {
-        stopwatch: watch,
-        timeoutMs,
-        againMs: settings.heartbeatMs,
-        ask: (request) =>
-          client.send(replica.name, "", ReadIndex({ client: client.address, request, askedMs: readClock() })),
-        unanswered: notConfirmed,
-        isPassedOn: () => isOther(feed.leader),
-      })
-    const reads = yield* Effect.acquireRelease(Effect.sync(openReads), (reads) => Effect.sync(() => reads.stop()))
-    const runFork = Effect.runForkWith(yield* Effect.context<never>())
-    const say = (level: typeof Effect.logInfo): Log => (message) =>
-      void runFork(level(`${name()} at ${options.id}: ${message}`))
-    const logs = { info: say(Effect.logInfo), warn: say(Effect.logWarning) }
-    const node = yield* Node.make({
-      ...options,
-      roles: [replica, ...Option.toArray(detecting)],
-      onEvent: {
-        [replica.name]: (event) => {
-          onEvent?.(event)
-          // `tell` ignores events that only some replicas have.
-          feedEvent(feed, logs, event as Event, options)
-          if (event._tag === "Leading" || event._tag === "Following") reads.askAgain()
-          if (Message.is(Served, event)) receivers.note(event)
-        },
-      },
-    }).pipe(Effect.provideService(Storage, ownDisk(yield* Storage, replica)))
-    yield* Effect.forkScoped(Effect.catch(node.failure, (error) => Effect.sync(() => feed.fail(error))))
-
-    const client = yield* node.endpoint({
-      name: "ReplicatedLog",
-      receives: answers,
-      onMessage: (answer) => {
-        switch (answer._tag) {
-          case "ProposalsDecided": {
-            const { slot } = answer
-            for (const { index, request } of answer.requests) proposals.close(request, Effect.succeed({ slot, index }))
-            return
-          }
-          case "ProposalsUnresolved":
-            for (const request of answer.requests) proposals.close(request, Effect.fail(new LeaderChanged()))
-            return
-          case "ProposalRefused":
-            return proposals.close(answer.request, refusals[answer.reason])
-          case "ReadAt":
-            return reads.answered(answer.slot, answer.requests)
-          case "ReadRefused":
-            return reads.refused(answer.request)
-        }
-      },
-    })
-    if (Option.isSome(detecting)) {
-      const { changes } = yield* observe(node, detecting.value)
-      const tell = (suspects: ReadonlySet<NodeId>) =>
-        Effect.sync(() => client.send(replica.name, "", Suspect({ nodes: [...suspects] })))
-      yield* Effect.forkScoped(Effect.ignore(Stream.runForEach(changes, tell)))
-    }
-    const { maxMessageLength: maxLength } = settings
-    /** Asks the replica of this node. The answer comes from the replica that decides the command. */
-    const propose = (command: Schema.Json): Effect.Effect<Position, ProposeError> =>
-      Effect.callback((resume) => {
-        checkCommand(command)
-        const length = JsonLength.of(command)
-        if (length > maxLength) return resume(Effect.fail(new CommandTooLong({ length, maxLength })))
-        JsonText.remember(command, length)
-        const request = proposals.open((outcome) => {
-          JsonText.forget(command)
-          resume(outcome)
-        })
-        const isTaken = client.send(replica.name, "", Propose({ client: client.address, request, command }))
-        if (!isTaken) proposals.close(request, refusals.Overloaded)
-        return Effect.sync(() => {
-          JsonText.forget(command)
-          proposals.drop(request)
-        })
-      })
-    const resign = (request: Resign) =>
-      Effect.suspend(() => {
-        if (isAlone()) return Effect.void
-        client.send(replica.name, "", request)
-        const next = Stream.runHead(Stream.filter(feed.leaderChanges, isOther))
-        return Effect.asVoid(Effect.timeoutOption(Effect.ignore(next), resignTimeout))
-      })
-    const log: ReplicatedLogService = {
-      propose,
-      decided: (from) => feed.decided(from),
-      decidedSlots: (from) => feed.decidedSlots(from),
-      follow: (from, take) => feed.follow(from, take),
-      readIndex: Effect.callback((resume) => Effect.sync(reads.open(resume))),
-      // A node that has failed has no snapshot to show.
-      snapshot: Effect.catch(feed.snapshot, () => Effect.succeedNone),
-      ...makeCompaction(feed, receivers, (message) => client.send(replica.name, "", message)),
-      status: Effect.map(Effect.ignore(feed.snapshot), () => feed.status),
-      leader: Effect.sync(() => feed.leader),
-      leaderChanges: feed.leaderChanges,
-      resign: resign(Resign({})),
-      handOver: (to) => resign(Resign({ to })),
-    }
-    return { log, node, role: replica.name, settings }
-  },
-)

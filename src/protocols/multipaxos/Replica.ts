@@ -7,7 +7,8 @@
 import * as Ballot from "../../model/Ballot.ts"
 import * as Command from "../../role/Command.ts"
 import * as Role from "../../role/Role.ts"
-import * as Event from "../log/events.ts"
+import type { Answer, Event } from "../log/Action.ts"
+import { VoteLost } from "../log/events.ts"
 import * as Shared from "../log/handlers.ts"
 import { resign } from "../log/prevote.ts"
 import { bySize, isPair } from "../log/quorums.ts"
@@ -76,14 +77,43 @@ const received = [
   Blank,
 ] as const
 const sent = [...received, ...Shared.answers] as const
+const timers = [...Shared.timers, "Rejoin"] as const
 
+type Handlers = Role.Handlers<ReplicaState, Internal, Internal | Answer, typeof timers[number], Event>
+
+/** A replica that rejoins learns what is chosen. It votes for nobody and accepts nothing, except in a pair. */
+const withoutVote = (
+  rules: MultiPaxosRules,
+  shared: Shared.Handlers<ReplicaState, Internal>,
+): Required<Required<Handlers>["modes"]>["Rejoining"] => ({
+  on: {
+    Suspect: (state, { nodes }) => followsAny(state, nodes) ? Recovery.loseLeader(state) : Role.ignore(state),
+    Handover: (state, { ballot }) => followsAny(state, [ballot.node]) ? Recovery.loseLeader(state) : Role.ignore(state),
+    PreVote: (state, message, context) =>
+      isPair(context, rules) ? shared.on.PreVote(state, message, context) : Role.ignore(state),
+    Prepare: (state, message, context) =>
+      isPair(context, rules) ? Acceptor.prepare(state, message, rules) : Role.ignore(state),
+    Accept: (state, message, context) =>
+      isPair(context, rules) ? Acceptor.accept(state, message, context, rules) : Role.ignore(state),
+    Confirm: (state, message, context) => Recovery.hearLeader(state, message, context, rules),
+    Rejoin: (state, message) => Recovery.answerBlank(state, message, rules),
+    Rejoined: (state, message, context) => Recovery.answered(state, message, context, rules),
+    Blank: (state, message, context) => Recovery.answeredBlank(state, message, context, rules),
+  },
+  onTimer: {
+    Election: (state) => Recovery.loseLeader(state),
+    Rejoin: (state, context) => Recovery.ask(state, context, rules),
+  },
+})
+
+/** A replica that follows these rules. */
 export const replicaOf = (rules: MultiPaxosRules): Role.Role<ReplicaState, Internal> => {
   const shared = Shared.handlersOf(rules)
   return Role.make("Replica", {
     receives: received,
     sends: sent,
-    emits: Object.values(Event),
-    timers: [...Shared.timers, "Rejoin"],
+    emits: Shared.emitted,
+    timers,
     state: fields,
     durable: ["whole", "promised", ...Shared.durable],
     lazy: Shared.lazy,
@@ -92,7 +122,7 @@ export const replicaOf = (rules: MultiPaxosRules): Role.Role<ReplicaState, Inter
     *onStart(state, context) {
       const isEmpty = Ballot.equals(state.promised, Ballot.zero) && !state.hasRejoined
       const votes = state.whole && !(isEmpty && (rules.rejoin || rules.founds))
-      if (!votes) yield* Command.emit(Event.VoteLost({}))
+      if (!votes) yield* Command.emit(VoteLost({}))
       const started = yield* Shared.start(state, rules)
       return votes ? started : yield* Recovery.begin(started, context, rules)
     },
@@ -110,28 +140,7 @@ export const replicaOf = (rules: MultiPaxosRules): Role.Role<ReplicaState, Inter
     },
     onTimer: { ...shared.onTimer, Rejoin: Role.ignore },
     modes: {
-      Rejoining: {
-        // The replica learns what is chosen. It votes for nobody and accepts nothing, except in a pair.
-        on: {
-          Suspect: (state, { nodes }) => followsAny(state, nodes) ? Recovery.loseLeader(state) : Role.ignore(state),
-          Handover: (state, { ballot }) =>
-            followsAny(state, [ballot.node]) ? Recovery.loseLeader(state) : Role.ignore(state),
-          PreVote: (state, message, context) =>
-            isPair(context, rules) ? shared.on.PreVote(state, message, context) : Role.ignore(state),
-          Prepare: (state, message, context) =>
-            isPair(context, rules) ? Acceptor.prepare(state, message, rules) : Role.ignore(state),
-          Accept: (state, message, context) =>
-            isPair(context, rules) ? Acceptor.accept(state, message, context, rules) : Role.ignore(state),
-          Confirm: (state, message, context) => Recovery.hearLeader(state, message, context, rules),
-          Rejoin: (state, message) => Recovery.answerBlank(state, message, rules),
-          Rejoined: (state, message, context) => Recovery.answered(state, message, context, rules),
-          Blank: (state, message, context) => Recovery.answeredBlank(state, message, context, rules),
-        },
-        onTimer: {
-          Election: (state) => Recovery.loseLeader(state),
-          Rejoin: (state, context) => Recovery.ask(state, context, rules),
-        },
-      },
+      Rejoining: withoutVote(rules, shared),
       PreCandidate: { on: shared.onOfPreCandidate },
       Candidate: {
         on: {

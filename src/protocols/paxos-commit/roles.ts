@@ -9,7 +9,7 @@ import { invariant } from "../../internal/invariant.ts"
 import type { Address } from "../../model/Address.ts"
 import * as Ballot from "../../model/Ballot.ts"
 import { NodeId } from "../../model/NodeId.ts"
-import { majority } from "../../model/Quorum.ts"
+import { majority, type Quorums } from "../../model/Quorum.ts"
 import { become, between, cancelTimer, reply, setTimer } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
 import * as Role from "../../role/Role.ts"
@@ -204,7 +204,15 @@ const leaderFields = {
   }),
 }
 
-type LeaderStep = Program<LeaderState, Phase1a | Commit | Abort, "NoAnswer">
+interface LeaderSettings {
+  readonly coordinators: ReadonlyArray<NodeId>
+  readonly quorums: Quorums
+  readonly timeout: Duration.Input
+}
+
+type InMode<Tag> = LeaderState & { readonly mode: Extract<LeaderState["mode"], { readonly _tag: Tag }> }
+
+type LeaderStep = Program<LeaderState, Phase1a | Phase2a | Commit | Abort, "NoAnswer">
 
 /** For each instance, the value that was accepted in the highest ballot, or else "aborted". */
 const valuesFor = (participants: ReadonlyArray<NodeId>, accepted: ReadonlyArray<Proposal>): Proposal["values"] =>
@@ -233,21 +241,50 @@ const phaseTimeout = (timeout: Duration.Input, { round }: Ballot.Ballot): Delay 
   return between(ms, 2 * ms)
 }
 
+/** Starts a ballot above all that the leader knows. */
+function* phase1a(state: LeaderState, { self }: StepContext, { coordinators, timeout }: LeaderSettings): LeaderStep {
+  const ballot = { round: state.round + 1, node: self.node }
+  yield* tell(self, "Acceptor", coordinators, Phase1a({ ballot }))
+  yield* setTimer("NoAnswer", phaseTimeout(timeout, ballot))
+  return yield* become({ ...state, round: ballot.round }, { _tag: "Phase1", ballot, promises: {} } as const)
+}
+
+/** With the promises of a quorum, proposes a value in every instance. */
+function* phase2a(
+  state: InMode<"Phase1">,
+  { accepted, ballot }: Phase1b,
+  { from, self }: StepContext,
+  { coordinators, quorums, timeout }: LeaderSettings,
+): LeaderStep {
+  if (!Ballot.equals(ballot, state.mode.ballot)) return state
+  const promises = { ...state.mode.promises, [from.node]: accepted }
+  if (Object.keys(promises).length < quorums.phase1) return { ...state, mode: { ...state.mode, promises } }
+  const values = valuesFor(state.participants, Object.values(promises))
+  yield* tell(self, "Acceptor", coordinators, Phase2a({ proposal: { ballot, values } }))
+  yield* setTimer("NoAnswer", phaseTimeout(timeout, ballot))
+  return yield* become(state, { _tag: "Phase2", ballot, missing: coordinators } as const)
+}
+
+/** Commits if and only if every instance has chosen "prepared". */
+function* decide(
+  state: InMode<"Phase2">,
+  { proposal: { ballot, values } }: Phase2b,
+  { from, self }: StepContext,
+  { coordinators, quorums }: LeaderSettings,
+): LeaderStep {
+  if (!Ballot.equals(ballot, state.mode.ballot)) return state
+  const missing = without(state.mode.missing, from)
+  if (coordinators.length - missing.length < quorums.phase2) return { ...state, mode: { ...state.mode, missing } }
+  const isPrepared = state.participants.every((node) => values[node] === "prepared")
+  return yield* announce(state, isPrepared ? "committed" : "aborted", self)
+}
+
 /** A leader that waits at least `timeout` before it starts another ballot. */
 export const makeLeader = (
   coordinators: ReadonlyArray<NodeId>,
   timeout: Duration.Input,
 ): Role.Role<LeaderState, BeginCommit | Inquire | Aborted | Phase1b | Phase2b | Nack> => {
-  const quorums = majority(coordinators.length)
-
-  /** Phase1a. */
-  function* startBallot(state: LeaderState, { self }: StepContext): LeaderStep {
-    const ballot = { round: state.round + 1, node: self.node }
-    yield* tell(self, "Acceptor", coordinators, Phase1a({ ballot }))
-    yield* setTimer("NoAnswer", phaseTimeout(timeout, ballot))
-    return yield* become({ ...state, round: ballot.round }, { _tag: "Phase1", ballot, promises: {} } as const)
-  }
-
+  const settings = { coordinators, quorums: majority(coordinators.length), timeout }
   return Role.make("Leader", {
     receives: [BeginCommit, Inquire, Aborted, Phase1b, Phase2b, Nack],
     sends: [Prepare, Voted, Phase1a, Phase2a, Commit, Abort],
@@ -266,7 +303,7 @@ export const makeLeader = (
         return { ...state, round: Math.max(state.round, promised.round) }
       },
     },
-    onTimer: { NoAnswer: startBallot },
+    onTimer: { NoAnswer: (state, context) => phase1a(state, context, settings) },
     modes: {
       Idle: {
         on: {
@@ -281,37 +318,11 @@ export const makeLeader = (
               { _tag: "Phase2", ballot: Ballot.zero, missing: coordinators } as const,
             )
           },
-          Inquire: (state, { participants }, context) => startBallot({ ...state, participants }, context),
+          Inquire: (state, { participants }, context) => phase1a({ ...state, participants }, context, settings),
         },
       },
-      Phase1: {
-        on: {
-          // Phase2a.
-          *Phase1b(state, { accepted, ballot }, { from, self }) {
-            if (!Ballot.equals(ballot, state.mode.ballot)) return state
-            const promises = { ...state.mode.promises, [from.node]: accepted }
-            if (Object.keys(promises).length < quorums.phase1) return { ...state, mode: { ...state.mode, promises } }
-            const values = valuesFor(state.participants, Object.values(promises))
-            yield* tell(self, "Acceptor", coordinators, Phase2a({ proposal: { ballot, values } }))
-            yield* setTimer("NoAnswer", phaseTimeout(timeout, ballot))
-            return yield* become(state, { _tag: "Phase2", ballot, missing: coordinators } as const)
-          },
-        },
-      },
-      Phase2: {
-        on: {
-          // Decide: commit if and only if every instance has chosen "prepared".
-          *Phase2b(state, { proposal: { ballot, values } }, { from, self }) {
-            if (!Ballot.equals(ballot, state.mode.ballot)) return state
-            const missing = without(state.mode.missing, from)
-            if (coordinators.length - missing.length < quorums.phase2) {
-              return { ...state, mode: { ...state.mode, missing } }
-            }
-            const isPrepared = state.participants.every((node) => values[node] === "prepared")
-            return yield* announce(state, isPrepared ? "committed" : "aborted", self)
-          },
-        },
-      },
+      Phase1: { on: { Phase1b: (state, message, context) => phase2a(state, message, context, settings) } },
+      Phase2: { on: { Phase2b: (state, message, context) => decide(state, message, context, settings) } },
       Done: { on: { Aborted: Role.ignore, Nack: Role.ignore } },
     },
   })

@@ -105,22 +105,26 @@ const backoffMs = ({ backoff, timeout }: Retry, round: number): number =>
 
 const ballotOf = ({ round }: ProposerState, { node }: Address.Address): Ballot.Ballot => ({ round, node })
 
+/** Phase 1a (2.2): ask every acceptor to promise a ballot higher than any that this proposer has used. */
+function* prepare(
+  old: ProposerState,
+  self: Address.Address,
+  retry: Retry,
+): Program<ProposerState, Prepare | Learn, "Retry"> {
+  const state = { ...old, round: old.round + 1 }
+  yield* broadcast("Acceptor", Prepare({ ballot: ballotOf(state, self) }))
+  yield* send({ ...self, role: "Learner" }, Learn({}))
+  yield* setTimer("Retry", retry.timeout)
+  return yield* become(state, Preparing({ promises: {} }))
+}
+
 /** A proposer for these quorums ("Paxos Made Simple", 2.2, 2.4 and 2.5). */
 export const makeProposer = (
   quorums: Quorums,
   retry: Retry,
   rules: PaxosRules = rulesOf(quorums),
-): Role.Role<ProposerState, Propose | Promise | Nack | Decided> => {
-  /** Phase 1a (2.2): ask every acceptor to promise a ballot higher than any that this proposer has used. */
-  function* prepare(old: ProposerState, self: Address.Address): Program<ProposerState, Prepare | Learn, "Retry"> {
-    const state = { ...old, round: old.round + 1 }
-    yield* broadcast("Acceptor", Prepare({ ballot: ballotOf(state, self) }))
-    yield* send({ ...self, role: "Learner" }, Learn({}))
-    yield* setTimer("Retry", retry.timeout)
-    return yield* become(state, Preparing({ promises: {} }))
-  }
-
-  return Role.make("Proposer", {
+): Role.Role<ProposerState, Propose | Promise | Nack | Decided> =>
+  Role.make("Proposer", {
     receives: [Propose, Promise, Nack, Decided],
     sends: [Prepare, Accept, Learn],
     timers: ["Retry"],
@@ -144,16 +148,12 @@ export const makeProposer = (
       },
     },
     onTimer: {
-      *Retry(state, { self }) {
-        return yield* prepare(state, self)
-      },
+      Retry: (state, { self }) => prepare(state, self, retry),
     },
     modes: {
       Idle: {
         on: {
-          *Propose(state, { value }, { self }) {
-            return yield* prepare({ ...state, value }, self)
-          },
+          Propose: (state, { value }, { self }) => prepare({ ...state, value }, self, retry),
           Nack: Role.ignore,
         },
       },
@@ -176,7 +176,6 @@ export const makeProposer = (
       Done: { on: { Nack: Role.ignore } },
     },
   })
-}
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The acceptor: the memory of Paxos.

@@ -45,64 +45,77 @@ type Action = AnyProgram<MemberState>
 const hearsMajority = ({ roster, view }: MemberState): boolean =>
   roster.filter(({ ping }) => includes(view, ping.server)).length >= majority(serversOf(view).length).phase1
 
+/** What a member is made of. */
+interface Parts {
+  readonly server: Role<ServerState, Common | Own>
+  readonly options: ServerOptions & Policy
+  readonly firstView: ((members: StepContext["members"]) => View) | undefined
+}
+
+/** Takes a step as a server. Each view has an instance of its own. */
+function* serve(state: MemberState, stimulus: Stimulus<Common | Own>, context: StepContext, parts: Parts): Action {
+  const next = yield* parts.server.handle(state, stimulus, context) ?? ignore(state)
+  if (next === state) return state
+  const decree = next.view.number === state.view.number ? state.decree : Decree.initial(context)
+  return { ...next, roster: state.roster, decree }
+}
+
+const enter = (state: MemberState, view: View, context: StepContext, parts: Parts): Action =>
+  serve(state, { _tag: "Message", message: NewView({ view }) }, context, parts)
+
+function* start(state: MemberState, context: StepContext, parts: Parts): Action {
+  const { firstView } = parts
+  const started = yield* serve(state, { _tag: "Start" }, context, parts)
+  const entered = firstView === undefined ? started : yield* enter(started, firstView(context.members), context, parts)
+  return { ...entered, roster: Roster.presume(serversOf(entered.view)) }
+}
+
+/** At each of its own pings, a member proposes the next view if it is to be its primary. */
+function* propose(state: MemberState, ping: Ping, context: StepContext, parts: Parts): Action {
+  const { decree, roster, view } = state
+  const next = nextView(view, ping, roster, parts.options.backups)
+  if (next === undefined) return state
+  if (view.primary === null) {
+    const founds = context.self.node === context.members[0] && !parts.options.rejoin
+    return founds ? yield* enter(state, next, context, parts) : state
+  }
+  if (!hearsMajority(state)) return state
+  return { ...state, decree: yield* Decree.handle(decree, view, Decree.proposal(next), context) }
+}
+
+function* pinged(state: MemberState, ping: Ping, context: StepContext, parts: Parts): Action {
+  const { roster, view } = state
+  if (ping.server.node === context.self.node) {
+    return yield* propose(
+      { ...state, roster: Roster.count(roster, ping, parts.options.missedPings) },
+      ping,
+      context,
+      parts,
+    )
+  }
+  if (ping.view < view.number) yield* reply(NewView({ view }))
+  return { ...state, roster: Roster.hear(roster, ping) }
+}
+
+/** Only the servers of the view take part. So a node that has lost its promises with its disk does not. */
+function* vote(state: MemberState, { instance, message }: Decree.Paxos, context: StepContext, parts: Parts): Action {
+  const { view } = state
+  if (instance !== view.number + 1 || !includes(view, idOf(state, context))) return state
+  const decree = yield* Decree.handle(state.decree, view, message, context)
+  const next = Decree.chosen(decree)
+  return next === undefined ? { ...state, decree } : yield* enter(state, next, context, parts)
+}
+
 /**
  * A member. All begin in `firstView`. Without it, the first of the members begins alone, unless it has lost its disk
  * (`rejoin`).
  */
 export const makeMember = (
   options: ServerOptions & Policy,
-  firstView?: (members: StepContext["members"]) => View,
+  firstView?: Parts["firstView"],
 ): Role<MemberState, Common | Own | Decree.Paxos> => {
   const server = makeServer(options, "all members")
-
-  /** Takes a step as a server. Each view has an instance of its own. */
-  function* serve(state: MemberState, stimulus: Stimulus<Common | Own>, context: StepContext): Action {
-    const next = yield* server.handle(state, stimulus, context) ?? ignore(state)
-    if (next === state) return state
-    const decree = next.view.number === state.view.number ? state.decree : Decree.initial(context)
-    return { ...next, roster: state.roster, decree }
-  }
-
-  const enter = (state: MemberState, view: View, context: StepContext): Action =>
-    serve(state, { _tag: "Message", message: NewView({ view }) }, context)
-
-  function* start(state: MemberState, context: StepContext): Action {
-    const started = yield* serve(state, { _tag: "Start" }, context)
-    const entered = firstView === undefined ? started : yield* enter(started, firstView(context.members), context)
-    return { ...entered, roster: Roster.presume(serversOf(entered.view)) }
-  }
-
-  /** At each of its own pings, a member proposes the next view if it is to be its primary. */
-  function* propose(state: MemberState, ping: Ping, context: StepContext): Action {
-    const { decree, roster, view } = state
-    const next = nextView(view, ping, roster, options.backups)
-    if (next === undefined) return state
-    if (view.primary === null) {
-      const founds = context.self.node === context.members[0] && !options.rejoin
-      return founds ? yield* enter(state, next, context) : state
-    }
-    if (!hearsMajority(state)) return state
-    return { ...state, decree: yield* Decree.handle(decree, view, Decree.proposal(next), context) }
-  }
-
-  function* pinged(state: MemberState, ping: Ping, context: StepContext): Action {
-    const { roster, view } = state
-    if (ping.server.node === context.self.node) {
-      return yield* propose({ ...state, roster: Roster.count(roster, ping, options.missedPings) }, ping, context)
-    }
-    if (ping.view < view.number) yield* reply(NewView({ view }))
-    return { ...state, roster: Roster.hear(roster, ping) }
-  }
-
-  /** Only the servers of the view take part. So a node that has lost its promises with its disk does not. */
-  function* vote(state: MemberState, { instance, message }: Decree.Paxos, context: StepContext): Action {
-    const { view } = state
-    if (instance !== view.number + 1 || !includes(view, idOf(state, context))) return state
-    const decree = yield* Decree.handle(state.decree, view, message, context)
-    const next = Decree.chosen(decree)
-    return next === undefined ? { ...state, decree } : yield* enter(state, next, context)
-  }
-
+  const parts = { server, options, firstView }
   return {
     ...server,
     name: "PrimaryBackupPaxos",
@@ -117,16 +130,16 @@ export const makeMember = (
       const abandoned = (): MemberState => ({ ...state, decree: Decree.abandon(state.decree, context) })
       switch (stimulus._tag) {
         case "Start":
-          return start(abandoned(), context)
+          return start(abandoned(), context, parts)
         case "Timer":
-          return stimulus.name === "Retry" ? ignore(abandoned()) : serve(state, stimulus, context)
+          return stimulus.name === "Retry" ? ignore(abandoned()) : serve(state, stimulus, context, parts)
         case "Drained":
-          return serve(state, stimulus, context)
+          return serve(state, stimulus, context, parts)
         case "Message": {
           const { message } = stimulus
-          if (message._tag === "Ping") return pinged(state, message, context)
-          if (message._tag === "Paxos") return vote(state, message, context)
-          return serve(state, { _tag: "Message", message }, context)
+          if (message._tag === "Ping") return pinged(state, message, context, parts)
+          if (message._tag === "Paxos") return vote(state, message, context, parts)
+          return serve(state, { _tag: "Message", message }, context, parts)
         }
       }
     },

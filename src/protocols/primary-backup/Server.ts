@@ -11,10 +11,9 @@ import { Slot } from "../../model/Slot.ts"
 import { become, broadcast, broadcastToPeers, randomInt, reply, send, setTimer } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
 import * as Role from "../../role/Role.ts"
-import type { StepContext } from "../../role/Step.ts"
-import type { Action as LogAction, Common } from "../log/Action.ts"
+import type { Program, StepContext } from "../../role/Step.ts"
+import type { Action as LogAction, Answer, Common, Event } from "../log/Action.ts"
 import { takePart } from "../log/catchUp.ts"
-import * as Event from "../log/events.ts"
 import { stepDown } from "../log/following.ts"
 import * as Shared from "../log/handlers.ts"
 import { heartbeat } from "../log/heartbeat.ts"
@@ -64,6 +63,16 @@ export const fields: { readonly [K in keyof ServerState]: Schema.Codec<ServerSta
   ...matchFields,
   mode: Message.union([Follower, Leader]),
 }
+
+const initial = (): ServerState => ({
+  disk: 0,
+  view: none,
+  start: null,
+  inStep: 0,
+  ...nothing,
+  ...noMatch,
+  mode: Follower({ leader: null }),
+})
 
 /** This server, as views name it. */
 export const idOf = ({ disk }: ServerState, { self }: StepContext): ServerId => ({ node: self.node, disk })
@@ -225,6 +234,7 @@ export interface ServerOptions extends ReplicaOptions {
 /** The kinds of messages that a server receives. */
 export const received = [...Shared.received, ...Ordered.received, Ping, NewView, StartView, WrongView] as const
 const sent = [...received, ...Shared.answers] as const
+const timers = [...Shared.timers, "Ping"] as const
 
 /** The ping of a server in this state. */
 export const pingOf = (state: ServerState, context: StepContext): Ping =>
@@ -235,39 +245,49 @@ export const pingOf = (state: ServerState, context: StepContext): Ping =>
     serves: state.mode._tag === "Leader",
   })
 
+type PingTarget = "the view service" | "all members" | "itself"
+
+function* ping(state: ServerState, context: StepContext, to: PingTarget, more: Pick<Ping, "leaves"> = {}): Action {
+  const message = { ...pingOf(state, context), ...more }
+  const { self } = context
+  yield* to === "all members" ? broadcast(self.role, message) : send(to === "itself" ? self : viewService, message)
+  return state
+}
+
+/** A primary with backups stops serving, and says so in a ping. */
+function* resign(
+  state: Primary,
+  context: StepContext,
+  rules: PrimaryBackupRules,
+  options: ServerOptions,
+  pings: PingTarget,
+): Program<ServerState, Common | Own | Answer, typeof timers[number], Event> {
+  if (state.view.backups.length === 0) return state
+  const waiting = yield* standBy(state, context, rules)
+  // Members that decide their views never leave a single copy.
+  if (pings === "all members" && state.view.backups.length === 1) return yield* ping(waiting, context, pings)
+  // A further ping would bring it back as a backup, just before it stops.
+  yield* setTimer("Ping", options.pingMs * options.missedPings)
+  return yield* ping(waiting, context, pings, { leaves: true })
+}
+
 /** A server that pings the view service, all members, or a role around it. */
 export const makeServer = (
   options: ServerOptions,
-  pings: "the view service" | "all members" | "itself" = "the view service",
+  pings: PingTarget = "the view service",
 ): Role.Role<ServerState, Common | Own> => {
   const rules = rulesOf(options)
   const shared = Shared.handlersOf(rules)
-  function* ping(state: ServerState, context: StepContext, more: Pick<Ping, "leaves"> = {}): Action {
-    const message = { ...pingOf(state, context), ...more }
-    const { self } = context
-    yield* pings === "all members"
-      ? broadcast(self.role, message)
-      : send(pings === "itself" ? self : viewService, message)
-    return state
-  }
   return Role.make("PrimaryBackup", {
     receives: received,
     sends: sent,
-    emits: Object.values(Event),
-    timers: [...Shared.timers, "Ping"],
+    emits: Shared.emitted,
+    timers,
     state: fields,
     durable: ["disk", "view", "start", "inStep", ...Shared.durable],
     lazy: Shared.lazy,
     unchecked: true,
-    initial: () => ({
-      disk: 0,
-      view: none,
-      start: null,
-      inStep: 0,
-      ...nothing,
-      ...noMatch,
-      mode: Follower({ leader: null }),
-    }),
+    initial,
     *onStart(state) {
       yield* setTimer("Ping", 0)
       const disk = state.disk > 0 ? state.disk : 1 + (yield* randomInt(options.nonces))
@@ -291,7 +311,7 @@ export const makeServer = (
       Election: (state, context) => standBy(state, context, rules),
       *Ping(state, context) {
         yield* setTimer("Ping", options.pingMs)
-        return yield* ping(state, context)
+        return yield* ping(state, context, pings)
       },
     },
     modes: {
@@ -301,15 +321,7 @@ export const makeServer = (
           Confirmed: (state, message, context) =>
             Reading.confirmed(state, message, ...withinView(state, context, rules)),
           CatchUp: (state, message, context) => answerCatchUp(state, message, context, rules),
-          *Resign(state, _, context) {
-            if (state.view.backups.length === 0) return state
-            const waiting = yield* standBy(state, context, rules)
-            // Members that decide their views never leave a single copy.
-            if (pings === "all members" && state.view.backups.length === 1) return yield* ping(waiting, context)
-            // A further ping would bring it back as a backup, just before it stops.
-            yield* setTimer("Ping", options.pingMs * options.missedPings)
-            return yield* ping(waiting, context, { leaves: true })
-          },
+          Resign: (state, _, context) => resign(state, context, rules, options, pings),
         },
         onTimer: { Heartbeat: (state, context) => beat(state, ...withinView(state, context, rules)) },
         *onDrained(state, context) {

@@ -12,16 +12,16 @@ import { type Change, ChangeRefused, type Progress, type Roster } from "../../mo
 import type { Slot } from "../../model/Slot.ts"
 import * as View from "../../model/View.ts"
 import type { Network } from "../../network/Network.ts"
-import { is } from "../../role/Message.ts"
+import * as Message from "../../role/Message.ts"
 import type { InvalidNode } from "../../runtime/Node.ts"
 import { Storage } from "../../storage/Storage.ts"
 import * as LogLayer from "../log/layer.ts"
 import { Notice } from "../log/Notice.ts"
 import { settle } from "../log/settings.ts"
-import { ReplicatedLog, type ReplicatedLogService } from "../ReplicatedLog.ts"
+import { type LogStatus, ReplicatedLog, type ReplicatedLogService } from "../ReplicatedLog.ts"
 import { Signal } from "../Signal.ts"
 import { Views, type ViewsService } from "../Views.ts"
-import { claimsOf, goesByMajority } from "./claims.ts"
+import { claimsOf, goesByMajority, type Known } from "./claims.ts"
 import { healthOf, isBegun, type Plan, plan, promote, protocolOf, type Survey, whereMembersRun } from "./plan.ts"
 import { makeReplica } from "./Replica.ts"
 import * as Seal from "./seal.ts"
@@ -47,6 +47,13 @@ const problemWith = ({ first: { founders, protocol }, protocols }: Cluster): str
   if (!protocols.some(({ name }) => name === protocol)) return `view 1 runs "${protocol}"; add it to the protocols`
 }
 
+const knownTo = (cluster: Cluster): ReadonlyArray<Known> =>
+  cluster.protocols.map((protocol) => ({
+    ...claimsOf(protocol),
+    isCommon: cluster.common?.includes(protocol.name) ?? true,
+    problem: cluster.problemWith?.(protocol.name),
+  }))
+
 const reserved = Effect.die(new Error(`a command has the key "${Seal.key}", which views reserve; rename that key`))
 
 const sidelined = ({ address, id, protocols }: Options, { members, protocol }: View.View): string => {
@@ -60,12 +67,61 @@ const sidelined = ({ address, id, protocols }: Options, { members, protocol }: V
         `If they cannot serve without ${id}, see synod members recover --help`)
 }
 
+/** Follows the events of a replica: which view it is in, and what its operator should know. */
+class ViewTracker {
+  view: View.View
+  readonly entered = new Signal<never>()
+  private isSidelined = false
+  private warnedIn = 0
+  private notice: Notice | undefined
+  private readonly options: Options
+  private readonly log: (line: Effect.Effect<void>) => void
+
+  constructor(options: Options, log: (line: Effect.Effect<void>) => void) {
+    this.view = options.first
+    this.options = options
+    this.log = log
+  }
+
+  readonly note = (event: Message.Any): void => {
+    const { log, options, view } = this
+    if (Message.is(Notice, event)) {
+      this.notice = event
+      log(Effect.logInfo(`${view.protocol} at ${options.id}: ${event.text}`))
+      if (event.warning !== undefined) log(Effect.logWarning(event.warning))
+    }
+    if (Message.is(Sidelined, event)) {
+      this.isSidelined = true
+      // A node enters its view again after each copy.
+      if (this.warnedIn !== view.number) log(Effect.logWarning(sidelined(options, view)))
+      this.warnedIn = view.number
+    }
+    if (!Message.is(Entered, event)) return
+    this.isSidelined = false
+    this.notice = undefined
+    this.view = event.view
+    this.entered.notify()
+  }
+
+  amend(status: LogStatus): LogStatus {
+    const { isSidelined, notice, options: { id }, view } = this
+    const votes = status.votes && !isSidelined && View.find(view.members, id) !== undefined
+    return { ...status, reign: notice?.text ?? status.reign, votes }
+  }
+
+  warningsWith(outside: string | undefined): ReadonlyArray<string> {
+    const { isSidelined, notice, options, view } = this
+    const warnings = [isSidelined ? sidelined(options, view) : undefined, notice?.warning, outside]
+    return warnings.filter((one) => one !== undefined)
+  }
+}
+
 /** Starts a node. It stops with the scope. */
 export const make: (
   options: Options,
 ) => Effect.Effect<Context.Context<ReplicatedLog | Views>, LogLayer.Refused, Network | Storage | Scope.Scope> = Effect
   .fnUntraced(function* (options) {
-    const { common, first, id, pace, protocols, warning = Effect.undefined } = options
+    const { first, id, pace, warning = Effect.undefined } = options
     const { objectionTo = () => Effect.undefined, obstacleOf = () => Effect.undefined } = options
     const problem = problemWith(options)
     if (problem !== undefined) return yield* new InvalidConfiguration({ members: first.founders, problem })
@@ -74,45 +130,19 @@ export const make: (
       ...yield* settle(majority(first.members.length), pace, options),
       readAttached: rows?.part.bind(rows),
     }
-    const known = protocols.map((protocol) => ({
-      ...claimsOf(protocol),
-      isCommon: common?.includes(protocol.name) ?? true,
-      problem: options.problemWith?.(protocol.name),
-    }))
-    let view = first
-    let isSidelined = false
-    let warnedIn = 0
-    let notice: Notice | undefined
-    const runFork = Effect.runForkWith(yield* Effect.context<never>())
-    const entered = new Signal<never>()
+    const known = knownTo(options)
+    const tracker = new ViewTracker(options, Effect.runForkWith(yield* Effect.context<never>()))
     const running = yield* LogLayer.run({ ...options, members: [id], admitsAll: true }, {
-      name: () => view.protocol,
+      name: () => tracker.view.protocol,
       replica: makeReplica(options, settings),
       settings,
-      isAlone: () => view.members.length === 1,
-      onEvent: (event) => {
-        if (is(Notice, event)) {
-          notice = event
-          runFork(Effect.logInfo(`${view.protocol} at ${id}: ${event.text}`))
-          if (event.warning !== undefined) runFork(Effect.logWarning(event.warning))
-        }
-        if (is(Sidelined, event)) {
-          isSidelined = true
-          // A node enters its view again after each copy.
-          if (warnedIn !== view.number) runFork(Effect.logWarning(sidelined(options, view)))
-          warnedIn = view.number
-        }
-        if (!is(Entered, event)) return
-        isSidelined = false
-        notice = undefined
-        view = event.view
-        entered.notify()
-      },
+      isAlone: () => tracker.view.members.length === 1,
+      onEvent: tracker.note,
     })
     const { log } = running
     // The status waits until the replica has read its disk.
-    const current = Effect.map(log.status, () => view)
-    const after = (number: number) => Effect.andThen(entered.until(() => view.number > number), current)
+    const current = Effect.map(log.status, () => tracker.view)
+    const after = (number: number) => Effect.andThen(tracker.entered.until(() => tracker.view.number > number), current)
     const changes = Stream.paginate(
       0,
       (last) => Effect.map(after(last), (next) => [[next], Option.some(next.number)] as const),
@@ -120,21 +150,13 @@ export const make: (
     const joined: ReplicatedLogService = {
       ...log,
       propose: (command) => Seal.is(command) ? reserved : log.propose(command),
-      status: Effect.map(log.status, (status) => ({
-        ...status,
-        reign: notice?.text ?? status.reign,
-        votes: status.votes && !isSidelined && View.find(view.members, id) !== undefined,
-      })),
-      resign: Effect.suspend(() => protocolOf({ protocols: known }, view.protocol).handOver ? log.resign : Effect.void),
+      status: Effect.map(log.status, (status) => tracker.amend(status)),
+      resign: Effect.suspend(() =>
+        protocolOf({ protocols: known }, tracker.view.protocol).handOver ? log.resign : Effect.void
+      ),
     }
     const views = yield* serveChanges(running, { current, changes }, known, { objectionTo, obstacleOf })
-    const warnings = Effect.map(
-      Effect.andThen(current, warning),
-      (outside) =>
-        [isSidelined ? sidelined(options, view) : undefined, notice?.warning, outside].filter((one) =>
-          one !== undefined
-        ),
-    )
+    const warnings = Effect.map(Effect.andThen(current, warning), (outside) => tracker.warningsWith(outside))
     return Context.make(ReplicatedLog, joined).pipe(Context.add(Views, { ...views, warnings }))
   })
 

@@ -85,6 +85,39 @@ const others = ({ transaction }: SiteState, self: Address) => without(transactio
 const learn = (state: SiteState, outcome: Decided["outcome"], self: Address): Step =>
   decide<SiteState>({ ...state, ...following, phase: "waiting" }, outcome, self)
 
+/** Phase 1. */
+function* sayYes(state: SiteState, context: StepContext): Step {
+  const { self } = context
+  const { participants, parts } = state.transaction
+  if (!isInitiator(state)) {
+    yield* tell(self, "Participant", participants.slice(0, 1), Prepared({}))
+    return state
+  }
+  if (participants.length === 1) return yield* learn(state, "committed", self)
+  yield* askForVotes(self, parts)
+  return { ...state, mode: { _tag: "Voting" }, missing: others(state, self) }
+}
+
+function* askAll(
+  state: SiteState,
+  mode: SiteState["mode"],
+  question: PreCommit | PreAbort | Poll,
+  self: Address,
+  timeout: Duration.Input,
+): Step {
+  const missing = others(state, self)
+  yield* tell(self, "Participant", missing, question)
+  yield* setTimer("InDoubt", timeout)
+  return { ...state, mode, missing }
+}
+
+/** Phase 2: move all sites to this site's phase, so that any successor decides as this site will. */
+const move = (state: SiteState, { self }: StepContext, timeout: Duration.Input): Step =>
+  askAll(state, { _tag: "Moving" }, state.phase === "precommitted" ? PreCommit({}) : PreAbort({}), self, timeout)
+
+const poll = (state: SiteState, { self }: StepContext, timeout: Duration.Input): Step =>
+  askAll(state, { _tag: "Polling" }, Poll({}), self, timeout)
+
 /** Phase 3: commit from the buffer state, and abort from any other. */
 function* finish(state: SiteState, { self }: StepContext): Step {
   const outcome = state.phase === "precommitted" ? "committed" : "aborted"
@@ -120,37 +153,6 @@ const whenAllAnswer = (next: (state: SiteState, context: StepContext) => Step) =
 
 /** A site that takes another for crashed if it has not answered within `timeout`. */
 export const makeSite = (timeout: Duration.Input): Role.Role<SiteState, SiteReceives> => {
-  /** Phase 1. */
-  function* sayYes(state: SiteState, context: StepContext): Step {
-    const { self } = context
-    const { participants, parts } = state.transaction
-    if (!isInitiator(state)) {
-      yield* tell(self, "Participant", participants.slice(0, 1), Prepared({}))
-      return state
-    }
-    if (participants.length === 1) return yield* learn(state, "committed", self)
-    yield* askForVotes(self, parts)
-    return { ...state, mode: { _tag: "Voting" }, missing: others(state, self) }
-  }
-
-  function* askAll(
-    state: SiteState,
-    mode: SiteState["mode"],
-    question: PreCommit | PreAbort | Poll,
-    self: Address,
-  ): Step {
-    const missing = others(state, self)
-    yield* tell(self, "Participant", missing, question)
-    yield* setTimer("InDoubt", timeout)
-    return { ...state, mode, missing }
-  }
-
-  /** Phase 2: move all sites to this site's phase, so that any successor decides as this site will. */
-  const move = (state: SiteState, { self }: StepContext): Step =>
-    askAll(state, { _tag: "Moving" }, state.phase === "precommitted" ? PreCommit({}) : PreAbort({}), self)
-
-  const poll = (state: SiteState, { self }: StepContext): Step => askAll(state, { _tag: "Polling" }, Poll({}), self)
-
   const { on, onStart } = handlers(timeout, sayYes)
 
   return Role.make("Participant", {
@@ -179,11 +181,11 @@ export const makeSite = (timeout: Duration.Input): Role.Role<SiteState, SiteRece
       Operational: Role.ignore,
       Recovered: Role.ignore,
     },
-    onTimer: { InDoubt: poll },
+    onTimer: { InDoubt: (state, context) => poll(state, context, timeout) },
     modes: {
       Voting: {
         on: {
-          Prepared: whenAllAnswer((state, context) => move({ ...state, phase: "precommitted" }, context)),
+          Prepared: whenAllAnswer((state, context) => move({ ...state, phase: "precommitted" }, context, timeout)),
           Aborted: (state, _, context) => finish(state, context),
         },
         onTimer: { InDoubt: finish },
@@ -205,9 +207,9 @@ export const makeSite = (timeout: Duration.Input): Role.Role<SiteState, SiteRece
         },
         onTimer: {
           *InDoubt(state, context) {
-            if (state.phase !== "recovered") return yield* move(state, context)
+            if (state.phase !== "recovered") return yield* move(state, context, timeout)
             // If every site has crashed in doubt, none has committed. Otherwise a recovered site must wait.
-            return yield* (state.missing.length === 0 ? finish : poll)(state, context)
+            return yield* state.missing.length === 0 ? finish(state, context) : poll(state, context, timeout)
           },
         },
       },

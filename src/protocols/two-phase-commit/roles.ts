@@ -91,29 +91,35 @@ function* repeatAbort(state: CoordinatorState): CoordinatorStep {
   return state
 }
 
+/** Phase 2 of a commit. */
+function* commit(
+  state: CoordinatorState,
+  missing: ReadonlyArray<NodeId>,
+  self: Address,
+  timeout: Duration.Input,
+): CoordinatorStep {
+  yield* tell(self, "Participant", missing, Commit({}))
+  yield* setTimer("NoAnswer", timeout)
+  return yield* become(state, { _tag: "Committing", missing } as const)
+}
+
+/** Commits once no vote is missing. */
+function* count(
+  state: CoordinatorState,
+  participants: ReadonlyArray<NodeId>,
+  missing: ReadonlyArray<NodeId>,
+  self: Address,
+  timeout: Duration.Input,
+): CoordinatorStep {
+  if (missing.length > 0) return { ...state, mode: { _tag: "Voting", participants, missing } }
+  return yield* commit({ ...state, decision: { commit: participants } }, participants, self, timeout)
+}
+
 /** A coordinator that waits `timeout` for votes before it aborts, and for acknowledgements before it repeats itself. */
 export const makeCoordinator = (
   timeout: Duration.Input,
-): Role.Role<CoordinatorState, BeginCommit | Prepared | Aborted | Ack> => {
-  /** Phase 2 of a commit. */
-  function* commit(state: CoordinatorState, missing: ReadonlyArray<NodeId>, self: Address): CoordinatorStep {
-    yield* tell(self, "Participant", missing, Commit({}))
-    yield* setTimer("NoAnswer", timeout)
-    return yield* become(state, { _tag: "Committing", missing } as const)
-  }
-
-  /** Commits once no vote is missing. */
-  function* count(
-    state: CoordinatorState,
-    participants: ReadonlyArray<NodeId>,
-    missing: ReadonlyArray<NodeId>,
-    self: Address,
-  ): CoordinatorStep {
-    if (missing.length > 0) return { ...state, mode: { _tag: "Voting", participants, missing } }
-    return yield* commit({ ...state, decision: { commit: participants } }, participants, self)
-  }
-
-  return Role.make("Coordinator", {
+): Role.Role<CoordinatorState, BeginCommit | Prepared | Aborted | Ack> =>
+  Role.make("Coordinator", {
     receives: [BeginCommit, Prepared, Aborted, Ack],
     sends: [Prepare, Commit, Abort],
     timers: ["NoAnswer"],
@@ -122,7 +128,9 @@ export const makeCoordinator = (
     initial: (): CoordinatorState => ({ decision: null, mode: { _tag: "Idle" } }),
     *onStart(state, { self }) {
       if (state.decision === null) return state
-      return yield* state.decision === "abort" ? abort(state, [], self) : commit(state, state.decision.commit, self)
+      return yield* state.decision === "abort"
+        ? abort(state, [], self)
+        : commit(state, state.decision.commit, self, timeout)
     },
     on: { BeginCommit: Role.ignore, Prepared: Role.ignore, Aborted: Role.ignore, Ack: Role.ignore },
     onTimer: { NoAnswer: Role.ignore },
@@ -134,7 +142,7 @@ export const makeCoordinator = (
             const participants = participantsOf(parts)
             yield* askForVotes(self, parts)
             yield* setTimer("NoAnswer", timeout)
-            return yield* count(state, participants, without(participants, from), self)
+            return yield* count(state, participants, without(participants, from), self, timeout)
           },
           // No record means abort. That is recorded before it is told, or late copies of the votes could still commit.
           Prepared: (state, _, { from, self }) => abort({ ...state, decision: "abort" }, [from.node], self),
@@ -143,7 +151,7 @@ export const makeCoordinator = (
       Voting: {
         on: {
           Prepared: (state, _, { from, self }) =>
-            count(state, state.mode.participants, without(state.mode.missing, from), self),
+            count(state, state.mode.participants, without(state.mode.missing, from), self, timeout),
           // This abort needs no record: the participant's disk holds it.
           Aborted: (state, _, { from, self }) => abort(state, without(state.mode.participants, from), self),
         },
@@ -161,9 +169,8 @@ export const makeCoordinator = (
             return yield* become({ ...state, decision: null }, { _tag: "Idle" } as const)
           },
         },
-        onTimer: { NoAnswer: (state, { self }) => commit(state, state.mode.missing, self) },
+        onTimer: { NoAnswer: (state, { self }) => commit(state, state.mode.missing, self, timeout) },
       },
       Aborting: { on: { BeginCommit: repeatAbort, Prepared: repeatAbort } },
     },
   })
-}
