@@ -4,6 +4,7 @@
  * @module
  */
 import { Clock, Duration, Effect, Option, Random, type Schema, type Scope, Stream } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { longRest } from "../../internal/time/rest.ts"
 import { Timers } from "../../internal/time/Timers.ts"
@@ -151,7 +152,13 @@ const feedEvent = (
 ): void => {
   switch (event._tag) {
     case "Decided":
-      return feed.decide(event.slot, event.commands)
+      try {
+        return feed.decide(event.slot, event.commands)
+      } catch (defect) {
+        // A node only logs what a listener throws, so readers would wait for the missing slot for ever.
+        const problem = `${messageOf(defect)}. This is a bug in the protocol`
+        return feed.fail(new Node.NodeFailed({ node: self, problem }))
+      }
     case "Leading":
       return feed.lead(Option.some(self), Ballot.format(event.ballot))
     case "Following":

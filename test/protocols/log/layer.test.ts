@@ -2,9 +2,11 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Exit, Option, Stream } from "effect"
 import { Slot } from "../../../src/model/mod.ts"
+import { Decided } from "../../../src/protocols/log/events.ts"
 import { multiPaxos } from "../../../src/protocols/multipaxos/mod.ts"
-import { raft } from "../../../src/protocols/raft/mod.ts"
+import { raft, variant } from "../../../src/protocols/raft/mod.ts"
 import { viewstamped } from "../../../src/protocols/viewstamped/mod.ts"
+import { emit } from "../../../src/role/mod.ts"
 import { delayMs, simulate } from "../../support/simulate.ts"
 import { elected, electionTimeoutMs, id, Machine, machines, startAll } from "./machines.ts"
 
@@ -52,4 +54,23 @@ it.effect("a node does not start on the disk of another protocol, and its log sa
     const failure = yield* Effect.flip(Effect.timeout(Stream.runDrain(other.leaderChanges), electionTimeoutMs))
     expect(failure).toMatchObject({ _tag: "NodeFailed" })
     expect(failure.message).toContain(`"Raft.log/" is the log of another protocol. Start the node with that protocol`)
+  })))
+
+it.effect("the readers of a log fail if its replica skips a slot", () =>
+  simulate(Effect.gen(function* () {
+    const protocol = variant({
+      name: "skipping",
+      on: {
+        *Propose(state, { command }) {
+          yield* emit(Decided({ slot: Slot.advance(state.chosen), commands: [command] }))
+          return state
+        },
+      },
+    })
+    const [machine] = machines(["a"], { protocol })
+    const log = yield* machine.start
+    yield* Effect.ignore(log.propose("x"))
+    const failure = yield* Effect.flip(Effect.timeout(log.follow(Slot.Slot.make(0), () => true), electionTimeoutMs))
+    expect(failure).toMatchObject({ _tag: "NodeFailed" })
+    expect(failure.message).toContain("slot 1 is reported as decided before slot 0")
   })))

@@ -5,6 +5,7 @@
  * @module
  */
 import { Clock, Effect, Option, type Schema, Stream } from "effect"
+import { violated } from "../../../internal/invariant.ts"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import { rest } from "../../../internal/time/rest.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
@@ -71,9 +72,11 @@ export class Feed<in out E> {
     this.more.notify()
   }
 
-  /** Adds a decided slot. A replica that has restarted reports known slots again; these change nothing. */
+  /** Adds the next decided slot. A replica that has restarted reports known slots again; these change nothing. */
   decide(slot: Slot.Slot, commands: Commands): void {
-    if (slot !== Log.endIndex(this.slots)) return
+    const end = Log.endIndex(this.slots)
+    if (slot < end) return
+    if (slot > end) violated(`slot ${slot} is reported as decided before slot ${end}`)
     this.slots = Log.append(this.slots, commands)
     this.more.notify()
   }

@@ -23,6 +23,14 @@ it.effect("Feed: a slot that a restarted replica reports again is not added agai
     expect(got).toEqual([{ slot: 0, index: 0, command: "x" }, { slot: 1, index: 0, command: "y" }])
   }))
 
+it("Feed: a slot beyond the end of the log is a defect, unless a snapshot covers the gap", () => {
+  const feed = new Feed<never>()
+  expect(() => feed.decide(slot(1), ["y"])).toThrow("slot 1 is reported as decided before slot 0")
+  feed.begin(slot(1), Option.some({ end: slot(1), parts: ["x"] }))
+  feed.decide(slot(1), ["y"])
+  expect(feed.decidedEnd).toBe(2)
+})
+
 it.effect("Feed: a reader hears of a leader once, even if it leads again in a later leadership", () =>
   Effect.gen(function* () {
     const feed = new Feed<never>()
