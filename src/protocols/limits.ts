@@ -28,9 +28,7 @@ export const maxEarlyMessages = 16
 
 // Primary/backup
 
-/**
- * The highest `missedPings`, in pings. A roster grows with it. **Stored:** the view service refuses a higher one.
- */
+/** The highest `missedPings`. A roster grows with it. **Stored:** the view service refuses a higher one. */
 export const maxMissedPings = 100
 
 // Atomic commitment

@@ -8,9 +8,7 @@
  */
 import { Duration, Effect, Effectable } from "effect"
 import type { Address } from "../model/Address.ts"
-import type { Keys } from "../model/Keys.ts"
 import type { NodeId } from "../model/NodeId.ts"
-import * as Signed from "../model/Signed.ts"
 import type * as Message from "./Message.ts"
 import { type Delay, type Emits, type Output, type Sends, Step, type Timers } from "./Step.ts"
 
@@ -177,29 +175,3 @@ export const become = <State extends { readonly mode: Message.Any }, Mode extend
   state: State,
   mode: Mode,
 ): Command<InMode<State, Mode>, never> => new Become(state, mode)
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The commands of a role that signs. It declares `signs: true`, and its host gives it the keys of its own node.
-
-class WithKeys<A> extends Command<A, never> {
-  readonly use: (keys: Keys) => A
-  constructor(use: (keys: Keys) => A) {
-    super()
-    this.use = use
-  }
-  override perform({ keys }: Step): A {
-    if (keys !== undefined) return this.use(keys)
-    throw new TypeError("the role has no keys: add `signs: true` to its definition")
-  }
-}
-
-/** Signs a statement as this node. The statement must be plain JSON. */
-export const sign = <A extends Signed.Statement>(statement: A): Command<Signed.Signed<A>, never> =>
-  new WithKeys((keys) => Signed.make(keys, statement))
-
-/** Whether the signer did sign this statement, in this cluster. */
-export const verify = (signed: Signed.Signed): Command<boolean, never> =>
-  new WithKeys((keys) => Signed.isValid(keys, signed))
-
-/** A name for a JSON value that no other value has. Sign it in place of a long value. */
-export const digest = (value: unknown): Command<string, never> => new WithKeys((keys) => Signed.digestOf(keys, value))

@@ -11,6 +11,7 @@ export * as Message from "./Message.ts"
 export type { Overrides, Replaced } from "./variants.ts"
 export * as Role from "./Role.ts"
 export { changedInPlace, decline, RoleDefect, runStep } from "./runStep.ts"
+export * from "./signing.ts"
 export * from "./Step.ts"
 
 // The nouns of the field

@@ -44,7 +44,7 @@ export function* suspect<State extends LogState>(
  * Gives up the leader. From now on the replica agrees when others ask. It waits for the random part of the election timeout
  * before it asks itself; if only this replica was late, the heartbeats that have piled up arrive first.
  */
-export function* giveUp<State extends LogState>(state: State, rules: LogRules<State>): Action<State> {
+function* giveUp<State extends LogState>(state: State, rules: LogRules<State>): Action<State> {
   const { electionTimeout: { maxMs, minMs } } = rules
   yield* emit(Leaderless({}))
   yield* setTimer("Election", { minMs: 0, maxMs: maxMs - minMs })

@@ -49,7 +49,7 @@ export const received = (state: LogState): Received | null => {
 }
 
 /** The first part of this node's snapshot that a receiver lacks. */
-export const nextPart = ({ snapshot }: LogState, received: Received | null): number =>
+const nextPart = ({ snapshot }: LogState, received: Received | null): number =>
   received !== null && Image.equals(received.image, Image.sent(snapshot)) ? received.length : 0
 
 /** The parts that answer a request, up to a multiple of `maxParts`. There the receiver asks for more. */

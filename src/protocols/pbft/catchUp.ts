@@ -8,7 +8,8 @@ import * as Log from "../../model/Log.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as Slot from "../../model/Slot.ts"
 import * as Text from "../../model/Text.ts"
-import { digest, randomInt, send, setTimer, sign } from "../../role/Command.ts"
+import { randomInt, send, setTimer } from "../../role/Command.ts"
+import { digest, sign } from "../../role/signing.ts"
 import { maxFetchedSlots } from "../limits.ts"
 import {
   type Action,

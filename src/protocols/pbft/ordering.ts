@@ -6,7 +6,8 @@
 import * as Log from "../../model/Log.ts"
 import type { Signed } from "../../model/Signed.ts"
 import * as Slot from "../../model/Slot.ts"
-import { broadcastToPeers, digest, emit, sign, verify } from "../../role/Command.ts"
+import { broadcastToPeers, emit } from "../../role/Command.ts"
+import { digest, sign, verify } from "../../role/signing.ts"
 import { Decided } from "../log/events.ts"
 import {
   type Action,

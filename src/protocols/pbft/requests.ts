@@ -14,7 +14,8 @@ import * as JsonText from "../../model/JsonText.ts"
 import * as Log from "../../model/Log.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as Slot from "../../model/Slot.ts"
-import { broadcastToPeers, cancelTimer, emit, send, setTimer, sign } from "../../role/Command.ts"
+import { broadcastToPeers, cancelTimer, emit, send, setTimer } from "../../role/Command.ts"
+import { sign } from "../../role/signing.ts"
 import {
   ProposalRefused,
   ProposalsDecided,

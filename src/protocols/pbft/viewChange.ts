@@ -7,7 +7,8 @@ import * as Address from "../../model/Address.ts"
 import * as Log from "../../model/Log.ts"
 import type { Signed } from "../../model/Signed.ts"
 import * as Slot from "../../model/Slot.ts"
-import { broadcastToPeers, digest, emit, send, sign, verify } from "../../role/Command.ts"
+import { broadcastToPeers, emit, send } from "../../role/Command.ts"
+import { digest, sign, verify } from "../../role/signing.ts"
 import { Following, Leaderless, Leading } from "../log/events.ts"
 import {
   type Action,
