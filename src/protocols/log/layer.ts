@@ -23,7 +23,7 @@ import * as Node from "../../runtime/Node.ts"
 import type { Endpoint } from "../../runtime/Router.ts"
 import { type Contents, Storage, StorageError, type StorageService } from "../../storage/Storage.ts"
 import type { Detector, InvalidDetector } from "../DetectorRole.ts"
-import { observe } from "../FailureDetector.ts"
+import { type FailureDetectorService, observe } from "../FailureDetector.ts"
 import {
   type CommandCheck,
   CommandTooLong,
@@ -240,15 +240,16 @@ export interface Running {
   readonly settings: ReplicaOptions
 }
 
-/** Tells the replica whom the detector on its node suspects, until the scope closes. */
-const forwardSuspicions = Effect.fnUntraced(
-  function* (node: Node.Node, detector: Detector, client: Endpoint, replica: Role) {
-    const { changes } = yield* observe(node, detector)
-    const tell = (suspects: ReadonlySet<NodeId>) =>
-      Effect.sync(() => client.send(replica.name, "", Suspect({ nodes: [...suspects] })))
-    yield* Effect.forkScoped(Effect.ignore(Stream.runForEach(changes, tell)))
-  },
-)
+/** Tells the replica whom the detector on its node suspects, until the node stops. */
+const forwardSuspicions = (
+  { changes }: FailureDetectorService,
+  client: Endpoint,
+  replica: Role,
+): Effect.Effect<void> => {
+  const tell = (suspects: ReadonlySet<NodeId>) =>
+    Effect.sync(() => client.send(replica.name, "", Suspect({ nodes: [...suspects] })))
+  return Effect.ignore(Stream.runForEach(changes, tell))
+}
 
 /** Runs a replica on a node until the scope closes. */
 export const run: (
@@ -309,7 +310,9 @@ export const run: (
 
     const onMessage = answering(proposals, reads)
     const client = yield* node.endpoint({ name: "ReplicatedLog", receives: answers, onMessage })
-    if (Option.isSome(detecting)) yield* forwardSuspicions(node, detecting.value, client, replica)
+    if (Option.isSome(detecting)) {
+      yield* Effect.forkScoped(forwardSuspicions(yield* observe(node, detecting.value), client, replica))
+    }
     const log = serviceOf(options.id, prepared, { client, feed, proposals, reads, receivers })
     return { log, node, role: replica.name, settings }
   },
