@@ -4,6 +4,7 @@
  * @module
  */
 import { Clock, Duration, Effect, Option, Random, type Schema, type Scope, Stream } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { longRest } from "../../internal/time/rest.ts"
 import { Timers } from "../../internal/time/Timers.ts"
@@ -19,9 +20,10 @@ import type { Network, NodeIdTaken } from "../../network/Network.ts"
 import * as Message from "../../role/Message.ts"
 import type { Role } from "../../role/Role.ts"
 import * as Node from "../../runtime/Node.ts"
-import type { NodeFailed } from "../../runtime/Node.ts"
+import type { Endpoint } from "../../runtime/Router.ts"
 import { type Contents, Storage, StorageError, type StorageService } from "../../storage/Storage.ts"
 import type { Detector, InvalidDetector } from "../DetectorRole.ts"
+import { type FailureDetectorService, observe } from "../FailureDetector.ts"
 import {
   type CommandCheck,
   CommandTooLong,
@@ -35,77 +37,17 @@ import {
   type ProposeError,
   type ReplicatedLogService,
 } from "../ReplicatedLog.ts"
+import type { Snapshot, SnapshotDraft } from "../ReplicatedLogService.ts"
 import { configure } from "../Roles.ts"
-import * as Detection from "../Suspicions.ts"
-import type { Event } from "./Action.ts"
+import type { Answer, Event } from "./Action.ts"
 import { Feed, Receivers } from "./client/Feed.ts"
-import { checkCommand, OpenReads, Requests } from "./client/Requests.ts"
-import { check as checkSnapshot, type Snapshot, type SnapshotDraft } from "./client/Snapshot.ts"
+import { checkCommand, checkSnapshot, OpenReads, Requests } from "./client/Requests.ts"
 import { Served } from "./events.ts"
 import { answers } from "./handlers.ts"
 import { type Compact, Propose, ReadIndex, Resign, Suspect, Withdraw } from "./messages.ts"
-import type { ReplicaOptions } from "./ReplicaOptions.ts"
-import { type InvalidPace, type LeaseOptions, type Pace, settle } from "./settings.ts"
+import { type InvalidPace, type LeaseOptions, type ReplicaOptions, settle, type Tuning } from "./settings.ts"
 import { Draft } from "./snapshots.ts"
 import { maxWait } from "./transfer.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The side of a log that takes the snapshots of its service.
-
-/** A replica that crashes may forget the request. So the node repeats it until the replica has kept the snapshot. */
-const compactAgain = Duration.seconds(1)
-
-/** Takes the parts of a snapshot that was made without a draft, with pauses for the replica to write them. */
-const fill = Effect.fnUntraced(function* (draft: Draft, [first = "", ...others]: Snapshot["parts"]) {
-  draft.begin(first)
-  for (const part of others) if (draft.add(part)) yield* longRest
-  return draft
-})
-
-/** `send` gives a message to the replica of this node. */
-const makeSnapshot = (
-  feed: Feed<NodeFailed>,
-  receivers: Receivers<NodeFailed>,
-  send: (message: Compact) => void,
-): Required<Pick<ReplicatedLogService, "compact" | "draft">> => {
-  const drafts = new WeakMap<Snapshot, Draft>()
-  const keep: (draft: Draft, options?: CompactOptions) => Effect.Effect<void, NodeFailed> = Effect.fnUntraced(
-    function* (draft, options) {
-      for (const message of draft.repeats()) {
-        send(message)
-        yield* longRest
-      }
-      yield* receivers.letFinish(draft.end)
-      send(options?.dropsAll === true ? { ...draft.whole, dropsAll: true } : draft.whole)
-      yield* Effect.timeoutOrElse(feed.kept(draft.end), { duration: compactAgain, orElse: () => keep(draft, options) })
-    },
-  )
-  return {
-    draft: (end: Slot): SnapshotDraft => {
-      const draft = new Draft(end, send)
-      return {
-        add: (part) => void draft.add(part),
-        finish: (first, attachment) => {
-          draft.begin(first, attachment)
-          const snapshot = { end, parts: Text.lazily(draft.parts), ...attachment && { attachment } }
-          drafts.set(snapshot, draft)
-          return snapshot
-        },
-      }
-    },
-    compact: (snapshot, options) =>
-      Effect.suspend(() => {
-        const draft = drafts.get(snapshot)
-        checkSnapshot(draft ?? snapshot, feed.decidedEnd)
-        return draft === undefined
-          ? Effect.flatMap(fill(new Draft(snapshot.end, send), snapshot.parts), (filled) => keep(filled, options))
-          : keep(draft, options)
-      }),
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A replica on a node, behind the `ReplicatedLog` interface, whatever its protocol.
 
 /** The replicas of a protocol, as a node runs them. */
 export interface Protocol {
@@ -121,7 +63,7 @@ export interface Protocol {
 export interface Options extends Omit<Node.Options, "roles" | "onEvent" | "admitsAll"> {
   /** Default: a majority in both phases, of an odd number of members. */
   readonly quorums?: Quorums
-  readonly pace?: Pace
+  readonly pace?: Tuning
   /**
    * Lets the leader answer reads of its own node for a while without asking a quorum each time. Then reads depend on an
    * assumption about clocks. All members must have the same lease: stop all of them before you change it. Default: no lease.
@@ -147,7 +89,7 @@ export interface Options extends Omit<Node.Options, "roles" | "onEvent" | "admit
    * follower gives up its leader after a silence of the shortest election timeout.
    */
   readonly detector?: Effect.Effect<Detector, InvalidDetector>
-  /** Checks the commands of the leader. Only a log that bears lies takes it. Default: any JSON passes. */
+  /** Checks the commands of the leader. Only a Byzantine log takes it. Default: any JSON passes. */
   readonly checkCommand?: CommandCheck
   /** How long a proposal or a read waits before it fails with `ProposalTimeout` or `NotConfirmed`. Default: 5 seconds. */
   readonly timeout?: Duration.Input
@@ -158,13 +100,6 @@ export type Invalid = Configuration.InvalidConfiguration | InvalidQuorums | Inva
 
 /** Why a node cannot take part. */
 export type Refused = Invalid | InvalidDetector | Node.InvalidNode | NodeIdTaken
-
-/** Answers to the requests of an earlier run may still arrive, so a client starts with a random number. */
-const firstRequest = Random.nextIntBetween(0, 2 ** 52)
-
-const timedOut = Effect.fail(new ProposalTimeout())
-const notConfirmed = Effect.fail(new NotConfirmed())
-const refusals = { NoLeader: Effect.fail(new NoLeader()), Overloaded: Effect.fail(new Overloaded()) }
 
 /** A member can recover from a lost disk only if everything on it was also on another disk. */
 const outlivesADisk = ({ members, quorums }: Configuration.Configuration): Effect.Effect<void, InvalidQuorums> =>
@@ -209,7 +144,7 @@ type Log = (message: string) => void
 const ifItLasts = "if it keeps waiting, synod status says why"
 
 /** Passes an event on to the feed, and logs what an operator should know. */
-const tell = (
+const feedEvent = (
   feed: Feed<Node.NodeFailed>,
   { info, warn }: { readonly info: Log; readonly warn: Log },
   event: Event,
@@ -217,7 +152,13 @@ const tell = (
 ): void => {
   switch (event._tag) {
     case "Decided":
-      return feed.decide(event.slot, event.commands)
+      try {
+        return feed.decide(event.slot, event.commands)
+      } catch (defect) {
+        // A node only logs what a listener throws, so readers would wait for the missing slot for ever.
+        const problem = `${messageOf(defect)}. This is a bug in the protocol`
+        return feed.fail(new Node.NodeFailed({ node: self, problem }))
+      }
     case "Leading":
       return feed.lead(Option.some(self), Ballot.format(event.ballot))
     case "Following":
@@ -242,9 +183,6 @@ const tell = (
       return warn(`the snapshot of the slots below ${event.end} arrived damaged; this node asks for it again`)
   }
 }
-
-/** How long a node that is about to stop waits for another leader. The other nodes may be stopping too. */
-const resignTimeout = Duration.millis(300)
 
 /** Checks the options and fills in the defaults. */
 const settled = Effect.fnUntraced(function* (protocol: Protocol, options: Options) {
@@ -302,22 +240,34 @@ export interface Running {
   readonly settings: ReplicaOptions
 }
 
+/** Tells the replica whom the detector on its node suspects, until the node stops. */
+const forwardSuspicions = (
+  { changes }: FailureDetectorService,
+  client: Endpoint,
+  replica: Role,
+): Effect.Effect<void> => {
+  const tell = (suspects: ReadonlySet<NodeId>) =>
+    Effect.sync(() => client.send(replica.name, "", Suspect({ nodes: [...suspects] })))
+  return Effect.ignore(Stream.runForEach(changes, tell))
+}
+
 /** Runs a replica on a node until the scope closes. */
 export const run: (
   options: Options & Pick<Node.Options, "admitsAll">,
   prepared: Prepared,
 ) => Effect.Effect<Running, Refused, Network | Storage | Scope.Scope> = Effect.fnUntraced(
-  function* (options, { isAlone, name, onEvent, replica, settings }) {
+  function* (options, prepared) {
+    const { name, onEvent, replica, settings } = prepared
     const { detector, timeout = "5 seconds" } = options
     const clock = yield* Clock.Clock
     const { after } = yield* Timers
     const first = yield* firstRequest
     const readClock = () => monotonicMs(clock)
-    const watch = { nowMs: readClock, after }
+    const stopwatch = { nowMs: readClock, after }
     const timeoutMs = Duration.toMillis(timeout)
     const withdraw = (upTo: number) => void client.send(replica.name, "", Withdraw({ client: client.address, upTo }))
     const proposals = yield* Effect.acquireRelease(
-      Effect.sync(() => new Requests<Position, ProposeError>(first, timeoutMs, watch, timedOut, withdraw)),
+      Effect.sync(() => new Requests<Position, ProposeError>(first, timeoutMs, stopwatch, timedOut, withdraw)),
       (proposals) => Effect.sync(() => proposals.stop()),
     )
     const detecting = yield* Effect.transposeOption(Option.fromUndefinedOr(detector))
@@ -328,16 +278,15 @@ export const run: (
       maxWaitMs: maxWait * settings.electionTimeout.minMs,
       maxMessageLength: settings.maxMessageLength,
     })
-    const isOther = (leader: Option.Option<NodeId>) => Option.exists(leader, (id) => id !== options.id)
     const openReads = () =>
       new OpenReads(first, {
-        watch,
+        stopwatch,
         timeoutMs,
         againMs: settings.heartbeatMs,
         ask: (request) =>
           client.send(replica.name, "", ReadIndex({ client: client.address, request, askedMs: readClock() })),
         unanswered: notConfirmed,
-        isPassedOn: () => isOther(feed.leader),
+        isPassedOn: () => isOther(feed.leader, options.id),
       })
     const reads = yield* Effect.acquireRelease(Effect.sync(openReads), (reads) => Effect.sync(() => reads.stop()))
     const runFork = Effect.runForkWith(yield* Effect.context<never>())
@@ -350,8 +299,8 @@ export const run: (
       onEvent: {
         [replica.name]: (event) => {
           onEvent?.(event)
-          // `tell` ignores events that only some replicas have.
-          tell(feed, logs, event as Event, options)
+          // `feedEvent` ignores events that only some replicas have.
+          feedEvent(feed, logs, event as Event, options)
           if (event._tag === "Leading" || event._tag === "Following") reads.askAgain()
           if (Message.is(Served, event)) receivers.note(event)
         },
@@ -359,75 +308,156 @@ export const run: (
     }).pipe(Effect.provideService(Storage, ownDisk(yield* Storage, replica)))
     yield* Effect.forkScoped(Effect.catch(node.failure, (error) => Effect.sync(() => feed.fail(error))))
 
-    const client = yield* node.endpoint({
-      name: "ReplicatedLog",
-      receives: answers,
-      onMessage: (answer) => {
-        switch (answer._tag) {
-          case "ProposalsDecided": {
-            const { slot } = answer
-            for (const { index, request } of answer.requests) proposals.close(request, Effect.succeed({ slot, index }))
-            return
-          }
-          case "ProposalsUnresolved":
-            for (const request of answer.requests) proposals.close(request, Effect.fail(new LeaderChanged()))
-            return
-          case "ProposalRefused":
-            return proposals.close(answer.request, refusals[answer.reason])
-          case "ReadAt":
-            return reads.answered(answer.slot, answer.requests)
-          case "ReadRefused":
-            return reads.refused(answer.request)
-        }
-      },
-    })
+    const onMessage = answering(proposals, reads)
+    const client = yield* node.endpoint({ name: "ReplicatedLog", receives: answers, onMessage })
     if (Option.isSome(detecting)) {
-      const { changes } = yield* Detection.observe(node, detecting.value)
-      const tell = (suspects: ReadonlySet<NodeId>) =>
-        Effect.sync(() => client.send(replica.name, "", Suspect({ nodes: [...suspects] })))
-      yield* Effect.forkScoped(Effect.ignore(Stream.runForEach(changes, tell)))
+      yield* Effect.forkScoped(forwardSuspicions(yield* observe(node, detecting.value), client, replica))
     }
-    const { maxMessageLength: maxLength } = settings
-    /** Asks the replica of this node. The answer comes from the replica that decides the command. */
-    const propose = (command: Schema.Json): Effect.Effect<Position, ProposeError> =>
-      Effect.callback((resume) => {
-        checkCommand(command)
-        const length = JsonLength.of(command)
-        if (length > maxLength) return resume(Effect.fail(new CommandTooLong({ length, maxLength })))
-        JsonText.remember(command, length)
-        const request = proposals.open((outcome) => {
-          JsonText.forget(command)
-          resume(outcome)
-        })
-        const isTaken = client.send(replica.name, "", Propose({ client: client.address, request, command }))
-        if (!isTaken) proposals.close(request, refusals.Overloaded)
-        return Effect.sync(() => {
-          JsonText.forget(command)
-          proposals.drop(request)
-        })
-      })
-    const resign = (request: Resign) =>
-      Effect.suspend(() => {
-        if (isAlone()) return Effect.void
-        client.send(replica.name, "", request)
-        const next = Stream.runHead(Stream.filter(feed.leaderChanges, isOther))
-        return Effect.asVoid(Effect.timeoutOption(Effect.ignore(next), resignTimeout))
-      })
-    const log: ReplicatedLogService = {
-      propose,
-      decided: (from) => feed.decided(from),
-      decidedSlots: (from) => feed.decidedSlots(from),
-      follow: (from, take) => feed.follow(from, take),
-      readIndex: Effect.callback((resume) => Effect.sync(reads.open(resume))),
-      // A node that has failed has no snapshot to show.
-      snapshot: Effect.catch(feed.snapshot, () => Effect.succeedNone),
-      ...makeSnapshot(feed, receivers, (message) => client.send(replica.name, "", message)),
-      status: Effect.map(Effect.ignore(feed.snapshot), () => feed.status),
-      leader: Effect.sync(() => feed.leader),
-      leaderChanges: feed.leaderChanges,
-      resign: resign(Resign({})),
-      handOver: (to) => resign(Resign({ to })),
-    }
+    const log = serviceOf(options.id, prepared, { client, feed, proposals, reads, receivers })
     return { log, node, role: replica.name, settings }
   },
 )
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The node's side of the log: each call becomes a message to its replica, and waits for the answer.
+
+/** Answers to the requests of an earlier run may still arrive, so a client starts with a random number. */
+const firstRequest = Random.nextIntBetween(0, 2 ** 52)
+
+const timedOut = Effect.fail(new ProposalTimeout())
+const notConfirmed = Effect.fail(new NotConfirmed())
+const refusals = { NoLeader: Effect.fail(new NoLeader()), Overloaded: Effect.fail(new Overloaded()) }
+
+/** How long a node that is about to stop waits for another leader. The other nodes may be stopping too. */
+const resignTimeout = Duration.millis(300)
+
+const isOther = (leader: Option.Option<NodeId>, self: NodeId): boolean => Option.exists(leader, (id) => id !== self)
+
+/** The endpoint of a node's clients, their open requests, and what the replica has reported. */
+interface ClientSide {
+  readonly client: Endpoint
+  readonly proposals: Requests<Position, ProposeError>
+  readonly reads: OpenReads<NotConfirmed>
+  readonly feed: Feed<Node.NodeFailed>
+  readonly receivers: Receivers<Node.NodeFailed>
+}
+
+const serviceOf = (
+  self: NodeId,
+  { isAlone, replica, settings }: Prepared,
+  { client, feed, proposals, reads, receivers }: ClientSide,
+): ReplicatedLogService => {
+  const { maxMessageLength: maxLength } = settings
+  /** Asks the replica of this node. The answer comes from the replica that decides the command. */
+  const propose = (command: Schema.Json): Effect.Effect<Position, ProposeError> =>
+    Effect.callback((resume) => {
+      checkCommand(command)
+      const length = JsonLength.of(command)
+      if (length > maxLength) return resume(Effect.fail(new CommandTooLong({ length, maxLength })))
+      JsonText.remember(command, length)
+      const request = proposals.open((outcome) => {
+        JsonText.forget(command)
+        resume(outcome)
+      })
+      const isTaken = client.send(replica.name, "", Propose({ client: client.address, request, command }))
+      if (!isTaken) proposals.close(request, refusals.Overloaded)
+      return Effect.sync(() => {
+        JsonText.forget(command)
+        proposals.drop(request)
+      })
+    })
+  const resign = (request: Resign) =>
+    Effect.suspend(() => {
+      if (isAlone()) return Effect.void
+      client.send(replica.name, "", request)
+      const next = Stream.runHead(Stream.filter(feed.leaderChanges, (leader) => isOther(leader, self)))
+      return Effect.asVoid(Effect.timeoutOption(Effect.ignore(next), resignTimeout))
+    })
+  return {
+    propose,
+    decided: (from) => feed.decided(from),
+    decidedSlots: (from) => feed.decidedSlots(from),
+    follow: (from, take) => feed.follow(from, take),
+    readIndex: Effect.callback((resume) => Effect.sync(reads.open(resume))),
+    // A node that has failed has no snapshot to show.
+    snapshot: Effect.catch(feed.snapshot, () => Effect.succeedNone),
+    ...makeCompaction(feed, receivers, (message) => client.send(replica.name, "", message)),
+    status: Effect.map(Effect.ignore(feed.snapshot), () => feed.status),
+    leader: Effect.sync(() => feed.leader),
+    leaderChanges: feed.leaderChanges,
+    resign: resign(Resign({})),
+    handOver: (to) => resign(Resign({ to })),
+  }
+}
+
+/** Ends the requests that an answer names. */
+const answering = (proposals: ClientSide["proposals"], reads: ClientSide["reads"]) => (answer: Answer): void => {
+  switch (answer._tag) {
+    case "ProposalsDecided": {
+      const { slot } = answer
+      for (const { index, request } of answer.requests) proposals.close(request, Effect.succeed({ slot, index }))
+      return
+    }
+    case "ProposalsUnresolved":
+      for (const request of answer.requests) proposals.close(request, Effect.fail(new LeaderChanged()))
+      return
+    case "ProposalRefused":
+      return proposals.close(answer.request, refusals[answer.reason])
+    case "ReadAt":
+      return reads.answered(answer.slot, answer.requests)
+    case "ReadRefused":
+      return reads.refused(answer.request)
+  }
+}
+
+/** A replica that crashes may forget the request. So the node repeats it until the replica has kept the snapshot. */
+const compactAgain = Duration.seconds(1)
+
+/** Takes the parts of a snapshot that was made without a draft, with pauses for the replica to write them. */
+const fill = Effect.fnUntraced(function* (draft: Draft, [first = "", ...others]: Snapshot["parts"]) {
+  draft.begin(first)
+  for (const part of others) if (draft.add(part)) yield* longRest
+  return draft
+})
+
+/** `send` gives a message to the replica of this node. */
+const makeCompaction = (
+  feed: Feed<Node.NodeFailed>,
+  receivers: Receivers<Node.NodeFailed>,
+  send: (message: Compact) => void,
+): Required<Pick<ReplicatedLogService, "compact" | "draft">> => {
+  const drafts = new WeakMap<Snapshot, Draft>()
+  const keep: (draft: Draft, options?: CompactOptions) => Effect.Effect<void, Node.NodeFailed> = Effect.fnUntraced(
+    function* (draft, options) {
+      for (const message of draft.repeats()) {
+        send(message)
+        yield* longRest
+      }
+      yield* receivers.letFinish(draft.end)
+      send(options?.dropsAll === true ? { ...draft.whole, dropsAll: true } : draft.whole)
+      yield* Effect.timeoutOrElse(feed.kept(draft.end), { duration: compactAgain, orElse: () => keep(draft, options) })
+    },
+  )
+  return {
+    draft: (end: Slot): SnapshotDraft => {
+      const draft = new Draft(end, send)
+      return {
+        add: (part) => void draft.add(part),
+        finish: (first, attachment) => {
+          draft.begin(first, attachment)
+          const snapshot = { end, parts: Text.lazily(draft.parts), ...attachment && { attachment } }
+          drafts.set(snapshot, draft)
+          return snapshot
+        },
+      }
+    },
+    compact: (snapshot, options) =>
+      Effect.suspend(() => {
+        const draft = drafts.get(snapshot)
+        checkSnapshot(draft ?? snapshot, feed.decidedEnd)
+        return draft === undefined
+          ? Effect.flatMap(fill(new Draft(snapshot.end, send), snapshot.parts), (filled) => keep(filled, options))
+          : keep(draft, options)
+      }),
+  }
+}

@@ -1,19 +1,27 @@
 /**
- * The state of the log at one node, collected from its events: the decided slots that it still holds, the snapshot that covers
- * the slots before, and the leader.
+ * The state of the log at one node, collected from its events: the decided slots that it still holds, the snapshot that
+ * covers the slots before, the leader, and the nodes that copy from it.
  *
  * @module
  */
 import { Clock, Effect, Option, type Schema, Stream } from "effect"
+import { violated } from "../../../internal/invariant.ts"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import { rest } from "../../../internal/time/rest.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
 import * as Log from "../../../model/Log.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import * as Slot from "../../../model/Slot.ts"
-import { Compacted, type Decided, type DecidedSlot, type LogStatus, type Take } from "../../ReplicatedLogService.ts"
+import { maxPartLength } from "../../limits.ts"
+import {
+  Compacted,
+  type Decided,
+  type DecidedSlot,
+  type LogStatus,
+  type Snapshot,
+  type Take,
+} from "../../ReplicatedLogService.ts"
 import { Signal } from "../../Signal.ts"
-import { maxPartLength, type Snapshot } from "./Snapshot.ts"
 
 type Commands = ReadonlyArray<Schema.Json>
 
@@ -64,9 +72,11 @@ export class Feed<in out E> {
     this.more.notify()
   }
 
-  /** Adds a decided slot. A replica that has restarted reports known slots again; these change nothing. */
+  /** Adds the next decided slot. A replica that has restarted reports known slots again; these change nothing. */
   decide(slot: Slot.Slot, commands: Commands): void {
-    if (slot !== Log.endIndex(this.slots)) return
+    const end = Log.endIndex(this.slots)
+    if (slot < end) return
+    if (slot > end) violated(`slot ${slot} is reported as decided before slot ${end}`)
     this.slots = Log.append(this.slots, commands)
     this.more.notify()
   }
@@ -206,7 +216,7 @@ const placed = (from: Slot.Slot, page: ReadonlyArray<Commands>): ReadonlyArray<D
 // progress, and not once the log has grown by the length of the snapshot: that link is slower than the writes.
 
 /** An answer of the replica, as its event `Served` reports it. */
-export interface Served {
+export interface ServedEvent {
   readonly node: NodeId
   readonly first: Slot.Slot
   readonly received:
@@ -230,7 +240,7 @@ const slotLength = 32
 
 interface Receiver {
   /** Its latest request, and when it first made it. */
-  readonly served: Served
+  readonly served: ServedEvent
   readonly sinceMs: number
 }
 
@@ -248,7 +258,7 @@ export class Receivers<in out E> {
   }
 
   /** Notes what the replica has sent. A node counts from its first part until it has been sent all slots. */
-  note(served: Served): void {
+  note(served: ServedEvent): void {
     const { first, isLast, node, received } = served
     const last = this.receivers.get(node)?.served
     if (isLast) return void this.receivers.delete(node)
