@@ -9,9 +9,9 @@ import * as Location from "../../model/Location.ts"
 import * as View from "../../model/View.ts"
 import { AskStatus, type Request, type Response, type Status } from "../wire/messages.ts"
 import { Unavailable } from "./errors.ts"
-import { type Limited, type PendingRequest, Question } from "./PendingRequest.ts"
+import { type Expiring, InternalRequest, type PendingRequest } from "./PendingRequest.ts"
 import type { NodeStatus } from "./ReplicatedClientService.ts"
-import type { Asker, Link, Route } from "./Route.ts"
+import type { Link, LinkUser, Route } from "./Route.ts"
 import type { Transport } from "./Transport.ts"
 
 /** Makes the transport to a node that a view names; `undefined` if the client does not need or understand its address. */
@@ -28,7 +28,7 @@ export const atClientPort = (reach: (address: string) => Transport): TransportTo
  * Asks each connected node to report its next view. A client uses only the nodes that it was given until the cluster
  * changes for the first time. It returns to them when it has lost all others, because the cluster may have moved back.
  */
-export class Discovery implements Asker {
+export class Discovery implements LinkUser {
   private view = 1
   private readonly discovered = new Set<Link>()
   /** The given links to addresses that the cluster has left. */
@@ -85,10 +85,10 @@ export class Discovery implements Asker {
 
   opened(link: Link): void {
     this.failed.clear()
-    link.ask(new Question((id) => AskStatus({ id, afterView: this.view }), () => {}), this)
+    link.ask(new InternalRequest((id) => AskStatus({ id, afterView: this.view }), () => {}), this)
   }
 
-  take(link: Link, _question: PendingRequest, response: Response): void {
+  take(link: Link, _pending: PendingRequest, response: Response): void {
     if (response._tag !== "Status" || response.view === undefined) return
     this.hear(response.view)
     if (link.isOpen) this.opened(link)
@@ -141,14 +141,14 @@ const failAt = ({ address }: Link, problem: string) =>
 /** Sends one request to a link's node. Fails as soon as the link turns out to be broken. */
 export const askOnce = (
   link: Link,
-  deadlines: Deadlines<Limited>,
+  deadlines: Deadlines<Expiring>,
   request: (id: number) => Request,
 ): Effect.Effect<Response, Unavailable> =>
   Effect.callback((resume) => {
-    const question = new Question(request, () => {})
+    const pending = new InternalRequest(request, () => {})
     const stop = () => {
-      question.end()
-      deadlines.stop(limited)
+      pending.end()
+      deadlines.stop(expiring)
       ignore()
     }
     const finish = (outcome: Effect.Effect<Response, Unavailable>) => {
@@ -156,21 +156,21 @@ export const askOnce = (
       resume(outcome)
     }
     const fail = (problem: string) => finish(failAt(link, problem))
-    const limited: Limited = { expire: () => fail("no answer came in time") }
-    const asker: Asker = {
-      opened: () => link.ask(question, asker),
+    const expiring: Expiring = { expire: () => fail("no answer came in time") }
+    const user: LinkUser = {
+      opened: () => link.ask(pending, user),
       slow: () => {},
       silent: () => {},
       lost: (_, problem) =>
         typeof problem === "string"
           ? fail(problem)
           : finish(Effect.fail(new Unavailable({ problem: problem.message }))),
-      take: (_link, _question, response) => finish(Effect.succeed(response)),
+      take: (_link, _pending, response) => finish(Effect.succeed(response)),
       retry: () => {},
     }
-    const ignore = link.tell(asker)
-    deadlines.start(limited)
-    if (link.isOpen) link.ask(question, asker)
+    const ignore = link.tell(user)
+    deadlines.start(expiring)
+    if (link.isOpen) link.ask(pending, user)
     else link.open()
     return Effect.sync(stop)
   })
@@ -178,7 +178,7 @@ export const askOnce = (
 /** The status of a link's node. A peer gives the digest of its catalog. */
 export const probe = (
   link: Link,
-  deadlines: Deadlines<Limited>,
+  deadlines: Deadlines<Expiring>,
   catalog?: number,
 ): Effect.Effect<Status, Unavailable> =>
   Effect.flatMap(

@@ -13,7 +13,7 @@ import type { Rejected, TokenRefused } from "./errors.ts"
 // Limits how many requests a client has under way. The others wait for their turn, in order.
 
 /** Something with a deadline. */
-export interface Limited {
+export interface Expiring {
   /** Ends it because its time is over. */
   readonly expire: () => void
 }
@@ -22,12 +22,12 @@ export interface Limited {
  * Ends all whose time is over, the latest first. The latest may still be waiting for their turn, and must not start
  * when the others make room.
  */
-export const expireAll = (expired: ReadonlyArray<Limited>): void => {
-  for (const limited of expired.toReversed()) limited.expire()
+export const expireAll = (expired: ReadonlyArray<Expiring>): void => {
+  for (const expiring of expired.toReversed()) expiring.expire()
 }
 
 /** A request with a caller. */
-interface QueuedRequest extends Limited {
+interface QueuedRequest extends Expiring {
   /** The length of the request's JSON in UTF-16 units, roughly. */
   readonly length: number
   /** Sends the request, when its turn has come. */
@@ -45,7 +45,7 @@ const maxLength = 2_097_152
 
 /** The requests that are under way, and those that wait. */
 export class InFlightLimiter {
-  private readonly deadlines: Deadlines<Limited>
+  private readonly deadlines: Deadlines<Expiring>
   /** Requests under way, with their number in the order of their start. */
   private readonly running = new InFlight<QueuedRequest, number>()
   private runningLength = 0
@@ -59,7 +59,7 @@ export class InFlightLimiter {
   private isAdvancing = false
   private isClosed = false
 
-  constructor(deadlines: Deadlines<Limited>) {
+  constructor(deadlines: Deadlines<Expiring>) {
     this.deadlines = deadlines
   }
 
@@ -68,16 +68,16 @@ export class InFlightLimiter {
     return this.running.size > 0 && this.running.size <= most / 2 && !this.isStalled && this.isWindowFull
   }
 
-  /** Whether an errand of this length would start without waiting. */
+  /** Whether a request of this length would start without waiting. */
   startsAtOnce(length: number): boolean {
     return this.waiting.size === 0 && this.hasRoomFor(length)
   }
 
-  /** Starts an errand now, or when its turn comes. Its time starts now. */
-  enter(errand: QueuedRequest): void {
-    this.deadlines.start(errand)
-    if (this.startsAtOnce(errand.length)) this.begin(errand)
-    else this.waiting.set(errand, this.answers)
+  /** Starts a request now, or when its turn comes. Its time starts now. */
+  enter(request: QueuedRequest): void {
+    this.deadlines.start(request)
+    if (this.startsAtOnce(request.length)) this.begin(request)
+    else this.waiting.set(request, this.answers)
   }
 
   /** Notes that an answer has come. */
@@ -86,49 +86,49 @@ export class InFlightLimiter {
     this.isStalled = false
   }
 
-  /** Forgets an errand whose caller has gone, or that is finished. */
-  leave(errand: QueuedRequest): void {
-    this.deadlines.stop(errand)
-    if (this.waiting.delete(errand) || !this.running.delete(errand)) return
-    this.runningLength -= errand.length
+  /** Forgets a request whose caller has gone, or that is finished. */
+  leave(request: QueuedRequest): void {
+    this.deadlines.stop(request)
+    if (this.waiting.delete(request) || !this.running.delete(request)) return
+    this.runningLength -= request.length
     this.advance()
   }
 
   /**
-   * Extends the time of an errand that still waits for its turn, provided that others were answered meanwhile. Returns
+   * Extends the time of a request that still waits for its turn, provided that others were answered meanwhile. Returns
    * whether it did.
    */
-  extend(errand: QueuedRequest): boolean {
-    const answers = this.waiting.get(errand)
+  extend(request: QueuedRequest): boolean {
+    const answers = this.waiting.get(request)
     if (answers === undefined) this.isStalled = true
     if (answers === undefined || answers === this.answers || this.isClosed) return false
-    this.waiting.set(errand, this.answers)
-    this.deadlines.start(errand)
+    this.waiting.set(request, this.answers)
+    this.deadlines.start(request)
     return true
   }
 
-  /** Starts no more errands, and extends none. */
+  /** Starts no more requests, and extends none. */
   close(): void {
     this.isClosed = true
   }
 
   private advance(): void {
-    // An errand that ends as soon as it starts calls this method again.
+    // A request that ends as soon as it starts calls this method again.
     if (this.isAdvancing || this.isClosed) return
     this.isAdvancing = true
-    for (const [errand, answers] of this.waiting) {
-      if (!this.hasRoomFor(errand.length)) break
-      this.waiting.delete(errand)
-      if (answers !== this.answers) this.deadlines.start(errand)
-      this.begin(errand)
+    for (const [request, answers] of this.waiting) {
+      if (!this.hasRoomFor(request.length)) break
+      this.waiting.delete(request)
+      if (answers !== this.answers) this.deadlines.start(request)
+      this.begin(request)
     }
     this.isAdvancing = false
   }
 
-  private begin(errand: QueuedRequest): void {
-    this.running.set(errand, this.next++)
-    this.runningLength += errand.length
-    errand.begin()
+  private begin(request: QueuedRequest): void {
+    this.running.set(request, this.next++)
+    this.runningLength += request.length
+    request.begin()
   }
 
   private hasRoomFor(length: number): boolean {
@@ -147,7 +147,7 @@ export class InFlightLimiter {
 // Requests of a client to the replicas, over all their attempts.
 
 /**
- * A response that settles an inquiry, or the refusal of the client's token by all nodes. Here `Unavailable` is final.
+ * A response that settles a request, or the refusal of the client's token by all nodes. Here `Unavailable` is final.
  */
 export type Answer = Exclude<Response, { readonly _tag: "NotLeader" | "Unknown" }> | TokenRefused
 
@@ -158,10 +158,10 @@ export const rejectionOf = (answer: Answer, what: string): Pick<Rejected, "probl
   return reason === undefined || reason === "Token" ? { problem } : { problem, reason }
 }
 
-/** A link that carries an inquiry. */
+/** A link that carries a request. */
 export interface Carrier {
-  /** Drops the answer to the inquiry. */
-  readonly forget: (inquiry: PendingRequest) => void
+  /** Drops the answer to the request. */
+  readonly forget: (pending: PendingRequest) => void
 }
 
 /** A request of the client. It may take several attempts. */
@@ -178,17 +178,17 @@ export abstract class PendingRequest {
   /** Notes that an attempt ended without a known outcome. */
   doubt(): void {}
   /** Makes the request that cancels this one at the node, if there is one. */
-  farewell?(id: number): Request | undefined
+  cancellation?(id: number): Request | undefined
 
-  /** Ends the inquiry: the client sends it no more, and drops its answer. */
+  /** Ends the request: the client sends it no more, and drops its answer. */
   end(): void {
     this.isOver = true
     this.at?.link.forget(this)
   }
 }
 
-/** An inquiry of the client itself. */
-export class Question extends PendingRequest {
+/** A request of the client itself. */
+export class InternalRequest extends PendingRequest {
   readonly request: (id: number) => Request
   readonly answer: (answer: Answer) => void
 
@@ -199,16 +199,16 @@ export class Question extends PendingRequest {
   }
 }
 
-/** An inquiry with a caller and a deadline. */
-export abstract class Waiting<A, E> extends PendingRequest implements QueuedRequest {
+/** A request with a caller and a deadline. */
+export abstract class CallerRequest<A, E> extends PendingRequest implements QueuedRequest {
   readonly length: number
-  private readonly turns: InFlightLimiter
+  private readonly limiter: InFlightLimiter
   private readonly resume: (outcome: Effect.Effect<A, E>) => void
 
-  constructor(length: number, turns: InFlightLimiter, resume: (outcome: Effect.Effect<A, E>) => void) {
+  constructor(length: number, limiter: InFlightLimiter, resume: (outcome: Effect.Effect<A, E>) => void) {
     super()
     this.length = length
-    this.turns = turns
+    this.limiter = limiter
     this.resume = resume
   }
 
@@ -219,18 +219,18 @@ export abstract class Waiting<A, E> extends PendingRequest implements QueuedRequ
   protected abstract giveUp(): void
 
   answer(answer: Answer): void {
-    this.turns.answered()
+    this.limiter.answered()
     this.take(answer)
   }
 
   expire(): void {
-    if (!this.turns.extend(this)) this.giveUp()
+    if (!this.limiter.extend(this)) this.giveUp()
   }
 
-  /** Ends the inquiry because its caller has gone. */
+  /** Ends the request because its caller has gone. */
   override end(): void {
     super.end()
-    this.turns.leave(this)
+    this.limiter.leave(this)
   }
 
   /** Gives the caller the outcome. */
@@ -240,3 +240,5 @@ export abstract class Waiting<A, E> extends PendingRequest implements QueuedRequ
     this.resume(outcome)
   }
 }
+
+export { InternalRequest as Question } // FORWARD

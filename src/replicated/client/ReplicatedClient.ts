@@ -28,15 +28,15 @@ import { releaseAsyncResources } from "../../runtime/AsyncContext.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
 import type * as messages from "../wire/messages.ts"
 import * as Transactions from "../wire/transactions.ts"
-import { Command, Lanes, type Procedure, Query, Sessions } from "./calls.ts"
+import { Lanes, PendingCall, PendingQuery, type Procedure, Sessions } from "./calls.ts"
 import { ClusterGuard } from "./ClusterGuard.ts"
 import { Discovery, probe, probeAll, type TransportTo } from "./Discovery.ts"
 import { clientClosed, type TokenRefused } from "./errors.ts"
 import { expireAll, InFlightLimiter } from "./PendingRequest.ts"
 import type { ReplicatedClientService } from "./ReplicatedClientService.ts"
-import { type Asker, Link, Route } from "./Route.ts"
+import { Link, type LinkUser, Route } from "./Route.ts"
 import { memory, type Transport } from "./Transport.ts"
-import { live, type Reading, watch } from "./watches.ts"
+import { live, type OpenStream, watch } from "./watches.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Reports when the client can reach no node.
@@ -45,7 +45,7 @@ import { live, type Reading, watch } from "./watches.ts"
  * Listens to all links. Calls with a deadline fail with the reason, but a watch may wait for ever, and only this
  * explains why.
  */
-class Outage implements Asker {
+class Outage implements LinkUser {
   /** The reason why each unreachable node is unreachable, since the client last reached one. */
   private readonly problems = new Map<Link, string>()
   private told: string | undefined
@@ -212,7 +212,7 @@ export const make: (
     const deadlines = new Deadlines(Duration.toMillis(timeout), { after, nowMs: () => monotonicMs(clock) }, expireAll)
     // Separate limits: reads continue while no leader takes calls, and stale reads continue while no leader confirms a
     // read.
-    const makeLane = () => ({ turns: new InFlightLimiter(deadlines), sessions: new Sessions(leader, after) })
+    const makeLane = () => ({ limiter: new InFlightLimiter(deadlines), sessions: new Sessions(leader, after) })
     const [calls, queries, staleQueries] = [new Lanes(makeLane), new Lanes(makeLane), new Lanes(makeLane)]
     // A node passes on the requests of its guests. They must not hold up its other ones, or fill their session.
     const guests = makeLane()
@@ -230,7 +230,7 @@ export const make: (
       return link
     })
 
-    const watches = new Set<Reading>()
+    const watches = new Set<OpenStream>()
     let isClosed = false
     yield* Effect.addFinalizer(() => PubSub.shutdown(outage.pubsub))
     yield* Effect.addFinalizer(() =>
@@ -239,7 +239,7 @@ export const make: (
         Effect.sync(() => {
           isClosed = true
           for (const watching of watches) watching.fail(clientClosed)
-          for (const { turns } of lanes()) turns.close()
+          for (const { limiter } of lanes()) limiter.close()
           expireAll(deadlines.stopAll())
           for (const route of routes) route.close()
           for (const link of links) link.close()
@@ -256,18 +256,18 @@ export const make: (
       call: (procedure) =>
         Effect.callback((resume) => {
           if (isClosed) return resume(closed)
-          const { sessions, turns } = laneOf(procedure, calls)
-          const command = new Command(procedure, sessions, leader, turns, resume)
-          turns.enter(command)
-          return Effect.sync(() => command.end())
+          const { sessions, limiter } = laneOf(procedure, calls)
+          const call = new PendingCall(procedure, sessions, leader, limiter, resume)
+          limiter.enter(call)
+          return Effect.sync(() => call.end())
         }),
       query: (procedure, consistency) =>
         Effect.callback((resume) => {
           if (isClosed) return resume(closed)
           const [route, own] = consistency === "stale" ? [any, staleQueries] : [leader, queries]
-          const { turns } = laneOf(procedure, own)
-          const query = new Query(procedure, consistency, route, turns, resume)
-          turns.enter(query)
+          const { limiter } = laneOf(procedure, own)
+          const query = new PendingQuery(procedure, consistency, route, limiter, resume)
+          limiter.enter(query)
           return Effect.sync(() => query.end())
         }),
       live: (procedure) =>

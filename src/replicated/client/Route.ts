@@ -11,11 +11,11 @@ import * as View from "../../model/View.ts"
 import { AwaitLeader, type Request, type Response, Unwatch } from "../wire/messages.ts"
 import { isLast, isLive } from "../wire/watches.ts"
 import { TokenRefused } from "./errors.ts"
-import { type PendingRequest, Question } from "./PendingRequest.ts"
+import { InternalRequest, type PendingRequest } from "./PendingRequest.ts"
 import type { Transport } from "./Transport.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The client's link to one node: at most one connection, and the inquiries on it.
+// The client's link to one node: at most one connection, and the requests on it.
 
 /**
  * A link that takes longer to open counts as slow. That is enough for the four round trips of TCP, TLS and WebSocket
@@ -24,23 +24,23 @@ import type { Transport } from "./Transport.ts"
 const slowMs = 250
 
 /** A user of links. */
-export interface Asker {
+export interface LinkUser {
   readonly opened: (link: Link) => void
   /** The link takes long to open, and may still open. Called once. */
   readonly slow: (link: Link) => void
   /** The link is open, but the node sends nothing. It may still be well. Called again while that lasts. */
   readonly silent: (link: Link) => void
-  /** The link is lost. Inquiries on it get no answer. */
+  /** The link is lost. Requests on it get no answer. */
   readonly lost: (link: Link, problem: string | TokenRefused) => void
-  /** A response to an inquiry has come. */
-  readonly take: (link: Link, inquiry: PendingRequest, response: Response) => void
-  /** An inquiry was on a link that is lost. */
-  readonly retry: (inquiry: PendingRequest) => void
+  /** A response to a request has come. */
+  readonly take: (link: Link, pending: PendingRequest, response: Response) => void
+  /** A request was on a link that is lost. */
+  readonly retry: (pending: PendingRequest) => void
 }
 
 interface Asked {
-  readonly inquiry: PendingRequest
-  readonly asker: Asker
+  readonly pending: PendingRequest
+  readonly user: LinkUser
 }
 
 /** A link to a node. It stays closed until the client needs it. */
@@ -54,7 +54,7 @@ export class Link {
   lastProblem: string | undefined
   private readonly transport: Transport
   private readonly after: Timers["after"]
-  private readonly askers = new Set<Asker>()
+  private readonly users = new Set<LinkUser>()
   private send: ((request: Request) => void) | undefined
   private disconnect: (() => void) | undefined
   private cancelSlow: () => void = () => {}
@@ -76,13 +76,13 @@ export class Link {
     return new Link(this.transport, this.after)
   }
 
-  /** Reports the state of the link to an asker, until the returned function is called. */
-  tell(asker: Asker): () => void {
-    this.askers.add(asker)
-    return () => this.askers.delete(asker)
+  /** Reports the state of the link to a user, until the returned function is called. */
+  tell(user: LinkUser): () => void {
+    this.users.add(user)
+    return () => this.users.delete(user)
   }
 
-  /** Opens the link, unless it is open or opening. The askers learn how that ends. */
+  /** Opens the link, unless it is open or opening. The users learn how that ends. */
   open(): void {
     if (this.disconnect !== undefined) return
     // A connection may end before `connect` has returned. Later events of that connection do not count.
@@ -94,13 +94,13 @@ export class Link {
         this.node = node
         this.send = send
         this.settle()
-        for (const asker of this.askers) asker.opened(this)
+        for (const user of this.users) user.opened(this)
       },
       responded: (response) => {
         if (isCurrent) this.take(response)
       },
       silent: () => {
-        if (isCurrent && this.isOpen) { for (const asker of this.askers) asker.silent(this) }
+        if (isCurrent && this.isOpen) { for (const user of this.users) user.silent(this) }
       },
       lost: (problem) => {
         if (!isCurrent) return
@@ -113,36 +113,36 @@ export class Link {
         isCurrent = false
         disconnect()
       }
-      if (!this.isOpen) this.cancelSlow = this.after(slowMs, () => this.linger())
+      if (!this.isOpen) this.cancelSlow = this.after(slowMs, () => this.markSlow())
     }
   }
 
-  /** Sends an inquiry on the open link. The asker receives the response. */
-  ask(inquiry: PendingRequest, asker: Asker): void {
+  /** Sends a request on the open link. The user receives the response. */
+  ask(pending: PendingRequest, user: LinkUser): void {
     const id = ++this.lastId
-    inquiry.at = { link: this, id }
-    this.asked.set(id, { inquiry, asker })
-    this.send?.(inquiry.request(id))
+    pending.at = { link: this, id }
+    this.asked.set(id, { pending, user })
+    this.send?.(pending.request(id))
   }
 
-  /** Drops the answer to an inquiry. */
-  forget(inquiry: PendingRequest): void {
-    if (inquiry.at === undefined) return
-    const { id } = inquiry.at
-    inquiry.at = undefined
+  /** Drops the answer to a request. */
+  forget(pending: PendingRequest): void {
+    if (pending.at === undefined) return
+    const { id } = pending.at
+    pending.at = undefined
     if (!this.asked.delete(id)) return
-    const farewell = inquiry.farewell?.(id)
-    if (farewell !== undefined) this.send?.(farewell)
+    const cancellation = pending.cancellation?.(id)
+    if (cancellation !== undefined) this.send?.(cancellation)
   }
 
-  /** Drops the answers to all inquiries of an asker, and returns the inquiries. */
-  recall(by: Asker): ReadonlyArray<PendingRequest> {
-    const inquiries = [...this.asked.values()].flatMap(({ asker, inquiry }) => asker === by ? [inquiry] : [])
-    for (const inquiry of inquiries) this.forget(inquiry)
-    return inquiries
+  /** Drops the answers to all requests of a user, and returns the requests. */
+  recall(by: LinkUser): ReadonlyArray<PendingRequest> {
+    const recalled = [...this.asked.values()].flatMap(({ user, pending }) => user === by ? [pending] : [])
+    for (const pending of recalled) this.forget(pending)
+    return recalled
   }
 
-  /** Closes the link, and forgets the inquiries on it. */
+  /** Closes the link, and forgets the requests on it. */
   close(): void {
     this.asked.clear()
     this.send = undefined
@@ -151,15 +151,15 @@ export class Link {
     this.disconnect = undefined
   }
 
-  /** Closes the link. Its askers send their inquiries elsewhere. */
+  /** Closes the link. Its users send their requests elsewhere. */
   drop(problem: string): void {
     this.disconnect?.()
     this.lose(problem)
   }
 
-  private linger(): void {
+  private markSlow(): void {
     this.isSlow = true
-    for (const asker of this.askers) asker.slow(this)
+    for (const user of this.users) user.slow(this)
   }
 
   /** The link no longer opens: it is open, or has failed. */
@@ -172,12 +172,12 @@ export class Link {
     const asked = this.asked.get(response.id)
     // The caller has given up.
     if (asked === undefined) return isLive(response) ? this.send?.(Unwatch({ id: response.id })) : undefined
-    const { inquiry, asker } = asked
+    const { pending, user } = asked
     if (isLast(response)) {
       this.asked.delete(response.id)
-      inquiry.at = undefined
+      pending.at = undefined
     }
-    asker.take(this, inquiry, response)
+    user.take(this, pending, response)
   }
 
   private lose(problem: string | TokenRefused): void {
@@ -187,10 +187,10 @@ export class Link {
     this.lastProblem = this.isSlow && typeof problem === "string" ? problem : undefined
     this.settle()
     this.disconnect = undefined
-    for (const asker of this.askers) asker.lost(this, problem)
-    for (const { inquiry, asker } of asked.values()) {
-      inquiry.at = undefined
-      asker.retry(inquiry)
+    for (const user of this.users) user.lost(this, problem)
+    for (const { pending, user } of asked.values()) {
+      pending.at = undefined
+      user.retry(pending)
     }
   }
 }
@@ -203,7 +203,7 @@ export class Link {
  * report again the leader that it named last. Otherwise two nodes that name each other would send the client back and
  * forth.
  */
-class LeaderWatch implements Asker {
+class LeaderSearch implements LinkUser {
   /** The node that did not answer as a leader. It is set during a search. */
   private left: Link | undefined
   /** The nodes with an open question, perhaps from an earlier search. */
@@ -219,7 +219,7 @@ class LeaderWatch implements Asker {
   }
 
   /** Searches for a leader other than this node, unless the node itself says that it leads. */
-  look(left: Link): void {
+  start(left: Link): void {
     this.left = left
     for (const link of this.links) if (link.isOpen) this.post(link)
   }
@@ -239,7 +239,7 @@ class LeaderWatch implements Asker {
     this.posted.delete(link)
   }
 
-  take(link: Link, _question: PendingRequest, response: Response): void {
+  take(link: Link, _pending: PendingRequest, response: Response): void {
     this.posted.delete(link)
     if (response._tag !== "Leads" || this.left === undefined) return
     this.named.set(link, response.leader)
@@ -256,7 +256,7 @@ class LeaderWatch implements Asker {
     if (this.posted.has(link)) return
     this.posted.add(link)
     const other = this.named.get(link) ?? (link === this.left ? null : this.left?.node ?? null)
-    link.ask(new Question((id) => AwaitLeader({ id, other }), () => {}), this)
+    link.ask(new InternalRequest((id) => AwaitLeader({ id, other }), () => {}), this)
   }
 }
 
@@ -267,7 +267,9 @@ class LeaderWatch implements Asker {
  * From 10 ms to 200 ms, each varied by up to a fifth, so that clients which lost the same node do not all return at
  * once.
  */
-const schedule = Schedule.jittered(Schedule.min([Schedule.exponential("10 millis"), Schedule.spaced("200 millis")]))
+const pauseSchedule = Schedule.jittered(
+  Schedule.min([Schedule.exponential("10 millis"), Schedule.spaced("200 millis")]),
+)
 
 /** Pauses that grow up to a limit. */
 class Pauses {
@@ -276,7 +278,7 @@ class Pauses {
   /** Waits for the next pause. */
   readonly next: Effect.Effect<void> = Effect.suspend(() => {
     if (this.step !== undefined) return Effect.ignore(this.step(undefined))
-    return Effect.flatMap(Schedule.toStepWithSleep(schedule), (step) => {
+    return Effect.flatMap(Schedule.toStepWithSleep(pauseSchedule), (step) => {
       this.step = step
       return Effect.ignore(step(undefined))
     })
@@ -298,7 +300,7 @@ const unexplained = "no answer came in time; the node may be busy, or wait for t
 export type Fork = (effect: Effect.Effect<void>) => Fiber.Fiber<void>
 
 /**
- * Sends inquiries to one node at a time. If that node cannot answer, or is slow to connect, the route moves. It goes at
+ * Sends requests to one node at a time. If that node cannot answer, or is slow to connect, the route moves. It goes at
  * once to a leader that a node names, and otherwise to the next node after a pause. The pauses grow until an answer
  * comes, and end early when a node reports a new leader or a connection opens.
  *
@@ -306,15 +308,15 @@ export type Fork = (effect: Effect.Effect<void>) => Fiber.Fiber<void>
  * route waits until a node reports another leader: otherwise a leader that was merely held up would receive everything
  * twice.
  *
- * Inquiries wait meanwhile. They fail if no node can be reached and at least one of them refuses the client's token.
+ * Requests wait meanwhile. They fail if no node can be reached and at least one of them refuses the client's token.
  */
-export class Route implements Asker {
+export class Route implements LinkUser {
   /** The latest problem since the last answer. */
-  private latest = unexplained
+  private latestProblem = unexplained
   /** The leader that a node has named last, since the last answer. */
   private referral: { readonly by: Link; readonly leader: NodeId } | undefined
   private readonly links: ReadonlyArray<Link>
-  private here: Link | undefined
+  private current: Link | undefined
   private waiting: Array<PendingRequest> = []
   private pausing: Fiber.Fiber<void> | undefined
   private readonly pauses = new Pauses()
@@ -324,14 +326,14 @@ export class Route implements Asker {
    */
   private moves = 0
   /** The nodes that failed or refused the client since the client last reached one. */
-  private readonly shut = new Set<Link>()
+  private readonly unusable = new Set<Link>()
   private refusal: TokenRefused | undefined
   /** Only on a route to the leader. */
-  private readonly leaderWatch: LeaderWatch | undefined
+  private readonly leaderSearch: LeaderSearch | undefined
   /** A leader that a node has reported. The route has not moved there yet. */
-  private told: NodeId | undefined
+  private reportedLeader: NodeId | undefined
   /** The current node, if it has fallen silent and has not answered since. */
-  private unheard: Link | undefined
+  private silentLink: Link | undefined
   private readonly fork: Fork
   private companion: Route | undefined
 
@@ -339,20 +341,20 @@ export class Route implements Asker {
   constructor(fork: Fork, links: ReadonlyArray<Link>, first: number, to: "leader" | "any") {
     this.fork = fork
     this.links = links
-    this.here = links[first]
-    this.leaderWatch = to === "leader" ? new LeaderWatch(links, (leader) => this.follow(leader)) : undefined
+    this.current = links[first]
+    this.leaderSearch = to === "leader" ? new LeaderSearch(links, (leader) => this.follow(leader)) : undefined
     for (const link of links) this.listen(link)
   }
 
   /** Listens to one of the links. Call it for each that is added later. */
   listen(link: Link): void {
     link.tell(this)
-    if (this.leaderWatch !== undefined) link.tell(this.leaderWatch)
+    if (this.leaderSearch !== undefined) link.tell(this.leaderSearch)
   }
 
   /** Handles a new view. If the current node is not a member of it, the route moves to the likely leader at once. */
   enter({ candidate, members }: View.View): void {
-    const node = this.here?.node
+    const node = this.current?.node
     const stays = this.at !== -1 && (node === undefined || View.find(members, node) !== undefined)
     if (stays || candidate === null) return
     this.pausing?.interruptUnsafe()
@@ -365,72 +367,72 @@ export class Route implements Asker {
   }
 
   private join(link: Link): void {
-    if (link === this.here) return
-    const asked = this.here?.recall(this) ?? []
+    if (link === this.current) return
+    const asked = this.current?.recall(this) ?? []
     this.pausing?.interruptUnsafe()
     this.move(this.links.indexOf(link))
-    for (const inquiry of asked) this.retry(inquiry)
+    for (const pending of asked) this.retry(pending)
   }
 
   /** Why no answer comes. A node that is down must not hide that the leader is at none of the addresses. */
   get problem(): string {
-    const { latest, links, referral } = this
-    if (referral === undefined || !referral.by.isOpen) return latest
+    const { latestProblem, links, referral } = this
+    if (referral === undefined || !referral.by.isOpen) return latestProblem
     const { by, leader } = referral
-    if (links.some(({ isOpen, node }) => isOpen && node === leader)) return latest
+    if (links.some(({ isOpen, node }) => isOpen && node === leader)) return latestProblem
     const claim = `${by.address}: "${leader}" leads, it says`
     return links.every(({ node }) => node !== undefined && node !== leader)
       ? `${claim}, and is none of the nodes given: add its URL`
       : `${claim}, and answers at none of the URLs given: if it runs at another one, add its URL` +
-        (latest === claim || latest === unexplained ? "" : `; ${latest}`)
+        (latestProblem === claim || latestProblem === unexplained ? "" : `; ${latestProblem}`)
   }
 
-  /** Whether an inquiry would leave at once. */
+  /** Whether a request would leave at once. */
   get isOpen(): boolean {
-    return this.pausing === undefined && this.here?.isOpen === true
+    return this.pausing === undefined && this.current?.isOpen === true
   }
 
   private get at(): number {
-    return this.links.findIndex((link) => link === this.here)
+    return this.links.findIndex((link) => link === this.current)
   }
 
-  /** Sends an inquiry now, or as soon as a node is connected. */
-  ask(inquiry: PendingRequest): void {
-    if (inquiry.isOver) return
-    const { here } = this
-    if (this.isOpen) return here?.ask(inquiry, this)
-    this.waiting.push(inquiry)
-    if (this.pausing !== undefined || here === undefined) return
-    here.open()
-    if (here.isSlow) this.slow(here)
+  /** Sends a request now, or as soon as a node is connected. */
+  ask(pending: PendingRequest): void {
+    if (pending.isOver) return
+    const { current } = this
+    if (this.isOpen) return current?.ask(pending, this)
+    this.waiting.push(pending)
+    if (this.pausing !== undefined || current === undefined) return
+    current.open()
+    if (current.isSlow) this.slow(current)
   }
 
-  /** Sends an inquiry again after an attempt without an answer. */
-  retry(inquiry: PendingRequest): void {
-    inquiry.doubt()
-    this.ask(inquiry)
+  /** Sends a request again after an attempt without an answer. */
+  retry(pending: PendingRequest): void {
+    pending.doubt()
+    this.ask(pending)
   }
 
-  /** Handles a response to an inquiry of this route. */
-  take(link: Link, inquiry: PendingRequest, response: Response): void {
+  /** Handles a response to a request of this route. */
+  take(link: Link, pending: PendingRequest, response: Response): void {
     switch (response._tag) {
       case "NotLeader":
         this.referral = response.leader === null ? undefined : { by: link, leader: response.leader }
         this.redirect(link, response.leader)
-        return this.ask(inquiry)
+        return this.ask(pending)
       case "Unavailable":
-        if (response.isFinal === true) return inquiry.answer(response)
+        if (response.isFinal === true) return pending.answer(response)
         this.leave(link, `${link.address}: ${response.why}`, "busy")
-        return this.ask(inquiry)
+        return this.ask(pending)
       case "Unknown":
         this.leave(link, `${link.address}: ${response.why ?? "the leader changed"}`)
-        return this.retry(inquiry)
+        return this.retry(pending)
       default:
         this.moves = 0
         this.referral = undefined
-        if (this.latest !== unexplained) this.recover()
-        if (link === this.here) this.companion?.join(link)
-        inquiry.answer(
+        if (this.latestProblem !== unexplained) this.recover()
+        if (link === this.current) this.companion?.join(link)
+        pending.answer(
           response._tag === "Invalid" && response.reason === "Token"
             ? new TokenRefused({ address: link.address, isShown: false })
             : response,
@@ -440,11 +442,11 @@ export class Route implements Asker {
 
   /** An answer came after a problem, so the search for a node is over. */
   private recover(): void {
-    this.latest = unexplained
+    this.latestProblem = unexplained
     this.pauses.reset()
-    this.leaderWatch?.end()
-    this.told = undefined
-    this.unheard = undefined
+    this.leaderSearch?.end()
+    this.reportedLeader = undefined
+    this.silentLink = undefined
   }
 
   /** Stops moving. */
@@ -453,7 +455,7 @@ export class Route implements Asker {
   }
 
   opened(link: Link): void {
-    this.shut.clear()
+    this.unusable.clear()
     this.refusal = undefined
     if (this.waiting.length === 0) return
     this.pausing?.interruptUnsafe()
@@ -466,27 +468,27 @@ export class Route implements Asker {
   }
 
   silent(link: Link): void {
-    if (link !== this.here || this.pausing !== undefined) return
+    if (link !== this.current || this.pausing !== undefined) return
     const problem = `${link.address}: nothing is heard of it`
-    if (this.leaderWatch === undefined) {
+    if (this.leaderSearch === undefined) {
       const asked = link.recall(this)
       this.leave(link, problem)
-      for (const inquiry of asked) this.retry(inquiry)
+      for (const pending of asked) this.retry(pending)
       return
     }
-    this.latest = problem
-    this.unheard = link
-    this.leaderWatch.look(link)
+    this.latestProblem = problem
+    this.silentLink = link
+    this.leaderSearch.start(link)
     this.connectAfter(link)
   }
 
   lost(link: Link, problem: string | TokenRefused): void {
     const isRefusal = typeof problem !== "string"
     this.leave(link, isRefusal ? problem.message : `${link.address}: ${problem}`)
-    this.shut.add(link)
+    this.unusable.add(link)
     if (isRefusal) this.refusal = problem
-    if (this.refusal !== undefined && this.links.every((link) => this.shut.has(link))) this.refuse(this.refusal)
-    if (this.unheard !== undefined && this.pausing === undefined) this.connectAfter(link)
+    if (this.refusal !== undefined && this.links.every((link) => this.unusable.has(link))) this.refuse(this.refusal)
+    if (this.silentLink !== undefined && this.pausing === undefined) this.connectAfter(link)
   }
 
   /**
@@ -498,48 +500,48 @@ export class Route implements Asker {
     others.slice(others.indexOf(link) + 1).find(({ isOpen, isSlow }) => !isOpen && !isSlow)?.open()
   }
 
-  /** Fails all waiting inquiries. Later inquiries try all nodes again. */
+  /** Fails all waiting requests. Later requests try all nodes again. */
   private refuse(refusal: TokenRefused): void {
     const { waiting } = this
     this.waiting = []
-    this.shut.clear()
+    this.unusable.clear()
     this.refusal = undefined
     this.pauses.reset()
-    for (const inquiry of waiting) if (!inquiry.isOver) inquiry.answer(refusal)
+    for (const pending of waiting) if (!pending.isOver) pending.answer(refusal)
   }
 
   /** Moves to the next node after a pause, or at once to another leader if one is known. A busy node may still lead. */
   private leave(link: Link, problem: string, state: "leaderless" | "busy" = "leaderless"): void {
-    if (link !== this.here || this.pausing !== undefined) return
-    this.latest = problem
+    if (link !== this.current || this.pausing !== undefined) return
+    this.latestProblem = problem
     this.moves = 0
-    const { told } = this
-    this.told = undefined
-    if (told !== undefined) return this.moveTo(told)
+    const { reportedLeader } = this
+    this.reportedLeader = undefined
+    if (reportedLeader !== undefined) return this.moveTo(reportedLeader)
     this.pausing = this.fork(Effect.andThen(this.pauses.next, Effect.sync(() => this.move(this.at + 1))))
-    if (state === "leaderless") this.leaderWatch?.look(link)
+    if (state === "leaderless") this.leaderSearch?.start(link)
   }
 
   /**
-   * Handles the report of a leader. The route moves there at once, unless the current node may still answer. Inquiries
+   * Handles the report of a leader. The route moves there at once, unless the current node may still answer. Requests
    * at a silent node move along.
    */
   private follow(leader: NodeId): void {
-    const { here } = this
-    const isSilent = here !== undefined && here === this.unheard && here.node !== leader
+    const { current } = this
+    const isSilent = current !== undefined && current === this.silentLink && current.node !== leader
     if (this.isOpen && !isSilent) {
-      this.told = leader
+      this.reportedLeader = leader
       return
     }
-    const asked = isSilent ? here.recall(this) : []
-    this.told = undefined
+    const asked = isSilent ? current.recall(this) : []
+    this.reportedLeader = undefined
     this.pausing?.interruptUnsafe()
     this.moveTo(leader)
-    for (const inquiry of asked) this.retry(inquiry)
+    for (const pending of asked) this.retry(pending)
   }
 
   private redirect(link: Link, leader: NodeId | null): void {
-    if (link !== this.here || this.pausing !== undefined) return
+    if (link !== this.current || this.pausing !== undefined) return
     if (leader === null) return this.leave(link, `${link.address}: no leader is known`)
     if (this.moves >= this.links.length) {
       this.leave(link, `${link.address}: "${leader}" leads, it says`)
@@ -559,16 +561,18 @@ export class Route implements Asker {
   }
 
   private move(to: number): void {
-    this.here = this.links[to % this.links.length]
+    this.current = this.links[to % this.links.length]
     this.pausing = undefined
-    this.unheard = undefined
+    this.silentLink = undefined
     this.resume()
   }
 
-  /** Sends all waiting inquiries. */
+  /** Sends all waiting requests. */
   private resume(): void {
     const { waiting } = this
     this.waiting = []
-    for (const inquiry of waiting) this.ask(inquiry)
+    for (const pending of waiting) this.ask(pending)
   }
 }
+
+export type { LinkUser as Asker } // FORWARD

@@ -46,7 +46,7 @@ export const start = (timers: Timers, { opened, responded, silent }: Listener, s
     },
     silence: () => socket.close(new Closed({ end: "Silent", problem: "it has fallen silent" })),
   })
-  const hurry = timers.after(
+  const cancelTimeout = timers.after(
     welcomeMs,
     () =>
       socket.close(new Closed({ end: "TooSlow", problem: "it did not say who it is: is this a port for clients?" })),
@@ -60,7 +60,7 @@ export const start = (timers: Timers, { opened, responded, silent }: Listener, s
   let receive = (frame: string) => {
     const welcome = decodeWelcome(frame)
     if (typeof welcome === "string") return malformed(welcome)
-    hurry()
+    cancelTimeout()
     receive = hear
     opened(welcome.node, sender(outbox, welcome, responded), welcome.cluster)
   }
@@ -69,7 +69,7 @@ export const start = (timers: Timers, { opened, responded, silent }: Listener, s
     receive: (frame) => receive(frame),
     flush: () => outbox.flush(),
     stop: () => {
-      hurry()
+      cancelTimeout()
       heartbeat.stop()
     },
   }
@@ -85,8 +85,8 @@ const sender = (
   const text = JSON.stringify(request)
   // A UTF-16 unit takes at most three bytes in UTF-8. Three times the length also covers the brackets around the
   // request.
-  const mostBytes = 3 * text.length
-  const bytes = mostBytes < frameBytes ? mostBytes : new TextEncoder().encode(text).length + 2
+  const maxBytes = 3 * text.length
+  const bytes = maxBytes < frameBytes ? maxBytes : new TextEncoder().encode(text).length + 2
   if (bytes <= frameBytes) return outbox.push(text)
   const problem = `it takes ${bytes} bytes to send, and node "${node}" takes ${frameBytes}; split it into several calls`
   responded(Invalid({ id: request.id, problem }))

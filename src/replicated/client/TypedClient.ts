@@ -56,10 +56,10 @@ const detailOf = (error: unknown): string =>
 /** Compiles a procedure. */
 const makeStub = (service: string, rpc: Rpc.Any): Stub => {
   const { _tag: procedure, annotations, payloadSchema, successSchema } = propsOf(rpc)
-  const edge = (schema: Schema.Top) => SchemaCodec.make(schema as Schema.Codec<unknown, unknown>, parseOptionsOf(rpc))
-  const [payloads, successes, errors] = [edge(payloadSchema), edge(successSchema), edge(errorOf(rpc))]
+  const codec = (schema: Schema.Top) => SchemaCodec.make(schema as Schema.Codec<unknown, unknown>, parseOptionsOf(rpc))
+  const [payloads, successes, errors] = [codec(payloadSchema), codec(successSchema), codec(errorOf(rpc))]
   const defectSchema = defectSchemaOf(rpc)
-  const defects = defectSchema && edge(defectSchema)
+  const defects = defectSchema && codec(defectSchema)
   const isTransactional = !Context.get(annotations, NonTransactional)
   const callingIn = Calling.make(service, propsOf(rpc))
   const checked = <A>(use: (payload: unknown) => A) => (payload: unknown): A => {
@@ -74,13 +74,13 @@ const makeStub = (service: string, rpc: Rpc.Any): Stub => {
   const decode = (exit: messages.Exit): Effect.Effect<unknown, unknown> => {
     switch (exit._tag) {
       case "Success":
-        return understand(service, procedure, successes.decode(exit.value))
+        return orMismatch(service, procedure, successes.decode(exit.value))
       case "Failure":
-        return Effect.flatMap(understand(service, procedure, errors.decode(exit.error)), Effect.fail)
+        return Effect.flatMap(orMismatch(service, procedure, errors.decode(exit.error)), Effect.fail)
       case "Died":
         return defects === undefined || exit.value === undefined
           ? Effect.die(new Error(`${service}.${procedure} died at the replicas: ${exit.defect}`))
-          : Effect.flatMap(understand(service, procedure, defects.decode(exit.value)), Effect.die)
+          : Effect.flatMap(orMismatch(service, procedure, defects.decode(exit.value)), Effect.die)
     }
   }
   return {
@@ -107,7 +107,7 @@ const makeStub = (service: string, rpc: Rpc.Any): Stub => {
 }
 
 /** An answer that does not match its Schema is a defect: the call took effect, and repeating it would not help. */
-const understand = <A>(
+const orMismatch = <A>(
   service: string,
   procedure: string,
   decoded: Exit.Exit<A, Schema.SchemaError>,
@@ -322,7 +322,7 @@ const watching = <Rpcs extends Rpc.Any, Change>(definition: Definition<Rpcs, Cha
       )).pipe(
         Stream.mapEffect(({ changes, epoch, index }) =>
           Effect.map(
-            understand(service, "watch", several.decode(changes)),
+            orMismatch(service, "watch", several.decode(changes)),
             (all) => ({ index, ...progress ? { epoch } : {}, changes: all.filter(concerns) }),
           )
         ),

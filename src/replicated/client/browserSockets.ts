@@ -89,11 +89,11 @@ const diagnose = async (address: string, token: Secret): Promise<string | TokenR
 }
 
 /** Handles an open socket. `lose` ends it. */
-const converse = (socket: WebSocket, listener: Listener, backoff: Backoff, lose: (problem: string) => void) => {
+const attach = (socket: WebSocket, listener: Listener, backoff: Backoff, lose: (problem: string) => void) => {
   /** The welcome answers the first ping. */
   let isPinged = true
   let isLate = false
-  const dialogue = SocketProtocol.start(backoff, {
+  const protocol = SocketProtocol.start(backoff, {
     ...listener,
     opened: (...welcome) => {
       isPinged = false
@@ -122,11 +122,11 @@ const converse = (socket: WebSocket, listener: Listener, backoff: Backoff, lose:
     if (typeof data !== "string") return lose("it sent a binary frame")
     if (isLate) backoff.grow()
     isLate = false
-    dialogue.heard()
-    dialogue.receive(data)
+    protocol.heard()
+    protocol.receive(data)
   }
   socket.onclose = ({ code, reason }) => lose(reason === "" ? `the connection ended with status ${code}` : reason)
-  return dialogue
+  return protocol
 }
 
 const open = (address: string, token: Secret) =>
@@ -134,13 +134,13 @@ const open = (address: string, token: Secret) =>
 
 const connect = (address: string, token: Secret, timers: Timers, backoff: Backoff, listener: Listener) => {
   const socket = open(address, token)
-  let dialogue: SocketProtocol.SocketProtocol | undefined
+  let protocol: SocketProtocol.SocketProtocol | undefined
   let isOver = false
   const close = () => {
     isOver = true
-    hurry()
-    dialogue?.flush()
-    dialogue?.stop()
+    cancelTimeout()
+    protocol?.flush()
+    protocol?.stop()
     socket.onopen = socket.onmessage = socket.onclose = null
     socket.close(normalClosure)
   }
@@ -149,14 +149,14 @@ const connect = (address: string, token: Secret, timers: Timers, backoff: Backof
     close()
     listener.lost(problem)
   }
-  const hurry = timers.after(SocketProtocol.welcomeMs, () => lose("no answer came in time"))
+  const cancelTimeout = timers.after(SocketProtocol.welcomeMs, () => lose("no answer came in time"))
   socket.onclose = () => {
-    hurry()
+    cancelTimeout()
     diagnose(address, token).then(lose)
   }
   socket.onopen = () => {
-    hurry()
-    dialogue = converse(socket, listener, backoff, lose)
+    cancelTimeout()
+    protocol = attach(socket, listener, backoff, lose)
   }
   return close
 }

@@ -15,17 +15,17 @@ import {
   type Exit,
   KeepAlive,
   Open,
-  type Query as QueryMessage,
+  type Query,
   type Request,
 } from "../wire/messages.ts"
 import { type CallError, OutcomeUnknown, type QueryError, Rejected, SessionExpired, Unavailable } from "./errors.ts"
 import {
   type Answer,
+  CallerRequest,
   type InFlightLimiter,
+  InternalRequest,
   type PendingRequest,
-  Question,
   rejectionOf,
-  Waiting,
 } from "./PendingRequest.ts"
 import type { Route } from "./Route.ts"
 
@@ -63,7 +63,7 @@ class Session {
 // Provides the session for calls. It opens one for the first call, keeps it alive, and replaces it when it has expired.
 
 /** A call that needs a session. */
-interface Member extends PendingRequest {
+interface SessionCall extends PendingRequest {
   /** Puts the call into a session. */
   readonly join: (session: Session) => void
   /** Fails the call, because no session can be opened. */
@@ -71,10 +71,10 @@ interface Member extends PendingRequest {
 }
 
 /** How many times the client uses its session within the time after which an unused session expires. */
-const beatsPerLife = 3
+const keepAlivesPerLife = 3
 
 /** How long a closing client waits until its session is closed. After that the session expires by itself. */
-const farewell = "1 second"
+const closeTimeout = "1 second"
 
 /** The session of a client, if one is open. */
 export class Sessions {
@@ -82,9 +82,9 @@ export class Sessions {
   private readonly after: Timers["after"]
   private current: Session | undefined
   private opening: PendingRequest | undefined
-  private waiting = new Set<Member>()
-  private cancelBeat: () => void = () => {}
-  private beat: PendingRequest | undefined
+  private waiting = new Set<SessionCall>()
+  private cancelKeepAlive: () => void = () => {}
+  private pendingKeepAlive: PendingRequest | undefined
 
   constructor(route: Route, after: Timers["after"]) {
     this.route = route
@@ -92,17 +92,17 @@ export class Sessions {
   }
 
   /** Sends a call in a session, and opens one first if necessary. */
-  ask(member: Member): void {
-    if (this.current !== undefined) return this.enter(member, this.current)
-    this.waiting.add(member)
+  ask(call: SessionCall): void {
+    if (this.current !== undefined) return this.enter(call, this.current)
+    this.waiting.add(call)
     if (this.opening !== undefined) return
-    this.opening = new Question((id) => Open({ id }), (answer) => this.opened(answer))
+    this.opening = new InternalRequest((id) => Open({ id }), (answer) => this.opened(answer))
     this.route.ask(this.opening)
   }
 
   /** Forgets a call whose caller has gone. */
-  forget(member: Member): void {
-    this.waiting.delete(member)
+  forget(call: SessionCall): void {
+    this.waiting.delete(call)
   }
 
   /** Leaves a session that the replicas no longer know. */
@@ -118,9 +118,9 @@ export class Sessions {
     if (session === undefined || !this.route.isOpen) return Effect.void
     return Effect.ignore(Effect.timeout(
       Effect.callback<void>((resume) => {
-        this.route.ask(new Question((id) => Close({ id, session }), () => resume(Effect.void)))
+        this.route.ask(new InternalRequest((id) => Close({ id, session }), () => resume(Effect.void)))
       }),
-      farewell,
+      closeTimeout,
     ))
   })
 
@@ -129,43 +129,43 @@ export class Sessions {
     const { waiting } = this
     this.waiting = new Set()
     if (answer._tag === "TokenRefused") {
-      for (const member of waiting) member.answer(answer)
+      for (const call of waiting) call.answer(answer)
       return
     }
     if (answer._tag !== "Opened") {
       const { problem, reason } = rejectionOf(answer, "Open")
-      for (const member of waiting) member.refuse(problem, reason)
+      for (const call of waiting) call.refuse(problem, reason)
       return
     }
     const session = new Session(answer.session)
     this.current = session
-    this.keepAlive(session, answer.timeToLiveMs / beatsPerLife)
-    for (const member of waiting) this.enter(member, session)
+    this.keepAlive(session, answer.timeToLiveMs / keepAlivesPerLife)
+    for (const call of waiting) this.enter(call, session)
   }
 
-  private enter(member: Member, session: Session): void {
-    if (member.isOver) return
-    member.join(session)
-    this.route.ask(member)
+  private enter(call: SessionCall, session: Session): void {
+    if (call.isOver) return
+    call.join(session)
+    this.route.ask(call)
   }
 
   private keepAlive(session: Session, intervalMs: number): void {
-    this.cancelBeat = this.after(intervalMs, () => {
+    this.cancelKeepAlive = this.after(intervalMs, () => {
       this.keepAlive(session, intervalMs)
       // The last request is still under way, and repeats until it is answered.
-      if (this.beat !== undefined) return
-      this.beat = new Question((id) => KeepAlive({ id, session: session.name }), ({ _tag }) => {
-        this.beat = undefined
+      if (this.pendingKeepAlive !== undefined) return
+      this.pendingKeepAlive = new InternalRequest((id) => KeepAlive({ id, session: session.name }), ({ _tag }) => {
+        this.pendingKeepAlive = undefined
         if (_tag === "NoSession") this.expired(session)
       })
-      this.route.ask(this.beat)
+      this.route.ask(this.pendingKeepAlive)
     })
   }
 
   private leave(): void {
-    this.cancelBeat()
-    this.beat?.end()
-    this.beat = undefined
+    this.cancelKeepAlive()
+    this.pendingKeepAlive?.end()
+    this.pendingKeepAlive = undefined
     this.current = undefined
   }
 }
@@ -186,7 +186,7 @@ export interface Procedure extends Caller {
 }
 
 /** A call that is under way. */
-export class Command extends Waiting<Exit, CallError> implements Member {
+export class PendingCall extends CallerRequest<Exit, CallError> implements SessionCall {
   private readonly procedure: Procedure
   private readonly sessions: Sessions
   private readonly route: Route
@@ -199,10 +199,10 @@ export class Command extends Waiting<Exit, CallError> implements Member {
     procedure: Procedure,
     sessions: Sessions,
     route: Route,
-    turns: InFlightLimiter,
+    limiter: InFlightLimiter,
     resume: (outcome: Effect.Effect<Exit, CallError>) => void,
   ) {
-    super(JsonLength.of(procedure.payload), turns, resume)
+    super(JsonLength.of(procedure.payload), limiter, resume)
     this.procedure = procedure
     this.sessions = sessions
     this.route = route
@@ -312,10 +312,10 @@ export class Command extends Waiting<Exit, CallError> implements Member {
  * A linearizable read sees everything that was acknowledged before it began. A stale read sees the present state of one
  * replica.
  */
-export type Consistency = QueryMessage["consistency"]
+export type Consistency = Query["consistency"]
 
 /** A read that is under way. */
-export class Query extends Waiting<Answered, QueryError> {
+export class PendingQuery extends CallerRequest<Answered, QueryError> {
   private readonly procedure: Procedure
   private readonly consistency: Consistency
   private readonly route: Route
@@ -325,10 +325,10 @@ export class Query extends Waiting<Answered, QueryError> {
     procedure: Procedure,
     consistency: Consistency,
     route: Route,
-    turns: InFlightLimiter,
+    limiter: InFlightLimiter,
     resume: (outcome: Effect.Effect<Answered, QueryError>) => void,
   ) {
-    super(JsonLength.of(procedure.payload), turns, resume)
+    super(JsonLength.of(procedure.payload), limiter, resume)
     this.procedure = procedure
     this.consistency = consistency
     this.route = route
@@ -365,7 +365,7 @@ export class Query extends Waiting<Answered, QueryError> {
 
 /** The limit on requests under way, and the session of the calls among them. */
 interface Lane {
-  readonly turns: InFlightLimiter
+  readonly limiter: InFlightLimiter
   readonly sessions: Sessions
 }
 
@@ -386,13 +386,13 @@ export class Lanes {
 
   /** A lane that is full makes a plain request wait, which protects the nodes. One that is only held up does not. */
   get forPlain(): Lane {
-    for (const lane of this.lanes) if (!lane.turns.isHeldUp) return lane
+    for (const lane of this.lanes) if (!lane.limiter.isHeldUp) return lane
     return this.another()
   }
 
   /** A request of a transaction must not wait here, because the requests ahead of it may wait for its locks. */
   forTransaction(length: number): Lane {
-    for (const lane of this.lanes) if (lane.turns.startsAtOnce(length)) return lane
+    for (const lane of this.lanes) if (lane.limiter.startsAtOnce(length)) return lane
     return this.another()
   }
 

@@ -3,9 +3,9 @@
  *
  * @module
  */
-import { Effect, type Redacted } from "effect"
 import type { IncomingMessage } from "node:http"
 import type { Readable } from "node:stream"
+import { Effect, type Redacted } from "effect"
 // @ts-types="@types/ws"
 import { WebSocket } from "ws"
 import { redacted } from "../../internal/redacted.ts"
@@ -54,25 +54,25 @@ export const connector: (
     }
 
     /** Handles an open connection until it ends. */
-    const converse = (
+    const attach = (
       connection: Connection,
       stream: Readable,
       listener: Listener,
     ): () => void => {
-      const dialogue = SocketProtocol.start(timers, listener, {
+      const protocol = SocketProtocol.start(timers, listener, {
         send: (frame) => connection.send(frame),
         ping: () => connection.ping(),
         close: (why) => connection.close(why),
       })
       // Each part of a frame counts as a sign of life. A long answer may take longer than several heartbeats, and would
       // take as long again at another node.
-      stream.on("data", dialogue.heard)
-      connection.listen({ sign: () => {}, text: dialogue.receive })
+      stream.on("data", protocol.heard)
+      connection.listen({ sign: () => {}, text: protocol.receive })
       const ended = runFork(Effect.flip(connection.ended))
       let isOver = false
       const end = () => {
         isOver = true
-        dialogue.stop()
+        protocol.stop()
       }
       ended.addObserver((exit) => {
         if (isOver) return
@@ -81,7 +81,7 @@ export const connector: (
       })
       return () => {
         end()
-        dialogue.flush()
+        protocol.flush()
         connection.close(leaving)
       }
     }
@@ -138,7 +138,7 @@ export const connector: (
         socket.on("upgrade", ({ socket: stream }) => {
           socket.on("open", () => {
             socket.off("error", failed)
-            close = converse(new Connection(socket, stream, "connecting"), stream, listener)
+            close = attach(new Connection(socket, stream, "connecting"), stream, listener)
           })
         })
         return () => close()

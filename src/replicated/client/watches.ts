@@ -6,15 +6,7 @@
 import { Array as Arr, Effect, Stream } from "effect"
 import type { Timers } from "../../internal/time/Timers.ts"
 import type { Caller } from "../wire/calls.ts"
-import {
-  type Answered,
-  Changed,
-  type Exit,
-  type Request,
-  Unwatch,
-  Watch,
-  type Watching as WatchingMessage,
-} from "../wire/messages.ts"
+import { type Answered, Changed, type Exit, type Request, Unwatch, Watch, type Watching } from "../wire/messages.ts"
 import type { Topics } from "../wire/watches.ts"
 import type { Procedure } from "./calls.ts"
 import { ChangesCompacted, type QueryError, Rejected, Unavailable, type WatchError } from "./errors.ts"
@@ -28,12 +20,12 @@ import type { Route } from "./Route.ts"
 const pollMs = 500
 
 /** Something that fails when its client closes. */
-export interface Reading {
+export interface OpenStream {
   readonly fail: (error: Unavailable) => void
 }
 
 /** A live query that is under way. It asks again only when its reader waits, so a slow reader costs the nodes nothing. */
-class LiveQuery extends PendingRequest implements Reading {
+class LiveQuery extends PendingRequest implements OpenStream {
   private readonly procedure: Procedure
   private readonly route: Route
   private readonly after: Timers["after"]
@@ -59,7 +51,7 @@ class LiveQuery extends PendingRequest implements Reading {
     return { ...this.procedure, _tag: "Query", id, consistency: "linearizable", isLive: true }
   }
 
-  override farewell(id: number): Request | undefined {
+  override cancellation(id: number): Request | undefined {
     return this.isAnswered ? Unwatch({ id }) : undefined
   }
 
@@ -131,7 +123,7 @@ export const live = (
   procedure: Procedure,
   route: Route,
   after: Timers["after"],
-  open: Set<Reading>,
+  open: Set<OpenStream>,
 ): Stream.Stream<Exit, QueryError> =>
   Stream.unwrap(Effect.map(
     Effect.acquireRelease(
@@ -179,7 +171,7 @@ interface Watched extends WatchOptions {
 }
 
 /** A watch that is under way. */
-export class Watching extends PendingRequest {
+class PendingWatch extends PendingRequest {
   private readonly watched: Watched
   private readonly route: Route
   /** The next index that the reader needs; `null` until a replica has named one. */
@@ -203,7 +195,7 @@ export class Watching extends PendingRequest {
     return Watch({ id, service, from: this.next, epoch: this.epoch, topics, guest, headers, span })
   }
 
-  override farewell(id: number): Request {
+  override cancellation(id: number): Request {
     return Unwatch({ id })
   }
 
@@ -258,7 +250,7 @@ export class Watching extends PendingRequest {
   })
 
   /** The watch has received all changes below `next`. */
-  private reach({ epoch, id, next }: WatchingMessage): void {
+  private reach({ epoch, id, next }: Watching): void {
     const isFurther = this.next === null || next > this.next
     if (isFurther || epoch !== undefined) this.epoch = epoch
     if (isFurther) this.next = next
@@ -293,7 +285,7 @@ export class Watching extends PendingRequest {
 export const watch = (
   route: Route,
   watched: Watched,
-  open: Set<Reading>,
+  open: Set<OpenStream>,
 ): Stream.Stream<Changed, WatchError> => {
   const { from, service } = watched
   if (from !== null && !(Number.isSafeInteger(from) && from >= 0)) {
@@ -304,7 +296,7 @@ export const watch = (
   return Stream.unwrap(Effect.map(
     Effect.acquireRelease(
       Effect.sync(() => {
-        const watching = new Watching(watched, route)
+        const watching = new PendingWatch(watched, route)
         open.add(watching)
         route.ask(watching)
         return watching

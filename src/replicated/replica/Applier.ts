@@ -122,7 +122,7 @@ export class Applier {
   get restore(): Effect.Effect<void, Image.InvalidImage> {
     return Effect.flatMap(this.with.log.snapshot, (snapshot) => {
       if (Option.isNone(snapshot) || snapshot.value.end <= this.end) return Effect.void
-      const restore = Effect.mapError(inSlices(this.become(snapshot.value), rest), Image.toInvalid)
+      const restore = Effect.mapError(inSlices(this.restoring(snapshot.value), rest), Image.toInvalid)
       const [{ attachment, end, parts }, { budget, rows }] = [snapshot.value, this.with]
       const mayBeLong = rows !== undefined && attachment === undefined && parts.length > manyParts
       return Effect.andThen(warnIfTooLong(snapshot.value, budget), mayBeLong ? rows.spilling(restore, end) : restore)
@@ -179,7 +179,7 @@ export class Applier {
   }
 
   /** The machine stays as it is until the last step. */
-  private *become(snapshot: Snapshot): Work<void> {
+  private *restoring(snapshot: Snapshot): Work<void> {
     const { checkpoints, compactor, machine, onProgress, onRestored, rows } = this.with
     const [size, parts] = [new TextSize(), Iterator.from(snapshot.parts)]
     const image = yield* Image.reading(parts.map(size.count))
@@ -187,7 +187,7 @@ export class Applier {
     this.end = snapshot.end
     compactor.restored(snapshot.end, size)
     // Until then, the disk has the rows twice, and a restart would import them again.
-    if (image.store !== undefined && snapshot.attachment === undefined) compactor.hurry()
+    if (image.store !== undefined && snapshot.attachment === undefined) compactor.makeDue()
     checkpoints?.restored(this.end)
     onRestored()
     onProgress()

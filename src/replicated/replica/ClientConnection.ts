@@ -18,10 +18,9 @@ import type { Connection } from "../wire/Connection.ts"
 import { payloadLength } from "../wire/frames.ts"
 import * as Members from "../wire/members.ts"
 import * as messages from "../wire/messages.ts"
-import type { Call as WireCall } from "../wire/messages.ts"
 import type { ReadClock } from "./clocks.ts"
 import type { Identification } from "./Host.ts"
-import type { Leaders, Waiter } from "./Leaders.ts"
+import type { Leaders, LeaderWaiter } from "./Leaders.ts"
 import { type Accepted, checkPayload, refusalOfGrowth, responseTo } from "./payloads.ts"
 import type { Outcome, Proposer } from "./Proposer.ts"
 import type { Queries, Reading } from "./Queries.ts"
@@ -45,7 +44,7 @@ const hasPrimaryKey = (payload: unknown): payload is PrimaryKey.PrimaryKey =>
  * The idempotency key comes first, so that its reuse is refused whatever the primary key is.
  */
 export const keysOf = (
-  { guest, idempotencyKey, procedure, service }: WireCall,
+  { guest, idempotencyKey, procedure, service }: messages.Call,
   { json, payload }: { readonly payload: unknown; readonly json: Schema.Json },
   caller: Provided.Values | undefined,
 ): ReadonlyArray<Key> | string | undefined => {
@@ -74,14 +73,14 @@ export interface Dependencies {
   readonly proposer: Proposer
   readonly reads: Reads
   readonly queries: Queries
-  readonly present: ReadClock
+  readonly readClock: ReadClock
   readonly watches: Watches
   readonly liveQueries: LiveQueries
   readonly leaders: Leaders
   readonly rules: CommonRules
   readonly viewRequests: ViewRequests
   readonly transactions: TransactionRequests
-  readonly parking: BlockedRequests
+  readonly blocked: BlockedRequests
   readonly identification: Identification
   readonly fork: (effect: Effect.Effect<void>) => void
   /** The longest payload, in UTF-16 units of JSON, roughly. */
@@ -96,7 +95,7 @@ export interface Dependencies {
   /** Why the replica has stopped; `undefined` while it runs. */
   readonly stopped: () => string | undefined
   /** Why the replica cannot serve clients now; `undefined` if it can. */
-  readonly idle: () => string | undefined
+  readonly unavailable: () => string | undefined
 }
 
 /** The most watches of a connection, and the most live queries. Each takes about a kilobyte. */
@@ -115,7 +114,7 @@ const responseOf = (outcome: Outcome, id: number): messages.Response =>
   outcome._tag === "Answered" ? { _tag: "Answered", id, exit: outcome.exit, ageMs: outcome.ageMs } : { ...outcome, id }
 
 /** What middleware has provided: for the log, and for the handler of a query. */
-export interface Pass {
+export interface FromMiddleware {
   readonly values: Provided.Values
   readonly services: Context.Context<never>
 }
@@ -123,25 +122,25 @@ export interface Pass {
 /** The requests of one connection. They have passed its `Gate`. */
 export class ClientConnection implements Connection {
   private isClosed = false
-  private readonly own = new Map<number, Watcher>()
+  private readonly watches = new Map<number, Watcher>()
   private readonly live = new Map<number, LiveQuery>()
-  private readonly waiters = new Set<Waiter>()
+  private readonly leaderWaiters = new Set<LeaderWaiter>()
   private readonly viewWaiters = new Set<ViewWaiter>()
   private stopAwaitingId: (() => void) | undefined
   private readonly with: Dependencies
   private readonly respond: (response: messages.Response) => void
   private readonly onParked: (id: number) => void
-  private readonly pass: Pass | undefined
+  private readonly fromMiddleware: FromMiddleware | undefined
 
   constructor(
     dependencies: Dependencies,
     respond: (response: messages.Response) => void,
     onParked: (id: number) => void,
-    pass?: Pass,
+    fromMiddleware?: FromMiddleware,
   ) {
     this.with = dependencies
     this.onParked = onParked
-    this.pass = pass
+    this.fromMiddleware = fromMiddleware
     this.respond = (response) => {
       if (!this.isClosed) respond(response)
     }
@@ -150,7 +149,7 @@ export class ClientConnection implements Connection {
   request(request: messages.Request): void {
     const { id } = request
     const asksForNothing = request._tag === "AskStatus" || request._tag === "AwaitLeader" || request._tag === "Unwatch"
-    const why = this.with.stopped() ?? (asksForNothing ? undefined : this.with.idle())
+    const why = this.with.stopped() ?? (asksForNothing ? undefined : this.with.unavailable())
     if (why !== undefined) return this.respond(messages.Unavailable({ id, why }))
     switch (request._tag) {
       case "Open":
@@ -181,15 +180,15 @@ export class ClientConnection implements Connection {
   /** Answers a request about transactions, or passes the call within it to `proceed`. */
   requestOfTransaction(request: messages.Call | messages.Query, proceed: (call: Enlisted) => void): void {
     const resolve = (outcome: Outcome) => this.respond(responseOf(outcome, request.id))
-    const why = this.with.stopped() ?? this.with.idle()
+    const why = this.with.stopped() ?? this.with.unavailable()
     if (why !== undefined) return resolve({ _tag: "Unavailable", why })
     this.with.transactions.take(request, resolve, (call) => this.isClosed ? undefined : proceed(call))
   }
 
   close(): void {
     this.isClosed = true
-    for (const id of [...this.own.keys(), ...this.live.keys()]) this.unwatch(id)
-    for (const waiter of this.waiters) this.with.leaders.forget(waiter)
+    for (const id of [...this.watches.keys(), ...this.live.keys()]) this.unwatch(id)
+    for (const waiter of this.leaderWaiters) this.with.leaders.forget(waiter)
     for (const waiter of this.viewWaiters) this.with.viewRequests.forget(waiter)
     this.stopAwaitingId?.()
   }
@@ -197,7 +196,7 @@ export class ClientConnection implements Connection {
   private propose(id: number, entry: Entry, length = 0): void {
     this.with.proposer.add(entry, length, (outcome) => {
       if (outcome._tag !== "Unknown" || entry._tag !== "Call") return this.respond(responseOf(outcome, id))
-      this.with.parking.call(entry, outcome, (late) => this.respond(responseOf(late, id)), () => this.onParked(id))
+      this.with.blocked.call(entry, outcome, (late) => this.respond(responseOf(late, id)), () => this.onParked(id))
     })
   }
 
@@ -214,7 +213,7 @@ export class ClientConnection implements Connection {
     if (checked.problem !== undefined) return this.refuse(id, checked.problem)
     const { json } = checked
     const length = (json === call.payload ? payloadLength(call) : JsonLength.of(json)) +
-      (this.pass === undefined ? 0 : JsonLength.of(this.pass.values))
+      (this.fromMiddleware === undefined ? 0 : JsonLength.of(this.fromMiddleware.values))
     const { maxPayloadLength } = this.with
     if (length > maxPayloadLength) {
       return this.refuse(
@@ -222,20 +221,20 @@ export class ClientConnection implements Connection {
         `the payload is about ${length} characters of JSON; at most ${maxPayloadLength} are allowed, so split it`,
       )
     }
-    const keys = keysOf(call, checked, this.pass?.values)
+    const keys = keysOf(call, checked, this.fromMiddleware?.values)
     if (typeof keys === "string") return this.refuse(id, keys)
     if (keys !== undefined && transaction !== undefined) return this.refuse(id, hasKeys)
     const refusal = this.refusalOfGrowth(call, checked, keys)
     if (refusal !== undefined) return this.respond(refusal)
     const plain: Call = { _tag: "Call", session, request, settled, service, procedure, payload: json }
     if (this.with.machine.commands === undefined) plain[decoded] = checked.payload
-    const entry = keys === undefined && this.pass === undefined ? plain : this.withCaller(plain, keys, call)
+    const entry = keys === undefined && this.fromMiddleware === undefined ? plain : this.withCaller(plain, keys, call)
     if (typeof entry === "string") {
       const isFinal = this.with.rules.areUnknown(ClusterVersion.withCallers)
       return this.respond(messages.Unavailable({ id, why: entry, ...isFinal && { isFinal } }))
     }
-    const misfit = this.with.refusalOf(entry)
-    if (misfit !== undefined) return this.respond(messages.Unavailable({ id, ...misfit }))
+    const incompatibility = this.with.refusalOf(entry)
+    if (incompatibility !== undefined) return this.respond(messages.Unavailable({ id, ...incompatibility }))
     this.propose(id, transaction === undefined ? entry : { ...entry, transaction }, length)
   }
 
@@ -249,10 +248,10 @@ export class ClientConnection implements Connection {
     { idempotencyKey }: messages.Call,
   ): Call | string {
     const { rules } = this.with
-    const provided = this.pass?.values
-    const isOld = idempotencyKey === undefined && Object.keys(provided ?? {}).length === 0
+    const provided = this.fromMiddleware?.values
+    const isKnownToOlder = idempotencyKey === undefined && Object.keys(provided ?? {}).length === 0
     if (
-      isOld && rules.latest < ClusterVersion.withCallers &&
+      isKnownToOlder && rules.latest < ClusterVersion.withCallers &&
       (keys === undefined || rules.areUnknown(ClusterVersion.withCallers))
     ) {
       return entry
@@ -278,22 +277,22 @@ export class ClientConnection implements Connection {
     const { consistency, id, isLive = false } = request
     const accepted = checkPayload(this.with.machine, request)
     if (accepted.problem !== undefined) return this.refuse(id, accepted.problem)
-    const { parking, present, queries, reads } = this.with
-    const query = { request, accepted, provided: this.pass?.services }
+    const { blocked, readClock, queries, reads } = this.with
+    const query = { request, accepted, provided: this.fromMiddleware?.services }
     const onAnswer = ({ exit, hasToldTime, obstacle }: Reading, ageMs = 0) => {
       if (obstacle !== undefined) {
         const isFinal = obstacle.isLasting && !this.with.isDeploying()
         return this.respond(messages.Unavailable({ id, why: obstacle.why, ...isFinal && { isFinal } }))
       }
-      const referral = hasToldTime && consistency !== "stale" ? present.referral() : undefined
+      const referral = hasToldTime && consistency !== "stale" ? readClock.referral() : undefined
       if (referral !== undefined) return this.respond({ ...referral, id })
       if (isLive) return this.answerLive(id, () => queries.now(query).exit, exit, ageMs)
       this.respond(messages.Answered({ id, exit, ageMs }))
     }
     if (consistency === "stale") return queries.soon(query, undefined, (reading) => onAnswer(reading, reads.ageMs))
-    reads.whenCurrent(present.onTime(accepted.located.service, {
+    reads.whenCurrent(readClock.onTime(accepted.located.service, {
       onCurrent: () =>
-        parking.read({
+        blocked.read({
           query,
           onAnswer,
           onRefused: (why) => this.respond(responseOf(why, id)),
@@ -326,42 +325,42 @@ export class ClientConnection implements Connection {
   private watch({ epoch, from, id, service, topics }: messages.Watch): void {
     const { machine } = this.with
     if (!machine.services.has(service)) return this.refuse(id, `there is no service "${service}"`)
-    if (this.own.has(id)) return this.refuse(id, `watch ${id} has not ended; give each request a number of its own`)
-    if (this.own.size >= maxWatches) return this.respond(tooMany(id, "watches"))
-    const watch: Watcher = { id, service, topics, respond: this.respond, onEnd: () => this.own.delete(id) }
-    this.own.set(id, watch)
+    if (this.watches.has(id)) return this.refuse(id, `watch ${id} has not ended; give each request a number of its own`)
+    if (this.watches.size >= maxWatches) return this.respond(tooMany(id, "watches"))
+    const watch: Watcher = { id, service, topics, respond: this.respond, onEnd: () => this.watches.delete(id) }
+    this.watches.set(id, watch)
     const after = from === null ? null : { index: Math.max(from, 1) - 1, epoch }
     const begin = () => {
-      if (this.own.get(id) === watch) this.with.watches.begin(watch, after, machine.recordOf(service).history)
+      if (this.watches.get(id) === watch) this.with.watches.begin(watch, after, machine.recordOf(service).history)
     }
     if (after === null || after.index < machine.recordOf(service).history.next) return begin()
     // Either this replica lags behind, or the cluster never had these changes.
     this.with.reads.whenCurrent({
       onCurrent: begin,
       onRefused: (why) => {
-        if (this.own.delete(id)) this.respond(messages.Unavailable({ id, why }))
+        if (this.watches.delete(id)) this.respond(messages.Unavailable({ id, why }))
       },
     })
   }
 
   private unwatch(id: number): void {
     this.endLive(id)
-    const watch = this.own.get(id)
+    const watch = this.watches.get(id)
     if (watch === undefined) return
-    this.own.delete(id)
+    this.watches.delete(id)
     this.with.watches.end(watch)
   }
 
   private awaitLeader(id: number, other: NodeId | null): void {
-    const waiter: Waiter = {
+    const waiter: LeaderWaiter = {
       id,
       other,
       respond: (response) => {
-        this.waiters.delete(waiter)
+        this.leaderWaiters.delete(waiter)
         this.respond(response)
       },
     }
-    this.waiters.add(waiter)
+    this.leaderWaiters.add(waiter)
     this.with.leaders.await(waiter)
   }
 

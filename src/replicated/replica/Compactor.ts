@@ -113,7 +113,7 @@ export class Compactor {
   }
 
   /** Makes a snapshot due. */
-  hurry(): void {
+  makeDue(): void {
     this.sinceSnapshot = Infinity
   }
 
@@ -152,7 +152,7 @@ export class Compactor {
     const { machine, rows } = this.with
     if (rows === undefined) return true
     if (!rows.isBehind) rows.moveLarge()
-    this.hurry()
+    this.makeDue()
     return !rows.isBehind && (machine.tables === undefined || end > this.snapshotEnd)
   }
 
@@ -216,8 +216,8 @@ export class Compactor {
   }
 
   private answer(end: number, outcome: Effect.Effect<number, string>): void {
-    for (const [stored, least] of this.requests) {
-      if (least <= end && this.requests.delete(stored)) Deferred.doneUnsafe(stored, outcome)
+    for (const [stored, minEnd] of this.requests) {
+      if (minEnd <= end && this.requests.delete(stored)) Deferred.doneUnsafe(stored, outcome)
     }
   }
 }

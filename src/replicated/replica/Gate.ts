@@ -20,7 +20,7 @@ import { isWithin, maxDepth } from "../wire/Depth.ts"
 import * as messages from "../wire/messages.ts"
 import * as Transactions from "../wire/transactions.ts"
 import { isLive } from "../wire/watches.ts"
-import { ClientConnection, type Dependencies as Parts, maxWatches, type Pass } from "./ClientConnection.ts"
+import { ClientConnection, type Dependencies as Parts, type FromMiddleware, maxWatches } from "./ClientConnection.ts"
 import type { Guard, Guards } from "./Guards.ts"
 import { checkPayload } from "./payloads.ts"
 
@@ -31,10 +31,10 @@ import { checkPayload } from "./payloads.ts"
 // That effect starts the request at most once. It is interrupted if the client must ask again, here or at another node.
 
 /** How long middleware may take to let a request in. It is half of a client's default timeout. */
-const patienceMs = 5000
+const middlewareTimeoutMs = 5000
 
 /** What all passages of a replica use. */
-interface PassageDependencies {
+interface MiddlewareDependencies {
   readonly after: Timers["after"]
   /** Runs an effect on its own fiber. It ends with the replica at the latest. */
   readonly run: (effect: Effect.Effect<unknown, unknown>) => Fiber.Fiber<unknown, unknown>
@@ -74,24 +74,24 @@ class MiddlewareCall {
   private held: messages.Response | undefined
   private state: "passing" | "answered" | "over" = "passing"
   private cancelTimeout: () => void = () => {}
-  private readonly traveller: GuardedRequest
-  private readonly with: PassageDependencies
+  private readonly guarded: GuardedRequest
+  private readonly with: MiddlewareDependencies
 
-  constructor(traveller: GuardedRequest, dependencies: PassageDependencies) {
-    this.traveller = traveller
+  constructor(guarded: GuardedRequest, dependencies: MiddlewareDependencies) {
+    this.guarded = guarded
     this.with = dependencies
   }
 
   begin(): void {
-    const { request } = this.traveller
+    const { request } = this.guarded
     // Watches and live queries have no deadline, so they ask again.
     const isFinal = request._tag !== "Watch" && !isLive(request)
-    const why = `the middleware of ${this.name} did not decide within ${patienceMs} ms`
+    const why = `the middleware of ${this.name} did not decide within ${middlewareTimeoutMs} ms`
     this.cancelTimeout = this.with.after(
-      patienceMs,
-      () => this.last(messages.Unavailable({ id: request.id, why, isFinal })),
+      middlewareTimeoutMs,
+      () => this.endWith(messages.Unavailable({ id: request.id, why, isFinal })),
     )
-    this.fiber = this.with.run(this.guarded())
+    this.fiber = this.with.run(this.withMiddleware())
     if (this.state === "over") this.fiber.interruptUnsafe()
     this.fiber.addObserver((exit) => this.finish(exit))
   }
@@ -103,17 +103,17 @@ class MiddlewareCall {
     this.cancelTimeout()
     this.connection?.close()
     this.fiber?.interruptUnsafe()
-    this.traveller.onEnd()
+    this.guarded.onEnd()
   }
 
   private get name(): string {
-    return `${this.traveller.request.service}.${this.traveller.guard.rpc._tag}`
+    return `${this.guarded.request.service}.${this.guarded.guard.rpc._tag}`
   }
 
   /** The request inside its middleware. */
-  private guarded(): Effect.Effect<unknown, unknown> {
+  private withMiddleware(): Effect.Effect<unknown, unknown> {
     const { client, guard: { context, middleware, rpc }, payload, request: { headers, id, service, span } } =
-      this.traveller
+      this.guarded
     const remoteParentSpan = span && Tracer.externalSpan(span)
     // Effect gives such a number, and the result of a handler, types of their own that say nothing at run time.
     const requestId = id as RequestId
@@ -143,39 +143,39 @@ class MiddlewareCall {
     // Middleware may ignore its interruption, or have left a fiber behind.
     if (this.state === "over") return Effect.interrupt
     if (this.connection === undefined) {
-      this.traveller.guard.check?.(outside, fiber.context)
-      this.connection = this.traveller.connect(fiber, (response) => this.hear(response))
+      this.guarded.guard.check?.(outside, fiber.context)
+      this.connection = this.guarded.connect(fiber, (response) => this.onResponse(response))
       this.cancelTimeout()
-      this.connection.request(this.traveller.request)
+      this.connection.request(this.guarded.request)
     }
     return Deferred.await(this.answered)
   }
 
-  private hear(response: messages.Response): void {
-    if (response._tag === "Watching" || response._tag === "Changed") return this.traveller.respond(response)
+  private onResponse(response: messages.Response): void {
+    if (response._tag === "Watching" || response._tag === "Changed") return this.guarded.respond(response)
     if (this.answer !== undefined && this.state === "passing") return void (this.held = response)
-    if (response._tag !== "Answered") return this.last(response)
+    if (response._tag !== "Answered") return this.endWith(response)
     this.answer = { message: response, exit: this.decode(response.exit) }
     Deferred.doneUnsafe(this.answered, this.answer.exit)
   }
 
-  private last(response: messages.Response): void {
+  private endWith(response: messages.Response): void {
     if (this.state === "over") return
     this.end()
-    this.traveller.respond(response)
+    this.guarded.respond(response)
   }
 
   private finish(exit: Exit.Exit<unknown, unknown>): void {
     if (this.state === "over") return
     const response = this.responseTo(exit)
-    if (!isLive(response)) return this.last(response)
+    if (!isLive(response)) return this.endWith(response)
     this.state = "answered"
-    this.traveller.respond(response)
-    if (this.held !== undefined) this.last(this.held)
+    this.guarded.respond(response)
+    if (this.held !== undefined) this.endWith(this.held)
   }
 
   private responseTo(outcome: Exit.Exit<unknown, unknown>): messages.Response {
-    const { answer, connection, traveller: { request } } = this
+    const { answer, connection, guarded: { request } } = this
     const { id } = request
     const isInterrupted = Exit.hasInterrupts(outcome)
     if (answer !== undefined) {
@@ -198,7 +198,7 @@ class MiddlewareCall {
 
   private decode(exit: messages.Exit): Exit.Exit<unknown, unknown> {
     if (exit._tag === "Died") return Exit.die(new Error(exit.defect))
-    const { error, success } = this.traveller
+    const { error, success } = this.guarded
     const decoded = exit._tag === "Success" ? success.decode(exit.value) : error.decode(exit.error)
     if (Exit.isFailure(decoded)) return Exit.die(Cause.squash(decoded.cause))
     return exit._tag === "Success" ? decoded : Exit.fail(decoded.value)
@@ -206,7 +206,7 @@ class MiddlewareCall {
 
   /** The message of a defect may quote credentials, so only the node's log shows it. */
   private encode(exit: Exit.Exit<unknown, unknown>): messages.Exit {
-    const { error, success } = this.traveller
+    const { error, success } = this.guarded
     try {
       if (Exit.isSuccess(exit)) return { _tag: "Success", value: success.encode(exit.value) }
       const failure = Cause.findErrorOption(exit.cause)
@@ -223,7 +223,7 @@ class MiddlewareCall {
 // Stands before a client's connection, and sends each request through the middleware that guards it.
 
 /** What the gates of a replica use. */
-export interface Dependencies extends PassageDependencies {
+export interface Dependencies extends MiddlewareDependencies {
   readonly self: NodeId
   readonly parts: Parts
   readonly guards: ReadonlyMap<string, Guards>
@@ -236,7 +236,7 @@ type Guarded = GuardedRequest["request"]
 const nothing = SchemaCodec.make<unknown>(Schema.Void)
 
 /** Takes what middleware has provided. Throws if the replicas could not read it from the log. */
-const passOf = ({ provided }: Compiled, context: Context.Context<never>): Pass => {
+const providedIn = ({ provided }: Compiled, context: Context.Context<never>): FromMiddleware => {
   const values = provided.encode(context)
   const services = isWithin(values, maxDepth) ? provided.decode(values) : "what it provides nests too deeply"
   if (typeof services === "string") throw new Error(services)
@@ -246,7 +246,7 @@ const passOf = ({ provided }: Compiled, context: Context.Context<never>): Pass =
 /** A client's connection to a replica. A request that passes middleware continues on a connection of its own. */
 export class Gate implements Connection {
   private readonly direct: ClientConnection
-  private readonly passages = new Map<number, MiddlewareCall>()
+  private readonly middlewareCalls = new Map<number, MiddlewareCall>()
   private client: Rpc.ServerClient | undefined
   private readonly with: Dependencies
   private readonly respond: (response: messages.Response) => void
@@ -265,7 +265,7 @@ export class Gate implements Connection {
 
   request(request: messages.Request): void {
     if (request._tag !== "Call" && request._tag !== "Query" && request._tag !== "Watch") {
-      if (request._tag === "Unwatch") this.passages.get(request.id)?.end()
+      if (request._tag === "Unwatch") this.middlewareCalls.get(request.id)?.end()
       return this.direct.request(request)
     }
     const guards = this.with.guards.get(request.service)
@@ -281,49 +281,49 @@ export class Gate implements Connection {
     }
     if (guard === undefined) return this.direct.request(request)
     const refusal = this.refusalOf(request)
-    if (refusal === undefined) this.pass(request, guard)
+    if (refusal === undefined) this.runMiddleware(request, guard)
     else this.respond(refusal)
   }
 
   close(): void {
     this.direct.close()
-    for (const passage of this.passages.values()) passage.end()
+    for (const call of this.middlewareCalls.values()) call.end()
   }
 
   /** Middleware may count calls, or ask another server. So it does not run for a request that cannot succeed here. */
   private refusalOf({ _tag, headers = {}, id }: Guarded): messages.Response | undefined {
-    const { parts: { idle, leaders: { leader }, stopped }, self } = this.with
-    const why = stopped() ?? idle()
+    const { parts: { unavailable, leaders: { leader }, stopped }, self } = this.with
+    const why = stopped() ?? unavailable()
     if (why !== undefined) return messages.Unavailable({ id, why })
     if (_tag === "Call" && leader !== null && leader !== self) return messages.NotLeader({ id, leader })
-    if (this.passages.has(id)) {
+    if (this.middlewareCalls.has(id)) {
       return messages.Invalid({ id, problem: `request ${id} has not ended; give each request a number of its own` })
     }
     if (JsonLength.of(headers) > maxHeadersLength) {
       return messages.Invalid({ id, problem: `its headers are longer than ${maxHeadersLength} characters; send fewer` })
     }
-    if (this.passages.size < maxWatches) return undefined
-    const crowd = `this connection has ${maxWatches} requests and watches behind middleware, the most that it may have`
-    return messages.Unavailable({ id, why: `${crowd}: end some, or use another client`, isFinal: true })
+    if (this.middlewareCalls.size < maxWatches) return undefined
+    const limit = `this connection has ${maxWatches} requests and watches behind middleware, the most that it may have`
+    return messages.Unavailable({ id, why: `${limit}: end some, or use another client`, isFinal: true })
   }
 
-  private pass(request: Guarded, guard: Guard): void {
+  private runMiddleware(request: Guarded, guard: Guard): void {
     const { id } = request
     const { nextClient, parts } = this.with
     const read = this.read(request)
     if (typeof read === "string") return this.respond(messages.Invalid({ id, problem: read }))
-    const passage = new MiddlewareCall({
+    const call = new MiddlewareCall({
       ...read,
       request,
       guard,
       client: this.client ??= new Rpc.ServerClient(nextClient()),
       connect: ({ context }, respond) =>
-        new ClientConnection(parts, respond, this.onParked, passOf(read.service, context)),
+        new ClientConnection(parts, respond, this.onParked, providedIn(read.service, context)),
       respond: this.respond,
-      onEnd: () => this.passages.delete(id),
+      onEnd: () => this.middlewareCalls.delete(id),
     }, this.with)
-    this.passages.set(id, passage)
-    passage.begin()
+    this.middlewareCalls.set(id, call)
+    call.begin()
   }
 
   /** The payload of a request and the Schemas of its outcome, or an error message. */

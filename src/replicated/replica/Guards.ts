@@ -18,7 +18,7 @@ import { InvalidReplica, type Options } from "./options.ts"
 // Finds services that middleware provides, and that would not reach the handler.
 
 /** Compares the contexts outside and inside middleware. Throws if it has added a service that `provided` lacks. */
-type Check = (outside: Context.Context<never>, inside: Context.Context<never>) => void
+type ProvidedCheck = (outside: Context.Context<never>, inside: Context.Context<never>) => void
 
 /** Combinators such as `Effect.fn`, `scoped` and `retry` provide these without being asked. */
 const incidental: ReadonlySet<string> = new Set(
@@ -29,7 +29,7 @@ const incidental: ReadonlySet<string> = new Set(
 const isOfEffect = (key: string): boolean => /^[~@]?effect\//.test(key)
 
 /** Makes the check for a service. Middleware may set Effect's references for its own use, so they only cause a warning. */
-const makeUnlisted: (service: Service.Any) => Effect.Effect<Check> = Effect.fnUntraced(
+const makeProvidedCheck: (service: Service.Any) => Effect.Effect<ProvidedCheck> = Effect.fnUntraced(
   function* ({ name, provided = {} }) {
     const log = yield* ThrottledLog.make
     return (outside, inside) => {
@@ -62,7 +62,7 @@ export interface Guard {
   /** The services that the middleware runs with. */
   readonly context: Context.Context<never>
   /** Checks what the middleware provides. A watch has no handler, so it needs no check. */
-  readonly check: Check | undefined
+  readonly check: ProvidedCheck | undefined
 }
 
 /** The guards of a service. A procedure that needs none has none. */
@@ -94,7 +94,7 @@ const guardsOf = Effect.fnUntraced(function* (service: Service.Any, memo: Layer.
   if (namesake !== undefined && [...propsOf(namesake).middlewares].some((one) => watch.middlewares.has(one))) {
     return yield* Effect.fail(`its middleware would take procedure "${watch._tag}" for a watch; rename the procedure`)
   }
-  const unlisted = yield* makeUnlisted(service)
+  const providedCheck = yield* makeProvidedCheck(service)
   const guardOf = Effect.fnUntraced(function* (rpc: Rpc.AnyWithProps) {
     if (isOpen && rpc.middlewares.size === 0) return yield* Effect.fail(unguarded(rpc, rpc === watch))
     const middleware: Array<RpcMiddleware.Any> = []
@@ -108,7 +108,7 @@ const guardsOf = Effect.fnUntraced(function* (service: Service.Any, memo: Layer.
       }
       middleware.push(found)
     }
-    const check = rpc === watch ? undefined : unlisted
+    const check = rpc === watch ? undefined : providedCheck
     return middleware.length > 0 || isTraced(rpc, "server") ? { rpc, middleware, context, check } : undefined
   })
   const procedures = new Map<string, Guard>()

@@ -9,7 +9,7 @@ import { Leads, type Response, Unavailable } from "../wire/messages.ts"
 import type { Reads } from "./Reads.ts"
 
 /** A client that waits for a leader other than `other`. */
-export interface Waiter {
+export interface LeaderWaiter {
   readonly id: number
   readonly other: NodeId | null
   readonly respond: (response: Response) => void
@@ -18,15 +18,15 @@ export interface Waiter {
 /** The leader, as far as this replica knows, and the clients that wait for another one. */
 export class Leaders {
   leader: NodeId | null = null
-  private waiters = new Set<Waiter>()
+  private waiters = new Set<LeaderWaiter>()
 
   /** Answers now if another leader is known, or else as soon as one is. */
-  await(waiter: Waiter): void {
+  await(waiter: LeaderWaiter): void {
     if (this.leader === null || this.leader === waiter.other) this.waiters.add(waiter)
     else waiter.respond(Leads({ id: waiter.id, leader: this.leader }))
   }
 
-  forget(waiter: Waiter): void {
+  forget(waiter: LeaderWaiter): void {
     this.waiters.delete(waiter)
   }
 

@@ -40,7 +40,7 @@ export class MemoryBudget {
   private readonly self: Size
   private readonly nowMs: () => number
   private readonly sizes = new Map<NodeId, Size>()
-  private least: Size
+  private smallest: Size
   private fullDisk: Fullness | undefined
   private snapshotBytes = 0
   private logBytes = 0
@@ -50,7 +50,7 @@ export class MemoryBudget {
   /** Memory for `mostBytes`. `Infinity` means no limit. */
   constructor(node: NodeId, mostBytes: number, nowMs: () => number) {
     this.self = { node, mostBytes }
-    this.least = this.self
+    this.smallest = this.self
     this.nowMs = nowMs
   }
 
@@ -62,7 +62,7 @@ export class MemoryBudget {
   /** A node that has no room for more data, if any. */
   get full(): Fullness | undefined {
     const { keptBytes } = this.own
-    return keptBytes >= this.least.mostBytes ? { ...this.least, keptBytes } : this.fullDisk
+    return keptBytes >= this.smallest.mostBytes ? { ...this.smallest, keptBytes } : this.fullDisk
   }
 
   /** Whether a node is full, but a new snapshot could be shorter than the last one and the commands since then. */
@@ -75,14 +75,14 @@ export class MemoryBudget {
   /** Whether the log has taken half of the room that the last snapshot left. A snapshot then ends before a node is full. */
   get isTight(): boolean {
     return this.calls > 0 &&
-      this.logBytes >= Math.max((this.least.mostBytes - this.snapshotBytes) / 2, this.snapshotBytes / 8)
+      this.logBytes >= Math.max((this.smallest.mostBytes - this.snapshotBytes) / 2, this.snapshotBytes / 8)
   }
 
   /** Notes how much memory other nodes have; 0 means unknown. Nodes that do not answer keep their last figure, while they are listed. */
   hear(others: ReadonlyArray<Size>, isListed: (node: NodeId) => boolean = () => true): void {
     for (const { mostBytes, node } of others) if (mostBytes > 0) this.sizes.set(node, { mostBytes, node })
     for (const node of this.sizes.keys()) if (!isListed(node)) this.sizes.delete(node)
-    this.least = [...this.sizes.values()].reduce((a, b) => b.mostBytes < a.mostBytes ? b : a, this.self)
+    this.smallest = [...this.sizes.values()].reduce((a, b) => b.mostBytes < a.mostBytes ? b : a, this.self)
   }
 
   /** Notes the disks of the nodes that have answered. One that is down holds up no writes. */

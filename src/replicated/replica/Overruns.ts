@@ -58,7 +58,7 @@ export class Overruns {
 }
 
 /** The runs that a leader does not try again. */
-export class Spoilers {
+export class Quarantine {
   private readonly runs = new Overruns()
   private readonly restingUntilMs = new Map<string, number>()
   private readonly nowMs: () => number

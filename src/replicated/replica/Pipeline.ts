@@ -25,7 +25,7 @@ import type { MachineState } from "../machine/MachineState.ts"
 import type { Answer, StateMachine } from "../machine/StateMachine.ts"
 import type { WriteSet } from "../machine/WriteSet.ts"
 import type { NotLeader, Unknown } from "../wire/messages.ts"
-import { overrun, Spoilers } from "./Overruns.ts"
+import { overrun, Quarantine } from "./Overruns.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Requests on their way into the log, and what can become of them.
@@ -55,7 +55,7 @@ export interface Queue {
   /** Whether neither a request nor a tick waits. */
   readonly isEmpty: boolean
   /** Makes the batch that follows a state, with at most so many requests. */
-  take(rules: number, after: Pick<MachineState, "batches" | "limits">, most?: number): Draft
+  take(rules: number, after: Pick<MachineState, "batches" | "limits">, maxCount?: number): Draft
   /** Takes back requests whose batch can never count. */
   retry(requests: ReadonlyArray<Request>): void
   resolve(requests: ReadonlyArray<Request>, outcomeAt: (index: number) => Outcome): void
@@ -104,7 +104,7 @@ export interface Dependencies {
 const [enoughMs, briefMs] = [25, 250]
 
 /** How long a hold lasts for work without a limit, and how much longer than the work, so that its result can arrive. */
-const [longestMs, marginMs] = [30_000, 3000]
+const [unlimitedHoldMs, marginMs] = [30_000, 3000]
 
 /** The pause before a command is proposed again, or the log is tried after it has refused one. */
 const pauseMs = 100
@@ -136,7 +136,7 @@ export class Pipeline {
   private isResting = false
   private isThrottled = false
   private partLength = 524_288
-  private readonly spoilers = new Spoilers(() => this.with.nowMs())
+  private readonly quarantine = new Quarantine(() => this.with.nowMs())
   private readonly with: Dependencies
   private readonly queue: Queue
 
@@ -224,8 +224,8 @@ export class Pipeline {
   }
 
   private fork(): LeaderEvaluator {
-    const { spoilers, with: { isDeploying, machine } } = this
-    return this.evaluator = machine.fork({ isDeploying, overrunOf: (run) => spoilers.defectOf(run) })
+    const { quarantine, with: { isDeploying, machine } } = this
+    return this.evaluator = machine.fork({ isDeploying, overrunOf: (run) => quarantine.defectOf(run) })
   }
 
   private proposeNext(evaluator: LeaderEvaluator): Effect.Effect<void> {
@@ -236,12 +236,14 @@ export class Pipeline {
       ? undefined
       : evaluator.upkeep.next(isCommon)
     if (task?.mayBeLong !== true || holdsLog || timers.within === undefined) task?.run()
-    else if (Option.isNone(timers.within(briefMs / 2, task.run))) return this.need(longestMs)
+    else if (Option.isNone(timers.within(briefMs / 2, task.run))) return this.needHold(unlimitedHoldMs)
     if (queue.isEmpty && !holdsLog && task === undefined && !evaluator.hasNews) return Effect.void
     const draft = queue.take(ClusterVersion.withWriteSets, evaluator)
     const evaluation = this.evaluate(evaluator, draft)
-    if (evaluation === undefined) return this.stopped(evaluator, draft)
-    if (evaluator.spoiled !== undefined) return this.blame(evaluator.spoiled.runs, evaluator.spoiled.defect, draft)
+    if (evaluation === undefined) return this.timedOut(evaluator, draft)
+    if (evaluator.spoiled !== undefined) {
+      return this.retryWithout(evaluator.spoiled.runs, evaluator.spoiled.defect, draft)
+    }
     const taken = evaluation.answers.length
     if (taken < draft.requests.length) queue.retry(draft.requests.slice(taken))
     else if (!queue.isEmpty) queue.wake()
@@ -268,21 +270,21 @@ export class Pipeline {
   }
 
   /** The handler that was running gets its full time. If it has had that, it dies when the batch is evaluated again. */
-  private stopped({ running }: LeaderEvaluator, draft: Draft): Effect.Effect<void> {
+  private timedOut({ running }: LeaderEvaluator, draft: Draft): Effect.Effect<void> {
     const { hold, queue } = this
-    const limitMs = running === undefined || running.limitMs === Infinity ? longestMs : running.limitMs
+    const limitMs = running === undefined || running.limitMs === Infinity ? unlimitedHoldMs : running.limitMs
     if (hold === undefined || hold.limitMs < limitMs) {
       queue.retry(draft.requests)
-      return this.need(Math.max(Math.ceil(limitMs), briefMs))
+      return this.needHold(Math.max(Math.ceil(limitMs), briefMs))
     }
-    return this.blame(running === undefined ? [] : [running], overrun(limitMs), draft)
+    return this.retryWithout(running === undefined ? [] : [running], overrun(limitMs), draft)
   }
 
   /** Has a batch evaluated again, in which these runs die at once. If they have done so already, the fault lies elsewhere. */
-  private blame(runs: ReadonlyArray<Run>, defect: Error, { requests }: Draft): Effect.Effect<void> {
-    const fresh = runs.filter((run) => this.spoilers.defectOf(run) === undefined)
+  private retryWithout(runs: ReadonlyArray<Run>, defect: Error, { requests }: Draft): Effect.Effect<void> {
+    const fresh = runs.filter((run) => this.quarantine.defectOf(run) === undefined)
     this.evaluator = undefined
-    for (const run of fresh) this.spoilers.add(run, defect)
+    for (const run of fresh) this.quarantine.add(run, defect)
     if (fresh.length > 0) return Effect.sync(() => this.queue.retry(requests))
     const why = `a batch has failed outside its handlers, in deadlines.next or a Schema: ${defect.message}`
     this.hold = undefined
@@ -290,7 +292,7 @@ export class Pipeline {
     return Effect.logError(why)
   }
 
-  private need(limitMs: number): Effect.Effect<void> {
+  private needHold(limitMs: number): Effect.Effect<void> {
     this.evaluator = undefined
     this.hold = { limitMs, isGranted: false }
     this.queue.wake()
@@ -322,7 +324,7 @@ export class Pipeline {
     const only = commands.length === 1 && !wasHeld ? commands[0] : undefined
     sent.push({ id, evaluation, requests, isAlone: only === undefined, hasUpkeep })
     const proposed: Effect.Effect<unknown, ProposeError> = only === undefined
-      ? this.insist(id, commands)
+      ? this.proposeUntilDecided(id, commands)
       : log.propose(only)
     return Effect.matchCause(proposed, {
       onSuccess: () => {},
@@ -331,7 +333,7 @@ export class Pipeline {
   }
 
   /** Proposes one part after the other, each until it is decided. An exact copy does no harm. */
-  private insist(id: string, commands: ReadonlyArray<Schema.Json>): Effect.Effect<void, ProposeError> {
+  private proposeUntilDecided(id: string, commands: ReadonlyArray<Schema.Json>): Effect.Effect<void, ProposeError> {
     const propose = (command: Schema.Json) =>
       Effect.suspend(() =>
         this.sent.some((one) => one.id === id) ? Effect.asVoid(this.with.log.propose(command)) : Effect.void

@@ -32,7 +32,7 @@ import type { CommonRules } from "./versions.ts"
 // Proposes batches as commands, for as long as some member runs a version without write sets.
 
 /** If a batch is ignored because another replica has proposed one meanwhile, its requests go back into the queue. */
-class Commands {
+class CommandProposer {
   private readonly proposed = new InFlight<number, ReadonlyArray<Request>>()
   private readonly with: OfPipeline
   private readonly queue: Queue
@@ -114,7 +114,7 @@ const ignore: Resolve = () => {}
 export class Proposer implements Queue {
   readonly pipeline: Pipeline
   /** For as long as some member does not know write sets. */
-  readonly commands: Commands
+  readonly commands: CommandProposer
   private waiting: Array<Request> = []
   /** The requests of batches that did not count, in order. They come before the waiting ones. */
   private again: Array<Request> = []
@@ -129,7 +129,7 @@ export class Proposer implements Queue {
   constructor(dependencies: Dependencies) {
     this.with = dependencies
     this.pipeline = new Pipeline(dependencies, this)
-    this.commands = new Commands(dependencies, this)
+    this.commands = new CommandProposer(dependencies, this)
     // A fiber that yields would be overtaken by that of the next batch, which the log would then skip.
     this.flush = Effect.flatMap(dependencies.log.leader, (leader) => this.flushTo(Option.getOrNull(leader))).pipe(
       Effect.provideService(Scheduler.PreventSchedulerYield, true),
@@ -174,17 +174,17 @@ export class Proposer implements Queue {
     this.with.forkSoon(this.flush)
   }
 
-  take(rules: number, { batches: seen, limits: present }: Parameters<Queue["take"]>[1], most = maxEntries): Draft {
+  take(rules: number, { batches: seen, limits: present }: Parameters<Queue["take"]>[1], maxCount = maxEntries): Draft {
     const { clock, identification: { founding }, origin, seed } = this.with
     if (this.again.length > 0) this.waiting = [...this.again.splice(0), ...this.waiting]
     let [count, length] = [0, 0]
     for (const request of this.waiting) {
-      if (count === most || length >= enoughLength) break
+      if (count === maxCount || length >= enoughLength) break
       count++
       length += request.length
     }
     const [requests, limits] = [this.waiting.splice(0, count), this.with.limits(rules)]
-    if (most > 0 && !Limits.equals(present, limits)) {
+    if (maxCount > 0 && !Limits.equals(present, limits)) {
       requests.unshift({ entry: Configure({ limits }), length: 0, resolve: ignore })
     }
     if (this.ticking === "wanted") this.ticking = "under way"

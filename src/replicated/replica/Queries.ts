@@ -119,9 +119,19 @@ export class Queries {
     if (defect !== undefined) return died(defect.message)
     const { machine, momentOf, seed } = this.with
     const { accepted: { located, payload }, provided, request } = query
-    const trial = awaited !== undefined && machine.mayMeetLocks(located.service) ? new SpeculativeRun() : undefined
-    const exit = machine.query(located, request.procedure, payload, seed(), provided, momentOf(located.service), trial)
-    const locks = trial && machine.transactions.locksToAwait(trial.finish().footprint, awaited)
+    const speculation = awaited !== undefined && machine.mayMeetLocks(located.service)
+      ? new SpeculativeRun()
+      : undefined
+    const exit = machine.query(
+      located,
+      request.procedure,
+      payload,
+      seed(),
+      provided,
+      momentOf(located.service),
+      speculation,
+    )
+    const locks = speculation && machine.transactions.locksToAwait(speculation.finish().footprint, awaited)
     return { exit, hasToldTime: machine.hasToldTime, obstacle: machine.obstacle, locks }
   }
 

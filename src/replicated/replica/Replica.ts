@@ -20,10 +20,10 @@ import type * as messages from "../wire/messages.ts"
 import { Applier, type Failure } from "./Applier.ts"
 import { ReadClock, ServiceClock } from "./clocks.ts"
 import { Compactor } from "./Compactor.ts"
+import { Compatibility } from "./Compatibility.ts"
 import * as Core from "./core.ts"
 import { Machine } from "./core.ts"
 import { Checkpoints, Comparison, type Diverged } from "./divergence.ts"
-import { Fitness } from "./Fitness.ts"
 import { Gate } from "./Gate.ts"
 import * as Gauges from "./gauges.ts"
 import { Backlogs } from "./gauges.ts"
@@ -108,7 +108,7 @@ export const makeReplica: (
     const nowMs = () => monotonicMs(clock)
     const liveQueries = new LiveQueries(timers.after, nowMs)
     const viewRequests = yield* followViews(id, watches, liveQueries)
-    const common = new CommonServices({
+    const commonServices = new CommonServices({
       self: id,
       own: Catalogs.of(options.services),
       digests: host === undefined ? new Map() : host.catalogs,
@@ -116,11 +116,11 @@ export const makeReplica: (
       nowMs,
     })
     const { others = Effect.succeed([]), results } = options
-    const [installedEnd, isDeploying] = [(): number => applier.end, () => common.isDeploying]
+    const [installedEnd, isDeploying] = [(): number => applier.end, () => commonServices.isDeploying]
     let isLeader = false
     const proposer = new Proposer({
       ...{ timers, nowMs, installedEnd, isDeploying },
-      isCommon: (service, migration) => common.lacking(service, migration).length === 0,
+      isCommon: (service, migration) => commonServices.lacking(service, migration).length === 0,
       self: id,
       log,
       machine,
@@ -135,12 +135,12 @@ export const makeReplica: (
     })
     const reads = new Reads(log, clock, timers, forkSoon)
     const { pipeline } = proposer
-    const fitness = new Fitness({
+    const compatibility = new Compatibility({
       log,
       machine,
       proposer,
       reads,
-      common,
+      commonServices,
       others,
       isHeldBack: () => rules.canAdopt && machine.batches > 0 && rules.latest < ClusterVersion.withWriteSets,
       isLeader: () => isLeader,
@@ -148,18 +148,18 @@ export const makeReplica: (
       nowMs,
       fork,
     })
-    const queries = new Queries({ machine, timers, momentOf: (service) => present.momentOf(service), seed, nowMs })
-    const parking = new BlockedRequests(queries, proposer, origin)
+    const queries = new Queries({ machine, timers, momentOf: (service) => readClock.momentOf(service), seed, nowMs })
+    const blocked = new BlockedRequests(queries, proposer, origin)
     const { clusters } = options
-    const courier = clusters &&
+    const coordinator = clusters &&
       new CommitCoordinator({ machine, clusters, clock: serviceClock, after: timers.after, fork })
     const budget = new MemoryBudget(id, mostBytes, nowMs)
     const tick = () => proposer.tick()
     const ticker = new Ticker(machine, serviceClock, timers, tick, yield* makeAlarm(clock, serviceClock, tick))
-    const present = new ReadClock({ self: id, machine, clock: serviceClock, timers, tick })
+    const readClock = new ReadClock({ self: id, machine, clock: serviceClock, timers, tick })
     const observeTime = () => serviceClock.observe(machine.nowMs, machine.origin === origin ? "itself" : "another")
     const onReady = (wantsSnapshot: boolean): void => {
-      if (wantsSnapshot) compactor.hurry()
+      if (wantsSnapshot) compactor.makeDue()
       if (applier.hasReplayed) applier.compactIfDue()
     }
     const rows = options.rows && new RowKeeper({ ...options.rows, log, machine, pipeline, origin, fork, onReady })
@@ -169,7 +169,7 @@ export const makeReplica: (
     const checkFit = () => {
       if (!applier.hasReplayed) return
       checkAt = applier.end + slotsPerCheck
-      fitness.check()
+      compatibility.check()
     }
     const onInstalled = (writeSet: WriteSet, own: Evaluation | undefined) => {
       observeTime()
@@ -178,7 +178,7 @@ export const makeReplica: (
       if (writeSet.head.founding !== undefined) identification.observe()
       rules.observe()
       if (writeSet.services.some(({ migrations }) => migrations !== undefined) || (isLeader && own === undefined)) {
-        fitness.doubt()
+        compatibility.inspectAgain()
         checkAt = 0
       }
       pipeline.installed(writeSet, own)
@@ -194,7 +194,7 @@ export const makeReplica: (
       onApplied: (batch, evaluation) => {
         if (evaluation !== undefined) onInstalled(evaluation.writeSet, evaluation)
         proposer.commands.applied(batch, evaluation?.answers)
-        if (evaluation !== undefined) parking.applied(evaluation.late)
+        if (evaluation !== undefined) blocked.applied(evaluation.late)
       },
       writeSets: {
         forkSoon,
@@ -202,25 +202,25 @@ export const makeReplica: (
         onPassed: (part, link) => pipeline.passed(part, link),
         onInstalled: (writeSet, own) => {
           onInstalled(writeSet, own)
-          parking.applied(own?.late)
+          blocked.applied(own?.late)
         },
       },
       onProgress: () => {
         if (!proposer.isEmpty || (isLeader && pipeline.hasWork) || pipeline.holdsLog) proposer.wake()
         if (applier.end >= checkAt) checkFit()
-        present.applied()
+        readClock.applied()
         reads.applied(applier.end)
         liveQueries.advanced()
         ticker.arm()
-        courier?.advanced()
+        coordinator?.advanced()
       },
       onRestored: () => {
         observeTime()
         identification.observe()
         rules.observe()
         proposer.forget()
-        parking.dismiss()
-        fitness.doubt()
+        blocked.dismiss()
+        compatibility.inspectAgain()
         for (const [name, { history }] of machine.records) watches.replaced(name, history)
       },
     })
@@ -235,10 +235,10 @@ export const makeReplica: (
     const stopServing = (why: string) => {
       ticker.stop()
       proposer.stop(why)
-      parking.dismiss()
-      courier?.lead(false)
+      blocked.dismiss()
+      coordinator?.lead(false)
       reads.stop(why)
-      present.stop(why)
+      readClock.stop(why)
       queries.stop(why)
       watches.stop(why)
       liveQueries.stop(why)
@@ -259,10 +259,10 @@ export const makeReplica: (
           Deferred.failCause(failure, cause),
         )
       })
-    let idle: string | undefined
+    let unavailable: string | undefined
     /** A node without a vote and a leader turns clients away. They would wait in vain, although others may serve them. */
     const checkIdle = Effect.map(log.status, ({ leader, votes }) => {
-      idle = votes || Option.isSome(leader)
+      unavailable = votes || Option.isSome(leader)
         ? undefined
         : "it has no vote yet and knows no leader: synod status says why"
     })
@@ -278,10 +278,10 @@ export const makeReplica: (
       const leader = Option.getOrNull(known)
       isLeader = leader === id
       ticker.lead(isLeader)
-      if (isLeader) fitness.doubt()
-      else parking.dismiss()
-      courier?.lead(isLeader && stopped === undefined && retired === undefined)
-      present.follow(leader)
+      if (isLeader) compatibility.inspectAgain()
+      else blocked.dismiss()
+      coordinator?.lead(isLeader && stopped === undefined && retired === undefined)
+      readClock.follow(leader)
       leaders.changed(leader)
       announce()
       yield* checkIdle
@@ -310,14 +310,14 @@ export const makeReplica: (
         self: id,
         budget,
         rules,
-        services: common,
+        services: commonServices,
         comparison,
         prepare: () => {
           rows?.write()
           // A full node may have freed memory, or a snapshot may have had to wait for the one before it.
           if (compactor.mayBeDue) applier.compactIfDue()
           // A node may get its vote before there is a leader.
-          if (idle !== undefined) fork(checkIdle)
+          if (unavailable !== undefined) fork(checkIdle)
           announce()
         },
         others,
@@ -338,7 +338,7 @@ export const makeReplica: (
       compactor,
       budget,
       viewRequests,
-      fitness,
+      compatibility,
       rows,
       digests,
       retired: () => retired,
@@ -352,16 +352,16 @@ export const makeReplica: (
       reads,
       queries,
       isDeploying,
-      present,
+      readClock,
       watches,
       liveQueries,
       leaders,
       rules,
       viewRequests,
-      parking,
+      blocked,
       transactions: new TransactionRequests({
         ...{ self: id, origin, machine, proposer, reads, leaders, rules, clock: serviceClock },
-        ...{ host, clusters, courier, maxPayloadLength, fork },
+        ...{ host, clusters, coordinator, maxPayloadLength, fork },
       }),
       identification,
       fork,
@@ -369,13 +369,13 @@ export const makeReplica: (
       refusalOf: (call: Call) => {
         if (!isLeader || rules.latest >= ClusterVersion.withWriteSets) return undefined
         const migrated = machine.reachOf(call.service).find(({ service }) => service.migrations.names.length > 0)
-        return migrated === undefined ? common.refusalOf(call) : needsWriteSets(migrated.service.name)
+        return migrated === undefined ? commonServices.refusalOf(call) : needsWriteSets(migrated.service.name)
       },
       full: () => isLeader ? budget.full : undefined,
       seed,
       askStatus,
       stopped: () => stopped,
-      idle: () => retired ?? viewRequests.absence ?? idle,
+      unavailable: () => retired ?? viewRequests.absence ?? unavailable,
     }
     let clients = 0
     const nextClient = () => ++clients

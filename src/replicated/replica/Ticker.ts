@@ -45,13 +45,13 @@ const retryMs = 100
  * How much time may be missing from the log: a fraction of the time left for the first lease, but no less than a
  * minimum.
  */
-const [partOfTimeLeft, leastOfTimeLeftMs] = [1 / 8, 1000]
+const [partOfTimeLeft, minOfTimeLeftMs] = [1 / 8, 1000]
 
 /**
  * The same as a fraction of the time that this replica has run, with its own minimum. Without this, leases would never
  * expire in a cluster that crashes again and again.
  */
-const [partOfTimeRun, leastOfTimeRunMs] = [1 / 2, 100]
+const [partOfTimeRun, minOfTimeRunMs] = [1 / 2, 100]
 
 /** The most time that may be missing. An idle cluster with a lease of several days writes no more often than this. */
 const maxMissingMs = 60_000
@@ -122,8 +122,8 @@ export class Ticker {
     const { due, nowMs, serviceDue } = this.machine
     if (due === undefined) return Infinity
     const missingMs = Math.min(
-      Math.max((serviceDue - nowMs) * partOfTimeLeft, leastOfTimeLeftMs),
-      Math.max(this.clock.runMs * partOfTimeRun, leastOfTimeRunMs),
+      Math.max((serviceDue - nowMs) * partOfTimeLeft, minOfTimeLeftMs),
+      Math.max(this.clock.runMs * partOfTimeRun, minOfTimeRunMs),
       maxMissingMs,
     )
     return Math.min(due, nowMs + missingMs)

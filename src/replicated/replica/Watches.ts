@@ -137,7 +137,7 @@ class WatcherGroup {
 // Visits many members repeatedly, a few at a time, so that the node never blocks for long.
 
 /** The most visits in one turn of the event loop. */
-const atOnce = 500
+const visitsPerTurn = 500
 
 /** Visits its members in rounds, with a pause between one round and the next. */
 class Rounds<A> {
@@ -172,7 +172,7 @@ class Rounds<A> {
   }
 
   private go(left: Iterator<A>): void {
-    for (let visited = 0; visited < atOnce; visited++) {
+    for (let visited = 0; visited < visitsPerTurn; visited++) {
       const { done, value } = left.next()
       if (done === true) {
         this.cancel = this.members.size === 0 ? undefined : this.pause()
@@ -194,7 +194,7 @@ const lacking = "this replica continued from a snapshot and lacks some changes b
 
 interface Watched {
   history: ChangeHistory
-  readonly audience: WatcherGroup
+  readonly watchers: WatcherGroup
 }
 
 /** All watches at a replica. */
@@ -209,7 +209,7 @@ export class Watches {
   }
 
   get isEmpty(): boolean {
-    return Array.from(this.services.values()).every(({ audience }) => audience.isEmpty)
+    return Array.from(this.services.values()).every(({ watchers }) => watchers.isEmpty)
   }
 
   /**
@@ -226,14 +226,14 @@ export class Watches {
       respond(ChangesCompacted({ id, first: history.first, isVoid, next: index + 1, epoch }))
       return onEnd()
     }
-    const watched = this.services.get(watch.service) ?? { history, audience: new WatcherGroup() }
+    const watched = this.services.get(watch.service) ?? { history, watchers: new WatcherGroup() }
     this.services.set(watch.service, watched)
-    watched.audience.add(watch)
+    watched.watchers.add(watch)
     this.send(watch, kept.length === 0 ? history.end : history.at(position.index), kept)
   }
 
   end(watch: Watcher): void {
-    this.services.get(watch.service)?.audience.delete(watch)
+    this.services.get(watch.service)?.watchers.delete(watch)
     this.known.delete(watch)
     this.progress.delete(watch)
   }
@@ -242,9 +242,9 @@ export class Watches {
   changed(service: string, index: number, changes: Changes): void {
     const watched = this.services.get(service)
     if (watched === undefined) return
-    const { audience, history } = watched
+    const { watchers, history } = watched
     const { epoch } = history.end
-    for (const [watch, own] of audience.concernedBy(changes, history.topicsAt(index))) {
+    for (const [watch, own] of watchers.concernedBy(changes, history.topicsAt(index))) {
       watch.respond(Changed({ id: watch.id, index, epoch, changes: own }))
       this.note(watch, index)
     }
@@ -256,7 +256,7 @@ export class Watches {
     if (watched === undefined) return
     const { index } = watched.history.end
     watched.history = history
-    for (const watch of Array.from(watched.audience)) {
+    for (const watch of Array.from(watched.watchers)) {
       const kept = history.since(watch.topics, index + 1)
       if (kept === undefined) this.refuse(watch, lacking)
       else this.send(watch, kept.length === 0 ? history.end : history.at(index), kept)
@@ -271,7 +271,7 @@ export class Watches {
 
   /** Ends all watches, so that their clients continue at another node. */
   dismiss(why: string): void {
-    for (const { audience } of this.services.values()) for (const watch of audience) this.refuse(watch, why)
+    for (const { watchers } of this.services.values()) for (const watch of watchers) this.refuse(watch, why)
   }
 
   private refuse(watch: Watcher, why: string): void {
@@ -286,7 +286,7 @@ export class Watches {
     this.inform(watch, position)
     for (const { changes, epoch, index } of kept) {
       // A slow reader may end its watch here. It continues from this position later.
-      if (this.services.get(service)?.audience.has(watch) !== true) return
+      if (this.services.get(service)?.watchers.has(watch) !== true) return
       respond(Changed({ id, index, epoch, changes }))
       this.note(watch, index)
     }

@@ -79,7 +79,7 @@ export class ServiceClock {
 // Gives reads the present time, although the time in the log moves only with its entries.
 
 /** The parts that it works with. */
-interface PresentDependencies {
+interface ReadClockDependencies {
   readonly self: NodeId
   readonly machine: StateMachine
   readonly clock: ServiceClock
@@ -88,25 +88,25 @@ interface PresentDependencies {
 }
 
 /** A read that waits for an entry with this time or a later one. */
-interface Waiting {
+interface WaitingRead {
   readonly dueMs: number
   readonly read: Read
   readonly cancel: () => void
 }
 
 /** How long a read waits for overdue work. After that it runs at the last moment before that work was due. */
-const patienceMs = 1000
+const overdueTimeoutMs = 1000
 
 /** If a read has seen a time so far ahead of the log, the leader ticks. Its successor could start from the log's time. */
-const maxAheadMs = 1000
+const tickIfAheadMs = 1000
 
 /** The time of reads. */
 export class ReadClock {
   private leader: NodeId | null = null
-  private readonly waiting = new Set<Waiting>()
-  private readonly with: PresentDependencies
+  private readonly waiting = new Set<WaitingRead>()
+  private readonly with: ReadClockDependencies
 
-  constructor(dependencies: PresentDependencies) {
+  constructor(dependencies: ReadClockDependencies) {
     this.with = dependencies
   }
 
@@ -130,7 +130,7 @@ export class ReadClock {
   referral(): Omit<NotLeader, "id"> | undefined {
     const { clock, machine, self, tick } = this.with
     if (this.leader !== self) return { _tag: "NotLeader", leader: this.leader }
-    if (clock.nowMs - machine.nowMs > maxAheadMs) tick()
+    if (clock.nowMs - machine.nowMs > tickIfAheadMs) tick()
     return undefined
   }
 
@@ -163,12 +163,12 @@ export class ReadClock {
     const present = clock.after(machine)
     const dueMs = machine.dueOf(service, present)
     if (dueMs > present.nowMs) return read.onCurrent()
-    const waiting: Waiting = { dueMs, read, cancel: timers.after(patienceMs, () => this.release(waiting)) }
+    const waiting: WaitingRead = { dueMs, read, cancel: timers.after(overdueTimeoutMs, () => this.release(waiting)) }
     this.waiting.add(waiting)
     tick()
   }
 
-  private release(waiting: Waiting): void {
+  private release(waiting: WaitingRead): void {
     this.waiting.delete(waiting)
     waiting.cancel()
     waiting.read.onCurrent()

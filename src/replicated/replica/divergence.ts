@@ -130,7 +130,7 @@ export class Comparison {
 // the service's time into another second.
 
 /** Peers ask every few seconds, so they see each checkpoint several times. */
-const kept = 12
+const maxCheckpoints = 12
 
 const secondOf = ({ nowMs }: StateMachine): number => Math.floor(nowMs / 1000)
 
@@ -155,7 +155,7 @@ export class Checkpoints {
   applied(end: number): void {
     this.end = end
     if (secondOf(this.machine) === this.second) return
-    this.taken = [...this.taken, this.present].slice(-kept)
+    this.taken = [...this.taken, this.present].slice(-maxCheckpoints)
     this.begin()
   }
 

@@ -68,7 +68,7 @@ export const make = (machine: StateMachine, readClock: () => Now, onDefect: Repo
 // Warns of due rows that never end. The leader would add entries for them for ever.
 
 /** A backlog may last so long, by the service's clock. */
-const patienceMs = 60_000
+const warnAfterMs = 60_000
 
 /** The services that have more due rows than a batch may handle. */
 export class Backlogs {
@@ -89,12 +89,12 @@ export class Backlogs {
   }
 
   private continues(name: string, nowMs: number): void {
-    const atMs = this.warnAtMs.get(name) ?? nowMs + patienceMs
+    const atMs = this.warnAtMs.get(name) ?? nowMs + warnAfterMs
     this.warnAtMs.set(name, nowMs < atMs ? atMs : Infinity)
     if (nowMs < atMs) return
     this.warn(
       `service "${name}" has handled due rows for ${
-        patienceMs / 1000
+        warnAfterMs / 1000
       } seconds without a break, and more are waiting. ` +
         "If its onDue makes rows due at a time that has passed, that never ends: choose a later time",
     )

@@ -36,7 +36,7 @@ export const checkPayload = (
   const isQuery = request._tag === "Query"
   const located = machine.find(service, procedure)
   if (typeof located === "string") return { problem: located }
-  const { isReadOnly, payload: edge } = located.procedure
+  const { isReadOnly, payload: codec } = located.procedure
   if (isReadOnly !== isQuery && (isQuery || request.transaction === undefined)) {
     return {
       problem: `${service}.${procedure} ${isReadOnly ? "only reads: query it" : "may change things: call it"}`,
@@ -45,7 +45,7 @@ export const checkPayload = (
   if (!isWithin(payload, maxDepth)) {
     return { problem: `the payload nests deeper than ${maxDepth} levels; make it flatter` }
   }
-  const decoded = edge.decode(payload)
+  const decoded = codec.decode(payload)
   if (Exit.isFailure(decoded)) {
     return { problem: `the payload does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}` }
   }
@@ -54,7 +54,7 @@ export const checkPayload = (
     return { located, payload: decoded.value, json: payload }
   }
   try {
-    return { located, payload: decoded.value, json: edge.encode(decoded.value) }
+    return { located, payload: decoded.value, json: codec.encode(decoded.value) }
   } catch (error) {
     return { problem: `the payload cannot be encoded again: ${messageOf(error)}` }
   }

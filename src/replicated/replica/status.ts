@@ -15,8 +15,8 @@ import { type AskStatus, Status } from "../wire/messages.ts"
 import type { Digests, TableSize } from "../wire/Status.ts"
 import type { Applier } from "./Applier.ts"
 import type { Compactor } from "./Compactor.ts"
+import type { Compatibility } from "./Compatibility.ts"
 import { type Comparison, warningOf } from "./divergence.ts"
-import type { Fitness } from "./Fitness.ts"
 import type { MemoryBudget } from "./MemoryBudget.ts"
 import type { Options } from "./options.ts"
 import type { RowKeeper } from "./RowKeeper.ts"
@@ -49,7 +49,7 @@ export interface Parts {
   /** `undefined` if the replica has no peers to compare itself with. */
   readonly comparison: Comparison | undefined
   /** Absent if the log never holds write sets. */
-  readonly fitness?: Fitness
+  readonly compatibility?: Compatibility
   readonly rows?: RowKeeper | undefined
   readonly digests: () => Digests | undefined
   /** Why the replica has stopped serving, if it has. */
@@ -74,7 +74,7 @@ export const make = (
     version = "",
     warnings = Effect.succeed([]),
   }: Options,
-  { applier, budget, compactor, comparison, digests, fitness, log, machine, retired, rows, viewRequests }: Parts,
+  { applier, budget, compactor, comparison, digests, compatibility, log, machine, retired, rows, viewRequests }: Parts,
 ) =>
 ({ catalog, id, isPeer = false, withTables = false }: AskStatus): Effect.Effect<Status> =>
   Effect.map(
@@ -86,7 +86,7 @@ export const make = (
       const { quota } = machine.limits
       const ofQuota = Option.contains(leader, node) ? [] : otherQuota(host?.quota, quota)
       const own = Catalogs.of(services)
-      const { progress, unserved, warnings: ofData = [] } = applier.hasReplayed && fitness || {}
+      const { progress, unserved, warnings: ofData = [] } = applier.hasReplayed && compatibility || {}
       return Status({
         id,
         node,

@@ -122,7 +122,7 @@ interface CommonServicesDependencies {
 }
 
 /** Calls wait so long for the catalog of a member. If it has failed since it connected, it must not hold them up. */
-const patienceMs = 5000
+const catalogTimeoutMs = 5000
 
 /** What a node has last said about its services. */
 interface Heard {
@@ -209,7 +209,7 @@ export class CommonServices {
     const nowMs = this.with.nowMs()
     const since = this.awaitedSince.get(node) ?? nowMs
     this.awaitedSince.set(node, since)
-    return nowMs - since < patienceMs
+    return nowMs - since < catalogTimeoutMs
   }
 
   private lackOf(catalog: Catalog, { payload, procedure, service }: Call): string | undefined {

@@ -8,6 +8,7 @@ import * as http from "node:http"
 import type { IncomingMessage, ServerResponse } from "node:http"
 import type { Duplex } from "node:stream"
 import { Cause, Effect, Exit, type Fiber } from "effect"
+// @ts-types="@types/ws"
 import type { WebSocketServer } from "ws"
 import { InFlight } from "../../internal/InFlight.ts"
 import { memoizeLast } from "../../internal/memoize.ts"
@@ -17,7 +18,7 @@ import { type Admission, isGuest, tooLarge, verdictOn } from "./admission.ts"
 import { type Guests, nameOf, type Unread } from "./Guests.ts"
 import type { Refusal } from "./metrics.ts"
 import type { OpenSocket } from "./OpenSockets.ts"
-import { answerPreflight, isPreflight, share } from "./pages.ts"
+import { answerPreflight, isPreflight, shareWithOrigin } from "./pages.ts"
 import type { Flow, Job, Scheduler } from "./Scheduler.ts"
 import type { Verdict } from "./Verdict.ts"
 import {
@@ -45,7 +46,7 @@ import {
 const maxBeatMs = 1000
 
 /** The least number of beats until a deadline. */
-const leastBeats = 5
+const minBeats = 5
 
 /** A beat that comes later than this is ignored. */
 const maxLateMs = 50
@@ -59,8 +60,8 @@ interface Deadline {
 }
 
 /** At most one deadline for each key. */
-export class Deadlines<Whom extends object> {
-  private readonly all = new InFlight<Whom, Deadline>()
+export class SocketDeadlines<Key extends object> {
+  private readonly all = new InFlight<Key, Deadline>()
   private readonly nowMs: () => number
   private readonly after: Timers["after"]
   private readonly beatMs: number
@@ -69,17 +70,17 @@ export class Deadlines<Whom extends object> {
   constructor(nowMs: () => number, after: Timers["after"], shortestMs: number) {
     this.nowMs = nowMs
     this.after = after
-    this.beatMs = Math.min(maxBeatMs, shortestMs / leastBeats)
+    this.beatMs = Math.min(maxBeatMs, shortestMs / minBeats)
   }
 
   /** Calls `miss` in `ms` from now, unless `set` or `clear` is called before then. */
-  set(whom: Whom, ms: number, miss: () => void): void {
-    this.all.set(whom, { beatsLeft: Math.ceil(ms / this.beatMs) + 1, miss })
+  set(key: Key, ms: number, miss: () => void): void {
+    this.all.set(key, { beatsLeft: Math.ceil(ms / this.beatMs) + 1, miss })
     if (!this.isBeating) this.wait()
   }
 
-  clear(whom: Whom): void {
-    this.all.delete(whom)
+  clear(key: Key): void {
+    this.all.delete(key)
   }
 
   private wait(): void {
@@ -93,13 +94,13 @@ export class Deadlines<Whom extends object> {
   }
 
   private beat(): void {
-    const missed: Array<readonly [Whom, Deadline]> = []
-    for (const [whom, deadline] of this.all) if (--deadline.beatsLeft === 0) missed.push([whom, deadline])
+    const missed: Array<readonly [Key, Deadline]> = []
+    for (const [key, deadline] of this.all) if (--deadline.beatsLeft === 0) missed.push([key, deadline])
     if (missed.length === 0) return
     this.after(lastChanceMs, () => {
-      for (const [whom, deadline] of missed) {
-        if (this.all.get(whom) !== deadline) continue
-        this.all.delete(whom)
+      for (const [key, deadline] of missed) {
+        if (this.all.get(key) !== deadline) continue
+        this.all.delete(key)
         deadline.miss()
       }
     })
@@ -146,7 +147,7 @@ const sendDirect = (
 /** The common parts of all HTTP connections. */
 export interface Dependencies extends Admission {
   readonly scheduler: Scheduler
-  readonly deadlines: Deadlines<OpenSocket>
+  readonly deadlines: SocketDeadlines<OpenSocket>
   readonly unread: Unread<OpenSocket>
   readonly guests: Guests
   /** Reports a refused request. */
@@ -156,7 +157,7 @@ export interface Dependencies extends Admission {
 }
 
 /** A client that reads nothing of its answer for this long has left, or tries to fill the node's memory. */
-const patienceMs = 15_000
+const unreadTimeoutMs = 15_000
 
 /** How long a refused client may continue to send. */
 const lingerMs = 5000
@@ -198,7 +199,7 @@ export class Exchange implements Job {
     outgoing: ServerResponse,
     client: OpenSocket,
     flow: Flow,
-    around: Dependencies,
+    dependencies: Dependencies,
   ) {
     this.kind = kindOf(incoming)
     this.length = Number(incoming.headers["content-length"] ?? 0)
@@ -206,15 +207,15 @@ export class Exchange implements Job {
     this.outgoing = outgoing
     this.client = client
     this.flow = flow
-    this.guest = isGuest(incoming, around) ? nameOf(client.address) : undefined
-    this.with = around
+    this.guest = isGuest(incoming, dependencies) ? nameOf(client.address) : undefined
+    this.with = dependencies
   }
 
   /** Refuses the request, or gives it to the scheduler. */
   admit(): void {
     const { client, guest, incoming, length, outgoing, with: { guests, scheduler, settings } } = this
     outgoing.on("close", () => this.close())
-    share(incoming, outgoing, settings.origins)
+    shareWithOrigin(incoming, outgoing, settings.origins)
     const verdict = verdictOn(incoming, this.with, guest !== undefined)
     if (verdict !== undefined) return this.refuse(verdict)
     if (isPreflight(incoming)) return answerPreflight(incoming, outgoing)
@@ -310,7 +311,7 @@ export class Exchange implements Job {
       slow.socket.destroy()
     }
     if (bytes === 0) deadlines.clear(client)
-    else this.expect(patienceMs, "it has read nothing of its answer for")
+    else this.expect(unreadTimeoutMs, "it has read nothing of its answer for")
   }
 }
 
@@ -323,7 +324,7 @@ export class Exchange implements Job {
  */
 const maxWaiting = 64
 
-interface Request {
+interface PipelinedRequest {
   readonly outgoing: ServerResponse
   readonly answer: () => void
 }
@@ -336,7 +337,7 @@ export class HttpConnection {
   private readonly socket: Duplex
   private readonly onIdle: () => void
   private current: ServerResponse | undefined
-  private readonly waiting: Array<Request> = []
+  private readonly waiting: Array<PipelinedRequest> = []
   private isPaused = false
 
   /** Calls `onIdle` whenever all requests are answered. */
@@ -352,7 +353,7 @@ export class HttpConnection {
   }
 
   /** Calls `answer` when the request has its turn. */
-  add(request: Request): void {
+  add(request: PipelinedRequest): void {
     if (this.current === undefined) return this.begin(request)
     this.waiting.push(request)
     if (this.waiting.length < maxWaiting) return
@@ -360,7 +361,7 @@ export class HttpConnection {
     this.socket.pause()
   }
 
-  private begin({ answer, outgoing }: Request): void {
+  private begin({ answer, outgoing }: PipelinedRequest): void {
     this.current = outgoing
     answer()
     // Registered after the listeners of `answer`, so that those clean up first.
@@ -385,13 +386,13 @@ export class HttpConnection {
 // @ts-types="@types/ws"
 
 /** Node's error for bytes that it cannot parse. */
-interface MalformedUnread {
+interface ParseError {
   readonly code?: string
   /** The received bytes around the error. */
   readonly rawPacket?: Buffer
 }
 
-const answerTo = ({ code, rawPacket }: MalformedUnread, headers: HeaderFields): string => {
+const answerTo = ({ code, rawPacket }: ParseError, headers: HeaderFields): string => {
   if (code === "HPE_HEADER_OVERFLOW") {
     return problemText(431, `the path and the headers of a request have at most ${http.maxHeaderSize} bytes`, headers)
   }
@@ -422,7 +423,7 @@ export const answerByProblems = (
     setHeaders(outgoing, headers())
     sendProblem(outgoing, 417, "nothing but 100-continue can be expected")
   })
-  server.on("clientError", (error: MalformedUnread, socket) => {
+  server.on("clientError", (error: ParseError, socket) => {
     // The connection is broken, or TLS has not opened it.
     if (error.code?.startsWith("HPE_") !== true || !socket.writable) return socket.destroy()
     const isWithin = answersOn(socket).some(isUnderWay)

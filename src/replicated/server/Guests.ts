@@ -19,11 +19,11 @@ export class Unread<Reader> {
   /** The reader that made progress last is at the end. */
   private readonly left = new Map<Reader, number>()
   private total = 0
-  private readonly mostBytes: number
+  private readonly capacity: number
 
-  /** `mostBytes` is the limit for all readers together. */
-  constructor(mostBytes = 67_108_864) {
-    this.mostBytes = mostBytes
+  /** `capacity` is the limit for all readers together. */
+  constructor(capacity = 67_108_864) {
+    this.capacity = capacity
   }
 
   /**
@@ -37,7 +37,7 @@ export class Unread<Reader> {
     const slow: Array<Reader> = []
     let freed = 0
     for (const [other, length] of this.left) {
-      if (this.total - freed <= this.mostBytes) break
+      if (this.total - freed <= this.capacity) break
       if (other === reader) break
       slow.push(other)
       freed += length
@@ -50,7 +50,7 @@ export class Unread<Reader> {
 // Keeps guests within their share of a node.
 
 /** The most bytes of guests' requests and unread answers. That leaves others most of the scheduler's memory. */
-const maxBytes = 24 * 2 ** 20
+const maxGuestBytes = 24 * 2 ** 20
 
 /** A connection that holds less does not count, so it is never closed for the memory of others. */
 const fewBytes = 16_384
@@ -98,7 +98,7 @@ export class Guests {
   readonly watches: Allowance = new Allowance(16, 32_768)
   private readonly sockets: OpenSockets
   private readonly entered = new WeakSet<OpenSocket>()
-  private readonly memory = new Unread<OpenSocket>(maxBytes)
+  private readonly memory = new Unread<OpenSocket>(maxGuestBytes)
   private readonly onDropped: (guest: OpenSocket) => void
 
   /** Guests may have half of the node's connections. `onDropped` reports one that is closed for its memory. */

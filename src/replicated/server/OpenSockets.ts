@@ -19,11 +19,11 @@ export interface OpenSocket {
  */
 export class OpenSockets {
   private readonly byAddress = new Map<string, Set<OpenSocket>>()
-  private readonly most: number
+  private readonly capacity: number
   private size = 0
 
-  constructor(most: number) {
-    this.most = most
+  constructor(capacity: number) {
+    this.capacity = capacity
   }
 
   /** Admits a connection. Returns `undefined` if there is no room for it. */
@@ -35,8 +35,8 @@ export class OpenSockets {
   /** Admits a connection that other sets may count too. Returns whether there is room for it. */
   add(client: OpenSocket): boolean {
     const { address } = client
-    if (this.size >= this.most) {
-      const other = this.leastMissed(address)
+    if (this.size >= this.capacity) {
+      const other = this.toEvict(address)
       if (other === undefined) return false
       this.leave(other)
       other.socket.destroy()
@@ -65,11 +65,11 @@ export class OpenSockets {
    * or else its latest one. If the newcomer's own address would then have the most, it can only replace an idle
    * connection of its own.
    */
-  private leastMissed(newcomer: string): OpenSocket | undefined {
+  private toEvict(newcomer: string): OpenSocket | undefined {
     const own = Array.from(this.byAddress.get(newcomer) ?? [])
-    let most: ReadonlySet<OpenSocket> = new Set()
-    for (const neighbours of this.byAddress.values()) if (neighbours.size > most.size) most = neighbours
-    const candidates = most.size > own.length + 1 ? Array.from(most) : own
+    let largest: ReadonlySet<OpenSocket> = new Set()
+    for (const neighbours of this.byAddress.values()) if (neighbours.size > largest.size) largest = neighbours
+    const candidates = largest.size > own.length + 1 ? Array.from(largest) : own
     return candidates.find(({ isIdle }) => isIdle) ?? (candidates === own ? undefined : candidates.at(-1))
   }
 }

@@ -22,7 +22,7 @@ import { type Call, type Query, type Request, type Response, Unavailable } from 
 import { riskOf } from "../wire/token.ts"
 import { isLast, isLive } from "../wire/watches.ts"
 import type { GuestConnection } from "./Guests.ts"
-import { type Guard, guarded, listen } from "./listener.ts"
+import { listen, type OperatorCheck, restricted } from "./listener.ts"
 import * as metrics from "./metrics.ts"
 import { type Flow, type Job, Scheduler } from "./Scheduler.ts"
 import { type InvalidServer, type Options, type Settings, settle } from "./settings.ts"
@@ -62,7 +62,7 @@ const serve = (
   connection: Connection,
   flow: Flow,
   { clock, count, replica, scheduler, settings, timers }: ServeDependencies,
-  visit?: GuestConnection,
+  guest?: GuestConnection,
 ): Effect.Effect<never, Closed> =>
   Effect.suspend(() => {
     const { frameBytes, framesPerSecond, inFlight, node, unsentBytes } = settings
@@ -75,12 +75,12 @@ const serve = (
     const isWithinRate = limiter(framesPerSecond, () => monotonicMs(clock))
     const noteUnread = () => {
       scheduler.setUnread(flow, connection.unsentBytes)
-      visit?.keeps(flow.kept)
+      guest?.keeps(flow.kept)
     }
     const outbox = new Outbox((frame) => {
       count.framesOut(1)
       count.bytesOut(frame.length)
-      const isCounted = frame.length >= longFrame || visit !== undefined
+      const isCounted = frame.length >= longFrame || guest !== undefined
       connection.send(frame, isCounted ? noteUnread : undefined)
       if (isCounted) noteUnread()
       if (connection.unsentBytes > unsentBytes) {
@@ -89,7 +89,7 @@ const serve = (
     })
     const forget = (id: number) => open.delete(id) || watches.delete(id)
     const respond = (response: Response) => {
-      visit?.answered(response)
+      guest?.answered(response)
       outbox.push(JSON.stringify(response))
     }
     const hear = (response: Response) => {
@@ -99,7 +99,7 @@ const serve = (
       if (!open.has(id) && !watches.has(id)) return
       if (isLast(response)) forget(id)
       else if (isLive(response) && open.delete(id)) watches.add(id)
-      visit?.answered(response)
+      guest?.answered(response)
       const text = JSON.stringify(response)
       outbox.push(text)
       if (job !== undefined) scheduler.finish(flow, job, text.length)
@@ -124,15 +124,15 @@ const serve = (
       }
       // A request that waits for its answer keeps its place until then, so it cannot be ended.
       if (open.has(id)) return
-      const refusal = visit?.refusalOf(request)
-      if (refusal === undefined) take(visit?.marked(request) ?? request)
+      const refusal = guest?.refusalOf(request)
+      if (refusal === undefined) take(guest?.marked(request) ?? request)
       else respond(refusal)
     }
     const take = (request: Request) => {
       const { _tag, id } = request
       if (_tag === "Unwatch") {
         watches.delete(id)
-        visit?.unwatched(id)
+        guest?.unwatched(id)
       } else if (_tag === "Watch") {
         watches.add(id)
       } else if (open.size >= inFlight) {
@@ -158,9 +158,9 @@ const serve = (
         count.bytesIn(bytes)
         const requests = decodeRequests(text)
         if (typeof requests === "string") return end("Malformed", requests)
-        visit?.received()
+        guest?.received()
         requests.forEach(check)
-        visit?.keeps(flow.kept)
+        guest?.keeps(flow.kept)
       },
     })
     connection.send(JSON.stringify({ node, frameBytes, cluster: replica.identity?.() }))
@@ -169,7 +169,7 @@ const serve = (
       watches.clear()
       heartbeat.stop()
       client.close()
-      visit?.end()
+      guest?.end()
     })
     return Effect.ensuring(connection.ended, over)
   })
@@ -197,7 +197,7 @@ export const make: (
     }
     const [clock, timers] = [yield* Clock.Clock, yield* Timers]
     const scheduler = new Scheduler(() => monotonicMs(clock), timers.after)
-    const around: ServeDependencies = {
+    const dependencies: ServeDependencies = {
       settings,
       timers,
       clock,
@@ -216,21 +216,21 @@ export const make: (
       warn(why, `refused a client at ${from}: ${problem}`)
     }
     const enter = Effect.fnUntraced(
-      function* (connection: Connection, flow: Flow, isOperator: Guard, visit?: GuestConnection) {
+      function* (connection: Connection, flow: Flow, isOperator: OperatorCheck, guest?: GuestConnection) {
         metrics.connected.modifyUnsafe(1, context)
-        const replica = guarded(around.replica, isOperator)
-        const { end, problem } = yield* Effect.flip(serve(connection, flow, { ...around, replica }, visit))
+        const replica = restricted(dependencies.replica, isOperator)
+        const { end, problem } = yield* Effect.flip(serve(connection, flow, { ...dependencies, replica }, guest))
         metrics.connected.modifyUnsafe(-1, context)
-        if (isRefusal(end)) refused(end, problem, flow.origin.address)
+        if (isRefusal(end)) refused(end, problem, flow.source.address)
       },
     )
     const fork = yield* FiberSet.makeRuntime()
-    const hasOpenService = around.replica.isOpen === true
+    const hasOpenService = dependencies.replica.isOpen === true
     const url = yield* listen(settings, scheduler, {
       enter: (...client) => fork(enter(...client)),
       hasOpenService,
-      obstacle: () => hasOpenService ? around.replica.obstacle?.() : undefined,
-      identity: () => around.replica.identity?.(),
+      obstacle: () => hasOpenService ? dependencies.replica.obstacle?.() : undefined,
+      identity: () => dependencies.replica.identity?.(),
       refused,
       failed: (problem, cause) =>
         fork(cause === undefined ? Effect.logError(problem) : Effect.logError(problem, Cause.die(cause))),

@@ -28,7 +28,7 @@ export interface Job {
 }
 
 /** The common data of all connections from one address. */
-interface Origin {
+interface AddressUsage {
   readonly address: string
   connections: number
   /** The length of their requests and unread responses. */
@@ -37,7 +37,7 @@ interface Origin {
 
 /** The jobs of one connection. Only schedulers use the fields. */
 export interface Flow {
-  readonly origin: Origin
+  readonly source: AddressUsage
   /** The small jobs that wait, and the number of those that run. */
   readonly small: Array<Job>
   smallRunning: number
@@ -88,19 +88,19 @@ class RoundRobin<Group, Member> {
 // Starts large jobs, a few at a time.
 
 /** The total length of the jobs that may run at a time. One job may always run, whatever its length. */
-const maxBusy = 524_288
+const maxBusyLength = 524_288
 
 /**
  * A job that takes longer is waiting for something else than this node. It makes room for the next job, and the rest
  * after it is no longer than this.
  */
-const longestMs = 50
+const maxBusyMs = 50
 
 /** How long the node may start jobs in a row that finish at once, before it does other work. */
 const maxAtOnceMs = 5
 
 /** A connection with this much unread response has to wait. */
-const maxUnread = 262_144
+const maxUnreadLength = 262_144
 
 interface Busy {
   readonly length: number
@@ -113,7 +113,7 @@ class LargeJobs {
   private readonly after: Timers["after"]
   private readonly lengthOf: (job: Job) => number
   /** The connections with a job that may start. */
-  private readonly ready = new RoundRobin<Flow["origin"], Flow>()
+  private readonly ready = new RoundRobin<AddressUsage, Flow>()
   /** The jobs that keep the node busy, the oldest first, and their total length. */
   private readonly busy = new Map<Job, Busy>()
   private busyLength = 0
@@ -130,8 +130,8 @@ class LargeJobs {
 
   /** Starts all jobs that may start after a change of a connection. */
   update(flow: Flow): void {
-    if (flow.isOpen && flow.large.length > 0 && flow.unread < maxUnread) this.ready.add(flow.origin, flow)
-    else this.ready.remove(flow.origin, flow)
+    if (flow.isOpen && flow.large.length > 0 && flow.unread < maxUnreadLength) this.ready.add(flow.source, flow)
+    else this.ready.remove(flow.source, flow)
     this.start()
   }
 
@@ -140,7 +140,7 @@ class LargeJobs {
     const startedMs = this.makeRoom(job)
     if (rests && startedMs !== undefined) {
       const nowMs = this.nowMs()
-      this.restsUntilMs = Math.max(this.restsUntilMs, nowMs + Math.min(nowMs - startedMs, longestMs))
+      this.restsUntilMs = Math.max(this.restsUntilMs, nowMs + Math.min(nowMs - startedMs, maxBusyMs))
     }
     this.start()
   }
@@ -169,9 +169,9 @@ class LargeJobs {
     if (waitMs > 0) return waitMs
     if (nowMs - beganMs > maxAtOnceMs) return 0
     flow.large.shift()
-    this.ready.remove(flow.origin, flow)
+    this.ready.remove(flow.source, flow)
     if (job === undefined) return undefined
-    if (flow.large.length > 0) this.ready.add(flow.origin, flow)
+    if (flow.large.length > 0) this.ready.add(flow.source, flow)
     flow.largeRunning.add(job)
     this.busy.set(job, { length, startedMs: nowMs })
     this.busyLength += length
@@ -182,8 +182,8 @@ class LargeJobs {
   /** The latest time at which there will be room for a job. */
   private freeAtMs(length: number, nowMs: number): number {
     for (const [job, { startedMs }] of this.busy) {
-      if (this.busyLength + length <= maxBusy) break
-      if (startedMs + longestMs > nowMs) return startedMs + longestMs
+      if (this.busyLength + length <= maxBusyLength) break
+      if (startedMs + maxBusyMs > nowMs) return startedMs + maxBusyMs
       this.makeRoom(job)
     }
     return nowMs
@@ -206,7 +206,7 @@ class LargeJobs {
 const largeLength = 16_384
 
 /** The expected length of a response before the first job of its kind is finished. */
-const unknownLength = maxBusy / 2
+const unknownLength = maxBusyLength / 2
 
 /** How many small jobs of a connection may run while other connections are active. */
 const maxSmall = 64
@@ -226,11 +226,11 @@ const maxKinds = 1024
 export class Scheduler {
   private readonly nowMs: () => number
   private readonly large: LargeJobs
-  private readonly origins = new Map<string, Origin>()
+  private readonly sources = new Map<string, AddressUsage>()
   private kept = 0
   private readonly responseLengths = new Map<string, number>()
   /** Kinds with one unfinished job that claimed a short response. Further jobs of the kind wait for its result. */
-  private readonly tried = new Set<string>()
+  private readonly probing = new Set<string>()
   /** The connection with the latest job. It became that at `latestMs`, and the connection before it at `othersMs`. */
   private latest: Flow | undefined
   private latestMs = -Infinity
@@ -243,11 +243,11 @@ export class Scheduler {
 
   /** Adds a connection from an address. */
   connect(address: string): Flow {
-    const origin = this.origins.get(address) ?? { address, connections: 0, kept: 0 }
-    this.origins.set(address, origin)
-    origin.connections++
+    const source = this.sources.get(address) ?? { address, connections: 0, kept: 0 }
+    this.sources.set(address, source)
+    source.connections++
     return {
-      origin,
+      source,
       small: [],
       smallRunning: 0,
       parked: new Set(),
@@ -263,11 +263,11 @@ export class Scheduler {
   /** Starts a job, now or when it has its turn. Returns false, and drops the job, if there is no memory for it. */
   submit(flow: Flow, job: Job): boolean {
     this.noteActive(flow)
-    const { kept, origin } = flow
-    if (kept > 0 && Math.max(kept, origin.kept) + job.length > maxKept - this.kept) return false
+    const { kept, source } = flow
+    if (kept > 0 && Math.max(kept, source.kept) + job.length > maxKept - this.kept) return false
     this.keep(flow, job.length)
     if (this.expectedLength(job) < largeLength) {
-      if (!this.responseLengths.has(job.kind)) this.tryOut(job.kind)
+      if (!this.responseLengths.has(job.kind)) this.probe(job.kind)
       flow.small.push(job)
       this.startSmall(flow)
     } else {
@@ -312,14 +312,14 @@ export class Scheduler {
     if (!flow.isOpen) return
     flow.isOpen = false
     this.keep(flow, -flow.kept)
-    if (--flow.origin.connections === 0) this.origins.delete(flow.origin.address)
+    if (--flow.source.connections === 0) this.sources.delete(flow.source.address)
     this.large.update(flow)
     for (const job of flow.largeRunning) this.large.finish(job, this.hasOthers(flow))
   }
 
   private keep(flow: Flow, length: number): void {
     flow.kept += length
-    flow.origin.kept += length
+    flow.source.kept += length
     this.kept += length
   }
 
@@ -351,18 +351,18 @@ export class Scheduler {
   }
 
   private expectedLength({ kind, length, likelyLength = unknownLength }: Job): number {
-    return length + (this.responseLengths.get(kind) ?? (this.tried.has(kind) ? unknownLength : likelyLength))
+    return length + (this.responseLengths.get(kind) ?? (this.probing.has(kind) ? unknownLength : likelyLength))
   }
 
-  private tryOut(kind: string): void {
+  private probe(kind: string): void {
     // A client that disconnects early leaves its kinds here for good.
-    if (this.tried.size >= maxKinds) this.tried.clear()
-    this.tried.add(kind)
+    if (this.probing.size >= maxKinds) this.probing.clear()
+    this.probing.add(kind)
   }
 
   private learn(kind: string, length: number): void {
     const known = this.responseLengths.get(kind) ?? length
-    if (this.tried.size > 0) this.tried.delete(kind)
+    if (this.probing.size > 0) this.probing.delete(kind)
     if (this.responseLengths.size >= maxKinds) this.responseLengths.clear()
     this.responseLengths.set(kind, Math.max(length, (7 * known + length) / 8))
   }

@@ -21,13 +21,13 @@ import { schemeOf, urlOf } from "./web.ts"
 // Slows down attempts to guess a token.
 
 /** How many wrong tokens of an address are answered at once. Programs may take a while to learn a new token. */
-const maxAtOnce = 10
+const maxPromptGuesses = 10
 
 /** The delay of each further answer. */
 const penaltyMs = 1000
 
 /** While this many answers to an address are delayed, the node does not check its tokens. */
-const maxWaiting = 32
+const maxDelayedGuesses = 32
 
 /** After this time without a wrong token, the mistakes of an address are forgotten. */
 const memoryMs = 60_000
@@ -62,7 +62,7 @@ export class Guesses {
    * operator's any faster than strangers can.
    */
   isHeard(address: string, kind: TokenKind = "token"): boolean {
-    return (this.guessers.get(address)?.waiting ?? 0) < maxWaiting || this.trusted[kind].has(address)
+    return (this.guessers.get(address)?.waiting ?? 0) < maxDelayedGuesses || this.trusted[kind].has(address)
   }
 
   /** Notes that the address has shown the right token. */
@@ -76,7 +76,7 @@ export class Guesses {
   /** Notes that the address has shown a wrong token. Calls `answer` when the client may learn that. */
   wrong(address: string, answer: () => void): void {
     const guesser = this.guesserAt(address)
-    if (++guesser.wrong <= maxAtOnce) return answer()
+    if (++guesser.wrong <= maxPromptGuesses) return answer()
     guesser.waiting++
     this.after(penaltyMs, () => {
       guesser.waiting--
@@ -192,10 +192,10 @@ const nameIn = memoizeLast((host) => {
 })
 
 /** Refuses a body that is longer than this. */
-export const tooLarge = (mostBytes: number): Verdict => ({
+export const tooLarge = (maxBytes: number): Verdict => ({
   why: "TooLarge",
   status: 413,
-  problem: `a request has a body of at most ${mostBytes} bytes; split it into several requests`,
+  problem: `a request has a body of at most ${maxBytes} bytes; split it into several requests`,
 })
 
 /** Refuses a method or a target that no web request can have. */

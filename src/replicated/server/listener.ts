@@ -27,10 +27,10 @@ import {
   verdictOn,
   wantsWebSocket,
 } from "./admission.ts"
-import { answerByProblems, Deadlines, type Dependencies, Exchange, HttpConnection } from "./Exchange.ts"
+import { answerByProblems, type Dependencies, Exchange, HttpConnection, SocketDeadlines } from "./Exchange.ts"
 import { GuestConnection, Guests, Unread } from "./Guests.ts"
 import { type OpenSocket, OpenSockets } from "./OpenSockets.ts"
-import { headersOf } from "./pages.ts"
+import { clusterHeadersOf } from "./pages.ts"
 import type { Flow, Scheduler } from "./Scheduler.ts"
 import type { Settings } from "./settings.ts"
 import type { Verdict } from "./Verdict.ts"
@@ -41,7 +41,7 @@ import { sendProblem, setHeaders } from "./web.ts"
 // the operator.
 
 /** Decides whether a client is the operator. If it is not, calls `refuse`, now or later. */
-export type Guard = (refuse: (problem: string) => void) => boolean
+export type OperatorCheck = (refuse: (problem: string) => void) => boolean
 
 const open: Members.Procedure = "List"
 const end: Transactions.Procedure = "End"
@@ -59,7 +59,7 @@ const refusalOf = ({ id, service }: Query, problem: string): Response => {
 }
 
 /** The replica as one client sees it. */
-export const guarded = (replica: ReplicaService, isOperator: Guard): ReplicaService => ({
+export const restricted = (replica: ReplicaService, isOperator: OperatorCheck): ReplicaService => ({
   identity: replica.identity,
   connect: (respond, onParked) => {
     const connection = replica.connect(respond, onParked)
@@ -78,8 +78,13 @@ export const guarded = (replica: ReplicaService, isOperator: Guard): ReplicaServ
 // The port for clients.
 
 /** Receives the events of the port. */
-export interface Door extends Pick<Dependencies, "identity" | "refused" | "hasOpenService"> {
-  readonly enter: (connection: Connection, flow: Flow, isOperator: Guard, visit: GuestConnection | undefined) => void
+export interface PortEvents extends Pick<Dependencies, "identity" | "refused" | "hasOpenService"> {
+  readonly enter: (
+    connection: Connection,
+    flow: Flow,
+    isOperator: OperatorCheck,
+    guest: GuestConnection | undefined,
+  ) => void
   /** Why the open services cannot serve guests yet; `undefined` if they can. */
   readonly obstacle: () => string | undefined
   /** The port itself has failed, or a route threw. */
@@ -106,15 +111,16 @@ interface Talk {
 }
 
 /** Checks the token of a WebSocket anew for each request, so that open connections do not allow more guesses. */
-const guardOf = (client: Credentials, { guesses, refused, settings }: Dependencies): Guard => (refuse) => {
-  const verdict = onOperator(client, settings, guesses)
-  if (verdict === undefined) return true
-  const { isGuess, problem, why } = verdict
-  refused(why, problem, client.address)
-  if (isGuess === true) guesses.wrong(client.address, () => refuse(problem))
-  else refuse(problem)
-  return false
-}
+const operatorCheckOf =
+  (client: Credentials, { guesses, refused, settings }: Dependencies): OperatorCheck => (refuse) => {
+    const verdict = onOperator(client, settings, guesses)
+    if (verdict === undefined) return true
+    const { isGuess, problem, why } = verdict
+    refused(why, problem, client.address)
+    if (isGuess === true) guesses.wrong(client.address, () => refuse(problem))
+    else refuse(problem)
+    return false
+  }
 
 const manyGuests: Verdict = {
   why: "Crowd",
@@ -126,25 +132,25 @@ const manyGuests: Verdict = {
 export const listen: (
   settings: Settings,
   scheduler: Scheduler,
-  door: Door,
+  events: PortEvents,
 ) => Effect.Effect<string, Port.ListenFailed, Scope.Scope> = Effect
-  .fnUntraced(function* (settings, scheduler, door) {
+  .fnUntraced(function* (settings, scheduler, events) {
     const { connections: most, frameBytes, handshakeMs, listen: { hostname, port }, tls } = settings
     const [clock, timers] = [yield* Clock.Clock, yield* Timers]
     const nowMs = () => monotonicMs(clock)
-    const deadlines = new Deadlines<OpenSocket>(nowMs, timers.after, handshakeMs)
+    const deadlines = new SocketDeadlines<OpenSocket>(nowMs, timers.after, handshakeMs)
     const guesses = new Guesses(nowMs, timers.after)
     const sockets = new OpenSockets(most)
     /** By the address of the other end. With TLS, a request has another socket than its connection. */
     const clients = new Map<string, OpenSocket>()
-    const guests = new Guests(most, ({ address }) => door.refused("Backlog", "guests hold too much memory", address))
+    const guests = new Guests(most, ({ address }) => events.refused("Backlog", "guests hold too much memory", address))
     const onGuest = ({ socket }: IncomingMessage): Verdict | undefined => {
-      const problem = door.obstacle()
+      const problem = events.obstacle()
       if (problem !== undefined) return { why: "Token", status: 503, problem }
       const client = clients.get(Port.nameOf(socket))
       return client !== undefined && guests.enter(client) ? undefined : manyGuests
     }
-    const around: Dependencies = {
+    const dependencies: Dependencies = {
       settings,
       scheduler,
       deadlines,
@@ -152,7 +158,7 @@ export const listen: (
       guests,
       onGuest,
       unread: new Unread(),
-      ...door,
+      ...events,
     }
     const talks = new WeakMap<Duplex, Talk>()
     const refused = new Set<Socket>()
@@ -162,7 +168,7 @@ export const listen: (
     const mayUpgrade = (incoming: IncomingMessage) =>
       // A refused WebSocket is answered like any other request. A WebSocket cannot start while an answer is under way.
       wantsWebSocket(incoming) && clients.has(Port.nameOf(incoming.socket)) &&
-      verdictOn(incoming, around, isGuest(incoming, around)) === undefined &&
+      verdictOn(incoming, dependencies, isGuest(incoming, dependencies)) === undefined &&
       (talks.get(incoming.socket)?.conversation.answers.length ?? 0) === 0
     const webSocketPort = yield* WebSocketPort.make({
       frameBytes,
@@ -182,7 +188,7 @@ export const listen: (
     // The node counts idle time itself, because Node would close a connection after the process was stopped for a
     // while.
     server.on("timeout", () => {})
-    const commonHeaders = () => headersOf(door.identity())
+    const commonHeaders = () => clusterHeadersOf(events.identity())
     answerByProblems(server, webSockets, (socket) => talks.get(socket)?.conversation.answers ?? [], commonHeaders)
     webSockets.on("headers", (lines) => lines.push(...Object.entries(commonHeaders()).map((pair) => pair.join(": "))))
 
@@ -198,13 +204,13 @@ export const listen: (
             refused.delete(socket)
           })
         } else socket.destroy()
-        return door.refused("Crowd", crowded, address)
+        return events.refused("Crowd", crowded, address)
       }
       const name = Port.nameOf(socket)
       clients.set(name, client)
       deadlines.set(client, handshakeMs, () => {
         socket.destroy()
-        door.refused("TooSlow", `it sent no request within ${handshakeMs} ms`, address)
+        events.refused("TooSlow", `it sent no request within ${handshakeMs} ms`, address)
       })
       socket.on("close", () => {
         clients.delete(name)
@@ -215,7 +221,7 @@ export const listen: (
     server.on(
       "tlsClientError",
       (error, socket) =>
-        door.refused("WrongProof", tlsProblemOf(error, socket) ?? error.message, Port.addressOf(socket)),
+        events.refused("WrongProof", tlsProblemOf(error, socket) ?? error.message, Port.addressOf(socket)),
     )
 
     /** Starts the talk of a connection at its first request. Returns `undefined` if the client has already left. */
@@ -240,7 +246,7 @@ export const listen: (
       const { conversation, flow, client } = talk
       client.isIdle = false
       deadlines.clear(client)
-      conversation.add({ outgoing, answer: () => new Exchange(incoming, outgoing, client, flow, around).admit() })
+      conversation.add({ outgoing, answer: () => new Exchange(incoming, outgoing, client, flow, dependencies).admit() })
     })
     server.on("upgrade", (request, socket: Socket, head) => {
       webSocketPort.accept(request, socket, head, (connection, webSocket) => {
@@ -248,11 +254,11 @@ export const listen: (
         if (client === undefined) return webSocket.terminate()
         client.isIdle = false
         deadlines.clear(client)
-        const visit = isGuest(request, around) ? new GuestConnection(guests, client) : undefined
-        if (visit !== undefined) socket.prependListener("data", ({ length }: Uint8Array) => visit.receives(length))
+        const guest = isGuest(request, dependencies) ? new GuestConnection(guests, client) : undefined
+        if (guest !== undefined) socket.prependListener("data", ({ length }: Uint8Array) => guest.receives(length))
         const flow = scheduler.connect(Port.addressOf(socket))
         webSocket.on("close", () => scheduler.disconnect(flow))
-        door.enter(connection, flow, guardOf(credentialsOf(request), around), visit)
+        events.enter(connection, flow, operatorCheckOf(credentialsOf(request), dependencies), guest)
       })
     })
 
@@ -263,5 +269,5 @@ export const listen: (
         for (const socket of refused) socket.destroy()
       })
     }
-    return yield* webSocketPort.listen({ whom: "clients", hostname, port, failed: door.failed, leave })
+    return yield* webSocketPort.listen({ whom: "clients", hostname, port, failed: events.failed, leave })
   })

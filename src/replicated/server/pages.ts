@@ -17,7 +17,7 @@ import { schemeOf } from "./web.ts"
 const clusterHeader = "synod-cluster"
 
 /** The headers of every answer: the id of the node's cluster, once it has one. */
-export const headersOf = (own: Identity.Identity | undefined): HeaderFields =>
+export const clusterHeadersOf = (own: Identity.Identity | undefined): HeaderFields =>
   own === undefined || own.id === null ? {} : { [clusterHeader]: own.id }
 
 /** Refuses a request that names a cluster, unless the node knows that to be its own. */
@@ -70,7 +70,7 @@ const maxAge = "600"
 const exposed = `accept-encoding, retry-after, ${clusterHeader}, www-authenticate`
 
 /** Lets a page of a permitted origin read the answer. */
-export const share = (
+export const shareWithOrigin = (
   { headers: { origin } }: IncomingMessage,
   outgoing: ServerResponse,
   origins: ReadonlySet<string>,

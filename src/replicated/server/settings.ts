@@ -120,7 +120,7 @@ export class InvalidServer extends Schema.TaggedError<InvalidServer>()("InvalidS
 }
 
 /** Leaves room for a frame in which a client sends several requests. */
-const leastFrameBytes = 4 * frameLength
+const minFrameBytes = 4 * frameLength
 
 /** An HTTP request travels to the leader in a frame, together with its path and the other fields of a call. */
 const bytesBesideBody = 64 * 2 ** 10
@@ -143,8 +143,8 @@ function* problems({ frameBytes, handshakeMs, listen, operatorToken, origins, tl
   for (const [name, count] of Object.entries({ connections, framesPerSecond, inFlight, unsentBytes })) {
     if (!Number.isSafeInteger(count) || count < 1) yield `${name} is ${count}; make it a whole number from 1`
   }
-  if (!Number.isSafeInteger(frameBytes) || frameBytes < leastFrameBytes) {
-    yield `frameBytes is ${frameBytes}; make it a whole number from ${leastFrameBytes}`
+  if (!Number.isSafeInteger(frameBytes) || frameBytes < minFrameBytes) {
+    yield `frameBytes is ${frameBytes}; make it a whole number from ${minFrameBytes}`
   }
   if (!(handshakeMs > 0 && handshakeMs < Infinity)) yield `handshake takes ${handshakeMs} ms; give more than 0`
 }

@@ -22,7 +22,7 @@ export interface Signatories {
 }
 
 /** Fewer nodes cannot outvote one that lies. */
-const fewest = 4
+const minSignatories = 4
 
 /** The nodes with these keys. */
 export const of = (keys: PublicKeys): Signatories => {
@@ -36,7 +36,7 @@ export const of = (keys: PublicKeys): Signatories => {
 const keyForm = /^MCowBQYDK2VwAyEA[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/
 
 /** What is wrong with a list of public keys; `undefined` if nothing is. It never quotes a key, which may be secret. */
-export const problemWith = (keys: unknown, least: number = fewest): string | undefined => {
+export const problemWith = (keys: unknown, minCount: number = minSignatories): string | undefined => {
   if (!Predicate.isObject(keys)) return 'give the key of each node by its name, as in { "a": "MCow…", "b": "MCow…" }'
   const entries = Object.entries(keys)
   for (const [node, key] of entries) {
@@ -51,8 +51,8 @@ export const problemWith = (keys: unknown, least: number = fewest): string | und
       return `"${first}" and "${node}" have the same key, so one could pose as the other: give each its own`
     }
   }
-  return entries.length < least
-    ? `there are ${entries.length}, and at least ${least} are needed: give all keys`
+  return entries.length < minCount
+    ? `there are ${entries.length}, and at least ${minCount} are needed: give all keys`
     : undefined
 }
 

@@ -73,7 +73,7 @@ const welcome = SchemaCodec.make(Welcome)
  */
 const maxDepth = 1024
 
-const decodeBy = <A>(edge: SchemaCodec.SchemaCodec<A>, text: string, depth = Infinity): A | string => {
+const decodeBy = <A>(codec: SchemaCodec.SchemaCodec<A>, text: string, depth = Infinity): A | string => {
   let json: Schema.Json
   try {
     json = JSON.parse(text)
@@ -82,7 +82,7 @@ const decodeBy = <A>(edge: SchemaCodec.SchemaCodec<A>, text: string, depth = Inf
   }
   // Each level takes at least two characters.
   if (text.length > 2 * depth && !isWithin(json, depth)) return `a frame nests at most ${depth} levels`
-  const decoded = edge.decode(json)
+  const decoded = codec.decode(json)
   return Exit.isSuccess(decoded) ? decoded.value : `${Cause.prettyErrors(decoded.cause)[0]?.message}`
 }
 

@@ -133,21 +133,21 @@ export interface End {
   readonly outcome: "committed" | "aborted"
 }
 
-const edge = <A>(schema: () => Schema.Codec<A, unknown>): () => SchemaCodec.JsonEdge<A> =>
+const codec = <A>(schema: () => Schema.Codec<A, unknown>): () => SchemaCodec.JsonEdge<A> =>
   once(() => SchemaCodec.make(schema()))
 
-export const call: () => SchemaCodec.JsonEdge<Call> = edge(() =>
+export const call: () => SchemaCodec.JsonEdge<Call> = codec(() =>
   Schema.Struct({ to: Name, ticket: Ticket, service: Schema.String, procedure: Schema.String, payload: CheckedJson })
 )
-export const order: () => SchemaCodec.JsonEdge<Order> = edge(() => Order)
-export const addressed: () => SchemaCodec.JsonEdge<Addressed> = edge(() => Schema.Struct({ to: Name, order: Order }))
-export const receipt: () => SchemaCodec.JsonEdge<Receipt> = edge(() =>
+export const order: () => SchemaCodec.JsonEdge<Order> = codec(() => Order)
+export const addressed: () => SchemaCodec.JsonEdge<Addressed> = codec(() => Schema.Struct({ to: Name, order: Order }))
+export const receipt: () => SchemaCodec.JsonEdge<Receipt> = codec(() =>
   Schema.Struct({ found: Schema.Array(Schema.Literals(["open", "committed", "aborted"])), nowMs: Schema.Natural })
 )
-export const identified: () => SchemaCodec.JsonEdge<Identified> = edge(() =>
+export const identified: () => SchemaCodec.JsonEdge<Identified> = codec(() =>
   Schema.Struct({ cluster: Cluster, nowMs: Schema.Natural, prefix: Name })
 )
-export const list: () => SchemaCodec.JsonEdge<ReadonlyArray<Listed>> = edge(() => Schema.Array(Listed))
-export const end: () => SchemaCodec.JsonEdge<End> = edge(() =>
+export const list: () => SchemaCodec.JsonEdge<ReadonlyArray<Listed>> = codec(() => Schema.Array(Listed))
+export const end: () => SchemaCodec.JsonEdge<End> = codec(() =>
   Schema.Struct({ name: Name, outcome: Schema.Literals(["committed", "aborted"]) })
 )

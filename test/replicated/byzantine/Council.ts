@@ -12,7 +12,7 @@ import {
 } from "../../../src/protocols/ReplicatedLog.ts"
 import { ReplicatedClient, type ReplicatedService, type Transport } from "../../../src/replicated/mod.ts"
 import * as Replica from "../../../src/replicated/replica/byzantine/make.ts"
-import { edge, type Proposal } from "../../../src/replicated/replica/byzantine/Proposal.ts"
+import { codec, type Proposal } from "../../../src/replicated/replica/byzantine/Proposal.ts"
 import type { Request, Response } from "../../../src/replicated/wire/messages.ts"
 import { type Bundle, statements } from "../../../src/replicated/wire/signed.ts"
 import { Election } from "../../../src/services/election/mod.ts"
@@ -87,7 +87,7 @@ export class Council {
   deliver(): void {
     for (const [node, feed] of this.feeds) {
       while (!this.lagging.has(node) && feed.decidedEnd < this.decided.length) {
-        feed.decide(feed.decidedEnd, [edge.encode(this.decided[feed.decidedEnd]!)])
+        feed.decide(feed.decidedEnd, [codec.encode(this.decided[feed.decidedEnd]!)])
       }
     }
   }

@@ -1,12 +1,12 @@
 /** How long a connection may keep a node waiting. */
 import { expect, it } from "vitest"
-import { Deadlines } from "../../../src/replicated/server/Exchange.ts"
+import { SocketDeadlines } from "../../../src/replicated/server/Exchange.ts"
 import { HandClock } from "./HandClock.ts"
 
 const patient = (shortestMs = 5000) => {
   const clock = new HandClock()
   const missed: Array<string> = []
-  const deadlines = new Deadlines<{ readonly name: string }>(clock.nowMs, clock.after, shortestMs)
+  const deadlines = new SocketDeadlines<{ readonly name: string }>(clock.nowMs, clock.after, shortestMs)
   const set = (name: string, ms: number) => {
     const whom = { name }
     deadlines.set(whom, ms, () => missed.push(name))

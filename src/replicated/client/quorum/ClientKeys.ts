@@ -67,7 +67,7 @@ export const ofWeb: Make = ({ cluster, publicKeys }, { privateKey, publicKey }) 
     }
   })
 
-const drawn = byWebCrypto(unsupported, async (subtle) => {
+const generateKey = byWebCrypto(unsupported, async (subtle) => {
   const pair = await subtle.generateKey("Ed25519", true, ["sign", "verify"])
   if (!("privateKey" in pair)) throw new Error("Ed25519 gave a single key")
   return Redacted.make(toBase64(await subtle.exportKey("pkcs8", pair.privateKey)))
@@ -88,7 +88,7 @@ export const make: (
   platform?: Make,
 ) => Effect.Effect<ClientKeys, Ed25519.InvalidKeys> = Effect.fnUntraced(
   function* (cluster, given, platform = hasBuiltins ? ofNode : ofWeb) {
-    const privateKey = given ?? (yield* drawn)
+    const privateKey = given ?? (yield* generateKey)
     const keys = yield* platform(cluster, { privateKey, publicKey: yield* publicKeyOf(privateKey) })
     return given === undefined ? keys : { ...keys, publicKey: `${keys.publicKey} ${crypto.randomUUID()}` }
   },

@@ -13,7 +13,7 @@ import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
 import type { Transport } from "../Transport.ts"
 import { InvalidUrls, type Options } from "../webSocketOptions.ts"
 import * as ClientKeys from "./ClientKeys.ts"
-import { Guard } from "./ReplicaLinks.ts"
+import { KeyGuard } from "./ReplicaLinks.ts"
 import * as Quorum from "./transport.ts"
 
 const warningOf = (node: NodeId): string =>
@@ -36,7 +36,7 @@ export const make: (
       reported.add(node)
     }
     const dependencies = { signatories, keys, wanted: options.cluster, after, fork, outvoted }
-    const [guard, others] = [new Guard(dependencies), Struct.omit(options, ["cluster"])]
+    const [guard, others] = [new KeyGuard(dependencies), Struct.omit(options, ["cluster"])]
     const all = yield* ReplicatedClient.make([Quorum.make(transports, dependencies)], others)
     const one = yield* ReplicatedClient.make(transports.map((transport) => guard.guarded(transport)), others)
     return {

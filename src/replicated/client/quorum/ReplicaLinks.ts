@@ -11,9 +11,9 @@ import { Invalid, type Request, type Response } from "../../wire/messages.ts"
 import type { Signatories } from "../../wire/Signatories.ts"
 import { vetted } from "../ClusterGuard.ts"
 import type { TokenRefused } from "../errors.ts"
-import { Question } from "../PendingRequest.ts"
+import { InternalRequest } from "../PendingRequest.ts"
 import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
-import { type Asker, Link } from "../Route.ts"
+import { Link, type LinkUser } from "../Route.ts"
 import type { Listener, Transport } from "../Transport.ts"
 import type { ClientKeys } from "./ClientKeys.ts"
 
@@ -59,7 +59,7 @@ const problemWith = (
 const refusalMs = 1000
 
 /** Opens a connection that refuses every request because of the keys. Returns a function that closes it. */
-export const refuse = ({ lost, opened, responded }: Listener, { after }: QuorumDependencies): () => void => {
+export const openRefusing = ({ lost, opened, responded }: Listener, { after }: QuorumDependencies): () => void => {
   const cancel = after(refusalMs, () => lost(wrongKeys))
   opened(NodeId.make("nobody"), ({ _tag, id }) => {
     if (_tag !== "AwaitLeader" && _tag !== "Unwatch") responded(Invalid({ id, problem: wrongKeys }))
@@ -68,7 +68,7 @@ export const refuse = ({ lost, opened, responded }: Listener, { after }: QuorumD
 }
 
 /** Guards the transports of a client that asks one node at a time. */
-export class Guard {
+export class KeyGuard {
   /** Why the latest node at each address must not be used. */
   private readonly problems = new Map<string, string | undefined>()
   private readonly with: QuorumDependencies
@@ -90,7 +90,7 @@ export class Guard {
         const close = connect({
           ...listener,
           lost: (problem) => {
-            if (problem === otherKeys && this.areKeysWrong) endRefusal = refuse(listener, this.with)
+            if (problem === otherKeys && this.areKeysWrong) endRefusal = openRefusing(listener, this.with)
             else listener.lost(problem)
           },
         })
@@ -126,7 +126,7 @@ export class Guard {
 /** A request to one node. */
 export interface Poll {
   readonly request: (id: number) => Request
-  readonly farewell?: (id: number) => Request
+  readonly cancellation?: (id: number) => Request
   /** The text that the node must have signed, given the digest of its responses, and how many it has sent before. */
   readonly statement: (digest: string, count: number) => string
   /** Whether a text could still change anything. If not, its signature is not checked. */
@@ -138,16 +138,16 @@ export interface Poll {
 }
 
 /** Hears of changes of the links. */
-export interface Observer {
+export interface LinksObserver {
   readonly opened: (link: Link) => void
   readonly lost: () => void
 }
 
 /** The first and the longest pause before a link opens again. */
-const [firstPauseMs, longestPauseMs] = [50, 1000]
+const [firstPauseMs, maxPauseMs] = [50, 1000]
 
 /** A poll at one link. It checks the node's messages one after the other. */
-class Asked extends Question {
+class PendingPoll extends InternalRequest {
   private readonly unchecked: Array<Response> = []
   private count = 0
   private readonly poll: Poll
@@ -161,8 +161,8 @@ class Asked extends Question {
     this.with = dependencies
   }
 
-  override farewell(id: number): Request | undefined {
-    return this.poll.farewell?.(id)
+  override cancellation(id: number): Request | undefined {
+    return this.poll.cancellation?.(id)
   }
 
   take(response: Response): void {
@@ -194,15 +194,15 @@ class Asked extends Question {
 }
 
 /** Keeps a link to every node open, until it is closed. */
-export class ReplicaLinks implements Asker {
+export class ReplicaLinks implements LinkUser {
   readonly links: ReadonlyArray<Link>
   /** Why each link that is not open was lost. */
   readonly problems = new Map<Link, string | TokenRefused>()
   private readonly pauses = new Map<Link, { readonly ms: number; readonly cancel: () => void }>()
-  private readonly observer: Observer
+  private readonly observer: LinksObserver
   private readonly with: QuorumDependencies
 
-  constructor(transports: ReadonlyArray<Transport>, dependencies: QuorumDependencies, observer: Observer) {
+  constructor(transports: ReadonlyArray<Transport>, dependencies: QuorumDependencies, observer: LinksObserver) {
     this.with = dependencies
     this.observer = observer
     this.links = transports.map((transport) =>
@@ -228,9 +228,9 @@ export class ReplicaLinks implements Asker {
   /** Polls the node of an open link. Returns a function that ends the poll. */
   ask(link: Link, poll: Poll): () => void {
     if (link.node === undefined) throw new Error(`${link.address} has never been open`)
-    const asked = new Asked(poll, link.node, this.with)
-    link.ask(asked, this)
-    return () => asked.end()
+    const pending = new PendingPoll(poll, link.node, this.with)
+    link.ask(pending, this)
+    return () => pending.end()
   }
 
   opened(link: Link): void {
@@ -240,14 +240,14 @@ export class ReplicaLinks implements Asker {
   }
 
   lost(link: Link, problem: string | TokenRefused): void {
-    const ms = Math.min(2 * (this.pauses.get(link)?.ms ?? firstPauseMs / 2), longestPauseMs)
+    const ms = Math.min(2 * (this.pauses.get(link)?.ms ?? firstPauseMs / 2), maxPauseMs)
     this.pauses.set(link, { ms, cancel: this.with.after(ms, () => link.open()) })
     this.problems.set(link, problem)
     this.observer.lost()
   }
 
-  take(_link: Link, inquiry: unknown, response: Response): void {
-    if (inquiry instanceof Asked) inquiry.take(response)
+  take(_link: Link, pending: unknown, response: Response): void {
+    if (pending instanceof PendingPoll) pending.take(response)
   }
 
   retry(): void {}

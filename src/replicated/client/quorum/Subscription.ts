@@ -19,7 +19,7 @@ interface Reported {
 }
 
 /** What a node has said beyond the believed changes. */
-interface Account {
+interface NodeReport {
   readonly changes: Array<Reported>
   /** Their length in UTF-16 units. */
   length: number
@@ -37,7 +37,7 @@ const maxLength = 2 ** 25
 export class Tally {
   /** All changes below this index have been delivered. */
   next: number
-  private readonly accounts = new Map<NodeId, Account>()
+  private readonly reports = new Map<NodeId, NodeReport>()
   private readonly id: number
   private readonly faulty: number
 
@@ -50,19 +50,19 @@ export class Tally {
 
   /** Notes a response of a node. Returns false if the node has said too much that others do not confirm. */
   note(node: NodeId, response: Changed | Watching): boolean {
-    const account = this.accounts.get(node) ?? { changes: [], length: 0, next: this.next }
-    this.accounts.set(node, account)
-    if (account.length > maxLength) return false
+    const report = this.reports.get(node) ?? { changes: [], length: 0, next: this.next }
+    this.reports.set(node, report)
+    if (report.length > maxLength) return false
     if (response._tag === "Watching") {
-      account.next = Math.max(account.next, response.next)
-    } else if (response.index >= Math.max(account.next, this.next)) {
+      report.next = Math.max(report.next, response.next)
+    } else if (response.index >= Math.max(report.next, this.next)) {
       const { changes, epoch, index } = response
       const text = JSON.stringify([index, epoch, changes])
-      account.changes.push({ changed: Changed({ id: this.id, index, epoch, changes }), text })
-      account.length += text.length
-      account.next = index + 1
+      report.changes.push({ changed: Changed({ id: this.id, index, epoch, changes }), text })
+      report.length += text.length
+      report.next = index + 1
     }
-    return account.length <= maxLength
+    return report.length <= maxLength
   }
 
   /** Takes the responses that can be believed now. */
@@ -72,7 +72,7 @@ export class Tally {
       yield changed
     }
     // At least one correct node has nothing to report below this index.
-    const [next = 0] = Array.from(this.accounts.values(), ({ changes: [first], next }) => first?.changed.index ?? next)
+    const [next = 0] = Array.from(this.reports.values(), ({ changes: [first], next }) => first?.changed.index ?? next)
       .sort((one, other) => other - one).slice(this.faulty)
     if (next <= this.next) return
     this.advance(next)
@@ -80,16 +80,16 @@ export class Tally {
   }
 
   private agreed(): Changed | undefined {
-    const firsts = Array.from(this.accounts.values()).flatMap(({ changes: [first] }) => first ?? [])
+    const firsts = Array.from(this.reports.values()).flatMap(({ changes: [first] }) => first ?? [])
     return firsts.find(({ text }) => firsts.filter((other) => other.text === text).length > this.faulty)?.changed
   }
 
   private advance(next: number): void {
     this.next = next
-    for (const account of this.accounts.values()) {
-      const { changes } = account
+    for (const report of this.reports.values()) {
+      const { changes } = report
       for (let [first] = changes; first !== undefined && first.changed.index < next; [first] = changes) {
-        account.length -= first.text.length
+        report.length -= first.text.length
         changes.shift()
       }
     }
@@ -101,7 +101,7 @@ export class Tally {
 
 /** What a subscription works with. */
 export interface Dependencies {
-  readonly panel: ReplicaLinks
+  readonly replicas: ReplicaLinks
   readonly faulty: number
   /** Makes a text that no other watch has. */
   readonly nonce: () => string
@@ -134,9 +134,9 @@ export class Subscription {
     this.polls.get(link)?.()
     this.polls.set(
       link,
-      this.with.panel.ask(link, {
+      this.with.replicas.ask(link, {
         request: (id) => ({ ...watch, id }),
-        farewell: (id) => Unwatch({ id }),
+        cancellation: (id) => Unwatch({ id }),
         statement: (digest, count) => statements.changes(watch, count, digest),
         matters: () => !this.isClosed,
         hear: (node, text) => this.hear(link, node, text),

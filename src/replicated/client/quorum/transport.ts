@@ -20,7 +20,7 @@ import {
 import { isLast } from "../../wire/watches.ts"
 import type { Link } from "../Route.ts"
 import type { Listener, Transport } from "../Transport.ts"
-import { type Observer, otherKeys, type QuorumDependencies, refuse, ReplicaLinks } from "./ReplicaLinks.ts"
+import { type LinksObserver, openRefusing, otherKeys, type QuorumDependencies, ReplicaLinks } from "./ReplicaLinks.ts"
 import { Subscription } from "./Subscription.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -73,7 +73,7 @@ class Votes {
 // Sends a client's requests through the log, and believes the responses on which enough nodes agree.
 
 /** After this time without an agreed answer, the client sends its requests again in a new bundle. */
-const patienceMs = 4000
+const bundleTimeoutMs = 4000
 
 interface Waiting {
   readonly id: number
@@ -99,18 +99,18 @@ class Bundler {
   private waiting: Array<Waiting> = []
   private round: Round | undefined
   private isScheduled = false
-  private readonly panel: ReplicaLinks
+  private readonly replicas: ReplicaLinks
   private readonly with: QuorumDependencies
   private readonly nextNumber: () => number
   private readonly respond: (response: Response) => void
 
   constructor(
-    panel: ReplicaLinks,
+    replicas: ReplicaLinks,
     dependencies: QuorumDependencies,
     nextNumber: () => number,
     respond: (response: Response) => void,
   ) {
-    this.panel = panel
+    this.replicas = replicas
     this.with = dependencies
     this.nextNumber = nextNumber
     this.respond = respond
@@ -162,19 +162,19 @@ class Bundler {
     const votes = new Votes(signatories.faulty)
     const round: Round = { number: this.nextNumber(), requests, bundle: undefined, votes, ends: [] }
     this.round = round
-    round.ends.push(after(patienceMs, () => this.finish(round, [], votes.problem)))
+    round.ends.push(after(bundleTimeoutMs, () => this.finish(round, [], votes.problem)))
     const text = this.textOf(round.number, requests)
     const sign = Effect.flatMap(keys.digest(text), (digest) => keys.sign(statements.bundle(digest)))
     fork(Effect.map(sign, (signature) => {
       round.bundle = { text, signature }
-      for (const link of this.panel.connected) this.submit(link, round)
+      for (const link of this.replicas.connected) this.submit(link, round)
     }))
   }
 
   private submit(link: Link, round: Round): void {
     const { bundle, ends, number } = round
     if (bundle === undefined || round !== this.round) return
-    ends.push(this.panel.ask(link, {
+    ends.push(this.replicas.ask(link, {
       request: (id) => Submit({ id, bundle }),
       statement: (digest) => statements.answers({ key: this.with.keys.publicKey, number }, digest),
       matters: () => round === this.round,
@@ -189,7 +189,7 @@ class Bundler {
       for (const other of votes.against(text)) this.with.outvoted(other)
       const responses = decodeResponses(text)
       this.finish(round, typeof responses === "string" ? [] : responses, "the nodes have not kept the answer")
-    } else if (votes.differ && votes.size >= this.panel.connected.length) {
+    } else if (votes.differ && votes.size >= this.replicas.connected.length) {
       this.finish(round, [], votes.problem)
     }
   }
@@ -215,13 +215,13 @@ class Bundler {
 const name = "the cluster"
 
 /** One connection. It is open while enough nodes can be reached that their word counts. */
-class Quorum implements Observer {
+class Quorum implements LinksObserver {
   private state: "opening" | "open" | "closed" = "opening"
   /** Watches that wait for their position. */
   private readonly beginning = new Map<number, Watch>()
   private readonly watches = new Map<number, Subscription>()
   private endRefusal = () => {}
-  private readonly panel: ReplicaLinks
+  private readonly replicas: ReplicaLinks
   private readonly bundler: Bundler
   private readonly with: QuorumDependencies
   private readonly count: () => number
@@ -236,19 +236,19 @@ class Quorum implements Observer {
     this.with = dependencies
     this.count = count
     this.listener = listener
-    this.panel = new ReplicaLinks(transports, dependencies, this)
-    this.bundler = new Bundler(this.panel, dependencies, count, (response) => this.answered(response))
+    this.replicas = new ReplicaLinks(transports, dependencies, this)
+    this.bundler = new Bundler(this.replicas, dependencies, count, (response) => this.answered(response))
   }
 
   open(): void {
-    this.panel.open()
+    this.replicas.open()
   }
 
   close(): void {
     this.state = "closed"
     this.bundler.close()
     for (const watch of this.watches.values()) watch.close()
-    this.panel.close()
+    this.replicas.close()
     this.endRefusal()
   }
 
@@ -256,20 +256,20 @@ class Quorum implements Observer {
     if (this.state === "closed") return link.close()
     this.bundler.opened(link)
     for (const watch of this.watches.values()) watch.opened(link)
-    if (this.state === "open" || this.panel.connected.length <= this.with.signatories.faulty) return
+    if (this.state === "open" || this.replicas.connected.length <= this.with.signatories.faulty) return
     this.state = "open"
     this.listener.opened(NodeId.make("quorum"), (request) => this.send(request))
   }
 
   lost(): void {
-    const { links, problems } = this.panel
+    const { links, problems } = this.replicas
     const { faulty } = this.with.signatories
-    if (this.state === "closed") return this.panel.close()
+    if (this.state === "closed") return this.replicas.close()
     if (links.length - problems.size > faulty) return
     const wasOpen = this.state === "open"
     this.close()
     if (!wasOpen && [...problems.values()].filter((problem) => problem === otherKeys).length > faulty) {
-      this.endRefusal = refuse(this.listener, this.with)
+      this.endRefusal = openRefusing(this.listener, this.with)
       return
     }
     const refusals = [...problems.values()].filter((problem) => typeof problem !== "string")
@@ -310,13 +310,13 @@ class Quorum implements Observer {
     if (watch === undefined || response._tag !== "Watching" || !this.beginning.delete(watch.id)) return
     const { keys, signatories: { faulty } } = this.with
     const subscription = new Subscription(watch, response.next, {
-      panel: this.panel,
+      replicas: this.replicas,
       faulty,
       nonce: () => `${keys.publicKey} ${this.count()}`,
       respond: (response) => this.respond(response),
     })
     this.watches.set(watch.id, subscription)
-    for (const link of this.panel.connected) subscription.opened(link)
+    for (const link of this.replicas.connected) subscription.opened(link)
   }
 
   private respond(response: Response): void {

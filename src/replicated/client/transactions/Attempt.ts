@@ -45,16 +45,16 @@ export class Participant {
   }
 
   static of(client: ReplicatedClientService): Effect.Effect<Participant, QueryError> {
-    const party = known.get(client)
-    return party === undefined ? Participant.anew(client) : Effect.succeed(party)
+    const participant = known.get(client)
+    return participant === undefined ? Participant.anew(client) : Effect.succeed(participant)
   }
 
   /** Asks again, as after a restore. */
   static anew(client: ReplicatedClientService): Effect.Effect<Participant, QueryError> {
     return Effect.zipWith(Requests.identify(client), Clock.Clock, (identified, clock) => {
-      const party = new Participant(client, identified, clock)
-      known.set(client, party)
-      return party
+      const participant = new Participant(client, identified, clock)
+      known.set(client, participant)
+      return participant
     })
   }
 
@@ -163,7 +163,7 @@ const stopOf = (error: CallError): Stop => {
   }
 }
 
-const partyOf = (client: ReplicatedClientService): Effect.Effect<Participant, Stop> =>
+const participantOf = (client: ReplicatedClientService): Effect.Effect<Participant, Stop> =>
   Effect.mapError(Participant.of(client), stopOf)
 
 /** What is known of an attempt before its first call. */
@@ -218,8 +218,8 @@ export class Attempt implements Enclosing {
       this.unanswered.set(procedure, client)
       const firstClient = this.firstClient ??= client
       const sent = Effect.flatMap(
-        partyOf(firstClient),
-        (home) => Effect.flatMap(partyOf(client), (party) => this.send(home, party, procedure)),
+        participantOf(firstClient),
+        (home) => Effect.flatMap(participantOf(client), (participant) => this.send(home, participant, procedure)),
       )
       return Effect.matchEffect(sent, {
         onSuccess: (exit) => {
@@ -273,8 +273,8 @@ export class Attempt implements Enclosing {
   /** Frees the locks in the other clusters. Only this client could commit, and it never will. */
   private release(): Effect.Effect<void> {
     const aborted = this.begun === undefined ? [] : [Wire.nameOf(this.begun.ticket)]
-    const finish = (party: Participant) =>
-      Effect.ignore(Effect.timeout(party.send({ _tag: "Finish", committed: [], aborted }), rollbackTimeout))
+    const finish = (participant: Participant) =>
+      Effect.ignore(Effect.timeout(participant.send({ _tag: "Finish", committed: [], aborted }), rollbackTimeout))
     return Effect.forEach(this.others, finish, { concurrency: "unbounded", discard: true })
   }
 
@@ -299,39 +299,39 @@ export class Attempt implements Enclosing {
     return Effect.interrupt
   }
 
-  private send(first: Participant, party: Participant, procedure: Procedure): Effect.Effect<Exit, Stop> {
+  private send(first: Participant, participant: Participant, procedure: Procedure): Effect.Effect<Exit, Stop> {
     const { idAt, ...plan } = this.plan
     const { home, ticket } = this.begun ??= {
       home: first,
       ticket: { ...plan, id: idAt(first), deadlineMs: first.nowMs + plan.timeoutMs, home: null },
     }
-    const isHome = party.isSameAs(home)
-    const known = isHome ? home : this.others.find((other) => other.isSameAs(party))
-    if (known === undefined) this.others.push(party)
+    const isHome = participant.isSameAs(home)
+    const known = isHome ? home : this.others.find((other) => other.isSameAs(participant))
+    if (known === undefined) this.others.push(participant)
     const payload = Wire.call().encode({
       // If the cluster has been restored meanwhile, it must refuse this attempt.
-      to: (known ?? party).cluster.id,
+      to: (known ?? participant).cluster.id,
       ticket: isHome ? ticket : { ...ticket, home: home.cluster },
       service: procedure.service,
       procedure: procedure.procedure,
       payload: procedure.payload,
     })
     return Effect.catch(
-      party.client.call({ ...procedure, service: Wire.service, procedure: "Call", payload }),
-      (error) => Effect.flatMap(this.explain(known ?? party, procedure, error), Effect.fail),
+      participant.client.call({ ...procedure, service: Wire.service, procedure: "Call", payload }),
+      (error) => Effect.flatMap(this.explain(known ?? participant, procedure, error), Effect.fail),
     )
   }
 
   /** A cluster that was restored refuses requests for its source. The next attempt knows its new id. */
   private explain(
-    party: Participant,
+    participant: Participant,
     { procedure, service }: Pick<Procedure, "procedure" | "service">,
     error: CallError,
   ): Effect.Effect<Stop> {
     if (error._tag !== "Rejected" || error.reason === "Aborted") return Effect.succeed(stopOf(error))
-    return Effect.match(Participant.anew(party.client), {
+    return Effect.match(Participant.anew(participant.client), {
       onSuccess: ({ cluster }) =>
-        cluster.id === party.cluster.id
+        cluster.id === participant.cluster.id
           ? new Rejected({ service, procedure, problem: error.problem })
           : new Again(error.problem),
       onFailure: stopOf,

@@ -27,9 +27,9 @@ export interface Options {
   readonly retryFor?: Duration.Input | undefined
 }
 
-const millisOf = (name: string, input: Duration.Input, [least, most]: readonly [number, number], cure: string) => {
+const millisOf = (name: string, input: Duration.Input, [min, max]: readonly [number, number], cure: string) => {
   const ms = Option.getOrUndefined(Option.map(Duration.fromInput(input), Duration.toMillis))
-  if (ms !== undefined && ms >= least && ms <= most) return Math.ceil(ms)
+  if (ms !== undefined && ms >= min && ms <= max) return Math.ceil(ms)
   throw new RangeError(`the option "${name}" of a transaction is ${Formatter.format(input)}: ${cure}`)
 }
 

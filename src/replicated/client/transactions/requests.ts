@@ -45,5 +45,5 @@ export const send = (
 export const list = (client: ReplicatedClientService): Effect.Effect<ReadonlyArray<Wire.Listed>, QueryError> =>
   Effect.flatMap(ask(client, "List", null), ({ exit }) => read(Wire.list(), exit))
 
-export const end = (client: ReplicatedClientService, wish: Wire.End): Effect.Effect<void, QueryError> =>
-  Effect.asVoid(ask(client, "End", Wire.end().encode(wish)))
+export const end = (client: ReplicatedClientService, ending: Wire.End): Effect.Effect<void, QueryError> =>
+  Effect.asVoid(ask(client, "End", Wire.end().encode(ending)))

@@ -35,16 +35,16 @@ export interface NodeKeys extends Keys {
 // A cache that is bounded by the length of its values.
 
 /** What a value takes besides its text. */
-const recentOverhead = 512
+const lengthPerValue = 512
 
 /** Keeps the latest values, and at least one. */
 export class Recent<A> {
   private readonly kept = new Map<string, { readonly value: A; readonly length: number }>()
   private length = 0
-  private readonly most: number
+  private readonly capacity: number
 
-  constructor(most: number) {
-    this.most = most
+  constructor(capacity: number) {
+    this.capacity = capacity
   }
 
   get(key: string): A | undefined {
@@ -54,11 +54,11 @@ export class Recent<A> {
   set(key: string, value: A, length: number): void {
     this.delete(key)
     for (const oldest of this.kept.keys()) {
-      if (this.length + length <= this.most) break
+      if (this.length + length <= this.capacity) break
       this.delete(oldest)
     }
-    this.kept.set(key, { value, length: length + recentOverhead })
-    this.length += length + recentOverhead
+    this.kept.set(key, { value, length: length + lengthPerValue })
+    this.length += length + lengthPerValue
   }
 
   private delete(key: string): void {
@@ -101,14 +101,14 @@ const refusalOf = (request: Request): string | undefined => {
 // Decides whether a client's bundle may enter the log.
 
 /** A bundle that has been read. */
-export interface Opened extends Contents {
+export interface ParsedBundle extends Contents {
   readonly bundle: Bundle
   /** Stands for the client's key. The names of its sessions end with it. */
   readonly signer: string
 }
 
 /** A bundle that its client has signed. */
-export interface Verified extends Opened {
+export interface Verified extends ParsedBundle {
   /** The keys of its calls, by the index of the request. */
   readonly keys: ReadonlyMap<number, ReadonlyArray<Key>>
   /** Why requests cannot be applied, by their index. One problem keeps the whole bundle out of the log. */
@@ -150,7 +150,7 @@ export class Bundles {
   }
 
   /** Reads a bundle without checking it. Returns an error message if it is malformed. */
-  open(bundle: Bundle): Opened | string {
+  parse(bundle: Bundle): ParsedBundle | string {
     const known = this.find(bundle)
     if (known !== undefined) return known
     const contents = decodeContents(bundle.text)
@@ -165,23 +165,23 @@ export class Bundles {
     if (known !== undefined) return known
     // A lone surrogate has the same digest as U+FFFD.
     if (!fits(text) || !text.isWellFormed()) return "a bundle is too long, or is not Unicode"
-    const opened = this.open(bundle)
-    if (typeof opened === "string") return opened
-    const { length } = opened.requests
+    const parsed = this.parse(bundle)
+    if (typeof parsed === "string") return parsed
+    const { length } = parsed.requests
     if (length === 0 || length > maxRequests) return `a bundle has ${length} requests, not 1 to ${maxRequests}`
-    const publicKey = publicKeyIn(opened.key)
+    const publicKey = publicKeyIn(parsed.key)
     if (!this.keys.verifyClient(publicKey, statements.bundle(this.keys.digest(text)), signature)) {
       return "a bundle is not signed by its client"
     }
     const [keys, problems] = [new Map<number, ReadonlyArray<Key>>(), new Map<number, string>()]
     const ofClient = this.keys.allowed?.has(publicKey) === false ? notAllowed : undefined
-    opened.requests.forEach((request, index) => {
-      const found = ofClient ?? problemWithForm(request, opened.signer) ??
+    parsed.requests.forEach((request, index) => {
+      const found = ofClient ?? problemWithForm(request, parsed.signer) ??
         (request._tag === "Call" ? this.keysOf(request) : undefined)
       if (typeof found === "string") problems.set(index, found)
       else if (found !== undefined) keys.set(index, found)
     })
-    const verified = { ...opened, keys, problems }
+    const verified = { ...parsed, keys, problems }
     this.recent.set(signature, verified, text.length)
     return verified
   }
@@ -208,7 +208,7 @@ export class Bundles {
 // Makes each bundle take effect at most once. A session does that for a call that has run. But a call that was refused
 // leaves no trace there, and a faulty primary could order it again after its client has heard that nothing was done.
 
-type Image = NonNullable<StateMachineImage["signers"]>
+type SignersImage = NonNullable<StateMachineImage["signers"]>
 
 /** The number of each client's latest bundle. It is kept at least as long as the client's sessions. */
 export class Signers {
@@ -233,17 +233,17 @@ export class Signers {
     }
   }
 
-  get image(): Image {
+  get image(): SignersImage {
     return Array.from(this.latest, ([signer, { number, usedMs }]) => [signer, number, usedMs])
   }
 
-  restore(image: Image = []): void {
+  restore(image: SignersImage = []): void {
     this.latest = new Map(image.map(([signer, number, usedMs]) => [signer, { number, usedMs }]))
   }
 }
 
 /** A state machine whose snapshots hold these signers too. */
-export const keeping = (Machine: typeof StateMachine, signers: Signers): typeof StateMachine =>
+export const withSigners = (Machine: typeof StateMachine, signers: Signers): typeof StateMachine =>
   class extends Machine {
     override get image(): StateMachineImage {
       return { ...super.image, signers: signers.image }
@@ -259,9 +259,9 @@ export const keeping = (Machine: typeof StateMachine, signers: Signers): typeof 
 // The bundles that wait for the log at one node.
 
 /** The most that may wait, in UTF-16 units, with an allowance for each bundle. */
-const [maxLength, poolOverhead] = [2 ** 24, 1024]
+const [maxLength, lengthPerBundle] = [2 ** 24, 1024]
 
-const lengthOf = ({ bundle }: Verified): number => bundle.text.length + poolOverhead
+const lengthOf = ({ bundle }: Verified): number => bundle.text.length + lengthPerBundle
 
 interface Waiting {
   readonly verified: Verified

@@ -10,7 +10,7 @@ import { type Answer, type StateMachine, UnsupportedEntry } from "../../machine/
 import * as messages from "../../wire/messages.ts"
 import { checkPayload, responseTo } from "../payloads.ts"
 import type { Watcher, Watches } from "../Watches.ts"
-import type { Bundles, Opened, Signers } from "./Bundles.ts"
+import type { Bundles, ParsedBundle, Signers } from "./Bundles.ts"
 import * as Proposal from "./Proposal.ts"
 
 /** The parts that an executor works with. */
@@ -28,7 +28,7 @@ type Step = number | messages.Query | messages.Watch | {
 }
 
 /** A bundle that takes effect in the present batch. */
-export interface Applied extends Opened {
+export interface Applied extends ParsedBundle {
   readonly steps: ReadonlyArray<Step>
 }
 
@@ -54,7 +54,7 @@ export class Executor {
 
   /** The batch of a decided command. It spends the bundles, so apply it at once. */
   read(command: unknown): Exit.Exit<Batch, Schema.SchemaError> {
-    return Exit.map(Proposal.edge.decode(command), (proposal) => this.batchOf(proposal))
+    return Exit.map(Proposal.codec.decode(command), (proposal) => this.batchOf(proposal))
   }
 
   /** The responses to a bundle of the latest batch, as JSON. */
@@ -109,16 +109,16 @@ export class Executor {
     const entries: Array<Entry> = limits === undefined ? [] : [{ _tag: "Configure", limits }]
     signers.expire(timeMs - machine.limits.sessionTimeToLiveMs)
     this.applied = bundles.flatMap(({ bundle, notes }) => {
-      const opened = this.with.bundles.open(bundle)
-      if (typeof opened === "string") throw new UnsupportedEntry({ problem: opened })
-      if (signers.isSpent(opened)) return []
-      signers.spend(opened.signer, opened.number, timeMs)
+      const parsed = this.with.bundles.parse(bundle)
+      if (typeof parsed === "string") throw new UnsupportedEntry({ problem: parsed })
+      if (signers.isSpent(parsed)) return []
+      signers.spend(parsed.signer, parsed.number, timeMs)
       const byIndex = new Map(notes.map((note) => [note.index, note]))
-      const steps = opened.requests.map((request, index) => {
-        const step = this.entryOf(request, opened.signer, byIndex.get(index), timeMs)
+      const steps = parsed.requests.map((request, index) => {
+        const step = this.entryOf(request, parsed.signer, byIndex.get(index), timeMs)
         return step._tag === "Query" || step._tag === "Watch" || step._tag === "Refused" ? step : entries.push(step) - 1
       })
-      return [{ ...opened, steps }]
+      return [{ ...parsed, steps }]
     })
     const length = bundles.reduce((sum, { bundle }) => sum + bundle.text.length, 0)
     // The backups have checked its time, so it need not have seen anything.

@@ -112,7 +112,7 @@ export class Primary {
   private send(bundles: ReadonlyArray<Verified>, nowMs: number, configures: boolean): Effect.Effect<void> {
     const { after, budget: { full }, limits, log, machine, origin, seed } = this.with
     const { proposed } = this
-    const command = Proposal.edge.encode({
+    const command = Proposal.codec.encode({
       origin,
       nowMs,
       seed: seed(),
@@ -145,7 +145,7 @@ interface WatchdogDependencies {
   readonly pool: Pool
   readonly signers: Signers
   /** How long the primary may take for a relayed bundle, or for a tick. */
-  readonly patienceMs: number
+  readonly timeoutMs: number
   /** Sends bundles to all other nodes. */
   readonly relay: (bundles: ReadonlyArray<Verified>) => void
   readonly suspect: (reason: string) => void
@@ -154,22 +154,22 @@ interface WatchdogDependencies {
   readonly after: Timers["after"]
 }
 
-/** How often a backup looks within its patience. A bundle that has waited from one look to the next is relayed. */
-const looks = 8
+/** How often a backup checks within its timeout. A bundle that has waited from one check to the next is relayed. */
+const checksPerTimeout = 8
 
-/** A bundle is dropped after this many times the patience. So one that other versions refuse causes few view changes. */
-const patiencesPerBundle = 4
+/** A bundle is dropped after this many times the timeout. So one that other versions refuse causes few view changes. */
+const timeoutsPerBundle = 4
 
 /**
  * A client may have sent its bundle to this node alone. So the node first relays it to all others, and blames the primary
- * only for a bundle that it has relayed. It counts looks rather than time, so a pause of its own blames nobody.
+ * only for a bundle that it has relayed. It counts checks rather than time, so a pause of its own blames nobody.
  */
 export class Watchdog {
   private follows = false
   private relayed: ReadonlyArray<Verified> = []
-  /** The looks since the relay, and those at which the same time has been overdue. */
-  private relayLooks = 0
-  private dueLooks = 0
+  /** The checks since the relay, and those at which the same time has been overdue. */
+  private relayChecks = 0
+  private dueChecks = 0
   private overdueMs = Infinity
   private armedMs = Infinity
   private isStopped = false
@@ -183,24 +183,24 @@ export class Watchdog {
   /** Notes whether this node follows the primary of a new view. */
   follow(follows: boolean): void {
     this.follows = follows
-    this.forgive()
+    this.reset()
   }
 
   /** Starts to count again, for example because this node lags behind the log. */
-  forgive(): void {
-    this.relayLooks = this.dueLooks = 0
+  reset(): void {
+    this.relayChecks = this.dueChecks = 0
     this.arm()
   }
 
   /** Call it after a change of the pool or the machine. */
   arm(): void {
-    const { after, machine, nowMs, patienceMs, pool, wallMs } = this.with
+    const { after, machine, nowMs, timeoutMs, pool, wallMs } = this.with
     const waitMs = pool.isEmpty && this.relayed.length === 0 ? dueMsOf(machine) - wallMs() : 0
-    const delayMs = Math.max(Math.min(waitMs, lookEveryMs), patienceMs / looks)
+    const delayMs = Math.max(Math.min(waitMs, lookEveryMs), timeoutMs / checksPerTimeout)
     if (this.isStopped || waitMs === Infinity || nowMs() + delayMs >= this.armedMs) return
     this.cancel()
     this.armedMs = nowMs() + delayMs
-    this.cancel = after(delayMs, () => this.look())
+    this.cancel = after(delayMs, () => this.check())
   }
 
   stop(): void {
@@ -208,38 +208,38 @@ export class Watchdog {
     this.cancel()
   }
 
-  private look(): void {
-    const { nowMs, patienceMs, pool, signers } = this.with
+  private check(): void {
+    const { nowMs, timeoutMs, pool, signers } = this.with
     this.armedMs = Infinity
-    pool.sweep(nowMs() - patiencesPerBundle * patienceMs)
+    pool.sweep(nowMs() - timeoutsPerBundle * timeoutMs)
     this.relayed = this.follows ? this.relayed.filter((verified) => !signers.isSpent(verified)) : []
     if (this.follows) {
-      this.lookAtBundles()
-      this.lookAtTime()
+      this.checkBundles()
+      this.checkTime()
     }
     this.arm()
   }
 
-  private lookAtBundles(): void {
-    const { nowMs, patienceMs, pool, relay, suspect } = this.with
+  private checkBundles(): void {
+    const { nowMs, timeoutMs, pool, relay, suspect } = this.with
     if (this.relayed.length === 0) {
-      this.relayed = fitting(pool.since(nowMs() - patienceMs / looks), safeLength)
-      this.relayLooks = 0
+      this.relayed = fitting(pool.since(nowMs() - timeoutMs / checksPerTimeout), safeLength)
+      this.relayChecks = 0
     }
     if (this.relayed.length === 0) return
-    if (this.relayLooks++ < looks) return relay(this.relayed)
+    if (this.relayChecks++ < checksPerTimeout) return relay(this.relayed)
     this.relayed = []
     suspect("it does not order the requests of a client")
   }
 
-  private lookAtTime(): void {
+  private checkTime(): void {
     const { machine, suspect, wallMs } = this.with
     // Due rows are handled in portions, so each later time is progress.
     const dueMs = Math.max(dueMsOf(machine), machine.nowMs)
-    this.dueLooks = dueMs === this.overdueMs && dueMs <= wallMs() ? this.dueLooks + 1 : 0
+    this.dueChecks = dueMs === this.overdueMs && dueMs <= wallMs() ? this.dueChecks + 1 : 0
     this.overdueMs = dueMs
-    if (this.dueLooks < looks) return
-    this.dueLooks = 0
+    if (this.dueChecks < checksPerTimeout) return
+    this.dueChecks = 0
     suspect("it does not put the time into the log, although something is due")
   }
 }

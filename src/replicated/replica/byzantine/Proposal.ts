@@ -45,19 +45,19 @@ const Proposal = Schema.Struct({
 /** A proposal without bundles is a tick. It declares no lengths: each replica measures them. */
 export type Proposal = typeof Proposal.Type
 
-export const edge: SchemaCodec.JsonEdge<Proposal> = SchemaCodec.make(Proposal, { onExcessProperty: "error" })
+export const codec: SchemaCodec.JsonEdge<Proposal> = SchemaCodec.make(Proposal, { onExcessProperty: "error" })
 
 /** A backup agrees that memory is full, or is not, within this fraction of its own. */
 const leeway = 0.1
 
 /** The first of these bundles, as many as one proposal may hold, or as have this length. At least one. */
-export const fitting = (bundles: Iterable<Verified>, mostLength: number = maxBundleBytes): Array<Verified> => {
+export const fitting = (bundles: Iterable<Verified>, maxLength: number = maxBundleBytes): Array<Verified> => {
   const taken: Array<Verified> = []
   let [length, requests] = [0, 0]
   for (const verified of bundles) {
     length += verified.bundle.text.length + verified.bundle.signature.length + 32
     requests += verified.requests.length
-    if (taken.length > 0 && (length > mostLength || requests > maxRequests)) break
+    if (taken.length > 0 && (length > maxLength || requests > maxRequests)) break
     taken.push(verified)
   }
   return taken
@@ -102,7 +102,7 @@ const problemWithHead = (
 /** Why a backup must not vote for a command; `undefined` if it may. No replica stops at a command that passes. */
 export const problemWith = (command: Schema.Json, own: Own): string | undefined => {
   if (!isWithin(command, 2 * maxDepth)) return "it nests too deeply"
-  const decoded = edge.decode(command)
+  const decoded = codec.decode(command)
   if (Exit.isFailure(decoded)) {
     return `it is not a batch of client requests: ${Cause.prettyErrors(decoded.cause)[0]?.message}`
   }

@@ -23,7 +23,7 @@ import type { Watcher, Watches } from "../Watches.ts"
 import {
   type Bundles,
   type NodeKeys,
-  type Opened,
+  type ParsedBundle,
   type Pool,
   Recent,
   refusedServices,
@@ -101,7 +101,7 @@ class SignedWatch {
 // Signs the responses to bundles, for the clients that wait and for those whose bundle arrives after the log has it.
 
 /** A request for the responses to a bundle. */
-interface Waiter extends Pick<Opened, "key" | "number" | "signer"> {
+interface Waiter extends Pick<ParsedBundle, "key" | "number" | "signer"> {
   readonly id: number
   readonly respond: (response: Attested) => void
 }
@@ -134,7 +134,7 @@ export class Replies {
   }
 
   /** Takes the responses to a bundle that has been applied. */
-  applied({ number, signer }: Opened, text: string = noResponses): void {
+  applied({ number, signer }: ParsedBundle, text: string = noResponses): void {
     this.recent.set(signer, { number, text }, text.length)
     this.wake(signer)
   }

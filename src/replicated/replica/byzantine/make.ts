@@ -25,7 +25,7 @@ import { compileAll, InvalidReplica, type Options as Usual, settle } from "../op
 import type { RunningReplica } from "../Replica.ts"
 import * as Status from "../status.ts"
 import { ViewRequests } from "../ViewRequests.ts"
-import { Bundles, keeping, type NodeKeys, Pool, Signers, type Verified } from "./Bundles.ts"
+import { Bundles, type NodeKeys, Pool, Signers, type Verified, withSigners } from "./Bundles.ts"
 import { Executor } from "./Executor.ts"
 import { Primary, Watchdog } from "./Primary.ts"
 import * as Proposal from "./Proposal.ts"
@@ -82,7 +82,7 @@ export const make: (
     }
     const [clock, { after }, signers] = [yield* Clock.Clock, yield* Timers, new Signers()]
     const time = { after, nowMs: () => monotonicMs(clock), wallMs: () => Math.floor(clock.currentTimeMillisUnsafe()) }
-    const core = yield* Core.make(keeping(yield* Machine, signers), services)
+    const core = yield* Core.make(withSigners(yield* Machine, signers), services)
     const { broken, fork, forkSoon, machine, onDefect, watches } = core
 
     const bundles = new Bundles(keys, machine)
@@ -100,7 +100,7 @@ export const make: (
       }
     }
     const suspect = (reason: string) => fork(byzantine.suspect(reason))
-    const watchdog = new Watchdog({ ...time, machine, pool, signers, patienceMs, relay, suspect })
+    const watchdog = new Watchdog({ ...time, machine, pool, signers, timeoutMs: patienceMs, relay, suspect })
     const early: Dependencies["early"] = new Map()
     const onWaiting = () => {
       primary.wake()
@@ -111,7 +111,7 @@ export const make: (
         throw new Error("the machine has ignored a batch that has seen all others")
       }
       const isOld = batch.nowMs < time.wallMs() - oldMs
-      if (isOld) watchdog.forgive()
+      if (isOld) watchdog.reset()
       backlogs.observe(machine.commands)
       for (const applied of executor.applied) {
         pool.applied(applied.signer)
@@ -128,7 +128,7 @@ export const make: (
       },
       onRestored: () => {
         replies.restored()
-        watchdog.forgive()
+        watchdog.reset()
         for (const [name, { history }] of machine.records) watches.replaced(name, history)
       },
     })

@@ -12,7 +12,7 @@ import type { Outcome, Proposer, Resolve } from "../Proposer.ts"
 import type { Queries, Query, Reading } from "../Queries.ts"
 
 /** A linearizable read, once the replica is up to date. */
-export interface Read {
+export interface BlockableRead {
   readonly query: Query
   readonly onAnswer: (reading: Reading) => void
   /** The client must ask again, here or at another node. */
@@ -22,7 +22,7 @@ export interface Read {
 }
 
 /** A read with the locks that it waits for. */
-type Parked = Read & { readonly locks: ReadonlyArray<Lock> }
+type Parked = BlockableRead & { readonly locks: ReadonlyArray<Lock> }
 
 /** The requests of one replica that have a place in the state machine's queue. */
 export class BlockedRequests {
@@ -51,7 +51,7 @@ export class BlockedRequests {
   }
 
   /** Runs a read now, or when no transaction can have changed its rows unseen. */
-  read(read: Read, awaited: ReadonlyArray<Lock> = []): void {
+  read(read: BlockableRead, awaited: ReadonlyArray<Lock> = []): void {
     this.queries.soon(
       read.query,
       awaited,
@@ -59,7 +59,7 @@ export class BlockedRequests {
     )
   }
 
-  private park(read: Read, locks: ReadonlyArray<Lock>): void {
+  private park(read: BlockableRead, locks: ReadonlyArray<Lock>): void {
     const name = `${this.origin} ${++this.lastRead}`
     const job = nameOfJob({ _tag: "Read", name })
     this.reads.set(job, { ...read, locks })

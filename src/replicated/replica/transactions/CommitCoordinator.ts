@@ -55,15 +55,15 @@ const roundMs = 250
 const maxAtOnce = 1024
 
 /** The business with one other cluster. One order of each kind is under way at most. */
-interface Line {
+interface RemoteCluster {
   readonly cluster: Cluster
   /** The commits that it has finished, until the log says so. */
   readonly told: Set<string>
-  readonly busy: Set<Errand>
+  readonly busy: Set<Task>
   problem: string | undefined
 }
 
-type Errand = "tell" | "ask" | "forget"
+type Task = "tell" | "ask" | "forget"
 
 /** Works while its replica leads. */
 export class CommitCoordinator {
@@ -71,7 +71,7 @@ export class CommitCoordinator {
   private cancelRound: (() => void) | undefined
   /** The transactions with another home that were open in the last round. */
   private seen: ReadonlySet<OpenTransaction> = new Set()
-  private readonly lines = new Map<string, Line>()
+  private readonly remotes = new Map<string, RemoteCluster>()
   private readonly with: Dependencies
 
   constructor(dependencies: Dependencies) {
@@ -87,7 +87,7 @@ export class CommitCoordinator {
 
   /** Why the latest order to a cluster has failed, if it has. */
   problemWith({ id }: Cluster): string | undefined {
-    return this.lines.get(id)?.problem
+    return this.remotes.get(id)?.problem
   }
 
   /** Call it after the state machine has changed. */
@@ -105,41 +105,41 @@ export class CommitCoordinator {
 
   private round(): void {
     this.cancelRound = undefined
-    const visitors = new Set(this.transactions.open.values().filter(({ isAtHome }) => !isAtHome))
-    this.ask(visitors.values().filter((open) => open.isWounded || this.seen.has(open)))
-    this.seen = visitors
-    for (const line of this.lines.values()) this.forget(line)
+    const foreign = new Set(this.transactions.open.values().filter(({ isAtHome }) => !isAtHome))
+    this.ask(foreign.values().filter((open) => open.isWounded || this.seen.has(open)))
+    this.seen = foreign
+    for (const remote of this.remotes.values()) this.forget(remote)
     this.advanced()
   }
 
   private tell(): void {
-    const news = new Map<Line, Array<string>>()
+    const news = new Map<RemoteCluster, Array<string>>()
     for (const [name, { clusters }] of this.transactions.decisions.committed) {
       for (const cluster of clusters) {
-        const line = this.lineTo(cluster)
-        if (!line.busy.has("tell") && !line.told.has(name)) addTo(news, line, name)
+        const remote = this.remoteOf(cluster)
+        if (!remote.busy.has("tell") && !remote.told.has(name)) addTo(news, remote, name)
       }
     }
-    for (const [line, committed] of news) {
-      const order = this.with.clusters.send(line.cluster, { _tag: "Finish", committed, aborted: [] })
-      this.run(line, "tell", Effect.map(order, () => committed.forEach((name) => line.told.add(name))))
+    for (const [remote, committed] of news) {
+      const order = this.with.clusters.send(remote.cluster, { _tag: "Finish", committed, aborted: [] })
+      this.run(remote, "tell", Effect.map(order, () => committed.forEach((name) => remote.told.add(name))))
     }
   }
 
-  private forget(line: Line): void {
-    if (line.told.size === 0 || line.busy.has("forget")) return
-    const names = [...line.told]
-    const order = this.with.clusters.send(null, { _tag: "Forget", cluster: line.cluster.id, names })
-    this.run(line, "forget", Effect.map(order, () => names.forEach((name) => line.told.delete(name))))
+  private forget(remote: RemoteCluster): void {
+    if (remote.told.size === 0 || remote.busy.has("forget")) return
+    const names = [...remote.told]
+    const order = this.with.clusters.send(null, { _tag: "Forget", cluster: remote.cluster.id, names })
+    this.run(remote, "forget", Effect.map(order, () => names.forEach((name) => remote.told.delete(name))))
   }
 
   private ask(about: Iterable<OpenTransaction>): void {
-    const questions = new Map<Line, Array<OpenTransaction>>()
+    const questions = new Map<RemoteCluster, Array<OpenTransaction>>()
     for (const open of about) {
-      const line = open.ticket.home && this.lineTo(open.ticket.home)
-      if (line !== null && !line.busy.has("ask")) addTo(questions, line, open)
+      const remote = open.ticket.home && this.remoteOf(open.ticket.home)
+      if (remote !== null && !remote.busy.has("ask")) addTo(questions, remote, open)
     }
-    for (const [line, asked] of questions) this.run(line, "ask", this.resolve(line.cluster, asked))
+    for (const [remote, asked] of questions) this.run(remote, "ask", this.resolve(remote.cluster, asked))
   }
 
   /**
@@ -162,43 +162,43 @@ export class CommitCoordinator {
   }
 
   /** After a failure the line rests for a round. */
-  private run(line: Line, errand: Errand, work: Effect.Effect<unknown, Unreachable>): void {
+  private run(remote: RemoteCluster, task: Task, work: Effect.Effect<unknown, Unreachable>): void {
     const next = () => {
-      line.busy.delete(errand)
+      remote.busy.delete(task)
       this.advanced()
     }
-    line.busy.add(errand)
+    remote.busy.add(task)
     this.with.fork(Effect.matchEffect(work, {
       onSuccess: () =>
         Effect.sync(() => {
-          if (errand !== "forget") line.problem = undefined
+          if (task !== "forget") remote.problem = undefined
           next()
         }),
       onFailure: ({ problem }) =>
-        Effect.andThen(this.note(line, errand, problem), Effect.map(Effect.sleep(roundMs), next)),
+        Effect.andThen(this.note(remote, task, problem), Effect.map(Effect.sleep(roundMs), next)),
     }))
   }
 
-  private note(line: Line, errand: Errand, problem: string): Effect.Effect<void> {
-    if (errand === "forget") return Effect.void
-    const isNew = line.problem === undefined
-    line.problem = problem
+  private note(remote: RemoteCluster, task: Task, problem: string): Effect.Effect<void> {
+    if (task === "forget") return Effect.void
+    const isNew = remote.problem === undefined
+    remote.problem = problem
     return isNew
-      ? Effect.logWarning(`transactions with cluster "${line.cluster.name}" keep their locks for now: ${problem}`)
+      ? Effect.logWarning(`transactions with cluster "${remote.cluster.name}" keep their locks for now: ${problem}`)
       : Effect.void
   }
 
-  private lineTo(cluster: Cluster): Line {
-    const known = this.lines.get(cluster.id)
+  private remoteOf(cluster: Cluster): RemoteCluster {
+    const known = this.remotes.get(cluster.id)
     if (known !== undefined) return known
-    const line: Line = { cluster, told: new Set(), busy: new Set(), problem: undefined }
-    this.lines.set(cluster.id, line)
-    return line
+    const remote: RemoteCluster = { cluster, told: new Set(), busy: new Set(), problem: undefined }
+    this.remotes.set(cluster.id, remote)
+    return remote
   }
 }
 
-const addTo = <A>(lists: Map<Line, Array<A>>, line: Line, item: A): void => {
-  const list = lists.get(line)
-  if (list === undefined) lists.set(line, [item])
+const addTo = <A>(lists: Map<RemoteCluster, Array<A>>, remote: RemoteCluster, item: A): void => {
+  const list = lists.get(remote)
+  if (list === undefined) lists.set(remote, [item])
   else if (list.length < maxAtOnce) list.push(item)
 }

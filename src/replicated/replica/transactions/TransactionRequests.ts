@@ -69,12 +69,12 @@ const endCommitted = Effect.fnUntraced(function* (clusters: Clusters, untold: Re
 const end = (
   { decisions, open }: TransactionRecords,
   clusters: Clusters,
-  wish: End,
+  ending: End,
 ): Effect.Effect<string | undefined, Unreachable> => {
-  const ticket = open.get(wish.name)?.ticket
-  if (ticket !== undefined) return endOpen(clusters, ticket, ticket.home, wish)
-  const untold = decisions.committed.get(wish.name)
-  if (untold !== undefined) return endCommitted(clusters, untold.clusters, wish)
+  const ticket = open.get(ending.name)?.ticket
+  if (ticket !== undefined) return endOpen(clusters, ticket, ticket.home, ending)
+  const untold = decisions.committed.get(ending.name)
+  if (untold !== undefined) return endCommitted(clusters, untold.clusters, ending)
   return Effect.succeed("this cluster has no such transaction; synod transactions lists those that it has")
 }
 
@@ -145,7 +145,7 @@ export interface Dependencies {
   readonly host: Host | undefined
   /** A replica without them has only transactions of its own cluster. */
   readonly clusters: Clusters | undefined
-  readonly courier: CommitCoordinator | undefined
+  readonly coordinator: CommitCoordinator | undefined
   readonly maxPayloadLength: number
   readonly fork: (effect: Effect.Effect<void>) => void
 }
@@ -204,7 +204,7 @@ export class TransactionRequests {
       case "List":
         return this.whenCurrent(resolve, () => resolve(answered(Wire.list().encode(this.listed))))
       case "End":
-        return read(Wire.end(), (wish) => this.whenCurrent(resolve, () => this.end(wish, resolve)))
+        return read(Wire.end(), (ending) => this.whenCurrent(resolve, () => this.end(ending, resolve)))
       default:
         return resolve(invalid(`${Wire.service} has no such ${request._tag.toLowerCase()}: "${request.procedure}"`))
     }
@@ -219,8 +219,8 @@ export class TransactionRequests {
   }
 
   private get listed(): ReadonlyArray<Wire.Listed> {
-    const { courier, machine } = this.with
-    return list(machine.transactions, this.nowMs, (cluster) => courier?.problemWith(cluster))
+    const { coordinator, machine } = this.with
+    return list(machine.transactions, this.nowMs, (cluster) => coordinator?.problemWith(cluster))
   }
 
   private call(
@@ -273,10 +273,10 @@ export class TransactionRequests {
     this.with.reads.whenCurrent({ onCurrent, onRefused: (why) => resolve({ _tag: "Unavailable", why }) })
   }
 
-  private end(wish: Wire.End, resolve: Resolve): void {
+  private end(ending: Wire.End, resolve: Resolve): void {
     const { clusters, fork, machine } = this.with
     if (clusters === undefined) return resolve(invalid(alone))
-    fork(Effect.match(end(machine.transactions, clusters, wish), {
+    fork(Effect.match(end(machine.transactions, clusters, ending), {
       onSuccess: (refusal) => resolve(refusal === undefined ? answered(null) : invalid(refusal)),
       onFailure: ({ problem }) => resolve({ _tag: "Unknown", why: problem }),
     }))

@@ -26,7 +26,7 @@ export interface Dependencies {
   readonly machine: StateMachine
   readonly proposer: Proposer
   readonly reads: Reads
-  readonly common: CommonServices
+  readonly commonServices: CommonServices
   readonly others: Effect.Effect<ReadonlyArray<Peer>>
   /** Whether the log holds commands, and some member is not known to be ready for write sets. */
   readonly isHeldBack: () => boolean
@@ -75,7 +75,7 @@ const faultsIn = (service: string, { tables }: Report): ReadonlyArray<string> =>
   ])
 
 /** The fit of one replica. */
-export class Fitness {
+export class Compatibility {
   private readonly inspected = new Map<ServiceInstance, Inspected>()
   /** The services to inspect in any case. */
   private readonly wanted = new Set<ServiceInstance>()
@@ -83,12 +83,12 @@ export class Fitness {
   private isInspecting = false
   private isHandingOver = false
   /** The installed end when this leader first wanted to hand over. Each election restarts the catching up of a member behind it. */
-  private unfitAt: number | undefined
+  private handOverWantedAt: number | undefined
   private readonly with: Dependencies
 
   constructor(dependencies: Dependencies) {
     this.with = dependencies
-    this.doubt()
+    this.inspectAgain()
   }
 
   /** The services with data that this node cannot serve; `undefined` while the log holds commands. */
@@ -103,10 +103,13 @@ export class Fitness {
     const { unserved, with: { isHeldBack, machine } } = this
     if (unserved === undefined) return isHeldBack() ? [heldBack] : []
     const lacking = unserved.filter((name) => !machine.services.has(name))
-    return [...lacking.map((name) => `this version lacks the service "${name}", whose data it keeps`), ...this.misfits]
+    return [
+      ...lacking.map((name) => `this version lacks the service "${name}", whose data it keeps`),
+      ...this.incompatibilities,
+    ]
   }
 
-  private get misfits(): ReadonlyArray<string> {
+  private get incompatibilities(): ReadonlyArray<string> {
     return this.used.flatMap((instance) => {
       const [{ name }, { obstacle, pending: [next] }] = [instance.service, storedStateOf(instance)]
       const report = this.inspected.get(instance)?.report
@@ -114,7 +117,7 @@ export class Fitness {
       if (obstacle === undefined) return faults
       if (next === undefined) return [obstacle.why]
       if (report?.obstacle !== undefined) return [report.obstacle]
-      const lacking = this.with.common.lacking(name, next.name)
+      const lacking = this.with.commonServices.lacking(name, next.name)
       return lacking.length === 0 ? faults : [`${obstacle.why}; not yet: ${lacking.join(", ")}`, ...faults]
     })
   }
@@ -137,7 +140,7 @@ export class Fitness {
   }
 
   /** Has all rows inspected once more, because a leader with another program may have written some. */
-  doubt(): void {
+  inspectAgain(): void {
     for (const service of this.with.machine.services.values()) this.wanted.add(service)
   }
 
@@ -154,7 +157,7 @@ export class Fitness {
       // A node that has just started may lack the latest rows.
       reads.whenCurrent({ onCurrent: () => fork(this.inspect(next)), onRefused: () => this.isInspecting = false })
     }
-    if (!isLeader()) this.unfitAt = undefined
+    if (!isLeader()) this.handOverWantedAt = undefined
     if (!isLeader() || this.isHandingOver || this.unserved?.[0] === undefined) return
     this.isHandingOver = true
     // The end of its log must be decided first. A member that lacks it could not win the election.
@@ -205,11 +208,11 @@ export class Fitness {
   /** It asks the others anew, since the last leader has often just stopped. */
   private handOver(): Effect.Effect<void> {
     const { installedEnd, isLeader, log: { handOver, resign }, others } = this.with
-    const least = Math.max(this.unfitAt ??= installedEnd(), installedEnd() - usualLag)
+    const minApplied = Math.max(this.handOverWantedAt ??= installedEnd(), installedEnd() - usualLag)
     return Effect.flatMap(Effect.delay(others, catchUpMs), (peers) => {
       const { unserved: own = [] } = this
       const better = peers.find(({ applied = 0, unserved, votes }) =>
-        votes === true && applied >= least && unserved !== undefined && unserved.length < own.length
+        votes === true && applied >= minApplied && unserved !== undefined && unserved.length < own.length
       )
       if (better === undefined || !isLeader()) return Effect.void
       const why = `this node cannot serve ${
