@@ -9,136 +9,6 @@ import { AskStatus } from "../wire/messages.ts"
 import type { TokenRefused } from "./errors.ts"
 import type { Transport } from "./Transport.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Finds out which clusters answer at some addresses.
-
-/**
- * How long to wait for nodes that neither answer nor refuse: briefly if they are fewer than those that have answered. It
- * delays a client's first call by as much.
- */
-const [briefMs, longMs] = [200, 1000]
-
-/**
- * Connects to each address once, and sends nothing. Calls `done` with the clusters by their addresses, unless the
- * returned function is called first. The caller has had an answer from one more node.
- */
-const survey = (
-  transports: ReadonlyArray<Transport>,
-  after: Timers["after"],
-  done: (found: ReadonlyMap<string, Identity.Identity>) => void,
-): () => void => {
-  const found = new Map<string, Identity.Identity>()
-  const pending = new Set(transports)
-  const ends: Array<() => void> = []
-  let state: "connecting" | "waiting" | "over" = "connecting"
-  const cancel = () => {
-    state = "over"
-    for (const end of ends.splice(0)) end()
-  }
-  const finish = () => {
-    cancel()
-    done(found)
-  }
-  let isBriefOver = false
-  const finishIfEnough = () => {
-    if (state === "waiting" && (pending.size === 0 || (isBriefOver && pending.size <= found.size))) finish()
-  }
-  for (const transport of transports) {
-    const settle = (cluster?: Identity.Identity) => {
-      if (cluster !== undefined) found.set(transport.address, cluster)
-      pending.delete(transport)
-      finishIfEnough()
-    }
-    ends.push(transport.connect({
-      opened: (_node, _send, cluster) => settle(cluster),
-      lost: () => settle(),
-      responded: () => {},
-      silent: () => {},
-    }))
-  }
-  state = "waiting"
-  if (pending.size > 0) {
-    ends.push(
-      after(longMs, finish),
-      after(briefMs, () => {
-        isBriefOver = true
-        finishIfEnough()
-      }),
-    )
-  }
-  finishIfEnough()
-  return cancel
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A transport that opens only to the nodes of the right cluster.
-
-/**
- * Judges the cluster that a node names. It calls `verdict` once, now or later, with the reason if the node must not be
- * used. It returns a function that cancels its work.
- */
-type Judge = (
-  cluster: Identity.Identity | undefined,
-  verdict: (problem: string | undefined) => void,
-) => (() => void) | void
-
-/** Links number their requests from 1. */
-const ownRequest = 0
-
-/**
- * Sends a node nothing before it is judged. A node whose cluster has no id yet is judged again when it learns the id. The
- * result names no cluster, so nobody judges it twice.
- */
-export const vetted = ({ address, connect }: Transport, judge: Judge): Transport => ({
-  address,
-  connect: ({ lost, opened, responded, silent }) => {
-    let isOver = false
-    let cancel: (() => void) | void
-    let disconnect: (() => void) | undefined
-    const end = () => {
-      isOver = true
-      cancel?.()
-    }
-    const vet = (cluster: Identity.Identity | undefined, admit: () => void) => {
-      cancel = judge(cluster, (problem) => {
-        if (isOver) return
-        if (problem === undefined) return admit()
-        end()
-        disconnect?.()
-        lost(problem)
-      })
-    }
-    const close = connect({
-      opened: (node, send, cluster) =>
-        vet(cluster, () => {
-          if (cluster?.id === null) send(AskStatus({ id: ownRequest, onceIdentified: true }))
-          opened(node, send)
-        }),
-      responded: (response) => {
-        if (isOver) return
-        if (response.id !== ownRequest) responded(response)
-        else if (response._tag === "Status") vet(response.cluster, () => {})
-      },
-      silent,
-      lost: (problem) => {
-        if (isOver) return
-        end()
-        lost(problem)
-      },
-    })
-    // A connection may be refused before `connect` has returned.
-    if (isOver) close()
-    else disconnect = close
-    return () => {
-      end()
-      disconnect?.()
-    }
-  },
-})
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Keeps a client to one cluster, whoever answers at its addresses.
-
 /** A name does not tell clusters apart that share it. */
 const howToChoose = (cluster: Identity.Identity, rivals: ReadonlyArray<Identity.Identity>): string => {
   if (rivals.every(({ name }) => name !== cluster.name)) return `name it (option "cluster"; synod: --cluster)`
@@ -289,4 +159,131 @@ export class ClusterGuard {
     this.chosen = cluster
     return undefined
   }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A transport that opens only to the nodes of the right cluster.
+
+/**
+ * Judges the cluster that a node names. It calls `verdict` once, now or later, with the reason if the node must not be
+ * used. It returns a function that cancels its work.
+ */
+type Judge = (
+  cluster: Identity.Identity | undefined,
+  verdict: (problem: string | undefined) => void,
+) => (() => void) | void
+
+/** Links number their requests from 1. */
+const ownRequest = 0
+
+/**
+ * Sends a node nothing before it is judged. A node whose cluster has no id yet is judged again when it learns the id. The
+ * result names no cluster, so nobody judges it twice.
+ */
+export const vetted = ({ address, connect }: Transport, judge: Judge): Transport => ({
+  address,
+  connect: ({ lost, opened, responded, silent }) => {
+    let isOver = false
+    let cancel: (() => void) | void
+    let disconnect: (() => void) | undefined
+    const end = () => {
+      isOver = true
+      cancel?.()
+    }
+    const vet = (cluster: Identity.Identity | undefined, admit: () => void) => {
+      cancel = judge(cluster, (problem) => {
+        if (isOver) return
+        if (problem === undefined) return admit()
+        end()
+        disconnect?.()
+        lost(problem)
+      })
+    }
+    const close = connect({
+      opened: (node, send, cluster) =>
+        vet(cluster, () => {
+          if (cluster?.id === null) send(AskStatus({ id: ownRequest, onceIdentified: true }))
+          opened(node, send)
+        }),
+      responded: (response) => {
+        if (isOver) return
+        if (response.id !== ownRequest) responded(response)
+        else if (response._tag === "Status") vet(response.cluster, () => {})
+      },
+      silent,
+      lost: (problem) => {
+        if (isOver) return
+        end()
+        lost(problem)
+      },
+    })
+    // A connection may be refused before `connect` has returned.
+    if (isOver) close()
+    else disconnect = close
+    return () => {
+      end()
+      disconnect?.()
+    }
+  },
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Finds out which clusters answer at some addresses.
+
+/**
+ * How long to wait for nodes that neither answer nor refuse: briefly if they are fewer than those that have answered. It
+ * delays a client's first call by as much.
+ */
+const [briefMs, longMs] = [200, 1000]
+
+/**
+ * Connects to each address once, and sends nothing. Calls `done` with the clusters by their addresses, unless the
+ * returned function is called first. The caller has had an answer from one more node.
+ */
+const survey = (
+  transports: ReadonlyArray<Transport>,
+  after: Timers["after"],
+  done: (found: ReadonlyMap<string, Identity.Identity>) => void,
+): () => void => {
+  const found = new Map<string, Identity.Identity>()
+  const pending = new Set(transports)
+  const ends: Array<() => void> = []
+  let state: "connecting" | "waiting" | "over" = "connecting"
+  const cancel = () => {
+    state = "over"
+    for (const end of ends.splice(0)) end()
+  }
+  const finish = () => {
+    cancel()
+    done(found)
+  }
+  let isBriefOver = false
+  const finishIfEnough = () => {
+    if (state === "waiting" && (pending.size === 0 || (isBriefOver && pending.size <= found.size))) finish()
+  }
+  for (const transport of transports) {
+    const settle = (cluster?: Identity.Identity) => {
+      if (cluster !== undefined) found.set(transport.address, cluster)
+      pending.delete(transport)
+      finishIfEnough()
+    }
+    ends.push(transport.connect({
+      opened: (_node, _send, cluster) => settle(cluster),
+      lost: () => settle(),
+      responded: () => {},
+      silent: () => {},
+    }))
+  }
+  state = "waiting"
+  if (pending.size > 0) {
+    ends.push(
+      after(longMs, finish),
+      after(briefMs, () => {
+        isBriefOver = true
+        finishIfEnough()
+      }),
+    )
+  }
+  finishIfEnough()
+  return cancel
 }

@@ -1,5 +1,5 @@
 /**
- * Keeps a client's links in step with the members of the cluster.
+ * Asks nodes for their status, and keeps a client's links in step with the members that they report.
  *
  * @module
  */

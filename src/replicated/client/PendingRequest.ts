@@ -1,5 +1,5 @@
 /**
- * Requests of a client to the replicas, over all their attempts.
+ * A request of a client over all its attempts, and the limit on how many are under way.
  *
  * @module
  */
@@ -8,6 +8,103 @@ import { InFlight } from "../../internal/InFlight.ts"
 import type { Deadlines } from "../../internal/time/Deadlines.ts"
 import type { Request, Response } from "../wire/messages.ts"
 import type { Rejected, TokenRefused } from "./errors.ts"
+
+/**
+ * A response that settles a request, or the refusal of the client's token by all nodes. Here `Unavailable` is final.
+ */
+export type Answer = Exclude<Response, { readonly _tag: "NotLeader" | "Unknown" }> | TokenRefused
+
+/** The fields of `Rejected` for an answer that does not serve a request, which `what` names. */
+export const rejectionOf = (answer: Answer, what: string): Pick<Rejected, "problem" | "reason"> => {
+  if (answer._tag !== "Invalid") return { problem: `it answered ${answer._tag} to ${what}` }
+  const { problem, reason } = answer
+  return reason === undefined || reason === "Token" ? { problem } : { problem, reason }
+}
+
+/** A link that carries a request. */
+export interface Carrier {
+  /** Drops the answer to the request. */
+  readonly forget: (pending: PendingRequest) => void
+}
+
+/** A request of the client. It may take several attempts. */
+export abstract class PendingRequest {
+  /** The link of the current attempt, and the request's number there; `undefined` between attempts. */
+  at: { readonly link: Carrier; readonly id: number } | undefined
+  /** Whether the caller no longer waits. */
+  isOver = false
+
+  /** Makes the request for an attempt, with the number that it has there. */
+  abstract request(id: number): Request
+  /** Takes an answer. Only a watch takes several. */
+  abstract answer(answer: Answer): void
+  /** Notes that an attempt ended without a known outcome. */
+  doubt(): void {}
+  /** Makes the request that cancels this one at the node, if there is one. */
+  cancellation?(id: number): Request | undefined
+
+  /** Ends the request: the client sends it no more, and drops its answer. */
+  end(): void {
+    this.isOver = true
+    this.at?.link.forget(this)
+  }
+}
+
+/** A request of the client itself. */
+export class InternalRequest extends PendingRequest {
+  readonly request: (id: number) => Request
+  readonly answer: (answer: Answer) => void
+
+  constructor(request: (id: number) => Request, answer: (answer: Answer) => void) {
+    super()
+    this.request = request
+    this.answer = answer
+  }
+}
+
+/** A request with a caller and a deadline. */
+export abstract class CallerRequest<A, E> extends PendingRequest implements QueuedRequest {
+  readonly length: number
+  private readonly limiter: InFlightLimiter
+  private readonly resume: (outcome: Effect.Effect<A, E>) => void
+
+  constructor(length: number, limiter: InFlightLimiter, resume: (outcome: Effect.Effect<A, E>) => void) {
+    super()
+    this.length = length
+    this.limiter = limiter
+    this.resume = resume
+  }
+
+  /** Sends the request, when its turn has come. */
+  abstract begin(): void
+  protected abstract take(answer: Answer): void
+  /** Tells the caller that no answer came in time. */
+  protected abstract giveUp(): void
+
+  answer(answer: Answer): void {
+    this.limiter.answered()
+    this.take(answer)
+  }
+
+  expire(): void {
+    if (!this.limiter.extend(this)) this.giveUp()
+  }
+
+  /** Ends the request because its caller has gone. */
+  override end(): void {
+    super.end()
+    this.limiter.leave(this)
+  }
+
+  /** Gives the caller the outcome. */
+  protected finish(outcome: Effect.Effect<A, E>): void {
+    if (this.isOver) return
+    this.end()
+    this.resume(outcome)
+  }
+}
+
+export { InternalRequest as Question } // FORWARD
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Limits how many requests a client has under way. The others wait for their turn, in order.
@@ -142,103 +239,3 @@ export class InFlightLimiter {
     return this.next - this.oldest >= most
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Requests of a client to the replicas, over all their attempts.
-
-/**
- * A response that settles a request, or the refusal of the client's token by all nodes. Here `Unavailable` is final.
- */
-export type Answer = Exclude<Response, { readonly _tag: "NotLeader" | "Unknown" }> | TokenRefused
-
-/** The fields of `Rejected` for an answer that does not serve a request, which `what` names. */
-export const rejectionOf = (answer: Answer, what: string): Pick<Rejected, "problem" | "reason"> => {
-  if (answer._tag !== "Invalid") return { problem: `it answered ${answer._tag} to ${what}` }
-  const { problem, reason } = answer
-  return reason === undefined || reason === "Token" ? { problem } : { problem, reason }
-}
-
-/** A link that carries a request. */
-export interface Carrier {
-  /** Drops the answer to the request. */
-  readonly forget: (pending: PendingRequest) => void
-}
-
-/** A request of the client. It may take several attempts. */
-export abstract class PendingRequest {
-  /** The link of the current attempt, and the request's number there; `undefined` between attempts. */
-  at: { readonly link: Carrier; readonly id: number } | undefined
-  /** Whether the caller no longer waits. */
-  isOver = false
-
-  /** Makes the request for an attempt, with the number that it has there. */
-  abstract request(id: number): Request
-  /** Takes an answer. Only a watch takes several. */
-  abstract answer(answer: Answer): void
-  /** Notes that an attempt ended without a known outcome. */
-  doubt(): void {}
-  /** Makes the request that cancels this one at the node, if there is one. */
-  cancellation?(id: number): Request | undefined
-
-  /** Ends the request: the client sends it no more, and drops its answer. */
-  end(): void {
-    this.isOver = true
-    this.at?.link.forget(this)
-  }
-}
-
-/** A request of the client itself. */
-export class InternalRequest extends PendingRequest {
-  readonly request: (id: number) => Request
-  readonly answer: (answer: Answer) => void
-
-  constructor(request: (id: number) => Request, answer: (answer: Answer) => void) {
-    super()
-    this.request = request
-    this.answer = answer
-  }
-}
-
-/** A request with a caller and a deadline. */
-export abstract class CallerRequest<A, E> extends PendingRequest implements QueuedRequest {
-  readonly length: number
-  private readonly limiter: InFlightLimiter
-  private readonly resume: (outcome: Effect.Effect<A, E>) => void
-
-  constructor(length: number, limiter: InFlightLimiter, resume: (outcome: Effect.Effect<A, E>) => void) {
-    super()
-    this.length = length
-    this.limiter = limiter
-    this.resume = resume
-  }
-
-  /** Sends the request, when its turn has come. */
-  abstract begin(): void
-  protected abstract take(answer: Answer): void
-  /** Tells the caller that no answer came in time. */
-  protected abstract giveUp(): void
-
-  answer(answer: Answer): void {
-    this.limiter.answered()
-    this.take(answer)
-  }
-
-  expire(): void {
-    if (!this.limiter.extend(this)) this.giveUp()
-  }
-
-  /** Ends the request because its caller has gone. */
-  override end(): void {
-    super.end()
-    this.limiter.leave(this)
-  }
-
-  /** Gives the caller the outcome. */
-  protected finish(outcome: Effect.Effect<A, E>): void {
-    if (this.isOver) return
-    this.end()
-    this.resume(outcome)
-  }
-}
-
-export { InternalRequest as Question } // FORWARD

@@ -38,122 +38,6 @@ import { Link, type LinkUser, Route } from "./Route.ts"
 import { memory, type Transport } from "./Transport.ts"
 import { live, type OpenStream, watch } from "./watches.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Reports when the client can reach no node.
-
-/**
- * Listens to all links. Calls with a deadline fail with the reason, but a watch may wait for ever, and only this
- * explains why.
- */
-class Outage implements LinkUser {
-  /** The reason why each unreachable node is unreachable, since the client last reached one. */
-  private readonly problems = new Map<Link, string>()
-  private told: string | undefined
-  private readonly links: ReadonlyArray<Link>
-  private readonly tell: (problem: string | undefined) => void
-
-  /** `tell` receives the reason when no node can be reached, and `undefined` when one can be reached again. */
-  constructor(links: ReadonlyArray<Link>, tell: (problem: string | undefined) => void) {
-    this.links = links
-    this.tell = tell
-    for (const link of links) link.tell(this)
-  }
-
-  opened(): void {
-    this.problems.clear()
-    this.say(undefined)
-  }
-
-  lost(link: Link, problem: string | TokenRefused): void {
-    // A node that refuses the client can be reached.
-    if (typeof problem !== "string") return void this.problems.delete(link)
-    this.problems.set(link, problem)
-    if (!this.links.every((link) => this.problems.has(link))) return
-    this.say(this.links.map((link) => `${link.address}: ${this.problems.get(link)}`).join("; "))
-  }
-
-  slow(): void {}
-
-  silent(): void {}
-
-  take(): void {}
-
-  retry(): void {}
-
-  private say(problem: string | undefined): void {
-    if (problem === this.told) return
-    this.told = problem
-    this.tell(problem)
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Metrics of a client's calls. They are optional.
-
-/** Counts calls and queries by outcome: `Success`, `Failure`, `Died`, or the error. */
-const counted = ({ procedure, service }: Procedure, outcome: string): Metric.Counter<number> =>
-  Metric.counter("synod_calls_total", {
-    description: "calls and queries of a client, by how they ended",
-    incremental: true,
-    attributes: { service, procedure, outcome },
-  })
-
-/** Times calls and queries, including all attempts. */
-const timed = ({ procedure, service }: Procedure): Metric.Histogram<number> =>
-  Metric.histogram("synod_call_seconds", {
-    description: "time of a client's calls and queries in seconds",
-    boundaries: Metric.exponentialBoundaries({ start: 1e-4, factor: 2, count: 18 }),
-    attributes: { service, procedure },
-  })
-
-const outcomeOf = <E extends { readonly _tag: string }>(
-  exit: Exit.Exit<messages.Exit | messages.Answered, E>,
-): string => {
-  if (Exit.isSuccess(exit)) return exit.value._tag === "Answered" ? exit.value.exit._tag : exit.value._tag
-  return Option.match(Exit.findErrorOption(exit), { onNone: () => "Interrupted", onSome: ({ _tag }) => _tag })
-}
-
-/** Remembers the result of a function for each procedure and outcome. */
-const remembered = <A>(make: (procedure: Procedure, outcome: string) => A): typeof make => {
-  const made = new Map<string, A>()
-  return (procedure, outcome) => {
-    const name = `${procedure.service} ${procedure.procedure} ${outcome}`
-    const known = made.get(name) ?? make(procedure, outcome)
-    made.set(name, known)
-    return known
-  }
-}
-
-/** Adds metrics to a client. */
-const measured: (client: ReplicatedClientService) => Effect.Effect<ReplicatedClientService> = Effect.fnUntraced(
-  function* ({ call, query, ...client }) {
-    const context = yield* Effect.context<never>()
-    const clock = yield* Clock.Clock
-    const counter = remembered(counted)
-    const timer = remembered(timed)
-    const observe = <A extends messages.Exit | messages.Answered, E extends { readonly _tag: string }>(
-      procedure: Procedure,
-      effect: Effect.Effect<A, E>,
-    ): Effect.Effect<A, E> =>
-      Effect.suspend(() => {
-        const startedAt = clock.monotonicTimeNanosUnsafe()
-        return Effect.onExit(effect, (exit) => {
-          timer(procedure, "").updateUnsafe(Number(clock.monotonicTimeNanosUnsafe() - startedAt) / 1e9, context)
-          counter(procedure, outcomeOf(exit)).updateUnsafe(1, context)
-          return Effect.void
-        })
-      })
-    return {
-      ...client,
-      call: (procedure) => observe(procedure, call(procedure)),
-      query: (procedure, consistency) => observe(procedure, query(procedure, consistency)),
-    }
-  },
-)
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A client of replicated services.
-
 /** Settings of a client. */
 export interface Options {
   /**
@@ -304,3 +188,113 @@ export class ReplicatedClient
       options,
     )
 }
+
+/**
+ * Listens to all links. Calls with a deadline fail with the reason, but a watch may wait for ever, and only this
+ * explains why.
+ */
+class Outage implements LinkUser {
+  /** The reason why each unreachable node is unreachable, since the client last reached one. */
+  private readonly problems = new Map<Link, string>()
+  private told: string | undefined
+  private readonly links: ReadonlyArray<Link>
+  private readonly tell: (problem: string | undefined) => void
+
+  /** `tell` receives the reason when no node can be reached, and `undefined` when one can be reached again. */
+  constructor(links: ReadonlyArray<Link>, tell: (problem: string | undefined) => void) {
+    this.links = links
+    this.tell = tell
+    for (const link of links) link.tell(this)
+  }
+
+  opened(): void {
+    this.problems.clear()
+    this.say(undefined)
+  }
+
+  lost(link: Link, problem: string | TokenRefused): void {
+    // A node that refuses the client can be reached.
+    if (typeof problem !== "string") return void this.problems.delete(link)
+    this.problems.set(link, problem)
+    if (!this.links.every((link) => this.problems.has(link))) return
+    this.say(this.links.map((link) => `${link.address}: ${this.problems.get(link)}`).join("; "))
+  }
+
+  slow(): void {}
+
+  silent(): void {}
+
+  take(): void {}
+
+  retry(): void {}
+
+  private say(problem: string | undefined): void {
+    if (problem === this.told) return
+    this.told = problem
+    this.tell(problem)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Metrics of a client's calls. They are optional.
+
+/** Counts calls and queries by outcome: `Success`, `Failure`, `Died`, or the error. */
+const counted = ({ procedure, service }: Procedure, outcome: string): Metric.Counter<number> =>
+  Metric.counter("synod_calls_total", {
+    description: "calls and queries of a client, by how they ended",
+    incremental: true,
+    attributes: { service, procedure, outcome },
+  })
+
+/** Times calls and queries, including all attempts. */
+const timed = ({ procedure, service }: Procedure): Metric.Histogram<number> =>
+  Metric.histogram("synod_call_seconds", {
+    description: "time of a client's calls and queries in seconds",
+    boundaries: Metric.exponentialBoundaries({ start: 1e-4, factor: 2, count: 18 }),
+    attributes: { service, procedure },
+  })
+
+const outcomeOf = <E extends { readonly _tag: string }>(
+  exit: Exit.Exit<messages.Exit | messages.Answered, E>,
+): string => {
+  if (Exit.isSuccess(exit)) return exit.value._tag === "Answered" ? exit.value.exit._tag : exit.value._tag
+  return Option.match(Exit.findErrorOption(exit), { onNone: () => "Interrupted", onSome: ({ _tag }) => _tag })
+}
+
+/** Remembers the result of a function for each procedure and outcome. */
+const remembered = <A>(make: (procedure: Procedure, outcome: string) => A): typeof make => {
+  const made = new Map<string, A>()
+  return (procedure, outcome) => {
+    const name = `${procedure.service} ${procedure.procedure} ${outcome}`
+    const known = made.get(name) ?? make(procedure, outcome)
+    made.set(name, known)
+    return known
+  }
+}
+
+/** Adds metrics to a client. */
+const measured: (client: ReplicatedClientService) => Effect.Effect<ReplicatedClientService> = Effect.fnUntraced(
+  function* ({ call, query, ...client }) {
+    const context = yield* Effect.context<never>()
+    const clock = yield* Clock.Clock
+    const counter = remembered(counted)
+    const timer = remembered(timed)
+    const observe = <A extends messages.Exit | messages.Answered, E extends { readonly _tag: string }>(
+      procedure: Procedure,
+      effect: Effect.Effect<A, E>,
+    ): Effect.Effect<A, E> =>
+      Effect.suspend(() => {
+        const startedAt = clock.monotonicTimeNanosUnsafe()
+        return Effect.onExit(effect, (exit) => {
+          timer(procedure, "").updateUnsafe(Number(clock.monotonicTimeNanosUnsafe() - startedAt) / 1e9, context)
+          counter(procedure, outcomeOf(exit)).updateUnsafe(1, context)
+          return Effect.void
+        })
+      })
+    return {
+      ...client,
+      call: (procedure) => observe(procedure, call(procedure)),
+      query: (procedure, consistency) => observe(procedure, query(procedure, consistency)),
+    }
+  },
+)

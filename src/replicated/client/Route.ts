@@ -1,5 +1,6 @@
 /**
- * Chooses the node that the client asks, and moves on when another one is better.
+ * Gets a request to a node that can answer it. A `Route` chooses the node, and moves on when another one is better. A
+ * `Link` holds the connection to one node, and matches responses with requests.
  *
  * @module
  */
@@ -13,285 +14,6 @@ import { isLast, isLive } from "../wire/watches.ts"
 import { TokenRefused } from "./errors.ts"
 import { InternalRequest, type PendingRequest } from "./PendingRequest.ts"
 import type { Transport } from "./Transport.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The client's link to one node: at most one connection, and the requests on it.
-
-/**
- * A link that takes longer to open counts as slow. That is enough for the four round trips of TCP, TLS and WebSocket
- * within a continent. If it is not enough, the client merely connects to another node as well.
- */
-const slowMs = 250
-
-/** A user of links. */
-export interface LinkUser {
-  readonly opened: (link: Link) => void
-  /** The link takes long to open, and may still open. Called once. */
-  readonly slow: (link: Link) => void
-  /** The link is open, but the node sends nothing. It may still be well. Called again while that lasts. */
-  readonly silent: (link: Link) => void
-  /** The link is lost. Requests on it get no answer. */
-  readonly lost: (link: Link, problem: string | TokenRefused) => void
-  /** A response to a request has come. */
-  readonly take: (link: Link, pending: PendingRequest, response: Response) => void
-  /** A request was on a link that is lost. */
-  readonly retry: (pending: PendingRequest) => void
-}
-
-interface Asked {
-  readonly pending: PendingRequest
-  readonly user: LinkUser
-}
-
-/** A link to a node. It stays closed until the client needs it. */
-export class Link {
-  readonly address: string
-  /** The node's name; `undefined` until the first connection. */
-  node: NodeId | undefined
-  /** Whether the link is opening, and takes long. */
-  isSlow = false
-  /** Why the latest attempt to connect has failed after it was slow. */
-  lastProblem: string | undefined
-  private readonly transport: Transport
-  private readonly after: Timers["after"]
-  private readonly users = new Set<LinkUser>()
-  private send: ((request: Request) => void) | undefined
-  private disconnect: (() => void) | undefined
-  private cancelSlow: () => void = () => {}
-  private asked = new InFlight<number, Asked>()
-  private lastId = 0
-
-  constructor(transport: Transport, after: Timers["after"]) {
-    this.address = transport.address
-    this.transport = transport
-    this.after = after
-  }
-
-  get isOpen(): boolean {
-    return this.send !== undefined
-  }
-
-  /** Another link to the same address, which nobody listens to yet. */
-  twin(): Link {
-    return new Link(this.transport, this.after)
-  }
-
-  /** Reports the state of the link to a user, until the returned function is called. */
-  tell(user: LinkUser): () => void {
-    this.users.add(user)
-    return () => this.users.delete(user)
-  }
-
-  /** Opens the link, unless it is open or opening. The users learn how that ends. */
-  open(): void {
-    if (this.disconnect !== undefined) return
-    // A connection may end before `connect` has returned. Later events of that connection do not count.
-    let isCurrent = true
-    this.disconnect = () => void (isCurrent = false)
-    const disconnect = this.transport.connect({
-      opened: (node, send) => {
-        if (!isCurrent) return
-        this.node = node
-        this.send = send
-        this.settle()
-        for (const user of this.users) user.opened(this)
-      },
-      responded: (response) => {
-        if (isCurrent) this.take(response)
-      },
-      silent: () => {
-        if (isCurrent && this.isOpen) { for (const user of this.users) user.silent(this) }
-      },
-      lost: (problem) => {
-        if (!isCurrent) return
-        isCurrent = false
-        this.lose(problem)
-      },
-    })
-    if (isCurrent) {
-      this.disconnect = () => {
-        isCurrent = false
-        disconnect()
-      }
-      if (!this.isOpen) this.cancelSlow = this.after(slowMs, () => this.markSlow())
-    }
-  }
-
-  /** Sends a request on the open link. The user receives the response. */
-  ask(pending: PendingRequest, user: LinkUser): void {
-    const id = ++this.lastId
-    pending.at = { link: this, id }
-    this.asked.set(id, { pending, user })
-    this.send?.(pending.request(id))
-  }
-
-  /** Drops the answer to a request. */
-  forget(pending: PendingRequest): void {
-    if (pending.at === undefined) return
-    const { id } = pending.at
-    pending.at = undefined
-    if (!this.asked.delete(id)) return
-    const cancellation = pending.cancellation?.(id)
-    if (cancellation !== undefined) this.send?.(cancellation)
-  }
-
-  /** Drops the answers to all requests of a user, and returns the requests. */
-  recall(by: LinkUser): ReadonlyArray<PendingRequest> {
-    const recalled = [...this.asked.values()].flatMap(({ user, pending }) => user === by ? [pending] : [])
-    for (const pending of recalled) this.forget(pending)
-    return recalled
-  }
-
-  /** Closes the link, and forgets the requests on it. */
-  close(): void {
-    this.asked.clear()
-    this.send = undefined
-    this.settle()
-    this.disconnect?.()
-    this.disconnect = undefined
-  }
-
-  /** Closes the link. Its users send their requests elsewhere. */
-  drop(problem: string): void {
-    this.disconnect?.()
-    this.lose(problem)
-  }
-
-  private markSlow(): void {
-    this.isSlow = true
-    for (const user of this.users) user.slow(this)
-  }
-
-  /** The link no longer opens: it is open, or has failed. */
-  private settle(): void {
-    this.cancelSlow()
-    this.isSlow = false
-  }
-
-  private take(response: Response): void {
-    const asked = this.asked.get(response.id)
-    // The caller has given up.
-    if (asked === undefined) return isLive(response) ? this.send?.(Unwatch({ id: response.id })) : undefined
-    const { pending, user } = asked
-    if (isLast(response)) {
-      this.asked.delete(response.id)
-      pending.at = undefined
-    }
-    user.take(this, pending, response)
-  }
-
-  private lose(problem: string | TokenRefused): void {
-    const { asked } = this
-    this.asked = new InFlight()
-    this.send = undefined
-    this.lastProblem = this.isSlow && typeof problem === "string" ? problem : undefined
-    this.settle()
-    this.disconnect = undefined
-    for (const user of this.users) user.lost(this, problem)
-    for (const { pending, user } of asked.values()) {
-      pending.at = undefined
-      user.retry(pending)
-    }
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Watches for a new leader while the current one does not answer.
-
-/**
- * Asks every connected node to report the leader as soon as it knows another one. During a search, a node does not
- * report again the leader that it named last. Otherwise two nodes that name each other would send the client back and
- * forth.
- */
-class LeaderSearch implements LinkUser {
-  /** The node that did not answer as a leader. It is set during a search. */
-  private left: Link | undefined
-  /** The nodes with an open question, perhaps from an earlier search. */
-  private readonly posted = new Set<Link>()
-  /** The leader that each node has named in this search. */
-  private readonly named = new Map<Link, NodeId>()
-  private readonly links: ReadonlyArray<Link>
-  private readonly found: (leader: NodeId) => void
-
-  constructor(links: ReadonlyArray<Link>, found: (leader: NodeId) => void) {
-    this.links = links
-    this.found = found
-  }
-
-  /** Searches for a leader other than this node, unless the node itself says that it leads. */
-  start(left: Link): void {
-    this.left = left
-    for (const link of this.links) if (link.isOpen) this.post(link)
-  }
-
-  /** Ends the search. */
-  end(): void {
-    if (this.left === undefined) return
-    this.left = undefined
-    this.named.clear()
-  }
-
-  opened(link: Link): void {
-    if (this.left !== undefined) this.post(link)
-  }
-
-  lost(link: Link): void {
-    this.posted.delete(link)
-  }
-
-  take(link: Link, _pending: PendingRequest, response: Response): void {
-    this.posted.delete(link)
-    if (response._tag !== "Leads" || this.left === undefined) return
-    this.named.set(link, response.leader)
-    this.found(response.leader)
-  }
-
-  slow(): void {}
-
-  silent(): void {}
-
-  retry(): void {}
-
-  private post(link: Link): void {
-    if (this.posted.has(link)) return
-    this.posted.add(link)
-    const other = this.named.get(link) ?? (link === this.left ? null : this.left?.node ?? null)
-    link.ask(new InternalRequest((id) => AwaitLeader({ id, other }), () => {}), this)
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Pauses between attempts.
-
-/**
- * From 10 ms to 200 ms, each varied by up to a fifth, so that clients which lost the same node do not all return at
- * once.
- */
-const pauseSchedule = Schedule.jittered(
-  Schedule.min([Schedule.exponential("10 millis"), Schedule.spaced("200 millis")]),
-)
-
-/** Pauses that grow up to a limit. */
-class Pauses {
-  private step: ((input: unknown) => Pull.Pull<Duration.Duration, never, Duration.Duration>) | undefined
-
-  /** Waits for the next pause. */
-  readonly next: Effect.Effect<void> = Effect.suspend(() => {
-    if (this.step !== undefined) return Effect.ignore(this.step(undefined))
-    return Effect.flatMap(Schedule.toStepWithSleep(pauseSchedule), (step) => {
-      this.step = step
-      return Effect.ignore(step(undefined))
-    })
-  })
-
-  /** Starts again with the shortest pause. */
-  reset(): void {
-    this.step = undefined
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Chooses the node that the client asks, and moves on when another one is better.
 
 /** The reason given at a timeout when the client noticed no other problem. */
 const unexplained = "no answer came in time; the node may be busy, or wait for the locks of a transaction"
@@ -576,3 +298,276 @@ export class Route implements LinkUser {
 }
 
 export type { LinkUser as Asker } // FORWARD
+
+/**
+ * From 10 ms to 200 ms, each varied by up to a fifth, so that clients which lost the same node do not all return at
+ * once.
+ */
+const pauseSchedule = Schedule.jittered(
+  Schedule.min([Schedule.exponential("10 millis"), Schedule.spaced("200 millis")]),
+)
+
+/** Pauses that grow up to a limit. */
+class Pauses {
+  private step: ((input: unknown) => Pull.Pull<Duration.Duration, never, Duration.Duration>) | undefined
+
+  /** Waits for the next pause. */
+  readonly next: Effect.Effect<void> = Effect.suspend(() => {
+    if (this.step !== undefined) return Effect.ignore(this.step(undefined))
+    return Effect.flatMap(Schedule.toStepWithSleep(pauseSchedule), (step) => {
+      this.step = step
+      return Effect.ignore(step(undefined))
+    })
+  })
+
+  /** Starts again with the shortest pause. */
+  reset(): void {
+    this.step = undefined
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Watches for a new leader while the current one does not answer.
+
+/**
+ * Asks every connected node to report the leader as soon as it knows another one. During a search, a node does not
+ * report again the leader that it named last. Otherwise two nodes that name each other would send the client back and
+ * forth.
+ */
+class LeaderSearch implements LinkUser {
+  /** The node that did not answer as a leader. It is set during a search. */
+  private left: Link | undefined
+  /** The nodes with an open question, perhaps from an earlier search. */
+  private readonly posted = new Set<Link>()
+  /** The leader that each node has named in this search. */
+  private readonly named = new Map<Link, NodeId>()
+  private readonly links: ReadonlyArray<Link>
+  private readonly found: (leader: NodeId) => void
+
+  constructor(links: ReadonlyArray<Link>, found: (leader: NodeId) => void) {
+    this.links = links
+    this.found = found
+  }
+
+  /** Searches for a leader other than this node, unless the node itself says that it leads. */
+  start(left: Link): void {
+    this.left = left
+    for (const link of this.links) if (link.isOpen) this.post(link)
+  }
+
+  /** Ends the search. */
+  end(): void {
+    if (this.left === undefined) return
+    this.left = undefined
+    this.named.clear()
+  }
+
+  opened(link: Link): void {
+    if (this.left !== undefined) this.post(link)
+  }
+
+  lost(link: Link): void {
+    this.posted.delete(link)
+  }
+
+  take(link: Link, _pending: PendingRequest, response: Response): void {
+    this.posted.delete(link)
+    if (response._tag !== "Leads" || this.left === undefined) return
+    this.named.set(link, response.leader)
+    this.found(response.leader)
+  }
+
+  slow(): void {}
+
+  silent(): void {}
+
+  retry(): void {}
+
+  private post(link: Link): void {
+    if (this.posted.has(link)) return
+    this.posted.add(link)
+    const other = this.named.get(link) ?? (link === this.left ? null : this.left?.node ?? null)
+    link.ask(new InternalRequest((id) => AwaitLeader({ id, other }), () => {}), this)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The client's link to one node: at most one connection, and the requests on it.
+
+/**
+ * A link that takes longer to open counts as slow. That is enough for the four round trips of TCP, TLS and WebSocket
+ * within a continent. If it is not enough, the client merely connects to another node as well.
+ */
+const slowMs = 250
+
+/** A user of links. */
+export interface LinkUser {
+  readonly opened: (link: Link) => void
+  /** The link takes long to open, and may still open. Called once. */
+  readonly slow: (link: Link) => void
+  /** The link is open, but the node sends nothing. It may still be well. Called again while that lasts. */
+  readonly silent: (link: Link) => void
+  /** The link is lost. Requests on it get no answer. */
+  readonly lost: (link: Link, problem: string | TokenRefused) => void
+  /** A response to a request has come. */
+  readonly take: (link: Link, pending: PendingRequest, response: Response) => void
+  /** A request was on a link that is lost. */
+  readonly retry: (pending: PendingRequest) => void
+}
+
+interface Asked {
+  readonly pending: PendingRequest
+  readonly user: LinkUser
+}
+
+/** A link to a node. It stays closed until the client needs it. */
+export class Link {
+  readonly address: string
+  /** The node's name; `undefined` until the first connection. */
+  node: NodeId | undefined
+  /** Whether the link is opening, and takes long. */
+  isSlow = false
+  /** Why the latest attempt to connect has failed after it was slow. */
+  lastProblem: string | undefined
+  private readonly transport: Transport
+  private readonly after: Timers["after"]
+  private readonly users = new Set<LinkUser>()
+  private send: ((request: Request) => void) | undefined
+  private disconnect: (() => void) | undefined
+  private cancelSlow: () => void = () => {}
+  private asked = new InFlight<number, Asked>()
+  private lastId = 0
+
+  constructor(transport: Transport, after: Timers["after"]) {
+    this.address = transport.address
+    this.transport = transport
+    this.after = after
+  }
+
+  get isOpen(): boolean {
+    return this.send !== undefined
+  }
+
+  /** Another link to the same address, which nobody listens to yet. */
+  twin(): Link {
+    return new Link(this.transport, this.after)
+  }
+
+  /** Reports the state of the link to a user, until the returned function is called. */
+  tell(user: LinkUser): () => void {
+    this.users.add(user)
+    return () => this.users.delete(user)
+  }
+
+  /** Opens the link, unless it is open or opening. The users learn how that ends. */
+  open(): void {
+    if (this.disconnect !== undefined) return
+    // A connection may end before `connect` has returned. Later events of that connection do not count.
+    let isCurrent = true
+    this.disconnect = () => void (isCurrent = false)
+    const disconnect = this.transport.connect({
+      opened: (node, send) => {
+        if (!isCurrent) return
+        this.node = node
+        this.send = send
+        this.settle()
+        for (const user of this.users) user.opened(this)
+      },
+      responded: (response) => {
+        if (isCurrent) this.take(response)
+      },
+      silent: () => {
+        if (isCurrent && this.isOpen) { for (const user of this.users) user.silent(this) }
+      },
+      lost: (problem) => {
+        if (!isCurrent) return
+        isCurrent = false
+        this.lose(problem)
+      },
+    })
+    if (isCurrent) {
+      this.disconnect = () => {
+        isCurrent = false
+        disconnect()
+      }
+      if (!this.isOpen) this.cancelSlow = this.after(slowMs, () => this.markSlow())
+    }
+  }
+
+  /** Sends a request on the open link. The user receives the response. */
+  ask(pending: PendingRequest, user: LinkUser): void {
+    const id = ++this.lastId
+    pending.at = { link: this, id }
+    this.asked.set(id, { pending, user })
+    this.send?.(pending.request(id))
+  }
+
+  /** Drops the answer to a request. */
+  forget(pending: PendingRequest): void {
+    if (pending.at === undefined) return
+    const { id } = pending.at
+    pending.at = undefined
+    if (!this.asked.delete(id)) return
+    const cancellation = pending.cancellation?.(id)
+    if (cancellation !== undefined) this.send?.(cancellation)
+  }
+
+  /** Drops the answers to all requests of a user, and returns the requests. */
+  recall(by: LinkUser): ReadonlyArray<PendingRequest> {
+    const recalled = [...this.asked.values()].flatMap(({ user, pending }) => user === by ? [pending] : [])
+    for (const pending of recalled) this.forget(pending)
+    return recalled
+  }
+
+  /** Closes the link, and forgets the requests on it. */
+  close(): void {
+    this.asked.clear()
+    this.send = undefined
+    this.settle()
+    this.disconnect?.()
+    this.disconnect = undefined
+  }
+
+  /** Closes the link. Its users send their requests elsewhere. */
+  drop(problem: string): void {
+    this.disconnect?.()
+    this.lose(problem)
+  }
+
+  private markSlow(): void {
+    this.isSlow = true
+    for (const user of this.users) user.slow(this)
+  }
+
+  /** The link no longer opens: it is open, or has failed. */
+  private settle(): void {
+    this.cancelSlow()
+    this.isSlow = false
+  }
+
+  private take(response: Response): void {
+    const asked = this.asked.get(response.id)
+    // The caller has given up.
+    if (asked === undefined) return isLive(response) ? this.send?.(Unwatch({ id: response.id })) : undefined
+    const { pending, user } = asked
+    if (isLast(response)) {
+      this.asked.delete(response.id)
+      pending.at = undefined
+    }
+    user.take(this, pending, response)
+  }
+
+  private lose(problem: string | TokenRefused): void {
+    const { asked } = this
+    this.asked = new InFlight()
+    this.send = undefined
+    this.lastProblem = this.isSlow && typeof problem === "string" ? problem : undefined
+    this.settle()
+    this.disconnect = undefined
+    for (const user of this.users) user.lost(this, problem)
+    for (const { pending, user } of asked.values()) {
+      pending.at = undefined
+      user.retry(pending)
+    }
+  }
+}

@@ -1,127 +1,27 @@
 /**
- * The typed client of a service.
+ * The typed client of a service, where a call begins. A `Stub` checks the payload, runs the client's middleware, and
+ * encodes the payload. `ReplicatedClient` carries the JSON to the cluster, and the stub decodes the answer.
  *
  * @module
  */
-import { Cause, Context, Duration, Effect, Exit, Schema, SchemaIssue, Stream } from "effect"
+import { Cause, Context, Duration, Effect, Exit, Option, Schema, SchemaIssue, Stream } from "effect"
+import * as Headers from "effect/http/Headers"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
+import type { Request, RequestId } from "effect/rpc/RpcMessage"
 import { messageOf } from "../../internal/messageOf.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
-import { defectSchemaOf, NonTransactional, parseOptionsOf } from "../machine/annotations.ts"
+import { attributesOf, defectSchemaOf, isTraced, NonTransactional, parseOptionsOf } from "../machine/annotations.ts"
 import * as Middleware from "../machine/Middleware.ts"
-import { errorOf, propsOf } from "../machine/Middleware.ts"
 import { ReadOnly } from "../machine/ReadOnly.ts"
+import type { Caller } from "../wire/calls.ts"
 import type * as messages from "../wire/messages.ts"
-import type { Exit as WireExit } from "../wire/messages.ts"
 import { concern, type Position, type Topics } from "../wire/watches.ts"
-import * as Calling from "./Calling.ts"
-import type { CallOptions, ReadOptions } from "./Calling.ts"
 import type { Procedure } from "./calls.ts"
 import type { CallError, QueryError, WatchError } from "./errors.ts"
 import { ReplicatedClient } from "./ReplicatedClient.ts"
 import type { ReplicatedClientService } from "./ReplicatedClientService.ts"
 import { Current, type Enclosing } from "./transactions/Current.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A procedure as a client calls it: its Schemas are compiled, and its types erased.
-
-/** Sends a request, given the transaction that its caller runs in. */
-type Ask<A> = (procedure: Procedure, transaction: Enclosing | undefined) => Effect.Effect<A, unknown>
-
-/** Makes a request, sends it through the client's middleware, and passes it to `ask`. */
-type Send = <A>(
-  payload: unknown,
-  options: Calling.ReadOptions | undefined,
-  ask: Ask<A>,
-) => Effect.Effect<A, unknown>
-
-/** A procedure of a service. */
-interface Stub {
-  readonly name: string
-  readonly isReadOnly: boolean
-  /** Takes the client's middleware from a context. Throws if that lacks a required one. */
-  readonly bind: (context: Context.Context<never>) => Send
-  readonly decode: (exit: messages.Exit) => Effect.Effect<unknown, unknown>
-  /** The same without the handler's result or error. */
-  readonly discard: (exit: messages.Exit) => Effect.Effect<unknown, unknown>
-}
-
-/** A Schema's `make` throws an error that has its details only in its cause. */
-const detailOf = (error: unknown): string =>
-  error instanceof Error && SchemaIssue.isIssue(error.cause)
-    ? SchemaIssue.makeFormatterDefault()(error.cause)
-    : messageOf(error)
-
-/** Compiles a procedure. */
-const makeStub = (service: string, rpc: Rpc.Any): Stub => {
-  const { _tag: procedure, annotations, payloadSchema, successSchema } = propsOf(rpc)
-  const codec = (schema: Schema.Top) => SchemaCodec.make(schema as Schema.Codec<unknown, unknown>, parseOptionsOf(rpc))
-  const [payloads, successes, errors] = [codec(payloadSchema), codec(successSchema), codec(errorOf(rpc))]
-  const defectSchema = defectSchemaOf(rpc)
-  const defects = defectSchema && codec(defectSchema)
-  const isTransactional = !Context.get(annotations, NonTransactional)
-  const callingIn = Calling.make(service, propsOf(rpc))
-  const checked = <A>(use: (payload: unknown) => A) => (payload: unknown): A => {
-    try {
-      return use(payload)
-    } catch (cause) {
-      const problem = `${service}.${procedure} was called with a payload that does not match its Schema`
-      throw new Error(`${problem}: ${detailOf(cause)}`)
-    }
-  }
-  const [construct, encode] = [checked((payload) => payloadSchema.make(payload)), checked(payloads.encode)]
-  const decode = (exit: messages.Exit): Effect.Effect<unknown, unknown> => {
-    switch (exit._tag) {
-      case "Success":
-        return orMismatch(service, procedure, successes.decode(exit.value))
-      case "Failure":
-        return Effect.flatMap(orMismatch(service, procedure, errors.decode(exit.error)), Effect.fail)
-      case "Died":
-        return defects === undefined || exit.value === undefined
-          ? Effect.die(new Error(`${service}.${procedure} died at the replicas: ${exit.defect}`))
-          : Effect.flatMap(orMismatch(service, procedure, defects.decode(exit.value)), Effect.die)
-    }
-  }
-  return {
-    name: procedure,
-    isReadOnly: Context.get(annotations, ReadOnly),
-    bind: (context) => {
-      const calling = callingIn(context)
-      return (payload, options, ask) =>
-        Effect.withFiber((fiber) =>
-          calling(
-            construct(payload),
-            options,
-            (made, caller) =>
-              ask(
-                { service, procedure, payload: encode(made), ...caller },
-                isTransactional ? fiber.getRef(Current) : undefined,
-              ),
-          )
-        )
-    },
-    decode,
-    discard: (exit) => exit._tag === "Died" || (exit._tag === "Failure" && exit.isDenial) ? decode(exit) : Effect.void,
-  }
-}
-
-/** An answer that does not match its Schema is a defect: the call took effect, and repeating it would not help. */
-const orMismatch = <A>(
-  service: string,
-  procedure: string,
-  decoded: Exit.Exit<A, Schema.SchemaError>,
-): Effect.Effect<A> =>
-  Exit.isSuccess(decoded) ? Effect.succeed(decoded.value) : Effect.die(
-    new Error(
-      `${service}.${procedure} was answered, but the answer does not match the Schema here: ` +
-        `give clients and replicas the same version of the service`,
-      { cause: Cause.squash(decoded.cause) },
-    ),
-  )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The typed client of a service.
 
 /**
  * One function per procedure. A read-only procedure sees everything that was acknowledged before it began, and fails
@@ -152,6 +52,18 @@ export type TypedClient<Rpcs extends Rpc.Any> = {
 export interface Stale<out A> {
   readonly value: A
   readonly age: Duration.Duration
+}
+
+/** Options of a read, as in Effect's `RpcClient`. */
+export interface ReadOptions {
+  /** For the procedure's middleware. They are added to those of `RpcClient.withHeaders`. Default: none. */
+  readonly headers?: Headers.Input | undefined
+}
+
+/** Options of a call, as in Effect's `RpcClient`. */
+export interface CallOptions<Discard extends boolean = boolean> extends ReadOptions {
+  /** Whether to drop the handler's result or error. The call still waits until it has taken effect. Default: no. */
+  readonly discard?: Discard | undefined
 }
 
 /** A read with options, or without them. */
@@ -249,7 +161,7 @@ export const make = <Rpcs extends Rpc.Any, Change>(definition: Definition<Rpcs, 
     client: withClient((client, context) =>
       each(({ bind, decode, discard, isReadOnly }) => {
         const send = bind(context)
-        const ask: Ask<WireExit> = (procedure, transaction) =>
+        const ask: Ask<messages.Exit> = (procedure, transaction) =>
           transaction !== undefined
             ? transaction.call(client, procedure)
             : isReadOnly
@@ -331,3 +243,175 @@ const watching = <Rpcs extends Rpc.Any, Change>(definition: Definition<Rpcs, Cha
       )
   }
 }
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A procedure as a client calls it: its Schemas are compiled, and its types erased.
+
+/** Sends a request, given the transaction that its caller runs in. */
+type Ask<A> = (procedure: Procedure, transaction: Enclosing | undefined) => Effect.Effect<A, unknown>
+
+/** Makes a request, sends it through the client's middleware, and passes it to `ask`. */
+type Send = <A>(
+  payload: unknown,
+  options: ReadOptions | undefined,
+  ask: Ask<A>,
+) => Effect.Effect<A, unknown>
+
+/** A procedure of a service. */
+interface Stub {
+  readonly name: string
+  readonly isReadOnly: boolean
+  /** Takes the client's middleware from a context. Throws if that lacks a required one. */
+  readonly bind: (context: Context.Context<never>) => Send
+  readonly decode: (exit: messages.Exit) => Effect.Effect<unknown, unknown>
+  /** The same without the handler's result or error. */
+  readonly discard: (exit: messages.Exit) => Effect.Effect<unknown, unknown>
+}
+
+/** A Schema's `make` throws an error that has its details only in its cause. */
+const detailOf = (error: unknown): string =>
+  error instanceof Error && SchemaIssue.isIssue(error.cause)
+    ? SchemaIssue.makeFormatterDefault()(error.cause)
+    : messageOf(error)
+
+/** Compiles a procedure. */
+const makeStub = (service: string, rpc: Rpc.Any): Stub => {
+  const { _tag: procedure, annotations, payloadSchema, successSchema } = Middleware.propsOf(rpc)
+  const codec = (schema: Schema.Top) => SchemaCodec.make(schema as Schema.Codec<unknown, unknown>, parseOptionsOf(rpc))
+  const [payloads, successes, errors] = [codec(payloadSchema), codec(successSchema), codec(Middleware.errorOf(rpc))]
+  const defectSchema = defectSchemaOf(rpc)
+  const defects = defectSchema && codec(defectSchema)
+  const isTransactional = !Context.get(annotations, NonTransactional)
+  const prepareIn = makePrepare(service, Middleware.propsOf(rpc))
+  const checked = <A>(use: (payload: unknown) => A) => (payload: unknown): A => {
+    try {
+      return use(payload)
+    } catch (cause) {
+      const problem = `${service}.${procedure} was called with a payload that does not match its Schema`
+      throw new Error(`${problem}: ${detailOf(cause)}`)
+    }
+  }
+  const [construct, encode] = [checked((payload) => payloadSchema.make(payload)), checked(payloads.encode)]
+  const decode = (exit: messages.Exit): Effect.Effect<unknown, unknown> => {
+    switch (exit._tag) {
+      case "Success":
+        return orMismatch(service, procedure, successes.decode(exit.value))
+      case "Failure":
+        return Effect.flatMap(orMismatch(service, procedure, errors.decode(exit.error)), Effect.fail)
+      case "Died":
+        return defects === undefined || exit.value === undefined
+          ? Effect.die(new Error(`${service}.${procedure} died at the replicas: ${exit.defect}`))
+          : Effect.flatMap(orMismatch(service, procedure, defects.decode(exit.value)), Effect.die)
+    }
+  }
+  return {
+    name: procedure,
+    isReadOnly: Context.get(annotations, ReadOnly),
+    bind: (context) => {
+      const prepare = prepareIn(context)
+      return (payload, options, ask) =>
+        Effect.withFiber((fiber) =>
+          prepare(
+            construct(payload),
+            options,
+            (made, caller) =>
+              ask(
+                { service, procedure, payload: encode(made), ...caller },
+                isTransactional ? fiber.getRef(Current) : undefined,
+              ),
+          )
+        )
+    },
+    decode,
+    discard: (exit) => exit._tag === "Died" || (exit._tag === "Failure" && exit.isDenial) ? decode(exit) : Effect.void,
+  }
+}
+
+/** An answer that does not match its Schema is a defect: the call took effect, and repeating it would not help. */
+const orMismatch = <A>(
+  service: string,
+  procedure: string,
+  decoded: Exit.Exit<A, Schema.SchemaError>,
+): Effect.Effect<A> =>
+  Exit.isSuccess(decoded) ? Effect.succeed(decoded.value) : Effect.die(
+    new Error(
+      `${service}.${procedure} was answered, but the answer does not match the Schema here: ` +
+        `give clients and replicas the same version of the service`,
+      { cause: Cause.squash(decoded.cause) },
+    ),
+  )
+
+// ---------------------------------------------------------------------------------------------------------------------
+// What happens to a request before it is sent: its headers, its middleware, and its span.
+
+/** `RpcClient.CurrentHeaders`. Its module would load Effect's sockets, workers and HTTP client. */
+const CurrentHeaders = Context.Reference("effect/rpc/RpcClient/CurrentHeaders", { defaultValue: () => Headers.empty })
+
+type RpcRequest = Omit<Request<Rpc.Any>, "tag" | "payload"> & { readonly tag: string; readonly payload: unknown }
+
+type Next<A> = (request: RpcRequest) => Effect.Effect<A, unknown>
+
+/** `RpcMiddleware.RpcMiddlewareClient`, which passes the result on without looking at it. */
+type ClientMiddleware = <A>(
+  options: { readonly rpc: Rpc.AnyWithProps; readonly request: RpcRequest; readonly next: Next<A> },
+) => Effect.Effect<A, unknown>
+
+type OnPrepared<A> = (payload: unknown, caller: Caller | undefined) => Effect.Effect<A, unknown>
+
+/** Prepares a request, and passes it to `send`. */
+type Prepare = <A>(
+  payload: unknown,
+  options: ReadOptions | undefined,
+  send: OnPrepared<A>,
+) => Effect.Effect<A, unknown>
+
+/** Nothing reads the headers of a procedure without middleware, so they stay here. */
+const plain: Prepare = (payload, _options, send) => send(payload, undefined)
+
+let lastRequest = 0
+
+const middlewareOf = (service: string, { middlewares }: Rpc.AnyWithProps, context: Context.Context<never>) =>
+  Array.from(middlewares).flatMap(({ key, requiredForClient }) => {
+    const middleware = Context.getOrUndefined(context, Context.Service<ClientMiddleware>(`${key}/Client`))
+    if (middleware !== undefined) return [middleware]
+    if (!requiredForClient) return []
+    throw new Error(
+      `a client of ${service} needs its part of the middleware "${key}"; provide RpcMiddleware.layerClient`,
+    )
+  })
+
+const callerOf = ({ headers, sampled = true, spanId, traceId }: RpcRequest): Caller => ({
+  headers: { ...headers },
+  span: traceId === undefined || spanId === undefined ? undefined : { traceId, spanId, sampled },
+})
+
+const prepared = (service: string, rpc: Rpc.AnyWithProps, context: Context.Context<never>): Prepare => {
+  const middleware = middlewareOf(service, rpc, context)
+  const method = `${service}/${rpc._tag}`
+  return <A>(payload: unknown, options: ReadOptions | undefined, send: OnPrepared<A>) => {
+    const through = middleware.reduce<Next<A>>(
+      (next, wrap) => (request) => wrap({ rpc, request, next }),
+      (request) => Effect.suspend(() => send(request.payload, callerOf(request))),
+    )
+    const effect = Effect.gen(function* () {
+      const span = Option.getOrUndefined(yield* Effect.option(Effect.currentParentSpan))
+      return yield* through({
+        _tag: "Request",
+        // Effect's brand of a number.
+        id: ++lastRequest as RequestId,
+        tag: rpc._tag,
+        payload,
+        headers: Headers.merge(yield* CurrentHeaders, Headers.fromInput(options?.headers)),
+        ...span && { traceId: span.traceId, spanId: span.spanId, sampled: span.sampled },
+      })
+    })
+    if (!isTraced(rpc, "client")) return effect
+    return Effect.withSpan(effect, method, { kind: "client", attributes: attributesOf(method) })
+  }
+}
+
+/** Prepares the requests of a procedure with the middleware in a context. Throws if that lacks a required one. */
+const makePrepare = (service: string, rpc: Rpc.AnyWithProps): (context: Context.Context<never>) => Prepare =>
+  rpc.middlewares.size > 0 || isTraced(rpc, "client") || isTraced(rpc, "server")
+    ? (context) => prepared(service, rpc, context)
+    : () => plain

@@ -17,45 +17,6 @@ import * as SocketProtocol from "./SocketProtocol.ts"
 import type { Listener, Transport } from "./Transport.ts"
 import { InvalidUrls, type Tls } from "./webSocketOptions.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Timers for a heartbeat that cannot tell a long answer from silence.
-
-/** The most that delays are multiplied by. */
-const maxFactor = 16
-
-/** How long after its last growth the factor returns to 1. */
-const memoryMs = 60_000
-
-/**
- * Timers whose delays double after each timeout that may have come too early. Otherwise a client on a slow link would
- * ask one node after another for a long answer, and never wait for its end.
- */
-class Backoff implements Timers {
-  private factor = 1
-  private grownMs = -Infinity
-  private readonly timers: Timers
-  private readonly nowMs: () => number
-
-  constructor(timers: Timers, nowMs: () => number) {
-    this.timers = timers
-    this.nowMs = nowMs
-  }
-
-  readonly after: Timers["after"] = (delayMs, callback) => this.timers.after(this.current * delayMs, callback)
-
-  grow(): void {
-    this.factor = Math.min(2 * this.current, maxFactor)
-    this.grownMs = this.nowMs()
-  }
-
-  private get current(): number {
-    return this.nowMs() - this.grownMs < memoryMs ? this.factor : 1
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A client's WebSockets in a browser.
-
 type Secret = Redacted.Redacted<string> | undefined
 
 /** Every node answers this request at once. Links number theirs from 1. */
@@ -186,3 +147,36 @@ export const connector: (token: Secret, tls?: Tls) => Effect.Effect<(url: string
       }
     }
   })
+
+/** The most that delays are multiplied by. */
+const maxFactor = 16
+
+/** How long after its last growth the factor returns to 1. */
+const memoryMs = 60_000
+
+/** Timers for a heartbeat that cannot tell a long answer from silence. Their delays double after each timeout that may
+ * have come too early. Otherwise a client on a slow link would ask one node after another for a long answer, and never
+ * wait for its end.
+ */
+class Backoff implements Timers {
+  private factor = 1
+  private grownMs = -Infinity
+  private readonly timers: Timers
+  private readonly nowMs: () => number
+
+  constructor(timers: Timers, nowMs: () => number) {
+    this.timers = timers
+    this.nowMs = nowMs
+  }
+
+  readonly after: Timers["after"] = (delayMs, callback) => this.timers.after(this.current * delayMs, callback)
+
+  grow(): void {
+    this.factor = Math.min(2 * this.current, maxFactor)
+    this.grownMs = this.nowMs()
+  }
+
+  private get current(): number {
+    return this.nowMs() - this.grownMs < memoryMs ? this.factor : 1
+  }
+}

@@ -1,5 +1,8 @@
 /**
- * A call that may change the state. It takes effect once, however often the client sends it.
+ * Calls and queries under way, and the sessions that make a call take effect once, however often the client sends it.
+ *
+ * A `PendingCall` waits for its turn at an `InFlightLimiter`, gets its number from a `Session`, and goes to the
+ * `Route`. Its answer comes back to `take`.
  *
  * @module
  */
@@ -28,150 +31,6 @@ import {
   rejectionOf,
 } from "./PendingRequest.ts"
 import type { Route } from "./Route.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A client session. It makes a call take effect once, even if the client sends it twice.
-
-/** An open session, and the numbers of its calls. */
-class Session {
-  /** The name that the replicas gave it. */
-  readonly name: string
-  /** All calls with lower numbers are settled: answered, or given up. */
-  settled = 0
-  private next = 0
-  /** Settled calls with higher numbers. */
-  private readonly over = new Set<number>()
-
-  constructor(name: string) {
-    this.name = name
-  }
-
-  /** Returns the number for a new call. */
-  number(): number {
-    return this.next++
-  }
-
-  /** Notes that a call is settled. */
-  settle(number: number): void {
-    if (number === this.settled) this.settled++
-    else this.over.add(number)
-    while (this.over.delete(this.settled)) this.settled++
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Provides the session for calls. It opens one for the first call, keeps it alive, and replaces it when it has expired.
-
-/** A call that needs a session. */
-interface SessionCall extends PendingRequest {
-  /** Puts the call into a session. */
-  readonly join: (session: Session) => void
-  /** Fails the call, because no session can be opened. */
-  readonly refuse: (problem: string, reason?: Rejected["reason"]) => void
-}
-
-/** How many times the client uses its session within the time after which an unused session expires. */
-const keepAlivesPerLife = 3
-
-/** How long a closing client waits until its session is closed. After that the session expires by itself. */
-const closeTimeout = "1 second"
-
-/** The session of a client, if one is open. */
-export class Sessions {
-  private readonly route: Route
-  private readonly after: Timers["after"]
-  private current: Session | undefined
-  private opening: PendingRequest | undefined
-  private waiting = new Set<SessionCall>()
-  private cancelKeepAlive: () => void = () => {}
-  private pendingKeepAlive: PendingRequest | undefined
-
-  constructor(route: Route, after: Timers["after"]) {
-    this.route = route
-    this.after = after
-  }
-
-  /** Sends a call in a session, and opens one first if necessary. */
-  ask(call: SessionCall): void {
-    if (this.current !== undefined) return this.enter(call, this.current)
-    this.waiting.add(call)
-    if (this.opening !== undefined) return
-    this.opening = new InternalRequest((id) => Open({ id }), (answer) => this.opened(answer))
-    this.route.ask(this.opening)
-  }
-
-  /** Forgets a call whose caller has gone. */
-  forget(call: SessionCall): void {
-    this.waiting.delete(call)
-  }
-
-  /** Leaves a session that the replicas no longer know. */
-  expired(session: Session): void {
-    if (session === this.current) this.leave()
-  }
-
-  /** Closes the session, if one is open and a replica can be reached. */
-  readonly close: Effect.Effect<void> = Effect.suspend(() => {
-    this.opening?.end()
-    const session = this.current?.name
-    this.leave()
-    if (session === undefined || !this.route.isOpen) return Effect.void
-    return Effect.ignore(Effect.timeout(
-      Effect.callback<void>((resume) => {
-        this.route.ask(new InternalRequest((id) => Close({ id, session }), () => resume(Effect.void)))
-      }),
-      closeTimeout,
-    ))
-  })
-
-  private opened(answer: Answer): void {
-    this.opening = undefined
-    const { waiting } = this
-    this.waiting = new Set()
-    if (answer._tag === "TokenRefused") {
-      for (const call of waiting) call.answer(answer)
-      return
-    }
-    if (answer._tag !== "Opened") {
-      const { problem, reason } = rejectionOf(answer, "Open")
-      for (const call of waiting) call.refuse(problem, reason)
-      return
-    }
-    const session = new Session(answer.session)
-    this.current = session
-    this.keepAlive(session, answer.timeToLiveMs / keepAlivesPerLife)
-    for (const call of waiting) this.enter(call, session)
-  }
-
-  private enter(call: SessionCall, session: Session): void {
-    if (call.isOver) return
-    call.join(session)
-    this.route.ask(call)
-  }
-
-  private keepAlive(session: Session, intervalMs: number): void {
-    this.cancelKeepAlive = this.after(intervalMs, () => {
-      this.keepAlive(session, intervalMs)
-      // The last request is still under way, and repeats until it is answered.
-      if (this.pendingKeepAlive !== undefined) return
-      this.pendingKeepAlive = new InternalRequest((id) => KeepAlive({ id, session: session.name }), ({ _tag }) => {
-        this.pendingKeepAlive = undefined
-        if (_tag === "NoSession") this.expired(session)
-      })
-      this.route.ask(this.pendingKeepAlive)
-    })
-  }
-
-  private leave(): void {
-    this.cancelKeepAlive()
-    this.pendingKeepAlive?.end()
-    this.pendingKeepAlive = undefined
-    this.current = undefined
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A call that may change the state.
 
 /** A procedure, its service, and its payload. */
 export interface Procedure extends Caller {
@@ -305,9 +164,6 @@ export class PendingCall extends CallerRequest<Exit, CallError> implements Sessi
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// A call of a read-only procedure.
-
 /**
  * A linearizable read sees everything that was acknowledged before it began. A stale read sees the present state of one
  * replica.
@@ -356,6 +212,144 @@ export class PendingQuery extends CallerRequest<Answered, QueryError> {
     // A change of the members travels as a query, because it is safe to repeat.
     const mayTakeEffect = isSent && service === Members.service && procedure === "Advance"
     this.finish(Effect.fail(new Unavailable({ problem, ...mayTakeEffect && { mayTakeEffect } })))
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Sessions. The client opens one for the first call, keeps it alive, and replaces it when it has expired.
+
+/** A call that needs a session. */
+interface SessionCall extends PendingRequest {
+  /** Puts the call into a session. */
+  readonly join: (session: Session) => void
+  /** Fails the call, because no session can be opened. */
+  readonly refuse: (problem: string, reason?: Rejected["reason"]) => void
+}
+
+/** How many times the client uses its session within the time after which an unused session expires. */
+const keepAlivesPerLife = 3
+
+/** How long a closing client waits until its session is closed. After that the session expires by itself. */
+const closeTimeout = "1 second"
+
+/** The session of a client, if one is open. */
+export class Sessions {
+  private readonly route: Route
+  private readonly after: Timers["after"]
+  private current: Session | undefined
+  private opening: PendingRequest | undefined
+  private waiting = new Set<SessionCall>()
+  private cancelKeepAlive: () => void = () => {}
+  private pendingKeepAlive: PendingRequest | undefined
+
+  constructor(route: Route, after: Timers["after"]) {
+    this.route = route
+    this.after = after
+  }
+
+  /** Sends a call in a session, and opens one first if necessary. */
+  ask(call: SessionCall): void {
+    if (this.current !== undefined) return this.enter(call, this.current)
+    this.waiting.add(call)
+    if (this.opening !== undefined) return
+    this.opening = new InternalRequest((id) => Open({ id }), (answer) => this.opened(answer))
+    this.route.ask(this.opening)
+  }
+
+  /** Forgets a call whose caller has gone. */
+  forget(call: SessionCall): void {
+    this.waiting.delete(call)
+  }
+
+  /** Leaves a session that the replicas no longer know. */
+  expired(session: Session): void {
+    if (session === this.current) this.leave()
+  }
+
+  /** Closes the session, if one is open and a replica can be reached. */
+  readonly close: Effect.Effect<void> = Effect.suspend(() => {
+    this.opening?.end()
+    const session = this.current?.name
+    this.leave()
+    if (session === undefined || !this.route.isOpen) return Effect.void
+    return Effect.ignore(Effect.timeout(
+      Effect.callback<void>((resume) => {
+        this.route.ask(new InternalRequest((id) => Close({ id, session }), () => resume(Effect.void)))
+      }),
+      closeTimeout,
+    ))
+  })
+
+  private opened(answer: Answer): void {
+    this.opening = undefined
+    const { waiting } = this
+    this.waiting = new Set()
+    if (answer._tag === "TokenRefused") {
+      for (const call of waiting) call.answer(answer)
+      return
+    }
+    if (answer._tag !== "Opened") {
+      const { problem, reason } = rejectionOf(answer, "Open")
+      for (const call of waiting) call.refuse(problem, reason)
+      return
+    }
+    const session = new Session(answer.session)
+    this.current = session
+    this.keepAlive(session, answer.timeToLiveMs / keepAlivesPerLife)
+    for (const call of waiting) this.enter(call, session)
+  }
+
+  private enter(call: SessionCall, session: Session): void {
+    if (call.isOver) return
+    call.join(session)
+    this.route.ask(call)
+  }
+
+  private keepAlive(session: Session, intervalMs: number): void {
+    this.cancelKeepAlive = this.after(intervalMs, () => {
+      this.keepAlive(session, intervalMs)
+      // The last request is still under way, and repeats until it is answered.
+      if (this.pendingKeepAlive !== undefined) return
+      this.pendingKeepAlive = new InternalRequest((id) => KeepAlive({ id, session: session.name }), ({ _tag }) => {
+        this.pendingKeepAlive = undefined
+        if (_tag === "NoSession") this.expired(session)
+      })
+      this.route.ask(this.pendingKeepAlive)
+    })
+  }
+
+  private leave(): void {
+    this.cancelKeepAlive()
+    this.pendingKeepAlive?.end()
+    this.pendingKeepAlive = undefined
+    this.current = undefined
+  }
+}
+
+/** An open session, and the numbers of its calls. */
+class Session {
+  /** The name that the replicas gave it. */
+  readonly name: string
+  /** All calls with lower numbers are settled: answered, or given up. */
+  settled = 0
+  private next = 0
+  /** Settled calls with higher numbers. */
+  private readonly over = new Set<number>()
+
+  constructor(name: string) {
+    this.name = name
+  }
+
+  /** Returns the number for a new call. */
+  number(): number {
+    return this.next++
+  }
+
+  /** Notes that a call is settled. */
+  settle(number: number): void {
+    if (number === this.settled) this.settled++
+    else this.over.add(number)
+    while (this.over.delete(this.settled)) this.settled++
   }
 }
 

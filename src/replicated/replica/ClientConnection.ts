@@ -3,13 +3,12 @@
  *
  * @module
  */
-import { type Context, Effect, Predicate, PrimaryKey, type Schema } from "effect"
-import { messageOf } from "../../internal/messageOf.ts"
+import { type Context, Effect } from "effect"
 import * as JsonLength from "../../model/JsonLength.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { type Call, Close, decoded, type Entry, KeepAlive, Open } from "../machine/Batch.ts"
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
-import { digestOf, type Key, maxKeyLength } from "../machine/IdempotencyCache.ts"
+import type { Key } from "../machine/IdempotencyCache.ts"
 import type * as Provided from "../machine/Provided.ts"
 import type { Fullness } from "../machine/Service.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
@@ -19,53 +18,15 @@ import { payloadLength } from "../wire/frames.ts"
 import * as Members from "../wire/members.ts"
 import * as messages from "../wire/messages.ts"
 import type { ReadClock } from "./clocks.ts"
-import type { Identification } from "./Host.ts"
-import type { Leaders, LeaderWaiter } from "./Leaders.ts"
-import { type Accepted, checkPayload, refusalOfGrowth, responseTo } from "./payloads.ts"
+import type { Identification, Leaders, LeaderWaiter, ViewRequests, ViewWaiter } from "./cluster.ts"
+import { type Accepted, checkPayload, keysOf, refusalOfGrowth, responseTo } from "./payloads.ts"
 import type { Outcome, Proposer } from "./Proposer.ts"
-import type { Queries, Reading } from "./Queries.ts"
-import type { LiveQueries, LiveQuery, Reads } from "./Reads.ts"
+import type { LiveQueries, LiveQuery, Queries, Reading } from "./Queries.ts"
+import type { Reads } from "./Reads.ts"
 import type { BlockedRequests } from "./transactions/BlockedRequests.ts"
 import type { Enlisted, TransactionRequests } from "./transactions/TransactionRequests.ts"
 import type { CommonRules, Refusal } from "./versions.ts"
-import type { ViewRequests, ViewWaiter } from "./ViewRequests.ts"
 import type { Watcher, Watches } from "./Watches.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Finds the keys under which the answer to a call is remembered.
-
-/** A payload that any JSON matches may have a property of that name too. */
-const hasPrimaryKey = (payload: unknown): payload is PrimaryKey.PrimaryKey =>
-  PrimaryKey.isPrimaryKey(payload) && Predicate.isFunction(payload[PrimaryKey.symbol])
-
-/**
- * The keys of a call; `undefined` if it has none, or an error message. A key holds for one procedure and one caller, as
- * middleware has provided it. A primary key says by itself which calls are the same, so the rest of the payload may differ.
- * The idempotency key comes first, so that its reuse is refused whatever the primary key is.
- */
-export const keysOf = (
-  { guest, idempotencyKey, procedure, service }: messages.Call,
-  { json, payload }: { readonly payload: unknown; readonly json: Schema.Json },
-  caller: Provided.Values | undefined,
-): ReadonlyArray<Key> | string | undefined => {
-  if (idempotencyKey === undefined && !hasPrimaryKey(payload)) return undefined
-  if (idempotencyKey !== undefined && (idempotencyKey === "" || idempotencyKey.length > maxKeyLength)) {
-    return `an idempotency key has 1 to ${maxKeyLength} characters; use a UUID, for example`
-  }
-  const named = (...key: ReadonlyArray<string>) => ({
-    name: digestOf([service, procedure, caller ?? {}, ...key]),
-    ...guest !== undefined && { guest },
-  })
-  const given = idempotencyKey === undefined ? [] : [{ ...named("given", idempotencyKey), payload: digestOf(json) }]
-  try {
-    return hasPrimaryKey(payload) ? [...given, named("primary", PrimaryKey.value(payload))] : given
-  } catch (error) {
-    return `its primaryKey threw: ${messageOf(error)}`
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Checks the requests of a client, and passes each to the part of the replica that answers it.
 
 /** The parts of the replica that serve clients. */
 export interface Dependencies {

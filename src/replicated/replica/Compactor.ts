@@ -11,26 +11,11 @@ import type { ReplicatedLogService, Snapshot, SnapshotDraft } from "../../protoc
 import type { ResultLog } from "../machine/commands/results.ts"
 import type { OnDefect } from "../machine/Procedure.ts"
 import * as Image from "../machine/snapshot/Image.ts"
-import { advance, finish, type Work } from "../machine/snapshot/json.ts"
+import { finish, type Work } from "../machine/snapshot/json.ts"
 import type { StateMachine, StateMachineImage } from "../machine/StateMachine.ts"
+import { inSlices } from "./core.ts"
 import { type Mark, type MemoryBudget, TextSize } from "./MemoryBudget.ts"
 import type { RowKeeper } from "./RowKeeper.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Runs long work between the other work of a node.
-
-/** The cost of a slice. It takes some milliseconds, and does not depend on a clock, so simulations can repeat it. */
-const costOfSlice = 524_288
-
-/** Does the first slice at once, and rests after each. Fails with whatever the work throws. */
-export const inSlices = <A>(work: Work<A>, rest: Effect.Effect<void>): Effect.Effect<A, unknown> =>
-  Effect.flatMap(
-    Effect.try({ try: () => advance(work, costOfSlice), catch: (error) => error }),
-    (result) => result.done === true ? Effect.succeed(result.value) : Effect.andThen(rest, inSlices(work, rest)),
-  )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Replaces the applied part of the log with snapshots.
 
 /** The parts that a compactor works with. */
 export interface Dependencies {

@@ -1,10 +1,12 @@
 /**
- * Reports bugs of services.
+ * Reports bugs of services: handlers that throw, and due rows that never end.
  *
  * @module
  */
 import { Clock, Effect, FiberSet, Formatter, Metric, type Scope } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import { rowsPerBatch } from "../machine/DueWork.ts"
+import type { Evaluator } from "../machine/Evaluator.ts"
 
 const counted = (where: string): Metric.Counter<number> =>
   Metric.counter("synod_service_defects_total", {
@@ -59,3 +61,37 @@ export const make: Effect.Effect<Report, never, Scope.Scope> = Effect.gen(functi
     }
   }
 })
+
+/** A backlog may last so long, by the service's clock. */
+const warnAfterMs = 60_000
+
+/** The services that have more due rows than a batch may handle. If that never ends, nor do the entries for them. */
+export class Backlogs {
+  /** When to warn of each; `Infinity` once that is done. */
+  private readonly warnAtMs = new Map<string, number>()
+  private readonly warn: (message: string) => void
+
+  constructor(warn: (message: string) => void) {
+    this.warn = warn
+  }
+
+  /** Call it after each batch that this node has evaluated. Warns once per backlog. */
+  observe({ active, nowMs }: Evaluator): void {
+    for (const { dueWork: { handledRows }, service: { name } } of active.services) {
+      if (handledRows < rowsPerBatch) this.warnAtMs.delete(name)
+      else this.continues(name, nowMs)
+    }
+  }
+
+  private continues(name: string, nowMs: number): void {
+    const atMs = this.warnAtMs.get(name) ?? nowMs + warnAfterMs
+    this.warnAtMs.set(name, nowMs < atMs ? atMs : Infinity)
+    if (nowMs < atMs) return
+    this.warn(
+      `service "${name}" has handled due rows for ${
+        warnAfterMs / 1000
+      } seconds without a break, and more are waiting. ` +
+        "If its onDue makes rows due at a time that has passed, that never ends: choose a later time",
+    )
+  }
+}

@@ -14,9 +14,6 @@ import { ReadOnly } from "../machine/ReadOnly.ts"
 import type * as Service from "../machine/Service.ts"
 import { InvalidReplica, type Options } from "./options.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Finds services that middleware provides, and that would not reach the handler.
-
 /** Compares the contexts outside and inside middleware. Throws if it has added a service that `provided` lacks. */
 type ProvidedCheck = (outside: Context.Context<never>, inside: Context.Context<never>) => void
 
@@ -50,9 +47,6 @@ const makeProvidedCheck: (service: Service.Any) => Effect.Effect<ProvidedCheck> 
     }
   },
 )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Builds the middleware of a replica's services, and refuses a service that would run without it.
 
 /** What runs around a procedure, or around the watches of a service. */
 export interface Guard {

@@ -121,9 +121,6 @@ export class MemoryBudget {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Measures the memory that texts take, and a long text while its parts pass by.
-
 /** V8 needs two bytes per character if any character is not in Latin-1. */
 const bytesOf = (text: string): number => /[^\0-\xff]/.test(text) ? 2 * text.length : text.length
 
@@ -137,7 +134,7 @@ export const bytesIn = (json: unknown): number => {
   return bytes
 }
 
-/** The size of the parts so far. */
+/** Measures a long text while its parts pass by. */
 export class TextSize {
   /** In UTF-16 units. */
   length = 0

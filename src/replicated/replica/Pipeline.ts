@@ -27,9 +27,6 @@ import type { WriteSet } from "../machine/WriteSet.ts"
 import type { NotLeader, Unknown } from "../wire/messages.ts"
 import { overrun, Quarantine } from "./Overruns.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Requests on their way into the log, and what can become of them.
-
 /** The outcome of a request. */
 export type Outcome = Answer | Omit<NotLeader, "id"> | Omit<Unknown, "id">
 
@@ -79,9 +76,6 @@ export const answerIn = (answers: ReadonlyArray<Answer>) => (index: number): Ans
   if (answer === undefined) throw new Error(`entry ${index} of a batch has no answer`)
   return answer
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The leader's way from requests to write sets in the log.
 
 /** The parts that a pipeline works with. */
 export interface Dependencies {

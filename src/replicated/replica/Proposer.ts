@@ -1,5 +1,6 @@
 /**
- * Gathers the requests of clients into batches for the log.
+ * Gathers the requests of clients into batches, and keeps each until it has an outcome. The `Pipeline` takes the
+ * batches to the log.
  *
  * @module
  */
@@ -12,7 +13,7 @@ import { toCommand } from "../machine/commands/packing.ts"
 import * as Limits from "../machine/Limits.ts"
 import type { Answer } from "../machine/StateMachine.ts"
 import type { ServiceClock } from "./clocks.ts"
-import type { Identification } from "./Host.ts"
+import type { Identification } from "./cluster.ts"
 import {
   answerIn,
   type Dependencies as OfPipeline,
@@ -27,62 +28,6 @@ import {
   unknown,
 } from "./Pipeline.ts"
 import type { CommonRules } from "./versions.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Proposes batches as commands, for as long as some member runs a version without write sets.
-
-/** If a batch is ignored because another replica has proposed one meanwhile, its requests go back into the queue. */
-class CommandProposer {
-  private readonly proposed = new InFlight<number, ReadonlyArray<Request>>()
-  private readonly with: OfPipeline
-  private readonly queue: Queue
-
-  constructor(dependencies: OfPipeline, queue: Queue) {
-    this.with = dependencies
-    this.queue = queue
-  }
-
-  /** Proposes all that waits. Once all members know write sets, it proposes only the empty batch that ends the commands. */
-  advance(rules: number, isSealed: boolean): void {
-    const { queue, with: { machine } } = this
-    if (rules < ClusterVersion.withWriteSets) {
-      while (!queue.isEmpty) this.propose(queue.take(rules, machine), isSealed)
-    } else if (this.proposed.size === 0 && !machine.mustConvert) this.propose(queue.take(rules, machine, 0), isSealed)
-  }
-
-  /** Answers the requests of a batch that has been applied. An ignored batch has no answers. */
-  applied({ number, origin }: Batch, answers: ReadonlyArray<Answer> | undefined): void {
-    const requests = origin === this.with.origin ? this.proposed.get(number) : undefined
-    if (requests === undefined) return
-    if (answers !== undefined) return this.resolve(number, answerIn(answers))
-    this.proposed.delete(number)
-    this.queue.retry(requests)
-  }
-
-  forget(): void {
-    for (const number of this.proposed.keys()) this.resolve(number, () => unknown)
-  }
-
-  private propose({ batch, requests }: Draft, isSealed: boolean): void {
-    const { fork, log, machine } = this.with
-    this.proposed.set(batch.number, requests)
-    const command = toCommand({ ...batch, ...isSealed && { isSealed }, unique: machine.uniqueIndexes })
-    fork(Effect.matchCause(log.propose(command), {
-      onSuccess: () => {},
-      onFailure: (cause) => this.resolve(batch.number, () => outcomeOf(cause)),
-    }))
-  }
-
-  private resolve(number: number, outcomeAt: (index: number) => Outcome): void {
-    const requests = this.proposed.get(number)
-    if (requests === undefined) return
-    this.proposed.delete(number)
-    this.queue.resolve(requests, outcomeAt)
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Gathers the requests of clients into batches for the log.
 
 export type { Outcome, Resolve }
 
@@ -229,5 +174,58 @@ export class Proposer implements Queue {
   private refuse(outcome: Outcome): void {
     this.ticking = undefined
     this.resolve([...this.again.splice(0), ...this.waiting.splice(0)], () => outcome)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Proposes batches as commands, for as long as some member runs a version without write sets.
+
+/** If a batch is ignored because another replica has proposed one meanwhile, its requests go back into the queue. */
+class CommandProposer {
+  private readonly proposed = new InFlight<number, ReadonlyArray<Request>>()
+  private readonly with: OfPipeline
+  private readonly queue: Queue
+
+  constructor(dependencies: OfPipeline, queue: Queue) {
+    this.with = dependencies
+    this.queue = queue
+  }
+
+  /** Proposes all that waits. Once all members know write sets, it proposes only the empty batch that ends the commands. */
+  advance(rules: number, isSealed: boolean): void {
+    const { queue, with: { machine } } = this
+    if (rules < ClusterVersion.withWriteSets) {
+      while (!queue.isEmpty) this.propose(queue.take(rules, machine), isSealed)
+    } else if (this.proposed.size === 0 && !machine.mustConvert) this.propose(queue.take(rules, machine, 0), isSealed)
+  }
+
+  /** Answers the requests of a batch that has been applied. An ignored batch has no answers. */
+  applied({ number, origin }: Batch, answers: ReadonlyArray<Answer> | undefined): void {
+    const requests = origin === this.with.origin ? this.proposed.get(number) : undefined
+    if (requests === undefined) return
+    if (answers !== undefined) return this.resolve(number, answerIn(answers))
+    this.proposed.delete(number)
+    this.queue.retry(requests)
+  }
+
+  forget(): void {
+    for (const number of this.proposed.keys()) this.resolve(number, () => unknown)
+  }
+
+  private propose({ batch, requests }: Draft, isSealed: boolean): void {
+    const { fork, log, machine } = this.with
+    this.proposed.set(batch.number, requests)
+    const command = toCommand({ ...batch, ...isSealed && { isSealed }, unique: machine.uniqueIndexes })
+    fork(Effect.matchCause(log.propose(command), {
+      onSuccess: () => {},
+      onFailure: (cause) => this.resolve(batch.number, () => outcomeOf(cause)),
+    }))
+  }
+
+  private resolve(number: number, outcomeAt: (index: number) => Outcome): void {
+    const requests = this.proposed.get(number)
+    if (requests === undefined) return
+    this.proposed.delete(number)
+    this.queue.resolve(requests, outcomeAt)
   }
 }

@@ -1,16 +1,13 @@
 /**
- * Answers reads without an entry in the log. It determines when the replica is up to date, and how old its state may
- * be.
+ * Finds out whether the replica is up to date, without an entry in the log: when a linearizable read may run, how old
+ * the answer to a stale one may be, and whether watches must go elsewhere.
  *
  * @module
  */
 import { type Clock, Effect } from "effect"
-import { Sha256 } from "../../internal/hashes.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
-import { type Exit, type Response, Unavailable } from "../wire/messages.ts"
-import { Outdated } from "../wire/watches.ts"
 
 /** A read that waits until the state is up to date. */
 export interface Read {
@@ -156,108 +153,41 @@ export class Reads {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Finds out when the answers to live queries are outdated.
+// Notices that a replica is cut off from its cluster. Its watches and live queries would just fall silent, and their
+// clients could not tell that from a quiet service.
 
-/** The shortest time between two rounds. */
-const pauseMs = 50
+/** How often a replica confirms that it is up to date, and how long that may take. */
+const confirmMs = 2000
 
-/** How long a round runs before other work has a turn. */
-const sliceMs = 2
-
-/** After a slice the node rests this many times as long, so rounds take at most a fifth of its time. */
-const restFactor = 4
-
-/** A query whose client waits for another answer. */
-export interface LiveQuery {
-  readonly id: number
-  /** Runs the query on the present state. */
-  readonly run: () => Exit
-  /** Sends the last response. */
-  readonly end: (response: Response) => void
-}
-
-/** A hash, because answers may be long. */
-const digestOf = (exit: Exit): string => {
-  const hash = new Sha256()
-  hash.add(JSON.stringify(exit))
-  return hash.hex()
+/** Clients that wait at a replica for as long as they like. */
+export interface Subscribers {
+  readonly isEmpty: boolean
+  /** Sends them to another node. */
+  dismiss(why: string): void
 }
 
 /**
- * The live queries of a replica. After the log has advanced, a round runs each of them again. One round serves all writes
- * since the last, so the cost does not grow with their number. Nothing depends on published changes, so a round also
- * notices due rows, snapshots, and the services that a query calls.
+ * While there are subscribers, confirms by a read that the replica is up to date. If it cannot, it dismisses them. Returns a
+ * function that stops the checks.
  */
-export class LiveQueries {
-  private readonly digests = new Map<LiveQuery, string>()
-  /** Whether the log has advanced since the latest round began. */
-  private isBehind = false
-  /** Set during a round, and during the pause after it. */
-  private cancelRound: (() => void) | undefined
-  private readonly after: Timers["after"]
-  private readonly nowMs: () => number
-
-  constructor(after: Timers["after"], nowMs: () => number) {
-    this.after = after
-    this.nowMs = nowMs
-  }
-
-  get isEmpty(): boolean {
-    return this.digests.size === 0
-  }
-
-  /** Adds a query that has just given this answer. */
-  add(query: LiveQuery, answer: Exit): void {
-    this.digests.set(query, digestOf(answer))
-  }
-
-  delete(query: LiveQuery): void {
-    this.digests.delete(query)
-  }
-
-  /** Notes that the state may have changed. */
-  advanced(): void {
-    if (this.digests.size === 0) return
-    this.isBehind = true
-    this.cancelRound ??= this.after(0, () => this.begin())
-  }
-
-  /** Ends all queries, so that their clients continue at another node. */
-  dismiss(why: string): void {
-    for (const query of [...this.digests.keys()]) this.end(query, Unavailable({ id: query.id, why }))
-  }
-
-  stop(why: string): void {
-    this.dismiss(why)
-    this.cancelRound?.()
-  }
-
-  private begin(): void {
-    this.cancelRound = undefined
-    if (!this.isBehind) return
-    this.isBehind = false
-    this.slice([...this.digests.keys()].values())
-  }
-
-  private slice(left: Iterator<LiveQuery>): void {
-    const startMs = this.nowMs()
-    let next = left.next()
-    for (; next.done !== true; next = left.next()) {
-      this.check(next.value)
-      if (this.nowMs() - startMs >= sliceMs) break
+export const dismissWhenCutOff = (
+  all: ReadonlyArray<Subscribers>,
+  reads: Pick<Reads, "whenCurrent">,
+  after: Timers["after"],
+  onConfirmed: () => void,
+): () => void => {
+  const confirm = (): void => {
+    let isInDoubt = all.some(({ isEmpty }) => !isEmpty)
+    cancel = after(confirmMs, () => {
+      if (isInDoubt) { for (const some of all) some.dismiss("it cannot confirm that it is up to date") }
+      confirm()
+    })
+    const onCurrent = () => {
+      isInDoubt = false
+      onConfirmed()
     }
-    const restMs = restFactor * (this.nowMs() - startMs)
-    this.cancelRound = next.done === true
-      ? this.after(Math.max(restMs, pauseMs), () => this.begin())
-      : this.after(restMs, () => this.slice(left))
+    if (isInDoubt) reads.whenCurrent({ onCurrent, onRefused: () => {} })
   }
-
-  private check(query: LiveQuery): void {
-    const digest = this.digests.get(query)
-    if (digest !== undefined && digest !== digestOf(query.run())) this.end(query, Outdated({ id: query.id }))
-  }
-
-  private end(query: LiveQuery, response: Response): void {
-    if (this.digests.delete(query)) query.end(response)
-  }
+  let cancel = after(confirmMs, confirm)
+  return () => cancel()
 }

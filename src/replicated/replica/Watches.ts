@@ -8,185 +8,6 @@ import type { ChangeHistory, Changes, Indexed, Link } from "../machine/Changes.t
 import { Changed, ChangesCompacted, type Response, Unavailable, Watching } from "../wire/messages.ts"
 import { include, type Position, type Topics } from "../wire/watches.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Finds the watches that ask for a topic. A lookup costs as much as it finds, however many watches there are.
-
-/** Something that asks for topics. */
-interface Interested {
-  readonly topics: Topics
-}
-
-type Groups<A> = Map<string, Set<A>>
-
-const add = <A>(groups: Groups<A>, name: string, value: A): void => {
-  const known = groups.get(name)
-  if (known === undefined) groups.set(name, new Set([value]))
-  else known.add(value)
-}
-
-/** A group that becomes empty is dropped. */
-const remove = <A>(groups: Groups<A>, name: string, value: A): void => {
-  const known = groups.get(name)
-  if (known?.delete(value) === true && known.size === 0) groups.delete(name)
-}
-
-/** An index of values by the topics that they ask for. */
-class TopicIndex<A extends Interested> {
-  private readonly single: Groups<A> = new Map()
-  /** Ranges by the length of their prefix, then by the prefix itself. A lookup takes one step per length in use. */
-  private readonly ranges = new Map<number, Groups<A>>()
-
-  add(value: A): void {
-    const { topics } = value
-    if (typeof topics === "string") return add(this.single, topics, value)
-    const { prefix = "" } = topics
-    const known = this.ranges.get(prefix.length) ?? new Map()
-    add(known, prefix, value)
-    this.ranges.set(prefix.length, known)
-  }
-
-  delete(value: A): void {
-    const { topics } = value
-    if (typeof topics === "string") return remove(this.single, topics, value)
-    const { prefix = "" } = topics
-    const known = this.ranges.get(prefix.length)
-    if (known === undefined) return
-    remove(known, prefix, value)
-    if (known.size === 0) this.ranges.delete(prefix.length)
-  }
-
-  /** Each value that asks for this topic, once. */
-  *askingFor(topic: string): Generator<A> {
-    yield* this.single.get(topic) ?? []
-    for (const [length, byPrefix] of this.ranges) {
-      if (length > topic.length) continue
-      for (const value of byPrefix.get(topic.slice(0, length)) ?? []) if (include(value.topics, topic)) yield value
-    }
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The watches of one service, and which of them a change concerns.
-
-/** A client's watch of a service. */
-export interface Watcher {
-  readonly id: number
-  readonly service: string
-  /** The topics that the client asked for; `undefined` for all changes of the service. */
-  readonly topics: Topics | undefined
-  readonly respond: (response: Response) => void
-  /** Called when the replica ends the watch. */
-  readonly onEnd: () => void
-}
-
-/** A watch of some topics. */
-interface TopicWatch extends Watcher {
-  readonly topics: Topics
-}
-
-const isOfTopics = (watch: Watcher): watch is TopicWatch => watch.topics !== undefined
-
-/** The watches of a service. */
-class WatcherGroup {
-  private readonly watches = new Set<Watcher>()
-  private readonly ofAll = new Set<Watcher>()
-  private readonly ofTopics = new TopicIndex<TopicWatch>()
-
-  get isEmpty(): boolean {
-    return this.watches.size === 0
-  }
-
-  add(watch: Watcher): void {
-    this.watches.add(watch)
-    if (isOfTopics(watch)) this.ofTopics.add(watch)
-    else this.ofAll.add(watch)
-  }
-
-  delete(watch: Watcher): void {
-    this.watches.delete(watch)
-    if (isOfTopics(watch)) this.ofTopics.delete(watch)
-    else this.ofAll.delete(watch)
-  }
-
-  has(watch: Watcher): boolean {
-    return this.watches.has(watch)
-  }
-
-  [Symbol.iterator](): Iterator<Watcher> {
-    return this.watches.values()
-  }
-
-  /** Pairs each watch with the changes of a call that concern it. Changes whose topics are unknown concern every watch. */
-  *concernedBy(changes: Changes, topics: ReadonlyArray<Link> | undefined): Generator<readonly [Watcher, Changes]> {
-    const watches = topics === undefined ? this.watches : this.ofAll
-    for (const watch of watches) yield [watch, changes]
-    if (topics === undefined || this.watches.size === this.ofAll.size) return
-    const places = new Map<Watcher, Set<number>>()
-    for (const { place, topic } of topics) {
-      for (const watch of this.ofTopics.askingFor(topic)) {
-        places.set(watch, (places.get(watch) ?? new Set()).add(place))
-      }
-    }
-    for (const [watch, own] of places) {
-      yield [watch, own.size === changes.length ? changes : changes.filter((_, place) => own.has(place))]
-    }
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Visits many members repeatedly, a few at a time, so that the node never blocks for long.
-
-/** The most visits in one turn of the event loop. */
-const visitsPerTurn = 500
-
-/** Visits its members in rounds, with a pause between one round and the next. */
-class Rounds<A> {
-  private readonly members = new Set<A>()
-  private readonly after: Timers["after"]
-  private readonly pauseMs: number
-  private readonly visit: (member: A) => void
-  private cancel: (() => void) | undefined
-
-  constructor(after: Timers["after"], pauseMs: number, visit: (member: A) => void) {
-    this.after = after
-    this.pauseMs = pauseMs
-    this.visit = visit
-  }
-
-  add(member: A): void {
-    this.members.add(member)
-    this.cancel ??= this.pause()
-  }
-
-  delete(member: A): void {
-    this.members.delete(member)
-  }
-
-  stop(): void {
-    this.members.clear()
-    this.cancel?.()
-  }
-
-  private pause(): () => void {
-    return this.after(this.pauseMs, () => this.go(this.members.values()))
-  }
-
-  private go(left: Iterator<A>): void {
-    for (let visited = 0; visited < visitsPerTurn; visited++) {
-      const { done, value } = left.next()
-      if (done === true) {
-        this.cancel = this.members.size === 0 ? undefined : this.pause()
-        return
-      }
-      this.visit(value)
-    }
-    this.cancel = this.after(0, () => this.go(left))
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The watches of clients.
-
 /** How often a watch of some topics learns its position, if others caused changes meanwhile. */
 const progressMs = 5000
 
@@ -307,5 +128,178 @@ export class Watches {
   private informIfBehind(watch: Watcher): void {
     const end = this.services.get(watch.service)?.history.end
     if (end !== undefined && end.index > (this.known.get(watch) ?? 0)) this.inform(watch, end)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The watches of one service, and which of them a change concerns.
+
+/** A client's watch of a service. */
+export interface Watcher {
+  readonly id: number
+  readonly service: string
+  /** The topics that the client asked for; `undefined` for all changes of the service. */
+  readonly topics: Topics | undefined
+  readonly respond: (response: Response) => void
+  /** Called when the replica ends the watch. */
+  readonly onEnd: () => void
+}
+
+/** A watch of some topics. */
+interface TopicWatch extends Watcher {
+  readonly topics: Topics
+}
+
+const isOfTopics = (watch: Watcher): watch is TopicWatch => watch.topics !== undefined
+
+/** The watches of a service. */
+class WatcherGroup {
+  private readonly watches = new Set<Watcher>()
+  private readonly ofAll = new Set<Watcher>()
+  private readonly ofTopics = new TopicIndex<TopicWatch>()
+
+  get isEmpty(): boolean {
+    return this.watches.size === 0
+  }
+
+  add(watch: Watcher): void {
+    this.watches.add(watch)
+    if (isOfTopics(watch)) this.ofTopics.add(watch)
+    else this.ofAll.add(watch)
+  }
+
+  delete(watch: Watcher): void {
+    this.watches.delete(watch)
+    if (isOfTopics(watch)) this.ofTopics.delete(watch)
+    else this.ofAll.delete(watch)
+  }
+
+  has(watch: Watcher): boolean {
+    return this.watches.has(watch)
+  }
+
+  [Symbol.iterator](): Iterator<Watcher> {
+    return this.watches.values()
+  }
+
+  /** Pairs each watch with the changes of a call that concern it. Changes whose topics are unknown concern every watch. */
+  *concernedBy(changes: Changes, topics: ReadonlyArray<Link> | undefined): Generator<readonly [Watcher, Changes]> {
+    const watches = topics === undefined ? this.watches : this.ofAll
+    for (const watch of watches) yield [watch, changes]
+    if (topics === undefined || this.watches.size === this.ofAll.size) return
+    const places = new Map<Watcher, Set<number>>()
+    for (const { place, topic } of topics) {
+      for (const watch of this.ofTopics.askingFor(topic)) {
+        places.set(watch, (places.get(watch) ?? new Set()).add(place))
+      }
+    }
+    for (const [watch, own] of places) {
+      yield [watch, own.size === changes.length ? changes : changes.filter((_, place) => own.has(place))]
+    }
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Finds the watches that ask for a topic. A lookup costs as much as it finds, however many watches there are.
+
+/** Something that asks for topics. */
+interface Interested {
+  readonly topics: Topics
+}
+
+type Groups<A> = Map<string, Set<A>>
+
+const add = <A>(groups: Groups<A>, name: string, value: A): void => {
+  const known = groups.get(name)
+  if (known === undefined) groups.set(name, new Set([value]))
+  else known.add(value)
+}
+
+/** A group that becomes empty is dropped. */
+const remove = <A>(groups: Groups<A>, name: string, value: A): void => {
+  const known = groups.get(name)
+  if (known?.delete(value) === true && known.size === 0) groups.delete(name)
+}
+
+/** An index of values by the topics that they ask for. */
+class TopicIndex<A extends Interested> {
+  private readonly single: Groups<A> = new Map()
+  /** Ranges by the length of their prefix, then by the prefix itself. A lookup takes one step per length in use. */
+  private readonly ranges = new Map<number, Groups<A>>()
+
+  add(value: A): void {
+    const { topics } = value
+    if (typeof topics === "string") return add(this.single, topics, value)
+    const { prefix = "" } = topics
+    const known = this.ranges.get(prefix.length) ?? new Map()
+    add(known, prefix, value)
+    this.ranges.set(prefix.length, known)
+  }
+
+  delete(value: A): void {
+    const { topics } = value
+    if (typeof topics === "string") return remove(this.single, topics, value)
+    const { prefix = "" } = topics
+    const known = this.ranges.get(prefix.length)
+    if (known === undefined) return
+    remove(known, prefix, value)
+    if (known.size === 0) this.ranges.delete(prefix.length)
+  }
+
+  /** Each value that asks for this topic, once. */
+  *askingFor(topic: string): Generator<A> {
+    yield* this.single.get(topic) ?? []
+    for (const [length, byPrefix] of this.ranges) {
+      if (length > topic.length) continue
+      for (const value of byPrefix.get(topic.slice(0, length)) ?? []) if (include(value.topics, topic)) yield value
+    }
+  }
+}
+
+/** The most visits in one turn of the event loop. */
+const visitsPerTurn = 500
+
+/** Visits its members in rounds, with a pause after each. It visits a few at a time, so that the node never blocks for long. */
+class Rounds<A> {
+  private readonly members = new Set<A>()
+  private readonly after: Timers["after"]
+  private readonly pauseMs: number
+  private readonly visit: (member: A) => void
+  private cancel: (() => void) | undefined
+
+  constructor(after: Timers["after"], pauseMs: number, visit: (member: A) => void) {
+    this.after = after
+    this.pauseMs = pauseMs
+    this.visit = visit
+  }
+
+  add(member: A): void {
+    this.members.add(member)
+    this.cancel ??= this.pause()
+  }
+
+  delete(member: A): void {
+    this.members.delete(member)
+  }
+
+  stop(): void {
+    this.members.clear()
+    this.cancel?.()
+  }
+
+  private pause(): () => void {
+    return this.after(this.pauseMs, () => this.go(this.members.values()))
+  }
+
+  private go(left: Iterator<A>): void {
+    for (let visited = 0; visited < visitsPerTurn; visited++) {
+      const { done, value } = left.next()
+      if (done === true) {
+        this.cancel = this.members.size === 0 ? undefined : this.pause()
+        return
+      }
+      this.visit(value)
+    }
+    this.cancel = this.after(0, () => this.go(left))
   }
 }

@@ -9,10 +9,16 @@ import { ChangesInPlace } from "../../model/ChangesInPlace.ts"
 import { isChangeInPlace } from "../../model/storable/freeze.ts"
 import type { Compiled } from "../machine/Procedure.ts"
 import type { OnChanges } from "../machine/ServiceInstance.ts"
+import { advance, type Work } from "../machine/snapshot/json.ts"
 import { StateMachine } from "../machine/StateMachine.ts"
 import { makeOutlet } from "../machine/telemetry.ts"
 import * as Defects from "./Defects.ts"
 import { Watches } from "./Watches.ts"
+
+/** The class of a replica's state machine. A simulation provides a subclass, which notes what the machine does. */
+export const Machine: Context.Reference<typeof StateMachine> = Context.Reference("@synod/synod/replicated/Machine", {
+  defaultValue: () => StateMachine,
+})
 
 /** Makes a machine of this class, and its surroundings. They stop with the scope. */
 export const make = Effect.fnUntraced(function* (Machine: typeof StateMachine, services: ReadonlyArray<Compiled>) {
@@ -46,10 +52,12 @@ export const make = Effect.fnUntraced(function* (Machine: typeof StateMachine, s
   return { machine, watches, origin, onDefect, runFork, fork, forkSoon, broken, seed, draw }
 })
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The class of a replica's state machine.
+/** The cost of a slice. It takes some milliseconds, and does not depend on a clock, so simulations can repeat it. */
+const costOfSlice = 524_288
 
-/** A simulation provides a subclass, which notes what the machine does. */
-export const Machine: Context.Reference<typeof StateMachine> = Context.Reference("@synod/synod/replicated/Machine", {
-  defaultValue: () => StateMachine,
-})
+/** Runs long work in slices: the first at once, with a rest after each. Fails with whatever the work throws. */
+export const inSlices = <A>(work: Work<A>, rest: Effect.Effect<void>): Effect.Effect<A, unknown> =>
+  Effect.flatMap(
+    Effect.try({ try: () => advance(work, costOfSlice), catch: (error) => error }),
+    (result) => result.done === true ? Effect.succeed(result.value) : Effect.andThen(rest, inSlices(work, rest)),
+  )

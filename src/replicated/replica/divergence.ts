@@ -1,5 +1,5 @@
 /**
- * Compares the digests of replicas, and decides whether this one has to stop.
+ * Takes this replica's digests, compares them with those of the others, and decides whether it has to stop.
  *
  * A replica stops only if a majority of the members agree against it, and have never been seen to differ among
  * themselves. So if a handler gives each replica another result, two that agree by chance cannot bring the others down
@@ -126,8 +126,8 @@ export class Comparison {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Takes the digests of a state machine at slots on which all replicas agree without a word: after each slot that takes
-// the service's time into another second.
+// Checkpoints. Each replica takes its digests after every slot that takes the service's time into another second. So
+// all choose the same slots, without a message.
 
 /** Peers ask every few seconds, so they see each checkpoint several times. */
 const maxCheckpoints = 12

@@ -14,7 +14,7 @@ import * as Limits from "../machine/Limits.ts"
 import { compile, type Compiled } from "../machine/Procedure.ts"
 import type * as Service from "../machine/Service.ts"
 import * as Transactions from "../wire/transactions.ts"
-import type { Host } from "./Host.ts"
+import type { Host } from "./cluster.ts"
 import type { Peer } from "./PeerMonitor.ts"
 import type { Clusters } from "./transactions/CommitCoordinator.ts"
 

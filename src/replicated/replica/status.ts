@@ -14,16 +14,13 @@ import type { StateMachine } from "../machine/StateMachine.ts"
 import { type AskStatus, Status } from "../wire/messages.ts"
 import type { Digests, TableSize } from "../wire/Status.ts"
 import type { Applier } from "./Applier.ts"
+import type { ViewRequests } from "./cluster.ts"
 import type { Compactor } from "./Compactor.ts"
 import type { Compatibility } from "./Compatibility.ts"
 import { type Comparison, warningOf } from "./divergence.ts"
 import type { MemoryBudget } from "./MemoryBudget.ts"
 import type { Options } from "./options.ts"
 import type { RowKeeper } from "./RowKeeper.ts"
-import type { ViewRequests } from "./ViewRequests.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Measures the tables in the states of services.
 
 /** Looks only where the initial states have tables, since a search of a large state would take long. */
 const tableSizesOf = ({ services }: StateMachine): ReadonlyArray<TableSize> =>
@@ -34,9 +31,6 @@ const tableSizesOf = ({ services }: StateMachine): ReadonlyArray<TableSize> =>
       return [{ service: name, table: ["state", ...path].join("."), rows: part.size, weight: part.rows.weight }]
     })
   )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Gathers the status of a node from the parts of its replica.
 
 /** The parts that have something to report. */
 export interface Parts {

@@ -1,5 +1,6 @@
 /**
- * Finds the rules for new batches while a cluster is upgraded node by node.
+ * Keeps the log readable for all nodes while they are upgraded one by one. `CommonRules` follows their versions of
+ * Synod, and `CommonServices` their versions of the services.
  *
  * @module
  */
@@ -11,7 +12,7 @@ import * as ClusterVersion from "../machine/ClusterVersion.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 import type { Unavailable } from "../wire/messages.ts"
 import type { Catalog } from "../wire/Status.ts"
-import type { Host } from "./Host.ts"
+import type { Host } from "./cluster.ts"
 
 /** The latest rules that another replica knows. */
 interface Known {
@@ -105,8 +106,8 @@ export class CommonRules {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Knows which versions of the services the other nodes run. A migration waits for all of them. While the log holds commands,
-// so does a call that would stop one of them.
+// The versions of the services. A migration waits until all members have it. While the log holds commands, the leader
+// also refuses a call that another node could not apply.
 
 /** Why a call must not go into the log. */
 export type Refusal = Pick<Unavailable, "why" | "isFinal">

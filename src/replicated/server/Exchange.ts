@@ -1,148 +1,40 @@
 /**
- * Answers HTTP requests.
+ * Answers HTTP requests. An `HttpConnection` takes them one at a time, and an `Exchange` leads each from its admission
+ * to the last byte of its answer.
  *
  * @module
  */
-import { Buffer, isAscii } from "node:buffer"
-import * as http from "node:http"
 import type { IncomingMessage, ServerResponse } from "node:http"
 import type { Duplex } from "node:stream"
 import { Cause, Effect, Exit, type Fiber } from "effect"
-// @ts-types="@types/ws"
-import type { WebSocketServer } from "ws"
-import { InFlight } from "../../internal/InFlight.ts"
 import { memoizeLast } from "../../internal/memoize.ts"
-import type { Timers } from "../../internal/time/Timers.ts"
-import type { DirectRequest, DirectResponse, DirectRoute, DirectRoutes, HeaderFields } from "../wire/http.ts"
-import { type Admission, isGuest, tooLarge, verdictOn } from "./admission.ts"
-import { type Guests, nameOf, type Unread } from "./Guests.ts"
+import type { DirectRequest, DirectResponse, DirectRoute } from "../wire/http.ts"
+import {
+  type Admission,
+  answerPreflight,
+  isGuest,
+  isPreflight,
+  shareWithOrigin,
+  tooLarge,
+  type Verdict,
+  verdictOn,
+} from "./admission.ts"
+import { type Guests, nameOf } from "./Guests.ts"
 import type { Refusal } from "./metrics.ts"
-import type { OpenSocket } from "./OpenSockets.ts"
-import { answerPreflight, isPreflight, shareWithOrigin } from "./pages.ts"
+import { type OpenSocket, SocketDeadlines, type Unread } from "./OpenSockets.ts"
 import type { Flow, Job, Scheduler } from "./Scheduler.ts"
-import type { Verdict } from "./Verdict.ts"
 import {
   type Body,
   bodyOf,
   cancel,
-  headersOf,
+  directRouteOf,
   lengthOf,
-  partBytes,
-  problemText,
+  readDirect,
   requestOf,
   send,
+  sendDirect,
   sendProblem,
-  sendWhole,
-  setHeaders,
 } from "./web.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Limits how long connections may keep a node waiting.
-//
-// A node that was stopped or busy for a while must not blame its clients, because it has not read yet what they sent.
-// So it counts time in beats, and ignores a beat that comes late.
-
-/** The longest time between beats. It is shorter for short deadlines, so that each takes several beats. */
-const maxBeatMs = 1000
-
-/** The least number of beats until a deadline. */
-const minBeats = 5
-
-/** A beat that comes later than this is ignored. */
-const maxLateMs = 50
-
-/** The last chance of a connection after its final beat. During this time the node reads what has already arrived. */
-const lastChanceMs = 20
-
-interface Deadline {
-  beatsLeft: number
-  readonly miss: () => void
-}
-
-/** At most one deadline for each key. */
-export class SocketDeadlines<Key extends object> {
-  private readonly all = new InFlight<Key, Deadline>()
-  private readonly nowMs: () => number
-  private readonly after: Timers["after"]
-  private readonly beatMs: number
-  private isBeating = false
-
-  constructor(nowMs: () => number, after: Timers["after"], shortestMs: number) {
-    this.nowMs = nowMs
-    this.after = after
-    this.beatMs = Math.min(maxBeatMs, shortestMs / minBeats)
-  }
-
-  /** Calls `miss` in `ms` from now, unless `set` or `clear` is called before then. */
-  set(key: Key, ms: number, miss: () => void): void {
-    this.all.set(key, { beatsLeft: Math.ceil(ms / this.beatMs) + 1, miss })
-    if (!this.isBeating) this.wait()
-  }
-
-  clear(key: Key): void {
-    this.all.delete(key)
-  }
-
-  private wait(): void {
-    this.isBeating = true
-    const dueMs = this.nowMs() + this.beatMs
-    this.after(this.beatMs, () => {
-      this.isBeating = false
-      if (this.nowMs() - dueMs <= maxLateMs) this.beat()
-      if (this.all.size > 0) this.wait()
-    })
-  }
-
-  private beat(): void {
-    const missed: Array<readonly [Key, Deadline]> = []
-    for (const [key, deadline] of this.all) if (--deadline.beatsLeft === 0) missed.push([key, deadline])
-    if (missed.length === 0) return
-    this.after(lastChanceMs, () => {
-      for (const [key, deadline] of missed) {
-        if (this.all.get(key) !== deadline) continue
-        this.all.delete(key)
-        deadline.miss()
-      }
-    })
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Reads the requests of direct routes, and sends their responses.
-
-/** A body in chunks has no length that admission could have checked, so it gets no direct route. */
-const routeOf = ({ headers, method, url }: IncomingMessage, routes: DirectRoutes): DirectRoute | undefined =>
-  method === undefined || url === undefined || headers["transfer-encoding"] !== undefined
-    ? undefined
-    : routes(method, url)
-
-/** Reads a request. It does not call back if the client leaves first. */
-const readDirect = (
-  incoming: IncomingMessage,
-  guest: string | undefined,
-  onRead: (request: DirectRequest) => void,
-): void => {
-  const chunks: Array<Uint8Array> = []
-  incoming.on("data", (chunk) => chunks.push(chunk)).on("end", () => {
-    const only = chunks.length === 1 ? chunks[0] : undefined
-    onRead({ headers: headersOf(incoming), body: only ?? Buffer.concat(chunks), guest })
-  })
-}
-
-/** Sends a response no faster than the client reads it. A short one leaves in one piece with its head. */
-const sendDirect = (
-  { headers, status, text }: DirectResponse,
-  outgoing: ServerResponse,
-  onUnread: (bytes: number) => void,
-): void => {
-  outgoing.writeHead(status, headers)
-  if (text.length > partBytes) return void sendWhole(Buffer.from(text), outgoing, onUnread)
-  onUnread(text.length)
-  outgoing.end(text)
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Answers HTTP requests.
 
 /** The common parts of all HTTP connections. */
 export interface Dependencies extends Admission {
@@ -229,7 +121,7 @@ export class Exchange implements Job {
       this.expect(handshakeMs, "the body of its request took over")
       incoming.on("end", () => deadlines.clear(client))
     }
-    const route = routeOf(incoming, directRoutes)
+    const route = directRouteOf(incoming, directRoutes)
     if (route === undefined) void this.answerByWeb()
     else readDirect(incoming, guest, (request) => this.answerDirectly(route, request))
   }
@@ -315,9 +207,6 @@ export class Exchange implements Job {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The requests of one HTTP connection.
-
 /**
  * Clients may send requests without waiting for answers. When this many wait, the node stops reading from the
  * connection.
@@ -378,58 +267,4 @@ export class HttpConnection {
     this.isPaused = false
     this.socket.resume()
   }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Answers malformed requests with a problem, as all routes do. Node's server and ws have other formats.
-
-// @ts-types="@types/ws"
-
-/** Node's error for bytes that it cannot parse. */
-interface ParseError {
-  readonly code?: string
-  /** The received bytes around the error. */
-  readonly rawPacket?: Buffer
-}
-
-const answerTo = ({ code, rawPacket }: ParseError, headers: HeaderFields): string => {
-  if (code === "HPE_HEADER_OVERFLOW") {
-    return problemText(431, `the path and the headers of a request have at most ${http.maxHeaderSize} bytes`, headers)
-  }
-  const line = rawPacket?.subarray(0, rawPacket.indexOf("\n"))
-  return line !== undefined && /^[A-Z]+ \//.test(line.toString("latin1")) && !isAscii(line)
-    ? problemText(
-      400,
-      "a path may contain only ASCII: percent-encode the UTF-8 bytes of other characters, as in caf%C3%A9",
-      headers,
-    )
-    : problemText(400, "this is not an HTTP/1.1 request", headers)
-}
-
-/**
- * Whether an answer is under way. The client would take a further answer for a part of it, or for the answer to an
- * earlier request.
- */
-const isUnderWay = ({ headersSent, req }: http.ServerResponse): boolean => headersSent || req.complete
-
-/** Makes both servers answer with problems. */
-export const answerByProblems = (
-  server: http.Server,
-  webSockets: WebSocketServer,
-  answersOn: (socket: Duplex) => ReadonlyArray<http.ServerResponse>,
-  headers: () => HeaderFields,
-): void => {
-  server.on("checkExpectation", (_, outgoing) => {
-    setHeaders(outgoing, headers())
-    sendProblem(outgoing, 417, "nothing but 100-continue can be expected")
-  })
-  server.on("clientError", (error: ParseError, socket) => {
-    // The connection is broken, or TLS has not opened it.
-    if (error.code?.startsWith("HPE_") !== true || !socket.writable) return socket.destroy()
-    const isWithin = answersOn(socket).some(isUnderWay)
-    socket.end(isWithin ? "" : answerTo(error, headers()), () => socket.destroy())
-  })
-  webSockets.on("wsClientError", ({ message }, socket) => {
-    socket.end(problemText(400, message, { ...headers(), "sec-websocket-version": "13" }), () => socket.destroy())
-  })
 }

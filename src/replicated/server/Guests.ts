@@ -9,45 +9,7 @@ import * as JsonLength from "../../model/JsonLength.ts"
 import { isOfGuest, maxHeadersLength } from "../wire/calls.ts"
 import { Invalid, needsToken, NoSession, type Request, type Response, Unavailable } from "../wire/messages.ts"
 import { isLast } from "../wire/watches.ts"
-import { type OpenSocket, OpenSockets } from "./OpenSockets.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// HTTP answers that clients have not read yet.
-
-/** Counts unread answers, and finds the slowest readers when there are too many bytes. */
-export class Unread<Reader> {
-  /** The reader that made progress last is at the end. */
-  private readonly left = new Map<Reader, number>()
-  private total = 0
-  private readonly capacity: number
-
-  /** `capacity` is the limit for all readers together. */
-  constructor(capacity = 67_108_864) {
-    this.capacity = capacity
-  }
-
-  /**
-   * Notes how much a reader has left. Returns the readers to disconnect: those that have read nothing for the longest
-   * time.
-   */
-  note(reader: Reader, bytes: number): ReadonlyArray<Reader> {
-    this.total += bytes - (this.left.get(reader) ?? 0)
-    this.left.delete(reader)
-    if (bytes > 0) this.left.set(reader, bytes)
-    const slow: Array<Reader> = []
-    let freed = 0
-    for (const [other, length] of this.left) {
-      if (this.total - freed <= this.capacity) break
-      if (other === reader) break
-      slow.push(other)
-      freed += length
-    }
-    return slow
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Keeps guests within their share of a node.
+import { type OpenSocket, OpenSockets, Unread } from "./OpenSockets.ts"
 
 /** The most bytes of guests' requests and unread answers. That leaves others most of the scheduler's memory. */
 const maxGuestBytes = 24 * 2 ** 20

@@ -9,6 +9,7 @@ import { InFlight } from "../../internal/InFlight.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
+import { ChangeRefused } from "../../model/Reconfiguration.ts"
 import { Closed, isRefusal } from "../../network/websocket/Closed.ts"
 import type { Connection } from "../../network/websocket/Connection.ts"
 import * as Heartbeat from "../../network/websocket/Heartbeat.ts"
@@ -18,14 +19,86 @@ import { limiter } from "../../network/websocket/throttledWarnings.ts"
 import { Replica } from "../replica/Replica.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
 import { decodeRequests, Outbox, payloadLength } from "../wire/frames.ts"
-import { type Call, type Query, type Request, type Response, Unavailable } from "../wire/messages.ts"
+import * as Members from "../wire/members.ts"
+import { Answered, type Call, Invalid, type Query, type Request, type Response, Unavailable } from "../wire/messages.ts"
 import { riskOf } from "../wire/token.ts"
+import * as Transactions from "../wire/transactions.ts"
 import { isLast, isLive } from "../wire/watches.ts"
-import type { GuestConnection } from "./Guests.ts"
-import { listen, type OperatorCheck, restricted } from "./listener.ts"
+import { GuestConnection } from "./Guests.ts"
+import { listen, type OperatorCheck } from "./listener.ts"
 import * as metrics from "./metrics.ts"
 import { type Flow, type Job, Scheduler } from "./Scheduler.ts"
 import { type InvalidServer, type Options, type Settings, settle } from "./settings.ts"
+
+/** A running server. */
+export interface ReplicaServerService {
+  /** The address for clients, with the actual port: `ws://host:port`, or `wss:` with TLS. */
+  readonly url: string
+}
+
+/** Serves clients until the scope closes. */
+export const make: (
+  options: Options,
+) => Effect.Effect<ReplicaServerService, InvalidServer | ListenFailed, Replica | Scope.Scope> = Effect.fnUntraced(
+  function* (options) {
+    const settings = yield* settle(options)
+    const context = yield* Effect.context<never>()
+    const warn = yield* ThrottledWarnings.make
+    const { operatorToken, token } = settings
+    for (const risk of [token && riskOf(token), operatorToken && riskOf(operatorToken, "operatorToken")]) {
+      if (risk !== undefined) yield* Effect.logWarning(risk)
+    }
+    const [clock, timers] = [yield* Clock.Clock, yield* Timers]
+    const scheduler = new Scheduler(() => monotonicMs(clock), timers.after)
+    const dependencies: ServeDependencies = {
+      settings,
+      timers,
+      clock,
+      scheduler,
+      replica: yield* Replica,
+      count: {
+        framesIn: bindMetric(metrics.frames("in"), context),
+        framesOut: bindMetric(metrics.frames("out"), context),
+        bytesIn: bindMetric(metrics.bytes("in"), context),
+        bytesOut: bindMetric(metrics.bytes("out"), context),
+      },
+    }
+    for (const why of metrics.refusals) yield* Metric.update(metrics.refused(why), 0)
+    const refused = (why: metrics.Refusal, problem: string, from: string) => {
+      metrics.refused(why).updateUnsafe(1, context)
+      warn(why, `refused a client at ${from}: ${problem}`)
+    }
+    const enter = Effect.fnUntraced(
+      function* (connection: Connection, flow: Flow, isOperator: OperatorCheck, guest?: GuestConnection) {
+        metrics.connected.modifyUnsafe(1, context)
+        const replica = restricted(dependencies.replica, isOperator)
+        const { end, problem } = yield* Effect.flip(serve(connection, flow, { ...dependencies, replica }, guest))
+        metrics.connected.modifyUnsafe(-1, context)
+        if (isRefusal(end)) refused(end, problem, flow.source.address)
+      },
+    )
+    const fork = yield* FiberSet.makeRuntime()
+    const hasOpenService = dependencies.replica.isOpen === true
+    const url = yield* listen(settings, scheduler, {
+      enter: (...client) => fork(enter(...client)),
+      hasOpenService,
+      obstacle: () => hasOpenService ? dependencies.replica.obstacle?.() : undefined,
+      identity: () => dependencies.replica.identity?.(),
+      refused,
+      failed: (problem, cause) =>
+        fork(cause === undefined ? Effect.logError(problem) : Effect.logError(problem, Cause.die(cause))),
+    })
+    return { url }
+  },
+)
+
+/** The node's port for clients. */
+export class ReplicaServer
+  extends Context.Service<ReplicaServer, ReplicaServerService>()("@synod/synod/replicated/ReplicaServer") {
+  /** Serves the node's replica to clients. */
+  static readonly layer = (options: Options): Layer.Layer<ReplicaServer, InvalidServer | ListenFailed, Replica> =>
+    Layer.effect(ReplicaServer, make(options))
+}
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Serves one WebSocket connection of a client.
@@ -175,74 +248,36 @@ const serve = (
   })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Serves clients in other processes: WebSockets for the node's replica, and HTTP for its other routes.
+// Keeps the clients of a replica from changing members and protocol, and from ending transactions by hand, unless they are
+// the operator.
 
-/** A running server. */
-export interface ReplicaServerService {
-  /** The address for clients, with the actual port: `ws://host:port`, or `wss:` with TLS. */
-  readonly url: string
+const listMembers: Members.Procedure = "List"
+const endTransaction: Transactions.Procedure = "End"
+
+const isReserved = (request: Request): request is Query =>
+  request._tag === "Query" &&
+  ((request.service === Members.service && request.procedure !== listMembers) ||
+    (request.service === Transactions.service && request.procedure === endTransaction))
+
+/** The client gets `ChangeRefused` or `Rejected`, and retries neither. */
+const refusalOf = ({ id, service }: Query, problem: string): Response => {
+  if (service === Transactions.service) return Invalid({ id, problem })
+  const error = Members.refusal.encode(new ChangeRefused({ problem }))
+  return Answered({ id, exit: { _tag: "Failure", error }, ageMs: 0 })
 }
 
-/** Serves clients until the scope closes. */
-export const make: (
-  options: Options,
-) => Effect.Effect<ReplicaServerService, InvalidServer | ListenFailed, Replica | Scope.Scope> = Effect.fnUntraced(
-  function* (options) {
-    const settings = yield* settle(options)
-    const context = yield* Effect.context<never>()
-    const warn = yield* ThrottledWarnings.make
-    const { operatorToken, token } = settings
-    for (const risk of [token && riskOf(token), operatorToken && riskOf(operatorToken, "operatorToken")]) {
-      if (risk !== undefined) yield* Effect.logWarning(risk)
-    }
-    const [clock, timers] = [yield* Clock.Clock, yield* Timers]
-    const scheduler = new Scheduler(() => monotonicMs(clock), timers.after)
-    const dependencies: ServeDependencies = {
-      settings,
-      timers,
-      clock,
-      scheduler,
-      replica: yield* Replica,
-      count: {
-        framesIn: bindMetric(metrics.frames("in"), context),
-        framesOut: bindMetric(metrics.frames("out"), context),
-        bytesIn: bindMetric(metrics.bytes("in"), context),
-        bytesOut: bindMetric(metrics.bytes("out"), context),
+/** The replica as one client sees it. */
+const restricted = (replica: ReplicaService, isOperator: OperatorCheck): ReplicaService => ({
+  identity: replica.identity,
+  connect: (respond, onParked) => {
+    const connection = replica.connect(respond, onParked)
+    return {
+      request: (request) => {
+        if (!isReserved(request) || isOperator((problem) => respond(refusalOf(request, problem)))) {
+          connection.request(request)
+        }
       },
+      close: () => connection.close(),
     }
-    for (const why of metrics.refusals) yield* Metric.update(metrics.refused(why), 0)
-    const refused = (why: metrics.Refusal, problem: string, from: string) => {
-      metrics.refused(why).updateUnsafe(1, context)
-      warn(why, `refused a client at ${from}: ${problem}`)
-    }
-    const enter = Effect.fnUntraced(
-      function* (connection: Connection, flow: Flow, isOperator: OperatorCheck, guest?: GuestConnection) {
-        metrics.connected.modifyUnsafe(1, context)
-        const replica = restricted(dependencies.replica, isOperator)
-        const { end, problem } = yield* Effect.flip(serve(connection, flow, { ...dependencies, replica }, guest))
-        metrics.connected.modifyUnsafe(-1, context)
-        if (isRefusal(end)) refused(end, problem, flow.source.address)
-      },
-    )
-    const fork = yield* FiberSet.makeRuntime()
-    const hasOpenService = dependencies.replica.isOpen === true
-    const url = yield* listen(settings, scheduler, {
-      enter: (...client) => fork(enter(...client)),
-      hasOpenService,
-      obstacle: () => hasOpenService ? dependencies.replica.obstacle?.() : undefined,
-      identity: () => dependencies.replica.identity?.(),
-      refused,
-      failed: (problem, cause) =>
-        fork(cause === undefined ? Effect.logError(problem) : Effect.logError(problem, Cause.die(cause))),
-    })
-    return { url }
   },
-)
-
-/** The node's port for clients. */
-export class ReplicaServer
-  extends Context.Service<ReplicaServer, ReplicaServerService>()("@synod/synod/replicated/ReplicaServer") {
-  /** Serves the node's replica to clients. */
-  static readonly layer = (options: Options): Layer.Layer<ReplicaServer, InvalidServer | ListenFailed, Replica> =>
-    Layer.effect(ReplicaServer, make(options))
-}
+})

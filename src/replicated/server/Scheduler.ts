@@ -10,11 +10,6 @@
  */
 import type { Timers } from "../../internal/time/Timers.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The jobs of one connection.
-//
-// Lengths are in bytes or UTF-16 units, whichever is known.
-
 /** A request of a connection. */
 export interface Job {
   /** Jobs of one kind probably have responses of about the same length. */
@@ -55,155 +50,11 @@ export interface Flow {
   isOpen: boolean
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Takes turns among connections, so that neither a busy connection nor an address with many of them comes first.
-
-/** Members of groups. Groups take turns, and so do the members of each group. */
-class RoundRobin<Group, Member> {
-  private readonly groups = new Map<Group, Set<Member>>()
-
-  /** Adds a member behind the others of its group, unless it is already there. */
-  add(group: Group, member: Member): void {
-    const members = this.groups.get(group)
-    if (members === undefined) this.groups.set(group, new Set([member]))
-    else members.add(member)
-  }
-
-  /** Removes a member. The other members of its group wait until each other group has had a turn. */
-  remove(group: Group, member: Member): void {
-    const members = this.groups.get(group)
-    if (members?.delete(member) !== true) return
-    this.groups.delete(group)
-    if (members.size > 0) this.groups.set(group, members)
-  }
-
-  /** The member that has the next turn, if there is one. */
-  get next(): Member | undefined {
-    for (const members of this.groups.values()) for (const member of members) return member
-    return undefined
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Starts large jobs, a few at a time.
+/** A job is large if its request and the expected response have at least this total length. */
+const largeLength = 16_384
 
 /** The total length of the jobs that may run at a time. One job may always run, whatever its length. */
 const maxBusyLength = 524_288
-
-/**
- * A job that takes longer is waiting for something else than this node. It makes room for the next job, and the rest
- * after it is no longer than this.
- */
-const maxBusyMs = 50
-
-/** How long the node may start jobs in a row that finish at once, before it does other work. */
-const maxAtOnceMs = 5
-
-/** A connection with this much unread response has to wait. */
-const maxUnreadLength = 262_144
-
-interface Busy {
-  readonly length: number
-  readonly startedMs: number
-}
-
-/** The large jobs of a node. Addresses take turns, and so do the connections of each address. */
-class LargeJobs {
-  private readonly nowMs: () => number
-  private readonly after: Timers["after"]
-  private readonly lengthOf: (job: Job) => number
-  /** The connections with a job that may start. */
-  private readonly ready = new RoundRobin<AddressUsage, Flow>()
-  /** The jobs that keep the node busy, the oldest first, and their total length. */
-  private readonly busy = new Map<Job, Busy>()
-  private busyLength = 0
-  private restsUntilMs = -Infinity
-  private isStarting = false
-  private cancelWake: () => void = () => {}
-
-  /** `lengthOf` estimates the length of a request and its response together. */
-  constructor(nowMs: () => number, after: Timers["after"], lengthOf: (job: Job) => number) {
-    this.nowMs = nowMs
-    this.after = after
-    this.lengthOf = lengthOf
-  }
-
-  /** Starts all jobs that may start after a change of a connection. */
-  update(flow: Flow): void {
-    if (flow.isOpen && flow.large.length > 0 && flow.unread < maxUnreadLength) this.ready.add(flow.source, flow)
-    else this.ready.remove(flow.source, flow)
-    this.start()
-  }
-
-  /** Ends a job. With `rests`, the next one waits as long as this one took. */
-  finish(job: Job, rests: boolean): void {
-    const startedMs = this.makeRoom(job)
-    if (rests && startedMs !== undefined) {
-      const nowMs = this.nowMs()
-      this.restsUntilMs = Math.max(this.restsUntilMs, nowMs + Math.min(nowMs - startedMs, maxBusyMs))
-    }
-    this.start()
-  }
-
-  private start(): void {
-    // A job that finishes as soon as it starts calls this method again.
-    if (this.isStarting) return
-    this.isStarting = true
-    this.cancelWake()
-    const beganMs = this.nowMs()
-    for (let flow = this.ready.next; flow !== undefined; flow = this.ready.next) {
-      const waitMs = this.startNext(flow, beganMs)
-      if (waitMs === undefined) continue
-      this.cancelWake = this.after(waitMs, () => this.start())
-      break
-    }
-    this.isStarting = false
-  }
-
-  /** Starts the next job of a connection. If it must wait, returns for how long at most. */
-  private startNext(flow: Flow, beganMs: number): number | undefined {
-    const nowMs = this.nowMs()
-    const [job] = flow.large
-    const length = job === undefined ? 0 : this.lengthOf(job)
-    const waitMs = Math.max(this.freeAtMs(length, nowMs), this.restsUntilMs) - nowMs
-    if (waitMs > 0) return waitMs
-    if (nowMs - beganMs > maxAtOnceMs) return 0
-    flow.large.shift()
-    this.ready.remove(flow.source, flow)
-    if (job === undefined) return undefined
-    if (flow.large.length > 0) this.ready.add(flow.source, flow)
-    flow.largeRunning.add(job)
-    this.busy.set(job, { length, startedMs: nowMs })
-    this.busyLength += length
-    job.start()
-    return undefined
-  }
-
-  /** The latest time at which there will be room for a job. */
-  private freeAtMs(length: number, nowMs: number): number {
-    for (const [job, { startedMs }] of this.busy) {
-      if (this.busyLength + length <= maxBusyLength) break
-      if (startedMs + maxBusyMs > nowMs) return startedMs + maxBusyMs
-      this.makeRoom(job)
-    }
-    return nowMs
-  }
-
-  /** Removes a job from those that keep the node busy. Returns when it started, unless it was removed before. */
-  private makeRoom(job: Job): number | undefined {
-    const busy = this.busy.get(job)
-    if (busy === undefined) return undefined
-    this.busy.delete(job)
-    this.busyLength -= busy.length
-    return busy.startedMs
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Shares out a node's work and memory, so that one client that asks for much slows the others little.
-
-/** A job is large if its request and the expected response have at least this total length. */
-const largeLength = 16_384
 
 /** The expected length of a response before the first job of its kind is finished. */
 const unknownLength = maxBusyLength / 2
@@ -365,5 +216,143 @@ export class Scheduler {
     if (this.probing.size > 0) this.probing.delete(kind)
     if (this.responseLengths.size >= maxKinds) this.responseLengths.clear()
     this.responseLengths.set(kind, Math.max(length, (7 * known + length) / 8))
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Starts large jobs, a few at a time.
+
+/**
+ * A job that takes longer is waiting for something else than this node. It makes room for the next job, and the rest
+ * after it is no longer than this.
+ */
+const maxBusyMs = 50
+
+/** How long the node may start jobs in a row that finish at once, before it does other work. */
+const maxAtOnceMs = 5
+
+/** A connection with this much unread response has to wait. */
+const maxUnreadLength = 262_144
+
+interface Busy {
+  readonly length: number
+  readonly startedMs: number
+}
+
+/** The large jobs of a node. Addresses take turns, and so do the connections of each address. */
+class LargeJobs {
+  private readonly nowMs: () => number
+  private readonly after: Timers["after"]
+  private readonly lengthOf: (job: Job) => number
+  /** The connections with a job that may start. */
+  private readonly ready = new RoundRobin<AddressUsage, Flow>()
+  /** The jobs that keep the node busy, the oldest first, and their total length. */
+  private readonly busy = new Map<Job, Busy>()
+  private busyLength = 0
+  private restsUntilMs = -Infinity
+  private isStarting = false
+  private cancelWake: () => void = () => {}
+
+  /** `lengthOf` estimates the length of a request and its response together. */
+  constructor(nowMs: () => number, after: Timers["after"], lengthOf: (job: Job) => number) {
+    this.nowMs = nowMs
+    this.after = after
+    this.lengthOf = lengthOf
+  }
+
+  /** Starts all jobs that may start after a change of a connection. */
+  update(flow: Flow): void {
+    if (flow.isOpen && flow.large.length > 0 && flow.unread < maxUnreadLength) this.ready.add(flow.source, flow)
+    else this.ready.remove(flow.source, flow)
+    this.start()
+  }
+
+  /** Ends a job. With `rests`, the next one waits as long as this one took. */
+  finish(job: Job, rests: boolean): void {
+    const startedMs = this.makeRoom(job)
+    if (rests && startedMs !== undefined) {
+      const nowMs = this.nowMs()
+      this.restsUntilMs = Math.max(this.restsUntilMs, nowMs + Math.min(nowMs - startedMs, maxBusyMs))
+    }
+    this.start()
+  }
+
+  private start(): void {
+    // A job that finishes as soon as it starts calls this method again.
+    if (this.isStarting) return
+    this.isStarting = true
+    this.cancelWake()
+    const beganMs = this.nowMs()
+    for (let flow = this.ready.next; flow !== undefined; flow = this.ready.next) {
+      const waitMs = this.startNext(flow, beganMs)
+      if (waitMs === undefined) continue
+      this.cancelWake = this.after(waitMs, () => this.start())
+      break
+    }
+    this.isStarting = false
+  }
+
+  /** Starts the next job of a connection. If it must wait, returns for how long at most. */
+  private startNext(flow: Flow, beganMs: number): number | undefined {
+    const nowMs = this.nowMs()
+    const [job] = flow.large
+    const length = job === undefined ? 0 : this.lengthOf(job)
+    const waitMs = Math.max(this.freeAtMs(length, nowMs), this.restsUntilMs) - nowMs
+    if (waitMs > 0) return waitMs
+    if (nowMs - beganMs > maxAtOnceMs) return 0
+    flow.large.shift()
+    this.ready.remove(flow.source, flow)
+    if (job === undefined) return undefined
+    if (flow.large.length > 0) this.ready.add(flow.source, flow)
+    flow.largeRunning.add(job)
+    this.busy.set(job, { length, startedMs: nowMs })
+    this.busyLength += length
+    job.start()
+    return undefined
+  }
+
+  /** The latest time at which there will be room for a job. */
+  private freeAtMs(length: number, nowMs: number): number {
+    for (const [job, { startedMs }] of this.busy) {
+      if (this.busyLength + length <= maxBusyLength) break
+      if (startedMs + maxBusyMs > nowMs) return startedMs + maxBusyMs
+      this.makeRoom(job)
+    }
+    return nowMs
+  }
+
+  /** Removes a job from those that keep the node busy. Returns when it started, unless it was removed before. */
+  private makeRoom(job: Job): number | undefined {
+    const busy = this.busy.get(job)
+    if (busy === undefined) return undefined
+    this.busy.delete(job)
+    this.busyLength -= busy.length
+    return busy.startedMs
+  }
+}
+
+/** Members of groups. Groups take turns, and so do the members of each group. */
+class RoundRobin<Group, Member> {
+  private readonly groups = new Map<Group, Set<Member>>()
+
+  /** Adds a member behind the others of its group, unless it is already there. */
+  add(group: Group, member: Member): void {
+    const members = this.groups.get(group)
+    if (members === undefined) this.groups.set(group, new Set([member]))
+    else members.add(member)
+  }
+
+  /** Removes a member. The other members of its group wait until each other group has had a turn. */
+  remove(group: Group, member: Member): void {
+    const members = this.groups.get(group)
+    if (members?.delete(member) !== true) return
+    this.groups.delete(group)
+    if (members.size > 0) this.groups.set(group, members)
+  }
+
+  /** The member that has the next turn, if there is one. */
+  get next(): Member | undefined {
+    for (const members of this.groups.values()) for (const member of members) return member
+    return undefined
   }
 }

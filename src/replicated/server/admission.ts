@@ -1,167 +1,38 @@
 /**
- * Decides which requests the port for clients accepts.
+ * Decides which requests the port for clients accepts, by their cluster, origin, token and path. `verdictOn` runs all
+ * checks.
  *
  * @module
  */
-import type { IncomingMessage } from "node:http"
+import type { IncomingMessage, ServerResponse } from "node:http"
 import { isIP } from "node:net"
 import { memoizeLast } from "../../internal/memoize.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
-import type { Identity } from "../../model/Identity.ts"
+import * as Identity from "../../model/Identity.ts"
 import * as Port from "../../network/websocket/port.ts"
 import { printable } from "../../network/websocket/throttledWarnings.ts"
 import { path } from "../wire/frames.ts"
+import type { HeaderFields } from "../wire/http.ts"
 import { headerIn, isShownBy } from "../wire/token.ts"
-import { isPreflight, mayAsk, onCluster } from "./pages.ts"
-import type { Settings } from "./settings.ts"
-import type { Verdict } from "./Verdict.ts"
+import type { Refusal } from "./metrics.ts"
+import { originOf, type Settings } from "./settings.ts"
 import { schemeOf, urlOf } from "./web.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Slows down attempts to guess a token.
-
-/** How many wrong tokens of an address are answered at once. Programs may take a while to learn a new token. */
-const maxPromptGuesses = 10
-
-/** The delay of each further answer. */
-const penaltyMs = 1000
-
-/** While this many answers to an address are delayed, the node does not check its tokens. */
-const maxDelayedGuesses = 32
-
-/** After this time without a wrong token, the mistakes of an address are forgotten. */
-const memoryMs = 60_000
-
-/** The most addresses to remember. */
-const maxAddresses = 10_000
-
-/** The token of all clients, or that of the operator. */
-type TokenKind = "token" | "operatorToken"
-
-interface Guesser {
-  wrong: number
-  waiting: number
-  latestMs: number
+/** The reason for refusing a request. */
+export interface Verdict {
+  readonly why: Refusal
+  readonly status: number
+  readonly problem: string
+  /** Whether the client showed a wrong token. */
+  readonly isGuess?: boolean
 }
-
-/** Counts wrong tokens by address. */
-export class Guesses {
-  private readonly nowMs: () => number
-  private readonly after: Timers["after"]
-  private readonly guessers = new Map<string, Guesser>()
-  private readonly trusted = { token: new Set<string>(), operatorToken: new Set<string>() }
-
-  constructor(nowMs: () => number, after: Timers["after"]) {
-    this.nowMs = nowMs
-    this.after = after
-  }
-
-  /**
-   * Whether to check a token of this address. An address that has shown the right token is always checked, because
-   * honest clients may share it with others. That counts for each token by itself, so that clients cannot guess the
-   * operator's any faster than strangers can.
-   */
-  isHeard(address: string, kind: TokenKind = "token"): boolean {
-    return (this.guessers.get(address)?.waiting ?? 0) < maxDelayedGuesses || this.trusted[kind].has(address)
-  }
-
-  /** Notes that the address has shown the right token. */
-  right(address: string, kind: TokenKind = "token"): void {
-    const trusted = this.trusted[kind]
-    if (trusted.has(address)) return
-    if (trusted.size >= maxAddresses) trusted.clear()
-    trusted.add(address)
-  }
-
-  /** Notes that the address has shown a wrong token. Calls `answer` when the client may learn that. */
-  wrong(address: string, answer: () => void): void {
-    const guesser = this.guesserAt(address)
-    if (++guesser.wrong <= maxPromptGuesses) return answer()
-    guesser.waiting++
-    this.after(penaltyMs, () => {
-      guesser.waiting--
-      answer()
-    })
-  }
-
-  private guesserAt(address: string): Guesser {
-    const nowMs = this.nowMs()
-    const known = this.guessers.get(address)
-    const isRecent = known !== undefined && nowMs - known.latestMs < memoryMs
-    const guesser = isRecent ? known : { wrong: 0, waiting: known?.waiting ?? 0, latestMs: nowMs }
-    guesser.latestMs = nowMs
-    // Moves the address to the end, so that the first one is always the oldest.
-    this.guessers.delete(address)
-    this.guessers.set(address, guesser)
-    for (const oldest of this.guessers.keys()) {
-      if (this.guessers.size <= maxAddresses) break
-      this.guessers.delete(oldest)
-    }
-    return guesser
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Checks the token that a client shows. The operator's token allows everything that the clients' token does, and more.
-
-/** Where a client is, and its header `Authorization`, which is empty if it sent none. */
-export interface Credentials {
-  readonly address: string
-  readonly authorization: string
-}
-
-/** The credentials of a request. */
-export const credentialsOf = ({ headers, socket }: IncomingMessage): Credentials => ({
-  address: Port.addressOf(socket),
-  authorization: headers.authorization ?? headerIn(headers["sec-websocket-protocol"] ?? ""),
-})
-
-const tooMany: Verdict = {
-  why: "Token",
-  status: 429,
-  problem: "this address shows too many wrong tokens: ask again in a second",
-}
-
-const notOperator: Verdict = {
-  why: "Token",
-  status: 403,
-  problem:
-    'only the operator may back up, end transactions, or change members and protocol: show the token of the setting "operatorToken" ' +
-    "(synod: SYNOD_OPERATOR_TOKEN or --operator-token)",
-}
-
-/** Whether the client shows this token. It is not compared while the client's address guesses too much. */
-const shows = (kind: TokenKind, { address, authorization }: Credentials, settings: Settings, guesses: Guesses) => {
-  const token = settings[kind]
-  if (token === undefined || !guesses.isHeard(address, kind) || !isShownBy(authorization, token)) return false
-  guesses.right(address, kind)
-  return true
-}
-
-/** The reason for refusing a client at a node that has a token; `undefined` if it shows either token. */
-export const onClient = (client: Credentials, settings: Settings, guesses: Guesses): Verdict | undefined => {
-  if (shows("token", client, settings, guesses) || shows("operatorToken", client, settings, guesses)) return undefined
-  if (!guesses.isHeard(client.address)) return tooMany
-  const problem = "show the node's token, in the header Authorization: Bearer"
-  return { why: "Token", status: 401, problem, isGuess: client.authorization !== "" }
-}
-
-/** The reason for refusing a request that is reserved for the operator; `undefined` if this client may make it. */
-export const onOperator = (client: Credentials, settings: Settings, guesses: Guesses): Verdict | undefined => {
-  if (settings.operatorToken === undefined || shows("operatorToken", client, settings, guesses)) return undefined
-  if (client.authorization === "" || shows("token", client, settings, guesses)) return notOperator
-  return guesses.isHeard(client.address, "operatorToken") ? { ...notOperator, isGuess: true } : tooMany
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Decides which requests the port for clients accepts.
 
 /** What decides whether a request is accepted. */
 export interface Admission {
   readonly settings: Settings
   readonly guesses: Guesses
   /** The node's cluster; `undefined` if its replica is not that of a deployed node. */
-  readonly identity: () => Identity | undefined
+  readonly identity: () => Identity.Identity | undefined
   /** Whether the replica has a service that is open to guests. */
   readonly hasOpenService: boolean
   /** The reason for refusing a guest; `undefined` if its connection has a place. */
@@ -277,3 +148,215 @@ export const verdictOn = (incoming: IncomingMessage, admission: Admission, isOfG
   // The cluster comes first, because a client of another one also has another token.
   onCluster(incoming, admission.identity()) ?? onRequest(incoming, admission, isOfGuest) ?? onPath(incoming) ??
     onOperatorPath(incoming, admission)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Checks the token that a client shows. The operator's token allows everything that the clients' token does, and more.
+
+/** Where a client is, and its header `Authorization`, which is empty if it sent none. */
+export interface Credentials {
+  readonly address: string
+  readonly authorization: string
+}
+
+/** The credentials of a request. */
+export const credentialsOf = ({ headers, socket }: IncomingMessage): Credentials => ({
+  address: Port.addressOf(socket),
+  authorization: headers.authorization ?? headerIn(headers["sec-websocket-protocol"] ?? ""),
+})
+
+const tooMany: Verdict = {
+  why: "Token",
+  status: 429,
+  problem: "this address shows too many wrong tokens: ask again in a second",
+}
+
+const notOperator: Verdict = {
+  why: "Token",
+  status: 403,
+  problem:
+    'only the operator may back up, end transactions, or change members and protocol: show the token of the setting "operatorToken" ' +
+    "(synod: SYNOD_OPERATOR_TOKEN or --operator-token)",
+}
+
+/** Whether the client shows this token. It is not compared while the client's address guesses too much. */
+const shows = (kind: TokenKind, { address, authorization }: Credentials, settings: Settings, guesses: Guesses) => {
+  const token = settings[kind]
+  if (token === undefined || !guesses.isHeard(address, kind) || !isShownBy(authorization, token)) return false
+  guesses.right(address, kind)
+  return true
+}
+
+/** The reason for refusing a client at a node that has a token; `undefined` if it shows either token. */
+export const onClient = (client: Credentials, settings: Settings, guesses: Guesses): Verdict | undefined => {
+  if (shows("token", client, settings, guesses) || shows("operatorToken", client, settings, guesses)) return undefined
+  if (!guesses.isHeard(client.address)) return tooMany
+  const problem = "show the node's token, in the header Authorization: Bearer"
+  return { why: "Token", status: 401, problem, isGuess: client.authorization !== "" }
+}
+
+/** The reason for refusing a request that is reserved for the operator; `undefined` if this client may make it. */
+export const onOperator = (client: Credentials, settings: Settings, guesses: Guesses): Verdict | undefined => {
+  if (settings.operatorToken === undefined || shows("operatorToken", client, settings, guesses)) return undefined
+  if (client.authorization === "" || shows("token", client, settings, guesses)) return notOperator
+  return guesses.isHeard(client.address, "operatorToken") ? { ...notOperator, isGuess: true } : tooMany
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Slows down attempts to guess a token.
+
+/** How many wrong tokens of an address are answered at once. Programs may take a while to learn a new token. */
+const maxPromptGuesses = 10
+
+/** The delay of each further answer. */
+const penaltyMs = 1000
+
+/** While this many answers to an address are delayed, the node does not check its tokens. */
+const maxDelayedGuesses = 32
+
+/** After this time without a wrong token, the mistakes of an address are forgotten. */
+const memoryMs = 60_000
+
+/** The most addresses to remember. */
+const maxAddresses = 10_000
+
+/** The token of all clients, or that of the operator. */
+type TokenKind = "token" | "operatorToken"
+
+interface Guesser {
+  wrong: number
+  waiting: number
+  latestMs: number
+}
+
+/** Counts wrong tokens by address. */
+export class Guesses {
+  private readonly nowMs: () => number
+  private readonly after: Timers["after"]
+  private readonly guessers = new Map<string, Guesser>()
+  private readonly trusted = { token: new Set<string>(), operatorToken: new Set<string>() }
+
+  constructor(nowMs: () => number, after: Timers["after"]) {
+    this.nowMs = nowMs
+    this.after = after
+  }
+
+  /**
+   * Whether to check a token of this address. An address that has shown the right token is always checked, because
+   * honest clients may share it with others. That counts for each token by itself, so that clients cannot guess the
+   * operator's any faster than strangers can.
+   */
+  isHeard(address: string, kind: TokenKind = "token"): boolean {
+    return (this.guessers.get(address)?.waiting ?? 0) < maxDelayedGuesses || this.trusted[kind].has(address)
+  }
+
+  /** Notes that the address has shown the right token. */
+  right(address: string, kind: TokenKind = "token"): void {
+    const trusted = this.trusted[kind]
+    if (trusted.has(address)) return
+    if (trusted.size >= maxAddresses) trusted.clear()
+    trusted.add(address)
+  }
+
+  /** Notes that the address has shown a wrong token. Calls `answer` when the client may learn that. */
+  wrong(address: string, answer: () => void): void {
+    const guesser = this.guesserAt(address)
+    if (++guesser.wrong <= maxPromptGuesses) return answer()
+    guesser.waiting++
+    this.after(penaltyMs, () => {
+      guesser.waiting--
+      answer()
+    })
+  }
+
+  private guesserAt(address: string): Guesser {
+    const nowMs = this.nowMs()
+    const known = this.guessers.get(address)
+    const isRecent = known !== undefined && nowMs - known.latestMs < memoryMs
+    const guesser = isRecent ? known : { wrong: 0, waiting: known?.waiting ?? 0, latestMs: nowMs }
+    guesser.latestMs = nowMs
+    // Moves the address to the end, so that the first one is always the oldest.
+    this.guessers.delete(address)
+    this.guessers.set(address, guesser)
+    for (const oldest of this.guessers.keys()) {
+      if (this.guessers.size <= maxAddresses) break
+      this.guessers.delete(oldest)
+    }
+    return guesser
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The header `Synod-Cluster`. It lets clients of the HTTP API keep to one cluster, whoever answers at an address.
+
+/** The name of the header. */
+const clusterHeader = "synod-cluster"
+
+/** The headers of every answer: the id of the node's cluster, once it has one. */
+export const clusterHeadersOf = (own: Identity.Identity | undefined): HeaderFields =>
+  own === undefined || own.id === null ? {} : { [clusterHeader]: own.id }
+
+/** Refuses a request that names a cluster, unless the node knows that to be its own. */
+const onCluster = ({ headers }: IncomingMessage, own: Identity.Identity | undefined): Verdict | undefined => {
+  const wanted = headers[clusterHeader]
+  if (wanted === undefined || wanted === own?.id) return undefined
+  if (own === undefined || own.id === null) {
+    return { why: "Name", status: 503, problem: "this node does not know the id of its cluster yet: ask another node" }
+  }
+  const problem = `this node belongs to ${Identity.describe(own)}, not to "${printable(`${wanted}`)}" of the header ` +
+    "Synod-Cluster: check the address. After a restore, send the new id"
+  return { why: "Name", status: 421, problem }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Lets web pages of permitted origins use a node, by the CORS protocol of the Fetch standard.
+
+/**
+ * Whether the request comes from the node's own page. The origin of that page has the scheme and host of the request.
+ * Behind a proxy with TLS the node does not know these, but the browser does, and no script can set the header
+ * `Sec-Fetch-Site`.
+ */
+const isOwn = (incoming: IncomingMessage, origin: string): boolean =>
+  incoming.headers["sec-fetch-site"] === "same-origin" ||
+  originOf(`${schemeOf(incoming)}://${incoming.headers.host}`) === origin
+
+/** Whether a page of this origin may send requests. */
+const mayAsk = (
+  incoming: IncomingMessage,
+  origin: string,
+  origins: ReadonlySet<string>,
+): boolean => origins.has(origin) || isOwn(incoming, origin)
+
+/** Whether a browser asks for permission on behalf of a page. Such a request cannot carry a token. */
+export const isPreflight = ({ headers, method }: IncomingMessage): boolean =>
+  method === "OPTIONS" && headers.origin !== undefined && headers["access-control-request-method"] !== undefined
+
+/** How many seconds browsers may remember the permission. */
+const maxAge = "600"
+
+/** Headers that pages may need, and that browsers would otherwise hide. */
+const exposed = `accept-encoding, retry-after, ${clusterHeader}, www-authenticate`
+
+/** Lets a page of a permitted origin read the answer. */
+export const shareWithOrigin = (
+  { headers: { origin } }: IncomingMessage,
+  outgoing: ServerResponse,
+  origins: ReadonlySet<string>,
+) => {
+  if (origins.size === 0) return
+  // Prevents caches from giving one origin's answer to another.
+  outgoing.setHeader("vary", "origin")
+  if (origin === undefined || !origins.has(origin)) return
+  outgoing.setHeader("access-control-allow-origin", origin)
+  outgoing.setHeader("access-control-allow-credentials", "true")
+  outgoing.setHeader("access-control-expose-headers", exposed)
+}
+
+/** Grants the permission that a browser asks for. */
+export const answerPreflight = ({ headers }: IncomingMessage, outgoing: ServerResponse): void => {
+  const asked = headers["access-control-request-headers"]
+  outgoing.writeHead(204, {
+    "access-control-allow-methods": headers["access-control-request-method"],
+    ...asked === undefined ? {} : { "access-control-allow-headers": asked },
+    "access-control-max-age": maxAge,
+  }).end()
+}

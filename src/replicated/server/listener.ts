@@ -9,73 +9,30 @@ import type { Duplex } from "node:stream"
 import { Clock, Effect, type Scope } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
-import { ChangeRefused } from "../../model/Reconfiguration.ts"
 import type { Connection } from "../../network/websocket/Connection.ts"
 import * as Port from "../../network/websocket/port.ts"
 import { tlsProblemOf } from "../../network/websocket/tls.ts"
 import { closeTimeoutMs, WebSocketPort } from "../../network/websocket/WebSocketPort.ts"
-import type { ReplicaService } from "../wire/Connection.ts"
-import * as Members from "../wire/members.ts"
-import { Answered, Invalid, type Query, type Request, type Response } from "../wire/messages.ts"
-import * as Transactions from "../wire/transactions.ts"
 import {
+  clusterHeadersOf,
   type Credentials,
   credentialsOf,
   Guesses,
   isGuest,
   onOperator,
+  type Verdict,
   verdictOn,
   wantsWebSocket,
 } from "./admission.ts"
-import { answerByProblems, type Dependencies, Exchange, HttpConnection, SocketDeadlines } from "./Exchange.ts"
-import { GuestConnection, Guests, Unread } from "./Guests.ts"
-import { type OpenSocket, OpenSockets } from "./OpenSockets.ts"
-import { clusterHeadersOf } from "./pages.ts"
+import { type Dependencies, Exchange, HttpConnection } from "./Exchange.ts"
+import { GuestConnection, Guests } from "./Guests.ts"
+import { type OpenSocket, OpenSockets, SocketDeadlines, Unread } from "./OpenSockets.ts"
 import type { Flow, Scheduler } from "./Scheduler.ts"
 import type { Settings } from "./settings.ts"
-import type { Verdict } from "./Verdict.ts"
-import { sendProblem, setHeaders } from "./web.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Keeps the clients of a replica from changing members and protocol, and from ending transactions by hand, unless they are
-// the operator.
+import { answerByProblems, sendProblem, setHeaders } from "./web.ts"
 
 /** Decides whether a client is the operator. If it is not, calls `refuse`, now or later. */
 export type OperatorCheck = (refuse: (problem: string) => void) => boolean
-
-const open: Members.Procedure = "List"
-const end: Transactions.Procedure = "End"
-
-const isReserved = (request: Request): request is Query =>
-  request._tag === "Query" &&
-  ((request.service === Members.service && request.procedure !== open) ||
-    (request.service === Transactions.service && request.procedure === end))
-
-/** The client gets `ChangeRefused` or `Rejected`, and retries neither. */
-const refusalOf = ({ id, service }: Query, problem: string): Response => {
-  if (service === Transactions.service) return Invalid({ id, problem })
-  const error = Members.refusal.encode(new ChangeRefused({ problem }))
-  return Answered({ id, exit: { _tag: "Failure", error }, ageMs: 0 })
-}
-
-/** The replica as one client sees it. */
-export const restricted = (replica: ReplicaService, isOperator: OperatorCheck): ReplicaService => ({
-  identity: replica.identity,
-  connect: (respond, onParked) => {
-    const connection = replica.connect(respond, onParked)
-    return {
-      request: (request) => {
-        if (!isReserved(request) || isOperator((problem) => respond(refusalOf(request, problem)))) {
-          connection.request(request)
-        }
-      },
-      close: () => connection.close(),
-    }
-  },
-})
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The port for clients.
 
 /** Receives the events of the port. */
 export interface PortEvents extends Pick<Dependencies, "identity" | "refused" | "hasOpenService"> {

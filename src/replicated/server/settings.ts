@@ -10,7 +10,6 @@ import { problemWithTls } from "../../network/websocket/tls.ts"
 import { frameLength } from "../wire/frames.ts"
 import type { DirectRoutes } from "../wire/http.ts"
 import * as Token from "../wire/token.ts"
-import { originOf } from "./pages.ts"
 
 /** The default limit of open connections. */
 export const maxConnections = 10_000
@@ -183,3 +182,11 @@ export const settle: (options: Options) => Effect.Effect<Settings, InvalidServer
 
 /** Only checks the settings. Call this before you create something that should exist only together with a server. */
 export const check = (options: Options): Effect.Effect<void, InvalidServer> => Effect.asVoid(settle(options))
+
+/**
+ * The origin in a text, in the form that browsers send: `https://Console.example:443/` gives `https://console.example`.
+ */
+export const originOf = (text: string): string | undefined => {
+  const url = URL.parse(text)
+  return url !== null && `${url.origin}/` === url.href ? url.origin : undefined
+}

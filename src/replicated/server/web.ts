@@ -1,13 +1,18 @@
 /**
- * Converts Node's HTTP requests to web requests, and sends web responses.
+ * Reads requests from Node's HTTP server, and writes responses to it: those of web routes and direct routes, and
+ * problems.
  *
  * @module
  */
-import { Buffer } from "node:buffer"
+import { Buffer, isAscii } from "node:buffer"
+import * as http from "node:http"
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http"
+import type { Duplex } from "node:stream"
 import { TLSSocket } from "node:tls"
+// @ts-types="@types/ws"
+import type { WebSocketServer } from "ws"
 import { memoizeLast } from "../../internal/memoize.ts"
-import type { HeaderFields } from "../wire/http.ts"
+import type { DirectRequest, DirectResponse, DirectRoute, DirectRoutes, HeaderFields } from "../wire/http.ts"
 
 const hasNoBody = new Set(["GET", "HEAD"])
 
@@ -52,7 +57,7 @@ async function* within(
 }
 
 /** The headers of a request, each as one text. */
-export const headersOf = ({ headers }: IncomingMessage): HeaderFields => {
+const headersOf = ({ headers }: IncomingMessage): HeaderFields => {
   const texts: Record<string, string> = {}
   for (const name in headers) {
     const value = headers[name]
@@ -108,7 +113,7 @@ export const cancel = async (body: Body): Promise<void> => {
 }
 
 /** A longer body is sent in parts, which show how fast the client reads. */
-export const partBytes = 65_536
+const partBytes = 65_536
 
 /** Waits until the written data has left, or the client has disconnected. */
 const drained = (outgoing: ServerResponse): Promise<void> =>
@@ -121,7 +126,7 @@ const drained = (outgoing: ServerResponse): Promise<void> =>
   })
 
 /** Sends a complete body, after its head. */
-export const sendWhole = async (
+const sendWhole = async (
   body: Uint8Array,
   outgoing: ServerResponse,
   onUnread: (bytes: number) => void,
@@ -208,9 +213,98 @@ export const sendProblem = (outgoing: ServerResponse, status: number, detail: st
 }
 
 /** The same answer as raw text, for a connection without a parsed request. */
-export const problemText = (status: number, detail: string, more: HeaderFields = {}): string => {
+const problemText = (status: number, detail: string, more: HeaderFields = {}): string => {
   const { body, headers } = problemOf(status, detail)
   const all = { ...headers, "content-length": `${Buffer.byteLength(body)}`, ...more }
   const lines = Object.entries(all).map(([name, value]) => `${name}: ${value}\r\n`)
   return `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${lines.join("")}\r\n${body}`
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Reads the requests of direct routes, and sends their responses.
+
+/** A body in chunks has no length that admission could have checked, so it gets no direct route. */
+export const directRouteOf = (
+  { headers, method, url }: IncomingMessage,
+  routes: DirectRoutes,
+): DirectRoute | undefined =>
+  method === undefined || url === undefined || headers["transfer-encoding"] !== undefined
+    ? undefined
+    : routes(method, url)
+
+/** Reads a request. It does not call back if the client leaves first. */
+export const readDirect = (
+  incoming: IncomingMessage,
+  guest: string | undefined,
+  onRead: (request: DirectRequest) => void,
+): void => {
+  const chunks: Array<Uint8Array> = []
+  incoming.on("data", (chunk) => chunks.push(chunk)).on("end", () => {
+    const only = chunks.length === 1 ? chunks[0] : undefined
+    onRead({ headers: headersOf(incoming), body: only ?? Buffer.concat(chunks), guest })
+  })
+}
+
+/** Sends a response no faster than the client reads it. A short one leaves in one piece with its head. */
+export const sendDirect = (
+  { headers, status, text }: DirectResponse,
+  outgoing: ServerResponse,
+  onUnread: (bytes: number) => void,
+): void => {
+  outgoing.writeHead(status, headers)
+  if (text.length > partBytes) return void sendWhole(Buffer.from(text), outgoing, onUnread)
+  onUnread(text.length)
+  outgoing.end(text)
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Answers malformed requests with a problem, as all routes do. Node's server and ws have other formats.
+
+/** Node's error for bytes that it cannot parse. */
+interface ParseError {
+  readonly code?: string
+  /** The received bytes around the error. */
+  readonly rawPacket?: Buffer
+}
+
+const answerTo = ({ code, rawPacket }: ParseError, headers: HeaderFields): string => {
+  if (code === "HPE_HEADER_OVERFLOW") {
+    return problemText(431, `the path and the headers of a request have at most ${http.maxHeaderSize} bytes`, headers)
+  }
+  const line = rawPacket?.subarray(0, rawPacket.indexOf("\n"))
+  return line !== undefined && /^[A-Z]+ \//.test(line.toString("latin1")) && !isAscii(line)
+    ? problemText(
+      400,
+      "a path may contain only ASCII: percent-encode the UTF-8 bytes of other characters, as in caf%C3%A9",
+      headers,
+    )
+    : problemText(400, "this is not an HTTP/1.1 request", headers)
+}
+
+/**
+ * Whether an answer is under way. The client would take a further answer for a part of it, or for the answer to an
+ * earlier request.
+ */
+const isUnderWay = ({ headersSent, req }: ServerResponse): boolean => headersSent || req.complete
+
+/** Makes both servers answer with problems. */
+export const answerByProblems = (
+  server: http.Server,
+  webSockets: WebSocketServer,
+  answersOn: (socket: Duplex) => ReadonlyArray<ServerResponse>,
+  headers: () => HeaderFields,
+): void => {
+  server.on("checkExpectation", (_, outgoing) => {
+    setHeaders(outgoing, headers())
+    sendProblem(outgoing, 417, "nothing but 100-continue can be expected")
+  })
+  server.on("clientError", (error: ParseError, socket) => {
+    // The connection is broken, or TLS has not opened it.
+    if (error.code?.startsWith("HPE_") !== true || !socket.writable) return socket.destroy()
+    const isWithin = answersOn(socket).some(isUnderWay)
+    socket.end(isWithin ? "" : answerTo(error, headers()), () => socket.destroy())
+  })
+  webSockets.on("wsClientError", ({ message }, socket) => {
+    socket.end(problemText(400, message, { ...headers(), "sec-websocket-version": "13" }), () => socket.destroy())
+  })
 }

@@ -1,5 +1,6 @@
 /**
- * The message in which a node reports its status.
+ * The status of a node: its log, the versions of its services, and the digests that replicas compare. Each digest is a
+ * 32-bit integer.
  *
  * @module
  */
@@ -9,9 +10,6 @@ import { NodeId } from "../../model/NodeId.ts"
 import { Mark } from "../../model/Starts.ts"
 import { View } from "../../model/View.ts"
 import * as Message from "../../role/Message.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// What a node says about its services.
 
 const ServiceVersion = Schema.Struct({
   name: Schema.String,
@@ -37,9 +35,6 @@ export type ServiceVersion = typeof ServiceVersion.Type
 /** The services of a node, sorted by name. */
 export const Catalog = Schema.Array(ServiceVersion)
 export type Catalog = typeof Catalog.Type
-
-// ---------------------------------------------------------------------------------------------------------------------
-// What replicas compare, and the differences that they find. Each digest is a 32-bit integer.
 
 /** What a service has computed. */
 export interface ServiceDigest {
@@ -86,9 +81,6 @@ export const Divergence = Schema.Struct({
   end: Schema.Natural,
 })
 export type Divergence = typeof Divergence.Type
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The message in which a node reports its status.
 
 const Count: Schema.Natural = Schema.Natural
 

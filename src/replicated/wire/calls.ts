@@ -1,5 +1,6 @@
 /**
- * What a call, a query or a watch says about its caller. Headers and spans end at the node that receives them.
+ * The parts of a call that clients, replicas and the state machine share: who calls, and the outcome. Headers and spans
+ * end at the node that receives them.
  *
  * @module
  */
@@ -41,9 +42,6 @@ export const nonceOf = ({ secret }: Guest): string => `guest-${secret}`
 
 /** Whether a session with this name can be that of a guest. */
 export const isOfGuest = (session: string): boolean => /^\w{1,16}-guest-\w{1,64}$/.test(session)
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The outcome of a procedure, as clients receive it and replicas keep it.
 
 /**
  * The outcome of a procedure. Values and errors are in the JSON of their Schemas. `isDenial` says that middleware

@@ -143,10 +143,7 @@ export class Outbox {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Measures a payload once for the server and the replica, which both need its length.
-
-/** The `JsonLength` of a request's payload. */
+/** The `JsonLength` of a request's payload. The server and the replica both need it, and it is measured once. */
 export const payloadLength: (request: { readonly payload: Schema.Json }) => number = memoizeLast(({ payload }) =>
   JsonLength.of(payload)
 )

@@ -1,5 +1,6 @@
 /**
- * Topics. A service names the topics of each change, and a watch asks for some topics.
+ * What watches and live queries share on both sides of a connection: topics, positions, and which response is the last.
+ * A service names the topics of each change, and a watch asks for some topics.
  *
  * @module
  */
@@ -35,9 +36,6 @@ export type About = ReadonlyArray<string> | undefined
 /** Whether a change concerns a watch of these topics. */
 export const concern = (topics: Topics, about: About): boolean =>
   about === undefined || about.some((topic) => include(topics, topic))
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The position of a watch.
 
 /**
  * A watch has received all changes up to this index. The epoch is that of the last change, if known. After a restore

@@ -1,5 +1,6 @@
 /**
- * Refusals that programs recognise by their words. Nodes of every version use these words, so they must not change.
+ * The words of refusals that several programs share. The `says` functions recognise words that nodes of every version
+ * use, so those must not change.
  *
  * @module
  */
@@ -13,12 +14,9 @@ export const saysNoService = (problem: string): boolean => problem.startsWith("t
 /** Whether a node has refused a request because it, or another node, does not know the procedure. */
 export const saysNoProcedure = (problem: string): boolean => problem.includes(' has no procedure "')
 
-// ---------------------------------------------------------------------------------------------------------------------
-// What a full cluster advises, in its errors, its logs and its status.
-
 const deleting = "delete data that is no longer needed (synod kv delete, synod workflows purge, synod queues purge)"
 
-/** What a full node lacks, and how to make room. */
+/** What a full node lacks, and how to make room. Errors, logs and the status all say this. */
 export const lackOf = (
   { isDisk = false }: { readonly isDisk?: boolean },
 ): { readonly what: string; readonly cure: string } =>

@@ -1,7 +1,6 @@
 import { expect, it } from "@effect/vitest"
 import type { StateMachine } from "../../../src/replicated/machine/StateMachine.ts"
-import type { ServiceClock } from "../../../src/replicated/replica/clocks.ts"
-import { Ticker } from "../../../src/replicated/replica/Ticker.ts"
+import { type ServiceClock, Ticker } from "../../../src/replicated/replica/clocks.ts"
 
 it("a ticker that has stopped sets no timer, though a late batch is applied", () => {
   const timers = new Set<() => void>()

@@ -1,6 +1,6 @@
 /** How long a connection may keep a node waiting. */
 import { expect, it } from "vitest"
-import { SocketDeadlines } from "../../../src/replicated/server/Exchange.ts"
+import { SocketDeadlines } from "../../../src/replicated/server/OpenSockets.ts"
 import { HandClock } from "./HandClock.ts"
 
 const patient = (shortestMs = 5000) => {

@@ -1,6 +1,6 @@
 /** Which connections close when unread answers fill the memory. */
 import { expect, it } from "vitest"
-import { Unread } from "../../../src/replicated/server/Guests.ts"
+import { Unread } from "../../../src/replicated/server/OpenSockets.ts"
 
 const MiB = 2 ** 20
 

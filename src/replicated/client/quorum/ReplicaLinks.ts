@@ -1,5 +1,6 @@
 /**
- * The links of a client to all nodes of a cluster that bears lies. It checks which node has said what.
+ * The links of a client to all nodes of a cluster whose nodes may lie. They check each node's keys when they open, and
+ * the signature of all that it says.
  *
  * @module
  */
@@ -17,9 +18,6 @@ import { Link, type LinkUser } from "../Route.ts"
 import type { Listener, Transport } from "../Transport.ts"
 import type { ClientKeys } from "./ClientKeys.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// What the parts of a quorum share.
-
 /** What the parts of a quorum work with. */
 export interface QuorumDependencies {
   readonly signatories: Signatories
@@ -32,96 +30,6 @@ export interface QuorumDependencies {
   /** Called when a node has signed another answer than the one that the client believes. */
   readonly outvoted: (node: NodeId) => void
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Keeps a client away from nodes that do not have its keys. If more of them say so than may lie, the client's keys are
-// wrong, and its requests fail at once.
-
-const cure = `give the client that cluster's keys.json, unchanged (option "keys"; synod: SYNOD_KEYS or --keys)`
-
-/** The problem with one such node. */
-export const otherKeys = `it has other keys than this client: check the address and the node's "publicKeys", or ${cure}`
-
-const wrongKeys = `this client's keys are not those of the cluster at its addresses: check the addresses, or ${cure}`
-
-/** Why a client must not use a node of this cluster; `undefined` if it may. */
-const problemWith = (
-  { signatories, wanted }: QuorumDependencies,
-  cluster: Identity.Identity | undefined,
-): string | undefined => {
-  if (cluster?.id !== signatories.id) return otherKeys
-  return wanted === undefined || wanted === cluster.id || wanted === cluster.name
-    ? undefined
-    : `it belongs to ${Identity.describe(cluster)}, not to "${wanted}": correct the option "cluster" (synod: --cluster)`
-}
-
-/** After this time, the client asks the nodes again. */
-const refusalMs = 1000
-
-/** Opens a connection that refuses every request because of the keys. Returns a function that closes it. */
-export const openRefusing = ({ lost, opened, responded }: Listener, { after }: QuorumDependencies): () => void => {
-  const cancel = after(refusalMs, () => lost(wrongKeys))
-  opened(NodeId.make("nobody"), ({ _tag, id }) => {
-    if (_tag !== "AwaitLeader" && _tag !== "Unwatch") responded(Invalid({ id, problem: wrongKeys }))
-  })
-  return cancel
-}
-
-/** Guards the transports of a client that asks one node at a time. */
-export class KeyGuard {
-  /** Why the latest node at each address must not be used. */
-  private readonly problems = new Map<string, string | undefined>()
-  private readonly with: QuorumDependencies
-
-  constructor(dependencies: QuorumDependencies) {
-    this.with = dependencies
-  }
-
-  guarded(transport: Transport): Transport {
-    const { address, connect } = vetted(transport, (cluster, verdict) => {
-      this.problems.set(address, problemWith(this.with, cluster))
-      verdict(this.problems.get(address))
-    })
-    return {
-      address,
-      connect: (listener) => {
-        let endRefusal = () => {}
-        this.problems.delete(address)
-        const close = connect({
-          ...listener,
-          lost: (problem) => {
-            if (problem === otherKeys && this.areKeysWrong) endRefusal = openRefusing(listener, this.with)
-            else listener.lost(problem)
-          },
-        })
-        return () => {
-          close()
-          endRefusal()
-        }
-      },
-    }
-  }
-
-  /** Marks the nodes that run, but must not be used. */
-  marked(status: ReplicatedClientService["status"]): ReplicatedClientService["status"] {
-    return Effect.map(
-      status,
-      (nodes) =>
-        nodes.map((node) =>
-          Result.isFailure(node.status) && this.problems.get(node.address) !== undefined
-            ? { ...node, isRefused: true }
-            : node
-        ),
-    )
-  }
-
-  private get areKeysWrong(): boolean {
-    return [...this.problems.values()].filter((problem) => problem === otherKeys).length > this.with.signatories.faulty
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The links of a client to all nodes of a cluster that bears lies.
 
 /** A request to one node. */
 export interface Poll {
@@ -255,4 +163,91 @@ export class ReplicaLinks implements LinkUser {
   slow(): void {}
 
   silent(): void {}
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Keeps a client away from nodes that do not have its keys. If more of them say so than may lie, the client's keys are
+// wrong, and its requests fail at once.
+
+const cure = `give the client that cluster's keys.json, unchanged (option "keys"; synod: SYNOD_KEYS or --keys)`
+
+/** The problem with one such node. */
+export const otherKeys = `it has other keys than this client: check the address and the node's "publicKeys", or ${cure}`
+
+const wrongKeys = `this client's keys are not those of the cluster at its addresses: check the addresses, or ${cure}`
+
+/** Why a client must not use a node of this cluster; `undefined` if it may. */
+const problemWith = (
+  { signatories, wanted }: QuorumDependencies,
+  cluster: Identity.Identity | undefined,
+): string | undefined => {
+  if (cluster?.id !== signatories.id) return otherKeys
+  return wanted === undefined || wanted === cluster.id || wanted === cluster.name
+    ? undefined
+    : `it belongs to ${Identity.describe(cluster)}, not to "${wanted}": correct the option "cluster" (synod: --cluster)`
+}
+
+/** After this time, the client asks the nodes again. */
+const refusalMs = 1000
+
+/** Opens a connection that refuses every request because of the keys. Returns a function that closes it. */
+export const openRefusing = ({ lost, opened, responded }: Listener, { after }: QuorumDependencies): () => void => {
+  const cancel = after(refusalMs, () => lost(wrongKeys))
+  opened(NodeId.make("nobody"), ({ _tag, id }) => {
+    if (_tag !== "AwaitLeader" && _tag !== "Unwatch") responded(Invalid({ id, problem: wrongKeys }))
+  })
+  return cancel
+}
+
+/** Guards the transports of a client that asks one node at a time. */
+export class KeyGuard {
+  /** Why the latest node at each address must not be used. */
+  private readonly problems = new Map<string, string | undefined>()
+  private readonly with: QuorumDependencies
+
+  constructor(dependencies: QuorumDependencies) {
+    this.with = dependencies
+  }
+
+  guarded(transport: Transport): Transport {
+    const { address, connect } = vetted(transport, (cluster, verdict) => {
+      this.problems.set(address, problemWith(this.with, cluster))
+      verdict(this.problems.get(address))
+    })
+    return {
+      address,
+      connect: (listener) => {
+        let endRefusal = () => {}
+        this.problems.delete(address)
+        const close = connect({
+          ...listener,
+          lost: (problem) => {
+            if (problem === otherKeys && this.areKeysWrong) endRefusal = openRefusing(listener, this.with)
+            else listener.lost(problem)
+          },
+        })
+        return () => {
+          close()
+          endRefusal()
+        }
+      },
+    }
+  }
+
+  /** Marks the nodes that run, but must not be used. */
+  marked(status: ReplicatedClientService["status"]): ReplicatedClientService["status"] {
+    return Effect.map(
+      status,
+      (nodes) =>
+        nodes.map((node) =>
+          Result.isFailure(node.status) && this.problems.get(node.address) !== undefined
+            ? { ...node, isRefused: true }
+            : node
+        ),
+    )
+  }
+
+  private get areKeysWrong(): boolean {
+    return [...this.problems.values()].filter((problem) => problem === otherKeys).length > this.with.signatories.faulty
+  }
 }

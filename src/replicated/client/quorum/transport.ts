@@ -1,5 +1,5 @@
 /**
- * Presents the nodes of a cluster that bears lies as a single node that tells the truth.
+ * Presents a cluster whose nodes may lie as a single honest node.
  *
  * @module
  */
@@ -23,49 +23,130 @@ import type { Listener, Transport } from "../Transport.ts"
 import { type LinksObserver, openRefusing, otherKeys, type QuorumDependencies, ReplicaLinks } from "./ReplicaLinks.ts"
 import { Subscription } from "./Subscription.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Counts the answers that nodes have signed for one bundle.
+const name = "the cluster"
 
-/** The first answer of each node. */
-class Votes {
-  private readonly texts = new Map<NodeId, string>()
-  private readonly faulty: number
+/** One connection. It is open while enough nodes can be reached that their word counts. */
+class Quorum implements LinksObserver {
+  private state: "opening" | "open" | "closed" = "opening"
+  /** Watches that wait for their position. */
+  private readonly beginning = new Map<number, Watch>()
+  private readonly watches = new Map<number, Subscription>()
+  private endRefusal = () => {}
+  private readonly replicas: ReplicaLinks
+  private readonly bundler: Bundler
+  private readonly with: QuorumDependencies
+  private readonly count: () => number
+  private readonly listener: Listener
 
-  constructor(faulty: number) {
-    this.faulty = faulty
+  constructor(
+    transports: ReadonlyArray<Transport>,
+    dependencies: QuorumDependencies,
+    count: () => number,
+    listener: Listener,
+  ) {
+    this.with = dependencies
+    this.count = count
+    this.listener = listener
+    this.replicas = new ReplicaLinks(transports, dependencies, this)
+    this.bundler = new Bundler(this.replicas, dependencies, count, (response) => this.answered(response))
   }
 
-  /** How many nodes have answered. */
-  get size(): number {
-    return this.texts.size
+  open(): void {
+    this.replicas.open()
   }
 
-  /** Notes an answer. Returns whether it can be believed now. */
-  add(node: NodeId, text: string): boolean {
-    if (this.texts.has(node)) return false
-    this.texts.set(node, text)
-    return [...this.texts.values()].filter((other) => other === text).length > this.faulty
+  close(): void {
+    this.state = "closed"
+    this.bundler.close()
+    for (const watch of this.watches.values()) watch.close()
+    this.replicas.close()
+    this.endRefusal()
   }
 
-  /** The nodes that contradict this answer. A correct node that has none, because it is catching up, contradicts nothing. */
-  against(text: string): ReadonlyArray<NodeId> {
-    if (text === noResponses) return []
-    return [...this.texts].flatMap(([node, other]) => other === text || other === noResponses ? [] : [node])
+  opened(link: Link): void {
+    if (this.state === "closed") return link.close()
+    this.bundler.opened(link)
+    for (const watch of this.watches.values()) watch.opened(link)
+    if (this.state === "open" || this.replicas.connected.length <= this.with.signatories.faulty) return
+    this.state = "open"
+    this.listener.opened(NodeId.make("quorum"), (request) => this.send(request))
   }
 
-  /** Whether there are more different answers than liars can account for. */
-  get differ(): boolean {
-    return new Set(this.texts.values().filter((text) => text !== noResponses)).size > this.faulty + 1
+  lost(): void {
+    const { links, problems } = this.replicas
+    const { faulty } = this.with.signatories
+    if (this.state === "closed") return this.replicas.close()
+    if (links.length - problems.size > faulty) return
+    const wasOpen = this.state === "open"
+    this.close()
+    if (!wasOpen && [...problems.values()].filter((problem) => problem === otherKeys).length > faulty) {
+      this.endRefusal = openRefusing(this.listener, this.with)
+      return
+    }
+    const refusals = [...problems.values()].filter((problem) => typeof problem !== "string")
+    // The same outage must read the same, whichever link failed first.
+    const inOrder = [...problems].sort(([one], [other]) => links.indexOf(one) - links.indexOf(other))
+    const reasons = Array.from(
+      Map.groupBy(inOrder, ([, problem]) => typeof problem === "string" ? problem : "it does not take the token"),
+      ([problem, all]) => `${all.map(([{ address }]) => address).join(", ")}: ${problem}`,
+    )
+    this.listener.lost(refusals[faulty] ?? `fewer than ${faulty + 1} nodes can be used; ${reasons.join("; ")}`)
   }
 
-  /** Why no answer can be believed. */
-  get problem(): string {
-    const nodes = [...this.texts.keys()].sort().join(", ")
-    return this.differ
-      ? `the answers of ${nodes} differ. Is the handler deterministic? It must not use Date.now, Math.random or other ` +
-        "outside state, and all nodes must run the same code"
-      : `too few nodes answer alike (${this.faulty + 1} must; ${nodes === "" ? "none" : `only ${nodes}`} answered). ` +
-        "synod status shows whether nodes are down, or their clocks are apart"
+  private send(request: Request): void {
+    switch (request._tag) {
+      // The nodes order a request whoever leads.
+      case "AwaitLeader":
+        return
+      case "Unwatch":
+        return this.unwatch(request.id)
+      case "Watch":
+        this.beginning.set(request.id, request)
+        return this.bundler.add(request)
+      default:
+        return this.bundler.add(request)
+    }
+  }
+
+  private unwatch(id: number): void {
+    this.beginning.delete(id)
+    this.watches.get(id)?.close()
+    this.watches.delete(id)
+  }
+
+  /** Takes a response from the log. */
+  private answered(response: Response): void {
+    const watch = this.beginning.get(response.id)
+    this.respond(response)
+    if (watch === undefined || response._tag !== "Watching" || !this.beginning.delete(watch.id)) return
+    const { keys, signatories: { faulty } } = this.with
+    const subscription = new Subscription(watch, response.next, {
+      replicas: this.replicas,
+      faulty,
+      nonce: () => `${keys.publicKey} ${this.count()}`,
+      respond: (response) => this.respond(response),
+    })
+    this.watches.set(watch.id, subscription)
+    for (const link of this.replicas.connected) subscription.opened(link)
+  }
+
+  private respond(response: Response): void {
+    if (isLast(response)) this.unwatch(response.id)
+    if (this.state === "open") this.listener.responded(response)
+  }
+}
+
+/** The transport to the nodes behind these transports. It passes on only responses that a correct node has signed. */
+export const make = (transports: ReadonlyArray<Transport>, dependencies: QuorumDependencies): Transport => {
+  // The client's key outlives its connections, and so must the numbers of its bundles.
+  let last = 0
+  return {
+    address: name,
+    connect: (listener) => {
+      const quorum = new Quorum(transports, dependencies, () => ++last, listener)
+      quorum.open()
+      return () => quorum.close()
+    },
   }
 }
 
@@ -209,132 +290,45 @@ class Bundler {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Presents the nodes of a cluster that bears lies as a single node that tells the truth.
+/** The first answer that each node has signed for one bundle. */
+class Votes {
+  private readonly texts = new Map<NodeId, string>()
+  private readonly faulty: number
 
-const name = "the cluster"
-
-/** One connection. It is open while enough nodes can be reached that their word counts. */
-class Quorum implements LinksObserver {
-  private state: "opening" | "open" | "closed" = "opening"
-  /** Watches that wait for their position. */
-  private readonly beginning = new Map<number, Watch>()
-  private readonly watches = new Map<number, Subscription>()
-  private endRefusal = () => {}
-  private readonly replicas: ReplicaLinks
-  private readonly bundler: Bundler
-  private readonly with: QuorumDependencies
-  private readonly count: () => number
-  private readonly listener: Listener
-
-  constructor(
-    transports: ReadonlyArray<Transport>,
-    dependencies: QuorumDependencies,
-    count: () => number,
-    listener: Listener,
-  ) {
-    this.with = dependencies
-    this.count = count
-    this.listener = listener
-    this.replicas = new ReplicaLinks(transports, dependencies, this)
-    this.bundler = new Bundler(this.replicas, dependencies, count, (response) => this.answered(response))
+  constructor(faulty: number) {
+    this.faulty = faulty
   }
 
-  open(): void {
-    this.replicas.open()
+  /** How many nodes have answered. */
+  get size(): number {
+    return this.texts.size
   }
 
-  close(): void {
-    this.state = "closed"
-    this.bundler.close()
-    for (const watch of this.watches.values()) watch.close()
-    this.replicas.close()
-    this.endRefusal()
+  /** Notes an answer. Returns whether it can be believed now. */
+  add(node: NodeId, text: string): boolean {
+    if (this.texts.has(node)) return false
+    this.texts.set(node, text)
+    return [...this.texts.values()].filter((other) => other === text).length > this.faulty
   }
 
-  opened(link: Link): void {
-    if (this.state === "closed") return link.close()
-    this.bundler.opened(link)
-    for (const watch of this.watches.values()) watch.opened(link)
-    if (this.state === "open" || this.replicas.connected.length <= this.with.signatories.faulty) return
-    this.state = "open"
-    this.listener.opened(NodeId.make("quorum"), (request) => this.send(request))
+  /** The nodes that contradict this answer. A correct node that has none, because it is catching up, contradicts nothing. */
+  against(text: string): ReadonlyArray<NodeId> {
+    if (text === noResponses) return []
+    return [...this.texts].flatMap(([node, other]) => other === text || other === noResponses ? [] : [node])
   }
 
-  lost(): void {
-    const { links, problems } = this.replicas
-    const { faulty } = this.with.signatories
-    if (this.state === "closed") return this.replicas.close()
-    if (links.length - problems.size > faulty) return
-    const wasOpen = this.state === "open"
-    this.close()
-    if (!wasOpen && [...problems.values()].filter((problem) => problem === otherKeys).length > faulty) {
-      this.endRefusal = openRefusing(this.listener, this.with)
-      return
-    }
-    const refusals = [...problems.values()].filter((problem) => typeof problem !== "string")
-    // The same outage must read the same, whichever link failed first.
-    const inOrder = [...problems].sort(([one], [other]) => links.indexOf(one) - links.indexOf(other))
-    const reasons = Array.from(
-      Map.groupBy(inOrder, ([, problem]) => typeof problem === "string" ? problem : "it does not take the token"),
-      ([problem, all]) => `${all.map(([{ address }]) => address).join(", ")}: ${problem}`,
-    )
-    this.listener.lost(refusals[faulty] ?? `fewer than ${faulty + 1} nodes can be used; ${reasons.join("; ")}`)
+  /** Whether there are more different answers than liars can account for. */
+  get differ(): boolean {
+    return new Set(this.texts.values().filter((text) => text !== noResponses)).size > this.faulty + 1
   }
 
-  private send(request: Request): void {
-    switch (request._tag) {
-      // The nodes order a request whoever leads.
-      case "AwaitLeader":
-        return
-      case "Unwatch":
-        return this.unwatch(request.id)
-      case "Watch":
-        this.beginning.set(request.id, request)
-        return this.bundler.add(request)
-      default:
-        return this.bundler.add(request)
-    }
-  }
-
-  private unwatch(id: number): void {
-    this.beginning.delete(id)
-    this.watches.get(id)?.close()
-    this.watches.delete(id)
-  }
-
-  /** Takes a response from the log. */
-  private answered(response: Response): void {
-    const watch = this.beginning.get(response.id)
-    this.respond(response)
-    if (watch === undefined || response._tag !== "Watching" || !this.beginning.delete(watch.id)) return
-    const { keys, signatories: { faulty } } = this.with
-    const subscription = new Subscription(watch, response.next, {
-      replicas: this.replicas,
-      faulty,
-      nonce: () => `${keys.publicKey} ${this.count()}`,
-      respond: (response) => this.respond(response),
-    })
-    this.watches.set(watch.id, subscription)
-    for (const link of this.replicas.connected) subscription.opened(link)
-  }
-
-  private respond(response: Response): void {
-    if (isLast(response)) this.unwatch(response.id)
-    if (this.state === "open") this.listener.responded(response)
-  }
-}
-
-/** The transport to the nodes behind these transports. It passes on only responses that a correct node has signed. */
-export const make = (transports: ReadonlyArray<Transport>, dependencies: QuorumDependencies): Transport => {
-  // The client's key outlives its connections, and so must the numbers of its bundles.
-  let last = 0
-  return {
-    address: name,
-    connect: (listener) => {
-      const quorum = new Quorum(transports, dependencies, () => ++last, listener)
-      quorum.open()
-      return () => quorum.close()
-    },
+  /** Why no answer can be believed. */
+  get problem(): string {
+    const nodes = [...this.texts.keys()].sort().join(", ")
+    return this.differ
+      ? `the answers of ${nodes} differ. Is the handler deterministic? It must not use Date.now, Math.random or other ` +
+        "outside state, and all nodes must run the same code"
+      : `too few nodes answer alike (${this.faulty + 1} must; ${nodes === "" ? "none" : `only ${nodes}`} answered). ` +
+        "synod status shows whether nodes are down, or their clocks are apart"
   }
 }

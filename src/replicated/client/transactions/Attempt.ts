@@ -22,68 +22,6 @@ import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
 import { Current, type Enclosing } from "./Current.ts"
 import * as Requests from "./requests.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// A cluster as one client knows it. The client asks once, and every later receipt sets its idea of the cluster's time.
-
-const known = new WeakMap<ReplicatedClientService, Participant>()
-
-/** A cluster that takes part in transactions, and the client that reaches it. */
-export class Participant {
-  readonly client: ReplicatedClientService
-  readonly cluster: Cluster
-  private readonly clock: Clock.Clock
-  private readonly prefix: string
-  private offsetMs: number
-  private ids = 0
-
-  private constructor(client: ReplicatedClientService, { cluster, nowMs, prefix }: Identified, clock: Clock.Clock) {
-    this.client = client
-    this.cluster = cluster
-    this.clock = clock
-    this.prefix = prefix
-    this.offsetMs = nowMs - monotonicMs(clock)
-  }
-
-  static of(client: ReplicatedClientService): Effect.Effect<Participant, QueryError> {
-    const participant = known.get(client)
-    return participant === undefined ? Participant.anew(client) : Effect.succeed(participant)
-  }
-
-  /** Asks again, as after a restore. */
-  static anew(client: ReplicatedClientService): Effect.Effect<Participant, QueryError> {
-    return Effect.zipWith(Requests.identify(client), Clock.Clock, (identified, clock) => {
-      const participant = new Participant(client, identified, clock)
-      known.set(client, participant)
-      return participant
-    })
-  }
-
-  /** An estimate of the service's time. If it is wrong, an attempt ends early, and the next one knows better. */
-  get nowMs(): number {
-    return Math.floor(this.offsetMs + monotonicMs(this.clock))
-  }
-
-  /** An id that no other transaction has. It does not come from `Random`, because callers may seed that alike. */
-  nextId(): string {
-    return `${this.prefix}_${(this.ids++).toString(36)}`
-  }
-
-  /** Clusters without an id differ if their clients do. */
-  isSameAs({ client, cluster: { id } }: Participant): boolean {
-    return client === this.client || (id !== "" && id === this.cluster.id)
-  }
-
-  send(order: Order): Effect.Effect<Receipt, CallError> {
-    return Effect.map(Requests.send(this.client, this.cluster.id, order), (receipt) => {
-      this.offsetMs = receipt.nowMs - monotonicMs(this.clock)
-      return receipt
-    })
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The error of a transaction that was rolled back, and is not tried again.
-
 /**
  * A transaction has had no effect, and never will.
  *
@@ -100,9 +38,6 @@ export class TransactionAborted extends Schema.TaggedError<TransactionAborted>()
     return `the transaction was rolled back, because ${this.problem}`
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// One attempt of a transaction, at its client.
 
 /** The errors of a transaction itself. Only after `OutcomeUnknown` can it have taken effect. */
 export type TransactionError = TransactionAborted | OutcomeUnknown | Rejected | TokenRefused | Unavailable
@@ -341,3 +276,62 @@ export class Attempt implements Enclosing {
 
 const unknown = (problem: string): OutcomeUnknown =>
   new OutcomeUnknown({ service: "Transaction", procedure: "run", problem })
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A cluster as one client knows it. The client asks once, and every later receipt sets its idea of the cluster's time.
+
+const known = new WeakMap<ReplicatedClientService, Participant>()
+
+/** A cluster that takes part in transactions, and the client that reaches it. */
+export class Participant {
+  readonly client: ReplicatedClientService
+  readonly cluster: Cluster
+  private readonly clock: Clock.Clock
+  private readonly prefix: string
+  private offsetMs: number
+  private ids = 0
+
+  private constructor(client: ReplicatedClientService, { cluster, nowMs, prefix }: Identified, clock: Clock.Clock) {
+    this.client = client
+    this.cluster = cluster
+    this.clock = clock
+    this.prefix = prefix
+    this.offsetMs = nowMs - monotonicMs(clock)
+  }
+
+  static of(client: ReplicatedClientService): Effect.Effect<Participant, QueryError> {
+    const participant = known.get(client)
+    return participant === undefined ? Participant.anew(client) : Effect.succeed(participant)
+  }
+
+  /** Asks again, as after a restore. */
+  static anew(client: ReplicatedClientService): Effect.Effect<Participant, QueryError> {
+    return Effect.zipWith(Requests.identify(client), Clock.Clock, (identified, clock) => {
+      const participant = new Participant(client, identified, clock)
+      known.set(client, participant)
+      return participant
+    })
+  }
+
+  /** An estimate of the service's time. If it is wrong, an attempt ends early, and the next one knows better. */
+  get nowMs(): number {
+    return Math.floor(this.offsetMs + monotonicMs(this.clock))
+  }
+
+  /** An id that no other transaction has. It does not come from `Random`, because callers may seed that alike. */
+  nextId(): string {
+    return `${this.prefix}_${(this.ids++).toString(36)}`
+  }
+
+  /** Clusters without an id differ if their clients do. */
+  isSameAs({ client, cluster: { id } }: Participant): boolean {
+    return client === this.client || (id !== "" && id === this.cluster.id)
+  }
+
+  send(order: Order): Effect.Effect<Receipt, CallError> {
+    return Effect.map(Requests.send(this.client, this.cluster.id, order), (receipt) => {
+      this.offsetMs = receipt.nowMs - monotonicMs(this.clock)
+      return receipt
+    })
+  }
+}

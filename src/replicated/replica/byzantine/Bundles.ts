@@ -1,6 +1,9 @@
 /**
- * Decides whether a client's bundle may enter the log. The verdict depends only on the bundle and on the program, so a
- * client cannot make a correct primary propose what the backups refuse.
+ * The signed bundles of clients at one node: whether one may enter the log (`Bundles`), where it waits for that
+ * (`Pool`), and that it takes effect only once (`Signers`).
+ *
+ * Whether a bundle is valid depends only on the bundle and on the program. So a client cannot make a correct primary
+ * propose what the backups refuse.
  *
  * @module
  */
@@ -16,13 +19,9 @@ import type { Call, Request } from "../../wire/messages.ts"
 import type { Signatories } from "../../wire/Signatories.ts"
 import { type Bundle, fits, maxRequests, publicKeyIn, statements } from "../../wire/signed.ts"
 import * as Transactions from "../../wire/transactions.ts"
-import { keysOf } from "../ClientConnection.ts"
-import { checkPayload } from "../payloads.ts"
+import { checkPayload, keysOf } from "../payloads.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The keys with which a replica checks clients and other nodes, and signs its answers.
-
-/** The keys of a node in a cluster that bears lies. */
+/** The keys with which a replica checks clients and other nodes, and signs its answers. */
 export interface NodeKeys extends Keys {
   readonly signatories: Signatories
   /** The public keys of the only clients that may use the cluster. Default: any client may. */
@@ -30,75 +29,6 @@ export interface NodeKeys extends Keys {
   /** Whether the owner of a client's public key has signed this text. False for a malformed key. */
   readonly verifyClient: (publicKey: string, text: string, signature: string) => boolean
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A cache that is bounded by the length of its values.
-
-/** What a value takes besides its text. */
-const lengthPerValue = 512
-
-/** Keeps the latest values, and at least one. */
-export class Recent<A> {
-  private readonly kept = new Map<string, { readonly value: A; readonly length: number }>()
-  private length = 0
-  private readonly capacity: number
-
-  constructor(capacity: number) {
-    this.capacity = capacity
-  }
-
-  get(key: string): A | undefined {
-    return this.kept.get(key)?.value
-  }
-
-  set(key: string, value: A, length: number): void {
-    this.delete(key)
-    for (const oldest of this.kept.keys()) {
-      if (this.length + length <= this.capacity) break
-      this.delete(oldest)
-    }
-    this.kept.set(key, { value, length: length + lengthPerValue })
-    this.length += length + lengthPerValue
-  }
-
-  private delete(key: string): void {
-    this.length -= this.kept.get(key)?.length ?? 0
-    this.kept.delete(key)
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The requests that a single node would carry out, and that a cluster whose nodes may lie therefore refuses.
-
-/** Says that something would rest on the word of one node. */
-export const trustsOneNode = (what: string): string =>
-  `${what} would trust a single node, so a cluster whose nodes may lie refuses that (docs/byzantine.md)`
-
-/** The services that other replicas answer outside their state machine, each with its refusal. */
-export const refusedServices: ReadonlyMap<string, string> = new Map([
-  [
-    Members.service,
-    `${trustsOneNode("listing or changing the members or the protocol")}: synod status shows the nodes`,
-  ],
-  [Transactions.service, trustsOneNode("a transaction")],
-])
-
-/** The requests that work here, and their fields. So one that is added later is refused until it is listed. */
-const kinds: ReadonlySet<string> = new Set(["Open", "Call", "Query", "KeepAlive", "Close", "Watch"])
-const fields: ReadonlySet<string> = new Set([
-  ...["_tag", "id", "session", "request", "settled", "service", "procedure", "payload", "isFirst", "idempotencyKey"],
-  ...["consistency", "isLive", "from", "epoch", "topics", "headers", "span"],
-])
-
-/** Why a request must not be in a bundle; `undefined` if it may. */
-const refusalOf = (request: Request): string | undefined => {
-  if (!kinds.has(request._tag)) return trustsOneNode(`the request ${request._tag}`)
-  for (const name in request) if (!fields.has(name)) return trustsOneNode(`a request with "${name}"`)
-  return "service" in request ? refusedServices.get(request.service) : undefined
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Decides whether a client's bundle may enter the log.
 
 /** A bundle that has been read. */
 export interface ParsedBundle extends Contents {
@@ -204,56 +134,68 @@ export class Bundles {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Makes each bundle take effect at most once. A session does that for a call that has run. But a call that was refused
-// leaves no trace there, and a faulty primary could order it again after its client has heard that nothing was done.
+/** What a value takes besides its text. */
+const lengthPerValue = 512
 
-type SignersImage = NonNullable<StateMachineImage["signers"]>
+/** A cache that is bounded by the length of its values. It keeps the latest, and at least one. */
+export class Recent<A> {
+  private readonly kept = new Map<string, { readonly value: A; readonly length: number }>()
+  private length = 0
+  private readonly capacity: number
 
-/** The number of each client's latest bundle. It is kept at least as long as the client's sessions. */
-export class Signers {
-  /** The least recently used first. */
-  private latest = new Map<string, { readonly number: number; readonly usedMs: number }>()
-
-  /** Whether a bundle can no longer take effect. */
-  isSpent({ number, signer }: { readonly signer: string; readonly number: number }): boolean {
-    return number <= (this.latest.get(signer)?.number ?? -1)
+  constructor(capacity: number) {
+    this.capacity = capacity
   }
 
-  spend(signer: string, number: number, nowMs: number): void {
-    this.latest.delete(signer)
-    this.latest.set(signer, { number, usedMs: nowMs })
+  get(key: string): A | undefined {
+    return this.kept.get(key)?.value
   }
 
-  /** Forgets the clients that have been silent since this time. */
-  expire(sinceMs: number): void {
-    for (const [signer, { usedMs }] of this.latest) {
-      if (usedMs > sinceMs) return
-      this.latest.delete(signer)
+  set(key: string, value: A, length: number): void {
+    this.delete(key)
+    for (const oldest of this.kept.keys()) {
+      if (this.length + length <= this.capacity) break
+      this.delete(oldest)
     }
+    this.kept.set(key, { value, length: length + lengthPerValue })
+    this.length += length + lengthPerValue
   }
 
-  get image(): SignersImage {
-    return Array.from(this.latest, ([signer, { number, usedMs }]) => [signer, number, usedMs])
-  }
-
-  restore(image: SignersImage = []): void {
-    this.latest = new Map(image.map(([signer, number, usedMs]) => [signer, { number, usedMs }]))
+  private delete(key: string): void {
+    this.length -= this.kept.get(key)?.length ?? 0
+    this.kept.delete(key)
   }
 }
 
-/** A state machine whose snapshots hold these signers too. */
-export const withSigners = (Machine: typeof StateMachine, signers: Signers): typeof StateMachine =>
-  class extends Machine {
-    override get image(): StateMachineImage {
-      return { ...super.image, signers: signers.image }
-    }
+// ---------------------------------------------------------------------------------------------------------------------
+// The requests that a single node would carry out, and that a cluster whose nodes may lie therefore refuses.
 
-    override *restoring(image: StateMachineImage): Work<void> {
-      yield* super.restoring(image)
-      signers.restore(image.signers)
-    }
-  }
+/** Says that something would rest on the word of one node. */
+export const trustsOneNode = (what: string): string =>
+  `${what} would trust a single node, so a cluster whose nodes may lie refuses that (docs/byzantine.md)`
+
+/** The services that other replicas answer outside their state machine, each with its refusal. */
+export const refusedServices: ReadonlyMap<string, string> = new Map([
+  [
+    Members.service,
+    `${trustsOneNode("listing or changing the members or the protocol")}: synod status shows the nodes`,
+  ],
+  [Transactions.service, trustsOneNode("a transaction")],
+])
+
+/** The requests that work here, and their fields. So one that is added later is refused until it is listed. */
+const kinds: ReadonlySet<string> = new Set(["Open", "Call", "Query", "KeepAlive", "Close", "Watch"])
+const fields: ReadonlySet<string> = new Set([
+  ...["_tag", "id", "session", "request", "settled", "service", "procedure", "payload", "isFirst", "idempotencyKey"],
+  ...["consistency", "isLive", "from", "epoch", "topics", "headers", "span"],
+])
+
+/** Why a request must not be in a bundle; `undefined` if it may. */
+const refusalOf = (request: Request): string | undefined => {
+  if (!kinds.has(request._tag)) return trustsOneNode(`the request ${request._tag}`)
+  for (const name in request) if (!fields.has(name)) return trustsOneNode(`a request with "${name}"`)
+  return "service" in request ? refusedServices.get(request.service) : undefined
+}
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The bundles that wait for the log at one node.
@@ -343,3 +285,54 @@ export class Pool {
     this.waiting.delete(signer)
   }
 }
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Makes each bundle take effect at most once. A session does that for a call that has run. But a call that was refused
+// leaves no trace there, and a faulty primary could order it again after its client has heard that nothing was done.
+
+type SignersImage = NonNullable<StateMachineImage["signers"]>
+
+/** The number of each client's latest bundle. It is kept at least as long as the client's sessions. */
+export class Signers {
+  /** The least recently used first. */
+  private latest = new Map<string, { readonly number: number; readonly usedMs: number }>()
+
+  /** Whether a bundle can no longer take effect. */
+  isSpent({ number, signer }: { readonly signer: string; readonly number: number }): boolean {
+    return number <= (this.latest.get(signer)?.number ?? -1)
+  }
+
+  spend(signer: string, number: number, nowMs: number): void {
+    this.latest.delete(signer)
+    this.latest.set(signer, { number, usedMs: nowMs })
+  }
+
+  /** Forgets the clients that have been silent since this time. */
+  expire(sinceMs: number): void {
+    for (const [signer, { usedMs }] of this.latest) {
+      if (usedMs > sinceMs) return
+      this.latest.delete(signer)
+    }
+  }
+
+  get image(): SignersImage {
+    return Array.from(this.latest, ([signer, { number, usedMs }]) => [signer, number, usedMs])
+  }
+
+  restore(image: SignersImage = []): void {
+    this.latest = new Map(image.map(([signer, number, usedMs]) => [signer, { number, usedMs }]))
+  }
+}
+
+/** A state machine whose snapshots hold these signers too. */
+export const withSigners = (Machine: typeof StateMachine, signers: Signers): typeof StateMachine =>
+  class extends Machine {
+    override get image(): StateMachineImage {
+      return { ...super.image, signers: signers.image }
+    }
+
+    override *restoring(image: StateMachineImage): Work<void> {
+      yield* super.restoring(image)
+      signers.restore(image.signers)
+    }
+  }

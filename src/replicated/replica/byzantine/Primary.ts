@@ -1,5 +1,6 @@
 /**
- * Proposes the waiting bundles, and ticks, while this node is the primary.
+ * Gets waiting bundles and ticks into the log. `Primary` proposes them while this node leads, and `Watchdog` checks
+ * that another primary does.
  *
  * @module
  */

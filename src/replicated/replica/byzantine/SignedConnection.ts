@@ -1,5 +1,6 @@
 /**
- * A client's connection to a replica whose word counts only together with that of others.
+ * A client's connection to a replica that it does not trust. The replica signs its answers and the changes of watches,
+ * and the client compares them with those of other replicas.
  *
  * @module
  */
@@ -32,140 +33,6 @@ import {
 } from "./Bundles.ts"
 import type { Executor } from "./Executor.ts"
 import { fitting } from "./Proposal.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A client's watch at one replica. The replica signs the changes of each turn together.
-
-/** The parts that a watch works with. */
-interface SignedWatchDependencies {
-  readonly keys: NodeKeys
-  readonly watches: Watches
-  /** Runs a task at the end of this turn of the event loop. */
-  readonly soon: (task: () => void) => void
-}
-
-/** A watch from a position on which the nodes have agreed. */
-class SignedWatch {
-  /** The length of the request, which it keeps. */
-  readonly requestLength: number
-  private texts: Array<string> = []
-  private length = 0
-  private count = 0
-  private isOver = false
-  private readonly request: messages.Watch
-  private readonly watch: Watcher
-  private readonly respond: (response: Attested) => void
-  private readonly with: SignedWatchDependencies
-
-  constructor(request: messages.Watch, respond: (response: Attested) => void, dependencies: SignedWatchDependencies) {
-    const { id, service, topics } = request
-    this.request = request
-    this.requestLength = JSON.stringify(request).length
-    this.respond = respond
-    this.with = dependencies
-    this.watch = { id, service, topics, respond: (response) => this.add(response), onEnd: () => {} }
-  }
-
-  /** Begins, unless this replica has not come that far yet. Returns whether it has begun. */
-  begin(history: ChangeHistory): boolean {
-    const index = Math.max(this.request.from ?? history.next, 1) - 1
-    if (index >= history.next) return false
-    this.with.watches.begin(this.watch, { index }, history)
-    return true
-  }
-
-  end(): void {
-    this.isOver = true
-    this.with.watches.end(this.watch)
-  }
-
-  private add(response: messages.Response): void {
-    const text = JSON.stringify(response)
-    this.length += text.length
-    if (this.texts.push(text) === 1) this.with.soon(() => this.flush(true))
-    if (isLast(response) || this.length >= frameLength) this.flush(!isLast(response))
-  }
-
-  private flush(isLive: boolean): void {
-    if (this.texts.length === 0 || this.isOver) return
-    const { request, with: { keys } } = this
-    const text = `[${this.texts.join()}]`
-    this.texts = []
-    this.length = 0
-    const signature = keys.sign(statements.changes(request, this.count++, keys.digest(text)))
-    this.respond(Attested({ id: request.id, text, signature, isLive }))
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Signs the responses to bundles, for the clients that wait and for those whose bundle arrives after the log has it.
-
-/** A request for the responses to a bundle. */
-interface Waiter extends Pick<ParsedBundle, "key" | "number" | "signer"> {
-  readonly id: number
-  readonly respond: (response: Attested) => void
-}
-
-/** How much of the latest responses to keep, in UTF-16 units. */
-const recentLength = 2 ** 22
-
-/** The responses of one replica. */
-export class Replies {
-  private readonly recent = new Recent<{ readonly number: number; readonly text: string }>(recentLength)
-  private readonly waiters = new Map<string, Set<Waiter>>()
-  private readonly keys: NodeKeys
-  private readonly signers: Signers
-
-  constructor(keys: NodeKeys, signers: Signers) {
-    this.keys = keys
-    this.signers = signers
-  }
-
-  /** Answers a waiter as soon as its bundle is spent. */
-  await(waiter: Waiter): void {
-    const { signer } = waiter
-    if (this.signers.isSpent(waiter)) return this.answer(waiter)
-    this.waiters.set(signer, (this.waiters.get(signer) ?? new Set()).add(waiter))
-  }
-
-  forget(waiter: Waiter): void {
-    const waiters = this.waiters.get(waiter.signer)
-    if (waiters?.delete(waiter) === true && waiters.size === 0) this.waiters.delete(waiter.signer)
-  }
-
-  /** Takes the responses to a bundle that has been applied. */
-  applied({ number, signer }: ParsedBundle, text: string = noResponses): void {
-    this.recent.set(signer, { number, text }, text.length)
-    this.wake(signer)
-  }
-
-  /** Call it after a snapshot has replaced the state. */
-  restored(): void {
-    for (const signer of this.waiters.keys()) this.wake(signer)
-  }
-
-  /** Signs responses for a waiter. */
-  send(waiter: Waiter, text: string): void {
-    const signature = this.keys.sign(statements.answers(waiter, this.keys.digest(text)))
-    waiter.respond(Attested({ id: waiter.id, text, signature }))
-  }
-
-  private wake(signer: string): void {
-    for (const waiter of this.waiters.get(signer) ?? []) {
-      if (!this.signers.isSpent(waiter)) continue
-      this.forget(waiter)
-      this.answer(waiter)
-    }
-  }
-
-  private answer(waiter: Waiter): void {
-    const latest = this.recent.get(waiter.signer)
-    this.send(waiter, latest?.number === waiter.number ? latest.text : noResponses)
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A client's connection to a replica whose word counts only together with that of others.
 
 /** The parts of the replica that serve clients. */
 export interface Dependencies extends SignedWatchDependencies {
@@ -321,5 +188,136 @@ export class SignedConnection implements Connection {
 
   private refuse(id: number, problem: string): void {
     this.respond(messages.Invalid({ id, problem }))
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Signs the responses to bundles, for the clients that wait and for those whose bundle arrives after the log has it.
+
+/** A request for the responses to a bundle. */
+interface Waiter extends Pick<ParsedBundle, "key" | "number" | "signer"> {
+  readonly id: number
+  readonly respond: (response: Attested) => void
+}
+
+/** How much of the latest responses to keep, in UTF-16 units. */
+const recentLength = 2 ** 22
+
+/** The responses of one replica. */
+export class Replies {
+  private readonly recent = new Recent<{ readonly number: number; readonly text: string }>(recentLength)
+  private readonly waiters = new Map<string, Set<Waiter>>()
+  private readonly keys: NodeKeys
+  private readonly signers: Signers
+
+  constructor(keys: NodeKeys, signers: Signers) {
+    this.keys = keys
+    this.signers = signers
+  }
+
+  /** Answers a waiter as soon as its bundle is spent. */
+  await(waiter: Waiter): void {
+    const { signer } = waiter
+    if (this.signers.isSpent(waiter)) return this.answer(waiter)
+    this.waiters.set(signer, (this.waiters.get(signer) ?? new Set()).add(waiter))
+  }
+
+  forget(waiter: Waiter): void {
+    const waiters = this.waiters.get(waiter.signer)
+    if (waiters?.delete(waiter) === true && waiters.size === 0) this.waiters.delete(waiter.signer)
+  }
+
+  /** Takes the responses to a bundle that has been applied. */
+  applied({ number, signer }: ParsedBundle, text: string = noResponses): void {
+    this.recent.set(signer, { number, text }, text.length)
+    this.wake(signer)
+  }
+
+  /** Call it after a snapshot has replaced the state. */
+  restored(): void {
+    for (const signer of this.waiters.keys()) this.wake(signer)
+  }
+
+  /** Signs responses for a waiter. */
+  send(waiter: Waiter, text: string): void {
+    const signature = this.keys.sign(statements.answers(waiter, this.keys.digest(text)))
+    waiter.respond(Attested({ id: waiter.id, text, signature }))
+  }
+
+  private wake(signer: string): void {
+    for (const waiter of this.waiters.get(signer) ?? []) {
+      if (!this.signers.isSpent(waiter)) continue
+      this.forget(waiter)
+      this.answer(waiter)
+    }
+  }
+
+  private answer(waiter: Waiter): void {
+    const latest = this.recent.get(waiter.signer)
+    this.send(waiter, latest?.number === waiter.number ? latest.text : noResponses)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A client's watch at one replica. The replica signs the changes of each turn together.
+
+/** The parts that a watch works with. */
+interface SignedWatchDependencies {
+  readonly keys: NodeKeys
+  readonly watches: Watches
+  /** Runs a task at the end of this turn of the event loop. */
+  readonly soon: (task: () => void) => void
+}
+
+/** A watch from a position on which the nodes have agreed. */
+class SignedWatch {
+  /** The length of the request, which it keeps. */
+  readonly requestLength: number
+  private texts: Array<string> = []
+  private length = 0
+  private count = 0
+  private isOver = false
+  private readonly request: messages.Watch
+  private readonly watch: Watcher
+  private readonly respond: (response: Attested) => void
+  private readonly with: SignedWatchDependencies
+
+  constructor(request: messages.Watch, respond: (response: Attested) => void, dependencies: SignedWatchDependencies) {
+    const { id, service, topics } = request
+    this.request = request
+    this.requestLength = JSON.stringify(request).length
+    this.respond = respond
+    this.with = dependencies
+    this.watch = { id, service, topics, respond: (response) => this.add(response), onEnd: () => {} }
+  }
+
+  /** Begins, unless this replica has not come that far yet. Returns whether it has begun. */
+  begin(history: ChangeHistory): boolean {
+    const index = Math.max(this.request.from ?? history.next, 1) - 1
+    if (index >= history.next) return false
+    this.with.watches.begin(this.watch, { index }, history)
+    return true
+  }
+
+  end(): void {
+    this.isOver = true
+    this.with.watches.end(this.watch)
+  }
+
+  private add(response: messages.Response): void {
+    const text = JSON.stringify(response)
+    this.length += text.length
+    if (this.texts.push(text) === 1) this.with.soon(() => this.flush(true))
+    if (isLast(response) || this.length >= frameLength) this.flush(!isLast(response))
+  }
+
+  private flush(isLive: boolean): void {
+    if (this.texts.length === 0 || this.isOver) return
+    const { request, with: { keys } } = this
+    const text = `[${this.texts.join()}]`
+    this.texts = []
+    this.length = 0
+    const signature = keys.sign(statements.changes(request, this.count++, keys.digest(text)))
+    this.respond(Attested({ id: request.id, text, signature, isLive }))
   }
 }

@@ -12,9 +12,6 @@ import type { OpenTransaction, TransactionRecords } from "../../machine/transact
 import type { Cluster, Order, Receipt } from "../../wire/transactions.ts"
 import type { ServiceClock } from "../clocks.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// How a replica reaches the clusters with which it shares transactions.
-
 /** Why a cluster cannot be reached. */
 export interface Unreachable {
   readonly problem: string
@@ -35,9 +32,6 @@ export interface Clusters {
   /** Sends an order, and waits for its entry. `null` is the node's own cluster. After a failure it may still take effect. */
   readonly send: (to: Cluster | null, order: Order) => Effect.Effect<Receipt, Unreachable>
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The leader's part in two-phase commit.
 
 /** The parts that a courier works with. */
 export interface Dependencies {

@@ -22,114 +22,11 @@ import {
   type Receipt,
 } from "../../wire/transactions.ts"
 import type { ServiceClock } from "../clocks.ts"
-import type { Host } from "../Host.ts"
-import type { Leaders } from "../Leaders.ts"
+import type { Host, Leaders } from "../cluster.ts"
 import type { Outcome, Proposer, Resolve } from "../Proposer.ts"
 import type { Reads } from "../Reads.ts"
 import type { CommonRules } from "../versions.ts"
 import type { Clusters, CommitCoordinator, Unreachable } from "./CommitCoordinator.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Ends a transaction for an operator. The operator's outcome counts only if the other cluster does not answer.
-
-/** How long another cluster has to answer. Twice that fits into a client's default timeout. */
-const answerTimeout = "4 seconds"
-
-const finish = ({ name, outcome }: End): Order => ({
-  _tag: "Finish",
-  committed: outcome === "committed" ? [name] : [],
-  aborted: outcome === "aborted" ? [name] : [],
-})
-
-/** The answer of another cluster; `undefined` if it gives none. */
-const answerOf = (clusters: Clusters, to: Cluster, order: Order): Effect.Effect<Receipt | undefined> =>
-  Effect.map(Effect.result(Effect.timeout(clusters.send(to, order), answerTimeout)), Result.getOrUndefined)
-
-const endOpen = Effect.fnUntraced(function* (clusters: Clusters, attempt: Attempt, home: Cluster | null, end: End) {
-  const ask: Order = { _tag: "Ask", attempts: [{ attempt, aborts: end.outcome === "aborted" }] }
-  const receipt = home === null ? yield* clusters.send(null, ask) : yield* answerOf(clusters, home, ask)
-  const found = receipt?.found[0]
-  const fate = found === undefined || (found === "open" && end.outcome === "aborted") ? end.outcome : found
-  if (fate === "open") return "its home answers, and only its client can commit it there; abort it, or wait"
-  if (home !== null) yield* clusters.send(null, finish({ ...end, outcome: fate }))
-  return fate === end.outcome ? undefined : `its home has ${fate} it, and so has this cluster now`
-})
-
-const endCommitted = Effect.fnUntraced(function* (clusters: Clusters, untold: ReadonlyArray<Cluster>, end: End) {
-  if (end.outcome === "aborted") return "it is committed, and cannot be aborted any more"
-  yield* Effect.forEach(untold, (cluster) =>
-    Effect.andThen(
-      answerOf(clusters, cluster, finish(end)),
-      clusters.send(null, { _tag: "Forget", cluster: cluster.id, names: [end.name] }),
-    ), { concurrency: "unbounded" })
-  return undefined
-})
-
-/** Returns the reason if the transaction has not ended as the operator asked. */
-const end = (
-  { decisions, open }: TransactionRecords,
-  clusters: Clusters,
-  ending: End,
-): Effect.Effect<string | undefined, Unreachable> => {
-  const ticket = open.get(ending.name)?.ticket
-  if (ticket !== undefined) return endOpen(clusters, ticket, ticket.home, ending)
-  const untold = decisions.committed.get(ending.name)
-  if (untold !== undefined) return endCommitted(clusters, untold.clusters, ending)
-  return Effect.succeed("this cluster has no such transaction; synod transactions lists those that it has")
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Shows an operator the transactions of a cluster.
-
-const nameOfClaim = (claim: OpenTransaction | Waiter): string => {
-  if (claim instanceof OpenTransaction) return claim.name
-  const { job } = claim
-  if (job._tag !== "Call") return job._tag === "Read" ? "a read" : `due work of ${job.name}`
-  return job.transaction === undefined ? `a call of ${job.service}.${job.procedure}` : nameOf(job.transaction)
-}
-
-/** The most transactions ahead of it that are named for one call. */
-const maxNamed = 8
-
-/** All transactions that are open or untold, the oldest first. */
-const list = (
-  transactions: TransactionRecords,
-  nowMs: number,
-  problemWith: (cluster: Cluster) => string | undefined,
-): ReadonlyArray<Listed> => {
-  const waiters = Map.groupBy(transactions.waiters.all, ({ rank }) => rank.name)
-  const obstaclesOf = (waiter: Waiter) => transactions.obstaclesTo(waiter).slice(0, maxNamed).map(nameOfClaim)
-  const ageOf = (sinceMs: number) => Math.max(Math.round(nowMs - sinceMs), 0)
-  const open = Array.from(
-    transactions.open.values(),
-    ({ footprint, name, rank, sinceMs, ticket: { home } }): Listed => ({
-      name,
-      state: "open",
-      home,
-      ageMs: ageOf(sinceMs),
-      services: footprint.locks.flatMap(({ _tag, service }) => _tag === "Shared" ? [service] : []),
-      locks: footprint.size,
-      waitsFor: [...new Set(waiters.get(rank.name)?.flatMap(obstaclesOf))],
-      untold: [],
-      problem: (home && problemWith(home)) ?? null,
-    }),
-  )
-  const committed = Array.from(transactions.decisions.committed, ([name, { clusters, sinceMs }]): Listed => ({
-    name,
-    state: "committed",
-    home: null,
-    ageMs: ageOf(sinceMs),
-    services: [],
-    locks: 0,
-    waitsFor: [],
-    untold: clusters,
-    problem: clusters.map(problemWith).find((problem) => problem !== undefined) ?? null,
-  }))
-  return [...open, ...committed].sort((a, b) => b.ageMs - a.ageMs)
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Checks the requests about transactions before they reach the log, and answers those that need no entry.
 
 /** The parts of the replica that it works with. */
 export interface Dependencies {
@@ -281,4 +178,103 @@ export class TransactionRequests {
       onFailure: ({ problem }) => resolve({ _tag: "Unknown", why: problem }),
     }))
   }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Shows an operator the transactions of a cluster.
+
+const nameOfClaim = (claim: OpenTransaction | Waiter): string => {
+  if (claim instanceof OpenTransaction) return claim.name
+  const { job } = claim
+  if (job._tag !== "Call") return job._tag === "Read" ? "a read" : `due work of ${job.name}`
+  return job.transaction === undefined ? `a call of ${job.service}.${job.procedure}` : nameOf(job.transaction)
+}
+
+/** The most transactions ahead of it that are named for one call. */
+const maxNamed = 8
+
+/** All transactions that are open or untold, the oldest first. */
+const list = (
+  transactions: TransactionRecords,
+  nowMs: number,
+  problemWith: (cluster: Cluster) => string | undefined,
+): ReadonlyArray<Listed> => {
+  const waiters = Map.groupBy(transactions.waiters.all, ({ rank }) => rank.name)
+  const obstaclesOf = (waiter: Waiter) => transactions.obstaclesTo(waiter).slice(0, maxNamed).map(nameOfClaim)
+  const ageOf = (sinceMs: number) => Math.max(Math.round(nowMs - sinceMs), 0)
+  const open = Array.from(
+    transactions.open.values(),
+    ({ footprint, name, rank, sinceMs, ticket: { home } }): Listed => ({
+      name,
+      state: "open",
+      home,
+      ageMs: ageOf(sinceMs),
+      services: footprint.locks.flatMap(({ _tag, service }) => _tag === "Shared" ? [service] : []),
+      locks: footprint.size,
+      waitsFor: [...new Set(waiters.get(rank.name)?.flatMap(obstaclesOf))],
+      untold: [],
+      problem: (home && problemWith(home)) ?? null,
+    }),
+  )
+  const committed = Array.from(transactions.decisions.committed, ([name, { clusters, sinceMs }]): Listed => ({
+    name,
+    state: "committed",
+    home: null,
+    ageMs: ageOf(sinceMs),
+    services: [],
+    locks: 0,
+    waitsFor: [],
+    untold: clusters,
+    problem: clusters.map(problemWith).find((problem) => problem !== undefined) ?? null,
+  }))
+  return [...open, ...committed].sort((a, b) => b.ageMs - a.ageMs)
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Ends a transaction for an operator. The operator's outcome counts only if the other cluster does not answer.
+
+/** How long another cluster has to answer. Twice that fits into a client's default timeout. */
+const answerTimeout = "4 seconds"
+
+const finish = ({ name, outcome }: End): Order => ({
+  _tag: "Finish",
+  committed: outcome === "committed" ? [name] : [],
+  aborted: outcome === "aborted" ? [name] : [],
+})
+
+/** The answer of another cluster; `undefined` if it gives none. */
+const answerOf = (clusters: Clusters, to: Cluster, order: Order): Effect.Effect<Receipt | undefined> =>
+  Effect.map(Effect.result(Effect.timeout(clusters.send(to, order), answerTimeout)), Result.getOrUndefined)
+
+const endOpen = Effect.fnUntraced(function* (clusters: Clusters, attempt: Attempt, home: Cluster | null, end: End) {
+  const ask: Order = { _tag: "Ask", attempts: [{ attempt, aborts: end.outcome === "aborted" }] }
+  const receipt = home === null ? yield* clusters.send(null, ask) : yield* answerOf(clusters, home, ask)
+  const found = receipt?.found[0]
+  const fate = found === undefined || (found === "open" && end.outcome === "aborted") ? end.outcome : found
+  if (fate === "open") return "its home answers, and only its client can commit it there; abort it, or wait"
+  if (home !== null) yield* clusters.send(null, finish({ ...end, outcome: fate }))
+  return fate === end.outcome ? undefined : `its home has ${fate} it, and so has this cluster now`
+})
+
+const endCommitted = Effect.fnUntraced(function* (clusters: Clusters, untold: ReadonlyArray<Cluster>, end: End) {
+  if (end.outcome === "aborted") return "it is committed, and cannot be aborted any more"
+  yield* Effect.forEach(untold, (cluster) =>
+    Effect.andThen(
+      answerOf(clusters, cluster, finish(end)),
+      clusters.send(null, { _tag: "Forget", cluster: cluster.id, names: [end.name] }),
+    ), { concurrency: "unbounded" })
+  return undefined
+})
+
+/** Returns the reason if the transaction has not ended as the operator asked. */
+const end = (
+  { decisions, open }: TransactionRecords,
+  clusters: Clusters,
+  ending: End,
+): Effect.Effect<string | undefined, Unreachable> => {
+  const ticket = open.get(ending.name)?.ticket
+  if (ticket !== undefined) return endOpen(clusters, ticket, ticket.home, ending)
+  const untold = decisions.committed.get(ending.name)
+  if (untold !== undefined) return endCommitted(clusters, untold.clusters, ending)
+  return Effect.succeed("this cluster has no such transaction; synod transactions lists those that it has")
 }

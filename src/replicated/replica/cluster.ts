@@ -1,0 +1,184 @@
+/**
+ * What a replica knows of its cluster: the leader, the view, and the id that the log gives it. Clients can wait for
+ * news of each.
+ *
+ * @module
+ */
+import { Effect, Exit, Predicate } from "effect"
+import type { Identity, Lineage } from "../../model/Identity.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import { missingMajority } from "../../model/Reconfiguration.ts"
+import * as View from "../../model/View.ts"
+import type { ViewsService } from "../../protocols/Views.ts"
+import type { Founding } from "../machine/Batch.ts"
+import type { StateMachine } from "../machine/StateMachine.ts"
+import * as Members from "../wire/members.ts"
+import * as messages from "../wire/messages.ts"
+
+/** A client that waits for a leader other than `other`. */
+export interface LeaderWaiter {
+  readonly id: number
+  readonly other: NodeId | null
+  readonly respond: (response: messages.Response) => void
+}
+
+/** The leader, as far as this replica knows, and the clients that wait for another one. */
+export class Leaders {
+  leader: NodeId | null = null
+  private waiters = new Set<LeaderWaiter>()
+
+  /** Answers now if another leader is known, or else as soon as one is. */
+  await(waiter: LeaderWaiter): void {
+    if (this.leader === null || this.leader === waiter.other) this.waiters.add(waiter)
+    else waiter.respond(messages.Leads({ id: waiter.id, leader: this.leader }))
+  }
+
+  forget(waiter: LeaderWaiter): void {
+    this.waiters.delete(waiter)
+  }
+
+  /** Notes the leader; `null` if none is known. */
+  changed(leader: NodeId | null): void {
+    this.leader = leader
+    if (leader === null) return
+    for (const waiter of this.waiters) {
+      if (waiter.other === leader) continue
+      this.waiters.delete(waiter)
+      waiter.respond(messages.Leads({ id: waiter.id, leader }))
+    }
+  }
+
+  /** Ends all waiting requests. */
+  stop(why: string): void {
+    const { waiters } = this
+    this.waiters = new Set()
+    for (const { id, respond } of waiters) respond(messages.Unavailable({ id, why }))
+  }
+}
+
+/** A client that waits for a view after this one. */
+export interface ViewWaiter {
+  readonly after: number
+  readonly wake: () => void
+}
+
+/** The view of this node, and the clients that wait for a later one. */
+export class ViewRequests {
+  /** `undefined` if the log has no views. */
+  view: View.View | undefined
+  /** Why this node serves no clients; `undefined` while it is a member. */
+  absence: string | undefined
+  private readonly waiters = new Set<ViewWaiter>()
+  private readonly self: NodeId
+  private readonly views: ViewsService | undefined
+
+  constructor(self: NodeId, views: ViewsService | undefined) {
+    this.self = self
+    this.views = views
+  }
+
+  /** Notes the view that the node has entered. */
+  enter(view: View.View): void {
+    this.view = view
+    this.absence = View.find(view.members, this.self) === undefined ? "it is not a member of the cluster" : undefined
+    for (const waiter of this.waiters) if (waiter.after < view.number && this.waiters.delete(waiter)) waiter.wake()
+  }
+
+  /** Wakes the waiter as soon as the node is in a later view, or at once if the log has no views. */
+  await(waiter: ViewWaiter): void {
+    if (this.view === undefined || this.view.number > waiter.after) waiter.wake()
+    else this.waiters.add(waiter)
+  }
+
+  forget(waiter: ViewWaiter): void {
+    this.waiters.delete(waiter)
+  }
+
+  /** Answers one of the queries in `wire/members.ts`. */
+  answer({ id, payload, procedure }: messages.Query): Effect.Effect<messages.Response> {
+    const { views } = this
+    const invalid = (problem: string) => Effect.succeed(messages.Invalid({ id, problem }))
+    const answered = (exit: messages.Exit) => messages.Answered({ id, exit, ageMs: 0 })
+    if (views === undefined) return invalid("the members of this cluster are fixed: run its log with views")
+    if (procedure === "List") {
+      return Effect.map(views.roster, (roster) => {
+        // A client that gets `Unavailable` asks the next node.
+        const why = Predicate.hasProperty(payload, "needsMajority") ? missingMajority(roster) : undefined
+        if (why !== undefined) return messages.Unavailable({ id, why })
+        return answered({ _tag: "Success", value: Members.roster.encode(roster) })
+      })
+    }
+    const change = Members.change.decode(payload)
+    if (procedure !== "Advance" || Exit.isFailure(change)) return invalid("this node knows no such change: upgrade it")
+    return Effect.match(views.advance(change.value), {
+      onSuccess: (progress) => answered({ _tag: "Success", value: Members.progress.encode(progress) }),
+      onFailure: (error) =>
+        error._tag === "ChangeRefused"
+          ? answered({ _tag: "Failure", error: Members.refusal.encode(error) })
+          : messages.Unavailable({ id, why: "a change needs a quorum of the members, and this node finds none" }),
+    })
+  }
+}
+
+/**
+ * The node that runs a replica, and keeps the record of its cluster.
+ *
+ * @internal
+ */
+export interface Host {
+  readonly identity: () => Identity
+  /** The checksum of the backup from which the cluster was restored; `null` if it was not. */
+  readonly source: () => Founding["source"]
+  /** The id to propose if the log has none; `undefined` until all members can keep one. */
+  readonly proposedId: () => string | undefined
+  /** Takes the id that the log has decided on. From then on, `identity` has one. */
+  readonly identified: (lineage: Lineage) => void
+  /** The latest rules that all members and learners have said they know; at least `Rules.assumed`. */
+  readonly commonRules: () => number
+  /** Takes rules that the log has adopted. From then on, the node refuses peers that do not know them. */
+  readonly adopted: (rules: number) => void
+  /** The digest of each peer's catalog, as it said when it last connected. */
+  readonly catalogs: ReadonlyMap<NodeId, number>
+  /** The quota that the node sets when it leads. */
+  readonly quota: number
+  /** How far the node's disk has come. */
+  readonly disk: () => messages.Status["disk"]
+  /** Keeps the node from ever running on its disk again, for this reason. */
+  readonly retire: (problem: string) => Effect.Effect<void>
+}
+
+/** Passes the id between the log and the node, and tells the clients that wait for it. */
+export class Identification {
+  private readonly waiters = new Set<() => void>()
+  private readonly host: Host | undefined
+  private readonly machine: StateMachine
+
+  constructor(host: Host | undefined, machine: StateMachine) {
+    this.host = host
+    this.machine = machine
+  }
+
+  /** What a new batch should propose; `undefined` if the log has this cluster's id, or cannot get one yet. */
+  get founding(): Founding | undefined {
+    const { host, machine } = this
+    if (host === undefined || machine.history?.source === host.source()) return undefined
+    const id = host.proposedId()
+    return id === undefined ? undefined : { id, source: host.source() }
+  }
+
+  /** Call it after the state machine has changed. The log of a restored cluster begins with the id of another one. */
+  observe(): void {
+    const { host, machine: { history } } = this
+    if (host === undefined || history === undefined || history.source !== host.source()) return
+    if (host.identity().id === null) host.identified({ id: history.id, ancestors: history.ancestors })
+    for (const wake of this.waiters) wake()
+    this.waiters.clear()
+  }
+
+  /** Wakes a client as soon as the node knows the id. Returns a function that ends the wait. */
+  await(wake: () => void): () => void {
+    if (this.host?.identity().id === null) this.waiters.add(wake)
+    else wake()
+    return () => this.waiters.delete(wake)
+  }
+}
