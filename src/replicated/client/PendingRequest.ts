@@ -8,6 +8,7 @@ import { InFlight } from "../../internal/InFlight.ts"
 import type { Deadlines } from "../../internal/time/Deadlines.ts"
 import type { Request, Response } from "../wire/messages.ts"
 import type { Rejected, TokenRefused } from "./errors.ts"
+import { maxInFlight, maxInFlightLength } from "./limits.ts"
 
 /**
  * A response that settles a request, or the refusal of the client's token by all nodes. Here `Unavailable` is final.
@@ -131,15 +132,6 @@ interface QueuedRequest extends Expiring {
   readonly begin: () => void
 }
 
-/**
- * Replicas keep at most this many answers per session, counted from the oldest call that its client still waits for.
- * They refuse further calls.
- */
-const most = 1024
-
-/** Enough to keep a network busy. With more, heartbeats on the connection would arrive too late. */
-const maxLength = 2_097_152
-
 /** The requests that are under way, and those that wait. */
 export class InFlightLimiter {
   private readonly deadlines: Deadlines<Expiring>
@@ -162,7 +154,7 @@ export class InFlightLimiter {
 
   /** Whether a few old requests keep all later ones from starting. */
   get isHeldUp(): boolean {
-    return this.running.size > 0 && this.running.size <= most / 2 && !this.isStalled && this.isWindowFull
+    return this.running.size > 0 && this.running.size <= maxInFlight / 2 && !this.isStalled && this.isWindowFull
   }
 
   /** Whether a request of this length would start without waiting. */
@@ -231,11 +223,11 @@ export class InFlightLimiter {
   private hasRoomFor(length: number): boolean {
     if (this.running.size === 0) return true
     // One request is enough to find out whether answers come again.
-    return !this.isStalled && this.runningLength + length <= maxLength && !this.isWindowFull
+    return !this.isStalled && this.runningLength + length <= maxInFlightLength && !this.isWindowFull
   }
 
   private get isWindowFull(): boolean {
-    if (this.next - this.oldest >= most) { for (this.oldest of this.running.values()) break }
-    return this.next - this.oldest >= most
+    if (this.next - this.oldest >= maxInFlight) { for (this.oldest of this.running.values()) break }
+    return this.next - this.oldest >= maxInFlight
   }
 }

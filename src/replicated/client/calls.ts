@@ -22,6 +22,7 @@ import {
   type Request,
 } from "../wire/messages.ts"
 import { type CallError, OutcomeUnknown, type QueryError, Rejected, SessionExpired, Unavailable } from "./errors.ts"
+import { maxLanes } from "./limits.ts"
 import {
   type Answer,
   CallerRequest,
@@ -362,8 +363,6 @@ interface Lane {
   readonly limiter: InFlightLimiter
   readonly sessions: Sessions
 }
-
-const maxLanes = 32
 
 /** The lanes for one kind of request. Nearly every client needs only the first. */
 export class Lanes {

@@ -17,12 +17,10 @@ import { path } from "../wire/frames.ts"
 import * as Token from "../wire/token.ts"
 import { TokenRefused } from "./errors.ts"
 import * as InClear from "./inClear.ts"
+import { maxResponseBytes } from "./limits.ts"
 import * as SocketProtocol from "./SocketProtocol.ts"
 import type { Listener, Transport } from "./Transport.ts"
 import { InvalidUrls, isSecure, type Tls } from "./webSocketOptions.ts"
-
-/** The longest message that a node may send, in bytes. */
-const maxPayload = 64 * 2 ** 20
 
 const leaving = new Closed({ end: "Leaving", problem: "the client leaves" })
 
@@ -46,7 +44,7 @@ export const connector: (
     const options = {
       ...socketOptions,
       generateMask: withoutMask,
-      maxPayload,
+      maxPayload: maxResponseBytes,
       handshakeTimeout: SocketProtocol.welcomeMs,
       closeTimeout: 500,
       headers: token === undefined ? {} : { authorization: Token.headerOf(token) },

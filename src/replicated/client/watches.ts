@@ -11,13 +11,9 @@ import { type Answered, Changed, type Exit, type Request, Unwatch, Watch, type W
 import type { Topics } from "../wire/watches.ts"
 import type { Procedure } from "./calls.ts"
 import { ChangesCompacted, type QueryError, Rejected, Unavailable, type WatchError } from "./errors.ts"
+import { maxUnreadChanges } from "./limits.ts"
 import { type Answer, PendingRequest, rejectionOf } from "./PendingRequest.ts"
 import type { Route } from "./Route.ts"
-
-/**
- * The most changes that wait for a slow reader. Beyond that the client pauses the watch until the reader has caught up.
- */
-const capacity = 1024
 
 /** Options of a watch. */
 export interface WatchOptions extends Caller {
@@ -109,7 +105,7 @@ class PendingWatch extends PendingRequest {
     const { unread } = this
     if (!Arr.isArrayNonEmpty(unread)) return this.failure ?? Effect.andThen(this.told, this.read)
     this.unread = []
-    if (unread.length >= capacity && this.failure === undefined) this.route.ask(this)
+    if (unread.length >= maxUnreadChanges && this.failure === undefined) this.route.ask(this)
     return Effect.succeed(unread)
   })
 
@@ -140,7 +136,7 @@ class PendingWatch extends PendingRequest {
     // Only the latest progress matters to the reader.
     if (this.unread.at(-1)?.changes.length === 0) this.unread.pop()
     this.unread.push(changed)
-    if (this.unread.length >= capacity) this.at?.link.forget(this)
+    if (this.unread.length >= maxUnreadChanges) this.at?.link.forget(this)
     this.wake()
   }
 

@@ -19,6 +19,7 @@ import * as Members from "../wire/members.ts"
 import * as messages from "../wire/messages.ts"
 import type { ReadClock } from "./clocks.ts"
 import type { Identification, Leaders, LeaderWaiter, ViewRequests, ViewWaiter } from "./cluster.ts"
+import { maxWatches } from "./limits.ts"
 import { type Accepted, checkPayload, keysOf, refusalOfGrowth, responseTo } from "./payloads.ts"
 import type { Outcome, Proposer } from "./Proposer.ts"
 import type { LiveQueries, LiveQuery, Queries, Reading } from "./Queries.ts"
@@ -58,9 +59,6 @@ export interface Dependencies {
   /** Why the replica cannot serve clients now; `undefined` if it can. */
   readonly unavailable: () => string | undefined
 }
-
-/** The most watches of a connection, and the most live queries. Each takes about a kilobyte. */
-export const maxWatches = 16_384
 
 const tooMany = (id: number, what: string): messages.Response => {
   const why = `this connection has ${maxWatches} ${what}, the most that it may have: end some, or use another client`

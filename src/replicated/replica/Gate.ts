@@ -15,14 +15,14 @@ import type { NodeId } from "../../model/NodeId.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { attributesOf, isTraced } from "../machine/annotations.ts"
 import type { Compiled, OnDefect, Procedure } from "../machine/Procedure.ts"
-import { maxHeadersLength } from "../wire/calls.ts"
 import type { Connection } from "../wire/Connection.ts"
-import { isWithin, maxDepth } from "../wire/Depth.ts"
+import { isWithin, maxDepth, maxHeadersLength } from "../wire/limits.ts"
 import * as messages from "../wire/messages.ts"
 import * as Transactions from "../wire/transactions.ts"
 import { isLive } from "../wire/watches.ts"
-import { ClientConnection, type Dependencies as Parts, type FromMiddleware, maxWatches } from "./ClientConnection.ts"
+import { ClientConnection, type Dependencies as Parts, type FromMiddleware } from "./ClientConnection.ts"
 import type { Guard, Guards } from "./Guards.ts"
+import { maxWatches, middlewareTimeoutMs } from "./limits.ts"
 import { checkPayload } from "./payloads.ts"
 
 /** What the gates of a replica use. */
@@ -150,9 +150,6 @@ export class Gate implements Connection {
 //
 // The effect that a middleware wraps is the rest of the request: for a call, its way through the log and its handler.
 // That effect starts the request at most once. It is interrupted if the client must ask again, here or at another node.
-
-/** How long middleware may take to let a request in. It is half of a client's default timeout. */
-const middlewareTimeoutMs = 5000
 
 /** What all passages of a replica use. */
 interface MiddlewareDependencies {

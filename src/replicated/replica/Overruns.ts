@@ -6,9 +6,7 @@
 import { Duration } from "effect"
 import type { Call } from "../machine/Batch.ts"
 import type { Run } from "../machine/Evaluator.ts"
-
-/** The oldest are forgotten first. */
-const maxRemembered = 1024
+import { maxOverruns } from "./limits.ts"
 
 /** How long all due rows of a handler wait after one has spoiled an evaluation. Each could stop the cluster for its time limit. */
 const restMs = 60_000
@@ -46,7 +44,7 @@ export class Overruns {
 
   add(name: string, defect: Error): Error {
     this.defects.set(name, defect)
-    for (const oldest of this.defects.keys().take(Math.max(this.defects.size - maxRemembered, 0))) {
+    for (const oldest of this.defects.keys().take(Math.max(this.defects.size - maxOverruns, 0))) {
       this.defects.delete(oldest)
     }
     return defect

@@ -14,6 +14,7 @@ import * as Limits from "../machine/Limits.ts"
 import type { Answer } from "../machine/StateMachine.ts"
 import type { ServiceClock } from "./clocks.ts"
 import type { Identification } from "./cluster.ts"
+import { fullBatchLength, maxBatchRequests, maxOpenRequests } from "./limits.ts"
 import {
   answerIn,
   type Dependencies as OfPipeline,
@@ -44,13 +45,6 @@ export interface Dependencies extends OfPipeline {
   /** Like `fork`, but starts at the end of this turn of the event loop. */
   readonly forkSoon: (effect: Effect.Effect<void>) => void
 }
-
-/** A batch is full when it has this many entries, or this length in UTF-16 units. */
-const maxEntries = 256
-const enoughLength = 131_072
-
-/** The most requests that may wait for their outcome. */
-const maxWaiting = 65_536
 
 const overloaded = unavailable("too many requests wait at this replica; try again later")
 const ignore: Resolve = () => {}
@@ -83,7 +77,7 @@ export class Proposer implements Queue {
 
   /** Proposes an entry, or reports why it cannot. */
   add(entry: Entry, length: number, resolve: Resolve): void {
-    if (this.open >= maxWaiting) return resolve(overloaded)
+    if (this.open >= maxOpenRequests) return resolve(overloaded)
     this.open++
     this.waiting.push({ entry, length, resolve })
     this.wake()
@@ -119,12 +113,16 @@ export class Proposer implements Queue {
     this.with.forkSoon(this.flush)
   }
 
-  take(rules: number, { batches: seen, limits: present }: Parameters<Queue["take"]>[1], maxCount = maxEntries): Draft {
+  take(
+    rules: number,
+    { batches: seen, limits: present }: Parameters<Queue["take"]>[1],
+    maxCount = maxBatchRequests,
+  ): Draft {
     const { clock, identification: { founding }, origin, seed } = this.with
     if (this.again.length > 0) this.waiting = [...this.again.splice(0), ...this.waiting]
     let [count, length] = [0, 0]
     for (const request of this.waiting) {
-      if (count === maxCount || length >= enoughLength) break
+      if (count === maxCount || length >= fullBatchLength) break
       count++
       length += request.length
     }

@@ -8,6 +8,7 @@ import { type Clock, Effect } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
+import { maxWaitingReads } from "./limits.ts"
 
 /** A read that waits until the state is up to date. */
 export interface Read {
@@ -29,9 +30,6 @@ const probeEveryMs = 100
 
 /** How long a read waits for this replica to catch up. After that another replica can answer sooner. */
 const lagMs = 1000
-
-/** The most reads that may wait for the next question to the log. */
-const maxWaiting = 65_536
 
 /**
  * Reads by read index (Ongaro's dissertation 6.4). One question to the log serves all waiting reads, and only one
@@ -67,7 +65,7 @@ export class Reads {
 
   /** Runs a read when the state contains everything decided before this call. */
   whenCurrent(read: Read): void {
-    if (this.waiting.length >= maxWaiting) {
+    if (this.waiting.length >= maxWaitingReads) {
       return read.onRefused("too many queries wait at this replica; try again later")
     }
     this.waiting.push(read)

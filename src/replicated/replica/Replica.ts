@@ -29,6 +29,7 @@ import { Checkpoints, Comparison, type Diverged } from "./divergence.ts"
 import { Gate } from "./Gate.ts"
 import * as Gauges from "./gauges.ts"
 import * as Guards from "./Guards.ts"
+import { defaultMaxPayloadLength } from "./limits.ts"
 import { MemoryBudget } from "./MemoryBudget.ts"
 import { compileAll, InvalidReplica, type Options, settle } from "./options.ts"
 import * as PeerMonitor from "./PeerMonitor.ts"
@@ -80,7 +81,13 @@ export const makeReplica: (
   options: Options,
 ) => Effect.Effect<RunningReplica, InvalidReplica | InvalidImage, ReplicatedLog | Scope.Scope> = Effect.fnUntraced(
   function* (options) {
-    const { compactAfterLength = 4_194_304, host, id, maxPayloadLength = 1_048_576, mostBytes = Infinity } = options
+    const {
+      compactAfterLength = 4_194_304,
+      host,
+      id,
+      maxPayloadLength = defaultMaxPayloadLength,
+      mostBytes = Infinity,
+    } = options
     const services = yield* Effect.fromResult(compileAll(options))
     const limits = yield* Effect.fromResult(settle(options))
     const guards = yield* Guards.make(options)

@@ -13,6 +13,7 @@ import type { ReplicatedLogService, Snapshot } from "../../protocols/ReplicatedL
 import { importing, StoredTables, type StoreImage, tooLarge } from "../machine/rows/StoredTables.ts"
 import type { Work } from "../machine/snapshot/json.ts"
 import type { StateMachine, StateMachineImage } from "../machine/StateMachine.ts"
+import { maxUnstoredChanges } from "./limits.ts"
 import { bytesIn } from "./MemoryBudget.ts"
 import type { Pipeline } from "./Pipeline.ts"
 
@@ -30,9 +31,6 @@ export interface Dependencies {
   /** Called when a snapshot should follow, or one that had to wait may begin. */
   readonly onReady: (wantsSnapshot: boolean) => void
 }
-
-/** A leader proposes nothing while more changes than this wait for its store. */
-const maxWaiting = 16_384
 
 /** A table may pass `heapLength` by about this much before it is noticed. */
 const maxLengthPerLook = 2 ** 22
@@ -105,7 +103,7 @@ export class RowKeeper {
     if (tables !== undefined) this.follow(tables)
     this.isBehind = waiting > 1
     this.isMovingIn &&= this.isBehind
-    pipeline.throttle(waiting > maxWaiting && !this.isMovingIn)
+    pipeline.throttle(waiting > maxUnstoredChanges && !this.isMovingIn)
     if (waiting === 0) return this.reclaim()
     if (this.isWriteDue) return
     this.isWriteDue = true

@@ -7,9 +7,7 @@ import { Effect, Iterable, Metric, Schema } from "effect"
 import type { Gauge, Now } from "../machine/Service.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 import type { Report } from "./Defects.ts"
-
-/** The most series of one gauge. */
-const maxSeries = 2000
+import { maxSeries } from "./limits.ts"
 
 /** Untyped code can return anything, and a label that is no text would break all metrics of the node. */
 const check = Schema.decodeUnknownSync(

@@ -12,7 +12,7 @@ import { digestOf, type Key, maxKeyLength } from "../machine/IdempotencyCache.ts
 import type * as Provided from "../machine/Provided.ts"
 import { type Fullness, unavailable } from "../machine/Service.ts"
 import type { Located, StateMachine } from "../machine/StateMachine.ts"
-import { isWithin, maxDepth } from "../wire/Depth.ts"
+import { isWithin, maxDepth } from "../wire/limits.ts"
 import * as messages from "../wire/messages.ts"
 import { lackOf } from "../wire/wording.ts"
 import type { Enlisted } from "./transactions/TransactionRequests.ts"

@@ -20,6 +20,7 @@ import {
   verdictOn,
 } from "./admission.ts"
 import { type Guests, nameOf } from "./Guests.ts"
+import { maxPipelinedRequests, unreadTimeoutMs } from "./limits.ts"
 import type { Refusal } from "./metrics.ts"
 import { type OpenSocket, SocketDeadlines, type Unread } from "./OpenSockets.ts"
 import type { Flow, Job, Scheduler } from "./Scheduler.ts"
@@ -47,9 +48,6 @@ export interface Dependencies extends Admission {
   /** Reports a route that threw. */
   readonly failed: (problem: string, cause: unknown) => void
 }
-
-/** A client that reads nothing of its answer for this long has left, or tries to fill the node's memory. */
-const unreadTimeoutMs = 15_000
 
 /** How long a refused client may continue to send. */
 const lingerMs = 5000
@@ -207,12 +205,6 @@ export class Exchange implements Job {
   }
 }
 
-/**
- * Clients may send requests without waiting for answers. When this many wait, the node stops reading from the
- * connection.
- */
-const maxWaiting = 64
-
 interface PipelinedRequest {
   readonly outgoing: ServerResponse
   readonly answer: () => void
@@ -245,7 +237,7 @@ export class HttpConnection {
   add(request: PipelinedRequest): void {
     if (this.current === undefined) return this.begin(request)
     this.waiting.push(request)
-    if (this.waiting.length < maxWaiting) return
+    if (this.waiting.length < maxPipelinedRequests) return
     this.isPaused = true
     this.socket.pause()
   }

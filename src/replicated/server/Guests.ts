@@ -6,13 +6,18 @@
 import { createHash, randomBytes } from "node:crypto"
 import { isIPv6 } from "node:net"
 import * as JsonLength from "../../model/JsonLength.ts"
-import { isOfGuest, maxHeadersLength } from "../wire/calls.ts"
+import { isOfGuest } from "../wire/calls.ts"
 import { Invalid, needsToken, NoSession, type Request, type Response, Unavailable } from "../wire/messages.ts"
 import { isLast } from "../wire/watches.ts"
+import {
+  assuredGuestRequests,
+  assuredGuestWatches,
+  maxEnvelopeLength,
+  maxGuestsLength,
+  sharedGuestRequests,
+  sharedGuestWatches,
+} from "./limits.ts"
 import { type OpenSocket, OpenSockets, Unread } from "./OpenSockets.ts"
-
-/** The most bytes of guests' requests and unread answers. That leaves others most of the scheduler's memory. */
-const maxGuestBytes = 24 * 2 ** 20
 
 /** A connection that holds less does not count, so it is never closed for the memory of others. */
 const fewBytes = 16_384
@@ -54,13 +59,11 @@ export const nameOf = (address: string): string =>
 
 /** The guests of a node. */
 export class Guests {
-  /** Requests that wait for their answer. With the default limit of connections, guests cannot fill a replica's queues. */
-  readonly requests: Allowance = new Allowance(8, 4096)
-  /** Watches and live queries, in kilobytes of their requests, rounded up. */
-  readonly watches: Allowance = new Allowance(16, 32_768)
+  readonly requests: Allowance = new Allowance(assuredGuestRequests, sharedGuestRequests)
+  readonly watches: Allowance = new Allowance(assuredGuestWatches, sharedGuestWatches)
   private readonly sockets: OpenSockets
   private readonly entered = new WeakSet<OpenSocket>()
-  private readonly memory = new Unread<OpenSocket>(maxGuestBytes)
+  private readonly memory = new Unread<OpenSocket>(maxGuestsLength)
   private readonly onDropped: (guest: OpenSocket) => void
 
   /** Guests may have half of the node's connections. `onDropped` reports one that is closed for its memory. */
@@ -93,9 +96,6 @@ export class Guests {
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The WebSocket of a guest. It marks each request as a guest's, so that the replica lets it reach only open services.
-
-/** The longest request of a guest, apart from its payload, in UTF-16 units of JSON. */
-const maxEnvelopeLength = 2 * maxHeadersLength
 
 /** The part of an allowance that one connection has taken, by request. */
 class Taken {

@@ -7,6 +7,7 @@
 import type { Socket } from "node:net"
 import { InFlight } from "../../internal/InFlight.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
+import { maxUnreadBytes } from "./limits.ts"
 
 /** A connection. */
 export interface OpenSocket {
@@ -85,7 +86,7 @@ export class Unread<Reader> {
   private readonly capacity: number
 
   /** `capacity` is the limit for all readers together. */
-  constructor(capacity = 67_108_864) {
+  constructor(capacity = maxUnreadBytes) {
     this.capacity = capacity
   }
 

@@ -9,6 +9,7 @@
  * @module
  */
 import type { Timers } from "../../internal/time/Timers.ts"
+import { maxKeptLength } from "./limits.ts"
 
 /** A request of a connection. */
 export interface Job {
@@ -65,11 +66,6 @@ const maxSmall = 64
 /** A connection is active if it has submitted a job within this time. */
 const activeMs = 1000
 
-/**
- * The total length of all requests and unread responses. Each connection, and each address, may use as much as is free.
- */
-const maxKept = 67_108_864
-
 /** The most kinds of jobs to remember. Clients choose their names, so there could be any number. */
 const maxKinds = 1024
 
@@ -115,7 +111,7 @@ export class Scheduler {
   submit(flow: Flow, job: Job): boolean {
     this.noteActive(flow)
     const { kept, source } = flow
-    if (kept > 0 && Math.max(kept, source.kept) + job.length > maxKept - this.kept) return false
+    if (kept > 0 && Math.max(kept, source.kept) + job.length > maxKeptLength - this.kept) return false
     this.keep(flow, job.length)
     if (this.expectedLength(job) < largeLength) {
       if (!this.responseLengths.has(job.kind)) this.probe(job.kind)

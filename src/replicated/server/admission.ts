@@ -14,6 +14,7 @@ import { printable } from "../../network/websocket/throttledWarnings.ts"
 import { path } from "../wire/frames.ts"
 import type { HeaderFields } from "../wire/http.ts"
 import { headerIn, isShownBy } from "../wire/token.ts"
+import { maxAddresses, maxDelayedGuesses, maxPromptGuesses } from "./limits.ts"
 import type { Refusal } from "./metrics.ts"
 import { originOf, type Settings } from "./settings.ts"
 import { schemeOf, urlOf } from "./web.ts"
@@ -204,20 +205,11 @@ export const onOperator = (client: Credentials, settings: Settings, guesses: Gue
 // ---------------------------------------------------------------------------------------------------------------------
 // Slows down attempts to guess a token.
 
-/** How many wrong tokens of an address are answered at once. Programs may take a while to learn a new token. */
-const maxPromptGuesses = 10
-
-/** The delay of each further answer. */
+/** The delay of each answer after `maxPromptGuesses`. */
 const penaltyMs = 1000
-
-/** While this many answers to an address are delayed, the node does not check its tokens. */
-const maxDelayedGuesses = 32
 
 /** After this time without a wrong token, the mistakes of an address are forgotten. */
 const memoryMs = 60_000
-
-/** The most addresses to remember. */
-const maxAddresses = 10_000
 
 /** The token of all clients, or that of the operator. */
 type TokenKind = "token" | "operatorToken"

@@ -26,6 +26,7 @@ import {
 } from "./admission.ts"
 import { type Dependencies, Exchange, HttpConnection } from "./Exchange.ts"
 import { GuestConnection, Guests } from "./Guests.ts"
+import { idleTimeoutMs, maxRefusedConnections } from "./limits.ts"
 import { type OpenSocket, OpenSockets, SocketDeadlines, Unread } from "./OpenSockets.ts"
 import type { Flow, Scheduler } from "./Scheduler.ts"
 import type { Settings } from "./settings.ts"
@@ -48,16 +49,10 @@ export interface PortEvents extends Pick<Dependencies, "identity" | "refused" | 
   readonly failed: (problem: string, cause?: unknown) => void
 }
 
-/** How long an HTTP connection may wait for its next request. Most proxies keep theirs for a minute. */
-const idleMs = 75_000
-
-/** The time that clients are told. It is shorter, so that they give up a connection first. */
+/** The idle time that clients are told. It is below `idleTimeoutMs`, so that they give up a connection first. */
 const toldIdleMs = 70_000
 
-/** How many connections beyond the limit may still send a request, in order to learn why they are refused. */
-const maxRefused = 64
-
-/** How long those connections may take. */
+/** How long a connection beyond the limit may take to learn why it is refused. */
 const refusedMs = 1000
 
 /** An HTTP connection with its jobs and its requests. */
@@ -153,7 +148,7 @@ export const listen: (
       const address = Port.addressOf(socket)
       const client = sockets.enter(socket, address)
       if (client === undefined) {
-        if (refused.size < maxRefused) {
+        if (refused.size < maxRefusedConnections) {
           refused.add(socket)
           const cancel = timers.after(refusedMs, () => socket.destroy())
           socket.on("close", () => {
@@ -189,7 +184,7 @@ export const listen: (
       const flow = scheduler.connect(client.address)
       const conversation = new HttpConnection(socket, () => {
         client.isIdle = true
-        deadlines.set(client, idleMs, () => socket.destroy())
+        deadlines.set(client, idleTimeoutMs, () => socket.destroy())
       })
       const talk = { client, flow, conversation }
       talks.set(socket, talk)

@@ -6,11 +6,9 @@
 export { ListenFailed } from "../../network/websocket/port.ts"
 export type { DirectRequest, DirectResponse, DirectRoute, DirectRoutes, HeaderFields } from "../wire/http.ts"
 export { make, ReplicaServer, type ReplicaServerService } from "./ReplicaServer.ts"
+export { check, InvalidServer, type Limits, type Options, type Tls } from "./settings.ts"
 export {
-  check,
-  InvalidServer,
-  type Limits,
+  maxConnections,
+  /** @deprecated Use `maxConnections`. */
   maxConnections as mostConnections,
-  type Options,
-  type Tls,
-} from "./settings.ts"
+} from "./limits.ts"

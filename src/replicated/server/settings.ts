@@ -7,12 +7,18 @@ import { Duration, Effect, Redacted, Schema } from "effect"
 import { redacted } from "../../internal/redacted.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { problemWithTls } from "../../network/websocket/tls.ts"
-import { frameLength } from "../wire/frames.ts"
 import type { DirectRoutes } from "../wire/http.ts"
 import * as Token from "../wire/token.ts"
-
-/** The default limit of open connections. */
-export const maxConnections = 10_000
+import {
+  bytesBesideBody,
+  handshakeTimeoutMs,
+  maxConnections,
+  maxFrameBytes,
+  maxFramesPerSecond,
+  maxRequestsInFlight,
+  maxUnsentBytes,
+  minFrameBytes,
+} from "./limits.ts"
 
 /** Limits for clients. */
 export interface Limits {
@@ -118,12 +124,6 @@ export class InvalidServer extends Schema.TaggedError<InvalidServer>()("InvalidS
   }
 }
 
-/** Leaves room for a frame in which a client sends several requests. */
-const minFrameBytes = 4 * frameLength
-
-/** An HTTP request travels to the leader in a frame, together with its path and the other fields of a call. */
-const bytesBesideBody = 64 * 2 ** 10
-
 /** The errors in the settings, each with its cure. */
 function* problems({ frameBytes, handshakeMs, listen, operatorToken, origins, tls, token, ...rest }: Settings) {
   if (!Schema.is(Schema.Port)(listen.port)) yield `port ${listen.port} does not exist; use one from 0 to 65535`
@@ -154,7 +154,7 @@ const nothing = () => Promise.resolve(new Response("not found\n", { status: 404 
 export const settle: (options: Options) => Effect.Effect<Settings, InvalidServer> = Effect.fnUntraced(
   function* ({ limits = {}, listen, names = [], node, origins = [], routes = nothing, tls, ...access }) {
     const { directRoutes = () => undefined, isOpen = () => false, operatorPaths = [], operatorToken, token } = access
-    const { frameBytes = 2 ** 20 } = limits
+    const { frameBytes = maxFrameBytes } = limits
     const settings: Settings = {
       node,
       listen,
@@ -170,10 +170,10 @@ export const settle: (options: Options) => Effect.Effect<Settings, InvalidServer
       connections: limits.connections ?? maxConnections,
       frameBytes,
       bodyBytes: frameBytes - bytesBesideBody,
-      framesPerSecond: limits.framesPerSecond ?? 20_000,
-      inFlight: limits.inFlight ?? 4096,
-      unsentBytes: limits.unsentBytes ?? 16 * 2 ** 20,
-      handshakeMs: Duration.toMillis(limits.handshake ?? "30 seconds"),
+      framesPerSecond: limits.framesPerSecond ?? maxFramesPerSecond,
+      inFlight: limits.inFlight ?? maxRequestsInFlight,
+      unsentBytes: limits.unsentBytes ?? maxUnsentBytes,
+      handshakeMs: Duration.toMillis(limits.handshake ?? handshakeTimeoutMs),
     }
     for (const problem of problems(settings)) return yield* new InvalidServer({ problem })
     return settings

@@ -6,6 +6,7 @@
 import { Option, Predicate, Redacted, Schema } from "effect"
 import { ofText } from "../../model/digest/hash.ts"
 import { NodeId } from "../../model/NodeId.ts"
+import { minSignatories } from "./limits.ts"
 
 /** The public key of each node, by its name, as `synod keys` writes them. */
 export interface PublicKeys {
@@ -20,9 +21,6 @@ export interface Signatories {
   /** How many of them may lie. */
   readonly faulty: number
 }
-
-/** Fewer nodes cannot outvote one that lies. */
-const minSignatories = 4
 
 /** The nodes with these keys. */
 export const of = (keys: PublicKeys): Signatories => {

@@ -6,6 +6,7 @@
  */
 import { Schema } from "effect"
 import { CheckedJson } from "../../model/Json.ts"
+import { maxNameLength } from "./limits.ts"
 
 /** What a request says about its caller. Older programs neither send nor read these fields. */
 export interface Caller {
@@ -21,7 +22,7 @@ export interface Caller {
 }
 
 /** A name that a program has made. */
-export const Name: Schema.String = Schema.String.check(Schema.isMaxLength(64))
+export const Name: Schema.String = Schema.String.check(Schema.isMaxLength(maxNameLength))
 
 /** The fields of a `Caller`. */
 export const fields: { readonly [Field in keyof Caller]-?: Schema.Codec<Caller[Field], unknown> } = {
@@ -29,9 +30,6 @@ export const fields: { readonly [Field in keyof Caller]-?: Schema.Codec<Caller[F
   span: Schema.optional(Schema.Struct({ traceId: Name, spanId: Name, sampled: Schema.Boolean })),
   guest: Schema.optional(Name),
 }
-
-/** The most that the headers of a request may take, in UTF-16 units of JSON, roughly. */
-export const maxHeadersLength = 16_384
 
 /** A guest that opens a session. `secret` becomes part of the session's name, so that no other guest can guess that. */
 export const Guest = Schema.Struct({ address: Name, secret: Name })

@@ -11,7 +11,7 @@ import * as JsonLength from "../../model/JsonLength.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import * as Message from "../../role/Message.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
-import { isWithin } from "./Depth.ts"
+import { isWithin, maxFrameDepth, maxSharedFrameLength } from "./limits.ts"
 import * as messages from "./messages.ts"
 import { Attested, type BundleName, Relay, Submit } from "./signed.ts"
 import { Outdated } from "./watches.ts"
@@ -67,12 +67,6 @@ const responses = SchemaCodec.make(Schema.Array(Message.union([
 
 const welcome = SchemaCodec.make(Welcome)
 
-/**
- * How deep requests may nest. Replicas accept far less, but must be able to read a payload that is too deep in order to
- * refuse it. Recursive code can still read this depth.
- */
-const maxDepth = 1024
-
 const decodeBy = <A>(codec: SchemaCodec.SchemaCodec<A>, text: string, depth = Infinity): A | string => {
   let json: Schema.Json
   try {
@@ -88,7 +82,7 @@ const decodeBy = <A>(codec: SchemaCodec.SchemaCodec<A>, text: string, depth = In
 
 /** The requests in a frame, or an error message. */
 export const decodeRequests = (text: string): ReadonlyArray<messages.Request> | string =>
-  decodeBy(requests, text, maxDepth)
+  decodeBy(requests, text, maxFrameDepth)
 
 /** What a client signs. */
 export interface Contents extends BundleName {
@@ -96,16 +90,13 @@ export interface Contents extends BundleName {
 }
 
 /** The contents of a bundle's text, or an error message. */
-export const decodeContents = (text: string): Contents | string => decodeBy(contents, text, maxDepth)
+export const decodeContents = (text: string): Contents | string => decodeBy(contents, text, maxFrameDepth)
 
 /** The responses in a frame, or an error message. */
 export const decodeResponses = (text: string): ReadonlyArray<messages.Response> | string => decodeBy(responses, text)
 
 /** The welcome in the first frame, or an error message. */
 export const decodeWelcome = (text: string): typeof Welcome.Type | string => decodeBy(welcome, text)
-
-/** The most UTF-16 units in a frame of several messages. A longer message has a frame of its own. */
-export const frameLength = 131_072
 
 /**
  * Collects messages, and sends them in one frame at the end of the turn. They are plain JSON; the receiver checks them.
@@ -122,7 +113,7 @@ export class Outbox {
 
   /** Sends a message, given as JSON. */
   push(text: string): void {
-    if (this.length + text.length >= frameLength) this.flush()
+    if (this.length + text.length >= maxSharedFrameLength) this.flush()
     this.texts.push(text)
     this.length += text.length + 1
     if (this.isScheduled) return

@@ -8,6 +8,7 @@
 import { Schema } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
 import * as Message from "../../role/Message.ts"
+import { maxAheadMs, maxBundleBytes } from "./limits.ts"
 import type { Topics } from "./watches.ts"
 
 /** Requests that a client has signed together. `text` is the JSON of its name and its `requests`. */
@@ -23,12 +24,6 @@ export interface BundleName {
 
 /** The public key in the `key` of a bundle. */
 export const publicKeyIn = (key: string): string => key.replace(/ .*/s, "")
-
-/** The most requests in a bundle. */
-export const maxRequests = 1024
-
-/** The most bytes that a bundle's text may take in a frame. That leaves room for the message around it. */
-export const maxBundleBytes = 2 ** 20 - 2048
 
 /** Bundles with this many UTF-16 units always fit into a frame. */
 export const safeLength = 262_144
@@ -80,11 +75,7 @@ export const statements = {
   },
 } as const
 
-/** How far a batch's time may be ahead of a backup's wall clock. */
-export const maxAheadMs = 500
-
-/** How far it may be behind. A faulty primary can shorten a lease by the sum of both. */
-export const maxBehindMs = 2000
-
 /** The text of no responses: the bundle is spent, and its requests may have taken effect. */
 export const noResponses = "[]"
+
+export { maxAheadMs } from "./limits.ts" // FORWARD

@@ -9,15 +9,13 @@ import { once } from "../../internal/memoize.ts"
 import { CheckedJson } from "../../model/Json.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { Name } from "./calls.ts"
+import { maxAttemptMs } from "./limits.ts"
 
 /** The name that these requests give as their service. */
 export const service = "Synod.Transactions"
 
 /** The calls are `Call` and `Order`. The queries are `Identify`, `List` and `End`. */
 export type Procedure = "Call" | "Order" | "Identify" | "List" | "End"
-
-/** The longest that an attempt may last. Old entries depend on it, so only new rules can change it. */
-export const mostTimeoutMs = 60_000
 
 /** A cluster. Replicas without a deployed node have an empty name and id. */
 export const Cluster = Schema.Struct({ name: Schema.String, id: Name })
@@ -44,7 +42,7 @@ export const Ticket = Schema.Struct({
   ...attemptFields,
   /** The client's date when the first attempt began. The older of two transactions wins a conflict. */
   beganMs: Schema.Int,
-  timeoutMs: Schema.Natural.check(Schema.isLessThanOrEqualTo(mostTimeoutMs)),
+  timeoutMs: Schema.Natural.check(Schema.isLessThanOrEqualTo(maxAttemptMs)),
   /** The cluster that decides; `null` if it is the one that gets the call. */
   home: Schema.NullOr(Cluster),
 })

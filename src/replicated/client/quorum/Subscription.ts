@@ -7,6 +7,7 @@ import type { NodeId } from "../../../model/NodeId.ts"
 import { decodeResponses } from "../../wire/frames.ts"
 import { Changed, type Response, Unavailable, Unwatch, Watch, Watching } from "../../wire/messages.ts"
 import { statements } from "../../wire/signed.ts"
+import { maxUnconfirmedLength } from "../limits.ts"
 import type { Link } from "../Route.ts"
 import type { ReplicaLinks } from "./ReplicaLinks.ts"
 
@@ -93,9 +94,6 @@ interface NodeReport {
   next: number
 }
 
-/** The most unconfirmed changes of one node, in UTF-16 units. A correct node may send its whole history at once. */
-const maxLength = 2 ** 25
-
 /**
  * Believes a change once enough nodes report it as the very next one. It would not be enough that they report it at all:
  * a liar could confirm a later change of one correct node, and so hide the changes before it.
@@ -118,7 +116,7 @@ export class Tally {
   note(node: NodeId, response: Changed | Watching): boolean {
     const report = this.reports.get(node) ?? { changes: [], length: 0, next: this.next }
     this.reports.set(node, report)
-    if (report.length > maxLength) return false
+    if (report.length > maxUnconfirmedLength) return false
     if (response._tag === "Watching") {
       report.next = Math.max(report.next, response.next)
     } else if (response.index >= Math.max(report.next, this.next)) {
@@ -128,7 +126,7 @@ export class Tally {
       report.length += text.length
       report.next = index + 1
     }
-    return report.length <= maxLength
+    return report.length <= maxUnconfirmedLength
   }
 
   /** Takes the responses that can be believed now. */

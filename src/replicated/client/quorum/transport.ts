@@ -6,17 +6,9 @@
 import { Effect } from "effect"
 import { NodeId } from "../../../model/NodeId.ts"
 import { decodeResponses } from "../../wire/frames.ts"
+import { maxBundleBytes, maxBundleRequests } from "../../wire/limits.ts"
 import { Invalid, type Request, type Response, Unknown, type Watch } from "../../wire/messages.ts"
-import {
-  type Bundle,
-  fits,
-  maxBundleBytes,
-  maxRequests,
-  noResponses,
-  safeLength,
-  statements,
-  Submit,
-} from "../../wire/signed.ts"
+import { type Bundle, fits, noResponses, safeLength, statements, Submit } from "../../wire/signed.ts"
 import { isLast } from "../../wire/watches.ts"
 import type { Link } from "../Route.ts"
 import type { Listener, Transport } from "../Transport.ts"
@@ -237,7 +229,7 @@ class Bundler {
     const { after, fork, keys, signatories } = this.with
     let length = 0
     const surplus = this.waiting.findIndex(({ text }, index) =>
-      index === maxRequests || ((length += text.length + 1) > safeLength - 256 && index > 0)
+      index === maxBundleRequests || ((length += text.length + 1) > safeLength - 256 && index > 0)
     )
     const requests = this.waiting.splice(0, surplus === -1 ? Infinity : surplus)
     const votes = new Votes(signatories.faulty)

@@ -7,7 +7,8 @@
 import { Clock, Duration, Effect, Exit, Formatter, Function, Option } from "effect"
 import { unknownOptionIn } from "../../../internal/options.ts"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
-import { type Listed, mostTimeoutMs } from "../../wire/transactions.ts"
+import { maxAttemptMs } from "../../wire/limits.ts"
+import type { Listed } from "../../wire/transactions.ts"
 import type { QueryError } from "../errors.ts"
 import { ReplicatedClient } from "../ReplicatedClient.ts"
 import { Again, Attempt, type Participant, type Stop, TransactionAborted, type TransactionError } from "./Attempt.ts"
@@ -41,7 +42,7 @@ const settle = (options: Options): { readonly timeoutMs: number; readonly retryF
     timeoutMs: millisOf(
       "timeout",
       timeout,
-      [1, mostTimeoutMs],
+      [1, maxAttemptMs],
       `set a duration of up to a minute, such as "5 seconds"`,
     ),
     retryForMs: millisOf("retryFor", retryFor, [0, Infinity], `set a duration, such as "30 seconds"`),

@@ -14,11 +14,13 @@ import type { Key } from "../../machine/IdempotencyCache.ts"
 import type { Work } from "../../machine/snapshot/json.ts"
 import type { StateMachine, StateMachineImage } from "../../machine/StateMachine.ts"
 import { type Contents, decodeContents } from "../../wire/frames.ts"
+import { maxBundleRequests } from "../../wire/limits.ts"
 import * as Members from "../../wire/members.ts"
 import type { Call, Request } from "../../wire/messages.ts"
 import type { Signatories } from "../../wire/Signatories.ts"
-import { type Bundle, fits, maxRequests, publicKeyIn, statements } from "../../wire/signed.ts"
+import { type Bundle, fits, publicKeyIn, statements } from "../../wire/signed.ts"
 import * as Transactions from "../../wire/transactions.ts"
+import { maxPoolLength, maxVerifiedLength } from "../limits.ts"
 import { checkPayload, keysOf } from "../payloads.ts"
 
 /** The keys with which a replica checks clients and other nodes, and signs its answers. */
@@ -65,12 +67,9 @@ export const isSame = (one: unknown, other: unknown): boolean => {
   return keys.length === Object.keys(other).length && keys.every((key) => isSame(one[key], other[key]))
 }
 
-/** How much text of verified bundles to keep, so that each is checked once on its way through a node. */
-const recentLength = 2 ** 22
-
 /** Reads and checks bundles. */
 export class Bundles {
-  private readonly recent = new Recent<Verified>(recentLength)
+  private readonly recent = new Recent<Verified>(maxVerifiedLength)
   private readonly keys: NodeKeys
   private readonly machine: StateMachine
 
@@ -98,7 +97,9 @@ export class Bundles {
     const parsed = this.parse(bundle)
     if (typeof parsed === "string") return parsed
     const { length } = parsed.requests
-    if (length === 0 || length > maxRequests) return `a bundle has ${length} requests, not 1 to ${maxRequests}`
+    if (length === 0 || length > maxBundleRequests) {
+      return `a bundle has ${length} requests, not 1 to ${maxBundleRequests}`
+    }
     const publicKey = publicKeyIn(parsed.key)
     if (!this.keys.verifyClient(publicKey, statements.bundle(this.keys.digest(text)), signature)) {
       return "a bundle is not signed by its client"
@@ -200,8 +201,8 @@ const refusalOf = (request: Request): string | undefined => {
 // ---------------------------------------------------------------------------------------------------------------------
 // The bundles that wait for the log at one node.
 
-/** The most that may wait, in UTF-16 units, with an allowance for each bundle. */
-const [maxLength, lengthPerBundle] = [2 ** 24, 1024]
+/** What a waiting bundle counts besides its text. */
+const lengthPerBundle = 1024
 
 const lengthOf = ({ bundle }: Verified): number => bundle.text.length + lengthPerBundle
 
@@ -232,7 +233,7 @@ export class Pool {
     const { number, signer } = verified
     if (this.signers.isSpent(verified) || number <= (this.waiting.get(signer)?.verified.number ?? -1)) return
     this.delete(signer)
-    if (this.length + lengthOf(verified) > maxLength) return
+    if (this.length + lengthOf(verified) > maxPoolLength) return
     this.waiting.set(signer, { verified, sinceMs: nowMs })
     this.length += lengthOf(verified)
   }

@@ -8,6 +8,7 @@ import { Exit, type Schema } from "effect"
 import type { Batch, Entry } from "../../machine/Batch.ts"
 import { type Answer, type StateMachine, UnsupportedEntry } from "../../machine/StateMachine.ts"
 import * as messages from "../../wire/messages.ts"
+import { maxReadLength } from "../limits.ts"
 import { checkPayload, responseTo } from "../payloads.ts"
 import type { Watcher, Watches } from "../Watches.ts"
 import type { Bundles, ParsedBundle, Signers } from "./Bundles.ts"
@@ -31,9 +32,6 @@ type Step = number | messages.Query | messages.Watch | {
 export interface Applied extends ParsedBundle {
   readonly steps: ReadonlyArray<Step>
 }
-
-/** The most that the reads of one batch may return, in UTF-16 units. Its bundles share that. */
-const maxRead = 2 ** 23
 
 /** Finding the position of a watch takes about as long as a read of this length. */
 const watchLength = 8192
@@ -59,7 +57,7 @@ export class Executor {
 
   /** The responses to a bundle of the latest batch, as JSON. */
   responsesTo({ requests, steps }: Applied, { seed }: Batch, answers: ReadonlyArray<Answer>): string {
-    let room = maxRead / this.applied.length
+    let room = maxReadLength / this.applied.length
     const texts = steps.map((step, index) => {
       if (typeof step === "number") {
         const [answer, id] = [answers[step], requests[index]?.id]

@@ -13,8 +13,8 @@ import * as Limits from "../../machine/Limits.ts"
 import type { Fullness } from "../../machine/Service.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import { Name } from "../../wire/calls.ts"
-import { isWithin, maxDepth } from "../../wire/Depth.ts"
-import { Bundle, maxAheadMs, maxBehindMs, maxBundleBytes, maxRequests } from "../../wire/signed.ts"
+import { isWithin, maxAheadMs, maxBehindMs, maxBundleBytes, maxBundleRequests, maxDepth } from "../../wire/limits.ts"
+import { Bundle } from "../../wire/signed.ts"
 import { checkPayload, Growth, refusalOfGrowth } from "../payloads.ts"
 import { type Bundles, isSame, type Verified } from "./Bundles.ts"
 
@@ -57,7 +57,7 @@ export const fitting = (bundles: Iterable<Verified>, maxLength: number = maxBund
   for (const verified of bundles) {
     length += verified.bundle.text.length + verified.bundle.signature.length + 32
     requests += verified.requests.length
-    if (taken.length > 0 && (length > maxLength || requests > maxRequests)) break
+    if (taken.length > 0 && (length > maxLength || requests > maxBundleRequests)) break
     taken.push(verified)
   }
   return taken
@@ -109,7 +109,7 @@ export const problemWith = (command: Schema.Json, own: Own): string | undefined 
   const { value: proposal } = decoded
   const ofHead = problemWithHead(proposal, own)
   if (ofHead !== undefined) return ofHead
-  if (proposal.bundles.length > maxRequests) return "it is too large"
+  if (proposal.bundles.length > maxBundleRequests) return "it is too large"
   const all: Array<Verified> = []
   for (const { bundle, notes } of proposal.bundles) {
     const verified = own.bundles.verify(bundle)

@@ -7,19 +7,11 @@
 import type { ChangeHistory } from "../../machine/Changes.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import type { Connection } from "../../wire/Connection.ts"
-import { frameLength } from "../../wire/frames.ts"
+import { maxAheadMs, maxSharedFrameLength } from "../../wire/limits.ts"
 import * as messages from "../../wire/messages.ts"
-import {
-  Attested,
-  maxAheadMs,
-  noResponses,
-  type Relay,
-  safeLength,
-  statements,
-  type Submit,
-} from "../../wire/signed.ts"
+import { Attested, noResponses, type Relay, safeLength, statements, type Submit } from "../../wire/signed.ts"
 import { isLast } from "../../wire/watches.ts"
-import { maxWatches } from "../ClientConnection.ts"
+import { maxRepliesLength, maxWatches, maxWatchesLength } from "../limits.ts"
 import type { Watcher, Watches } from "../Watches.ts"
 import {
   type Bundles,
@@ -65,9 +57,6 @@ const refusalOf = ({ problems, requests }: Verified): ReadonlyArray<messages.Res
       ? messages.Unavailable({ id, why: "another request in its bundle was invalid" })
       : messages.Invalid({ id, problem, reason: "Refused" })
   })
-
-/** How long the open watches of a connection may be together, in UTF-16 units. A faulty node can connect too. */
-const maxWatchesLength = 2 ** 24
 
 /** The requests of one connection. */
 export class SignedConnection implements Connection {
@@ -200,12 +189,9 @@ interface Waiter extends Pick<ParsedBundle, "key" | "number" | "signer"> {
   readonly respond: (response: Attested) => void
 }
 
-/** How much of the latest responses to keep, in UTF-16 units. */
-const recentLength = 2 ** 22
-
 /** The responses of one replica. */
 export class Replies {
-  private readonly recent = new Recent<{ readonly number: number; readonly text: string }>(recentLength)
+  private readonly recent = new Recent<{ readonly number: number; readonly text: string }>(maxRepliesLength)
   private readonly waiters = new Map<string, Set<Waiter>>()
   private readonly keys: NodeKeys
   private readonly signers: Signers
@@ -308,7 +294,7 @@ class SignedWatch {
     const text = JSON.stringify(response)
     this.length += text.length
     if (this.texts.push(text) === 1) this.with.soon(() => this.flush(true))
-    if (isLast(response) || this.length >= frameLength) this.flush(!isLast(response))
+    if (isLast(response) || this.length >= maxSharedFrameLength) this.flush(!isLast(response))
   }
 
   private flush(isLive: boolean): void {

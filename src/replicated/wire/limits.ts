@@ -1,0 +1,67 @@
+/**
+ * The limits on which clients and nodes agree.
+ *
+ * @module
+ */
+import type { Schema } from "effect"
+import { isArray } from "../../model/Json.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// These decide the outcome of stored entries, which are decoded with them. Only new rules can change them.
+
+/** The longest name that a program makes, such as the id of a cluster, in UTF-16 units. */
+export const maxNameLength = 64
+
+/** The longest that an attempt of a transaction may last. */
+export const maxAttemptMs = 60_000
+
+/**
+ * How many levels a frame of requests, or a signed bundle, may nest. Replicas accept far less, but must be able to read
+ * a payload that is too deep in order to refuse it. Recursive code can still read this depth.
+ */
+export const maxFrameDepth = 1024
+
+// ---------------------------------------------------------------------------------------------------------------------
+// These are checked before the log, but backups that may be lied to vote by them. So all nodes need the same.
+
+/**
+ * How many levels a payload may nest. Recursive Schemas are decoded by recursion, and the available stack differs
+ * between replicas and over time. Without this limit, one replica could fail to decode what another can.
+ */
+export const maxDepth = 128
+
+/** Whether arrays and objects nest at most `levels` deep. It looks no deeper than that. */
+export const isWithin = (json: Schema.Json, levels: number): boolean => {
+  if (typeof json !== "object" || json === null) return true
+  if (levels === 0) return false
+  if (isArray(json)) {
+    for (const item of json) if (!isWithin(item, levels - 1)) return false
+  } else {
+    for (const key in json) if (!isWithin(json[key] ?? null, levels - 1)) return false
+  }
+  return true
+}
+
+/** The most requests in a signed bundle, and in a proposal of bundles. */
+export const maxBundleRequests = 1024
+
+/** The most bytes of UTF-8 that a bundle's text may take in a frame. That leaves room for the message around it. */
+export const maxBundleBytes: number = 2 ** 20 - 2048
+
+/** How far a proposal's time may be ahead of a backup's wall clock. */
+export const maxAheadMs = 500
+
+/** How far it may be behind. A faulty primary can shorten a lease by the sum of both. */
+export const maxBehindMs = 2000
+
+// ---------------------------------------------------------------------------------------------------------------------
+// These do not concern the log.
+
+/** The greatest `JsonLength` of a request's headers. */
+export const maxHeadersLength = 16_384
+
+/** The most UTF-16 units in a frame of several messages. A longer message has a frame of its own. */
+export const maxSharedFrameLength = 131_072
+
+/** The fewest nodes that can outvote one that lies. */
+export const minSignatories = 4
