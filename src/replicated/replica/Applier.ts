@@ -4,57 +4,52 @@
  * @module
  */
 import { Cause, Effect, Exit, Option } from "effect"
+import { invariant, violated } from "../../internal/invariant.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { rest } from "../../internal/time/rest.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import * as Slot from "../../model/Slot.ts"
-import {
-  type DecidedSlot,
-  ForeignCommand,
-  type NodeFailed,
-  type ReplicatedLogService,
-  type Snapshot,
-} from "../../protocols/ReplicatedLog.ts"
+import { type DecidedSlot, ForeignCommand, type NodeFailed, type Snapshot } from "../../protocols/ReplicatedLog.ts"
 import type { Batch } from "../machine/Batch.ts"
-import { type Link, type LoggedPart, type Part, toPart, toWriteSet } from "../machine/chain/Chain.ts"
+import { type LoggedPart, toPart, toWriteSet } from "../machine/chain/Chain.ts"
 import { toBatch } from "../machine/commands/packing.ts"
 import * as Results from "../machine/commands/results.ts"
 import type { Evaluation } from "../machine/Evaluator.ts"
 import * as Image from "../machine/snapshot/Image.ts"
 import { costOfRow, type Work } from "../machine/snapshot/json.ts"
-import { type StateMachine, UnsupportedEntry } from "../machine/StateMachine.ts"
+import { UnsupportedEntry } from "../machine/StateMachine.ts"
 import type { WriteSet } from "../machine/WriteSet.ts"
 import type { Compactor } from "./Compactor.ts"
-import { inSlices } from "./core.ts"
+import { type Core, inSlices } from "./core.ts"
 import type { Checkpoints, Diverged } from "./divergence.ts"
 import { bytesIn, type MemoryBudget, TextSize } from "./MemoryBudget.ts"
+import type { Pipeline } from "./Pipeline.ts"
 import type { RowKeeper } from "./RowKeeper.ts"
 
 /** The reason why a replica cannot continue. */
 export type Failure = NodeFailed | ForeignCommand | UnsupportedEntry | Image.InvalidImage | Diverged
 
+/** The parts that hear of the write sets in the log. */
+interface WriteSets {
+  readonly pipeline: Pipeline
+  /** `own` is the evaluation that made the write set, if this replica still has it. */
+  readonly onInstalled: (writeSet: WriteSet, own: Evaluation | undefined) => void
+}
+
 /** The parts that an applier works with. */
-export interface Dependencies {
-  readonly log: ReplicatedLogService
-  readonly machine: StateMachine
-  readonly budget: MemoryBudget
+export interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "results"> {
   /** `undefined` if the replica has no peers to compare itself with. */
   readonly checkpoints: Checkpoints | undefined
   readonly compactor: Compactor
   readonly rows?: RowKeeper | undefined
   /** Finds the batch in a command, right before it is applied. Default: `toBatch`. */
   readonly read?: typeof toBatch
-  readonly results: Results.ResultLog | undefined
   /** Called for each batch of commands. There is no evaluation if it was ignored. */
   readonly onApplied: (batch: Batch, evaluation: Evaluation | undefined) => void
   /** Absent if the members may lie, so that nobody can take a write set on trust. */
-  readonly writeSets?: {
-    readonly evaluationOf: (id: string) => Evaluation | undefined
-    readonly onInstalled: (writeSet: WriteSet, own: Evaluation | undefined) => void
-    readonly onPassed: (part: Part, link: Link) => void
-    /** Runs an effect once the answers of this turn have left. */
-    readonly forkSoon: (effect: Effect.Effect<void>) => void
-  }
+  readonly writeSets?: WriteSets
+  /** Runs an effect once the answers of this turn have left. */
+  readonly forkSoon: (effect: Effect.Effect<void>) => void
   /** Called when a slot has been applied. */
   readonly onProgress: () => void
   /** Called when a snapshot has replaced the state. */
@@ -170,13 +165,9 @@ export class Applier {
 
   /** Continues from a snapshot if the log no longer has the next slot. */
   private skipTo(first: Slot.Slot): Effect.Effect<void, Image.InvalidImage> {
-    return Effect.andThen(
-      this.restore,
-      Effect.suspend(() => {
-        if (this.end >= first) return Effect.void
-        return Effect.die(new Error(`the log begins at slot ${first}, and no snapshot replaces the slots before it`))
-      }),
-    )
+    return Effect.map(this.restore, () => {
+      invariant(this.end >= first, `the log begins at slot ${first}, and no snapshot replaces the slots before it`)
+    })
   }
 
   /** The machine stays as it is until the last step. */
@@ -202,14 +193,15 @@ export class Applier {
     })
   }
 
+  /** Only `log.follow` calls it, with each decided slot once and in order. A gap or a repeat would corrupt the state. */
   private apply({ commands, slot }: DecidedSlot<unknown>): boolean {
-    if (slot !== this.end) throw new Error(`the log has delivered slot ${slot} in place of ${this.end}`)
+    if (slot !== this.end) violated(`the log has delivered slot ${slot} in place of ${this.end}`)
     this.isWithinSlot = true
     const { machine, writeSets } = this.with
     for (const [index, command] of commands.entries()) {
       const part = writeSets && toPart(command)
-      if (part === undefined) this.applyBatch(command, slot, index)
-      else this.installPart(part, slot, index)
+      if (writeSets === undefined || part === undefined) this.applyBatch(command, slot, index)
+      else this.installPart(part, slot, index, writeSets)
     }
     if (machine.mustConvert) throw lastCommand
     return this.finish(slot)
@@ -228,28 +220,28 @@ export class Applier {
     return false
   }
 
-  private installPart(part: LoggedPart, slot: Slot.Slot, index: number): void {
-    const { budget, compactor, machine, writeSets } = this.with
+  private installPart(part: LoggedPart, slot: Slot.Slot, index: number, { onInstalled, pipeline }: WriteSets): void {
+    const { budget, compactor, machine } = this.with
     const link = machine.link(part)
     const length = JsonLength.ofAll(part.texts)
     compactor.applied(length)
     budget.applied(bytesIn(part.texts), 0)
-    if (link._tag !== "Complete") return writeSets?.onPassed(part, link)
-    const own = writeSets?.evaluationOf(part.id)
+    if (link._tag !== "Complete") return pipeline.passed(part, link)
+    const own = pipeline.evaluationOf(part.id)
     const writeSet = own?.writeSet ?? writeSetAt(part, link.text, slot, index)
     machine.install(writeSet, own)
-    writeSets?.onInstalled(writeSet, own)
+    onInstalled(writeSet, own)
     this.catchUpAfter(part.count * length)
     budget.applied(0, writeSet.services.length)
     this.sincePause += Math.max(writeSet.entries + writeSet.dueRows, part.count * length / costOfRow)
   }
 
   private catchUpAfter(length: number): void {
-    const { machine, rows, writeSets } = this.with
+    const { forkSoon, machine, rows } = this.with
     if ((this.sinceCatchUp += length) < Math.min(lengthPerCatchUp, rows?.lengthPerLook ?? Infinity)) return
     const { sinceCatchUp } = this
     this.sinceCatchUp = 0
-    writeSets?.forkSoon(Effect.sync(() => rows === undefined ? machine.catchUp() : rows.installed(sinceCatchUp)))
+    forkSoon(Effect.sync(() => rows === undefined ? machine.catchUp() : rows.installed(sinceCatchUp)))
   }
 
   private applyBatch(command: unknown, slot: Slot.Slot, index: number): void {

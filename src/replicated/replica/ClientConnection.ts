@@ -11,7 +11,6 @@ import * as ClusterVersion from "../machine/ClusterVersion.ts"
 import type { Key } from "../machine/IdempotencyCache.ts"
 import type * as Provided from "../machine/Provided.ts"
 import type { Fullness } from "../machine/Service.ts"
-import type { StateMachine } from "../machine/StateMachine.ts"
 import { nonceOf } from "../wire/calls.ts"
 import type { Connection } from "../wire/Connection.ts"
 import { payloadLength } from "../wire/frames.ts"
@@ -19,24 +18,24 @@ import * as Members from "../wire/members.ts"
 import * as messages from "../wire/messages.ts"
 import type { ReadClock } from "./clocks.ts"
 import type { Identification, Leaders, LeaderWaiter, ViewRequests, ViewWaiter } from "./cluster.ts"
+import type { Core } from "./core.ts"
 import { maxWatches } from "./limits.ts"
 import { type Accepted, checkPayload, keysOf, refusalOfGrowth, responseTo } from "./payloads.ts"
-import type { Outcome, Proposer } from "./Proposer.ts"
+import type { Outcome } from "./Pipeline.ts"
+import type { Proposer } from "./Proposer.ts"
 import type { LiveQueries, LiveQuery, Queries, Reading } from "./Queries.ts"
 import type { Reads } from "./Reads.ts"
 import type { BlockedRequests } from "./transactions/BlockedRequests.ts"
 import type { Enlisted, TransactionRequests } from "./transactions/TransactionRequests.ts"
 import type { CommonRules, Refusal } from "./versions.ts"
-import type { Watcher, Watches } from "./Watches.ts"
+import type { Watcher } from "./Watches.ts"
 
 /** The parts of the replica that serve clients. */
-export interface Dependencies {
-  readonly machine: StateMachine
+export interface ClientParts extends Pick<Core, "machine" | "watches" | "seed" | "fork"> {
   readonly proposer: Proposer
   readonly reads: Reads
   readonly queries: Queries
   readonly readClock: ReadClock
-  readonly watches: Watches
   readonly liveQueries: LiveQueries
   readonly leaders: Leaders
   readonly rules: CommonRules
@@ -44,7 +43,6 @@ export interface Dependencies {
   readonly transactions: TransactionRequests
   readonly blocked: BlockedRequests
   readonly identification: Identification
-  readonly fork: (effect: Effect.Effect<void>) => void
   /** The longest payload, in UTF-16 units of JSON, roughly. */
   readonly maxPayloadLength: number
   /** Why another node could not apply a call, if this node leads and knows of one. */
@@ -52,7 +50,6 @@ export interface Dependencies {
   /** A node without memory for more data, if this node leads and knows of one. */
   readonly full: () => Fullness | undefined
   readonly isDeploying: () => boolean
-  readonly seed: () => number
   readonly askStatus: (request: messages.AskStatus, respond: (response: messages.Response) => void) => void
   /** Why the replica has stopped; `undefined` while it runs. */
   readonly stopped: () => string | undefined
@@ -86,13 +83,13 @@ export class ClientConnection implements Connection {
   private readonly leaderWaiters = new Set<LeaderWaiter>()
   private readonly viewWaiters = new Set<ViewWaiter>()
   private stopAwaitingId: (() => void) | undefined
-  private readonly with: Dependencies
+  private readonly with: ClientParts
   private readonly respond: (response: messages.Response) => void
   private readonly onParked: (id: number) => void
   private readonly fromMiddleware: FromMiddleware | undefined
 
   constructor(
-    dependencies: Dependencies,
+    dependencies: ClientParts,
     respond: (response: messages.Response) => void,
     onParked: (id: number) => void,
     fromMiddleware?: FromMiddleware,

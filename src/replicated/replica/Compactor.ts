@@ -7,21 +7,16 @@ import { Cause, Deferred, Effect } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import { longRest } from "../../internal/time/rest.ts"
 import * as Slot from "../../model/Slot.ts"
-import type { ReplicatedLogService, Snapshot, SnapshotDraft } from "../../protocols/ReplicatedLog.ts"
-import type { ResultLog } from "../machine/commands/results.ts"
-import type { OnDefect } from "../machine/Procedure.ts"
+import type { Snapshot, SnapshotDraft } from "../../protocols/ReplicatedLog.ts"
 import * as Image from "../machine/snapshot/Image.ts"
 import { finish, type Work } from "../machine/snapshot/json.ts"
 import type { StateMachine, StateMachineImage } from "../machine/StateMachine.ts"
-import { inSlices } from "./core.ts"
-import { type Mark, type MemoryBudget, TextSize } from "./MemoryBudget.ts"
+import { type Core, inSlices } from "./core.ts"
+import { type Mark, TextSize } from "./MemoryBudget.ts"
 import type { RowKeeper } from "./RowKeeper.ts"
 
 /** The parts that a compactor works with. */
-export interface Dependencies {
-  readonly log: ReplicatedLogService
-  readonly machine: StateMachine
-  readonly budget: MemoryBudget
+export interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "onDefect" | "results" | "fork"> {
   /**
    * A snapshot is due after this many applied UTF-16 units, or after half the length of the last snapshot if that is more. A
    * restart takes about four times as long for a log as for a snapshot of the same length.
@@ -29,9 +24,6 @@ export interface Dependencies {
   readonly compactAfterLength: number
   /** A random number from 0 to 1. It makes a snapshot up to half as early, so that not all replicas write theirs at once. */
   readonly draw: () => number
-  readonly fork: (effect: Effect.Effect<void>) => void
-  readonly onDefect: OnDefect
-  readonly results: ResultLog | undefined
   readonly rows?: RowKeeper | undefined
 }
 

@@ -7,23 +7,19 @@
 import { Effect } from "effect"
 import { counted } from "../../internal/counted.ts"
 import { rest } from "../../internal/time/rest.ts"
-import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import { indexInWords } from "../machine/codec/TableCodec.ts"
 import { type Faults, inspect, type Report } from "../machine/deploy/preflight.ts"
 import { storedStateOf } from "../machine/deploy/Upkeep.ts"
 import type { ServiceInstance } from "../machine/ServiceInstance.ts"
-import type { StateMachine } from "../machine/StateMachine.ts"
 import type { Progress } from "../wire/Status.ts"
-import { inSlices } from "./core.ts"
+import { type Core, inSlices } from "./core.ts"
 import type { Peer } from "./PeerMonitor.ts"
 import type { Proposer } from "./Proposer.ts"
 import type { Reads } from "./Reads.ts"
 import type { CommonServices } from "./versions.ts"
 
 /** The parts that it works with. */
-export interface Dependencies {
-  readonly log: ReplicatedLogService
-  readonly machine: StateMachine
+export interface Dependencies extends Pick<Core, "log" | "machine" | "nowMs" | "fork"> {
   readonly proposer: Proposer
   readonly reads: Reads
   readonly commonServices: CommonServices
@@ -32,8 +28,6 @@ export interface Dependencies {
   readonly isHeldBack: () => boolean
   readonly isLeader: () => boolean
   readonly installedEnd: () => number
-  readonly nowMs: () => number
-  readonly fork: (effect: Effect.Effect<void>) => void
 }
 
 /** The latest inspection of a service. */

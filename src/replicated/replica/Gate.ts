@@ -9,18 +9,19 @@ import * as Headers from "effect/http/Headers"
 import * as Rpc from "effect/rpc/Rpc"
 import type { RequestId } from "effect/rpc/RpcMessage"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
-import type { Timers } from "../../internal/time/Timers.ts"
+import { violated } from "../../internal/invariant.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { attributesOf, isTraced } from "../machine/annotations.ts"
-import type { Compiled, OnDefect, Procedure } from "../machine/Procedure.ts"
+import type { Compiled, Procedure } from "../machine/Procedure.ts"
 import type { Connection } from "../wire/Connection.ts"
 import { isWithin, maxDepth, maxHeadersLength } from "../wire/limits.ts"
 import * as messages from "../wire/messages.ts"
 import * as Transactions from "../wire/transactions.ts"
 import { isLive } from "../wire/watches.ts"
-import { ClientConnection, type Dependencies as Parts, type FromMiddleware } from "./ClientConnection.ts"
+import { ClientConnection, type ClientParts, type FromMiddleware } from "./ClientConnection.ts"
+import type { Core } from "./core.ts"
 import type { Guard, Guards } from "./Guards.ts"
 import { maxWatches, middlewareTimeoutMs } from "./limits.ts"
 import { checkPayload } from "./payloads.ts"
@@ -28,7 +29,7 @@ import { checkPayload } from "./payloads.ts"
 /** What the gates of a replica use. */
 export interface Dependencies extends MiddlewareDependencies {
   readonly self: NodeId
-  readonly parts: Parts
+  readonly parts: ClientParts
   readonly guards: ReadonlyMap<string, Guards>
   /** A number for a new connection. */
   readonly nextClient: () => number
@@ -135,7 +136,7 @@ export class Gate implements Connection {
   ): Pick<GuardedRequest, "payload" | "success" | "error"> & { service: Compiled } | string {
     if (request._tag === "Watch") {
       const service = this.with.parts.machine.services.get(request.service)?.service
-      if (service === undefined) throw new Error(`service "${request.service}" has guards, but does not run`)
+      if (service === undefined) violated(`service "${request.service}" has guards, but does not run`)
       return { service, payload: { topics: request.topics }, success: nothing, error: service.watchError }
     }
     const checked = checkPayload(this.with.parts.machine, request)
@@ -152,12 +153,7 @@ export class Gate implements Connection {
 // That effect starts the request at most once. It is interrupted if the client must ask again, here or at another node.
 
 /** What all passages of a replica use. */
-interface MiddlewareDependencies {
-  readonly after: Timers["after"]
-  /** Runs an effect on its own fiber. It ends with the replica at the latest. */
-  readonly run: (effect: Effect.Effect<unknown, unknown>) => Fiber.Fiber<unknown, unknown>
-  readonly onDefect: OnDefect
-}
+type MiddlewareDependencies = Pick<Core, "onDefect" | "after" | "runFork">
 
 /** A request, and what its passage needs to know of it. */
 interface GuardedRequest extends Pick<Procedure, "success" | "error"> {
@@ -209,7 +205,7 @@ class MiddlewareCall {
       middlewareTimeoutMs,
       () => this.endWith(messages.Unavailable({ id: request.id, why, isFinal })),
     )
-    this.fiber = this.with.run(this.withMiddleware())
+    this.fiber = this.with.runFork(this.withMiddleware())
     if (this.state === "over") this.fiber.interruptUnsafe()
     this.fiber.addObserver((exit) => this.finish(exit))
   }

@@ -1,9 +1,13 @@
 /**
  * The leader's way from requests to write sets in the log.
  *
- * It evaluates each batch on top of those that are still under way, and answers only when a batch is installed. If one is lost
- * or in doubt, it drops all that was computed after it, and starts again from the installed state. It never gives a write set
- * another predecessor: a call is evaluated again, and its session keeps it to once.
+ * It evaluates each batch on top of those that are still under way. So it knows the answers before the log has decided,
+ * and must hold them back: `send` puts them into `sent`, and only `installed` passes them on, after the applier has
+ * installed that very write set. On every other way out of `sent`, a request is evaluated again or gets `Unanswered`.
+ *
+ * If a write set is lost or in doubt, the pipeline drops all that was computed after it, and starts again from the
+ * installed state. It never gives a write set another predecessor. The calls run again, and their sessions keep them
+ * from taking effect twice.
  *
  * A node sends no heartbeats while a handler runs. So a long handler would cost it the leadership, and then its successor too.
  * Therefore a batch first gets only a short time. If that is not enough, the leader puts a *hold* into the log, which asks all
@@ -13,8 +17,7 @@
  * @module
  */
 import { Cause, Effect, Option, Schedule, type Schema } from "effect"
-import type { Timers } from "../../internal/time/Timers.ts"
-import type { ProposeError, ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
+import type { ProposeError } from "../../protocols/ReplicatedLog.ts"
 import type { Batch, Entry } from "../machine/Batch.ts"
 import { idOf, type Link, maxHeaderLength, type Part, toCommands } from "../machine/chain/Chain.ts"
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
@@ -22,13 +25,17 @@ import type { IsCommon, Suspect } from "../machine/deploy/Upkeep.ts"
 import type { Evaluation, Run } from "../machine/Evaluator.ts"
 import type { LeaderEvaluator } from "../machine/LeaderEvaluator.ts"
 import type { MachineState } from "../machine/MachineState.ts"
-import type { Answer, StateMachine } from "../machine/StateMachine.ts"
+import type { Answer } from "../machine/StateMachine.ts"
 import type { WriteSet } from "../machine/WriteSet.ts"
-import type { NotLeader, Unknown } from "../wire/messages.ts"
+import type { NotLeader, Unavailable, Unknown } from "../wire/messages.ts"
+import type { Core } from "./core.ts"
 import { overrun, Quarantine } from "./Overruns.ts"
 
+/** The outcome of a request whose batch is not known to be decided. It reveals nothing that a handler has computed. */
+export type Unanswered = Omit<NotLeader, "id"> | Omit<Unavailable, "id"> | Omit<Unknown, "id">
+
 /** The outcome of a request. */
-export type Outcome = Answer | Omit<NotLeader, "id"> | Omit<Unknown, "id">
+export type Outcome = Answer | Unanswered
 
 /** Receives the outcome. Called once, unless the replica stops first. */
 export type Resolve = (outcome: Outcome) => void
@@ -55,43 +62,30 @@ export interface Queue {
   take(rules: number, after: Pick<MachineState, "batches" | "limits">, maxCount?: number): Draft
   /** Takes back requests whose batch can never count. */
   retry(requests: ReadonlyArray<Request>): void
-  resolve(requests: ReadonlyArray<Request>, outcomeAt: (index: number) => Outcome): void
+  /** Gives each request its answer. Their batch must be decided and installed. */
+  answer(requests: ReadonlyArray<Request>, answers: ReadonlyArray<Answer>): void
+  /** Ends requests without their answers. */
+  fail(requests: ReadonlyArray<Request>, outcome: Unanswered): void
   /** Looks for something to propose, at the end of this turn of the event loop. */
   wake(): void
 }
 
-export const unknown: Outcome = { _tag: "Unknown" }
-export const unavailable = (why: string): Outcome => ({ _tag: "Unavailable", why })
+export const unknown: Unanswered = { _tag: "Unknown" }
+export const unavailable = (why: string): Unanswered => ({ _tag: "Unavailable", why })
 
 /** The outcome of the requests in a command that the log has not confirmed. */
-export const outcomeOf = (cause: Cause.Cause<ProposeError>): Outcome => {
+export const outcomeOf = (cause: Cause.Cause<ProposeError>): Unanswered => {
   const error = Option.getOrUndefined(Cause.findErrorOption(cause))
   const isInDoubt = error === undefined || error._tag === "ProposalTimeout" || error._tag === "LeaderChanged"
   return isInDoubt ? unknown : unavailable(error.message)
 }
 
-/** The answer to the entry at an index. */
-export const answerIn = (answers: ReadonlyArray<Answer>) => (index: number): Answer => {
-  const answer = answers[index]
-  if (answer === undefined) throw new Error(`entry ${index} of a batch has no answer`)
-  return answer
-}
-
 /** The parts that a pipeline works with. */
-export interface Dependencies {
-  readonly log: ReplicatedLogService
-  readonly machine: StateMachine
-  readonly timers: Timers
-  /** A monotonic clock. */
-  readonly nowMs: () => number
-  /** Identifies this run of the replica. */
-  readonly origin: string
+export interface PipelineDependencies extends Pick<Core, "origin" | "log" | "machine" | "timers" | "nowMs" | "fork"> {
   /** All slots below are installed. */
   readonly installedEnd: () => number
   readonly isCommon: IsCommon
   readonly isDeploying: () => boolean
-  /** Runs an effect on its own fiber. It ends with the replica at the latest. */
-  readonly fork: (effect: Effect.Effect<void>) => void
 }
 
 /** A batch takes no further entries after the first time, and needs a hold after the second: half an election timeout. */
@@ -106,7 +100,7 @@ const pauseMs = 100
 /** The rest after a slice of upkeep. Without one, a node would hardly look at its sockets. */
 const restMs = 2
 
-/** A write set under way. */
+/** A write set that is proposed and not yet installed. Its evaluation holds the answers to its requests. */
 interface Sent {
   readonly id: string
   readonly evaluation: Evaluation
@@ -131,10 +125,10 @@ export class Pipeline {
   private isThrottled = false
   private partLength = 524_288
   private readonly quarantine = new Quarantine(() => this.with.nowMs())
-  private readonly with: Dependencies
+  private readonly with: PipelineDependencies
   private readonly queue: Queue
 
-  constructor(dependencies: Dependencies, queue: Queue) {
+  constructor(dependencies: PipelineDependencies, queue: Queue) {
     this.with = dependencies
     this.queue = queue
   }
@@ -198,7 +192,7 @@ export class Pipeline {
     if (first !== undefined) {
       if (holdMs !== undefined) this.hold = { limitMs: holdMs - marginMs, isGranted: true }
       if (first.hasUpkeep) this.restFromUpkeep()
-      return this.queue.resolve(first.requests, answerIn(first.evaluation.answers))
+      return this.queue.answer(first.requests, first.evaluation.answers)
     }
     this.abandon()
     if (holdMs !== undefined && head.origin !== this.with.origin) this.pause(holdMs)
@@ -282,7 +276,7 @@ export class Pipeline {
     if (fresh.length > 0) return Effect.sync(() => this.queue.retry(requests))
     const why = `a batch has failed outside its handlers, in deadlines.next or a Schema: ${defect.message}`
     this.hold = undefined
-    this.queue.resolve(requests, () => unavailable(why))
+    this.queue.fail(requests, unavailable(why))
     return Effect.logError(why)
   }
 
@@ -321,6 +315,7 @@ export class Pipeline {
       ? this.proposeUntilDecided(id, commands)
       : log.propose(only)
     return Effect.matchCause(proposed, {
+      // Decided is not enough: the chain may still skip the write set. So the answers wait for `installed`.
       onSuccess: () => {},
       onFailure: (cause) => this.failed(id, cause, only === undefined),
     })
@@ -357,13 +352,13 @@ export class Pipeline {
   }
 
   /** Gives up a write set and all after it. Without an outcome, their requests are evaluated again. */
-  private drop(id: string | undefined, outcome: Outcome | undefined): boolean {
+  private drop(id: string | undefined, outcome: Unanswered | undefined): boolean {
     const at = this.sent.findIndex((one) => one.id === id)
     if (at < 0) return false
     this.evaluator = undefined
     for (const { requests } of this.sent.splice(at)) {
       if (outcome === undefined) this.queue.retry(requests)
-      else this.queue.resolve(requests, () => outcome)
+      else this.queue.fail(requests, outcome)
     }
     this.queue.wake()
     return true

@@ -6,6 +6,7 @@
  */
 import { Effect, Option, Scheduler } from "effect"
 import { InFlight } from "../../internal/InFlight.ts"
+import { violated } from "../../internal/invariant.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { type Batch, Configure, type Entry } from "../machine/Batch.ts"
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
@@ -14,36 +15,30 @@ import * as Limits from "../machine/Limits.ts"
 import type { Answer } from "../machine/StateMachine.ts"
 import type { ServiceClock } from "./clocks.ts"
 import type { Identification } from "./cluster.ts"
+import type { Core } from "./core.ts"
 import { fullBatchLength, maxBatchRequests, maxOpenRequests } from "./limits.ts"
 import {
-  answerIn,
-  type Dependencies as OfPipeline,
   type Draft,
   type Outcome,
   outcomeOf,
   Pipeline,
+  type PipelineDependencies,
   type Queue,
   type Request,
   type Resolve,
+  type Unanswered,
   unavailable,
   unknown,
 } from "./Pipeline.ts"
 import type { CommonRules } from "./versions.ts"
 
-export type { Outcome, Resolve }
-
 /** The parts that a proposer works with. */
-export interface Dependencies extends OfPipeline {
-  readonly self: NodeId
+export interface Dependencies extends PipelineDependencies, Pick<Core, "self" | "seed" | "forkSoon"> {
   readonly clock: ServiceClock
   /** The limits for batches under these rules. */
   readonly limits: (rules: number) => Limits.Limits
   readonly rules: CommonRules
   readonly identification: Identification
-  /** Draws any safe integer. */
-  readonly seed: () => number
-  /** Like `fork`, but starts at the end of this turn of the event loop. */
-  readonly forkSoon: (effect: Effect.Effect<void>) => void
 }
 
 const overloaded = unavailable("too many requests wait at this replica; try again later")
@@ -147,7 +142,15 @@ export class Proposer implements Queue {
     this.wake()
   }
 
-  resolve(requests: ReadonlyArray<Request>, outcomeAt: (index: number) => Outcome): void {
+  answer(requests: ReadonlyArray<Request>, answers: ReadonlyArray<Answer>): void {
+    this.resolve(requests, (index) => answers[index] ?? violated(`entry ${index} of a batch has no answer`))
+  }
+
+  fail(requests: ReadonlyArray<Request>, outcome: Unanswered): void {
+    this.resolve(requests, () => outcome)
+  }
+
+  private resolve(requests: ReadonlyArray<Request>, outcomeAt: (index: number) => Outcome): void {
     if (this.ticking === "under way") this.ticking = undefined
     requests.forEach(({ entry, resolve }, index) => {
       if (entry._tag !== "Configure") this.open--
@@ -169,9 +172,9 @@ export class Proposer implements Queue {
     return Effect.void
   }
 
-  private refuse(outcome: Outcome): void {
+  private refuse(outcome: Unanswered): void {
     this.ticking = undefined
-    this.resolve([...this.again.splice(0), ...this.waiting.splice(0)], () => outcome)
+    this.fail([...this.again.splice(0), ...this.waiting.splice(0)], outcome)
   }
 }
 
@@ -181,10 +184,10 @@ export class Proposer implements Queue {
 /** If a batch is ignored because another replica has proposed one meanwhile, its requests go back into the queue. */
 class CommandProposer {
   private readonly proposed = new InFlight<number, ReadonlyArray<Request>>()
-  private readonly with: OfPipeline
+  private readonly with: PipelineDependencies
   private readonly queue: Queue
 
-  constructor(dependencies: OfPipeline, queue: Queue) {
+  constructor(dependencies: PipelineDependencies, queue: Queue) {
     this.with = dependencies
     this.queue = queue
   }
@@ -201,13 +204,13 @@ class CommandProposer {
   applied({ number, origin }: Batch, answers: ReadonlyArray<Answer> | undefined): void {
     const requests = origin === this.with.origin ? this.proposed.get(number) : undefined
     if (requests === undefined) return
-    if (answers !== undefined) return this.resolve(number, answerIn(answers))
     this.proposed.delete(number)
-    this.queue.retry(requests)
+    if (answers === undefined) this.queue.retry(requests)
+    else this.queue.answer(requests, answers)
   }
 
   forget(): void {
-    for (const number of this.proposed.keys()) this.resolve(number, () => unknown)
+    for (const number of this.proposed.keys()) this.fail(number, unknown)
   }
 
   private propose({ batch, requests }: Draft, isSealed: boolean): void {
@@ -216,14 +219,14 @@ class CommandProposer {
     const command = toCommand({ ...batch, ...isSealed && { isSealed }, unique: machine.uniqueIndexes })
     fork(Effect.matchCause(log.propose(command), {
       onSuccess: () => {},
-      onFailure: (cause) => this.resolve(batch.number, () => outcomeOf(cause)),
+      onFailure: (cause) => this.fail(batch.number, outcomeOf(cause)),
     }))
   }
 
-  private resolve(number: number, outcomeAt: (index: number) => Outcome): void {
+  private fail(number: number, outcome: Unanswered): void {
     const requests = this.proposed.get(number)
     if (requests === undefined) return
     this.proposed.delete(number)
-    this.queue.resolve(requests, outcomeAt)
+    this.queue.fail(requests, outcome)
   }
 }

@@ -9,13 +9,13 @@ import { Sha256 } from "../../internal/hashes.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import type { Obstacle } from "../machine/Obstacle.ts"
 import type { ServiceInstance } from "../machine/ServiceInstance.ts"
-import type { StateMachine } from "../machine/StateMachine.ts"
 import type { Timestamp } from "../machine/Timestamp.ts"
 import type { Lock } from "../machine/transactions/locks.ts"
 import { SpeculativeRun } from "../machine/transactions/SpeculativeRun.ts"
 import type * as messages from "../wire/messages.ts"
 import { type Exit, type Response, Unavailable } from "../wire/messages.ts"
 import { Outdated } from "../wire/watches.ts"
+import type { Core } from "./core.ts"
 import { overrun, Overruns } from "./Overruns.ts"
 import type { Accepted } from "./payloads.ts"
 
@@ -36,12 +36,8 @@ export interface Reading {
 }
 
 /** The parts that it works with. */
-export interface Dependencies {
-  readonly machine: StateMachine
-  readonly timers: Timers
+export interface Dependencies extends Pick<Core, "machine" | "timers" | "nowMs" | "seed"> {
   readonly momentOf: (service: ServiceInstance) => Timestamp
-  readonly seed: () => number
-  readonly nowMs: () => number
 }
 
 interface Queued {

@@ -1,50 +1,51 @@
 /**
- * A replica of services. It applies the replicated log, and answers clients.
+ * A replica of services. It applies the replicated log, and answers clients. A call takes this way through its parts:
+ *
+ * 1. `Gate.request` runs its middleware, and `ClientConnection.call` checks its payload.
+ * 2. `Proposer.add` queues it for the next batch.
+ * 3. `Pipeline.proposeNext` runs the handlers of that batch. It proposes their write set, and holds back their answers.
+ * 4. `Applier.apply` gets the write set once the log has decided it, and installs it in the state machine.
+ * 5. `Pipeline.installed` releases the answers.
  *
  * @module
  */
-import { Cause, Clock, Context, Deferred, Effect, Layer, Option, type Scope, Stream } from "effect"
-import { monotonicMs } from "../../internal/time/monotonicMs.ts"
-import { Timers } from "../../internal/time/Timers.ts"
+import { Context, Deferred, Effect, Layer, Option, type Scope, Stream } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
+import type { View } from "../../model/View.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
-import { Views } from "../../protocols/Views.ts"
-import type { Call } from "../machine/Batch.ts"
+import { Views, type ViewsService } from "../../protocols/Views.ts"
+import type { Batch, Call } from "../machine/Batch.ts"
 import * as Catalogs from "../machine/catalog.ts"
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
 import type { Evaluation } from "../machine/Evaluator.ts"
+import type { Limits } from "../machine/Limits.ts"
 import type { InvalidImage } from "../machine/snapshot/Image.ts"
 import type { WriteSet } from "../machine/WriteSet.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
-import type * as messages from "../wire/messages.ts"
+import type { Digests } from "../wire/Status.ts"
 import { Applier, type Failure } from "./Applier.ts"
-import { makeAlarm, ReadClock, ServiceClock, Ticker } from "./clocks.ts"
+import type { ClientParts } from "./ClientConnection.ts"
+import { makeAlarm, ReadClock, ServiceClock, type SetAlarm, Ticker } from "./clocks.ts"
 import { Identification, Leaders, ViewRequests } from "./cluster.ts"
 import { Compactor } from "./Compactor.ts"
 import { Compatibility } from "./Compatibility.ts"
-import * as Core from "./core.ts"
-import { Machine } from "./core.ts"
-import { Backlogs } from "./Defects.ts"
-import { Checkpoints, Comparison, type Diverged } from "./divergence.ts"
+import { type Core, Machine, makeCore, supervise } from "./core.ts"
+import { Checkpoints, Comparison } from "./divergence.ts"
 import { Gate } from "./Gate.ts"
 import * as Gauges from "./gauges.ts"
 import * as Guards from "./Guards.ts"
 import { defaultMaxPayloadLength } from "./limits.ts"
-import { MemoryBudget } from "./MemoryBudget.ts"
 import { compileAll, InvalidReplica, type Options, settle } from "./options.ts"
 import * as PeerMonitor from "./PeerMonitor.ts"
 import { Proposer } from "./Proposer.ts"
 import { LiveQueries, Queries } from "./Queries.ts"
-import { dismissWhenCutOff, Reads, type Subscribers } from "./Reads.ts"
+import { dismissWhenCutOff, Reads } from "./Reads.ts"
 import { RowKeeper } from "./RowKeeper.ts"
-import * as Status from "./status.ts"
+import { makeStatus } from "./status.ts"
 import { BlockedRequests } from "./transactions/BlockedRequests.ts"
 import { CommitCoordinator } from "./transactions/CommitCoordinator.ts"
 import { TransactionRequests } from "./transactions/TransactionRequests.ts"
-import { CommonRules, CommonServices } from "./versions.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Makes the replica of a node, and connects its parts.
+import { CommonRules, CommonServices, type Refusal } from "./versions.ts"
 
 /** A running replica. */
 export interface RunningReplica extends ReplicaService {
@@ -53,353 +54,6 @@ export interface RunningReplica extends ReplicaService {
   /** Replaces the applied log with a snapshot, and returns the slot at which that ends. Fails with the reason if it cannot. */
   readonly snapshot?: Effect.Effect<number, string>
 }
-
-/** The fit of the program is checked after so many slots, besides each round among peers. */
-const slotsPerCheck = 256
-
-const needsWriteSets = (service: string) => ({
-  why: `service "${service}" has migrations, which need this version of Synod on every member (docs/upgrading.md)`,
-})
-
-/** Follows the views of the log, if it has any. A node that is no longer a member sends its watches elsewhere. */
-const followViews = Effect.fnUntraced(function* (id: NodeId, ...watches: ReadonlyArray<Subscribers>) {
-  const views = Option.getOrUndefined(yield* Effect.serviceOption(Views))
-  const viewRequests = new ViewRequests(id, views)
-  if (views === undefined) return viewRequests
-  viewRequests.enter(yield* views.current)
-  yield* Effect.forkScoped(Stream.runForEach(views.changes, (view) =>
-    Effect.sync(() => {
-      viewRequests.enter(view)
-      const { absence } = viewRequests
-      if (absence !== undefined) watches.forEach((some) => some.dismiss(absence))
-    })))
-  return viewRequests
-})
-
-/** Starts the replica of a node. */
-export const makeReplica: (
-  options: Options,
-) => Effect.Effect<RunningReplica, InvalidReplica | InvalidImage, ReplicatedLog | Scope.Scope> = Effect.fnUntraced(
-  function* (options) {
-    const {
-      compactAfterLength = 4_194_304,
-      host,
-      id,
-      maxPayloadLength = defaultMaxPayloadLength,
-      mostBytes = Infinity,
-    } = options
-    const services = yield* Effect.fromResult(compileAll(options))
-    const limits = yield* Effect.fromResult(settle(options))
-    const guards = yield* Guards.make(options)
-    yield* Guards.warnOfGroups(options.services)
-    const withQuota = host === undefined ? limits : { ...limits, quota: host.quota }
-    const log = yield* ReplicatedLog
-    if (log.acksEarly === true) {
-      const problem = "its log acknowledges commands that a fail-over may lose; run the log without ackEarly"
-      return yield* new InvalidReplica({ node: id, problem })
-    }
-    const clock = yield* Clock.Clock
-    const timers = yield* Timers
-    const core = yield* Core.make(yield* Machine, services)
-    const { broken, draw, fork, forkSoon, machine, onDefect, origin, runFork, seed, watches } = core
-    const leaders = new Leaders()
-    const serviceClock = new ServiceClock(clock)
-    const rules = new CommonRules(host, machine, options)
-    const identification = new Identification(host, machine)
-    const checkpoints = options.others && new Checkpoints(machine)
-    const digests = () => checkpoints && { run: origin, checkpoints: checkpoints.latest }
-    const comparison = new Comparison(id)
-    const nowMs = () => monotonicMs(clock)
-    const liveQueries = new LiveQueries(timers.after, nowMs)
-    const viewRequests = yield* followViews(id, watches, liveQueries)
-    const commonServices = new CommonServices({
-      self: id,
-      own: Catalogs.of(options.services),
-      digests: host === undefined ? new Map() : host.catalogs,
-      view: () => host && viewRequests.view,
-      nowMs,
-    })
-    const { others = Effect.succeed([]), results } = options
-    const [installedEnd, isDeploying] = [(): number => applier.end, () => commonServices.isDeploying]
-    let isLeader = false
-    const proposer = new Proposer({
-      ...{ timers, nowMs, installedEnd, isDeploying },
-      isCommon: (service, migration) => commonServices.lacking(service, migration).length === 0,
-      self: id,
-      log,
-      machine,
-      clock: serviceClock,
-      limits: (rules) => rules < ClusterVersion.withQuota ? limits : withQuota,
-      rules,
-      identification,
-      origin,
-      seed,
-      fork,
-      forkSoon,
-    })
-    const reads = new Reads(log, clock, timers, forkSoon)
-    const { pipeline } = proposer
-    const compatibility = new Compatibility({
-      log,
-      machine,
-      proposer,
-      reads,
-      commonServices,
-      others,
-      isHeldBack: () => rules.canAdopt && machine.batches > 0 && rules.latest < ClusterVersion.withWriteSets,
-      isLeader: () => isLeader,
-      installedEnd,
-      nowMs,
-      fork,
-    })
-    const queries = new Queries({ machine, timers, momentOf: (service) => readClock.momentOf(service), seed, nowMs })
-    const blocked = new BlockedRequests(queries, proposer, origin)
-    const { clusters } = options
-    const coordinator = clusters &&
-      new CommitCoordinator({ machine, clusters, clock: serviceClock, after: timers.after, fork })
-    const budget = new MemoryBudget(id, mostBytes, nowMs)
-    const tick = () => proposer.tick()
-    const ticker = new Ticker(machine, serviceClock, timers, tick, yield* makeAlarm(clock, serviceClock, tick))
-    const readClock = new ReadClock({ self: id, machine, clock: serviceClock, timers, tick })
-    const observeTime = () => serviceClock.observe(machine.nowMs, machine.origin === origin ? "itself" : "another")
-    const onReady = (wantsSnapshot: boolean): void => {
-      if (wantsSnapshot) compactor.makeDue()
-      if (applier.hasReplayed) applier.compactIfDue()
-    }
-    const rows = options.rows && new RowKeeper({ ...options.rows, log, machine, pipeline, origin, fork, onReady })
-    const compactor = new Compactor({ log, machine, budget, compactAfterLength, draw, fork, onDefect, results, rows })
-    const backlogs = new Backlogs((message) => fork(Effect.logWarning(message)))
-    let checkAt = 0
-    const checkFit = () => {
-      if (!applier.hasReplayed) return
-      checkAt = applier.end + slotsPerCheck
-      compatibility.check()
-    }
-    const onInstalled = (writeSet: WriteSet, own: Evaluation | undefined) => {
-      observeTime()
-      const evaluator = machine.commands ?? pipeline.evaluator
-      if (evaluator !== undefined) backlogs.observe(evaluator)
-      if (writeSet.head.founding !== undefined) identification.observe()
-      rules.observe()
-      if (writeSet.services.some(({ migrations }) => migrations !== undefined) || (isLeader && own === undefined)) {
-        compatibility.inspectAgain()
-        checkAt = 0
-      }
-      pipeline.installed(writeSet, own)
-    }
-    const applier = new Applier({
-      log,
-      machine,
-      budget,
-      checkpoints,
-      compactor,
-      rows,
-      results,
-      onApplied: (batch, evaluation) => {
-        if (evaluation !== undefined) onInstalled(evaluation.writeSet, evaluation)
-        proposer.commands.applied(batch, evaluation?.answers)
-        if (evaluation !== undefined) blocked.applied(evaluation.late)
-      },
-      writeSets: {
-        forkSoon,
-        evaluationOf: (id) => pipeline.evaluationOf(id),
-        onPassed: (part, link) => pipeline.passed(part, link),
-        onInstalled: (writeSet, own) => {
-          onInstalled(writeSet, own)
-          blocked.applied(own?.late)
-        },
-      },
-      onProgress: () => {
-        if (!proposer.isEmpty || (isLeader && pipeline.hasWork) || pipeline.holdsLog) proposer.wake()
-        if (applier.end >= checkAt) checkFit()
-        readClock.applied()
-        reads.applied(applier.end)
-        liveQueries.advanced()
-        ticker.arm()
-        coordinator?.advanced()
-      },
-      onRestored: () => {
-        observeTime()
-        identification.observe()
-        rules.observe()
-        proposer.forget()
-        blocked.dismiss()
-        compatibility.inspectAgain()
-        for (const [name, { history }] of machine.records) watches.replaced(name, history)
-      },
-    })
-    yield* applier.restore
-    if (rows !== undefined) yield* rows.dropUnused
-
-    let stopped: string | undefined
-    /** Why the replica serves nobody, although it still reports its status. */
-    let retired: string | undefined
-    // The answer to a live query may also depend on the time, so each confirmation begins a round.
-    const stopConfirming = dismissWhenCutOff([watches, liveQueries], reads, timers.after, () => liveQueries.advanced())
-    const stopServing = (why: string) => {
-      ticker.stop()
-      proposer.stop(why)
-      blocked.dismiss()
-      coordinator?.lead(false)
-      reads.stop(why)
-      readClock.stop(why)
-      queries.stop(why)
-      watches.stop(why)
-      liveQueries.stop(why)
-      stopConfirming()
-    }
-    const stop = (why: string) => {
-      stopped ??= why
-      stopServing(stopped)
-      leaders.stop(stopped)
-    }
-    yield* Effect.addFinalizer(() => Effect.sync(() => stop("this replica has stopped with its node")))
-    const failure = yield* Deferred.make<never, Failure>()
-    const fail = (cause: Cause.Cause<Failure>) =>
-      Effect.suspend(() => {
-        stop(`this replica has stopped: ${Cause.prettyErrors(cause)[0]?.message}`)
-        return Effect.andThen(
-          Effect.logError(`the replica of node "${id}" has stopped`, cause),
-          Deferred.failCause(failure, cause),
-        )
-      })
-    let unavailable: string | undefined
-    /** A node without a vote and a leader turns clients away. They would wait in vain, although others may serve them. */
-    const checkIdle = Effect.map(log.status, ({ leader, votes }) => {
-      unavailable = votes || Option.isSome(leader)
-        ? undefined
-        : "it has no vote yet and knows no leader: synod status says why"
-    })
-    /** A leader does not wait for a call to give the log an id, to adopt write sets, or to fit the data to its program. */
-    const announce = () => {
-      if (retired !== undefined || stopped !== undefined) return
-      const hasOtherIndexes = machine.batches > 0 && machine.commands?.unique.areInLog === false
-      if (isLeader && (identification.founding !== undefined || hasOtherIndexes)) proposer.tick()
-      proposer.wake()
-      checkFit()
-    }
-    const lead = Effect.fnUntraced(function* (known: Option.Option<NodeId>) {
-      const leader = Option.getOrNull(known)
-      isLeader = leader === id
-      ticker.lead(isLeader)
-      if (isLeader) compatibility.inspectAgain()
-      else blocked.dismiss()
-      coordinator?.lead(isLeader && stopped === undefined && retired === undefined)
-      readClock.follow(leader)
-      leaders.changed(leader)
-      announce()
-      yield* checkIdle
-    })
-    const work = Effect.all([applier.run, Stream.runForEach(log.leaderChanges, lead), Deferred.await(broken)], {
-      concurrency: "unbounded",
-      discard: true,
-    })
-    yield* Effect.forkScoped(
-      Effect.catchCause(work, (cause) => Cause.hasInterruptsOnly(cause) ? Effect.interrupt : fail(cause)),
-    )
-
-    if (mostBytes < Infinity || options.others !== undefined) {
-      /** Stops serving at once, and fails after the peers have had time to see why. */
-      const retire = Effect.fnUntraced(function* (error: Diverged) {
-        stopServing(retired = error.message)
-        yield* Effect.logError(`stops serving: ${retired}`)
-        if (host !== undefined) yield* host.retire(retired)
-        yield* Effect.all([isLeader ? log.resign : Effect.void, Effect.sleep(2.5 * PeerMonitor.pauseMs)], {
-          concurrency: 2,
-        })
-        stop(retired)
-        yield* Deferred.fail(failure, error)
-      })
-      const monitor = PeerMonitor.watch({
-        self: id,
-        budget,
-        rules,
-        services: commonServices,
-        comparison,
-        prepare: () => {
-          rows?.write()
-          // A full node may have freed memory, or a snapshot may have had to wait for the one before it.
-          if (compactor.mayBeDue) applier.compactIfDue()
-          // A node may get its vote before there is a leader.
-          if (unavailable !== undefined) fork(checkIdle)
-          announce()
-        },
-        others,
-        disk: Effect.all({
-          diskBytes: options.diskBytes ?? Effect.succeed(0),
-          mostDiskBytes: options.mostDiskBytes ?? Effect.undefined,
-        }),
-        view: () => viewRequests.view,
-        digests,
-      })
-      fork(Effect.catch(monitor, retire))
-    }
-
-    const parts = {
-      log,
-      machine,
-      applier,
-      compactor,
-      budget,
-      viewRequests,
-      compatibility,
-      rows,
-      digests,
-      retired: () => retired,
-    }
-    const statusFor = Status.make(options, { ...parts, comparison: checkpoints && comparison })
-    const askStatus = (request: messages.AskStatus, respond: (response: messages.Response) => void) =>
-      fork(Effect.map(statusFor(request), respond))
-    const dependencies = {
-      machine,
-      proposer,
-      reads,
-      queries,
-      isDeploying,
-      readClock,
-      watches,
-      liveQueries,
-      leaders,
-      rules,
-      viewRequests,
-      blocked,
-      transactions: new TransactionRequests({
-        ...{ self: id, origin, machine, proposer, reads, leaders, rules, clock: serviceClock },
-        ...{ host, clusters, coordinator, maxPayloadLength, fork },
-      }),
-      identification,
-      fork,
-      maxPayloadLength,
-      refusalOf: (call: Call) => {
-        if (!isLeader || rules.latest >= ClusterVersion.withWriteSets) return undefined
-        const migrated = machine.reachOf(call.service).find(({ service }) => service.migrations.names.length > 0)
-        return migrated === undefined ? commonServices.refusalOf(call) : needsWriteSets(migrated.service.name)
-      },
-      full: () => isLeader ? budget.full : undefined,
-      seed,
-      askStatus,
-      stopped: () => stopped,
-      unavailable: () => retired ?? viewRequests.absence ?? unavailable,
-    }
-    let clients = 0
-    const nextClient = () => ++clients
-    const gates = { self: id, parts: dependencies, guards, nextClient, after: timers.after, run: runFork, onDefect }
-    return {
-      connect: (respond, onParked = () => {}) => new Gate(gates, respond, onParked),
-      isOpen: guards.values().some(({ isOpen }) => isOpen),
-      obstacle: () => rules.obstacleTo(ClusterVersion.withCallers),
-      hasOlderMember: () => rules.areUnknown(ClusterVersion.withCallers),
-      identity: host?.identity,
-      gauges: Gauges.make(machine, () => serviceClock.read(), onDefect),
-      applied: Effect.sync(() => applier.end),
-      failure: Deferred.await(failure),
-      snapshot: applier.snapshot,
-    }
-  },
-)
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A replica of services.
 
 /** The replica of this node. */
 export class Replica extends Context.Service<Replica, RunningReplica>()("@synod/synod/replicated/Replica") {
@@ -410,4 +64,364 @@ export class Replica extends Context.Service<Replica, RunningReplica>()("@synod/
    */
   static readonly layer = (options: Options): Layer.Layer<Replica, InvalidReplica | InvalidImage, ReplicatedLog> =>
     Layer.effect(Replica, makeReplica(options))
+}
+
+/** Starts the replica of a node. */
+export const makeReplica: (
+  options: Options,
+) => Effect.Effect<RunningReplica, InvalidReplica | InvalidImage, ReplicatedLog | Scope.Scope> = Effect.fnUntraced(
+  function* (options) {
+    const { host, id, mostBytes = Infinity, others } = options
+    const services = yield* Effect.fromResult(compileAll(options))
+    const limits = yield* Effect.fromResult(settle(options))
+    const guards = yield* Guards.make(options)
+    yield* Guards.warnOfGroups(options.services)
+    if ((yield* ReplicatedLog).acksEarly === true) {
+      const problem = "its log acknowledges commands that a fail-over may lose; run the log without ackEarly"
+      return yield* new InvalidReplica({ node: id, problem })
+    }
+
+    const core = yield* makeCore(yield* Machine, services, options)
+    const views = Option.getOrUndefined(yield* Effect.serviceOption(Views))
+    const parts = new Parts(core, options, limits, views, yield* makeAlarm(core.hostClock))
+    if (views !== undefined) {
+      parts.onView(yield* views.current)
+      yield* Effect.forkScoped(Stream.runForEach(views.changes, (view) => Effect.sync(() => parts.onView(view))))
+    }
+    yield* parts.start()
+    const failure = yield* supervise(core, parts)
+    if (mostBytes < Infinity || others !== undefined) core.fork(parts.monitorPeers(failure))
+
+    const { applier, clock, rules } = parts
+    let clients = 0
+    const gates = { ...core, parts: parts.forClients(), guards, nextClient: () => ++clients }
+    return {
+      connect: (respond, onParked = () => {}) => new Gate(gates, respond, onParked),
+      isOpen: guards.values().some(({ isOpen }) => isOpen),
+      obstacle: () => rules.obstacleTo(ClusterVersion.withCallers),
+      hasOlderMember: () => rules.areUnknown(ClusterVersion.withCallers),
+      identity: host?.identity,
+      gauges: Gauges.make(core.machine, () => clock.read(), core.onDefect),
+      applied: Effect.sync(() => applier.end),
+      failure: Deferred.await(failure),
+      snapshot: applier.snapshot,
+    }
+  },
+)
+
+/** The program is checked against the stored data after so many slots, besides each round among peers. */
+const slotsPerCheck = 256
+
+/** The parts of a replica, and what each event means for them. */
+class Parts {
+  // What it knows of its cluster: the leader, the members, the id, and the versions that all nodes run.
+  readonly leaders = new Leaders()
+  readonly viewRequests: ViewRequests
+  readonly identification: Identification
+  readonly rules: CommonRules
+  readonly commonServices: CommonServices
+
+  // Into the log, while it leads: calls, the time, and the steps of two-phase commit.
+  readonly clock: ServiceClock
+  readonly proposer: Proposer
+  readonly ticker: Ticker
+  readonly coordinator: CommitCoordinator | undefined
+
+  // Out of the log: into the state machine, and from there into the store of rows and into snapshots.
+  readonly applier: Applier
+  readonly rows: RowKeeper | undefined
+  readonly compactor: Compactor
+
+  // Reads wait until the state is current, and then run. Like calls, they may have to wait for locks.
+  readonly reads: Reads
+  readonly readClock: ReadClock
+  readonly queries: Queries
+  readonly liveQueries: LiveQueries
+  readonly blocked: BlockedRequests
+
+  // Checks: that its program can serve the stored data, and that its state equals that of its peers.
+  readonly compatibility: Compatibility
+  readonly checkpoints: Checkpoints | undefined
+  readonly comparison: Comparison
+
+  private isLeader = false
+  /** Why it has stopped for good. */
+  private stopped: string | undefined
+  /** Why it serves nobody, although it still reports its status. */
+  private retired: string | undefined
+  /** Why it turns clients away for now. They would wait in vain, although others may serve them. */
+  private voteless: string | undefined
+  private checkAtSlot = 0
+  private stopConfirming: () => void = () => {}
+  private readonly core: Core
+  private readonly options: Options
+
+  constructor(core: Core, options: Options, limits: Limits, views: ViewsService | undefined, setAlarm?: SetAlarm) {
+    const { after, forkSoon, hostClock, log, machine, nowMs, origin, self, timers } = this.core = core
+    const { clusters, host, others, rows, services } = this.options = options
+    const [installedEnd, tick] = [() => this.applier.end, () => this.proposer.tick()]
+
+    this.viewRequests = new ViewRequests(self, views)
+    const identification = this.identification = new Identification(host, machine)
+    const rules = this.rules = new CommonRules(host, machine, options)
+    const commonServices = this.commonServices = new CommonServices({
+      ...core,
+      own: Catalogs.of(services),
+      digests: host === undefined ? new Map() : host.catalogs,
+      view: () => host && this.viewRequests.view,
+    })
+
+    const withQuota = host === undefined ? limits : { ...limits, quota: host.quota }
+    const clock = this.clock = new ServiceClock(hostClock)
+    const proposer = this.proposer = new Proposer({
+      ...{ ...core, clock, rules, identification, installedEnd },
+      limits: (rules) => rules < ClusterVersion.withQuota ? limits : withQuota,
+      isCommon: (service, migration) => commonServices.lacking(service, migration).length === 0,
+      isDeploying: () => commonServices.isDeploying,
+    })
+    this.ticker = new Ticker(machine, clock, timers, tick, setAlarm)
+    this.coordinator = clusters && new CommitCoordinator({ ...core, clusters, clock })
+
+    const reads = this.reads = new Reads(log, hostClock, timers, forkSoon)
+    const readClock = this.readClock = new ReadClock({ ...core, clock, tick })
+    this.queries = new Queries({ ...core, momentOf: (service) => readClock.momentOf(service) })
+    this.liveQueries = new LiveQueries(after, nowMs)
+    this.blocked = new BlockedRequests(this.queries, proposer, origin)
+
+    this.compatibility = new Compatibility({
+      ...{ ...core, proposer, reads, commonServices, installedEnd },
+      others: others ?? Effect.succeed([]),
+      isHeldBack: () => rules.canAdopt && machine.batches > 0 && rules.latest < ClusterVersion.withWriteSets,
+      isLeader: () => this.isLeader,
+    })
+    const checkpoints = this.checkpoints = others && new Checkpoints(machine)
+    this.comparison = new Comparison(self)
+
+    const { pipeline } = proposer
+    const { onApplied, onInstalled, onProgress, onRestored, onRowsReady } = this
+    this.rows = rows && new RowKeeper({ ...core, ...rows, pipeline, onReady: onRowsReady })
+    const compactor = this.compactor = new Compactor({ ...core, rows: this.rows })
+    this.applier = new Applier({
+      ...{ ...core, checkpoints, compactor, rows: this.rows, onApplied, onProgress, onRestored },
+      writeSets: { pipeline, onInstalled },
+    })
+  }
+
+  /** Begins with the log's snapshot. */
+  start(): Effect.Effect<void, InvalidImage> {
+    const { applier, core: { after, watches }, liveQueries, reads, rows } = this
+    const restore = rows === undefined ? applier.restore : Effect.andThen(applier.restore, rows.dropUnused)
+    return Effect.map(restore, () => {
+      // The answer to a live query may also depend on the time, so each confirmation begins a round.
+      this.stopConfirming = dismissWhenCutOff([watches, liveQueries], reads, after, () => liveQueries.advanced())
+    })
+  }
+
+  /** The parts that the connections of clients use. */
+  forClients(): ClientParts {
+    const { applier, blocked, checkpoints, clock, compactor, compatibility, coordinator, core, digests, options } = this
+    const { identification, leaders, liveQueries, proposer, queries, readClock, reads, rows, rules, viewRequests } =
+      this
+    const { clusters, host, maxPayloadLength = defaultMaxPayloadLength } = options
+    const statusFor = makeStatus(options, {
+      ...{ ...core, applier, compactor, viewRequests, compatibility, rows, digests },
+      comparison: checkpoints && this.comparison,
+      retired: () => this.retired,
+    })
+    const shared = { ...core, proposer, reads, leaders, rules, maxPayloadLength }
+    return {
+      ...{ ...shared, queries, readClock, liveQueries, blocked, viewRequests, identification },
+      transactions: new TransactionRequests({ ...shared, clock, host, clusters, coordinator }),
+      refusalOf: this.refusalOf,
+      full: () => this.isLeader ? core.budget.full : undefined,
+      isDeploying: () => this.commonServices.isDeploying,
+      askStatus: (request, respond) => core.fork(Effect.map(statusFor(request), respond)),
+      stopped: () => this.stopped,
+      unavailable: () => this.retired ?? viewRequests.absence ?? this.voteless,
+    }
+  }
+
+  private readonly refusalOf = (call: Call): Refusal | undefined => {
+    if (!this.isLeader || this.rules.latest >= ClusterVersion.withWriteSets) return undefined
+    const migrated = this.core.machine.reachOf(call.service).find(({ service }) => service.migrations.names.length > 0)
+    if (migrated === undefined) return this.commonServices.refusalOf(call)
+    const { name } = migrated.service
+    return {
+      why: `service "${name}" has migrations, which need this version of Synod on every member (docs/upgrading.md)`,
+    }
+  }
+
+  // Events of the log. The applier reports only what is decided, and the answers to calls leave from here.
+
+  private readonly onInstalled = (writeSet: WriteSet, own: Evaluation | undefined): void => {
+    this.observe(writeSet, own)
+    this.proposer.pipeline.installed(writeSet, own)
+    this.blocked.applied(own?.late)
+  }
+
+  /** The same for a log that holds commands. A batch that was ignored has no evaluation. */
+  private readonly onApplied = (batch: Batch, evaluation: Evaluation | undefined): void => {
+    const { commands, pipeline } = this.proposer
+    if (evaluation === undefined) return commands.applied(batch, undefined)
+    this.observe(evaluation.writeSet, evaluation)
+    pipeline.installed(evaluation.writeSet, evaluation)
+    commands.applied(batch, evaluation.answers)
+    this.blocked.applied(evaluation.late)
+  }
+
+  private readonly onProgress = (): void => {
+    const { applier, proposer, proposer: { pipeline } } = this
+    if (!proposer.isEmpty || (this.isLeader && pipeline.hasWork) || pipeline.holdsLog) proposer.wake()
+    if (applier.end >= this.checkAtSlot) this.checkCompatibility()
+    this.readClock.applied()
+    this.reads.applied(applier.end)
+    this.liveQueries.advanced()
+    this.ticker.arm()
+    this.coordinator?.advanced()
+  }
+
+  private readonly onRestored = (): void => {
+    const { machine, watches } = this.core
+    this.observeTime()
+    this.identification.observe()
+    this.rules.observe()
+    this.proposer.forget()
+    this.blocked.dismiss()
+    this.compatibility.inspectAgain()
+    for (const [name, { history }] of machine.records) watches.replaced(name, history)
+  }
+
+  private readonly onRowsReady = (wantsSnapshot: boolean): void => {
+    if (wantsSnapshot) this.compactor.makeDue()
+    if (this.applier.hasReplayed) this.applier.compactIfDue()
+  }
+
+  private observe({ head, services }: WriteSet, own: Evaluation | undefined): void {
+    const { backlogs, machine } = this.core
+    this.observeTime()
+    const evaluator = machine.commands ?? this.proposer.pipeline.evaluator
+    if (evaluator !== undefined) backlogs.observe(evaluator)
+    if (head.founding !== undefined) this.identification.observe()
+    this.rules.observe()
+    if (services.some(({ migrations }) => migrations !== undefined) || (this.isLeader && own === undefined)) {
+      this.compatibility.inspectAgain()
+      this.checkAtSlot = 0
+    }
+  }
+
+  private observeTime(): void {
+    const { machine, origin } = this.core
+    this.clock.observe(machine.nowMs, machine.origin === origin ? "itself" : "another")
+  }
+
+  private checkCompatibility(): void {
+    if (!this.applier.hasReplayed) return
+    this.checkAtSlot = this.applier.end + slotsPerCheck
+    this.compatibility.check()
+  }
+
+  // Events of the cluster.
+
+  onLeader(leader: NodeId | null): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      const isLeader = this.isLeader = leader === this.core.self
+      this.ticker.lead(isLeader)
+      if (isLeader) this.compatibility.inspectAgain()
+      else this.blocked.dismiss()
+      this.coordinator?.lead(isLeader && this.isServing)
+      this.readClock.follow(leader)
+      this.leaders.changed(leader)
+      this.proposeOwnWork()
+      return this.checkVote()
+    })
+  }
+
+  /** A node that is no longer a member sends its watches elsewhere. */
+  onView(view: View): void {
+    this.viewRequests.enter(view)
+    const { absence } = this.viewRequests
+    if (absence === undefined) return
+    this.core.watches.dismiss(absence)
+    this.liveQueries.dismiss(absence)
+  }
+
+  /** Runs until this replica differs from a majority. Then it retires, and completes `failure`. */
+  monitorPeers(failure: Deferred.Deferred<never, Failure>): Effect.Effect<void> {
+    const { commonServices: services, comparison, core, digests, rules } = this
+    const { diskBytes = Effect.succeed(0), mostDiskBytes = Effect.undefined, others = Effect.succeed([]) } =
+      this.options
+    const monitor = PeerMonitor.watch({
+      ...{ ...core, rules, services, comparison, others, digests },
+      prepare: () => this.onRound(),
+      disk: Effect.all({ diskBytes, mostDiskBytes }),
+      view: () => this.viewRequests.view,
+    })
+    return Effect.catch(monitor, (error) => Effect.andThen(this.retire(error.message), Deferred.fail(failure, error)))
+  }
+
+  private readonly digests = (): Digests | undefined =>
+    this.checkpoints && { run: this.core.origin, checkpoints: this.checkpoints.latest }
+
+  private onRound(): void {
+    this.rows?.write()
+    // A full node may have freed memory, or a snapshot may have had to wait for the one before it.
+    if (this.compactor.mayBeDue) this.applier.compactIfDue()
+    // A node may get its vote before there is a leader.
+    if (this.voteless !== undefined) this.core.fork(this.checkVote())
+    this.proposeOwnWork()
+  }
+
+  /** A leader does not wait for a call to give the log an id, to adopt write sets, or to fit the data to its program. */
+  private proposeOwnWork(): void {
+    if (!this.isServing) return
+    const { machine } = this.core
+    const hasOtherIndexes = machine.batches > 0 && machine.commands?.unique.areInLog === false
+    if (this.isLeader && (this.identification.founding !== undefined || hasOtherIndexes)) this.proposer.tick()
+    this.proposer.wake()
+    this.checkCompatibility()
+  }
+
+  private checkVote(): Effect.Effect<void> {
+    return Effect.map(this.core.log.status, ({ leader, votes }) => {
+      const canServe = votes || Option.isSome(leader)
+      this.voteless = canServe ? undefined : "it has no vote yet and knows no leader: synod status says why"
+    })
+  }
+
+  // Stopping.
+
+  stop(why: string): void {
+    this.stopped ??= why
+    this.stopServing(this.stopped)
+    this.leaders.stop(this.stopped)
+  }
+
+  /** Stops serving at once, and stops altogether after the peers have had time to see why. */
+  private retire(why: string): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function* () {
+      this.stopServing(this.retired = why)
+      yield* Effect.logError(`stops serving: ${why}`)
+      if (this.options.host !== undefined) yield* this.options.host.retire(why)
+      const resign = this.isLeader ? this.core.log.resign : Effect.void
+      yield* Effect.all([resign, Effect.sleep(2.5 * PeerMonitor.pauseMs)], { concurrency: 2 })
+      this.stop(why)
+    })
+  }
+
+  private get isServing(): boolean {
+    return this.stopped === undefined && this.retired === undefined
+  }
+
+  private stopServing(why: string): void {
+    this.ticker.stop()
+    this.proposer.stop(why)
+    this.blocked.dismiss()
+    this.coordinator?.lead(false)
+    this.reads.stop(why)
+    this.readClock.stop(why)
+    this.queries.stop(why)
+    this.core.watches.stop(why)
+    this.liveQueries.stop(why)
+    this.stopConfirming()
+  }
 }

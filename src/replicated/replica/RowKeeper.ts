@@ -12,22 +12,18 @@ import type { Source } from "../../model/Text.ts"
 import type { ReplicatedLogService, Snapshot } from "../../protocols/ReplicatedLog.ts"
 import { importing, StoredTables, type StoreImage, tooLarge } from "../machine/rows/StoredTables.ts"
 import type { Work } from "../machine/snapshot/json.ts"
-import type { StateMachine, StateMachineImage } from "../machine/StateMachine.ts"
+import type { StateMachineImage } from "../machine/StateMachine.ts"
+import type { Core } from "./core.ts"
 import { maxUnstoredChanges } from "./limits.ts"
 import { bytesIn } from "./MemoryBudget.ts"
 import type { Pipeline } from "./Pipeline.ts"
 
 /** The parts that it works with. */
-export interface Dependencies {
+export interface Dependencies extends Pick<Core, "origin" | "log" | "machine" | "fork"> {
   readonly stores: RowStores
-  readonly log: ReplicatedLogService
-  readonly machine: StateMachine
   readonly pipeline: Pipeline
-  /** Identifies this run of the replica. */
-  readonly origin: string
   /** Tables stay in the heap while they have at most this length together. */
   readonly heapLength: number
-  readonly fork: (effect: Effect.Effect<void>) => void
   /** Called when a snapshot should follow, or one that had to wait may begin. */
   readonly onReady: (wantsSnapshot: boolean) => void
 }

@@ -1,18 +1,36 @@
 /**
- * What every replica begins with: its state machine, the watches of it, and a way to run work in the background.
+ * What all replicas have, whether or not their peers may lie: the state machine with its watches and its memory, and
+ * the means to run work in the background and to stop.
  *
  * @module
  */
-import { Cause, Context, Deferred, Effect, FiberSet, Random } from "effect"
+import {
+  Cause,
+  Clock,
+  Context,
+  Deferred,
+  Effect,
+  type Fiber,
+  FiberSet,
+  Option,
+  Random,
+  type Scope,
+  Stream,
+} from "effect"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { ChangesInPlace } from "../../model/ChangesInPlace.ts"
+import type { NodeId } from "../../model/NodeId.ts"
 import { isChangeInPlace } from "../../model/storable/freeze.ts"
+import { type NodeFailed, ReplicatedLog, type ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import type { Compiled } from "../machine/Procedure.ts"
 import type { OnChanges } from "../machine/ServiceInstance.ts"
 import { advance, type Work } from "../machine/snapshot/json.ts"
 import { StateMachine } from "../machine/StateMachine.ts"
 import { makeOutlet } from "../machine/telemetry.ts"
 import * as Defects from "./Defects.ts"
+import { MemoryBudget } from "./MemoryBudget.ts"
+import type { Options } from "./options.ts"
 import { Watches } from "./Watches.ts"
 
 /** The class of a replica's state machine. A simulation provides a subclass, which notes what the machine does. */
@@ -20,37 +38,115 @@ export const Machine: Context.Reference<typeof StateMachine> = Context.Reference
   defaultValue: () => StateMachine,
 })
 
+/** The base of a replica. Each other part takes what it needs from here. */
+export interface Core {
+  readonly self: NodeId
+  /** Identifies this run of the replica. */
+  readonly origin: string
+  readonly log: ReplicatedLogService
+  readonly machine: StateMachine
+  readonly watches: Watches
+  readonly budget: MemoryBudget
+  readonly backlogs: Defects.Backlogs
+  readonly onDefect: Defects.Report
+  readonly compactAfterLength: number
+  readonly results: Options["results"]
+  readonly hostClock: Clock.Clock
+  readonly timers: Timers
+  readonly after: Timers["after"]
+  /** A monotonic clock. */
+  readonly nowMs: () => number
+  /** Draws any safe integer. */
+  readonly seed: () => number
+  /** Draws a number from 0 to 1. */
+  readonly draw: () => number
+  /** Runs an effect on its own fiber. It ends with the replica at the latest. */
+  readonly runFork: (effect: Effect.Effect<unknown, unknown>) => Fiber.Fiber<unknown, unknown>
+  /** The same for a part of the replica. If that dies, it completes `broken`, and the whole replica stops. */
+  readonly fork: (effect: Effect.Effect<void>) => void
+  /** Like `fork`, but starts at the end of this turn of the event loop. */
+  readonly forkSoon: (effect: Effect.Effect<void>) => void
+  readonly broken: Deferred.Deferred<never>
+}
+
 /** Makes a machine of this class, and its surroundings. They stop with the scope. */
-export const make = Effect.fnUntraced(function* (Machine: typeof StateMachine, services: ReadonlyArray<Compiled>) {
-  const random = yield* Random.Random
-  const runFork = yield* FiberSet.makeRuntime()
-  /** A part that dies stops the whole replica, so that everyone who waits for it learns of it. */
-  const broken = yield* Deferred.make<never>()
-  const fork = (effect: Effect.Effect<void>) => {
-    runFork(Effect.catchCauseIf(
-      effect,
-      (cause) => !Cause.hasInterruptsOnly(cause),
-      (cause) => Effect.asVoid(Deferred.failCause(broken, cause)),
-    ))
-  }
-  const { context, currentDispatcher: dispatcher } = yield* Effect.withFiber((fiber) => Effect.succeed(fiber))
-  const forkSoon = (effect: Effect.Effect<void>) => dispatcher.scheduleTask(() => fork(effect), 0)
-  const seed = () => random.nextIntUnsafe()
-  const draw = () => random.nextDoubleUnsafe()
-  const watches = new Watches((yield* Timers).after)
-  const onDefect = yield* Defects.make
-  const refusesChanges = Context.get(context, ChangesInPlace) === "refused"
-  const onCopy = (where: string, why: Error) => {
-    if (refusesChanges && isChangeInPlace(why.cause)) throw why
-    onDefect(where, why, "which ran again on a copy of the state")
-  }
-  const onSlowState = (service: string, advice: string) =>
-    fork(Effect.logWarning(`service "${service}" is slow: ${advice}`))
-  const origin = Math.abs(seed()).toString(36)
-  const onChanges: OnChanges = (...change) => watches.changed(...change)
-  const machine = new Machine(services, onDefect, onChanges, onCopy, onSlowState, makeOutlet(origin, context))
-  return { machine, watches, origin, onDefect, runFork, fork, forkSoon, broken, seed, draw }
-})
+export const makeCore: (
+  Machine: typeof StateMachine,
+  services: ReadonlyArray<Compiled>,
+  options: Options,
+) => Effect.Effect<Core, never, ReplicatedLog | Scope.Scope> = Effect.fnUntraced(
+  function* (Machine, services, options) {
+    const { compactAfterLength = 4_194_304, id: self, mostBytes = Infinity, results } = options
+    const [log, hostClock, timers, random] = [
+      yield* ReplicatedLog,
+      yield* Clock.Clock,
+      yield* Timers,
+      yield* Random.Random,
+    ]
+    const runFork = yield* FiberSet.makeRuntime()
+    const broken = yield* Deferred.make<never>()
+    const fork = (effect: Effect.Effect<void>) => {
+      runFork(Effect.catchCauseIf(
+        effect,
+        (cause) => !Cause.hasInterruptsOnly(cause),
+        (cause) => Effect.asVoid(Deferred.failCause(broken, cause)),
+      ))
+    }
+    const { context, currentDispatcher: dispatcher } = yield* Effect.withFiber((fiber) => Effect.succeed(fiber))
+    const forkSoon = (effect: Effect.Effect<void>) => dispatcher.scheduleTask(() => fork(effect), 0)
+    const seed = () => random.nextIntUnsafe()
+    const draw = () => random.nextDoubleUnsafe()
+    const nowMs = () => monotonicMs(hostClock)
+    const watches = new Watches(timers.after)
+    const budget = new MemoryBudget(self, mostBytes, nowMs)
+    const backlogs = new Defects.Backlogs((message) => fork(Effect.logWarning(message)))
+    const onDefect = yield* Defects.make
+    const refusesChanges = Context.get(context, ChangesInPlace) === "refused"
+    const onCopy = (where: string, why: Error) => {
+      if (refusesChanges && isChangeInPlace(why.cause)) throw why
+      onDefect(where, why, "which ran again on a copy of the state")
+    }
+    const onSlowState = (service: string, advice: string) =>
+      fork(Effect.logWarning(`service "${service}" is slow: ${advice}`))
+    const origin = Math.abs(seed()).toString(36)
+    const onChanges: OnChanges = (...change) => watches.changed(...change)
+    const machine = new Machine(services, onDefect, onChanges, onCopy, onSlowState, makeOutlet(origin, context))
+    return {
+      ...{ self, origin, log, machine, watches, budget, backlogs, onDefect, compactAfterLength, results },
+      ...{ hostClock, timers, after: timers.after, nowMs, seed, draw, runFork, fork, forkSoon, broken },
+    }
+  },
+)
+
+/** A replica, as its supervisor sees it. */
+interface Supervised<E> {
+  readonly applier: { readonly run: Effect.Effect<never, E> }
+  onLeader(leader: NodeId | null): Effect.Effect<void>
+  stop(why: string): void
+}
+
+/** Has a replica follow its log and its leaders. Stops it when the scope closes or a part fails, and gives that failure. */
+export const supervise: <E>(
+  core: Core,
+  replica: Supervised<E>,
+) => Effect.Effect<Deferred.Deferred<never, E | NodeFailed>, never, Scope.Scope> = Effect.fnUntraced(
+  function* <E>({ broken, log, self }: Core, replica: Supervised<E>) {
+    yield* Effect.addFinalizer(() => Effect.sync(() => replica.stop("this replica has stopped with its node")))
+    const failure = yield* Deferred.make<never, E | NodeFailed>()
+    const fail = Effect.fnUntraced(function* (cause: Cause.Cause<E | NodeFailed>) {
+      replica.stop(`this replica has stopped: ${Cause.prettyErrors(cause)[0]?.message}`)
+      yield* Effect.logError(`the replica of node "${self}" has stopped`, cause)
+      yield* Deferred.failCause(failure, cause)
+    })
+    const leaders = Stream.runForEach(log.leaderChanges, (leader) => replica.onLeader(Option.getOrNull(leader)))
+    const work = [replica.applier.run, leaders, Deferred.await(broken)]
+    yield* Effect.all(work, { concurrency: "unbounded", discard: true }).pipe(
+      Effect.catchCause((cause) => Cause.hasInterruptsOnly(cause) ? Effect.interrupt : fail(cause)),
+      Effect.forkScoped,
+    )
+    return failure
+  },
+)
 
 /** The cost of a slice. It takes some milliseconds, and does not depend on a clock, so simulations can repeat it. */
 const costOfSlice = 524_288

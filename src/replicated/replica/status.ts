@@ -6,7 +6,6 @@
 import { Effect, Option } from "effect"
 import { partAt, tablesIn } from "../../model/storable/Storable.ts"
 import { TableValue } from "../../model/table/value.ts"
-import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import * as Catalogs from "../machine/catalog.ts"
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
 import { version as imageFormat } from "../machine/snapshot/Image.ts"
@@ -17,8 +16,8 @@ import type { Applier } from "./Applier.ts"
 import type { ViewRequests } from "./cluster.ts"
 import type { Compactor } from "./Compactor.ts"
 import type { Compatibility } from "./Compatibility.ts"
+import type { Core } from "./core.ts"
 import { type Comparison, warningOf } from "./divergence.ts"
-import type { MemoryBudget } from "./MemoryBudget.ts"
 import type { Options } from "./options.ts"
 import type { RowKeeper } from "./RowKeeper.ts"
 
@@ -32,22 +31,18 @@ const tableSizesOf = ({ services }: StateMachine): ReadonlyArray<TableSize> =>
     })
   )
 
-/** The parts that have something to report. */
-export interface Parts {
-  readonly log: ReplicatedLogService
-  readonly machine: StateMachine
+/** The parts that have something to report. A replica whose peers may lie lacks the optional ones. */
+interface Dependencies extends Pick<Core, "log" | "machine" | "budget"> {
   readonly applier: Applier
   readonly compactor: Compactor
-  readonly budget: MemoryBudget
-  readonly viewRequests: ViewRequests
+  readonly viewRequests?: ViewRequests
   /** `undefined` if the replica has no peers to compare itself with. */
-  readonly comparison: Comparison | undefined
-  /** Absent if the log never holds write sets. */
+  readonly comparison?: Comparison | undefined
   readonly compatibility?: Compatibility
   readonly rows?: RowKeeper | undefined
-  readonly digests: () => Digests | undefined
+  readonly digests?: () => Digests | undefined
   /** Why the replica has stopped serving, if it has. */
-  readonly retired: () => string | undefined
+  readonly retired?: () => string | undefined
 }
 
 /** Warns if this node would change the quota by becoming the leader. */
@@ -57,7 +52,7 @@ const otherQuota = (own: number | undefined, present: number | undefined): Reado
     : [`its "quota" is ${own}, but the cluster has ${present} from its leader: give all nodes the same`]
 
 /** Makes a function that answers a request for the status. */
-export const make = (
+export const makeStatus = (
   {
     diskBytes = Effect.succeed(0),
     diskFormat = 0,
@@ -68,7 +63,8 @@ export const make = (
     version = "",
     warnings = Effect.succeed([]),
   }: Options,
-  { applier, budget, compactor, comparison, digests, compatibility, log, machine, retired, rows, viewRequests }: Parts,
+  { applier, budget, compactor, comparison, digests, compatibility, log, machine, retired, rows, viewRequests }:
+    Dependencies,
 ) =>
 ({ catalog, id, isPeer = false, withTables = false }: AskStatus): Effect.Effect<Status> =>
   Effect.map(
@@ -76,7 +72,7 @@ export const make = (
     ([{ decided, first, leader, reign, votes }, bytes, mostDiskBytes, warnings]) => {
       const { keptBytes, mostBytes } = budget.own
       const divergences = comparison?.divergences
-      const why = retired()
+      const why = retired?.()
       const { quota } = machine.limits
       const ofQuota = Option.contains(leader, node) ? [] : otherQuota(host?.quota, quota)
       const own = Catalogs.of(services)
@@ -112,9 +108,9 @@ export const make = (
         services: catalog === undefined || catalog === Catalogs.digestOf(own) ? Catalogs.versionsOf(own) : own,
         ...host && { cluster: host.identity() },
         ...divergences && { divergences },
-        ...isPeer && { digests: digests(), disk: host?.disk() },
+        ...isPeer && { digests: digests?.(), disk: host?.disk() },
         ...withTables && { quota, tables: tableSizesOf(machine) },
-        ...viewRequests.view && { view: viewRequests.view },
+        ...viewRequests?.view && { view: viewRequests.view },
       })
     },
   )

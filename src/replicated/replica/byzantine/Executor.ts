@@ -5,21 +5,21 @@
  * @module
  */
 import { Exit, type Schema } from "effect"
+import { violated } from "../../../internal/invariant.ts"
 import type { Batch, Entry } from "../../machine/Batch.ts"
-import { type Answer, type StateMachine, UnsupportedEntry } from "../../machine/StateMachine.ts"
+import { type Answer, UnsupportedEntry } from "../../machine/StateMachine.ts"
 import * as messages from "../../wire/messages.ts"
+import type { Core } from "../core.ts"
 import { maxReadLength } from "../limits.ts"
 import { checkPayload, responseTo } from "../payloads.ts"
-import type { Watcher, Watches } from "../Watches.ts"
+import type { Watcher } from "../Watches.ts"
 import type { Bundles, ParsedBundle, Signers } from "./Bundles.ts"
 import * as Proposal from "./Proposal.ts"
 
 /** The parts that an executor works with. */
-export interface Dependencies {
-  readonly machine: StateMachine
+export interface Dependencies extends Pick<Core, "machine" | "watches"> {
   readonly bundles: Bundles
   readonly signers: Signers
-  readonly watches: Watches
 }
 
 /** The source of a response: the index of an entry, a read, or a refusal. */
@@ -61,7 +61,7 @@ export class Executor {
     const texts = steps.map((step, index) => {
       if (typeof step === "number") {
         const [answer, id] = [answers[step], requests[index]?.id]
-        if (answer === undefined) throw new Error(`entry ${step} of a batch has no answer`)
+        if (answer === undefined) violated(`entry ${step} of a batch has no answer`)
         return JSON.stringify(
           answer._tag === "Answered" ? { ...answer, id, exit: portable(answer.exit) } : { ...answer, id },
         )

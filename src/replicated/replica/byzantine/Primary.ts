@@ -5,30 +5,21 @@
  * @module
  */
 import { Effect, Exit } from "effect"
-import type { Timers } from "../../../internal/time/Timers.ts"
-import type { ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
 import * as ClusterVersion from "../../machine/ClusterVersion.ts"
 import * as Limits from "../../machine/Limits.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import { safeLength } from "../../wire/signed.ts"
-import type { MemoryBudget } from "../MemoryBudget.ts"
+import type { Core } from "../core.ts"
 import type { Pool, Signers, Verified } from "./Bundles.ts"
 import * as Proposal from "./Proposal.ts"
 import { fitting } from "./Proposal.ts"
 
 /** The parts that a primary works with. */
-export interface Dependencies {
-  readonly log: ReplicatedLogService
-  readonly machine: StateMachine
+export interface Dependencies
+  extends Pick<Core, "origin" | "log" | "machine" | "budget" | "after" | "seed" | "forkSoon"> {
   readonly pool: Pool
-  readonly budget: MemoryBudget
   readonly limits: Limits.Limits
-  readonly origin: string
-  readonly seed: () => number
   readonly wallMs: () => number
-  readonly after: Timers["after"]
-  /** Runs an effect on its own fiber, at the end of this turn of the event loop. */
-  readonly forkSoon: (effect: Effect.Effect<void>) => void
 }
 
 /** How many proposals may be under way. Each costs every node several signatures, so the others wait and share one. */
@@ -141,8 +132,7 @@ export class Primary {
 // Suspects a primary that keeps the log going, but leaves out a client's bundle, or the time at which something is due.
 
 /** The parts that a watchdog works with. */
-interface WatchdogDependencies {
-  readonly machine: StateMachine
+interface WatchdogDependencies extends Pick<Core, "machine" | "after" | "nowMs"> {
   readonly pool: Pool
   readonly signers: Signers
   /** How long the primary may take for a relayed bundle, or for a tick. */
@@ -150,9 +140,7 @@ interface WatchdogDependencies {
   /** Sends bundles to all other nodes. */
   readonly relay: (bundles: ReadonlyArray<Verified>) => void
   readonly suspect: (reason: string) => void
-  readonly nowMs: () => number
   readonly wallMs: () => number
-  readonly after: Timers["after"]
 }
 
 /** How often a backup checks within its timeout. A bundle that has waited from one check to the next is relayed. */

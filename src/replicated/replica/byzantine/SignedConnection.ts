@@ -5,12 +5,12 @@
  * @module
  */
 import type { ChangeHistory } from "../../machine/Changes.ts"
-import type { StateMachine } from "../../machine/StateMachine.ts"
 import type { Connection } from "../../wire/Connection.ts"
 import { maxAheadMs, maxSharedFrameLength } from "../../wire/limits.ts"
 import * as messages from "../../wire/messages.ts"
 import { Attested, noResponses, type Relay, safeLength, statements, type Submit } from "../../wire/signed.ts"
 import { isLast } from "../../wire/watches.ts"
+import type { Core } from "../core.ts"
 import { maxRepliesLength, maxWatches, maxWatchesLength } from "../limits.ts"
 import type { Watcher, Watches } from "../Watches.ts"
 import {
@@ -27,21 +27,18 @@ import type { Executor } from "./Executor.ts"
 import { fitting } from "./Proposal.ts"
 
 /** The parts of the replica that serve clients. */
-export interface Dependencies extends SignedWatchDependencies {
-  readonly machine: StateMachine
+export interface Dependencies extends SignedWatchDependencies, Pick<Core, "machine" | "nowMs" | "seed"> {
   readonly bundles: Bundles
   readonly pool: Pool
   readonly replies: Replies
   readonly executor: Executor
   /** The watches that wait for this replica to catch up. Each function begins one, or returns false. */
-  readonly early: Map<SignedWatch, () => boolean>
+  readonly earlyWatches: Map<SignedWatch, () => boolean>
   /** Called after bundles have entered the pool. */
   readonly onWaiting: () => void
   readonly askStatus: (request: messages.AskStatus, respond: (response: messages.Response) => void) => void
   /** Why the replica has stopped; `undefined` while it runs. */
   readonly stopped: () => string | undefined
-  readonly seed: () => number
-  readonly nowMs: () => number
   readonly wallMs: () => number
 }
 
@@ -163,7 +160,7 @@ export class SignedConnection implements Connection {
     this.watchesLength += watch.requestLength
     this.watches.set(id, watch)
     const begin = () => watch.begin(this.with.machine.recordOf(instance.service.name).history)
-    if (!begin()) this.with.early.set(watch, begin)
+    if (!begin()) this.with.earlyWatches.set(watch, begin)
   }
 
   private unwatch(id: number): void {
@@ -171,7 +168,7 @@ export class SignedConnection implements Connection {
     if (watch === undefined) return
     this.watches.delete(id)
     this.watchesLength -= watch.requestLength
-    this.with.early.delete(watch)
+    this.with.earlyWatches.delete(watch)
     watch.end()
   }
 

@@ -4,27 +4,23 @@
  *
  * @module
  */
-import { Cause, Clock, Deferred, Effect, Option, type Scope, Stream } from "effect"
-import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
-import { Timers } from "../../../internal/time/Timers.ts"
+import { Deferred, Effect, type Scope } from "effect"
+import { invariant } from "../../../internal/invariant.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { type CommandCheck, type Dissent, ReplicatedLog } from "../../../protocols/ReplicatedLog.ts"
 import type { Batch } from "../../machine/Batch.ts"
 import type { Evaluation } from "../../machine/Evaluator.ts"
+import type { Limits } from "../../machine/Limits.ts"
 import type { InvalidImage } from "../../machine/snapshot/Image.ts"
 import { type Relay, statements } from "../../wire/signed.ts"
-import type { Status as NodeStatus } from "../../wire/Status.ts"
-import { Applier, type Failure } from "../Applier.ts"
-import { ViewRequests } from "../cluster.ts"
+import type { Status } from "../../wire/Status.ts"
+import { Applier } from "../Applier.ts"
 import { Compactor } from "../Compactor.ts"
-import * as Core from "../core.ts"
-import { Machine } from "../core.ts"
-import { Backlogs } from "../Defects.ts"
+import { type Core, Machine, makeCore, supervise } from "../core.ts"
 import * as Gauges from "../gauges.ts"
-import { MemoryBudget } from "../MemoryBudget.ts"
-import { compileAll, InvalidReplica, type Options as Usual, settle } from "../options.ts"
+import { compileAll, InvalidReplica, type Options as ReplicaOptions, settle } from "../options.ts"
 import type { RunningReplica } from "../Replica.ts"
-import * as Status from "../status.ts"
+import { makeStatus } from "../status.ts"
 import { Bundles, type NodeKeys, Pool, Signers, type Verified, withSigners } from "./Bundles.ts"
 import { Executor } from "./Executor.ts"
 import { Primary, Watchdog } from "./Primary.ts"
@@ -32,7 +28,7 @@ import * as Proposal from "./Proposal.ts"
 import { type Dependencies, Replies, SignedConnection } from "./SignedConnection.ts"
 
 /** The options of such a replica. */
-export interface Options extends Omit<Usual, "host" | "others" | "maxPayloadLength"> {
+export interface Options extends Omit<ReplicaOptions, "host" | "others" | "maxPayloadLength"> {
   readonly keys: NodeKeys
   /** The name of the cluster. */
   readonly cluster: string
@@ -55,7 +51,7 @@ const oldMs = 10_000
 const reasonLength = 300
 
 /** A status that says whether the node's snapshot differs from that of a quorum. */
-const withDissent = (status: NodeStatus, dissent: Dissent | undefined): NodeStatus => {
+const withDissent = (status: Status, dissent: Dissent | undefined): Status => {
   if (dissent === undefined) return { ...status, divergences: [] }
   const { end, quorum, warning } = dissent
   return {
@@ -70,123 +66,143 @@ export const make: (
   options: Options,
 ) => Effect.Effect<ByzantineReplica, InvalidReplica | InvalidImage, ReplicatedLog | Scope.Scope> = Effect.fnUntraced(
   function* (options) {
-    const { compactAfterLength = 4_194_304, id, keys, mostBytes = Infinity, patienceMs, quota, results } = options
+    const { id, keys, quota } = options
     const services = yield* Effect.fromResult(compileAll(options))
     const limits = { ...yield* Effect.fromResult(settle(options)), quota }
-    const log = yield* ReplicatedLog
-    const { byzantine } = log
+    const { byzantine } = yield* ReplicatedLog
     if (byzantine?.faulty !== keys.signatories.faulty) {
       const problem = `clients expect its log to bear ${keys.signatories.faulty} of its nodes lying, ` +
         `but it bears ${byzantine?.faulty ?? "none"}`
       return yield* new InvalidReplica({ node: id, problem })
     }
-    const [clock, { after }, signers] = [yield* Clock.Clock, yield* Timers, new Signers()]
-    const time = { after, nowMs: () => monotonicMs(clock), wallMs: () => Math.floor(clock.currentTimeMillisUnsafe()) }
-    const core = yield* Core.make(withSigners(yield* Machine, signers), services)
-    const { broken, fork, forkSoon, machine, onDefect, watches } = core
 
-    const bundles = new Bundles(keys, machine)
-    const pool = new Pool(signers)
-    const replies = new Replies(keys, signers)
-    const executor = new Executor({ machine, bundles, signers, watches })
-    const budget = new MemoryBudget(id, mostBytes, time.nowMs)
-    const compactor = new Compactor({ ...core, log, budget, compactAfterLength, results })
-    const backlogs = new Backlogs((message) => fork(Effect.logWarning(message)))
-    const primary = new Primary({ ...core, ...time, log, pool, budget, limits })
-    const relay = (verified: ReadonlyArray<Verified>) => {
-      const bundles = verified.map(({ bundle }) => bundle)
-      for (const to of keys.signatories.nodes.filter((node) => node !== id)) {
-        options.relay(to, { _tag: "Relay", from: id, bundles, signature: keys.sign(statements.relay(to, bundles)) })
-      }
-    }
-    const suspect = (reason: string) => fork(byzantine.suspect(reason))
-    const watchdog = new Watchdog({ ...time, machine, pool, signers, timeoutMs: patienceMs, relay, suspect })
-    const early: Dependencies["early"] = new Map()
-    const onWaiting = () => {
-      primary.wake()
-      watchdog.arm()
-    }
-    const onApplied = (batch: Batch, evaluation: Evaluation | undefined) => {
-      if (evaluation === undefined || machine.commands === undefined) {
-        throw new Error("the machine has ignored a batch that has seen all others")
-      }
-      const isOld = batch.nowMs < time.wallMs() - oldMs
-      if (isOld) watchdog.reset()
-      backlogs.observe(machine.commands)
-      for (const applied of executor.applied) {
-        pool.applied(applied.signer)
-        primary.applied(applied.signer, applied.number)
-        replies.applied(applied, isOld ? undefined : executor.responsesTo(applied, batch, evaluation.answers))
-      }
-    }
-    const applier = new Applier({
-      ...{ log, machine, budget, compactor, onApplied, results, checkpoints: undefined },
-      read: (command) => executor.read(command),
-      onProgress: () => {
-        for (const [watch, begin] of early) if (begin()) early.delete(watch)
-        onWaiting()
-      },
-      onRestored: () => {
-        replies.restored()
-        watchdog.reset()
-        for (const [name, { history }] of machine.records) watches.replaced(name, history)
-      },
-    })
+    const signers = new Signers()
+    const core = yield* makeCore(withSigners(yield* Machine, signers), services, options)
+    const { budget, fork, machine, onDefect } = core
+    const parts = new Parts(core, options, limits, signers, (reason) => fork(byzantine.suspect(reason)))
+    const { applier, bundles, compactor, wallMs } = parts
     yield* applier.restore
-
-    let stopped: string | undefined
-    const stop = (why: string) => {
-      stopped ??= why
-      primary.lead(false)
-      watchdog.stop()
-      watches.stop(stopped)
-    }
-    yield* Effect.addFinalizer(() => Effect.sync(() => stop("this replica has stopped with its node")))
-    const failure = yield* Deferred.make<never, Failure>()
-    const fail = Effect.fnUntraced(function* (cause: Cause.Cause<Failure>) {
-      stop(`this replica has stopped: ${Cause.prettyErrors(cause)[0]?.message}`)
-      yield* Effect.logError(`the replica of node "${id}" has stopped`, cause)
-      yield* Deferred.failCause(failure, cause)
-    })
-    const lead = (leader: Option.Option<NodeId>) =>
-      Effect.sync(() => {
-        primary.lead(Option.contains(leader, id))
-        watchdog.follow(Option.exists(leader, (node) => node !== id))
-      })
-    const work = [applier.run, Stream.runForEach(log.leaderChanges, lead), Deferred.await(broken)]
-    yield* Effect.all(work, { concurrency: "unbounded", discard: true }).pipe(
-      Effect.catchCause((cause) => Cause.hasInterruptsOnly(cause) ? Effect.interrupt : fail(cause)),
-      Effect.forkScoped,
-    )
+    const failure = yield* supervise(core, parts)
 
     const cluster = { name: options.cluster, id: keys.signatories.id, ancestors: [] }
-    const statusFor = Status.make(options, {
-      ...{ log, machine, applier, compactor, budget, viewRequests: new ViewRequests(id, undefined) },
-      ...{ comparison: undefined, digests: () => undefined, retired: () => undefined },
-    })
-    const dependencies: Dependencies = {
-      ...{ ...core, ...time, keys, bundles, pool, replies, executor, early, onWaiting },
-      soon: (task) => forkSoon(Effect.sync(task)),
-      askStatus: (request, respond) =>
-        fork(Effect.map(
-          statusFor(request),
-          (status) => respond({ ...withDissent(status, byzantine.dissent()), cluster, clockMs: time.wallMs() }),
-        )),
-      stopped: () => stopped,
-    }
+    const statusFor = makeStatus(options, { ...core, applier, compactor })
+    const complete = (status: Status) => ({ ...withDissent(status, byzantine.dissent()), cluster, clockMs: wallMs() })
+    const forClients = parts.forClients((request, respond) =>
+      fork(Effect.map(statusFor(request), (status) => respond(complete(status))))
+    )
     return {
-      connect: (respond) => new SignedConnection(dependencies, respond),
+      connect: (respond) => new SignedConnection(forClients, respond),
       identity: () => cluster,
-      gauges: Gauges.make(machine, () => ({ nowMs: time.wallMs(), dateMs: time.wallMs() }), onDefect),
+      gauges: Gauges.make(machine, () => ({ nowMs: wallMs(), dateMs: wallMs() }), onDefect),
       applied: Effect.sync(() => applier.end),
       failure: Deferred.await(failure),
       snapshot: applier.snapshot,
       checkCommand: (command) =>
         Effect.suspend(() => {
-          const own = { machine, bundles, limits, memory: budget.own, wallMs: time.wallMs() }
+          const own = { machine, bundles, limits, memory: budget.own, wallMs: wallMs() }
           const problem = Proposal.problemWith(command, own)
           return problem === undefined ? Effect.void : Effect.fail(problem.slice(0, reasonLength))
         }),
     }
   },
 )
+
+/** The parts of the replica, and what each event means for them. */
+class Parts {
+  // Into the log: a bundle is checked, waits, and is proposed. A backup sees to it that the primary does that.
+  readonly bundles: Bundles
+  readonly pool: Pool
+  readonly primary: Primary
+  readonly watchdog: Watchdog
+
+  // Out of the log: a proposal becomes a batch, and its answers become signed replies.
+  readonly executor: Executor
+  readonly applier: Applier
+  readonly replies: Replies
+  readonly compactor: Compactor
+
+  private readonly earlyWatches: Dependencies["earlyWatches"] = new Map()
+  private stopped: string | undefined
+  private readonly core: Core
+  private readonly options: Options
+
+  constructor(core: Core, options: Options, limits: Limits, signers: Signers, suspect: (reason: string) => void) {
+    this.core = core
+    const { keys, patienceMs } = this.options = options
+    const { onApplied, onProgress, onRestored, relay, wallMs } = this
+    const bundles = this.bundles = new Bundles(keys, core.machine)
+    const pool = this.pool = new Pool(signers)
+    this.primary = new Primary({ ...core, pool, limits, wallMs })
+    this.watchdog = new Watchdog({ ...core, pool, signers, timeoutMs: patienceMs, relay, suspect, wallMs })
+    this.executor = new Executor({ ...core, bundles, signers })
+    this.replies = new Replies(keys, signers)
+    const compactor = this.compactor = new Compactor(core)
+    const read = (command: unknown) => this.executor.read(command)
+    this.applier = new Applier({ ...core, compactor, checkpoints: undefined, read, onApplied, onProgress, onRestored })
+  }
+
+  readonly wallMs = (): number => Math.floor(this.core.hostClock.currentTimeMillisUnsafe())
+
+  /** The parts that the connections of clients use. */
+  forClients(askStatus: Dependencies["askStatus"]): Dependencies {
+    const { bundles, core, earlyWatches, executor, onWaiting, options: { keys }, pool, replies, wallMs } = this
+    return {
+      ...{ ...core, keys, bundles, pool, replies, executor, earlyWatches, onWaiting, askStatus, wallMs },
+      soon: (task) => core.forkSoon(Effect.sync(task)),
+      stopped: () => this.stopped,
+    }
+  }
+
+  onLeader(leader: NodeId | null): Effect.Effect<void> {
+    return Effect.sync(() => {
+      this.primary.lead(leader === this.core.self)
+      this.watchdog.follow(leader !== null && leader !== this.core.self)
+    })
+  }
+
+  stop(why: string): void {
+    this.stopped ??= why
+    this.primary.lead(false)
+    this.watchdog.stop()
+    this.core.watches.stop(this.stopped)
+  }
+
+  private readonly onWaiting = (): void => {
+    this.primary.wake()
+    this.watchdog.arm()
+  }
+
+  private readonly onApplied = (batch: Batch, evaluation: Evaluation | undefined): void => {
+    const { core: { backlogs, machine }, executor } = this
+    invariant(evaluation !== undefined, "the machine has ignored a batch that has seen all others")
+    invariant(machine.commands !== undefined, "a machine whose peers may lie has stopped running commands")
+    const isOld = batch.nowMs < this.wallMs() - oldMs
+    if (isOld) this.watchdog.reset()
+    backlogs.observe(machine.commands)
+    for (const applied of executor.applied) {
+      this.pool.applied(applied.signer)
+      this.primary.applied(applied.signer, applied.number)
+      this.replies.applied(applied, isOld ? undefined : executor.responsesTo(applied, batch, evaluation.answers))
+    }
+  }
+
+  private readonly onProgress = (): void => {
+    for (const [watch, begin] of this.earlyWatches) if (begin()) this.earlyWatches.delete(watch)
+    this.onWaiting()
+  }
+
+  private readonly onRestored = (): void => {
+    const { machine, watches } = this.core
+    this.replies.restored()
+    this.watchdog.reset()
+    for (const [name, { history }] of machine.records) watches.replaced(name, history)
+  }
+
+  private readonly relay = (verified: ReadonlyArray<Verified>): void => {
+    const { id: from, keys, relay } = this.options
+    const bundles = verified.map(({ bundle }) => bundle)
+    for (const to of keys.signatories.nodes.filter((node) => node !== from)) {
+      relay(to, { _tag: "Relay", from, bundles, signature: keys.sign(statements.relay(to, bundles)) })
+    }
+  }
+}

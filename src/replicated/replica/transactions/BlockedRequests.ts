@@ -7,8 +7,8 @@ import { AwaitLocks, type Call } from "../../machine/Batch.ts"
 import type { Lock } from "../../machine/transactions/locks.ts"
 import { isWaiting, type Late } from "../../machine/transactions/Scheduler.ts"
 import { nameOfJob } from "../../machine/transactions/Transactions.ts"
-import { unknown } from "../Pipeline.ts"
-import type { Outcome, Proposer, Resolve } from "../Proposer.ts"
+import { type Outcome, type Resolve, unknown } from "../Pipeline.ts"
+import type { Proposer } from "../Proposer.ts"
 import type { Queries, Query, Reading } from "../Queries.ts"
 
 /** A linearizable read, once the replica is up to date. */

@@ -5,10 +5,8 @@
  */
 import { Cause, Effect, Exit, Result, type Schema } from "effect"
 import * as JsonLength from "../../../model/JsonLength.ts"
-import type { NodeId } from "../../../model/NodeId.ts"
 import type { SchemaCodec } from "../../../runtime/SchemaCodec.ts"
 import * as ClusterVersion from "../../machine/ClusterVersion.ts"
-import type { StateMachine } from "../../machine/StateMachine.ts"
 import { OpenTransaction, type TransactionRecords, type Waiter } from "../../machine/transactions/Transactions.ts"
 import type * as messages from "../../wire/messages.ts"
 import * as Wire from "../../wire/transactions.ts"
@@ -23,17 +21,15 @@ import {
 } from "../../wire/transactions.ts"
 import type { ServiceClock } from "../clocks.ts"
 import type { Host, Leaders } from "../cluster.ts"
-import type { Outcome, Proposer, Resolve } from "../Proposer.ts"
+import type { Core } from "../core.ts"
+import type { Outcome, Resolve } from "../Pipeline.ts"
+import type { Proposer } from "../Proposer.ts"
 import type { Reads } from "../Reads.ts"
 import type { CommonRules } from "../versions.ts"
 import type { Clusters, CommitCoordinator, Unreachable } from "./CommitCoordinator.ts"
 
 /** The parts of the replica that it works with. */
-export interface Dependencies {
-  readonly self: NodeId
-  /** Identifies this run of the replica. */
-  readonly origin: string
-  readonly machine: StateMachine
+export interface Dependencies extends Pick<Core, "self" | "origin" | "machine" | "fork"> {
   readonly proposer: Proposer
   readonly reads: Reads
   readonly leaders: Leaders
@@ -44,7 +40,6 @@ export interface Dependencies {
   readonly clusters: Clusters | undefined
   readonly coordinator: CommitCoordinator | undefined
   readonly maxPayloadLength: number
-  readonly fork: (effect: Effect.Effect<void>) => void
 }
 
 /** A call of a procedure, and the transaction that it belongs to, if any. */
