@@ -111,12 +111,6 @@ export class Discovery implements LinkUser {
     this.view = Math.max(1, this.view - 1)
   }
 
-  slow(): void {}
-
-  silent(): void {}
-
-  retry(): void {}
-
   private linkTo(contact: View.Contact): Link | undefined {
     const transport = this.transportTo(contact)
     if (transport === undefined) return undefined
@@ -159,14 +153,11 @@ export const askOnce = (
     const expiring: Expiring = { expire: () => fail("no answer came in time") }
     const user: LinkUser = {
       opened: () => link.ask(pending, user),
-      slow: () => {},
-      silent: () => {},
       lost: (_, problem) =>
         typeof problem === "string"
           ? fail(problem)
           : finish(Effect.fail(new Unavailable({ problem: problem.message }))),
       take: (_link, _pending, response) => finish(Effect.succeed(response)),
-      retry: () => {},
     }
     const ignore = link.tell(user)
     deadlines.start(expiring)
@@ -193,7 +184,7 @@ export const probe = (
 const formerNodeTimeout = "1 second"
 
 /** The ways in which a client asks its nodes. */
-interface Prober {
+export interface Prober {
   readonly ask: (link: Link) => Effect.Effect<Status, Unavailable>
   /** If `ask` fails, this may still get the status of a node that the client must not learn from. */
   readonly askAnyway: (link: Link) => Effect.Effect<Status, Unavailable> | undefined

@@ -30,11 +30,11 @@ import type * as messages from "../wire/messages.ts"
 import * as Transactions from "../wire/transactions.ts"
 import { Lanes, PendingCall, PendingQuery, type Procedure, Sessions } from "./calls.ts"
 import { ClusterGuard } from "./ClusterGuard.ts"
-import { Discovery, probe, probeAll, type TransportTo } from "./Discovery.ts"
+import { Discovery, probe, probeAll, type Prober, type TransportTo } from "./Discovery.ts"
 import { clientClosed, type TokenRefused } from "./errors.ts"
-import { expireAll, InFlightLimiter } from "./PendingRequest.ts"
+import { expireAll, type Expiring, InFlightLimiter } from "./PendingRequest.ts"
 import type { ReplicatedClientService } from "./ReplicatedClientService.ts"
-import { Link, type LinkUser, Route } from "./Route.ts"
+import { type Fork, Link, type LinkUser, Route } from "./Route.ts"
 import { memory, type Transport } from "./Transport.ts"
 import { live, type OpenStream, watch } from "./watches.ts"
 
@@ -67,108 +67,6 @@ export interface Options {
   readonly cluster?: string
 }
 
-const closed = Effect.fail(clientClosed)
-
-/** Makes a client for one or more nodes. When its scope closes, the client closes its session and disconnects. */
-export const make: (
-  transports: ReadonlyArray<Transport>,
-  options?: Options,
-) => Effect.Effect<ReplicatedClientService, never, Scope.Scope> = Effect.fnUntraced(
-  function* (
-    transports,
-    { cluster, isFirstNearest = false, metrics = false, timeout = "10 seconds", transportTo } = {},
-  ) {
-    if (Option.isNone(Duration.fromInput(timeout))) {
-      const problem = `"timeout" is ${Formatter.format(timeout)}: set a duration, such as "10 seconds"`
-      return yield* Effect.die(new RangeError(problem))
-    }
-    releaseAsyncResources()
-    const clock = yield* Clock.Clock
-    const { after } = yield* Timers
-    const fork = Effect.runForkWith(yield* Effect.context<never>())
-    const addresses = () => links.map(({ address }) => address)
-    const guard: ClusterGuard = new ClusterGuard(cluster, after, addresses, () => discovery?.startOver())
-    const links: Array<Link> = transports.map((transport) => new Link(guard.guarded(transport), after))
-    const first = isFirstNearest ? 0 : yield* Random.nextIntBetween(0, links.length, { halfOpen: true })
-    const [leader, any] = [new Route(fork, links, first, "leader"), new Route(fork, links, first, "any")]
-    const routes = [leader, any]
-    const nearLeader = () => routes[2] ??= leader.accompany()
-    const deadlines = new Deadlines(Duration.toMillis(timeout), { after, nowMs: () => monotonicMs(clock) }, expireAll)
-    // Separate limits: reads continue while no leader takes calls, and stale reads continue while no leader confirms a
-    // read.
-    const makeLane = () => ({ limiter: new InFlightLimiter(deadlines), sessions: new Sessions(leader, after) })
-    const [calls, queries, staleQueries] = [new Lanes(makeLane), new Lanes(makeLane), new Lanes(makeLane)]
-    // A node passes on the requests of its guests. They must not hold up its other ones, or fill their session.
-    const guests = makeLane()
-    const lanes = () => [guests, ...calls.all, ...queries.all, ...staleQueries.all]
-    const laneOf = ({ guest, payload, service }: Procedure, own: Lanes) => {
-      if (guest !== undefined) return guests
-      return service === Transactions.service ? own.forTransaction(JsonLength.of(payload)) : own.forPlain
-    }
-    const outage = yield* SubscriptionRef.make<string | undefined>(undefined)
-    const outages = new Outage(links, (problem) => fork(SubscriptionRef.set(outage, problem)))
-    const discovery = transportTo && new Discovery(links, routes, transportTo, (transport) => {
-      const link = new Link(guard.guarded(transport), after)
-      for (const route of routes) route.listen(link)
-      link.tell(outages)
-      return link
-    })
-
-    const watches = new Set<OpenStream>()
-    let isClosed = false
-    yield* Effect.addFinalizer(() => PubSub.shutdown(outage.pubsub))
-    yield* Effect.addFinalizer(() =>
-      Effect.andThen(
-        Effect.forEach(lanes(), ({ sessions }) => sessions.close, { discard: true }),
-        Effect.sync(() => {
-          isClosed = true
-          for (const watching of watches) watching.fail(clientClosed)
-          for (const { limiter } of lanes()) limiter.close()
-          expireAll(deadlines.stopAll())
-          for (const route of routes) route.close()
-          for (const link of links) link.close()
-        }),
-      )
-    )
-    const ask = (link: Link) => isClosed ? closed : probe(link, deadlines)
-    const askAnyway = ({ address }: Link) => {
-      const transport = guard.toUndecided(address)
-      const link = transport && new Link(transport, after)
-      return link && Effect.ensuring(ask(link), Effect.sync(() => link.close()))
-    }
-    const client: ReplicatedClientService = {
-      call: (procedure) =>
-        Effect.callback((resume) => {
-          if (isClosed) return resume(closed)
-          const { sessions, limiter } = laneOf(procedure, calls)
-          const call = new PendingCall(procedure, sessions, leader, limiter, resume)
-          limiter.enter(call)
-          return Effect.sync(() => call.end())
-        }),
-      query: (procedure, consistency) =>
-        Effect.callback((resume) => {
-          if (isClosed) return resume(closed)
-          const [route, own] = consistency === "stale" ? [any, staleQueries] : [leader, queries]
-          const { limiter } = laneOf(procedure, own)
-          const query = new PendingQuery(procedure, consistency, route, limiter, resume)
-          limiter.enter(query)
-          return Effect.sync(() => query.end())
-        }),
-      live: (procedure) =>
-        Stream.suspend(() => isClosed ? Stream.fail(clientClosed) : live(procedure, any, after, watches)),
-      watch: (service, from, options) =>
-        Stream.suspend(() =>
-          isClosed
-            ? Stream.fail(clientClosed)
-            : watch(options?.atLeader ? nearLeader() : any, { ...options, service, from }, watches)
-        ),
-      status: probeAll(links, { ask, askAnyway, isRefused: ({ address }) => guard.isRefused(address) }, discovery),
-      outage: SubscriptionRef.changes(outage),
-    }
-    return metrics ? yield* measured(client) : client
-  },
-)
-
 /** The client that gives access to all services. */
 export class ReplicatedClient
   extends Context.Service<ReplicatedClient, ReplicatedClientService>()("@synod/synod/replicated/ReplicatedClient") {
@@ -189,9 +87,143 @@ export class ReplicatedClient
     )
 }
 
+const closed = Effect.fail(clientClosed)
+
+/** Makes a client for one or more nodes. When its scope closes, the client closes its session and disconnects. */
+export const make: (
+  transports: ReadonlyArray<Transport>,
+  options?: Options,
+) => Effect.Effect<ReplicatedClientService, never, Scope.Scope> = Effect.fnUntraced(
+  function* (transports, options = {}) {
+    const { isFirstNearest = false, metrics = false, timeout = "10 seconds" } = options
+    if (Option.isNone(Duration.fromInput(timeout))) {
+      const problem = `"timeout" is ${Formatter.format(timeout)}: set a duration, such as "10 seconds"`
+      return yield* Effect.die(new RangeError(problem))
+    }
+    releaseAsyncResources()
+    const clock = yield* Clock.Clock
+    const { after } = yield* Timers
+    const fork = Effect.runForkWith(yield* Effect.context<never>())
+    const first = isFirstNearest ? 0 : yield* Random.nextIntBetween(0, transports.length, { halfOpen: true })
+    const outage = yield* SubscriptionRef.make<string | undefined>(undefined)
+    const onOutage = (problem: string | undefined) => fork(SubscriptionRef.set(outage, problem))
+    const nodes = nodesOf(transports, first, options, { after, fork, onOutage })
+    const deadlines = new Deadlines(Duration.toMillis(timeout), { after, nowMs: () => monotonicMs(clock) }, expireAll)
+    const { close, requests } = requestsTo(nodes, deadlines, after)
+    yield* Effect.addFinalizer(() => PubSub.shutdown(outage.pubsub))
+    yield* Effect.addFinalizer(close)
+    const client: ReplicatedClientService = { ...requests, outage: SubscriptionRef.changes(outage) }
+    return metrics ? yield* measured(client) : client
+  },
+)
+
+/** Makes the requests of a client. `close` ends its sessions, fails what is under way, and disconnects. */
+const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers["after"]) => {
+  const { any, leader, nearLeader } = nodes
+  // Separate limits: reads continue while no leader takes calls, and stale reads while no leader confirms a read.
+  const makeLane = () => ({ limiter: new InFlightLimiter(deadlines), sessions: new Sessions(leader, after) })
+  const [calls, queries, staleQueries] = [new Lanes(makeLane), new Lanes(makeLane), new Lanes(makeLane)]
+  // A node passes on the requests of its guests. They must not hold up its other ones, or fill their session.
+  const guests = makeLane()
+  const lanes = () => [guests, ...calls.all, ...queries.all, ...staleQueries.all]
+  const laneOf = ({ guest, payload, service }: Procedure, own: Lanes) => {
+    if (guest !== undefined) return guests
+    return service === Transactions.service ? own.forTransaction(JsonLength.of(payload)) : own.forPlain
+  }
+  const streams = new Set<OpenStream>()
+  let isClosed = false
+  const requests: Omit<ReplicatedClientService, "outage"> = {
+    call: (procedure) =>
+      Effect.callback((resume) => {
+        if (isClosed) return resume(closed)
+        const { sessions, limiter } = laneOf(procedure, calls)
+        const call = new PendingCall(procedure, sessions, leader, limiter, resume)
+        limiter.enter(call)
+        return Effect.sync(() => call.end())
+      }),
+    query: (procedure, consistency) =>
+      Effect.callback((resume) => {
+        if (isClosed) return resume(closed)
+        const [route, own] = consistency === "stale" ? [any, staleQueries] : [leader, queries]
+        const { limiter } = laneOf(procedure, own)
+        const query = new PendingQuery(procedure, consistency, route, limiter, resume)
+        limiter.enter(query)
+        return Effect.sync(() => query.end())
+      }),
+    live: (procedure) =>
+      Stream.suspend(() => isClosed ? Stream.fail(clientClosed) : live(procedure, any, after, streams)),
+    watch: (service, from, options) =>
+      Stream.suspend(() =>
+        isClosed
+          ? Stream.fail(clientClosed)
+          : watch(options?.atLeader ? nearLeader() : any, { ...options, service, from }, streams)
+      ),
+    status: nodes.status((link) => isClosed ? closed : probe(link, deadlines)),
+  }
+  const close = (): Effect.Effect<void> =>
+    Effect.map(Effect.forEach(lanes(), ({ sessions }) => sessions.close, { discard: true }), () => {
+      isClosed = true
+      for (const stream of streams) stream.fail(clientClosed)
+      for (const { limiter } of lanes()) limiter.close()
+      expireAll(deadlines.stopAll())
+      nodes.close()
+    })
+  return { requests, close }
+}
+
+/** The routes of a client to the nodes of its cluster. They share one link per node. */
+interface Nodes {
+  readonly leader: Route
+  readonly any: Route
+  /** Any node will do, but the route prefers the one that answers calls. */
+  readonly nearLeader: () => Route
+  readonly status: (ask: Prober["ask"]) => ReplicatedClientService["status"]
+  readonly close: () => void
+}
+
+interface NodesDependencies {
+  readonly after: Timers["after"]
+  readonly fork: Fork
+  readonly onOutage: (problem: string | undefined) => void
+}
+
+/** The routes start at the transport with the index `first`. */
+const nodesOf = (
+  transports: ReadonlyArray<Transport>,
+  first: number,
+  { cluster, transportTo }: Options,
+  { after, fork, onOutage }: NodesDependencies,
+): Nodes => {
+  const addresses = () => links.map(({ address }) => address)
+  const guard: ClusterGuard = new ClusterGuard(cluster, after, addresses, () => discovery?.startOver())
+  const links: Array<Link> = transports.map((transport) => new Link(guard.guarded(transport), after))
+  const [leader, any] = [new Route(fork, links, first, "leader"), new Route(fork, links, first, "any")]
+  const routes = [leader, any]
+  const outage = new Outage(links, onOutage)
+  const discovery = transportTo && new Discovery(links, routes, transportTo, (transport) => {
+    const link = new Link(guard.guarded(transport), after)
+    for (const route of routes) route.listen(link)
+    link.tell(outage)
+    return link
+  })
+  const status: Nodes["status"] = (ask) => {
+    const askAnyway = ({ address }: Link) => {
+      const transport = guard.toUndecided(address)
+      const link = transport && new Link(transport, after)
+      return link && Effect.ensuring(ask(link), Effect.sync(() => link.close()))
+    }
+    return probeAll(links, { ask, askAnyway, isRefused: ({ address }) => guard.isRefused(address) }, discovery)
+  }
+  const close = () => {
+    for (const route of routes) route.close()
+    for (const link of links) link.close()
+  }
+  return { leader, any, nearLeader: () => routes[2] ??= leader.accompany(), status, close }
+}
+
 /**
- * Listens to all links. Calls with a deadline fail with the reason, but a watch may wait for ever, and only this
- * explains why.
+ * Reports when the client can reach no node. Calls with a deadline fail with the reason, but a watch may wait for ever,
+ * and only this explains why.
  */
 class Outage implements LinkUser {
   /** The reason why each unreachable node is unreachable, since the client last reached one. */
@@ -220,13 +252,7 @@ class Outage implements LinkUser {
     this.say(this.links.map((link) => `${link.address}: ${this.problems.get(link)}`).join("; "))
   }
 
-  slow(): void {}
-
-  silent(): void {}
-
   take(): void {}
-
-  retry(): void {}
 
   private say(problem: string | undefined): void {
     if (problem === this.told) return

@@ -377,12 +377,6 @@ class LeaderSearch implements LinkUser {
     this.found(response.leader)
   }
 
-  slow(): void {}
-
-  silent(): void {}
-
-  retry(): void {}
-
   private post(link: Link): void {
     if (this.posted.has(link)) return
     this.posted.add(link)
@@ -404,15 +398,15 @@ const slowMs = 250
 export interface LinkUser {
   readonly opened: (link: Link) => void
   /** The link takes long to open, and may still open. Called once. */
-  readonly slow: (link: Link) => void
+  readonly slow?: (link: Link) => void
   /** The link is open, but the node sends nothing. It may still be well. Called again while that lasts. */
-  readonly silent: (link: Link) => void
+  readonly silent?: (link: Link) => void
   /** The link is lost. Requests on it get no answer. */
   readonly lost: (link: Link, problem: string | TokenRefused) => void
   /** A response to a request has come. */
   readonly take: (link: Link, pending: PendingRequest, response: Response) => void
   /** A request was on a link that is lost. */
-  readonly retry: (pending: PendingRequest) => void
+  readonly retry?: (pending: PendingRequest) => void
 }
 
 interface Asked {
@@ -477,7 +471,7 @@ export class Link {
         if (isCurrent) this.take(response)
       },
       silent: () => {
-        if (isCurrent && this.isOpen) { for (const user of this.users) user.silent(this) }
+        if (isCurrent && this.isOpen) { for (const user of this.users) user.silent?.(this) }
       },
       lost: (problem) => {
         if (!isCurrent) return
@@ -536,7 +530,7 @@ export class Link {
 
   private markSlow(): void {
     this.isSlow = true
-    for (const user of this.users) user.slow(this)
+    for (const user of this.users) user.slow?.(this)
   }
 
   /** The link no longer opens: it is open, or has failed. */
@@ -567,7 +561,7 @@ export class Link {
     for (const user of this.users) user.lost(this, problem)
     for (const { pending, user } of asked.values()) {
       pending.at = undefined
-      user.retry(pending)
+      user.retry?.(pending)
     }
   }
 }

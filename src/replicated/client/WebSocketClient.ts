@@ -5,6 +5,7 @@
  */
 import { Effect, Layer, Redacted } from "effect"
 import { hasBuiltins } from "../../internal/builtin.ts"
+import { violated } from "../../internal/invariant.ts"
 import { lazy } from "../../internal/lazy.ts"
 import { redacted } from "../../internal/redacted.ts"
 import * as Token from "../wire/token.ts"
@@ -61,7 +62,7 @@ export const layer = (options: Options): Layer.Layer<ReplicatedClient, InvalidUr
     const given = yield* transports(options)
     if ("keys" in options || options.signingKey !== undefined) return (yield* Quorum).layer(given, options)
     const transportOf = yield* connector(options)
-    const { protocol } = new URL(urls.find(isSecure) ?? urls[0] ?? "")
+    const { protocol } = new URL(urls.find(isSecure) ?? urls[0] ?? violated("a client has no URL"))
     const transportTo = atClientPort((address) => transportOf(`${protocol}//${address}`))
     return ReplicatedClient.layer(given, { transportTo, ...options })
   }))

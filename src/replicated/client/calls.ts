@@ -7,6 +7,7 @@
  * @module
  */
 import { Effect, type Schema } from "effect"
+import { violated } from "../../internal/invariant.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import type { Caller } from "../wire/calls.ts"
@@ -91,7 +92,7 @@ export class PendingCall extends CallerRequest<Exit, CallError> implements Sessi
 
   request(id: number): Request {
     const { guest, headers, idempotencyKey, payload, procedure, service, span } = this.procedure
-    const { name: session = "", settled = 0 } = this.session ?? {}
+    const { name: session, settled } = this.session ?? violated("a call is sent before it has a session")
     const isFirst = !this.isInDoubt
     const call: Call = {
       _tag: "Call",

@@ -7,7 +7,7 @@ import type { IncomingMessage } from "node:http"
 import type { Readable } from "node:stream"
 import { Effect, type Redacted } from "effect"
 // @ts-types="@types/ws"
-import { WebSocket } from "ws"
+import { type ClientOptions, WebSocket } from "ws"
 import { redacted } from "../../internal/redacted.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { Closed } from "../../network/websocket/Closed.ts"
@@ -51,100 +51,121 @@ export const connector: (
       ...secured(tls),
     }
 
-    /** Handles an open connection until it ends. */
-    const attach = (
-      connection: Connection,
-      stream: Readable,
-      listener: Listener,
-    ): () => void => {
-      const protocol = SocketProtocol.start(timers, listener, {
-        send: (frame) => connection.send(frame),
-        ping: () => connection.ping(),
-        close: (why) => connection.close(why),
-      })
-      // Each part of a frame counts as a sign of life. A long answer may take longer than several heartbeats, and would
-      // take as long again at another node.
-      stream.on("data", protocol.heard)
-      connection.listen({ sign: () => {}, text: protocol.receive })
-      const ended = runFork(Effect.flip(connection.ended))
-      let isOver = false
-      const end = () => {
-        isOver = true
-        protocol.stop()
-      }
-      ended.addObserver((exit) => {
-        if (isOver) return
-        end()
-        listener.lost(exit._tag === "Success" ? exit.value.problem : "the client was interrupted")
-      })
-      return () => {
-        end()
-        protocol.flush()
-        connection.close(leaving)
-      }
-    }
-
-    const explain = (failure: Failure, at: string) =>
-      problemOf(failure, { ...cures, isSecure: isSecure(at), certificate: tls.certificate })
-    return (url: string): Transport => {
-      const address = InClear.withoutSecrets(url)
-      let isWarned = false
-      const warn = (ends: InClear.Ends) => {
-        if (isWarned || !InClear.leavesMachine(ends)) return
-        isWarned = true
-        runFork(Effect.logWarning(
-          `the token goes to ${address} without TLS, so others on the network can read it: give the nodes certificates, ` +
-            "and write their URLs with https:",
-        ))
-      }
-
-      /**
-       * Connects, and returns a function that disconnects. Without TLS, the client sends no secret before the node has
-       * shown that it speaks plain HTTP.
-       */
-      const connect = (listener: Listener, at: string): () => void => {
-        const hasSecret = token !== undefined || address !== url
-        if (!hasSecret || isSecure(at)) return open(listener, at)
-        let close = InClear.ask(at, SocketProtocol.welcomeMs, {
-          plain: (ends) => {
-            warn(ends)
-            close = open(listener, at)
-          },
-          secured: (status) => listener.lost(`it answered ${status}, perhaps because it talks TLS: ${cures.toTls}`),
-          failed: (failure) => listener.lost(explain(failure, at)),
-        })
-        return () => close()
-      }
-
-      const open = (listener: Listener, at: string): () => void => {
-        const socket = new WebSocket(new URL(path, at), options)
-        let close = () => socket.terminate()
-        const failed = (failure: Failure) => {
-          if (tls.optional !== true || !isPlain(failure)) return listener.lost(explain(failure, at))
-          close = connect(listener, at.replace(/^(http|ws)s:/, "$1:"))
-        }
-        socket.on("error", failed)
-        socket.on("unexpected-response", (_, response) => {
-          const lose = (problem: string | TokenRefused) => {
-            // Ending the handshake is an error too, which the listener must not hear of.
-            socket.off("error", failed).on("error", () => {}).terminate()
-            listener.lost(problem)
-          }
-          if (response.statusCode === 401) return lose(new TokenRefused({ address, isShown: token !== undefined }))
-          textOf(response).then((text) => lose(SocketProtocol.refusalOf(response.statusCode, text)), failed)
-        })
-        socket.on("upgrade", ({ socket: stream }) => {
-          socket.on("open", () => {
-            socket.off("error", failed)
-            close = attach(new Connection(socket, stream, "connecting"), stream, listener)
-          })
-        })
-        return () => close()
-      }
-      return { address, connect: (listener) => connect(listener, url) }
-    }
+    return (url: string): Transport => new SocketTransport(url, { token, tls, options, timers, runFork })
   },
 )
+
+/** What the transports of a client share. */
+interface Dependencies {
+  readonly token: Redacted.Redacted<string> | undefined
+  readonly tls: Tls
+  readonly options: ClientOptions
+  readonly timers: Timers
+  readonly runFork: typeof Effect.runFork
+}
+
+/** The way to one node. Each step of a connection returns a function that disconnects. */
+class SocketTransport implements Transport {
+  readonly address: string
+  #isWarned = false
+  // These hold secrets, so they must not show when a transport is logged.
+  readonly #url: string
+  readonly #with: Dependencies
+
+  constructor(url: string, dependencies: Dependencies) {
+    this.address = InClear.withoutSecrets(url)
+    this.#url = url
+    this.#with = dependencies
+  }
+
+  readonly connect = (listener: Listener): () => void => this.probe(listener, this.#url)
+
+  /** Without TLS, the client sends no secret before the node has shown that it speaks plain HTTP. */
+  private probe(listener: Listener, at: string): () => void {
+    const hasSecret = this.#with.token !== undefined || this.address !== this.#url
+    if (!hasSecret || isSecure(at)) return this.open(listener, at)
+    let close = InClear.ask(at, SocketProtocol.welcomeMs, {
+      plain: (ends) => {
+        this.warn(ends)
+        close = this.open(listener, at)
+      },
+      secured: (status) => listener.lost(`it answered ${status}, perhaps because it talks TLS: ${cures.toTls}`),
+      failed: (failure) => listener.lost(this.explain(failure, at)),
+    })
+    return () => close()
+  }
+
+  /** Makes the WebSocket's handshake. */
+  private open(listener: Listener, at: string): () => void {
+    const [{ address }, { options, tls, token }] = [this, this.#with]
+    const socket = new WebSocket(new URL(path, at), options)
+    let close = () => socket.terminate()
+    const failed = (failure: Failure) => {
+      if (tls.optional !== true || !isPlain(failure)) return listener.lost(this.explain(failure, at))
+      close = this.probe(listener, at.replace(/^(http|ws)s:/, "$1:"))
+    }
+    socket.on("error", failed)
+    socket.on("unexpected-response", (_, response) => {
+      const lose = (problem: string | TokenRefused) => {
+        // Ending the handshake is an error too, which the listener must not hear of.
+        socket.off("error", failed).on("error", () => {}).terminate()
+        listener.lost(problem)
+      }
+      if (response.statusCode === 401) return lose(new TokenRefused({ address, isShown: token !== undefined }))
+      textOf(response).then((text) => lose(SocketProtocol.refusalOf(response.statusCode, text)), failed)
+    })
+    socket.on("upgrade", ({ socket: stream }) => {
+      socket.on("open", () => {
+        socket.off("error", failed)
+        close = this.attach(new Connection(socket, stream, "connecting"), stream, listener)
+      })
+    })
+    return () => close()
+  }
+
+  /** Handles an open connection until it ends. */
+  private attach(connection: Connection, stream: Readable, listener: Listener): () => void {
+    const { runFork, timers } = this.#with
+    const protocol = SocketProtocol.start(timers, listener, {
+      send: (frame) => connection.send(frame),
+      ping: () => connection.ping(),
+      close: (why) => connection.close(why),
+    })
+    // Each part of a frame counts as a sign of life. A long answer may take longer than several heartbeats, and would
+    // take as long again at another node.
+    stream.on("data", protocol.heard)
+    connection.listen({ sign: () => {}, text: protocol.receive })
+    const ended = runFork(Effect.flip(connection.ended))
+    let isOver = false
+    const end = () => {
+      isOver = true
+      protocol.stop()
+    }
+    ended.addObserver((exit) => {
+      if (isOver) return
+      end()
+      listener.lost(exit._tag === "Success" ? exit.value.problem : "the client was interrupted")
+    })
+    return () => {
+      end()
+      protocol.flush()
+      connection.close(leaving)
+    }
+  }
+
+  private explain(failure: Failure, at: string): string {
+    return problemOf(failure, { ...cures, isSecure: isSecure(at), certificate: this.#with.tls.certificate })
+  }
+
+  private warn(ends: InClear.Ends): void {
+    if (this.#isWarned || !InClear.leavesMachine(ends)) return
+    this.#isWarned = true
+    this.#with.runFork(Effect.logWarning(
+      `the token goes to ${this.address} without TLS, so others on the network can read it: give the nodes certificates, ` +
+        "and write their URLs with https:",
+    ))
+  }
+}
 
 /** Reads the start of an answer that explains why a connection was refused. */
 const textOf = async (response: IncomingMessage): Promise<string> => {

@@ -15,6 +15,31 @@ import { maxUnreadChanges } from "./limits.ts"
 import { type Answer, PendingRequest, rejectionOf } from "./PendingRequest.ts"
 import type { Route } from "./Route.ts"
 
+/** Something that fails when its client closes. */
+export interface OpenStream {
+  readonly fail: (error: Unavailable) => void
+}
+
+/** Makes a request whenever the stream is run, and ends it with the stream. In between, the request is in `open`. */
+const streamOf = <A, E>(
+  open: Set<OpenStream>,
+  make: () => PendingRequest & OpenStream & { readonly read: Effect.Effect<Arr.NonEmptyReadonlyArray<A>, E> },
+  begin?: (pending: PendingRequest) => void,
+): Stream.Stream<A, E> => {
+  const acquire = Effect.sync(() => {
+    const pending = make()
+    open.add(pending)
+    begin?.(pending)
+    return pending
+  })
+  const scoped = Effect.acquireRelease(acquire, (pending) =>
+    Effect.sync(() => {
+      open.delete(pending)
+      pending.end()
+    }))
+  return Stream.unwrap(Effect.map(scoped, ({ read }) => Stream.fromPull(Effect.succeed(read))))
+}
+
 /** Options of a watch. */
 export interface WatchOptions extends Caller {
   /**
@@ -147,7 +172,7 @@ class PendingWatch extends PendingRequest {
   }
 }
 
-/** Streams the watched changes. While the stream is read, the watch is in `open`. */
+/** Streams the watched changes. */
 export const watch = (
   route: Route,
   watched: Watched,
@@ -159,22 +184,7 @@ export const watch = (
     const problem = `changes are numbered from 1 on; watch from a whole number that is not negative, not from ${from}`
     return Stream.fail(new Rejected({ service, procedure: "watch", problem }))
   }
-  return Stream.unwrap(Effect.map(
-    Effect.acquireRelease(
-      Effect.sync(() => {
-        const watching = new PendingWatch(watched, route)
-        open.add(watching)
-        route.ask(watching)
-        return watching
-      }),
-      (watching) =>
-        Effect.sync(() => {
-          open.delete(watching)
-          watching.end()
-        }),
-    ),
-    ({ read }) => Stream.fromPull(Effect.succeed(read)),
-  ))
+  return streamOf(open, () => new PendingWatch(watched, route), (pending) => route.ask(pending))
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -182,11 +192,6 @@ export const watch = (
 
 /** How often to ask a node that does not know live queries. */
 const pollMs = 500
-
-/** Something that fails when its client closes. */
-export interface OpenStream {
-  readonly fail: (error: Unavailable) => void
-}
 
 /** A live query that is under way. It asks again only when its reader waits, so a slow reader costs the nodes nothing. */
 class LiveQuery extends PendingRequest implements OpenStream {
@@ -282,25 +287,10 @@ class LiveQuery extends PendingRequest implements OpenStream {
   }
 }
 
-/** Streams the answers to a query. While the stream is read, the query is in `open`. */
+/** Streams the answers to a query. */
 export const live = (
   procedure: Procedure,
   route: Route,
   after: Timers["after"],
   open: Set<OpenStream>,
-): Stream.Stream<Exit, QueryError> =>
-  Stream.unwrap(Effect.map(
-    Effect.acquireRelease(
-      Effect.sync(() => {
-        const query = new LiveQuery(procedure, route, after)
-        open.add(query)
-        return query
-      }),
-      (query) =>
-        Effect.sync(() => {
-          open.delete(query)
-          query.end()
-        }),
-    ),
-    ({ read }) => Stream.fromPull(Effect.succeed(read)),
-  ))
+): Stream.Stream<Exit, QueryError> => streamOf(open, () => new LiveQuery(procedure, route, after))

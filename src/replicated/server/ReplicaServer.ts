@@ -15,7 +15,6 @@ import type { Connection } from "../../network/websocket/Connection.ts"
 import * as Heartbeat from "../../network/websocket/Heartbeat.ts"
 import type { ListenFailed } from "../../network/websocket/port.ts"
 import * as ThrottledWarnings from "../../network/websocket/throttledWarnings.ts"
-import { limiter } from "../../network/websocket/throttledWarnings.ts"
 import { Replica } from "../replica/Replica.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
 import { decodeRequests, Outbox, payloadLength } from "../wire/frames.ts"
@@ -50,7 +49,7 @@ export const make: (
     }
     const [clock, timers] = [yield* Clock.Clock, yield* Timers]
     const scheduler = new Scheduler(() => monotonicMs(clock), timers.after)
-    const dependencies: ServeDependencies = {
+    const dependencies: Dependencies = {
       settings,
       timers,
       clock,
@@ -72,7 +71,8 @@ export const make: (
       function* (connection: Connection, flow: Flow, isOperator: OperatorCheck, guest?: GuestConnection) {
         metrics.connected.modifyUnsafe(1, context)
         const replica = restricted(dependencies.replica, isOperator)
-        const { end, problem } = yield* Effect.flip(serve(connection, flow, { ...dependencies, replica }, guest))
+        const socket = new ClientSocket(connection, flow, guest, { ...dependencies, replica })
+        const { end, problem } = yield* Effect.flip(socket.serve)
         metrics.connected.modifyUnsafe(-1, context)
         if (isRefusal(end)) refused(end, problem, flow.source.address)
       },
@@ -104,7 +104,7 @@ export class ReplicaServer
 // Serves one WebSocket connection of a client.
 
 /** The common parts of all connections of a server. */
-interface ServeDependencies {
+interface Dependencies {
   readonly settings: Settings
   readonly timers: Timers
   readonly clock: Clock.Clock
@@ -124,128 +124,157 @@ interface Counters {
 /** How often to ping a client. After three pings without a sign of life it counts as gone. */
 const heartbeatMs = 5000
 
-/** The client may read a frame of this length slowly. */
-const longFrame = 16_384
+/** The client may read a frame of so many UTF-16 units slowly. */
+const longFrameLength = 16_384
 
-/**
- * Connects a client to the replica until the connection ends. Fails with the reason: the client left, fell silent, sent
- * something invalid, sent too much, or read too slowly.
- */
-const serve = (
-  connection: Connection,
-  flow: Flow,
-  { clock, count, replica, scheduler, settings, timers }: ServeDependencies,
-  guest?: GuestConnection,
-): Effect.Effect<never, Closed> =>
-  Effect.suspend(() => {
-    const { frameBytes, framesPerSecond, inFlight, node, unsentBytes } = settings
-    const end = (end: "Malformed" | "TooFast" | "Backlog" | "Silent", problem: string) =>
-      connection.close(new Closed({ end, problem }))
-    /** Requests without an answer. Calls and queries are jobs. */
-    const open = new InFlight<number, Job | undefined>()
-    /** Watches, and live queries that are answered. They may last for ever, so the replica limits them separately. */
-    const watches = new Set<number>()
-    const isWithinRate = limiter(framesPerSecond, () => monotonicMs(clock))
-    const noteUnread = () => {
-      scheduler.setUnread(flow, connection.unsentBytes)
-      guest?.keeps(flow.kept)
-    }
-    const outbox = new Outbox((frame) => {
-      count.framesOut(1)
-      count.bytesOut(frame.length)
-      const isCounted = frame.length >= longFrame || guest !== undefined
-      connection.send(frame, isCounted ? noteUnread : undefined)
-      if (isCounted) noteUnread()
-      if (connection.unsentBytes > unsentBytes) {
-        end("Backlog", `more than ${unsentBytes} bytes wait to be read: connect again and continue from there`)
-      }
-    })
-    const forget = (id: number) => open.delete(id) || watches.delete(id)
-    const respond = (response: Response) => {
-      guest?.answered(response)
-      outbox.push(JSON.stringify(response))
-    }
-    const hear = (response: Response) => {
-      const { id } = response
-      const job = open.get(id)
-      // The client has cancelled the request.
-      if (!open.has(id) && !watches.has(id)) return
-      if (isLast(response)) forget(id)
-      else if (isLive(response) && open.delete(id)) watches.add(id)
-      guest?.answered(response)
-      const text = JSON.stringify(response)
-      outbox.push(text)
-      if (job !== undefined) scheduler.finish(flow, job, text.length)
-    }
-    const client = replica.connect(hear, (id) => {
-      const job = open.get(id)
-      if (job !== undefined) scheduler.park(flow, job)
-    })
-    const start = (request: Call | Query) => {
-      const { headers, id, procedure } = request
-      const length = payloadLength(request) + (headers === undefined ? 0 : JsonLength.of(headers))
-      const job: Job = { kind: procedure, length, start: () => client.request(request) }
-      open.set(id, job)
-      if (scheduler.submit(flow, job)) return
-      open.delete(id)
-      respond(Unavailable({ id, why: "this client's requests and unread responses fill its share of the memory" }))
-    }
-    const check = (request: Request) => {
-      const { _tag, id } = request
-      if (_tag !== "Unwatch" && (open.has(id) || watches.has(id))) {
-        return end("Malformed", `request ${id} still waits for its answer: use a new number for each request`)
-      }
-      // A request that waits for its answer keeps its place until then, so it cannot be ended.
-      if (open.has(id)) return
-      const refusal = guest?.refusalOf(request)
-      if (refusal === undefined) take(guest?.marked(request) ?? request)
-      else respond(refusal)
-    }
-    const take = (request: Request) => {
-      const { _tag, id } = request
-      if (_tag === "Unwatch") {
-        watches.delete(id)
-        guest?.unwatched(id)
-      } else if (_tag === "Watch") {
-        watches.add(id)
-      } else if (open.size >= inFlight) {
-        return respond(Unavailable({ id, why: `${inFlight} requests of this connection wait already` }))
-      } else if (_tag === "Call" || _tag === "Query") {
-        return start(request)
-      } else {
-        open.set(id, undefined)
-      }
-      client.request(request)
-    }
+/** Passes the requests on a WebSocket to the replica, and its responses back. */
+class ClientSocket {
+  /** Requests without an answer. Calls and queries are jobs. */
+  private readonly open = new InFlight<number, Job | undefined>()
+  /** Watches, and live queries that are answered. They may last for ever, so the replica limits them separately. */
+  private readonly watches = new Set<number>()
+  private readonly outbox: Outbox
+  private readonly replica: ReturnType<ReplicaService["connect"]>
+  private readonly connection: Connection
+  private readonly flow: Flow
+  private readonly guest: GuestConnection | undefined
+  private readonly with: Dependencies
+
+  constructor(connection: Connection, flow: Flow, guest: GuestConnection | undefined, dependencies: Dependencies) {
+    this.connection = connection
+    this.flow = flow
+    this.guest = guest
+    this.with = dependencies
+    this.outbox = new Outbox(this.sendFrame)
+    this.replica = dependencies.replica.connect(this.onResponse, this.onParked)
+  }
+
+  /**
+   * Serves until the connection ends. Fails with the reason: the client left, fell silent, sent something invalid, sent too
+   * much, or read too slowly.
+   */
+  readonly serve: Effect.Effect<never, Closed> = Effect.suspend(() => {
+    const { connection, with: { clock, replica, settings: { frameBytes, framesPerSecond, node }, timers } } = this
+    const isWithinRate = ThrottledWarnings.limiter(framesPerSecond, () => monotonicMs(clock))
     const heartbeat = Heartbeat.start(timers, heartbeatMs, {
       beat: () => connection.ping(),
-      silence: () => end("Silent", "nothing was heard for three heartbeats"),
+      silence: () => this.close("Silent", "nothing was heard for three heartbeats"),
     })
-    connection.listen({
-      sign: () => {
-        heartbeat.heard()
-        if (!isWithinRate()) end("TooFast", `more than ${framesPerSecond} frames within a second`)
-      },
-      text: (text, bytes) => {
-        count.framesIn(1)
-        count.bytesIn(bytes)
-        const requests = decodeRequests(text)
-        if (typeof requests === "string") return end("Malformed", requests)
-        guest?.received()
-        requests.forEach(check)
-        guest?.keeps(flow.kept)
-      },
-    })
+    const sign = () => {
+      heartbeat.heard()
+      if (!isWithinRate()) this.close("TooFast", `more than ${framesPerSecond} frames within a second`)
+    }
+    connection.listen({ sign, text: this.onFrame })
     connection.send(JSON.stringify({ node, frameBytes, cluster: replica.identity?.() }))
-    const over = Effect.sync(() => {
-      open.clear()
-      watches.clear()
+    const release = Effect.sync(() => {
+      this.open.clear()
+      this.watches.clear()
       heartbeat.stop()
-      client.close()
-      guest?.end()
+      this.replica.close()
+      this.guest?.end()
     })
-    return Effect.ensuring(connection.ended, over)
+    return Effect.ensuring(connection.ended, release)
   })
+
+  private readonly onFrame = (text: string, bytes: number): void => {
+    const { flow, guest, with: { count } } = this
+    count.framesIn(1)
+    count.bytesIn(bytes)
+    const requests = decodeRequests(text)
+    if (typeof requests === "string") return this.close("Malformed", requests)
+    guest?.received()
+    for (const request of requests) this.admit(request)
+    guest?.keeps(flow.kept)
+  }
+
+  private admit(request: Request): void {
+    const { guest, open, watches } = this
+    const { _tag, id } = request
+    if (_tag !== "Unwatch" && (open.has(id) || watches.has(id))) {
+      return this.close("Malformed", `request ${id} still waits for its answer: use a new number for each request`)
+    }
+    // A request that waits for its answer keeps its place until then, so it cannot be ended.
+    if (open.has(id)) return
+    const refusal = guest?.refusalOf(request)
+    if (refusal === undefined) this.dispatch(guest?.marked(request) ?? request)
+    else this.respond(refusal)
+  }
+
+  private dispatch(request: Request): void {
+    const { guest, open, watches, with: { settings: { inFlight } } } = this
+    const { _tag, id } = request
+    if (_tag === "Unwatch") {
+      watches.delete(id)
+      guest?.unwatched(id)
+    } else if (_tag === "Watch") {
+      watches.add(id)
+    } else if (open.size >= inFlight) {
+      return void this.respond(Unavailable({ id, why: `${inFlight} requests of this connection wait already` }))
+    } else if (_tag === "Call" || _tag === "Query") {
+      return this.schedule(request)
+    } else {
+      open.set(id, undefined)
+    }
+    this.replica.request(request)
+  }
+
+  private schedule(request: Call | Query): void {
+    const { headers, id, procedure } = request
+    const length = payloadLength(request) + (headers === undefined ? 0 : JsonLength.of(headers))
+    const job: Job = { kind: procedure, length, start: () => this.replica.request(request) }
+    this.open.set(id, job)
+    if (this.with.scheduler.submit(this.flow, job)) return
+    this.open.delete(id)
+    this.respond(Unavailable({ id, why: "this client's requests and unread responses fill its share of the memory" }))
+  }
+
+  private readonly onParked = (id: number): void => {
+    const job = this.open.get(id)
+    if (job !== undefined) this.with.scheduler.park(this.flow, job)
+  }
+
+  private readonly onResponse = (response: Response): void => {
+    const { open, watches } = this
+    const { id } = response
+    const job = open.get(id)
+    // The client has cancelled the request.
+    if (!open.has(id) && !watches.has(id)) return
+    if (isLast(response)) {
+      if (!open.delete(id)) watches.delete(id)
+    } else if (isLive(response) && open.delete(id)) watches.add(id)
+    const length = this.respond(response)
+    if (job !== undefined) this.with.scheduler.finish(this.flow, job, length)
+  }
+
+  /** Returns the length of the response in UTF-16 units. */
+  private respond(response: Response): number {
+    this.guest?.answered(response)
+    const text = JSON.stringify(response)
+    this.outbox.push(text)
+    return text.length
+  }
+
+  private readonly sendFrame = (frame: string): void => {
+    const { connection, with: { count, settings: { unsentBytes } } } = this
+    count.framesOut(1)
+    count.bytesOut(frame.length)
+    const isCounted = frame.length >= longFrameLength || this.guest !== undefined
+    connection.send(frame, isCounted ? this.noteUnread : undefined)
+    if (isCounted) this.noteUnread()
+    if (connection.unsentBytes > unsentBytes) {
+      this.close("Backlog", `more than ${unsentBytes} bytes wait to be read: connect again and continue from there`)
+    }
+  }
+
+  private readonly noteUnread = (): void => {
+    this.with.scheduler.setUnread(this.flow, this.connection.unsentBytes)
+    this.guest?.keeps(this.flow.kept)
+  }
+
+  private close(end: "Malformed" | "TooFast" | "Backlog" | "Silent", problem: string): void {
+    this.connection.close(new Closed({ end, problem }))
+  }
+}
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Keeps the clients of a replica from changing members and protocol, and from ending transactions by hand, unless they are

@@ -8,6 +8,7 @@
  *
  * @module
  */
+import { violated } from "../../internal/invariant.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import { maxKeptLength } from "./limits.ts"
 
@@ -291,14 +292,13 @@ class LargeJobs {
   /** Starts the next job of a connection. If it must wait, returns for how long at most. */
   private startNext(flow: Flow, beganMs: number): number | undefined {
     const nowMs = this.nowMs()
-    const [job] = flow.large
-    const length = job === undefined ? 0 : this.lengthOf(job)
+    const job = flow.large[0] ?? violated("a connection has its turn, but no large job")
+    const length = this.lengthOf(job)
     const waitMs = Math.max(this.freeAtMs(length, nowMs), this.restsUntilMs) - nowMs
     if (waitMs > 0) return waitMs
     if (nowMs - beganMs > maxAtOnceMs) return 0
     flow.large.shift()
     this.ready.remove(flow.source, flow)
-    if (job === undefined) return undefined
     if (flow.large.length > 0) this.ready.add(flow.source, flow)
     flow.largeRunning.add(job)
     this.busy.set(job, { length, startedMs: nowMs })

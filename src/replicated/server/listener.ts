@@ -3,10 +3,12 @@
  *
  * @module
  */
-import type { IncomingMessage } from "node:http"
+import type { IncomingMessage, ServerResponse } from "node:http"
 import type { Socket } from "node:net"
 import type { Duplex } from "node:stream"
 import { Clock, Effect, type Scope } from "effect"
+// @ts-types="@types/ws"
+import type { WebSocket } from "ws"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import type { Connection } from "../../network/websocket/Connection.ts"
@@ -56,10 +58,10 @@ const toldIdleMs = 70_000
 const refusedMs = 1000
 
 /** An HTTP connection with its jobs and its requests. */
-interface Talk {
+interface HttpClient {
   readonly client: OpenSocket
   readonly flow: Flow
-  readonly conversation: HttpConnection
+  readonly connection: HttpConnection
 }
 
 /** Checks the token of a WebSocket anew for each request, so that open connections do not allow more guesses. */
@@ -87,41 +89,9 @@ export const listen: (
   events: PortEvents,
 ) => Effect.Effect<string, Port.ListenFailed, Scope.Scope> = Effect
   .fnUntraced(function* (settings, scheduler, events) {
-    const { connections: most, frameBytes, handshakeMs, listen: { hostname, port }, tls } = settings
-    const [clock, timers] = [yield* Clock.Clock, yield* Timers]
-    const nowMs = () => monotonicMs(clock)
-    const deadlines = new SocketDeadlines<OpenSocket>(nowMs, timers.after, handshakeMs)
-    const guesses = new Guesses(nowMs, timers.after)
-    const sockets = new OpenSockets(most)
-    /** By the address of the other end. With TLS, a request has another socket than its connection. */
-    const clients = new Map<string, OpenSocket>()
-    const guests = new Guests(most, ({ address }) => events.refused("Backlog", "guests hold too much memory", address))
-    const onGuest = ({ socket }: IncomingMessage): Verdict | undefined => {
-      const problem = events.obstacle()
-      if (problem !== undefined) return { why: "Token", status: 503, problem }
-      const client = clients.get(Port.nameOf(socket))
-      return client !== undefined && guests.enter(client) ? undefined : manyGuests
-    }
-    const dependencies: Dependencies = {
-      settings,
-      scheduler,
-      deadlines,
-      guesses,
-      guests,
-      onGuest,
-      unread: new Unread(),
-      ...events,
-    }
-    const talks = new WeakMap<Duplex, Talk>()
-    const refused = new Set<Socket>()
-    const crowded =
-      `${most} connections are already open, the most that this node accepts: try again later, or another node`
-
-    const mayUpgrade = (incoming: IncomingMessage) =>
-      // A refused WebSocket is answered like any other request. A WebSocket cannot start while an answer is under way.
-      wantsWebSocket(incoming) && clients.has(Port.nameOf(incoming.socket)) &&
-      verdictOn(incoming, dependencies, isGuest(incoming, dependencies)) === undefined &&
-      (talks.get(incoming.socket)?.conversation.answers.length ?? 0) === 0
+    const { frameBytes, listen: { hostname, port }, tls } = settings
+    const [clock, { after }] = [yield* Clock.Clock, yield* Timers]
+    const connections = new Connections(settings, scheduler, events, () => monotonicMs(clock), after)
     const webSocketPort = yield* WebSocketPort.make({
       frameBytes,
       tls,
@@ -129,7 +99,7 @@ export const listen: (
       http: {
         // Node itself would answer a missing header with 400, but without a problem.
         requireHostHeader: false,
-        shouldUpgradeCallback: mayUpgrade,
+        shouldUpgradeCallback: (incoming) => connections.mayUpgrade(incoming),
         // Node's own deadlines also run while the process is stopped.
         headersTimeout: 0,
         requestTimeout: 0,
@@ -141,85 +111,154 @@ export const listen: (
     // while.
     server.on("timeout", () => {})
     const commonHeaders = () => clusterHeadersOf(events.identity())
-    answerByProblems(server, webSockets, (socket) => talks.get(socket)?.conversation.answers ?? [], commonHeaders)
+    answerByProblems(server, webSockets, (socket) => connections.answersOn(socket), commonHeaders)
     webSockets.on("headers", (lines) => lines.push(...Object.entries(commonHeaders()).map((pair) => pair.join(": "))))
-
-    server.on("connection", (socket) => {
-      const address = Port.addressOf(socket)
-      const client = sockets.enter(socket, address)
-      if (client === undefined) {
-        if (refused.size < maxRefusedConnections) {
-          refused.add(socket)
-          const cancel = timers.after(refusedMs, () => socket.destroy())
-          socket.on("close", () => {
-            cancel()
-            refused.delete(socket)
-          })
-        } else socket.destroy()
-        return events.refused("Crowd", crowded, address)
-      }
-      const name = Port.nameOf(socket)
-      clients.set(name, client)
-      deadlines.set(client, handshakeMs, () => {
-        socket.destroy()
-        events.refused("TooSlow", `it sent no request within ${handshakeMs} ms`, address)
-      })
-      socket.on("close", () => {
-        clients.delete(name)
-        sockets.leave(client)
-        deadlines.clear(client)
-      })
+    server.on("connection", (socket) => connections.accept(socket))
+    server.on("tlsClientError", (error, socket) => {
+      events.refused("WrongProof", tlsProblemOf(error, socket) ?? error.message, Port.addressOf(socket))
     })
-    server.on(
-      "tlsClientError",
-      (error, socket) =>
-        events.refused("WrongProof", tlsProblemOf(error, socket) ?? error.message, Port.addressOf(socket)),
-    )
-
-    /** Starts the talk of a connection at its first request. Returns `undefined` if the client has already left. */
-    const talkOn = (socket: Socket): Talk | undefined => {
-      const known = talks.get(socket)
-      const client = known === undefined ? clients.get(Port.nameOf(socket)) : undefined
-      if (client === undefined) return known
-      const flow = scheduler.connect(client.address)
-      const conversation = new HttpConnection(socket, () => {
-        client.isIdle = true
-        deadlines.set(client, idleTimeoutMs, () => socket.destroy())
-      })
-      const talk = { client, flow, conversation }
-      talks.set(socket, talk)
-      socket.on("close", () => scheduler.disconnect(flow))
-      return talk
-    }
     server.on("request", (incoming, outgoing) => {
       setHeaders(outgoing, commonHeaders())
-      const talk = talkOn(incoming.socket)
-      if (talk === undefined) return sendProblem(outgoing, 503, crowded)
-      const { conversation, flow, client } = talk
-      client.isIdle = false
-      deadlines.clear(client)
-      conversation.add({ outgoing, answer: () => new Exchange(incoming, outgoing, client, flow, dependencies).admit() })
+      connections.request(incoming, outgoing)
     })
     server.on("upgrade", (request, socket: Socket, head) => {
-      webSocketPort.accept(request, socket, head, (connection, webSocket) => {
-        const client = clients.get(Port.nameOf(socket))
-        if (client === undefined) return webSocket.terminate()
-        client.isIdle = false
-        deadlines.clear(client)
-        const guest = isGuest(request, dependencies) ? new GuestConnection(guests, client) : undefined
-        if (guest !== undefined) socket.prependListener("data", ({ length }: Uint8Array) => guest.receives(length))
-        const flow = scheduler.connect(Port.addressOf(socket))
-        webSocket.on("close", () => scheduler.disconnect(flow))
-        events.enter(connection, flow, operatorCheckOf(credentialsOf(request), dependencies), guest)
-      })
+      webSocketPort.accept(request, socket, head, (...opened) => connections.upgraded(request, socket, ...opened))
     })
-
     const leave = () => {
       server.closeIdleConnections()
-      timers.after(closeTimeoutMs, () => {
-        for (const { socket } of sockets) socket.destroy()
-        for (const socket of refused) socket.destroy()
-      })
+      after(closeTimeoutMs, () => connections.destroyAll())
     }
     return yield* webSocketPort.listen({ whom: "clients", hostname, port, failed: events.failed, leave })
   })
+
+/** The connections of the port. Each is accepted, and then carries HTTP requests, or becomes a WebSocket. */
+class Connections {
+  private readonly sockets: OpenSockets
+  /** By the address of the other end. With TLS, a request has another socket than its connection. */
+  private readonly clients = new Map<string, OpenSocket>()
+  private readonly httpClients = new WeakMap<Duplex, HttpClient>()
+  /** The connections beyond the limit, while they may still ask why they are refused. */
+  private readonly surplus = new Set<Socket>()
+  private readonly after: Timers["after"]
+  private readonly with: Dependencies & PortEvents
+
+  constructor(
+    settings: Settings,
+    scheduler: Scheduler,
+    events: PortEvents,
+    nowMs: () => number,
+    after: Timers["after"],
+  ) {
+    const onDropped = ({ address }: OpenSocket) => events.refused("Backlog", "guests hold too much memory", address)
+    this.sockets = new OpenSockets(settings.connections)
+    this.after = after
+    this.with = {
+      settings,
+      scheduler,
+      deadlines: new SocketDeadlines(nowMs, after, settings.handshakeMs),
+      guesses: new Guesses(nowMs, after),
+      guests: new Guests(settings.connections, onDropped),
+      onGuest: ({ socket }) => this.admitGuest(socket),
+      unread: new Unread(),
+      ...events,
+    }
+  }
+
+  accept(socket: Socket): void {
+    const { clients, sockets, with: { deadlines, refused, settings: { handshakeMs } } } = this
+    const address = Port.addressOf(socket)
+    const client = sockets.enter(socket, address)
+    if (client === undefined) {
+      this.closeSoon(socket)
+      return refused("Crowd", this.noRoom, address)
+    }
+    const name = Port.nameOf(socket)
+    clients.set(name, client)
+    deadlines.set(client, handshakeMs, () => {
+      socket.destroy()
+      refused("TooSlow", `it sent no request within ${handshakeMs} ms`, address)
+    })
+    socket.on("close", () => {
+      clients.delete(name)
+      sockets.leave(client)
+      deadlines.clear(client)
+    })
+  }
+
+  request(incoming: IncomingMessage, outgoing: ServerResponse): void {
+    const http = this.httpClients.get(incoming.socket) ?? this.beginHttp(incoming.socket)
+    if (http === undefined) return sendProblem(outgoing, 503, this.noRoom)
+    const { client, connection, flow } = http
+    client.isIdle = false
+    this.with.deadlines.clear(client)
+    connection.add({ outgoing, answer: () => new Exchange(incoming, outgoing, client, flow, this.with).admit() })
+  }
+
+  /** The HTTP answers on a connection that are not completely sent. */
+  answersOn(socket: Duplex): ReadonlyArray<ServerResponse> {
+    return this.httpClients.get(socket)?.connection.answers ?? []
+  }
+
+  /** A refused WebSocket is answered like any other request. A WebSocket cannot start while an answer is under way. */
+  mayUpgrade(incoming: IncomingMessage): boolean {
+    return wantsWebSocket(incoming) && this.clients.has(Port.nameOf(incoming.socket)) &&
+      verdictOn(incoming, this.with, isGuest(incoming, this.with)) === undefined &&
+      this.answersOn(incoming.socket).length === 0
+  }
+
+  upgraded(request: IncomingMessage, socket: Socket, connection: Connection, webSocket: WebSocket): void {
+    const { deadlines, enter, guests, scheduler } = this.with
+    const client = this.clients.get(Port.nameOf(socket))
+    if (client === undefined) return webSocket.terminate()
+    client.isIdle = false
+    deadlines.clear(client)
+    const guest = isGuest(request, this.with) ? new GuestConnection(guests, client) : undefined
+    if (guest !== undefined) socket.prependListener("data", ({ length }: Uint8Array) => guest.receives(length))
+    const flow = scheduler.connect(Port.addressOf(socket))
+    webSocket.on("close", () => scheduler.disconnect(flow))
+    enter(connection, flow, operatorCheckOf(credentialsOf(request), this.with), guest)
+  }
+
+  destroyAll(): void {
+    for (const { socket } of this.sockets) socket.destroy()
+    for (const socket of this.surplus) socket.destroy()
+  }
+
+  private get noRoom(): string {
+    const { connections } = this.with.settings
+    return `${connections} connections are already open, the most that this node accepts: try again later, or another node`
+  }
+
+  private closeSoon(socket: Socket): void {
+    if (this.surplus.size >= maxRefusedConnections) return void socket.destroy()
+    this.surplus.add(socket)
+    const cancel = this.after(refusedMs, () => socket.destroy())
+    socket.on("close", () => {
+      cancel()
+      this.surplus.delete(socket)
+    })
+  }
+
+  /** Call it at the first request. Returns `undefined` if the connection is beyond the limit, or has ended. */
+  private beginHttp(socket: Socket): HttpClient | undefined {
+    const { deadlines, scheduler } = this.with
+    const client = this.clients.get(Port.nameOf(socket))
+    if (client === undefined) return undefined
+    const flow = scheduler.connect(client.address)
+    const connection = new HttpConnection(socket, () => {
+      client.isIdle = true
+      deadlines.set(client, idleTimeoutMs, () => socket.destroy())
+    })
+    const http = { client, flow, connection }
+    this.httpClients.set(socket, http)
+    socket.on("close", () => scheduler.disconnect(flow))
+    return http
+  }
+
+  private admitGuest(socket: Socket): Verdict | undefined {
+    const problem = this.with.obstacle()
+    if (problem !== undefined) return { why: "Token", status: 503, problem }
+    const client = this.clients.get(Port.nameOf(socket))
+    return client !== undefined && this.with.guests.enter(client) ? undefined : manyGuests
+  }
+}

@@ -6,6 +6,7 @@
 import { Effect, Redacted } from "effect"
 import * as Base64 from "effect/encoding/Base64"
 import { hasBuiltins } from "../../../internal/builtin.ts"
+import { invariant } from "../../../internal/invariant.ts"
 import type { Keys, Verifier } from "../../../model/Keys.ts"
 import { NodeId } from "../../../model/NodeId.ts"
 import * as Ed25519 from "../../../runtime/Ed25519.ts"
@@ -69,7 +70,7 @@ export const ofWeb: Make = ({ cluster, publicKeys }, { privateKey, publicKey }) 
 
 const generateKey = byWebCrypto(unsupported, async (subtle) => {
   const pair = await subtle.generateKey("Ed25519", true, ["sign", "verify"])
-  if (!("privateKey" in pair)) throw new Error("Ed25519 gave a single key")
+  invariant("privateKey" in pair, "Ed25519 gave a single key")
   return Redacted.make(toBase64(await subtle.exportKey("pkcs8", pair.privateKey)))
 })
 

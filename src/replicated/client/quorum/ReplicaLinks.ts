@@ -5,6 +5,7 @@
  * @module
  */
 import { Effect, Result } from "effect"
+import { violated } from "../../../internal/invariant.ts"
 import type { Timers } from "../../../internal/time/Timers.ts"
 import * as Identity from "../../../model/Identity.ts"
 import { NodeId } from "../../../model/NodeId.ts"
@@ -135,7 +136,7 @@ export class ReplicaLinks implements LinkUser {
 
   /** Polls the node of an open link. Returns a function that ends the poll. */
   ask(link: Link, poll: Poll): () => void {
-    if (link.node === undefined) throw new Error(`${link.address} has never been open`)
+    if (link.node === undefined) violated(`${link.address} has never been open`)
     const pending = new PendingPoll(poll, link.node, this.with)
     link.ask(pending, this)
     return () => pending.end()
@@ -157,12 +158,6 @@ export class ReplicaLinks implements LinkUser {
   take(_link: Link, pending: unknown, response: Response): void {
     if (pending instanceof PendingPoll) pending.take(response)
   }
-
-  retry(): void {}
-
-  slow(): void {}
-
-  silent(): void {}
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
