@@ -126,7 +126,7 @@ export const expireAll = (expired: ReadonlyArray<Expiring>): void => {
 
 /** A request with a caller. */
 interface QueuedRequest extends Expiring {
-  /** The length of the request's JSON in UTF-16 units, roughly. */
+  /** The `JsonLength` of its payload. */
   readonly length: number
   /** Sends the request, when its turn has come. */
   readonly begin: () => void

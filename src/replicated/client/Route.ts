@@ -337,7 +337,7 @@ class Pauses {
 class LeaderSearch implements LinkUser {
   /** The node that did not answer as a leader. It is set during a search. */
   private left: Link | undefined
-  /** The nodes with an open question, perhaps from an earlier search. */
+  /** The nodes with an open request, perhaps from an earlier search. */
   private readonly posted = new Set<Link>()
   /** The leader that each node has named in this search. */
   private readonly named = new Map<Link, NodeId>()
@@ -394,7 +394,7 @@ class LeaderSearch implements LinkUser {
  */
 const slowMs = 250
 
-/** A user of links. */
+/** Sends requests over links, and hears what becomes of both. */
 export interface LinkUser {
   readonly opened: (link: Link) => void
   /** The link takes long to open, and may still open. Called once. */
@@ -488,7 +488,7 @@ export class Link {
     }
   }
 
-  /** Sends a request on the open link. The user receives the response. */
+  /** Sends a request on the open link. Its `user` receives the response. */
   ask(pending: PendingRequest, user: LinkUser): void {
     const id = ++this.lastId
     pending.at = { link: this, id }

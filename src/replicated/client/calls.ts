@@ -378,7 +378,10 @@ export class Lanes {
     return this.lanes
   }
 
-  /** A lane that is full makes a plain request wait, which protects the nodes. One that is only held up does not. */
+  /**
+   * The lane for a request outside a transaction. If that lane is full, the request waits, which protects the nodes.
+   * But it skips a lane that only a few old requests hold up.
+   */
   get forPlain(): Lane {
     for (const lane of this.lanes) if (!lane.limiter.isHeldUp) return lane
     return this.another()

@@ -36,8 +36,7 @@ interface WriteSets {
   readonly onInstalled: (writeSet: WriteSet, own: Evaluation | undefined) => void
 }
 
-/** The parts that an applier works with. */
-export interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "results"> {
+interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "results"> {
   /** `undefined` if the replica has no peers to compare itself with. */
   readonly checkpoints: Checkpoints | undefined
   readonly compactor: Compactor

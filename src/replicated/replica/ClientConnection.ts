@@ -43,7 +43,7 @@ export interface ClientParts extends Pick<Core, "machine" | "watches" | "seed" |
   readonly transactions: TransactionRequests
   readonly blocked: BlockedRequests
   readonly identification: Identification
-  /** The longest payload, in UTF-16 units of JSON, roughly. */
+  /** The greatest `JsonLength` of a payload. */
   readonly maxPayloadLength: number
   /** Why another node could not apply a call, if this node leads and knows of one. */
   readonly refusalOf: (call: Call) => Refusal | undefined
@@ -151,6 +151,7 @@ export class ClientConnection implements Connection {
 
   private propose(id: number, entry: Entry, length = 0): void {
     this.with.proposer.add(entry, length, (outcome) => {
+      // A call that waits for locks comes back as `Unknown`. A later batch brings its answer.
       if (outcome._tag !== "Unknown" || entry._tag !== "Call") return this.respond(responseOf(outcome, id))
       this.with.blocked.call(entry, outcome, (late) => this.respond(responseOf(late, id)), () => this.onParked(id))
     })
@@ -195,8 +196,10 @@ export class ClientConnection implements Connection {
   }
 
   /**
-   * Adds the keys and the provided values to an entry, or says why the cluster cannot apply them yet. While a node of an
-   * older version is a member, a call that such a node would take goes into the log as that node would put it.
+   * Adds the keys and the provided values to an entry, or says why the cluster cannot apply them yet. Members that run
+   * an older version of Synod know neither field. So during an upgrade, a call without an idempotency key and without
+   * provided values goes into the log unchanged. Its primary key, if any, is dropped only once such a member has
+   * reported its version.
    */
   private withCaller(
     entry: Call,

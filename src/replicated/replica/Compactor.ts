@@ -15,8 +15,7 @@ import { type Core, inSlices } from "./core.ts"
 import { type Mark, TextSize } from "./MemoryBudget.ts"
 import type { RowKeeper } from "./RowKeeper.ts"
 
-/** The parts that a compactor works with. */
-export interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "onDefect" | "results" | "fork"> {
+interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "onDefect" | "results" | "fork"> {
   /**
    * A snapshot is due after this many applied UTF-16 units, or after half the length of the last snapshot if that is more. A
    * restart takes about four times as long for a log as for a snapshot of the same length.
@@ -27,7 +26,7 @@ export interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | 
   readonly rows?: RowKeeper | undefined
 }
 
-/** The log between two agreed slots, if a snapshot is wanted soon. */
+/** Where nodes may lie: the length of log from one snapshot to the next while one is wanted soon. */
 const soonLength = 4096
 
 /** A changed row counts as at least this much log. Its patch may be short, but to replay that means to read and write the row. */
@@ -78,7 +77,10 @@ export class Compactor {
     return Deferred.await(stored)
   }
 
-  /** Makes a snapshot due, after which no node is sent the slots so far. */
+  /**
+   * Makes a snapshot due that leaves no slot below it in the log. A node that lags then gets the snapshot, not those
+   * slots.
+   */
   dropAll(): void {
     this.dropsAll = true
     this.sinceSnapshot = Infinity

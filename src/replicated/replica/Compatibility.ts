@@ -18,8 +18,7 @@ import type { Proposer } from "./Proposer.ts"
 import type { Reads } from "./Reads.ts"
 import type { CommonServices } from "./versions.ts"
 
-/** The parts that it works with. */
-export interface Dependencies extends Pick<Core, "log" | "machine" | "nowMs" | "fork"> {
+interface Dependencies extends Pick<Core, "log" | "machine" | "nowMs" | "fork"> {
   readonly proposer: Proposer
   readonly reads: Reads
   readonly commonServices: CommonServices
@@ -42,7 +41,7 @@ interface Inspected {
 /** Repeated inspections take at most about this share of a node's time. */
 const share = 1 / 20
 
-/** A member that is no more slots behind can take over. */
+/** A member that lags by at most this many slots can take over. */
 const usualLag = 64
 
 /** The time that members get to hear of the latest decided slots. */
@@ -68,7 +67,7 @@ const faultsIn = (service: string, { tables }: Report): ReadonlyArray<string> =>
     ...warningOf(service, collisions, "with the unique key of another row"),
   ])
 
-/** The fit of one replica. */
+/** Inspects the data of each service in the background, and keeps the findings for the status. */
 export class Compatibility {
   private readonly inspected = new Map<ServiceInstance, Inspected>()
   /** The services to inspect in any case. */
@@ -76,7 +75,10 @@ export class Compatibility {
   private logged: ReadonlyArray<string> = []
   private isInspecting = false
   private isHandingOver = false
-  /** The installed end when this leader first wanted to hand over. Each election restarts the catching up of a member behind it. */
+  /**
+   * The installed end when this leader first wanted to hand over. A successor must have come that far, because each
+   * election makes a member that lags start to catch up anew.
+   */
   private handOverWantedAt: number | undefined
   private readonly with: Dependencies
 

@@ -27,7 +27,7 @@ import { maxWatches, middlewareTimeoutMs } from "./limits.ts"
 import { checkPayload } from "./payloads.ts"
 
 /** What the gates of a replica use. */
-export interface Dependencies extends MiddlewareDependencies {
+interface Dependencies extends MiddlewareDependencies {
   readonly self: NodeId
   readonly parts: ClientParts
   readonly guards: ReadonlyMap<string, Guards>
@@ -152,10 +152,10 @@ export class Gate implements Connection {
 // The effect that a middleware wraps is the rest of the request: for a call, its way through the log and its handler.
 // That effect starts the request at most once. It is interrupted if the client must ask again, here or at another node.
 
-/** What all passages of a replica use. */
+/** What the middleware calls of a replica use. */
 type MiddlewareDependencies = Pick<Core, "onDefect" | "after" | "runFork">
 
-/** A request, and what its passage needs to know of it. */
+/** A request, and what its `MiddlewareCall` needs to know of it. */
 interface GuardedRequest extends Pick<Procedure, "success" | "error"> {
   readonly request: messages.Call | messages.Query | messages.Watch
   readonly payload: unknown

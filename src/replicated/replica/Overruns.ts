@@ -55,7 +55,7 @@ export class Overruns {
   }
 }
 
-/** The runs that a leader does not try again. */
+/** The runs of handlers that a leader does not try again. They fail at once, with the defect of their first try. */
 export class Quarantine {
   private readonly runs = new Overruns()
   private readonly restingUntilMs = new Map<string, number>()

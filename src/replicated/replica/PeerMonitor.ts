@@ -29,7 +29,7 @@ export interface Peer extends Fullness, Partial<DiskUse> {
 }
 
 /** The parts that the monitor keeps up to date, and their sources. */
-export interface Dependencies {
+interface Dependencies {
   readonly self: NodeId
   readonly budget: MemoryBudget
   readonly rules: CommonRules

@@ -40,10 +40,10 @@ export type Outcome = Answer | Unanswered
 /** Receives the outcome. Called once, unless the replica stops first. */
 export type Resolve = (outcome: Outcome) => void
 
-/** An entry, and who waits for it. */
+/** An entry, and the callback for its outcome. */
 export interface Request {
   readonly entry: Entry
-  /** The length of its JSON in UTF-16 units, roughly. */
+  /** The `JsonLength` of its payload. */
   readonly length: number
   readonly resolve: Resolve
 }
@@ -88,11 +88,17 @@ export interface PipelineDependencies extends Pick<Core, "origin" | "log" | "mac
   readonly isDeploying: () => boolean
 }
 
-/** A batch takes no further entries after the first time, and needs a hold after the second: half an election timeout. */
-const [enoughMs, briefMs] = [25, 250]
+/** A batch takes no further entries once it has run for this long. */
+const enoughMs = 25
 
-/** How long a hold lasts for work without a limit, and how much longer than the work, so that its result can arrive. */
-const [unlimitedHoldMs, marginMs] = [30_000, 3000]
+/** A batch that runs longer needs a hold. It is half an election timeout. */
+const briefMs = 250
+
+/** The time that a hold grants to work which has no limit of its own. */
+const unlimitedHoldMs = 30_000
+
+/** A hold lasts so much longer than its work, so that the result can arrive. */
+const marginMs = 3000
 
 /** The pause before a command is proposed again, or the log is tried after it has refused one. */
 const pauseMs = 100
@@ -105,7 +111,10 @@ interface Sent {
   readonly id: string
   readonly evaluation: Evaluation
   readonly requests: ReadonlyArray<Request>
-  /** Whether it is proposed again if in doubt, with nothing after it. That is for one that was dear to make. */
+  /**
+   * Whether it needed a hold, or has several parts. Then it is proposed again if in doubt, and nothing may follow it
+   * yet.
+   */
   readonly isAlone: boolean
   readonly hasUpkeep: boolean
 }
@@ -185,7 +194,10 @@ export class Pipeline {
     else if (this.endPause !== undefined) this.pause(marginMs)
   }
 
-  /** Answers the requests of an installed write set. After that of anybody else, none of those under way can count. */
+  /**
+   * Answers the requests of a write set that is decided and installed. If it is not this pipeline's oldest, those under
+   * way have lost their predecessor, so their requests are evaluated again.
+   */
   installed({ head, holdMs }: WriteSet, own: Evaluation | undefined): void {
     this.resume()
     const first = own !== undefined && this.sent[0]?.evaluation === own ? this.sent.shift() : undefined
@@ -230,7 +242,7 @@ export class Pipeline {
     const evaluation = this.evaluate(evaluator, draft)
     if (evaluation === undefined) return this.timedOut(evaluator, draft)
     if (evaluator.spoiled !== undefined) {
-      return this.retryWithout(evaluator.spoiled.runs, evaluator.spoiled.defect, draft)
+      return this.quarantineRuns(evaluator.spoiled.runs, evaluator.spoiled.defect, draft)
     }
     const taken = evaluation.answers.length
     if (taken < draft.requests.length) queue.retry(draft.requests.slice(taken))
@@ -257,7 +269,10 @@ export class Pipeline {
     return evaluation
   }
 
-  /** The handler that was running gets its full time. If it has had that, it dies when the batch is evaluated again. */
+  /**
+   * Handles a batch that ran out of time. It asks for a hold with the full time limit of the handler that was running.
+   * If the handler has had that time already, its call fails with a defect.
+   */
   private timedOut({ running }: LeaderEvaluator, draft: Draft): Effect.Effect<void> {
     const { hold, queue } = this
     const limitMs = running === undefined || running.limitMs === Infinity ? unlimitedHoldMs : running.limitMs
@@ -265,11 +280,14 @@ export class Pipeline {
       queue.retry(draft.requests)
       return this.needHold(Math.max(Math.ceil(limitMs), briefMs))
     }
-    return this.retryWithout(running === undefined ? [] : [running], overrun(limitMs), draft)
+    return this.quarantineRuns(running === undefined ? [] : [running], overrun(limitMs), draft)
   }
 
-  /** Has a batch evaluated again, in which these runs die at once. If they have done so already, the fault lies elsewhere. */
-  private retryWithout(runs: ReadonlyArray<Run>, defect: Error, { requests }: Draft): Effect.Effect<void> {
+  /**
+   * Queues a batch again, so that these runs fail at once with the defect. If they were failing that way already, no
+   * handler is at fault, and the whole batch is refused.
+   */
+  private quarantineRuns(runs: ReadonlyArray<Run>, defect: Error, { requests }: Draft): Effect.Effect<void> {
     const fresh = runs.filter((run) => this.quarantine.defectOf(run) === undefined)
     this.evaluator = undefined
     for (const run of fresh) this.quarantine.add(run, defect)
@@ -287,7 +305,9 @@ export class Pipeline {
     return Effect.void
   }
 
-  /** A hold runs nothing, so the time must not pass: something may be due. */
+  /**
+   * Proposes an empty write set that asks for a hold. It keeps the service's time, since it runs no work that is due.
+   */
   private askForHold(limitMs: number): Effect.Effect<void> {
     const { machine, machine: { dateMs, nowMs, ordinal } } = this.with
     const { entries: _, ...drafted } = this.queue.take(ClusterVersion.withWriteSets, machine, 0).batch

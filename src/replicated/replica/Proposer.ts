@@ -32,8 +32,7 @@ import {
 } from "./Pipeline.ts"
 import type { CommonRules } from "./versions.ts"
 
-/** The parts that a proposer works with. */
-export interface Dependencies extends PipelineDependencies, Pick<Core, "self" | "seed" | "forkSoon"> {
+interface Dependencies extends PipelineDependencies, Pick<Core, "self" | "seed" | "forkSoon"> {
   readonly clock: ServiceClock
   /** The limits for batches under these rules. */
   readonly limits: (rules: number) => Limits.Limits

@@ -12,8 +12,7 @@ import type { ServiceInstance } from "../machine/ServiceInstance.ts"
 import type { Timestamp } from "../machine/Timestamp.ts"
 import type { Lock } from "../machine/transactions/locks.ts"
 import { SpeculativeRun } from "../machine/transactions/SpeculativeRun.ts"
-import type * as messages from "../wire/messages.ts"
-import { type Exit, type Response, Unavailable } from "../wire/messages.ts"
+import * as messages from "../wire/messages.ts"
 import { Outdated } from "../wire/watches.ts"
 import type { Core } from "./core.ts"
 import { overrun, Overruns } from "./Overruns.ts"
@@ -28,15 +27,14 @@ export interface Query {
 
 /** What a run of a query has shown. */
 export interface Reading {
-  readonly exit: Exit
+  readonly exit: messages.Exit
   readonly hasToldTime: boolean
   readonly obstacle: Obstacle | undefined
   /** The locks for which a linearizable read must wait. */
   readonly locks: ReadonlyArray<Lock> | undefined
 }
 
-/** The parts that it works with. */
-export interface Dependencies extends Pick<Core, "machine" | "timers" | "nowMs" | "seed"> {
+interface Dependencies extends Pick<Core, "machine" | "timers" | "nowMs" | "seed"> {
   readonly momentOf: (service: ServiceInstance) => Timestamp
 }
 
@@ -46,18 +44,24 @@ interface Queued {
   readonly then: (reading: Reading) => void
 }
 
-/** For so long, the same query dies at once. Its client has usually asked again before it got the answer. */
+/**
+ * After a query was stopped, the same one fails at once for this long. Its client has usually sent it again already.
+ */
 const rememberedMs = 60_000
 
-/** A query that has not ended with its slice by then runs alone, with its own limit. */
+/** The time limit of a whole slice. A query that is cut off by it runs again alone, with its own limit. */
 const togetherMs = 100
 
-/** After so long, the node does its other work first. Hundreds of reads that wait for the disk would cost it the lead. */
+/**
+ * After a slice this long, the node rests. Hundreds of reads that wait for the disk would cost it the leadership.
+ */
 const [sliceMs, restMs] = [20, 1]
 
 const limitOf = ({ accepted }: Query): number => accepted.located.procedure.timeLimitMs
 
-/** The reads of one replica. Watching the time takes longer than most reads, so those that come together share that. */
+/**
+ * The reads of one replica. Setting a time limit costs more than most reads, so those that come together share one.
+ */
 export class Queries {
   private readonly queued: Array<Queued> = []
   private readonly overruns = new Overruns()
@@ -174,13 +178,13 @@ const restFactor = 4
 export interface LiveQuery {
   readonly id: number
   /** Runs the query on the present state. */
-  readonly run: () => Exit
+  readonly run: () => messages.Exit
   /** Sends the last response. */
-  readonly end: (response: Response) => void
+  readonly end: (response: messages.Response) => void
 }
 
 /** A hash, because answers may be long. */
-const digestOf = (exit: Exit): string => {
+const digestOf = (exit: messages.Exit): string => {
   const hash = new Sha256()
   hash.add(JSON.stringify(exit))
   return hash.hex()
@@ -210,7 +214,7 @@ export class LiveQueries {
   }
 
   /** Adds a query that has just given this answer. */
-  add(query: LiveQuery, answer: Exit): void {
+  add(query: LiveQuery, answer: messages.Exit): void {
     this.digests.set(query, digestOf(answer))
   }
 
@@ -227,7 +231,7 @@ export class LiveQueries {
 
   /** Ends all queries, so that their clients continue at another node. */
   dismiss(why: string): void {
-    for (const query of [...this.digests.keys()]) this.end(query, Unavailable({ id: query.id, why }))
+    for (const query of [...this.digests.keys()]) this.end(query, messages.Unavailable({ id: query.id, why }))
   }
 
   stop(why: string): void {
@@ -260,7 +264,7 @@ export class LiveQueries {
     if (digest !== undefined && digest !== digestOf(query.run())) this.end(query, Outdated({ id: query.id }))
   }
 
-  private end(query: LiveQuery, response: Response): void {
+  private end(query: LiveQuery, response: messages.Response): void {
     if (this.digests.delete(query)) query.end(response)
   }
 }

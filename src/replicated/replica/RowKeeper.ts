@@ -18,8 +18,7 @@ import { maxUnstoredChanges } from "./limits.ts"
 import { bytesIn } from "./MemoryBudget.ts"
 import type { Pipeline } from "./Pipeline.ts"
 
-/** The parts that it works with. */
-export interface Dependencies extends Pick<Core, "origin" | "log" | "machine" | "fork"> {
+interface Dependencies extends Pick<Core, "origin" | "log" | "machine" | "fork"> {
   readonly stores: RowStores
   readonly pipeline: Pipeline
   /** Tables stay in the heap while they have at most this length together. */
@@ -64,7 +63,7 @@ export class RowKeeper {
       : new StoredTables(stores.open(attachment.name), heapLength * cacheShare)
   }
 
-  /** Follows write sets of this length. */
+  /** Call it after write sets of this total length have been installed. */
   installed(length: number): void {
     if ((this.sinceLook += length) < this.lengthPerLook) this.write()
     else this.moveLarge()
@@ -92,7 +91,7 @@ export class RowKeeper {
   write(): void {
     const { fork, machine, machine: { batches, records, tables }, pipeline } = this.with
     if (tables?.store.failure !== undefined) throw tables.store.failure
-    // A digest needs the version of the last one.
+    // A digest is updated from the version of the rows that it last saw, so it must catch up before the store moves.
     machine.catchUp()
     if (tables !== undefined && tables === this.frozen) return
     const waiting = tables === undefined ? 0 : tables.write(records, { batches, underWay: pipeline.underWay })
@@ -187,7 +186,7 @@ export class RowKeeper {
 /** Most snapshots are stored or read sooner. */
 const delayMs = 2000
 
-/** A getter takes about half of this. */
+/** Shorter commands stay in the heap. A getter itself takes about half of this. */
 const minBytes = 1024
 
 const getterOf = (read: Source) => (): Schema.Json => JSON.parse(read())

@@ -209,14 +209,14 @@ interface Interested {
 
 type Groups<A> = Map<string, Set<A>>
 
-const add = <A>(groups: Groups<A>, name: string, value: A): void => {
+const addTo = <A>(groups: Groups<A>, name: string, value: A): void => {
   const known = groups.get(name)
   if (known === undefined) groups.set(name, new Set([value]))
   else known.add(value)
 }
 
 /** A group that becomes empty is dropped. */
-const remove = <A>(groups: Groups<A>, name: string, value: A): void => {
+const removeFrom = <A>(groups: Groups<A>, name: string, value: A): void => {
   const known = groups.get(name)
   if (known?.delete(value) === true && known.size === 0) groups.delete(name)
 }
@@ -229,20 +229,20 @@ class TopicIndex<A extends Interested> {
 
   add(value: A): void {
     const { topics } = value
-    if (typeof topics === "string") return add(this.single, topics, value)
+    if (typeof topics === "string") return addTo(this.single, topics, value)
     const { prefix = "" } = topics
     const known = this.ranges.get(prefix.length) ?? new Map()
-    add(known, prefix, value)
+    addTo(known, prefix, value)
     this.ranges.set(prefix.length, known)
   }
 
   delete(value: A): void {
     const { topics } = value
-    if (typeof topics === "string") return remove(this.single, topics, value)
+    if (typeof topics === "string") return removeFrom(this.single, topics, value)
     const { prefix = "" } = topics
     const known = this.ranges.get(prefix.length)
     if (known === undefined) return
-    remove(known, prefix, value)
+    removeFrom(known, prefix, value)
     if (known.size === 0) this.ranges.delete(prefix.length)
   }
 

@@ -213,7 +213,6 @@ export const makeAlarm: (clock: Clock.Clock) => Effect.Effect<SetAlarm | undefin
 // ---------------------------------------------------------------------------------------------------------------------
 // The time of reads.
 
-/** The parts that it works with. */
 interface ReadClockDependencies {
   readonly self: NodeId
   readonly machine: StateMachine

@@ -133,7 +133,7 @@ export interface Host {
   readonly proposedId: () => string | undefined
   /** Takes the id that the log has decided on. From then on, `identity` has one. */
   readonly identified: (lineage: Lineage) => void
-  /** The latest rules that all members and learners have said they know; at least `Rules.assumed`. */
+  /** The latest rules that all members and learners have said they know; at least `ClusterVersion.assumed`. */
   readonly commonRules: () => number
   /** Takes rules that the log has adopted. From then on, the node refuses peers that do not know them. */
   readonly adopted: (rules: number) => void

@@ -10,14 +10,14 @@ import type { Report } from "./Defects.ts"
 import { maxSeries } from "./limits.ts"
 
 /** Untyped code can return anything, and a label that is no text would break all metrics of the node. */
-const check = Schema.decodeUnknownSync(
+const checkSeries = Schema.decodeUnknownSync(
   Schema.Array(Schema.Tuple([Schema.Record(Schema.String, Schema.String), Schema.Number])),
 )
 
 /** The series of a gauge, and one more than are shown if there are too many. */
 const seriesOf = ({ read }: Gauge<unknown>, state: unknown, now: Now) => {
   const reading = read(state, now)
-  return check(typeof reading === "number" ? [[{}, reading]] : Array.from(Iterable.take(reading, maxSeries + 1)))
+  return checkSeries(typeof reading === "number" ? [[{}, reading]] : Array.from(Iterable.take(reading, maxSeries + 1)))
 }
 
 const observeTransactions = ({ transactions }: StateMachine, { nowMs }: Now): Effect.Effect<void> => {

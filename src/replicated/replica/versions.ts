@@ -22,7 +22,7 @@ interface Known {
 
 /**
  * The latest rules that all replicas know. A replica stops at a batch whose rules it does not know, so later rules than
- * `Rules.assumed` must be adopted: a leader names them once every member and learner has said that it knows them. From
+ * `ClusterVersion.assumed` must be adopted: a leader names them once every member and learner has said that it knows them. From
  * then on the log remembers them, and the nodes refuse peers that do not know them.
  */
 export class CommonRules {
@@ -84,7 +84,7 @@ export class CommonRules {
     return obstacle
   }
 
-  /** Whether later rules than `Rules.assumed` can ever be adopted. */
+  /** Whether later rules than `ClusterVersion.assumed` can ever be adopted. */
   get canAdopt(): boolean {
     return this.host !== undefined
   }
@@ -112,7 +112,6 @@ export class CommonRules {
 /** Why a call must not go into the log. */
 export type Refusal = Pick<Unavailable, "why" | "isFinal">
 
-/** The parts that the check works with. */
 interface CommonServicesDependencies {
   readonly self: NodeId
   readonly own: Catalog

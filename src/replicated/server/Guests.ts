@@ -28,7 +28,7 @@ export class Allowance {
   private readonly assured: number
   private readonly shared: number
 
-  /** Each connection may always take `assured`. Beyond that it may take as much of `shared` as all leave free. */
+  /** A connection may always hold `assured`. It may hold more, up to the part of `shared` that is still free. */
   constructor(assured: number, shared: number) {
     this.assured = assured
     this.shared = shared

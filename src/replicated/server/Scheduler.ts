@@ -6,6 +6,16 @@
  * and so do the connections of an address. While other connections are active, the node rests after a large job for as
  * long as the job took, which leaves the others at least half of its time.
  *
+ * The scheduler adds up *lengths*. Each is taken in the unit that needs no further pass over the text:
+ *
+ * | length of       | WebSocket                           | HTTP                                                       |
+ * | --------------- | ----------------------------------- | ---------------------------------------------------------- |
+ * | a request       | `JsonLength` of payload and headers | bytes of `Content-Length`; 0 for a body in chunks          |
+ * | a response      | UTF-16 units of its JSON            | bytes; 0 for a stream. UTF-16 units on a direct route      |
+ * | its unread part | bytes                               | bytes. UTF-16 units for a direct response of at most 64 Ki |
+ *
+ * For ASCII text they about agree. A UTF-16 unit takes at most three bytes to send, and a unit of `JsonLength` six.
+ *
  * @module
  */
 import { violated } from "../../internal/invariant.ts"
@@ -24,7 +34,7 @@ export interface Job {
   readonly start: () => void
 }
 
-/** The common data of all connections from one address. */
+/** What the connections from one address use together. */
 interface AddressUsage {
   readonly address: string
   connections: number
@@ -77,9 +87,14 @@ export class Scheduler {
   private readonly sources = new Map<string, AddressUsage>()
   private kept = 0
   private readonly responseLengths = new Map<string, number>()
-  /** Kinds with one unfinished job that claimed a short response. Further jobs of the kind wait for its result. */
+  /**
+   * The kinds whose first job is under way as a small one, on the strength of its `likelyLength`. Until its response
+   * shows the real length, further jobs of that kind count as large.
+   */
   private readonly probing = new Set<string>()
-  /** The connection with the latest job. It became that at `latestMs`, and the connection before it at `othersMs`. */
+  /**
+   * The connection that submitted the latest job, since `latestMs`. The one before it had taken over at `othersMs`.
+   */
   private latest: Flow | undefined
   private latestMs = -Infinity
   private othersMs = -Infinity

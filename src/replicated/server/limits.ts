@@ -68,8 +68,7 @@ export const maxDelayedGuesses = 32
 export const maxAddresses = 10_000
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Guests. A connection may always take the assured amount, and more while it holds no more than remains of the shared
-// one.
+// Guests. A connection may always hold the assured amount, or as much as is still free of the shared one.
 
 /**
  * Requests that wait for their answer. With the default limit of connections, guests cannot fill a replica's queues.

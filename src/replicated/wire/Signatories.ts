@@ -1,5 +1,5 @@
 /**
- * The nodes of a cluster that bears lies. Their public keys define it, so no node can tell a client otherwise.
+ * The nodes of a cluster in which some may lie. Their public keys define it, so no node can tell a client otherwise.
  *
  * @module
  */

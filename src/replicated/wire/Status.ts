@@ -36,37 +36,27 @@ export type ServiceVersion = typeof ServiceVersion.Type
 export const Catalog = Schema.Array(ServiceVersion)
 export type Catalog = typeof Catalog.Type
 
-/** What a service has computed. */
-export interface ServiceDigest {
-  readonly name: string
+const ServiceDigest = Schema.Struct({
+  name: Schema.String,
   /** Of the service's Schemas. The other two digests can be compared only if this one is equal. */
-  readonly schemas: number
+  schemas: Schema.Int,
   /** Of its whole state; `null` if that is unknown. */
-  readonly state: number | null
+  state: Schema.NullOr(Schema.Int),
   /** Of its answers and changes since the checkpoint before. */
-  readonly outputs: number
-}
+  outputs: Schema.Int,
+})
+/** What a service has computed. */
+export type ServiceDigest = typeof ServiceDigest.Type
 
-/** The digests of a replica that has applied the slots below `end`. The checkpoint before it ended at `from`. */
-export interface Checkpoint {
-  readonly from: number
-  readonly end: number
-  /** Of all batches after the first `since`; `null` until the cluster has an id. */
-  readonly log: { readonly since: number; readonly digest: number } | null
-  readonly services: ReadonlyArray<ServiceDigest>
-}
-
-const Checkpoint: Schema.Codec<Checkpoint, unknown> = Schema.Struct({
+const Checkpoint = Schema.Struct({
   from: Schema.Natural,
   end: Schema.Natural,
+  /** Of all batches after the first `since`; `null` until the cluster has an id. */
   log: Schema.NullOr(Schema.Struct({ since: Schema.Natural, digest: Schema.Int })),
-  services: Schema.Array(Schema.Struct({
-    name: Schema.String,
-    schemas: Schema.Int,
-    state: Schema.NullOr(Schema.Int),
-    outputs: Schema.Int,
-  })),
+  services: Schema.Array(ServiceDigest),
 })
+/** The digests of a replica that has applied the slots below `end`. The checkpoint before it ended at `from`. */
+export type Checkpoint = typeof Checkpoint.Type
 
 /** The latest checkpoints of a run of a replica, oldest first. */
 export const Digests = Schema.Struct({ run: Schema.String, checkpoints: Schema.Array(Checkpoint) })

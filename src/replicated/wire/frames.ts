@@ -22,13 +22,13 @@ import { Outdated } from "./watches.ts"
 export const path = "/synod/v1"
 
 /** The first frame on a connection, from the node. */
-export const Welcome: Schema.Codec<{
-  readonly node: NodeId
+const Welcome = Schema.Struct({
+  node: NodeId,
   /** The longest frame that the node accepts, in bytes. */
-  readonly frameBytes: number
+  frameBytes: Schema.Natural,
   /** The node's cluster, as in `Status`. */
-  readonly cluster?: Identity
-}, unknown> = Schema.Struct({ node: NodeId, frameBytes: Schema.Natural, cluster: Schema.optionalKey(Identity) })
+  cluster: Schema.optionalKey(Identity),
+})
 
 const Requests = Schema.Array(Message.union([
   messages.Open,

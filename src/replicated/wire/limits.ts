@@ -22,7 +22,7 @@ export const maxAttemptMs = 60_000
 export const maxFrameDepth = 1024
 
 // ---------------------------------------------------------------------------------------------------------------------
-// These are checked before the log, but backups that may be lied to vote by them. So all nodes need the same.
+// These are checked before the log, but under PBFT the backups vote by them. So all nodes need the same.
 
 /**
  * How many levels a payload may nest. Recursive Schemas are decoded by recursion, and the available stack differs

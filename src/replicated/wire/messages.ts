@@ -109,7 +109,7 @@ export const Watch: Message.Message<Watch> = Message.make("Watch", {
   ...caller,
 })
 
-/** Ends a watch, or a live query (`live.ts`). */
+/** Ends a watch, or a live query (`watches.ts`). */
 export const Unwatch = Message.make("Unwatch", { id: Count })
 export type Unwatch = typeof Unwatch.Type
 

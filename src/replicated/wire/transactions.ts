@@ -100,7 +100,7 @@ export interface Receipt {
 export interface Identified {
   readonly cluster: Cluster
   readonly nowMs: number
-  /** Begins the ids of the asker's transactions. No other answer has it. */
+  /** Begins the ids of the client's transactions. No other answer has it. */
   readonly prefix: string
 }
 
@@ -125,7 +125,7 @@ const Listed = Schema.Struct({
 /** A transaction of which a cluster keeps a record. */
 export type Listed = typeof Listed.Type
 
-/** An operator's wish for a transaction. */
+/** The outcome that an operator gives a transaction. */
 export interface End {
   readonly name: string
   readonly outcome: "committed" | "aborted"

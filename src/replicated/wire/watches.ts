@@ -23,7 +23,7 @@ export const Topics = Schema.Union([
 export type Topics = typeof Topics.Type
 
 /** Whether a range holds a topic. */
-export const isWithin = ({ from = "", prefix = "", to }: TopicRange, topic: string): boolean =>
+const isWithin = ({ from = "", prefix = "", to }: TopicRange, topic: string): boolean =>
   topic >= from && topic.startsWith(prefix) && (to === undefined || topic < to)
 
 /** Whether these include a topic. */

@@ -11,8 +11,7 @@ import { maxUnconfirmedLength } from "../limits.ts"
 import type { Link } from "../Route.ts"
 import type { ReplicaLinks } from "./ReplicaLinks.ts"
 
-/** What a subscription works with. */
-export interface Dependencies {
+interface Dependencies {
   readonly replicas: ReplicaLinks
   readonly faulty: number
   /** Makes a text that no other watch has. */

@@ -7,7 +7,6 @@ import { Clock, Deferred, Effect, Option, Schema, Stream } from "effect"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import type { Exit } from "../../wire/messages.ts"
 import * as Wire from "../../wire/transactions.ts"
-import type { Cluster, Identified, Order, Receipt } from "../../wire/transactions.ts"
 import type { Procedure } from "../calls.ts"
 import {
   type CallError,
@@ -285,13 +284,17 @@ const known = new WeakMap<ReplicatedClientService, Participant>()
 /** A cluster that takes part in transactions, and the client that reaches it. */
 export class Participant {
   readonly client: ReplicatedClientService
-  readonly cluster: Cluster
+  readonly cluster: Wire.Cluster
   private readonly clock: Clock.Clock
   private readonly prefix: string
   private offsetMs: number
   private ids = 0
 
-  private constructor(client: ReplicatedClientService, { cluster, nowMs, prefix }: Identified, clock: Clock.Clock) {
+  private constructor(
+    client: ReplicatedClientService,
+    { cluster, nowMs, prefix }: Wire.Identified,
+    clock: Clock.Clock,
+  ) {
     this.client = client
     this.cluster = cluster
     this.clock = clock
@@ -328,7 +331,7 @@ export class Participant {
     return client === this.client || (id !== "" && id === this.cluster.id)
   }
 
-  send(order: Order): Effect.Effect<Receipt, CallError> {
+  send(order: Wire.Order): Effect.Effect<Wire.Receipt, CallError> {
     return Effect.map(Requests.send(this.client, this.cluster.id, order), (receipt) => {
       this.offsetMs = receipt.nowMs - monotonicMs(this.clock)
       return receipt

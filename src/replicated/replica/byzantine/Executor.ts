@@ -16,8 +16,7 @@ import type { Watcher } from "../Watches.ts"
 import type { Bundles, ParsedBundle, Signers } from "./Bundles.ts"
 import * as Proposal from "./Proposal.ts"
 
-/** The parts that an executor works with. */
-export interface Dependencies extends Pick<Core, "machine" | "watches"> {
+interface Dependencies extends Pick<Core, "machine" | "watches"> {
   readonly bundles: Bundles
   readonly signers: Signers
 }
@@ -119,7 +118,7 @@ export class Executor {
       return [{ ...parsed, steps }]
     })
     const length = bundles.reduce((sum, { bundle }) => sum + bundle.text.length, 0)
-    // The backups have checked its time, so it need not have seen anything.
+    // `seen` guards against the time of a deposed leader. Here the backups have checked the time, so every batch counts.
     return { origin, number: 0, seen: machine.batches, nowMs: timeMs, seed, rules, unique, length, entries }
   }
 

@@ -12,11 +12,8 @@ import { safeLength } from "../../wire/signed.ts"
 import type { Core } from "../core.ts"
 import type { Pool, Signers, Verified } from "./Bundles.ts"
 import * as Proposal from "./Proposal.ts"
-import { fitting } from "./Proposal.ts"
 
-/** The parts that a primary works with. */
-export interface Dependencies
-  extends Pick<Core, "origin" | "log" | "machine" | "budget" | "after" | "seed" | "forkSoon"> {
+interface Dependencies extends Pick<Core, "origin" | "log" | "machine" | "budget" | "after" | "seed" | "forkSoon"> {
   readonly pool: Pool
   readonly limits: Limits.Limits
   readonly wallMs: () => number
@@ -32,10 +29,10 @@ const retryMs = 50
 const configureEveryMs = 60_000
 
 /** How often to look at the wall clock while something is due later. No timer notices when that clock is set. */
-export const lookEveryMs = 1000
+const lookEveryMs = 1000
 
 /** When a machine must next be given the time; `Infinity` if never. */
-export const dueMsOf = ({ dateDue, due = Infinity }: StateMachine): number => Math.min(due, dateDue)
+const dueMsOf = ({ dateDue, due = Infinity }: StateMachine): number => Math.min(due, dateDue)
 
 /** The proposals of this node. */
 export class Primary {
@@ -131,7 +128,6 @@ export class Primary {
 // ---------------------------------------------------------------------------------------------------------------------
 // Suspects a primary that keeps the log going, but leaves out a client's bundle, or the time at which something is due.
 
-/** The parts that a watchdog works with. */
 interface WatchdogDependencies extends Pick<Core, "machine" | "after" | "nowMs"> {
   readonly pool: Pool
   readonly signers: Signers
@@ -143,7 +139,7 @@ interface WatchdogDependencies extends Pick<Core, "machine" | "after" | "nowMs">
   readonly wallMs: () => number
 }
 
-/** How often a backup checks within its timeout. A bundle that has waited from one check to the next is relayed. */
+/** How often a backup checks per timeout. A bundle that has waited from one check to the next is relayed. */
 const checksPerTimeout = 8
 
 /** A bundle is dropped after this many times the timeout. So one that other versions refuse causes few view changes. */
@@ -212,7 +208,7 @@ export class Watchdog {
   private checkBundles(): void {
     const { nowMs, timeoutMs, pool, relay, suspect } = this.with
     if (this.relayed.length === 0) {
-      this.relayed = fitting(pool.since(nowMs() - timeoutMs / checksPerTimeout), safeLength)
+      this.relayed = Proposal.fitting(pool.since(nowMs() - timeoutMs / checksPerTimeout), safeLength)
       this.relayChecks = 0
     }
     if (this.relayed.length === 0) return

@@ -244,7 +244,6 @@ export class Replies {
 // ---------------------------------------------------------------------------------------------------------------------
 // A client's watch at one replica. The replica signs the changes of each turn together.
 
-/** The parts that a watch works with. */
 interface SignedWatchDependencies {
   readonly keys: NodeKeys
   readonly watches: Watches

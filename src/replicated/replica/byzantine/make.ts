@@ -1,6 +1,6 @@
 /**
- * Makes the replica of a node whose peers may lie, and connects its parts. It runs the same state machine as any other
- * replica, but takes nothing on the word of one node.
+ * The replica of a node whose peers may lie. It runs the same state machine as any other replica, but trusts no single
+ * node.
  *
  * @module
  */

@@ -33,8 +33,7 @@ export interface Clusters {
   readonly send: (to: Cluster | null, order: Order) => Effect.Effect<Receipt, Unreachable>
 }
 
-/** The parts that a courier works with. */
-export interface Dependencies {
+interface Dependencies {
   readonly machine: StateMachine
   readonly clusters: Clusters
   readonly clock: ServiceClock
@@ -48,10 +47,10 @@ const roundMs = 250
 /** The most attempts in one order. */
 const maxAtOnce = 1024
 
-/** The business with one other cluster. One order of each kind is under way at most. */
+/** Another cluster with which this one shares transactions. At most one order per task is under way. */
 interface RemoteCluster {
   readonly cluster: Cluster
-  /** The commits that it has finished, until the log says so. */
+  /** The commits that it has confirmed, until this cluster's log has noted that. */
   readonly told: Set<string>
   readonly busy: Set<Task>
   problem: string | undefined
@@ -137,8 +136,8 @@ export class CommitCoordinator {
   }
 
   /**
-   * Asks the home of these transactions, and finishes those that have ended. It has those aborted whose time is over, since
-   * a home that no call has reached knows only their deadline, which may be far ahead.
+   * Asks the home of these transactions, and finishes those that have ended. It tells the home to abort those whose
+   * timeout has passed here. A home that no call has reached knows only their deadline, which may be far ahead.
    */
   private resolve(home: Cluster, asked: ReadonlyArray<OpenTransaction>): Effect.Effect<unknown, Unreachable> {
     const { send } = this.with.clusters
@@ -155,7 +154,7 @@ export class CommitCoordinator {
     })
   }
 
-  /** After a failure the line rests for a round. */
+  /** Runs a task in the background. After a failure it stays busy for a round, so the next try waits. */
   private run(remote: RemoteCluster, task: Task, work: Effect.Effect<unknown, Unreachable>): void {
     const next = () => {
       remote.busy.delete(task)

@@ -10,15 +10,6 @@ import * as ClusterVersion from "../../machine/ClusterVersion.ts"
 import { OpenTransaction, type TransactionRecords, type Waiter } from "../../machine/transactions/Transactions.ts"
 import type * as messages from "../../wire/messages.ts"
 import * as Wire from "../../wire/transactions.ts"
-import {
-  type Attempt,
-  type Cluster,
-  type End,
-  type Listed,
-  nameOf,
-  type Order,
-  type Receipt,
-} from "../../wire/transactions.ts"
 import type { ServiceClock } from "../clocks.ts"
 import type { Host, Leaders } from "../cluster.ts"
 import type { Core } from "../core.ts"
@@ -28,8 +19,7 @@ import type { Reads } from "../Reads.ts"
 import type { CommonRules } from "../versions.ts"
 import type { Clusters, CommitCoordinator, Unreachable } from "./CommitCoordinator.ts"
 
-/** The parts of the replica that it works with. */
-export interface Dependencies extends Pick<Core, "self" | "origin" | "machine" | "fork"> {
+interface Dependencies extends Pick<Core, "self" | "origin" | "machine" | "fork"> {
   readonly proposer: Proposer
   readonly reads: Reads
   readonly leaders: Leaders
@@ -112,7 +102,7 @@ export class TransactionRequests {
 
   private get listed(): ReadonlyArray<Wire.Listed> {
     const { coordinator, machine } = this.with
-    return list(machine.transactions, this.nowMs, (cluster) => coordinator?.problemWith(cluster))
+    return listOf(machine.transactions, this.nowMs, (cluster) => coordinator?.problemWith(cluster))
   }
 
   private call(
@@ -168,7 +158,7 @@ export class TransactionRequests {
   private end(ending: Wire.End, resolve: Resolve): void {
     const { clusters, fork, machine } = this.with
     if (clusters === undefined) return resolve(invalid(alone))
-    fork(Effect.match(end(machine.transactions, clusters, ending), {
+    fork(Effect.match(endByOperator(machine.transactions, clusters, ending), {
       onSuccess: (refusal) => resolve(refusal === undefined ? answered(null) : invalid(refusal)),
       onFailure: ({ problem }) => resolve({ _tag: "Unknown", why: problem }),
     }))
@@ -182,24 +172,24 @@ const nameOfClaim = (claim: OpenTransaction | Waiter): string => {
   if (claim instanceof OpenTransaction) return claim.name
   const { job } = claim
   if (job._tag !== "Call") return job._tag === "Read" ? "a read" : `due work of ${job.name}`
-  return job.transaction === undefined ? `a call of ${job.service}.${job.procedure}` : nameOf(job.transaction)
+  return job.transaction === undefined ? `a call of ${job.service}.${job.procedure}` : Wire.nameOf(job.transaction)
 }
 
-/** The most transactions ahead of it that are named for one call. */
+/** For a call that waits, the list names at most so many of those that it waits for. */
 const maxNamed = 8
 
 /** All transactions that are open or untold, the oldest first. */
-const list = (
+const listOf = (
   transactions: TransactionRecords,
   nowMs: number,
-  problemWith: (cluster: Cluster) => string | undefined,
-): ReadonlyArray<Listed> => {
+  problemWith: (cluster: Wire.Cluster) => string | undefined,
+): ReadonlyArray<Wire.Listed> => {
   const waiters = Map.groupBy(transactions.waiters.all, ({ rank }) => rank.name)
   const obstaclesOf = (waiter: Waiter) => transactions.obstaclesTo(waiter).slice(0, maxNamed).map(nameOfClaim)
   const ageOf = (sinceMs: number) => Math.max(Math.round(nowMs - sinceMs), 0)
   const open = Array.from(
     transactions.open.values(),
-    ({ footprint, name, rank, sinceMs, ticket: { home } }): Listed => ({
+    ({ footprint, name, rank, sinceMs, ticket: { home } }): Wire.Listed => ({
       name,
       state: "open",
       home,
@@ -211,7 +201,7 @@ const list = (
       problem: (home && problemWith(home)) ?? null,
     }),
   )
-  const committed = Array.from(transactions.decisions.committed, ([name, { clusters, sinceMs }]): Listed => ({
+  const committed = Array.from(transactions.decisions.committed, ([name, { clusters, sinceMs }]): Wire.Listed => ({
     name,
     state: "committed",
     home: null,
@@ -231,41 +221,45 @@ const list = (
 /** How long another cluster has to answer. Twice that fits into a client's default timeout. */
 const answerTimeout = "4 seconds"
 
-const finish = ({ name, outcome }: End): Order => ({
+const finishOrder = ({ name, outcome }: Wire.End): Wire.Order => ({
   _tag: "Finish",
   committed: outcome === "committed" ? [name] : [],
   aborted: outcome === "aborted" ? [name] : [],
 })
 
 /** The answer of another cluster; `undefined` if it gives none. */
-const answerOf = (clusters: Clusters, to: Cluster, order: Order): Effect.Effect<Receipt | undefined> =>
+const answerOf = (clusters: Clusters, to: Wire.Cluster, order: Wire.Order): Effect.Effect<Wire.Receipt | undefined> =>
   Effect.map(Effect.result(Effect.timeout(clusters.send(to, order), answerTimeout)), Result.getOrUndefined)
 
-const endOpen = Effect.fnUntraced(function* (clusters: Clusters, attempt: Attempt, home: Cluster | null, end: End) {
-  const ask: Order = { _tag: "Ask", attempts: [{ attempt, aborts: end.outcome === "aborted" }] }
-  const receipt = home === null ? yield* clusters.send(null, ask) : yield* answerOf(clusters, home, ask)
-  const found = receipt?.found[0]
-  const fate = found === undefined || (found === "open" && end.outcome === "aborted") ? end.outcome : found
-  if (fate === "open") return "its home answers, and only its client can commit it there; abort it, or wait"
-  if (home !== null) yield* clusters.send(null, finish({ ...end, outcome: fate }))
-  return fate === end.outcome ? undefined : `its home has ${fate} it, and so has this cluster now`
-})
+const endOpen = Effect.fnUntraced(
+  function* (clusters: Clusters, attempt: Wire.Attempt, home: Wire.Cluster | null, end: Wire.End) {
+    const ask: Wire.Order = { _tag: "Ask", attempts: [{ attempt, aborts: end.outcome === "aborted" }] }
+    const receipt = home === null ? yield* clusters.send(null, ask) : yield* answerOf(clusters, home, ask)
+    const found = receipt?.found[0]
+    const fate = found === undefined || (found === "open" && end.outcome === "aborted") ? end.outcome : found
+    if (fate === "open") return "its home answers, and only its client can commit it there; abort it, or wait"
+    if (home !== null) yield* clusters.send(null, finishOrder({ ...end, outcome: fate }))
+    return fate === end.outcome ? undefined : `its home has ${fate} it, and so has this cluster now`
+  },
+)
 
-const endCommitted = Effect.fnUntraced(function* (clusters: Clusters, untold: ReadonlyArray<Cluster>, end: End) {
-  if (end.outcome === "aborted") return "it is committed, and cannot be aborted any more"
-  yield* Effect.forEach(untold, (cluster) =>
-    Effect.andThen(
-      answerOf(clusters, cluster, finish(end)),
-      clusters.send(null, { _tag: "Forget", cluster: cluster.id, names: [end.name] }),
-    ), { concurrency: "unbounded" })
-  return undefined
-})
+const endCommitted = Effect.fnUntraced(
+  function* (clusters: Clusters, untold: ReadonlyArray<Wire.Cluster>, end: Wire.End) {
+    if (end.outcome === "aborted") return "it is committed, and cannot be aborted any more"
+    yield* Effect.forEach(untold, (cluster) =>
+      Effect.andThen(
+        answerOf(clusters, cluster, finishOrder(end)),
+        clusters.send(null, { _tag: "Forget", cluster: cluster.id, names: [end.name] }),
+      ), { concurrency: "unbounded" })
+    return undefined
+  },
+)
 
 /** Returns the reason if the transaction has not ended as the operator asked. */
-const end = (
+const endByOperator = (
   { decisions, open }: TransactionRecords,
   clusters: Clusters,
-  ending: End,
+  ending: Wire.End,
 ): Effect.Effect<string | undefined, Unreachable> => {
   const ticket = open.get(ending.name)?.ticket
   if (ticket !== undefined) return endOpen(clusters, ticket, ticket.home, ending)
