@@ -160,14 +160,15 @@ const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers[
       ),
     status: nodes.status((link) => isClosed ? closed : probe(link, deadlines)),
   }
+  const disconnect = Effect.sync(() => {
+    isClosed = true
+    for (const stream of streams) stream.fail(clientClosed)
+    for (const { limiter } of lanes()) limiter.close()
+    expireAll(deadlines.stopAll())
+    nodes.close()
+  })
   const close = (): Effect.Effect<void> =>
-    Effect.map(Effect.forEach(lanes(), ({ sessions }) => sessions.close, { discard: true }), () => {
-      isClosed = true
-      for (const stream of streams) stream.fail(clientClosed)
-      for (const { limiter } of lanes()) limiter.close()
-      expireAll(deadlines.stopAll())
-      nodes.close()
-    })
+    Effect.andThen(Effect.forEach(lanes(), ({ sessions }) => sessions.close, { discard: true }), disconnect)
   return { requests, close }
 }
 

@@ -4,7 +4,7 @@
  * @module
  */
 import { Cause, Effect, Exit, Option } from "effect"
-import { invariant, violated } from "../../internal/invariant.ts"
+import { violated } from "../../internal/invariant.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { rest } from "../../internal/time/rest.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
@@ -164,9 +164,8 @@ export class Applier {
 
   /** Continues from a snapshot if the log no longer has the next slot. */
   private skipTo(first: Slot.Slot): Effect.Effect<void, Image.InvalidImage> {
-    return Effect.map(this.restore, () => {
-      invariant(this.end >= first, `the log begins at slot ${first}, and no snapshot replaces the slots before it`)
-    })
+    const problem = `the log begins at slot ${first}, and no snapshot replaces the slots before it`
+    return Effect.andThen(this.restore, Effect.suspend(() => this.end >= first ? Effect.void : violated(problem)))
   }
 
   /** The machine stays as it is until the last step. */

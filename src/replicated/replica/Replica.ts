@@ -9,11 +9,9 @@
  *
  * @module
  */
-import { Context, Deferred, Effect, Layer, Option, type Scope, Stream } from "effect"
+import { Context, Deferred, Effect, Layer, Option, type Scope } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
-import type { View } from "../../model/View.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
-import { Views, type ViewsService } from "../../protocols/Views.ts"
 import type { Batch, Call } from "../machine/Batch.ts"
 import * as Catalogs from "../machine/catalog.ts"
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
@@ -26,11 +24,11 @@ import type { Digests } from "../wire/Status.ts"
 import { Applier, type Failure } from "./Applier.ts"
 import type { ClientParts } from "./ClientConnection.ts"
 import { makeAlarm, ReadClock, ServiceClock, type SetAlarm, Ticker } from "./clocks.ts"
-import { Identification, Leaders, ViewRequests } from "./cluster.ts"
+import { followViews, Identification, Leaders, type ViewRequests } from "./cluster.ts"
 import { Compactor } from "./Compactor.ts"
 import { Compatibility } from "./Compatibility.ts"
 import { type Core, Machine, makeCore, supervise } from "./core.ts"
-import { Checkpoints, Comparison } from "./divergence.ts"
+import { Checkpoints, Comparison, type Diverged } from "./divergence.ts"
 import { Gate } from "./Gate.ts"
 import * as Gauges from "./gauges.ts"
 import * as Guards from "./Guards.ts"
@@ -82,17 +80,22 @@ export const makeReplica: (
     }
 
     const core = yield* makeCore(yield* Machine, services, options)
-    const views = Option.getOrUndefined(yield* Effect.serviceOption(Views))
-    const parts = new Parts(core, options, limits, views, yield* makeAlarm(core.hostClock))
-    if (views !== undefined) {
-      parts.onView(yield* views.current)
-      yield* Effect.forkScoped(Stream.runForEach(views.changes, (view) => Effect.sync(() => parts.onView(view))))
-    }
-    yield* parts.start()
+    const liveQueries = new LiveQueries(core.after, core.nowMs)
+    const viewRequests = yield* followViews(id, core.watches, liveQueries)
+    const parts = new Parts(core, options, {
+      limits,
+      liveQueries,
+      viewRequests,
+      setAlarm: yield* makeAlarm(core.hostClock),
+    })
+    const { applier, clock, rows, rules } = parts
+
+    yield* applier.restore
+    if (rows !== undefined) yield* rows.dropUnused
+    parts.startConfirming()
     const failure = yield* supervise(core, parts)
     if (mostBytes < Infinity || others !== undefined) core.fork(parts.monitorPeers(failure))
 
-    const { applier, clock, rules } = parts
     let clients = 0
     const gates = { ...core, parts: parts.forClients(), guards, nextClient: () => ++clients }
     return {
@@ -111,6 +114,14 @@ export const makeReplica: (
 
 /** The program is checked against the stored data after so many slots, besides each round among peers. */
 const slotsPerCheck = 256
+
+/** What is made before the other parts. */
+interface Prepared {
+  readonly limits: Limits
+  readonly liveQueries: LiveQueries
+  readonly viewRequests: ViewRequests
+  readonly setAlarm: SetAlarm | undefined
+}
 
 /** The parts of a replica, and what each event means for them. */
 class Parts {
@@ -156,19 +167,19 @@ class Parts {
   private readonly core: Core
   private readonly options: Options
 
-  constructor(core: Core, options: Options, limits: Limits, views: ViewsService | undefined, setAlarm?: SetAlarm) {
-    const { after, forkSoon, hostClock, log, machine, nowMs, origin, self, timers } = this.core = core
+  constructor(core: Core, options: Options, { limits, liveQueries, setAlarm, viewRequests }: Prepared) {
+    const { forkSoon, hostClock, log, machine, origin, self, timers } = this.core = core
     const { clusters, host, others, rows, services } = this.options = options
     const [installedEnd, tick] = [() => this.applier.end, () => this.proposer.tick()]
 
-    this.viewRequests = new ViewRequests(self, views)
+    this.viewRequests = viewRequests
     const identification = this.identification = new Identification(host, machine)
     const rules = this.rules = new CommonRules(host, machine, options)
     const commonServices = this.commonServices = new CommonServices({
       ...core,
       own: Catalogs.of(services),
       digests: host === undefined ? new Map() : host.catalogs,
-      view: () => host && this.viewRequests.view,
+      view: () => host && viewRequests.view,
     })
 
     const withQuota = host === undefined ? limits : { ...limits, quota: host.quota }
@@ -185,7 +196,7 @@ class Parts {
     const reads = this.reads = new Reads(log, hostClock, timers, forkSoon)
     const readClock = this.readClock = new ReadClock({ ...core, clock, tick })
     this.queries = new Queries({ ...core, momentOf: (service) => readClock.momentOf(service) })
-    this.liveQueries = new LiveQueries(after, nowMs)
+    this.liveQueries = liveQueries
     this.blocked = new BlockedRequests(this.queries, proposer, origin)
 
     this.compatibility = new Compatibility({
@@ -207,14 +218,10 @@ class Parts {
     })
   }
 
-  /** Begins with the log's snapshot. */
-  start(): Effect.Effect<void, InvalidImage> {
-    const { applier, core: { after, watches }, liveQueries, reads, rows } = this
-    const restore = rows === undefined ? applier.restore : Effect.andThen(applier.restore, rows.dropUnused)
-    return Effect.map(restore, () => {
-      // The answer to a live query may also depend on the time, so each confirmation begins a round.
-      this.stopConfirming = dismissWhenCutOff([watches, liveQueries], reads, after, () => liveQueries.advanced())
-    })
+  /** Confirms regularly that it is up to date. Live queries then run again, since they may depend on the time. */
+  startConfirming(): void {
+    const { core: { after, watches }, liveQueries, reads } = this
+    this.stopConfirming = dismissWhenCutOff([watches, liveQueries], reads, after, () => liveQueries.advanced())
   }
 
   /** The parts that the connections of clients use. */
@@ -323,7 +330,7 @@ class Parts {
   // Events of the cluster.
 
   onLeader(leader: NodeId | null): Effect.Effect<void> {
-    return Effect.suspend(() => {
+    return Effect.gen({ self: this }, function* () {
       const isLeader = this.isLeader = leader === this.core.self
       this.ticker.lead(isLeader)
       if (isLeader) this.compatibility.inspectAgain()
@@ -332,17 +339,8 @@ class Parts {
       this.readClock.follow(leader)
       this.leaders.changed(leader)
       this.proposeOwnWork()
-      return this.checkVote()
+      yield* this.checkVote()
     })
-  }
-
-  /** A node that is no longer a member sends its watches elsewhere. */
-  onView(view: View): void {
-    this.viewRequests.enter(view)
-    const { absence } = this.viewRequests
-    if (absence === undefined) return
-    this.core.watches.dismiss(absence)
-    this.liveQueries.dismiss(absence)
   }
 
   /** Runs until this replica differs from a majority. Then it retires, and completes `failure`. */
@@ -356,7 +354,7 @@ class Parts {
       disk: Effect.all({ diskBytes, mostDiskBytes }),
       view: () => this.viewRequests.view,
     })
-    return Effect.catch(monitor, (error) => Effect.andThen(this.retire(error.message), Deferred.fail(failure, error)))
+    return Effect.catch(monitor, (error) => this.retire(error, failure))
   }
 
   private readonly digests = (): Digests | undefined =>
@@ -396,8 +394,9 @@ class Parts {
     this.leaders.stop(this.stopped)
   }
 
-  /** Stops serving at once, and stops altogether after the peers have had time to see why. */
-  private retire(why: string): Effect.Effect<void> {
+  /** Stops serving at once, and fails after the peers have had time to see why. */
+  private retire(error: Diverged, failure: Deferred.Deferred<never, Failure>): Effect.Effect<void> {
+    const why = error.message
     return Effect.gen({ self: this }, function* () {
       this.stopServing(this.retired = why)
       yield* Effect.logError(`stops serving: ${why}`)
@@ -405,6 +404,7 @@ class Parts {
       const resign = this.isLeader ? this.core.log.resign : Effect.void
       yield* Effect.all([resign, Effect.sleep(2.5 * PeerMonitor.pauseMs)], { concurrency: 2 })
       this.stop(why)
+      yield* Deferred.fail(failure, error)
     })
   }
 

@@ -4,16 +4,17 @@
  *
  * @module
  */
-import { Effect, Exit, Predicate } from "effect"
+import { Effect, Exit, Option, Predicate, type Scope, Stream } from "effect"
 import type { Identity, Lineage } from "../../model/Identity.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { missingMajority } from "../../model/Reconfiguration.ts"
 import * as View from "../../model/View.ts"
-import type { ViewsService } from "../../protocols/Views.ts"
+import { Views, type ViewsService } from "../../protocols/Views.ts"
 import type { Founding } from "../machine/Batch.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 import * as Members from "../wire/members.ts"
 import * as messages from "../wire/messages.ts"
+import type { Subscribers } from "./Reads.ts"
 
 /** A client that waits for a leader other than `other`. */
 export interface LeaderWaiter {
@@ -119,6 +120,24 @@ export class ViewRequests {
     })
   }
 }
+
+/** Follows the views of the log, if it has any. A node that is no longer a member sends its subscribers elsewhere. */
+export const followViews: (
+  self: NodeId,
+  ...all: ReadonlyArray<Subscribers>
+) => Effect.Effect<ViewRequests, never, Scope.Scope> = Effect.fnUntraced(function* (self, ...all) {
+  const views = Option.getOrUndefined(yield* Effect.serviceOption(Views))
+  const viewRequests = new ViewRequests(self, views)
+  if (views === undefined) return viewRequests
+  viewRequests.enter(yield* views.current)
+  yield* Effect.forkScoped(Stream.runForEach(views.changes, (view) =>
+    Effect.sync(() => {
+      viewRequests.enter(view)
+      const { absence } = viewRequests
+      if (absence !== undefined) all.forEach((some) => some.dismiss(absence))
+    })))
+  return viewRequests
+})
 
 /**
  * The node that runs a replica, and keeps the record of its cluster.

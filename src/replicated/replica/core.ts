@@ -126,27 +126,26 @@ interface Supervised<E> {
 }
 
 /** Has a replica follow its log and its leaders. Stops it when the scope closes or a part fails, and gives that failure. */
-export const supervise: <E>(
-  core: Core,
+export function* supervise<E>(
+  { broken, log, self }: Core,
   replica: Supervised<E>,
-) => Effect.Effect<Deferred.Deferred<never, E | NodeFailed>, never, Scope.Scope> = Effect.fnUntraced(
-  function* <E>({ broken, log, self }: Core, replica: Supervised<E>) {
-    yield* Effect.addFinalizer(() => Effect.sync(() => replica.stop("this replica has stopped with its node")))
-    const failure = yield* Deferred.make<never, E | NodeFailed>()
-    const fail = Effect.fnUntraced(function* (cause: Cause.Cause<E | NodeFailed>) {
+): Effect.fn.Return<Deferred.Deferred<never, E | NodeFailed>, never, Scope.Scope> {
+  yield* Effect.addFinalizer(() => Effect.sync(() => replica.stop("this replica has stopped with its node")))
+  const failure = yield* Deferred.make<never, E | NodeFailed>()
+  const fail = (cause: Cause.Cause<E | NodeFailed>) =>
+    Effect.suspend(() => {
       replica.stop(`this replica has stopped: ${Cause.prettyErrors(cause)[0]?.message}`)
-      yield* Effect.logError(`the replica of node "${self}" has stopped`, cause)
-      yield* Deferred.failCause(failure, cause)
+      const report = Effect.logError(`the replica of node "${self}" has stopped`, cause)
+      return Effect.andThen(report, Deferred.failCause(failure, cause))
     })
-    const leaders = Stream.runForEach(log.leaderChanges, (leader) => replica.onLeader(Option.getOrNull(leader)))
-    const work = [replica.applier.run, leaders, Deferred.await(broken)]
-    yield* Effect.all(work, { concurrency: "unbounded", discard: true }).pipe(
-      Effect.catchCause((cause) => Cause.hasInterruptsOnly(cause) ? Effect.interrupt : fail(cause)),
-      Effect.forkScoped,
-    )
-    return failure
-  },
-)
+  const leaders = Stream.runForEach(log.leaderChanges, (leader) => replica.onLeader(Option.getOrNull(leader)))
+  const work = [replica.applier.run, leaders, Deferred.await(broken)]
+  yield* Effect.all(work, { concurrency: "unbounded", discard: true }).pipe(
+    Effect.catchCause((cause) => Cause.hasInterruptsOnly(cause) ? Effect.interrupt : fail(cause)),
+    Effect.forkScoped,
+  )
+  return failure
+}
 
 /** The cost of a slice. It takes some milliseconds, and does not depend on a clock, so simulations can repeat it. */
 const costOfSlice = 524_288
