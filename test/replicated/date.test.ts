@@ -13,7 +13,7 @@ import * as ReplicatedService from "../../src/replicated/ReplicatedService.ts"
 import { TestCluster } from "../../src/testing/cluster/TestCluster.ts"
 import { batch, Bench, exitOf } from "./Bench.ts"
 import { patronOn, self, world } from "./fixture.ts"
-import { valueOf } from "./Patron.ts"
+import { valueOf } from "./ScriptedClient.ts"
 
 const Job = Schema.Struct({
   name: Schema.String,

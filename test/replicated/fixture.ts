@@ -8,7 +8,7 @@ import { toPart, toWriteSet } from "../../src/replicated/machine/chain/Chain.ts"
 import type { Options } from "../../src/replicated/replica/options.ts"
 import { makeReplica } from "../../src/replicated/replica/Replica.ts"
 import { live } from "../support/seeds.ts"
-import { Patron } from "./Patron.ts"
+import { ScriptedClient } from "./ScriptedClient.ts"
 import { Counter, Leases, Misfit } from "./services.ts"
 
 /** The node that leads the in-memory log, and another one. */
@@ -21,7 +21,7 @@ export const replicaOn = (log: ReplicatedLogService, options: Partial<Options> =
 
 /** A client of such a replica. */
 export const patronOn = (log: ReplicatedLogService, options?: Partial<Options>) =>
-  Effect.map(replicaOn(log, options), (replica) => new Patron(replica))
+  Effect.map(replicaOn(log, options), (replica) => new ScriptedClient(replica))
 
 /** The log as seen by a replica that learns of decisions only once the gate opens. */
 export const gated = (log: ReplicatedLogService, gate: Deferred.Deferred<void>): ReplicatedLogService => ({

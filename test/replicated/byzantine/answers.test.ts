@@ -16,7 +16,7 @@ import { LockServer } from "../../../src/services/lock/mod.ts"
 import * as Keys from "../../../src/testing/cluster/keys.ts"
 import { simulatedKeys } from "../../../src/testing/simulation/World.ts"
 import { Counter, Misfit } from "../services.ts"
-import { a, b, c, type Council, d, inCouncil, nodes } from "./Council.ts"
+import { a, b, c, d, inCluster, nodes, type ScriptedCluster } from "./ScriptedCluster.ts"
 
 const add = (by: number) => Effect.flatMap(Counter.client, ({ Add }) => Add({ by }))
 const count = Effect.flatMap(Counter.client, ({ Get }) => Get())
@@ -24,7 +24,7 @@ const count = Effect.flatMap(Counter.client, ({ Get }) => Get())
 type Lie = (responses: ReadonlyArray<Response>) => ReadonlyArray<object>
 
 /** Lets these nodes change their responses, and sign them again. Each then sends them this many times. */
-const lying = (liars: ReadonlyArray<NodeId>, lie: Lie, times = 1): Council["says"] => {
+const lying = (liars: ReadonlyArray<NodeId>, lie: Lie, times = 1): ScriptedCluster["says"] => {
   const counts = new Map<object, number>()
   return (node, honest, request) => {
     if (!liars.includes(node) || honest._tag !== "Attested" || request === undefined) return [honest]
@@ -55,31 +55,31 @@ it.effect.each<readonly [string, Lie]>([
   ["another session", each((id) => ({ _tag: "Opened", id, session: "x", timeToLiveMs: 1 }))],
   ["nonsense", () => [{}]],
 ])("calls and reads are right if one node answers %s, first and twice", ([, lie]) =>
-  inCouncil(function* (council) {
-    council.says = lying([a], lie, 2)
+  inCluster(function* (cluster) {
+    cluster.says = lying([a], lie, 2)
     expect([yield* add(1), yield* add(2), yield* count]).toEqual([1, 3, 3])
   }))
 
 it.effect("two liars among four nodes are one too many", () =>
-  inCouncil(function* (council) {
-    council.says = lying([a, b], wrong)
+  inCluster(function* (cluster) {
+    cluster.says = lying([a, b], wrong)
     expect(yield* count).toBe(666)
   }))
 
 it.effect.each([["its own name", a], ["the name of another node", b]] as const)(
   "a node at two addresses counts once, under %s",
   ([, name]) =>
-    inCouncil(function* (council) {
-      council.says = lying([a], wrong)
-      const client = yield* Keys.client(nodes, (node) => node === b ? council.reach(a, name) : council.reach(node))
+    inCluster(function* (cluster) {
+      cluster.says = lying([a], wrong)
+      const client = yield* Keys.client(nodes, (node) => node === b ? cluster.reach(a, name) : cluster.reach(node))
       expect(yield* Effect.provideService(count, ReplicatedClient, client)).toBe(0)
     }),
 )
 
 it.effect("an answer that a correct node has signed does not count for a later request", () =>
-  inCouncil(function* (council) {
+  inCluster(function* (cluster) {
     const first = new Map<NodeId, Response>()
-    council.says = (node, honest) => {
+    cluster.says = (node, honest) => {
       if (node !== a && node !== b) return [honest]
       first.set(node, first.get(node) ?? honest)
       return [{ ...first.get(node)!, id: honest.id }]
@@ -88,14 +88,14 @@ it.effect("an answer that a correct node has signed does not count for a later r
   }))
 
 it.effect("the word of one node is not enough, and the call's outcome is then unknown", () =>
-  inCouncil(function* (council) {
+  inCluster(function* (cluster) {
     yield* add(1)
-    council.says = (node, honest) => node === a ? [honest] : []
+    cluster.says = (node, honest) => node === a ? [honest] : []
     expect(yield* Effect.flip(add(1))).toMatchObject({
       _tag: "OutcomeUnknown",
       problem: expect.stringContaining("too few nodes answer alike (2 must; only a answered)"),
     })
-    council.says = (_, honest) => [honest]
+    cluster.says = (_, honest) => [honest]
     expect(yield* count).toBe(2)
   }))
 
@@ -103,30 +103,30 @@ it.effect.each<readonly [string, Lie, ReadonlyArray<unknown>]>([
   ["warns once of a node that it has outvoted", wrong, [expect.stringContaining('node "a" has signed another answer')]],
   ["does not warn of a node that has no answer, as when it catches up", () => [], []],
 ])("a client %s", ([, lie, warnings]) =>
-  inCouncil(function* (council) {
+  inCluster(function* (cluster) {
     const logged: Array<string> = []
     const logger = Logger.layer([Logger.make(({ message }) => void logged.push(`${message}`))])
-    council.says = lying([a], lie)
-    const client = yield* Effect.provide(council.client, logger)
+    cluster.says = lying([a], lie)
+    const client = yield* Effect.provide(cluster.client, logger)
     yield* Effect.provideService(Effect.forEach([1, 2, 3], add), ReplicatedClient, client)
     expect(logged).toEqual(warnings)
   }))
 
 it.effect("a client with a short timeout says that the answers differ", () =>
-  inCouncil(function* (council) {
+  inCluster(function* (cluster) {
     let value = 0
-    council.says = lying(nodes, (all) => answering({ _tag: "Success", value: value++ })(all))
-    const client = yield* Keys.client(nodes, (node) => council.reach(node), { timeout: "1 second" })
+    cluster.says = lying(nodes, (all) => answering({ _tag: "Success", value: value++ })(all))
+    const client = yield* Keys.client(nodes, (node) => cluster.reach(node), { timeout: "1 second" })
     const error = yield* Effect.flip(Effect.provideService(add(1), ReplicatedClient, client))
     expect(`${error}`).toContain("the answers of a, b, c, d differ. Is the handler deterministic?")
   }))
 
 it.effect("the status shows a node whose snapshot differs, and a clock that is ahead", () =>
-  inCouncil(function* (council) {
+  inCluster(function* (cluster) {
     const { status } = yield* ReplicatedClient
     expect(warningOfClocks(yield* status)).toBeUndefined()
-    council.dissents.set(d, { end: Slot.make(4), quorum: [a, b, c], warning: "it differs" })
-    council.says = (node, one) => [node === c && one._tag === "Status" ? { ...one, clockMs: one.clockMs! + 600 } : one]
+    cluster.dissents.set(d, { end: Slot.make(4), quorum: [a, b, c], warning: "it differs" })
+    cluster.says = (node, one) => [node === c && one._tag === "Status" ? { ...one, clockMs: one.clockMs! + 600 } : one]
     const all = yield* status
     expect(all.map(({ status }) => Result.getOrThrow(status)).map((one) => [one.divergences?.length, ...one.warnings]))
       .toEqual([[0], [0], [0], [3, "it differs"]])
@@ -145,9 +145,9 @@ const Oracle = ReplicatedService.make("Oracle", {
 })
 
 it.effect("reads of the time and of chance, and defects, are the same at all nodes", () =>
-  inCouncil(function* (council) {
+  inCluster(function* (cluster) {
     const texts = new Map(nodes.map((node) => [node, ""]))
-    council.says = (node, honest) => {
+    cluster.says = (node, honest) => {
       if (honest._tag === "Attested") texts.set(node, texts.get(node) + honest.text)
       return [honest]
     }
@@ -176,20 +176,20 @@ it.effect.each<readonly [string, Lie]>([
   ["says that they are compacted", ofChanges(({ id }) => [{ _tag: "ChangesCompacted", id, first: 1000 }])],
   ["names a later start", (all) => all.map((one) => one._tag === "Watching" ? { ...one, next: 3 } : one)],
 ])("a watch gets the true changes if one node %s", ([, lie]) =>
-  inCouncil(function* (council) {
-    council.says = lying([a], lie, 2)
+  inCluster(function* (cluster) {
+    cluster.says = lying([a], lie, 2)
     expect(yield* watched()).toEqual([[1, 1], [2, 2], [3, 3]])
   }))
 
 it.effect("a liar cannot hide a change by confirming only the later ones of the fastest node", () =>
-  inCouncil(function* (council) {
+  inCluster(function* (cluster) {
     const lie = lying([a], ofChanges((one) => one.index === 1 ? [] : [one]))
     const held: Array<() => void> = []
-    council.says = lie
-    const slowly = (node: NodeId): ReturnType<Council["reach"]> => ({
+    cluster.says = lie
+    const slowly = (node: NodeId): ReturnType<ScriptedCluster["reach"]> => ({
       address: node,
       connect: (listener) =>
-        council.reach(node).connect({
+        cluster.reach(node).connect({
           ...listener,
           responded: (one) =>
             "isLive" in one && (node === c || node === d)
@@ -212,9 +212,9 @@ it("a client keeps no more unconfirmed changes of a node that has sent too many,
 })
 
 it.effect("long watches of one connection cannot fill a node's memory", () =>
-  inCouncil(function* (council) {
+  inCluster(function* (cluster) {
     const refused: Array<number> = []
-    const connection = council.replicas.get(b)!.connect(({ _tag, id }) => _tag === "Invalid" && refused.push(id))
+    const connection = cluster.replicas.get(b)!.connect(({ _tag, id }) => _tag === "Invalid" && refused.push(id))
     const nonce = "x".repeat(1_000_000)
     const watch = (id: number) => connection.request({ _tag: "Watch", id, service: "Counter", from: 1000, nonce })
     for (let id = 1; id <= 17; id++) watch(id)
@@ -225,27 +225,27 @@ it.effect("long watches of one connection cannot fill a node's memory", () =>
   }))
 
 it.effect("a watch goes on at a node that lagged when it began", () =>
-  inCouncil(function* (council) {
-    council.lagging.add(c).add(d)
+  inCluster(function* (cluster) {
+    cluster.lagging.add(c).add(d)
     yield* add(5)
     const changes = yield* Effect.forkScoped(Stream.runHead(Counter.watch()))
     yield* Effect.sleep("1 second")
-    council.says = (node, honest) => node === a || node === b ? [] : [honest]
-    council.lagging.clear()
+    cluster.says = (node, honest) => node === a || node === b ? [] : [honest]
+    cluster.lagging.clear()
     yield* add(6)
     expect(Option.getOrThrow(yield* Fiber.join(changes))).toEqual({ index: 2, changes: [6] })
   }))
 
 it.effect("a watch of changes that are dropped fails, as the log says", () =>
-  inCouncil(function* () {
+  inCluster(function* () {
     yield* Effect.forEach([1, 2, 3], add)
     expect(yield* Effect.flip(Stream.runHead(Counter.watch({ from: 1 })))).toMatchObject({ first: 3 })
     expect(yield* Stream.runHead(Counter.watch({ from: 3 }))).toEqual(Option.some({ index: 3, changes: [3] }))
   }, { own: () => ({ limits: { historyCalls: 1 } }) }))
 
 it.effect("locks exclude each other, and an election finds a master, while the primary lies to all", () =>
-  inCouncil(function* (council) {
-    council.says = lying([a], wrong)
+  inCluster(function* (cluster) {
+    cluster.says = lying([a], wrong)
     const events: Array<string> = []
     const hold = LockServer.withLock("door")(({ token }) =>
       Effect.gen(function* () {
@@ -254,7 +254,7 @@ it.effect("locks exclude each other, and an election finds a master, while the p
         events.push(`out ${token}`)
       })
     )
-    const other = Effect.provideService(hold, ReplicatedClient, yield* council.client)
+    const other = Effect.provideService(hold, ReplicatedClient, yield* cluster.client)
     yield* Effect.all([hold, other], { concurrency: 2 })
     expect(events).toEqual(["in 1", "out 1", "in 2", "out 2"])
     const master = Stream.runHead(Stream.filter(Election.observe("chair"), (master) => master !== null))
@@ -262,37 +262,37 @@ it.effect("locks exclude each other, and an election finds a master, while the p
   }))
 
 it.effect("a live query follows the state", () =>
-  inCouncil(function* () {
+  inCluster(function* () {
     const values = yield* Effect.forkScoped(Stream.runCollect(Stream.take(Counter.live.Get(), 2)))
     yield* Effect.delay(add(4), "1 second")
     expect(yield* Fiber.join(values)).toEqual([0, 4])
   }))
 
 it.effect("the attempts of a client do not pile up at a node while nothing is decided", () =>
-  inCouncil(function* (council) {
+  inCluster(function* (cluster) {
     const ended: Array<string> = []
-    council.says = (node, honest) => (node === d && ended.push(honest._tag), [honest])
-    nodes.forEach((node) => council.lagging.add(node))
+    cluster.says = (node, honest) => (node === d && ended.push(honest._tag), [honest])
+    nodes.forEach((node) => cluster.lagging.add(node))
     yield* Effect.flip(count)
     expect(ended).toEqual(["Unknown", "Unknown"])
   }))
 
 it.effect("a thousand calls at once share a few signatures", () =>
-  inCouncil(function* (council) {
+  inCluster(function* (cluster) {
     yield* Effect.forEach(Array(1000).fill(1), add, { concurrency: "unbounded" })
     expect(yield* count).toBe(1000)
-    expect(council.decided.flatMap(({ bundles }) => bundles).length).toBeLessThan(20)
+    expect(cluster.decided.flatMap(({ bundles }) => bundles).length).toBeLessThan(20)
   }))
 
 it.effect("a call that is too long for a frame is rejected", () =>
-  inCouncil(function* () {
+  inCluster(function* () {
     const refusal = yield* Effect.flip((yield* KeyValue.client).Put({ key: "k", value: "ä".repeat(600_000) }))
     expect(refusal).toMatchObject({ _tag: "Rejected", problem: expect.stringContaining("split it") })
   }))
 
 it.effect("a client without the keys is refused with the cure, unless it asks for a stale read", () =>
-  inCouncil(function* (council) {
-    const plain = Effect.provideService(ReplicatedClient, yield* makePlain(nodes.map((node) => council.reach(node))))
+  inCluster(function* (cluster) {
+    const plain = Effect.provideService(ReplicatedClient, yield* makePlain(nodes.map((node) => cluster.reach(node))))
     const uses: Array<Effect.Effect<unknown, Error | object, ReplicatedClient>> = [
       add(1),
       count,
@@ -305,10 +305,10 @@ it.effect("a client without the keys is refused with the cure, unless it asks fo
   }))
 
 it.effect("a client with the keys of another cluster is told so, and sends nothing", () =>
-  inCouncil(function* (council) {
+  inCluster(function* (cluster) {
     const client = yield* Keys.client(
       [...nodes, "e" as NodeId],
-      (node) => council.reach(nodes.includes(node) ? node : a),
+      (node) => cluster.reach(nodes.includes(node) ? node : a),
     )
     const stale = Effect.flatMap(Counter.stale, ({ Get }) => Get())
     const uses: Array<Effect.Effect<unknown, unknown, ReplicatedClient>> = [
@@ -323,16 +323,16 @@ it.effect("a client with the keys of another cluster is told so, and sends nothi
   }))
 
 it.effect("one node with other keys makes no request fail, and the status names the keys", () =>
-  inCouncil(function* (council) {
-    const stranger: ReturnType<Council["reach"]> = {
+  inCluster(function* (cluster) {
+    const stranger: ReturnType<ScriptedCluster["reach"]> = {
       address: a,
       connect: (listener) =>
-        council.reach(a).connect({
+        cluster.reach(a).connect({
           ...listener,
-          opened: (node, send) => listener.opened(node, send, { name: "council", id: "00000000", ancestors: [] }),
+          opened: (node, send) => listener.opened(node, send, { name: "cluster", id: "00000000", ancestors: [] }),
         }),
     }
-    const client = yield* Keys.client(nodes, (node) => node === a ? stranger : council.reach(node), {
+    const client = yield* Keys.client(nodes, (node) => node === a ? stranger : cluster.reach(node), {
       isFirstNearest: true,
     })
     const both = Effect.all([add(1), Effect.flatMap(Counter.stale, ({ Get }) => Get())])
@@ -344,12 +344,12 @@ it.effect("one node with other keys makes no request fail, and the status names 
   }))
 
 it.effect("a transaction is refused, and does nothing", () =>
-  inCouncil(function* () {
+  inCluster(function* () {
     expect(`${yield* Effect.flip(Transaction.run(add(1)))}`).toContain("a transaction would trust a single node")
     expect(yield* count).toBe(0)
   }))
 
 it.effect("the members can be neither listed nor changed", () =>
-  inCouncil(function* () {
+  inCluster(function* () {
     expect(`${yield* Effect.flip(Members.list)}`).toContain("would trust a single node")
   }))

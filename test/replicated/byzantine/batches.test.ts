@@ -7,7 +7,7 @@ import type { Response } from "../../../src/replicated/wire/messages.ts"
 import type { Bundle } from "../../../src/replicated/wire/signed.ts"
 import { KeyValue } from "../../../src/services/keyvalue/mod.ts"
 import { Counter } from "../services.ts"
-import { a, b, bundleOf, c, type Council, d, inCouncil, tickOf } from "./Council.ts"
+import { a, b, bundleOf, c, d, inCluster, type ScriptedCluster, tickOf } from "./ScriptedCluster.ts"
 
 const add = (by: number) => Effect.flatMap(Counter.client, ({ Add }) => Add({ by }))
 const count = Effect.flatMap(Counter.client, ({ Get }) => Get())
@@ -21,16 +21,16 @@ const holding = (proposal: Proposal, ...bundles: ReadonlyArray<Bundle>): Proposa
 const callsIn = ({ bundles }: Proposal) => bundles.flatMap(({ bundle }) => JSON.parse(bundle.text).requests)
 
 /** Sends a bundle to one node, and returns the responses that it signs. */
-const submit = (council: Council, node: typeof a, bundle: Bundle) =>
+const submit = (cluster: ScriptedCluster, node: typeof a, bundle: Bundle) =>
   Effect.callback<ReadonlyArray<Response>>((resume) => {
-    council.replicas.get(node)!.connect((response) =>
+    cluster.replicas.get(node)!.connect((response) =>
       resume(Effect.succeed(response._tag === "Attested" ? JSON.parse(response.text) : [response]))
     ).request({ _tag: "Submit", id: 1, bundle })
   })
 
 /** Opens a session for the client "eve", and returns a call in it. */
-const callOfEve = Effect.fnUntraced(function* (council: Council) {
-  const [opened] = yield* submit(council, a, bundleOf("eve", 1, [{ _tag: "Open", id: 1 }]))
+const callOfEve = Effect.fnUntraced(function* (cluster: ScriptedCluster) {
+  const [opened] = yield* submit(cluster, a, bundleOf("eve", 1, [{ _tag: "Open", id: 1 }]))
   const session = opened?._tag === "Opened" ? opened.session : ""
   return {
     _tag: "Call",
@@ -109,135 +109,135 @@ it.effect.each<readonly [string, Lie, string]>([
     "too large",
   ],
 ])("a primary is replaced if its batch %s", ([, lie, reason]) =>
-  inCouncil(function* (council) {
+  inCluster(function* (cluster) {
     yield* add(1)
-    const call = yield* callOfEve(council)
-    council.proposes = (honest) => lie(honest, call)
+    const call = yield* callOfEve(cluster)
+    cluster.proposes = (honest) => lie(honest, call)
     expect(yield* add(2)).toBe(3)
-    expect(council.complaints[0]).toContain(reason)
-    expect([council.view, yield* count]).toEqual([1, 3])
+    expect(cluster.complaints[0]).toContain(reason)
+    expect([cluster.view, yield* count]).toEqual([1, 3])
   }))
 
 it.effect("a primary that stalls is replaced", () =>
-  inCouncil(function* (council) {
-    council.proposes = () => undefined
-    expect([yield* add(1), council.view]).toEqual([1, 1])
+  inCluster(function* (cluster) {
+    cluster.proposes = () => undefined
+    expect([yield* add(1), cluster.view]).toEqual([1, 1])
   }))
 
 it.effect("a primary that serves everybody but one client is replaced", () =>
-  inCouncil(function* (council) {
-    council.proposes = (honest) => ({
+  inCluster(function* (cluster) {
+    cluster.proposes = (honest) => ({
       ...honest,
       bundles: honest.bundles.filter(({ bundle }) => !bundle.text.includes('"by":1000')),
     })
     const busy = Effect.forever(Effect.delay(add(0), "50 millis"))
-    yield* Effect.forkScoped(Effect.provideService(busy, ReplicatedClient, yield* council.client))
-    expect([yield* add(1000), council.view]).toEqual([1000, 1])
-    expect(council.complaints[0]).toContain("does not order the requests of a client")
+    yield* Effect.forkScoped(Effect.provideService(busy, ReplicatedClient, yield* cluster.client))
+    expect([yield* add(1000), cluster.view]).toEqual([1000, 1])
+    expect(cluster.complaints[0]).toContain("does not order the requests of a client")
   }))
 
 it.effect("a primary that withholds its ticks is replaced, and the lease ends", () =>
-  inCouncil(function* (council) {
+  inCluster(function* (cluster) {
     const { Get, Grant, Put } = yield* KeyValue.client
     const { lease } = yield* Grant({ timeToLiveMs: 1000 })
     yield* Put({ key: "k", value: "v", lease })
-    council.proposes = () => undefined
-    const before = council.decided.length
+    cluster.proposes = () => undefined
+    const before = cluster.decided.length
     yield* Effect.sleep("4 seconds")
-    expect([council.view, council.decided.length]).toEqual([1, before + 1])
-    expect(council.complaints[0]).toContain("does not put the time into the log")
+    expect([cluster.view, cluster.decided.length]).toEqual([1, before + 1])
+    expect(cluster.complaints[0]).toContain("does not put the time into the log")
     expect(yield* Get({ key: "k" })).toBe(null)
   }))
 
 it.effect("a correct primary ticks in time, and an idle one stays", () =>
-  inCouncil(function* (council) {
+  inCluster(function* (cluster) {
     yield* (yield* KeyValue.client).Grant({ timeToLiveMs: 1000 })
-    const [grantedMs, before] = [yield* Clock.currentTimeMillis, council.decided.length]
+    const [grantedMs, before] = [yield* Clock.currentTimeMillis, cluster.decided.length]
     yield* Effect.sleep("2 minutes")
-    expect(council.decided[before]?.nowMs).toBeLessThanOrEqual(grantedMs + 1000)
-    expect(council.complaints).toEqual([])
+    expect(cluster.decided[before]?.nowMs).toBeLessThanOrEqual(grantedMs + 1000)
+    expect(cluster.complaints).toEqual([])
   }))
 
 it.effect("a client that sends only to the backups is served, and gets no correct primary replaced", () =>
-  inCouncil(function* (council) {
-    council.deaf.add(a)
+  inCluster(function* (cluster) {
+    cluster.deaf.add(a)
     for (let sum = 1; sum <= 20; sum++) expect(yield* add(1)).toBe(sum)
-    expect(council.complaints).toEqual([])
+    expect(cluster.complaints).toEqual([])
   }))
 
 it.effect("nor does a client that sends each node another bundle, or an invalid or a spent one", () =>
-  inCouncil(function* (council) {
-    const call = yield* callOfEve(council)
+  inCluster(function* (cluster) {
+    const call = yield* callOfEve(cluster)
     for (const [by, node] of [b, c, d].entries()) {
-      yield* Effect.forkScoped(submit(council, node, bundleOf("eve", 2, [{ ...call, payload: { by: 10 ** by } }])))
-      yield* submit(council, node, bundleOf("eve", 3, [{ ...call, service: "Nothing" }]))
-      yield* submit(council, node, bundleOf("eve", 1, [call]))
+      yield* Effect.forkScoped(submit(cluster, node, bundleOf("eve", 2, [{ ...call, payload: { by: 10 ** by } }])))
+      yield* submit(cluster, node, bundleOf("eve", 3, [{ ...call, service: "Nothing" }]))
+      yield* submit(cluster, node, bundleOf("eve", 1, [call]))
     }
     yield* Effect.sleep("20 seconds")
     expect([1, 10, 100]).toContain(yield* count)
-    expect(council.complaints).toEqual([])
+    expect(cluster.complaints).toEqual([])
   }))
 
 it.effect("nor does a client that fills the primary's pool", () =>
-  inCouncil(function* (council) {
-    council.slotMs = 600
+  inCluster(function* (cluster) {
+    cluster.slotMs = 600
     const query = { _tag: "Query", id: 1, service: "Counter", procedure: "Get", consistency: "stale" }
     const filler = [{ ...query, payload: "x".repeat(1_000_000) }]
     for (let client = 0; client < 20; client++) {
-      yield* Effect.forkScoped(submit(council, a, bundleOf(`eve-${client}`, 1, filler)), { startImmediately: true })
+      yield* Effect.forkScoped(submit(cluster, a, bundleOf(`eve-${client}`, 1, filler)), { startImmediately: true })
     }
     const last = bundleOf("eve", 1, filler)
-    yield* Effect.forEach([a, b, c], (node) => submit(council, node, last), { concurrency: 3 })
-    expect(council.complaints).toEqual([])
+    yield* Effect.forEach([a, b, c], (node) => submit(cluster, node, last), { concurrency: 3 })
+    expect(cluster.complaints).toEqual([])
   }))
 
 it.effect("a node cannot relay in the name of another", () =>
-  inCouncil(function* (council) {
+  inCluster(function* (cluster) {
     const responses: Array<Response> = []
     const bundles = [bundleOf("eve", 1, [{ _tag: "Open", id: 1 }])]
-    council.replicas.get(a)!.connect((one) => responses.push(one))
+    cluster.replicas.get(a)!.connect((one) => responses.push(one))
       .request({ _tag: "Relay", id: 1, from: b, bundles, signature: "x" })
     expect(responses).toMatchObject([{ _tag: "Invalid", problem: 'node "b" has not signed this relay' }])
     yield* Effect.void
   }))
 
 it.effect("a call that was refused does not take effect when the primary replays it, even after a snapshot", () =>
-  inCouncil(function* (council) {
-    const call = yield* callOfEve(council)
+  inCluster(function* (cluster) {
+    const call = yield* callOfEve(cluster)
     const refused = bundleOf("eve", 3, [{ ...call, request: 1 }])
-    yield* submit(council, a, bundleOf("eve", 2, [{ ...call, payload: { by: 1 } }]))
-    council.lagging.add(d)
-    expect(yield* submit(council, a, refused)).toMatchObject([{ _tag: "Unavailable" }])
-    yield* submit(council, a, bundleOf("eve", 4, [{ ...call, request: 0, settled: 1 }]))
-    for (let slot = 0; slot < 4; slot++) yield* council.offer(yield* tickOf(council))
+    yield* submit(cluster, a, bundleOf("eve", 2, [{ ...call, payload: { by: 1 } }]))
+    cluster.lagging.add(d)
+    expect(yield* submit(cluster, a, refused)).toMatchObject([{ _tag: "Unavailable" }])
+    yield* submit(cluster, a, bundleOf("eve", 4, [{ ...call, request: 0, settled: 1 }]))
+    for (let slot = 0; slot < 4; slot++) yield* cluster.offer(yield* tickOf(cluster))
     yield* Effect.sleep("1 second")
-    const snapshot = yield* council.feeds.get(b)!.snapshot
-    council.feeds.get(d)!.begin(council.feeds.get(b)!.status.snapshotEnd, snapshot)
-    council.lagging.clear()
-    yield* council.offer(holding(yield* tickOf(council), refused))
+    const snapshot = yield* cluster.feeds.get(b)!.snapshot
+    cluster.feeds.get(d)!.begin(cluster.feeds.get(b)!.status.snapshotEnd, snapshot)
+    cluster.lagging.clear()
+    yield* cluster.offer(holding(yield* tickOf(cluster), refused))
     expect(yield* count).toBe(1)
     // The node that began from the snapshot must vouch for later ones too.
-    for (let slot = 0; slot < 4; slot++) yield* council.offer(yield* tickOf(council))
+    for (let slot = 0; slot < 4; slot++) yield* cluster.offer(yield* tickOf(cluster))
     yield* Effect.sleep("1 second")
-    expect(yield* council.feeds.get(d)!.snapshot).toEqual(yield* council.feeds.get(b)!.snapshot)
-    expect(yield* council.feeds.get(d)!.snapshot).not.toEqual(snapshot)
+    expect(yield* cluster.feeds.get(d)!.snapshot).toEqual(yield* cluster.feeds.get(b)!.snapshot)
+    expect(yield* cluster.feeds.get(d)!.snapshot).not.toEqual(snapshot)
   }, { own: () => ({ limits: { answersPerSession: 1 } }) }))
 
 it.effect("a full cluster refuses a put through the log, and still deletes", () =>
-  inCouncil(function* (council) {
+  inCluster(function* (cluster) {
     const { Delete, Put } = yield* KeyValue.client
     const fill = (key: number) => Put({ key: `${key}`, value: "x".repeat(2000) })
     const refusal = yield* Effect.flip(Effect.forEach(Array.from({ length: 100 }, (_, key) => key), fill))
     expect(refusal).toMatchObject({ _tag: "LimitExceeded" })
     expect(yield* Delete({ key: "0" })).toMatchObject({ deleted: true })
-    expect(council.complaints).toEqual([])
+    expect(cluster.complaints).toEqual([])
   }, { own: () => ({ mostBytes: 100_000 }) }))
 
 it.effect("nodes that disagree about the quota replace few primaries, and go on", () =>
-  inCouncil(function* (council) {
+  inCluster(function* (cluster) {
     expect(yield* add(1)).toBe(1)
-    expect(council.view).toBe(1)
-    expect(council.complaints[0]).toContain('the same "quota"')
+    expect(cluster.view).toBe(1)
+    expect(cluster.complaints[0]).toContain('the same "quota"')
   }, { own: (node) => node === a ? { quota: 5 } : {} }))
 
 let draws = 0
@@ -254,7 +254,7 @@ const Dice = ReplicatedService.make("Dice", {
 })
 
 it.effect("a payload that each node would complete in its own way is refused, and the calls beside it are not", () =>
-  inCouncil(function* () {
+  inCluster(function* () {
     const { call } = yield* ReplicatedClient
     const other = yield* Effect.forkScoped(add(1))
     const refusal = yield* Effect.flip(call({ service: "Dice", procedure: "Set", payload: {} }))

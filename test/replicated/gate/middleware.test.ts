@@ -8,7 +8,7 @@ import { type CallError, ReplicatedService, type WatchError } from "../../../src
 import { Call } from "../../../src/replicated/wire/messages.ts"
 import { loggedTo } from "../../support/loggedTo.ts"
 import { patronOn, replicaOn, world } from "../fixture.ts"
-import type { Patron } from "../Patron.ts"
+import type { ScriptedClient } from "../ScriptedClient.ts"
 import { as, Auth, byPassword, Caller, clientOn, definition, Denied, Till, TooLittle } from "./till.ts"
 
 const denied = new Denied({ why: "no password" })
@@ -19,7 +19,7 @@ const tillOn = (log: ReplicatedLogService, middleware?: typeof Auth.Service) =>
     (context) => Effect.provide(Till.client, context),
   )
 
-const pay = (patron: Patron, session: string, more: Partial<Call>) =>
+const pay = (patron: ScriptedClient, session: string, more: Partial<Call>) =>
   patron.ask((id) =>
     Call({ id, session, request: 0, settled: 0, service: "Till", procedure: "Pay", payload: { amount: 1 }, ...more })
   )

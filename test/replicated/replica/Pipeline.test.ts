@@ -12,7 +12,7 @@ import {
   type ReplicatedLogService,
 } from "../../../src/protocols/ReplicatedLog.ts"
 import { other, patronOn, world, writeSetsIn } from "../fixture.ts"
-import { type Patron, valueOf } from "../Patron.ts"
+import { type ScriptedClient, valueOf } from "../ScriptedClient.ts"
 import { Counter } from "../services.ts"
 
 /** A leader with a session, whose further commands wait until the test passes them on or fails them. */
@@ -30,9 +30,9 @@ const heldBack = Effect.fnUntraced(function* (log: ReplicatedLogService) {
     })
     return Deferred.await(failure)
   }
-  const patron = yield* patronOn({ ...log, propose })
-  const session = yield* patron.open
-  const add = (request: number, by: number) => patron.call(session, request, "Counter.Add", { by })
+  const client = yield* patronOn({ ...log, propose })
+  const session = yield* client.open
+  const add = (request: number, by: number) => client.call(session, request, "Counter.Add", { by })
   const begin = Effect.fnUntraced(function* (...amounts: ReadonlyArray<number>) {
     gate.isOpen = false
     const calls = yield* Effect.forEach(
@@ -42,20 +42,20 @@ const heldBack = Effect.fnUntraced(function* (log: ReplicatedLogService) {
     gate.isOpen = true
     return calls
   })
-  return { add, begin, held, patron }
+  return { add, begin, held, client }
 })
 
-const count = (patron: Patron) => Effect.map(patron.query("Counter.Get"), valueOf)
+const count = (client: ScriptedClient) => Effect.map(client.query("Counter.Get"), valueOf)
 
 describe("A batch under way", () => {
   world(
     "shows in no answer, error, read or watch, although the next one builds on it",
     (log) =>
       Effect.gen(function* () {
-        const { begin, held, patron } = yield* heldBack(log)
-        const watch = patron.watch("Counter", null)
+        const { begin, held, client } = yield* heldBack(log)
+        const watch = client.watch("Counter", null)
         const calls = yield* begin(5, -9, 0)
-        expect([calls.map((call) => call.pollUnsafe()), yield* count(patron), patron.changes(watch)])
+        expect([calls.map((call) => call.pollUnsafe()), yield* count(client), client.changes(watch)])
           .toEqual([[undefined, undefined, undefined], 0, []])
         for (const { pass } of held) yield* pass
         expect(yield* Fiber.joinAll(calls)).toMatchObject([{ exit: { value: 5 } }, { exit: { error: { count: 5 } } }, {
@@ -66,10 +66,10 @@ describe("A batch under way", () => {
 
   world("counts once if the log repeats it", (log) =>
     Effect.gen(function* () {
-      const { begin, held, patron } = yield* heldBack(log)
+      const { begin, held, client } = yield* heldBack(log)
       yield* begin(1, 10)
       for (const at of [0, 0, 1, 0, 1]) yield* held[at]!.pass
-      expect([yield* count(patron), yield* count(yield* patronOn(log, { id: other }))]).toEqual([11, 11])
+      expect([yield* count(client), yield* count(yield* patronOn(log, { id: other }))]).toEqual([11, 11])
     }))
 
   world("takes all later ones with it if the log refuses it", (log) =>
@@ -85,25 +85,25 @@ describe("A batch under way", () => {
     "that was in doubt takes effect once, whether it comes before its repeat or after",
     (log) =>
       Effect.gen(function* () {
-        const { add, begin, held, patron } = yield* heldBack(log)
+        const { add, begin, held, client } = yield* heldBack(log)
         const calls = yield* begin(1, 10)
         yield* held[0]!.fail(new ProposalTimeout())
         expect(yield* Fiber.joinAll(calls)).toMatchObject([{ _tag: "Unknown" }, { _tag: "Unknown" }])
         yield* held[0]!.pass
         expect([yield* add(0, 1), yield* add(2, 100), yield* add(1, 10)].map(valueOf)).toEqual([1, 101, 111])
         yield* held[1]!.pass
-        expect(yield* count(patron)).toBe(111)
+        expect(yield* count(client)).toBe(111)
       }),
   )
 
   world("is evaluated again, in its order, if a second leader comes first", (log) =>
     Effect.gen(function* () {
-      const { begin, held, patron } = yield* heldBack(log)
+      const { begin, held, client } = yield* heldBack(log)
       const rival = yield* heldBack(log)
       const calls = yield* begin(1, 10)
       yield* rival.add(0, 100)
       for (const { pass } of held) yield* pass
-      expect([...(yield* Fiber.joinAll(calls)).map(valueOf), yield* count(patron)]).toEqual([101, 111, 111])
+      expect([...(yield* Fiber.joinAll(calls)).map(valueOf), yield* count(client)]).toEqual([101, 111, 111])
     }))
 })
 
@@ -117,8 +117,8 @@ world(
           ? Effect.fail(new CommandTooLong({ length, maxLength: 130 }))
           : Effect.delay(log.propose(command), 10)
       }
-      const patron = yield* patronOn({ ...log, propose }, { compactAfterLength: 1 })
-      const call = yield* Effect.forkChild(patron.call(yield* patron.open, 0, "Counter.Add", { by: 3 }))
+      const client = yield* patronOn({ ...log, propose }, { compactAfterLength: 1 })
+      const call = yield* Effect.forkChild(client.call(yield* client.open, 0, "Counter.Add", { by: 3 }))
       yield* Effect.sleep(25)
       const follower = yield* patronOn(log, { id: other })
       expect([yield* count(follower), valueOf(yield* Fiber.join(call)), yield* count(follower)]).toEqual([0, 3, 3])
@@ -156,8 +156,8 @@ describe("A handler that takes long", () => {
       let losses = 1
       const propose: ReplicatedLogService["propose"] = (command) =>
         String(command).includes("Slow") && losses-- > 0 ? Effect.never : log.propose(command)
-      const patron = yield* timed(patronOn({ ...log, propose }, { services: [Slow] }))
-      const answer = Effect.timeout(patron.call(yield* patron.open, 0, "Slow.Take", { ms: 1000 }), "2 seconds")
+      const client = yield* timed(patronOn({ ...log, propose }, { services: [Slow] }))
+      const answer = Effect.timeout(client.call(yield* client.open, 0, "Slow.Take", { ms: 1000 }), "2 seconds")
       expect(valueOf(yield* answer)).toBe(1)
     }))
 
@@ -193,9 +193,9 @@ world("A change in place that cannot be stored is not acknowledged", (log) =>
         },
       },
     })
-    const patron = yield* patronOn(log, { services: [Bytes] })
-    const session = yield* patron.open
-    expect(yield* Effect.forEach([10, 3, 1], (by, request) => patron.call(session, request, "Bytes.Add", { by })))
+    const client = yield* patronOn(log, { services: [Bytes] })
+    const session = yield* client.open
+    expect(yield* Effect.forEach([10, 3, 1], (by, request) => client.call(session, request, "Bytes.Add", { by })))
       .toMatchObject([
         { exit: { value: 10 } },
         { exit: { defect: expect.stringContaining('changed the state of "Bytes" in place') } },

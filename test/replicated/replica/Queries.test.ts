@@ -6,7 +6,7 @@ import { ReadOnly, ReplicatedService } from "@synod/synod"
 import { Timers } from "../../../src/internal/time/Timers.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
 import { patronOn, world } from "../fixture.ts"
-import { valueOf } from "../Patron.ts"
+import { valueOf } from "../ScriptedClient.ts"
 
 /** Sends 40 reads. Each moves the replica's clock by 10 ms. Returns before any timer has fired. */
 const crowd = Effect.fnUntraced(function* (log: ReplicatedLogService) {
@@ -22,7 +22,7 @@ const crowd = Effect.fnUntraced(function* (log: ReplicatedLogService) {
       },
     },
   })
-  const patron = yield* patronOn(log, { services: [Slow] }).pipe(
+  const client = yield* patronOn(log, { services: [Slow] }).pipe(
     Effect.updateService(Timers, (timers): Timers => ({
       ...timers,
       within: (_, run) => Option.some(run()),
@@ -34,7 +34,7 @@ const crowd = Effect.fnUntraced(function* (log: ReplicatedLogService) {
     })),
   )
   const reads = yield* Effect.replicateEffect(
-    Effect.forkChild(patron.query("Slow.Read", null, "stale"), { startImmediately: true }),
+    Effect.forkChild(client.query("Slow.Read", null, "stale"), { startImmediately: true }),
     40,
   )
   for (const task of tasks) task()

@@ -15,7 +15,7 @@ import { toBatch } from "../../../src/replicated/machine/commands/packing.ts"
 import { standard } from "../../../src/replicated/machine/Limits.ts"
 import * as messages from "../../../src/replicated/wire/messages.ts"
 import { gated, other, patronOn, replicaOn, self, world, writeSetsIn } from "../fixture.ts"
-import { Patron, valueOf } from "../Patron.ts"
+import { ScriptedClient, valueOf } from "../ScriptedClient.ts"
 import { Forest } from "../services.ts"
 
 /** The batches in a log. */
@@ -46,28 +46,28 @@ describe("Replica: a client that waits for a leader", () => {
     (log) =>
       Effect.gen(function* () {
         const changes = yield* Queue.unbounded<Option.Option<NodeId>>()
-        const patron = yield* patronOn({ ...log, leaderChanges: Stream.fromQueue(changes) })
-        const first = yield* Effect.forkChild(patron.awaitLeader(null))
-        const unlikeSelf = yield* Effect.forkChild(patron.awaitLeader(self))
+        const client = yield* patronOn({ ...log, leaderChanges: Stream.fromQueue(changes) })
+        const first = yield* Effect.forkChild(client.awaitLeader(null))
+        const unlikeSelf = yield* Effect.forkChild(client.awaitLeader(self))
         yield* Queue.offer(changes, Option.none())
         yield* Effect.sleep(1)
-        expect(patron.heard).toEqual([])
+        expect(client.heard).toEqual([])
         yield* Queue.offer(changes, Option.some(self))
         expect(yield* Fiber.join(first)).toMatchObject({ _tag: "Leads", leader: self })
         yield* Queue.offerAll(changes, [Option.none(), Option.some(self)])
         yield* Effect.sleep(1)
-        expect(patron.heard.length).toBe(1)
+        expect(client.heard.length).toBe(1)
         yield* Queue.offer(changes, Option.some(other))
         expect(yield* Fiber.join(unlikeSelf)).toMatchObject({ _tag: "Leads", leader: other })
-        expect(yield* patron.awaitLeader(self)).toMatchObject({ _tag: "Leads", leader: other })
+        expect(yield* client.awaitLeader(self)).toMatchObject({ _tag: "Leads", leader: other })
       }),
   )
 
   world("hears that the replica has stopped", (log) =>
     Effect.gen(function* () {
       const scope = yield* Scope.make()
-      const patron = yield* Scope.provide(patronOn(log), scope)
-      const fiber = yield* Effect.forkChild(patron.awaitLeader(self))
+      const client = yield* Scope.provide(patronOn(log), scope)
+      const fiber = yield* Effect.forkChild(client.awaitLeader(self))
       yield* Effect.sleep(1)
       yield* Scope.close(scope, Exit.void)
       expect(yield* Fiber.join(fiber)).toMatchObject({
@@ -85,8 +85,8 @@ describe("Replica: a client that waits for a leader", () => {
       connection.request(messages.AwaitLeader({ id: 1, other: null }))
       connection.close()
       yield* Queue.offer(changes, Option.some(self))
-      const patron = new Patron(replica)
-      yield* patron.awaitLeader(null)
+      const client = new ScriptedClient(replica)
+      yield* client.awaitLeader(null)
       expect(heard).toEqual([])
     }))
 })
@@ -98,16 +98,16 @@ describe("Replica: a linearizable query on a replica that lags", () => {
       Effect.gen(function* () {
         yield* Effect.ignore(log.propose(batchOf({})))
         const gate = yield* Deferred.make<void>()
-        const patron = yield* patronOn(gated(log, gate))
-        const [elapsed, refused] = yield* Effect.timed(patron.query("Counter.Get"))
+        const client = yield* patronOn(gated(log, gate))
+        const [elapsed, refused] = yield* Effect.timed(client.query("Counter.Get"))
         expect(refused).toMatchObject({ _tag: "Unavailable", why: expect.stringMatching(/this replica lags/) })
         expect(Duration.toMillis(elapsed)).toBe(1000)
-        const query = yield* Effect.forkChild(patron.query("Counter.Get"))
+        const query = yield* Effect.forkChild(client.query("Counter.Get"))
         yield* Effect.sleep(500)
         yield* Deferred.succeed(gate, undefined)
         expect(valueOf(yield* Fiber.join(query))).toBe(0)
         yield* Effect.sleep(2000)
-        expect(patron.heard.length).toBe(2)
+        expect(client.heard.length).toBe(2)
       }),
   )
 })
@@ -117,29 +117,29 @@ describe("Replica: calls", () => {
     "calls are answered once they are applied, whether they succeed, fail or die",
     (log) =>
       Effect.gen(function* () {
-        const patron = yield* patronOn(log)
-        const session = yield* patron.open
-        expect(valueOf(yield* patron.call(session, 0, "Counter.Add", { by: 3 }))).toBe(3)
-        expect(yield* patron.call(session, 1, "Counter.Add", { by: -4 })).toMatchObject({
+        const client = yield* patronOn(log)
+        const session = yield* client.open
+        expect(valueOf(yield* client.call(session, 0, "Counter.Add", { by: 3 }))).toBe(3)
+        expect(yield* client.call(session, 1, "Counter.Add", { by: -4 })).toMatchObject({
           exit: { _tag: "Failure", error: { _tag: "BelowZero", count: 3 } },
         })
-        expect(yield* patron.call(session, 2, "Misfit.Do", { what: "throw" })).toMatchObject({
+        expect(yield* client.call(session, 2, "Misfit.Do", { what: "throw" })).toMatchObject({
           exit: { _tag: "Died", defect: "thrown" },
         })
-        expect(valueOf(yield* patron.keepAlive(session))).toBe(null)
-        expect(valueOf(yield* patron.close(session))).toBe(null)
-        expect(yield* patron.call(session, 3, "Counter.Add", { by: 1 })).toMatchObject({ _tag: "NoSession" })
+        expect(valueOf(yield* client.keepAlive(session))).toBe(null)
+        expect(valueOf(yield* client.close(session))).toBe(null)
+        expect(yield* client.call(session, 3, "Counter.Add", { by: 1 })).toMatchObject({ _tag: "NoSession" })
       }),
   )
 
   world("calls from one turn of the event loop enter the log together", (log) =>
     Effect.gen(function* () {
-      const patron = yield* patronOn(log)
-      const session = yield* patron.open
+      const client = yield* patronOn(log)
+      const session = yield* client.open
       const requests = Array.from({ length: 1000 }, (_, request) => request)
       const answers = yield* Effect.forEach(
         requests,
-        (request) => patron.call(session, request, "Counter.Add", { by: 1 }),
+        (request) => client.call(session, request, "Counter.Add", { by: 1 }),
         { concurrency: "unbounded" },
       )
       expect(new Set(answers.map(valueOf)).size).toBe(1000)
@@ -152,7 +152,7 @@ describe("Replica: calls", () => {
     "invalid calls are refused with their fault, and nothing is proposed",
     (log) =>
       Effect.gen(function* () {
-        const patron = yield* patronOn(log, { maxPayloadLength: 100 })
+        const client = yield* patronOn(log, { maxPayloadLength: 100 })
         const { decided } = yield* log.status
         const cases: ReadonlyArray<readonly [name: string, payload: Schema.Json, problem: RegExp]> = [
           ["Clock.Get", null, /no service "Clock"; there are Counter, Leases, Misfit/],
@@ -164,12 +164,12 @@ describe("Replica: calls", () => {
           ["Leases.Put", { key: "k".repeat(100), value: "", forMs: 1 }, /is about \d+ characters of JSON; at most 100/],
         ]
         for (const [name, payload, problem] of cases) {
-          expect(yield* patron.call("s", 0, name, payload)).toMatchObject({
+          expect(yield* client.call("s", 0, name, payload)).toMatchObject({
             _tag: "Invalid",
             problem: expect.stringMatching(problem),
           })
         }
-        expect(yield* patron.query("Counter.Add", { by: 1 })).toMatchObject({
+        expect(yield* client.query("Counter.Add", { by: 1 })).toMatchObject({
           problem: expect.stringMatching(/call it/),
         })
         expect((yield* log.status).decided).toBe(decided)
@@ -185,31 +185,31 @@ describe("Replica: calls", () => {
             (child) => ({ child }),
             { child: null },
           )
-        const patron = yield* patronOn(log, { services: [Forest] })
-        const session = yield* patron.open
-        expect(valueOf(yield* patron.call(session, 0, "Forest.Plant", { tree: tree(100) }))).toBe(true)
+        const client = yield* patronOn(log, { services: [Forest] })
+        const session = yield* client.open
+        expect(valueOf(yield* client.call(session, 0, "Forest.Plant", { tree: tree(100) }))).toBe(true)
         const refused = { _tag: "Invalid", problem: expect.stringMatching(/nests deeper than 128 levels/) }
-        expect(yield* patron.call(session, 1, "Forest.Plant", { tree: tree(200) })).toMatchObject(refused)
-        expect(yield* patron.query("Forest.Admire", { tree: tree(200) })).toMatchObject(refused)
-        expect(yield* patron.call(session, 1, "Forest.Plant", { tree: tree(200_000) })).toMatchObject(refused)
-        expect(valueOf(yield* patron.call(session, 1, "Forest.Plant", { tree: tree(1) }))).toBe(true)
+        expect(yield* client.call(session, 1, "Forest.Plant", { tree: tree(200) })).toMatchObject(refused)
+        expect(yield* client.query("Forest.Admire", { tree: tree(200) })).toMatchObject(refused)
+        expect(yield* client.call(session, 1, "Forest.Plant", { tree: tree(200_000) })).toMatchObject(refused)
+        expect(valueOf(yield* client.call(session, 1, "Forest.Plant", { tree: tree(1) }))).toBe(true)
       }),
   )
 
   world("repeated calls take effect once, whether they arrive together or later", (log) =>
     Effect.gen(function* () {
       // Every proposal enters the log twice, as on a network that duplicates messages.
-      const patron = yield* patronOn({
+      const client = yield* patronOn({
         ...log,
         propose: (command) => Effect.andThen(log.propose(command), log.propose(command)),
       })
-      const session = yield* patron.open
-      const first = yield* Effect.all([1, 2, 3].map(() => patron.call(session, 0, "Counter.Add", { by: 5 })), {
+      const session = yield* client.open
+      const first = yield* Effect.all([1, 2, 3].map(() => client.call(session, 0, "Counter.Add", { by: 5 })), {
         concurrency: "unbounded",
       })
       expect(first.map(valueOf)).toEqual([5, 5, 5])
-      expect(valueOf(yield* patron.call(session, 0, "Counter.Add", { by: 5 }))).toBe(5)
-      expect(valueOf(yield* patron.query("Counter.Get"))).toBe(5)
+      expect(valueOf(yield* client.call(session, 0, "Counter.Add", { by: 5 }))).toBe(5)
+      expect(valueOf(yield* client.query("Counter.Get"))).toBe(5)
     }))
 
   world(
@@ -217,13 +217,13 @@ describe("Replica: calls", () => {
     (log) =>
       Effect.gen(function* () {
         let leader = Option.some(other)
-        const patron = yield* patronOn({ ...log, leader: Effect.sync(() => leader) })
-        expect(yield* patron.call("s", 0, "Counter.Add", { by: 1 })).toMatchObject({ _tag: "NotLeader", leader: "b" })
+        const client = yield* patronOn({ ...log, leader: Effect.sync(() => leader) })
+        expect(yield* client.call("s", 0, "Counter.Add", { by: 1 })).toMatchObject({ _tag: "NotLeader", leader: "b" })
         leader = Option.none()
-        expect(yield* patron.call("s", 0, "Counter.Add", { by: 1 })).toMatchObject({ _tag: "NotLeader", leader: null })
+        expect(yield* client.call("s", 0, "Counter.Add", { by: 1 })).toMatchObject({ _tag: "NotLeader", leader: null })
         expect((yield* log.status).decided).toBe(0)
         leader = Option.some(self)
-        expect(yield* patron.call("s", 0, "Counter.Add", { by: 1 })).toMatchObject({ _tag: "NoSession" })
+        expect(yield* client.call("s", 0, "Counter.Add", { by: 1 })).toMatchObject({ _tag: "NoSession" })
       }),
   )
 
@@ -237,19 +237,19 @@ describe("Replica: calls", () => {
   ) {
     world(`a call whose proposal fails with ${error._tag} is answered ${tag}`, (log) =>
       Effect.gen(function* () {
-        const patron = yield* patronOn({ ...log, propose: () => Effect.fail(error) })
-        expect(yield* patron.call("s", 0, "Counter.Add", { by: 1 })).toMatchObject({ _tag: tag })
+        const client = yield* patronOn({ ...log, propose: () => Effect.fail(error) })
+        expect(yield* client.call("s", 0, "Counter.Add", { by: 1 })).toMatchObject({ _tag: tag })
       }))
   }
 
   world("calls see the clock and the limits of the leader", (log) =>
     Effect.gen(function* () {
-      const patron = yield* patronOn(log, { limits: { sessionTimeToLiveMs: 5000 } })
+      const client = yield* patronOn(log, { limits: { sessionTimeToLiveMs: 5000 } })
       yield* Effect.sleep(1234)
-      const first = yield* patron.open
-      const opened = patron.heard.find(({ _tag }) => _tag === "Opened")
+      const first = yield* client.open
+      const opened = client.heard.find(({ _tag }) => _tag === "Opened")
       expect(opened).toMatchObject({ session: first, timeToLiveMs: 5000 })
-      const looks = yield* Effect.forEach([0, 1], (request) => patron.call(first, request, "Misfit.Look"))
+      const looks = yield* Effect.forEach([0, 1], (request) => client.call(first, request, "Misfit.Look"))
       expect(looks.map(valueOf)).toEqual([
         { nowMs: 1234, chance: expect.any(Number), dice: expect.any(Number) },
         { nowMs: 1234, chance: expect.any(Number), dice: expect.any(Number) },
@@ -261,16 +261,16 @@ describe("Replica: calls", () => {
 describe("Replica: time", () => {
   world("time passes while nobody calls: deadlines run, and sessions expire", (log) =>
     Effect.gen(function* () {
-      const patron = yield* patronOn(log)
-      const session = yield* patron.open
-      const watch = patron.watch("Leases", 1)
-      yield* patron.call(session, 0, "Leases.Put", { key: "a", value: "", forMs: 3000 })
+      const client = yield* patronOn(log)
+      const session = yield* client.open
+      const watch = client.watch("Leases", 1)
+      yield* client.call(session, 0, "Leases.Put", { key: "a", value: "", forMs: 3000 })
       yield* Effect.sleep(2999)
-      expect(patron.changes(watch)).toEqual([[1, "+a"]])
+      expect(client.changes(watch)).toEqual([[1, "+a"]])
       yield* Effect.sleep(2)
-      expect(patron.changes(watch)).toEqual([[1, "+a"], [2, "-a"]])
+      expect(client.changes(watch)).toEqual([[1, "+a"], [2, "-a"]])
       yield* Effect.sleep(standard.sessionTimeToLiveMs)
-      expect(yield* patron.status).toMatchObject({ sessions: 0 })
+      expect(yield* client.status).toMatchObject({ sessions: 0 })
       const { decided } = yield* log.status
       yield* Effect.sleep("1 day")
       expect((yield* log.status).decided).toBe(decided)
@@ -278,15 +278,15 @@ describe("Replica: time", () => {
 
   world("a follower does not move the time", (log) =>
     Effect.gen(function* () {
-      const patron = yield* patronOn(log)
-      const session = yield* patron.open
-      yield* patron.call(session, 0, "Leases.Put", { key: "a", value: "", forMs: 3000 })
+      const client = yield* patronOn(log)
+      const session = yield* client.open
+      yield* client.call(session, 0, "Leases.Put", { key: "a", value: "", forMs: 3000 })
       let proposed = 0
       const idle = { ...log, propose: () => Effect.die(new Error(`a follower proposed ${++proposed} times`)) }
       const follower = yield* replicaOn(idle, { id: other })
       yield* Effect.sleep(5000)
       expect(proposed).toBe(0)
-      expect(valueOf(yield* new Patron(follower).query("Leases.Keys"))).toEqual([])
+      expect(valueOf(yield* new ScriptedClient(follower).query("Leases.Keys"))).toEqual([])
     }))
 
   world(
@@ -297,13 +297,13 @@ describe("Replica: time", () => {
         const nowMs = 1000
         yield* Effect.ignore(log.propose(batchOf({ nowMs })))
         const gate = yield* Deferred.make<void>()
-        const patron = yield* patronOn(gated(log, gate), { rules: 2 })
-        const session = yield* Effect.forkChild(patron.open)
+        const client = yield* patronOn(gated(log, gate), { rules: 2 })
+        const session = yield* Effect.forkChild(client.open)
         yield* Effect.sleep(1)
         expect((yield* batches(log)).map((batch) => batch.nowMs)).toEqual([nowMs, 3_600_000])
         yield* Deferred.succeed(gate, undefined)
-        expect(valueOf(yield* patron.call(yield* Fiber.join(session), 0, "Misfit.Look"))).toMatchObject({ nowMs })
-        expect(yield* patron.status).toMatchObject({ timeMs: nowMs, sessions: 1 })
+        expect(valueOf(yield* client.call(yield* Fiber.join(session), 0, "Misfit.Look"))).toMatchObject({ nowMs })
+        expect(yield* client.status).toMatchObject({ timeMs: nowMs, sessions: 1 })
       }),
   )
 
@@ -313,11 +313,11 @@ describe("Replica: time", () => {
       Effect.gen(function* () {
         yield* Effect.ignore(log.propose(batchOf({})))
         const gate = yield* Deferred.make<void>()
-        const patron = yield* patronOn(gated(log, gate), { rules: 2 })
+        const client = yield* patronOn(gated(log, gate), { rules: 2 })
         const requests = [0, 1, 2]
         const calls = yield* Effect.forEach(requests, (request) =>
           Effect.tap(
-            Effect.forkChild(patron.call("s", request, "Counter.Add", { by: 1 })),
+            Effect.forkChild(client.call("s", request, "Counter.Add", { by: 1 })),
             () => Effect.sleep(1),
           ))
         yield* Deferred.succeed(gate, undefined)
@@ -336,15 +336,15 @@ describe("Replica: time", () => {
         ...log,
         propose: (command) => isLossy ? Effect.fail(new ProposalTimeout()) : log.propose(command),
       }
-      const patron = yield* patronOn(lossy)
-      const session = yield* patron.open
-      yield* patron.call(session, 0, "Leases.Put", { key: "a", value: "", forMs: 3000 })
+      const client = yield* patronOn(lossy)
+      const session = yield* client.open
+      yield* client.call(session, 0, "Leases.Put", { key: "a", value: "", forMs: 3000 })
       isLossy = true
       yield* Effect.sleep(4000)
-      expect(valueOf(yield* patron.query("Leases.Keys"))).toEqual(["a"])
+      expect(valueOf(yield* client.query("Leases.Keys"))).toEqual(["a"])
       isLossy = false
       yield* Effect.sleep(200)
-      expect(valueOf(yield* patron.query("Leases.Keys"))).toEqual([])
+      expect(valueOf(yield* client.query("Leases.Keys"))).toEqual([])
     }))
 })
 
@@ -353,11 +353,11 @@ describe("Replica: queries", () => {
     "a query at any replica sees all earlier answers, and waits until they are applied there (Ongaro 6.4)",
     (log) =>
       Effect.gen(function* () {
-        const patron = yield* patronOn(log)
-        const session = yield* patron.open
-        yield* patron.call(session, 0, "Counter.Add", { by: 3 })
+        const client = yield* patronOn(log)
+        const session = yield* client.open
+        yield* client.call(session, 0, "Counter.Add", { by: 3 })
         const gate = yield* Deferred.make<void>()
-        const follower = new Patron(yield* replicaOn(gated(log, gate), { id: other }))
+        const follower = new ScriptedClient(yield* replicaOn(gated(log, gate), { id: other }))
         const query = yield* Effect.forkChild(follower.query("Counter.Get"))
         yield* Effect.sleep(900)
         expect(query.pollUnsafe()).toBeUndefined()
@@ -382,8 +382,8 @@ describe("Replica: queries", () => {
             return Effect.delay(log.readIndex, 10)
           }),
         }
-        const patron = yield* patronOn(counted)
-        const fifty = Effect.all(Array.from({ length: 50 }, () => patron.query("Counter.Get")), {
+        const client = yield* patronOn(counted)
+        const fifty = Effect.all(Array.from({ length: 50 }, () => client.query("Counter.Get")), {
           concurrency: "unbounded",
         })
         const first = yield* Effect.forkChild(fifty)
@@ -399,18 +399,18 @@ describe("Replica: queries", () => {
 
   world("a query that nobody confirms is refused with the reason", (log) =>
     Effect.gen(function* () {
-      const patron = yield* patronOn({ ...log, readIndex: Effect.fail(new NotConfirmed()) })
-      expect(yield* patron.query("Counter.Get")).toMatchObject({ _tag: "Unavailable", why: new NotConfirmed().message })
-      expect(yield* patron.query("Counter.Get", null, "stale")).toMatchObject({ _tag: "Answered" })
+      const client = yield* patronOn({ ...log, readIndex: Effect.fail(new NotConfirmed()) })
+      expect(yield* client.query("Counter.Get")).toMatchObject({ _tag: "Unavailable", why: new NotConfirmed().message })
+      expect(yield* client.query("Counter.Get", null, "stale")).toMatchObject({ _tag: "Answered" })
     }))
 
   world("a stale query is answered at once, with a bound on its age", (log) =>
     Effect.gen(function* () {
       const delayMs = 10
-      const patron = yield* patronOn({ ...log, readIndex: Effect.delay(log.readIndex, delayMs) })
-      yield* patron.query("Counter.Get")
+      const client = yield* patronOn({ ...log, readIndex: Effect.delay(log.readIndex, delayMs) })
+      yield* client.query("Counter.Get")
       yield* Effect.sleep(500)
-      const ask = Effect.map(patron.query("Counter.Get", null, "stale"), (answer) =>
+      const ask = Effect.map(client.query("Counter.Get", null, "stale"), (answer) =>
         answer._tag === "Answered" ? answer.ageMs : NaN)
       const before = yield* Clock.currentTimeMillis
       expect(yield* ask).toBe(510)

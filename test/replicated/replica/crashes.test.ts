@@ -5,7 +5,7 @@ import type { NodeId } from "../../../src/model/NodeId.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
 import { standard } from "../../../src/replicated/machine/Limits.ts"
 import { patronOn, self, world } from "../fixture.ts"
-import { type Patron, valueOf } from "../Patron.ts"
+import { type ScriptedClient, valueOf } from "../ScriptedClient.ts"
 
 const secondMs = 1000
 const minuteMs = 60 * secondMs
@@ -19,15 +19,15 @@ const dayMs = 24 * hourMs
 const live = <E>(
   log: ReplicatedLogService,
   forMs: number,
-  isDone: (patron: Patron) => Effect.Effect<boolean, E>,
+  isDone: (client: ScriptedClient) => Effect.Effect<boolean, E>,
 ) =>
   Effect.scoped(Effect.gen(function* () {
-    const patron = yield* patronOn(log)
+    const client = yield* patronOn(log)
     const beganMs = yield* Clock.currentTimeMillis
     const ranMs = Effect.map(Clock.currentTimeMillis, (nowMs) => nowMs - beganMs)
     const stepMs = forMs / 20
     while ((yield* ranMs) < forMs) {
-      if (yield* isDone(patron)) return { isDone: true, ranMs: yield* ranMs }
+      if (yield* isDone(client)) return { isDone: true, ranMs: yield* ranMs }
       yield* Effect.sleep(stepMs)
     }
     return { isDone: false, ranMs: yield* ranMs }
@@ -41,7 +41,7 @@ const runUntil = Effect.fnUntraced(function* <E>(
   log: ReplicatedLogService,
   forMs: number,
   mostMs: number,
-  isDone: (patron: Patron) => Effect.Effect<boolean, E>,
+  isDone: (client: ScriptedClient) => Effect.Effect<boolean, E>,
 ) {
   let sumMs = 0
   while (true) {
@@ -57,13 +57,13 @@ const grant = (log: ReplicatedLogService, forMs: number) =>
   Effect.scoped(Effect.gen(function* () {
     // The simulated world starts at time 0, which means "no time" in the log.
     yield* Effect.sleep(hourMs)
-    const patron = yield* patronOn(log)
-    const session = yield* patron.open
-    yield* patron.call(session, 0, "Leases.Put", { key: "a", value: "", forMs })
-    yield* patron.close(session)
+    const client = yield* patronOn(log)
+    const session = yield* client.open
+    yield* client.call(session, 0, "Leases.Put", { key: "a", value: "", forMs })
+    yield* client.close(session)
   }))
 
-const isGone = (patron: Patron) => Effect.map(patron.query("Leases.Keys"), (keys) => `${valueOf(keys)}` === "")
+const isGone = (client: ScriptedClient) => Effect.map(client.query("Leases.Keys"), (keys) => `${valueOf(keys)}` === "")
 
 describe("Leases across crashes", () => {
   for (
@@ -106,10 +106,10 @@ describe("Leases across crashes", () => {
     "a lease costs an idle cluster at most one entry per minute, and nothing once it is over",
     (log) =>
       Effect.gen(function* () {
-        const patron = yield* patronOn(log)
-        const session = yield* patron.open
-        yield* patron.call(session, 0, "Leases.Put", { key: "a", value: "", forMs: 2 * dayMs })
-        yield* patron.close(session)
+        const client = yield* patronOn(log)
+        const session = yield* client.open
+        yield* client.call(session, 0, "Leases.Put", { key: "a", value: "", forMs: 2 * dayMs })
+        yield* client.close(session)
         const decided = Effect.map(log.status, ({ decided }) => decided)
         yield* Effect.sleep(10 * minuteMs)
         const before = yield* decided
@@ -129,11 +129,11 @@ describe("Sessions across crashes", () => {
       yield* Effect.sleep(hourMs)
       yield* Effect.scoped(Effect.flatMap(patronOn(log), ({ open }) => open))
       const [everyMs, mostMs] = [standard.sessionTimeToLiveMs / 2, 2 * standard.sessionTimeToLiveMs]
-      const ranMs = yield* runUntil(log, everyMs, mostMs, (patron) =>
+      const ranMs = yield* runUntil(log, everyMs, mostMs, (client) =>
         // A query is answered once the log has been applied.
         Effect.andThen(
-          patron.query("Leases.Keys"),
-          Effect.map(patron.status, (status) => status._tag === "Status" && status.sessions === 0),
+          client.query("Leases.Keys"),
+          Effect.map(client.status, (status) => status._tag === "Status" && status.sessions === 0),
         ))
       expect(ranMs).toBeGreaterThan(everyMs)
       expect(ranMs).toBeLessThanOrEqual(mostMs)

@@ -25,7 +25,7 @@ import { ReplicatedLog, type ReplicatedLogService } from "../../../src/protocols
 import { ReadOnly, Replica, ReplicatedClient, ReplicatedService } from "../../../src/replicated/mod.ts"
 import { Bench, exitOf } from "../Bench.ts"
 import { other, patronOn, self, world } from "../fixture.ts"
-import { valueOf } from "../Patron.ts"
+import { valueOf } from "../ScriptedClient.ts"
 
 /** A service that does this work in a call and in a read. */
 const doing = (work: Effect.Effect<unknown>) => {
@@ -231,11 +231,11 @@ describe("a deadline", () => {
     (log) =>
       Effect.gen(function* () {
         const slow: ReplicatedLogService = { ...log, propose: (command) => Effect.delay(log.propose(command), 300) }
-        const patron = yield* patronOn(slow, { services: [Seat] })
-        const untilMs = Number(valueOf(yield* patron.call(yield* patron.open, 0, "Seat.Hold")))
+        const client = yield* patronOn(slow, { services: [Seat] })
+        const untilMs = Number(valueOf(yield* client.call(yield* client.open, 0, "Seat.Hold")))
         yield* Effect.sleep(untilMs + 10 - (yield* Clock.currentTimeMillis))
-        expect(valueOf(yield* patron.query("Seat.Look", null, "stale"))).toEqual([true, untilMs - 1])
-        expect(valueOf(yield* patron.query("Seat.Look"))).toEqual([false, expect.any(Number)])
+        expect(valueOf(yield* client.query("Seat.Look", null, "stale"))).toEqual([true, untilMs - 1])
+        expect(valueOf(yield* client.query("Seat.Look"))).toEqual([false, expect.any(Number)])
       }),
   )
 

@@ -27,12 +27,12 @@ world(
     Effect.gen(function* () {
       let rules = ClusterVersion.first
       const others = Effect.sync(() => [{ node: other, keptBytes: 0, mostBytes: 0, rules }])
-      const patron = yield* patronOn(log, { services: [Account], others })
-      const session = yield* patron.open
-      expect(yield* patron.call(session, 0, "Account.Withdraw")).toMatchObject({ exit: { _tag: "Success", value: -1 } })
+      const client = yield* patronOn(log, { services: [Account], others })
+      const session = yield* client.open
+      expect(yield* client.call(session, 0, "Account.Withdraw")).toMatchObject({ exit: { _tag: "Success", value: -1 } })
       rules = ClusterVersion.latest
       yield* Effect.sleep("6 seconds")
-      expect(yield* patron.call(session, 1, "Account.Withdraw")).toMatchObject({ exit: { _tag: "Died" } })
+      expect(yield* client.call(session, 1, "Account.Withdraw")).toMatchObject({ exit: { _tag: "Died" } })
     }),
 )
 
@@ -42,10 +42,10 @@ world(
     Effect.gen(function* () {
       let rules = ClusterVersion.assumed
       const others = Effect.sync(() => [{ node: other, keptBytes: 0, mostBytes: 0, rules }])
-      const patron = yield* patronOn(log, { services: [Till], others })
-      const session = yield* patron.open
+      const client = yield* patronOn(log, { services: [Till], others })
+      const session = yield* client.open
       const call = { session, request: 0, settled: 0, service: "Till", procedure: "Pay", payload: { amount: 1 } }
-      const pay = patron.ask((id) => Call({ id, ...call, ...as("ann") }))
+      const pay = client.ask((id) => Call({ id, ...call, ...as("ann") }))
       expect(yield* pay).toMatchObject({
         _tag: "Unavailable",
         why: expect.stringContaining("older version"),

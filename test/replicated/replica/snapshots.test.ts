@@ -12,7 +12,7 @@ import { UnsupportedEntry } from "../../../src/replicated/machine/StateMachine.t
 import { InvalidReplica } from "../../../src/replicated/replica/options.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
 import { other, patronOn, replicaOn, world } from "../fixture.ts"
-import { Patron, valueOf } from "../Patron.ts"
+import { ScriptedClient, valueOf } from "../ScriptedClient.ts"
 import { Counter, Leases, Misfit } from "../services.ts"
 
 /** The log as seen by a node that learns of no decisions until the gate opens. */
@@ -39,18 +39,18 @@ const fallingBehind = (
     ),
 })
 
-const add = (patron: Patron, session: string, from: number, to: number) =>
+const add = (client: ScriptedClient, session: string, from: number, to: number) =>
   Effect.forEach(
     Array.from({ length: to - from }, (_, index) => from + index),
-    (request) => patron.call(session, request, "Counter.Add", { by: 1 }),
+    (request) => client.call(session, request, "Counter.Add", { by: 1 }),
     { discard: true },
   )
 
 describe("Replica: snapshots", () => {
   world("a replica that replays its log makes no snapshot before the end of it", (log) =>
     Effect.gen(function* () {
-      const patron = yield* patronOn(log)
-      yield* add(patron, yield* patron.open, 0, 100)
+      const client = yield* patronOn(log)
+      yield* add(client, yield* client.open, 0, 100)
       const ends: Array<number> = []
       const compact: typeof log.compact = ({ end }) => Effect.sync(() => void ends.push(end))
       yield* replicaOn({ ...log, compact }, { compactAfterLength: 1000 })
@@ -62,8 +62,8 @@ describe("Replica: snapshots", () => {
     "a replica that replays its log pauses often, so that its node can connect meanwhile",
     (log) =>
       Effect.gen(function* () {
-        const patron = yield* patronOn(log)
-        yield* add(patron, yield* patron.open, 0, 100)
+        const client = yield* patronOn(log)
+        yield* add(client, yield* client.open, 0, 100)
         const goesOn: Array<boolean> = []
         const follow: typeof log.follow = (from, take) =>
           log.follow(from, (decided) => goesOn[decided.slot] = take(decided))
@@ -93,11 +93,11 @@ describe("Replica: snapshots", () => {
         })
         const options = { services: [Counter, Large], compactAfterLength: Infinity }
         const replica = yield* replicaOn(log, options)
-        const patron = new Patron(replica)
-        const session = yield* patron.open
+        const client = new ScriptedClient(replica)
+        const session = yield* client.open
         const { decided } = yield* log.status
         const written = yield* Effect.forkChild(replica.snapshot!, { startImmediately: true })
-        yield* add(patron, session, 0, 3)
+        yield* add(client, session, 0, 3)
         expect((yield* log.status).snapshotEnd).toBe(0)
         expect(yield* Fiber.join(written)).toBe(decided)
         expect((yield* log.status).snapshotEnd).toBe(decided)
@@ -110,17 +110,17 @@ describe("Replica: snapshots", () => {
     "snapshots replace the log by size, so it does not grow with what has been applied",
     (log) =>
       Effect.gen(function* () {
-        const patron = yield* patronOn(log, { compactAfterLength: 5000, limits: { answersPerSession: 10_000 } })
-        const session = yield* patron.open
+        const client = yield* patronOn(log, { compactAfterLength: 5000, limits: { answersPerSession: 10_000 } })
+        const session = yield* client.open
         const lengths: Array<number> = []
         for (let round = 0; round < 10; round++) {
-          yield* add(patron, session, 100 * round, 100 * (round + 1))
+          yield* add(client, session, 100 * round, 100 * (round + 1))
           const { decided, first, snapshotEnd } = yield* log.status
           expect(snapshotEnd).toBe(first)
           lengths.push(decided - first)
         }
         expect((yield* log.status).decided).toBe(1001)
-        const status = yield* patron.status
+        const status = yield* client.status
         if (status._tag !== "Status") throw new Error(JSON.stringify(status))
         // The log keeps as many characters as the snapshot has. A call takes some 170 of them.
         const { first, snapshotEnd, snapshotLength } = status
@@ -163,7 +163,7 @@ describe("Replica: snapshots", () => {
         yield* add(leader, session, 0, 10)
         const gate = yield* Deferred.make<void>()
         const replica = yield* replicaOn(behind(log, gate), { id: other })
-        const laggard = new Patron(replica)
+        const laggard = new ScriptedClient(replica)
         const watch = laggard.watch("Counter", 1)
         const query = yield* Effect.forkChild(laggard.query("Counter.Get"))
         yield* add(leader, session, 10, 100)
@@ -271,9 +271,9 @@ describe("Replica: snapshots", () => {
           },
         },
       })
-      const patron = yield* patronOn(log, { services: [Odd], compactAfterLength: 500, rules: 2 })
-      const session = yield* patron.open
-      const put = (request: number, value: Schema.Json) => patron.call(session, request, "Odd.Put", { value })
+      const client = yield* patronOn(log, { services: [Odd], compactAfterLength: 500, rules: 2 })
+      const session = yield* client.open
+      const put = (request: number, value: Schema.Json) => client.call(session, request, "Odd.Put", { value })
       expect(valueOf(yield* put(0, "many"))).toBe(null)
       // A snapshot of the state before may still be on its way.
       yield* Effect.sleep(1)
@@ -290,8 +290,8 @@ describe("A replica does not start", () => {
     "from a damaged snapshot, or from one of commands with a service that it lacks",
     (log) =>
       Effect.gen(function* () {
-        const patron = yield* patronOn(log, { compactAfterLength: 500, rules: 2 })
-        yield* add(patron, yield* patron.open, 0, 20)
+        const client = yield* patronOn(log, { compactAfterLength: 500, rules: 2 })
+        yield* add(client, yield* client.open, 0, 20)
         const { parts } = Option.getOrThrow(yield* log.snapshot)
         const damaged = parts.map((part, index) => index === 0 ? part : part.replace("Counter", "Coumter"))
         const snapshot = Effect.succeedSome({ end: Slot.make(1), parts: damaged })
@@ -327,12 +327,12 @@ describe("A replica stops and gives its clients the reason", () => {
   world("if it finds a foreign command in the log", (log) =>
     Effect.gen(function* () {
       const replica = yield* replicaOn(log)
-      const patron = new Patron(replica)
+      const client = new ScriptedClient(replica)
       yield* log.propose("hello")
       const error = yield* Effect.flip(replica.failure)
       expect(error).toBeInstanceOf(ForeignCommand)
       expect(error).toMatchObject({ slot: 0, index: 0 })
-      for (const answer of [yield* patron.query("Counter.Get"), yield* patron.call("s", 0, "Counter.Add", { by: 1 })]) {
+      for (const answer of [yield* client.query("Counter.Get"), yield* client.call("s", 0, "Counter.Add", { by: 1 })]) {
         expect(answer).toMatchObject({ _tag: "Unavailable", why: expect.stringMatching(/has stopped: the command at/) })
       }
     }))
@@ -340,8 +340,8 @@ describe("A replica stops and gives its clients the reason", () => {
   world("if the log calls a service that it lacks, because other replicas have it", (log) =>
     Effect.gen(function* () {
       const poor = yield* replicaOn(log, { id: other, services: [Misfit] })
-      const patron = yield* patronOn(log, { rules: 2 })
-      yield* add(patron, yield* patron.open, 0, 1)
+      const client = yield* patronOn(log, { rules: 2 })
+      yield* add(client, yield* client.open, 0, 1)
       const error = yield* Effect.flip(poor.failure)
       expect(error).toBeInstanceOf(UnsupportedEntry)
       expect(error.message).toMatch(/no service "Counter"/)
@@ -378,10 +378,10 @@ describe("A replica stops and gives its clients the reason", () => {
             log.follow(Slot.make(Math.max(from, 2)), take),
           ),
       }
-      const patron = yield* patronOn(deaf)
-      const call = yield* Effect.forkChild(patron.call("s", 0, "Counter.Add", { by: 1 }))
-      const keepAlive = yield* Effect.forkChild(Effect.delay(patron.keepAlive("s"), 1))
-      const query = yield* Effect.forkChild(Effect.delay(patron.query("Counter.Get"), 2))
+      const client = yield* patronOn(deaf)
+      const call = yield* Effect.forkChild(client.call("s", 0, "Counter.Add", { by: 1 }))
+      const keepAlive = yield* Effect.forkChild(Effect.delay(client.keepAlive("s"), 1))
+      const query = yield* Effect.forkChild(Effect.delay(client.query("Counter.Get"), 2))
       yield* Effect.sleep(5)
       yield* log.propose("hello")
       expect(yield* Fiber.join(call)).toMatchObject({ _tag: "Unknown" })
@@ -392,12 +392,12 @@ describe("A replica stops and gives its clients the reason", () => {
   world("and ends watches, which would wait for changes that it will never see", (log) =>
     Effect.gen(function* () {
       const replica = yield* replicaOn(log)
-      const patron = new Patron(replica)
-      const watches = ["Counter", "Leases"].map((service) => patron.watch(service, null))
+      const client = new ScriptedClient(replica)
+      const watches = ["Counter", "Leases"].map((service) => client.watch(service, null))
       yield* log.propose("hello")
       yield* Effect.flip(replica.failure)
       for (const watch of watches) {
-        expect(patron.to(watch)).toEqual([
+        expect(client.to(watch)).toEqual([
           { _tag: "Watching", id: watch, next: 1 },
           { _tag: "Unavailable", id: watch, why: expect.stringMatching(/has stopped: the command at/) },
         ])
@@ -407,7 +407,7 @@ describe("A replica stops and gives its clients the reason", () => {
   world("if one of its background tasks hits a bug, for example in the log", (log) =>
     Effect.gen(function* () {
       const replica = yield* replicaOn({ ...log, readIndex: Effect.die(new Error("lost its way")) })
-      const answer = yield* new Patron(replica).query("Counter.Get")
+      const answer = yield* new ScriptedClient(replica).query("Counter.Get")
       expect(answer).toMatchObject({ _tag: "Unavailable", why: expect.stringMatching(/has stopped: lost its way/) })
       expect(Exit.hasDies(yield* Effect.exit(replica.failure))).toBe(true)
     }))
@@ -416,14 +416,14 @@ describe("A replica stops and gives its clients the reason", () => {
     Effect.gen(function* () {
       const life = yield* Scope.make()
       const mute = { ...log, propose: () => Effect.never, readIndex: Effect.never }
-      const patron = yield* Scope.provide(patronOn(mute), life)
-      const call = yield* Effect.forkChild(patron.call("s", 0, "Counter.Add", { by: 1 }))
-      const query = yield* Effect.forkChild(patron.query("Counter.Get"))
+      const client = yield* Scope.provide(patronOn(mute), life)
+      const call = yield* Effect.forkChild(client.call("s", 0, "Counter.Add", { by: 1 }))
+      const query = yield* Effect.forkChild(client.query("Counter.Get"))
       yield* Effect.sleep(1)
       yield* Scope.close(life, Exit.void)
       expect(yield* Fiber.join(call)).toMatchObject({ _tag: "Unknown" })
       expect(yield* Fiber.join(query)).toMatchObject({ _tag: "Unavailable" })
-      expect(yield* patron.keepAlive("s")).toMatchObject({
+      expect(yield* client.keepAlive("s")).toMatchObject({
         _tag: "Unavailable",
         why: expect.stringMatching(/has stopped/),
       })

@@ -12,11 +12,11 @@ import { patronOn, world } from "../fixture.ts"
 const watched = Effect.fnUntraced(function* (log: ReplicatedLogService, options: Partial<Options>) {
   const warnings: Array<string> = []
   const logger = Logger.make(({ message }) => warnings.push(String(message)))
-  const patron = yield* patronOn(log, options).pipe(
+  const client = yield* patronOn(log, options).pipe(
     Effect.provide(Logger.layer([logger])),
     Effect.provideService(References.MinimumLogLevel, "Warn"),
   )
-  return { patron, warnings }
+  return { client, warnings }
 })
 
 const Alarms = Table.schema(Schema.Struct({ atMs: Schema.Int, left: Schema.Int }), {
@@ -47,14 +47,14 @@ world(
         ...log,
         propose: (command) => Effect.delay(log.propose(command), "5 seconds"),
       }
-      const { patron, warnings } = yield* watched(slow, { services: [Bell], limits: { sessionTimeToLiveMs: 600_000 } })
-      const session = yield* patron.open
+      const { client, warnings } = yield* watched(slow, { services: [Bell], limits: { sessionTimeToLiveMs: 600_000 } })
+      const session = yield* client.open
       for (const request of [0, 1, 2]) {
-        yield* patron.call(session, request, "Bell.Ring", { times: 2000 })
+        yield* client.call(session, request, "Bell.Ring", { times: 2000 })
         yield* Effect.sleep("70 seconds")
       }
       expect(warnings).toEqual([])
-      yield* patron.call(session, 3, "Bell.Ring", { times: 1e15 })
+      yield* client.call(session, 3, "Bell.Ring", { times: 1e15 })
       yield* Effect.sleep("3 minutes")
       expect(warnings).toEqual([expect.stringMatching(/^service "Bell" has handled due rows for 60 seconds.*onDue/)])
     }),
@@ -77,10 +77,10 @@ world(
   "Replica: says once which service is slow because of its state, and points to Table",
   (log) =>
     Effect.gen(function* () {
-      const { patron, warnings } = yield* watched(log, { services: [Notes] })
-      const session = yield* patron.open
+      const { client, warnings } = yield* watched(log, { services: [Notes] })
+      const session = yield* client.open
       for (let request = 0; request < 100; request++) {
-        yield* patron.call(session, request, "Notes.Add", { count: request === 0 ? 1000 : 1, length: 1 })
+        yield* client.call(session, request, "Notes.Add", { count: request === 0 ? 1000 : 1, length: 1 })
       }
       expect(warnings).toEqual([expect.stringMatching(/^service "Notes" is slow: .*Table/)])
     }),
@@ -88,10 +88,10 @@ world(
 
 world("Replica: warns before it reads a snapshot that it has no room for", (log) =>
   Effect.gen(function* () {
-    const patron = yield* patronOn(log, { services: [Notes], compactAfterLength: 1 })
-    const session = yield* patron.open
+    const client = yield* patronOn(log, { services: [Notes], compactAfterLength: 1 })
+    const session = yield* client.open
     yield* Effect.sleep("1 second")
-    yield* patron.call(session, 0, "Notes.Add", { count: 2, length: 2 ** 20 })
+    yield* client.call(session, 0, "Notes.Add", { count: 2, length: 2 ** 20 })
     yield* Effect.sleep("1 second")
     const warningsWith = (mostBytes: number) =>
       Effect.flatMap(watched(log, { services: [Notes], mostBytes }), ({ warnings }) =>

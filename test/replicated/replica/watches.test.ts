@@ -6,24 +6,24 @@ import * as memory from "../../../src/protocols/log/client/memory.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
 import type { Topics } from "../../../src/replicated/wire/watches.ts"
 import { patronOn, replicaOn, self, world } from "../fixture.ts"
-import { Patron } from "../Patron.ts"
+import { ScriptedClient } from "../ScriptedClient.ts"
 
 describe("Replica: watches", () => {
   world(
     "a watch receives all changes from its index on, each once, whenever it starts",
     (log) =>
       Effect.gen(function* () {
-        const patron = yield* patronOn(log)
-        const session = yield* patron.open
-        const all = [patron.watch("Counter", 0), patron.watch("Counter", 1)]
-        for (const request of [0, 1, 2]) yield* patron.call(session, request, "Counter.Add", { by: request + 1 })
-        const late = patron.watch("Counter", 2)
-        const live = patron.watch("Counter", null)
-        yield* patron.call(session, 3, "Counter.Add", { by: 4 })
-        for (const watch of all) expect(patron.changes(watch)).toEqual([[1, 1], [2, 2], [3, 3], [4, 4]])
-        expect(patron.changes(late)).toEqual([[2, 2], [3, 3], [4, 4]])
-        expect(patron.changes(live)).toEqual([[4, 4]])
-        expect([...all, late, live].map((watch) => patron.to(watch)[0])).toMatchObject(
+        const client = yield* patronOn(log)
+        const session = yield* client.open
+        const all = [client.watch("Counter", 0), client.watch("Counter", 1)]
+        for (const request of [0, 1, 2]) yield* client.call(session, request, "Counter.Add", { by: request + 1 })
+        const late = client.watch("Counter", 2)
+        const live = client.watch("Counter", null)
+        yield* client.call(session, 3, "Counter.Add", { by: 4 })
+        for (const watch of all) expect(client.changes(watch)).toEqual([[1, 1], [2, 2], [3, 3], [4, 4]])
+        expect(client.changes(late)).toEqual([[2, 2], [3, 3], [4, 4]])
+        expect(client.changes(live)).toEqual([[4, 4]])
+        expect([...all, late, live].map((watch) => client.to(watch)[0])).toMatchObject(
           [1, 1, 2, 4].map((next) => ({ _tag: "Watching", next })),
         )
       }),
@@ -32,75 +32,79 @@ describe("Replica: watches", () => {
   world("a watch ends when the client cancels it or disconnects", (log) =>
     Effect.gen(function* () {
       const replica = yield* replicaOn(log)
-      const [patron, leaver, caller] = [new Patron(replica), new Patron(replica), new Patron(replica)]
-      const [ended, kept] = [patron.watch("Counter", null), patron.watch("Counter", null)]
+      const [client, leaver, caller] = [
+        new ScriptedClient(replica),
+        new ScriptedClient(replica),
+        new ScriptedClient(replica),
+      ]
+      const [ended, kept] = [client.watch("Counter", null), client.watch("Counter", null)]
       const left = leaver.watch("Counter", null)
-      patron.unwatch(ended)
+      client.unwatch(ended)
       leaver.hangUp()
       const session = yield* caller.open
       yield* caller.call(session, 0, "Counter.Add", { by: 1 })
-      expect(patron.changes(ended)).toEqual([])
-      expect(patron.changes(kept)).toEqual([[1, 1]])
+      expect(client.changes(ended)).toEqual([])
+      expect(client.changes(kept)).toEqual([[1, 1]])
       expect(leaver.changes(left)).toEqual([])
     }))
 
   world("a watch of changes that are no longer kept ends, and says which are", (log) =>
     Effect.gen(function* () {
-      const patron = yield* patronOn(log, { limits: { historyCalls: 2 } })
-      const session = yield* patron.open
-      for (const request of [0, 1, 2, 3]) yield* patron.call(session, request, "Counter.Add", { by: 1 })
-      const watch = patron.watch("Counter", 2)
-      yield* patron.call(session, 4, "Counter.Add", { by: 1 })
-      expect(patron.to(watch)).toMatchObject([
+      const client = yield* patronOn(log, { limits: { historyCalls: 2 } })
+      const session = yield* client.open
+      for (const request of [0, 1, 2, 3]) yield* client.call(session, request, "Counter.Add", { by: 1 })
+      const watch = client.watch("Counter", 2)
+      yield* client.call(session, 4, "Counter.Add", { by: 1 })
+      expect(client.to(watch)).toMatchObject([
         { _tag: "ChangesCompacted", first: 3, isVoid: false, next: 5 },
       ])
     }))
 
   world("invalid watches and those above the limit are refused", (log) =>
     Effect.gen(function* () {
-      const patron = yield* patronOn(log)
-      expect(patron.to(patron.watch("Clock", null))).toMatchObject([
+      const client = yield* patronOn(log)
+      expect(client.to(client.watch("Clock", null))).toMatchObject([
         { _tag: "Invalid", problem: expect.stringMatching(/no service "Clock"/) },
       ])
-      const watches = Array.from({ length: 16_385 }, () => patron.watch("Counter", null))
-      expect(patron.to(watches.at(-2) ?? 0)).toMatchObject([{ _tag: "Watching" }])
-      expect(patron.to(watches.at(-1) ?? 0)).toMatchObject([
+      const watches = Array.from({ length: 16_385 }, () => client.watch("Counter", null))
+      expect(client.to(watches.at(-2) ?? 0)).toMatchObject([{ _tag: "Watching" }])
+      expect(client.to(watches.at(-1) ?? 0)).toMatchObject([
         { _tag: "Unavailable", isFinal: true, why: expect.stringMatching(/16384 watches, the most/) },
       ])
     }))
 })
 
 describe("Replica: watches of some topics", () => {
-  const put = (patron: Patron, session: string, request: number, key: string) =>
-    patron.call(session, request, "Leases.Put", { key, value: "", forMs: 60_000 })
+  const put = (client: ScriptedClient, session: string, request: number, key: string) =>
+    client.call(session, request, "Leases.Put", { key, value: "", forMs: 60_000 })
 
   world("a watch receives only the changes that concern it, for every kind of range", (log) =>
     Effect.gen(function* () {
-      const patron = yield* patronOn(log)
-      const session = yield* patron.open
-      yield* put(patron, session, 0, "b1")
+      const client = yield* patronOn(log)
+      const session = yield* client.open
+      yield* put(client, session, 0, "b1")
       const [all, one, prefix, range] = [
-        patron.watch("Leases", 1),
-        patron.watch("Leases", 1, { topics: "b1" }),
-        patron.watch("Leases", 1, { topics: { prefix: "b" } }),
-        patron.watch("Leases", 1, { topics: { prefix: "b", from: "b2", to: "b3" } }),
+        client.watch("Leases", 1),
+        client.watch("Leases", 1, { topics: "b1" }),
+        client.watch("Leases", 1, { topics: { prefix: "b" } }),
+        client.watch("Leases", 1, { topics: { prefix: "b", from: "b2", to: "b3" } }),
       ]
-      for (const [at, key] of ["a", "b2", "b1", "b3", "b"].entries()) yield* put(patron, session, at + 1, key)
-      expect(patron.changes(all)).toEqual([[1, "+b1"], [2, "+a"], [3, "+b2"], [4, "+b1"], [5, "+b3"], [6, "+b"]])
-      expect(patron.changes(one)).toEqual([[1, "+b1"], [4, "+b1"]])
-      expect(patron.changes(prefix)).toEqual([[1, "+b1"], [3, "+b2"], [4, "+b1"], [5, "+b3"], [6, "+b"]])
-      expect(patron.changes(range)).toEqual([[3, "+b2"]])
+      for (const [at, key] of ["a", "b2", "b1", "b3", "b"].entries()) yield* put(client, session, at + 1, key)
+      expect(client.changes(all)).toEqual([[1, "+b1"], [2, "+a"], [3, "+b2"], [4, "+b1"], [5, "+b3"], [6, "+b"]])
+      expect(client.changes(one)).toEqual([[1, "+b1"], [4, "+b1"]])
+      expect(client.changes(prefix)).toEqual([[1, "+b1"], [3, "+b2"], [4, "+b1"], [5, "+b3"], [6, "+b"]])
+      expect(client.changes(range)).toEqual([[3, "+b2"]])
     }))
 
   world(
     "a watch receives all changes of a service without topics, and the client selects its own",
     (log) =>
       Effect.gen(function* () {
-        const patron = yield* patronOn(log)
-        const session = yield* patron.open
-        const watch = patron.watch("Counter", null, { topics: "a" })
-        yield* patron.call(session, 0, "Counter.Add", { by: 7 })
-        expect(patron.changes(watch)).toEqual([[1, 7]])
+        const client = yield* patronOn(log)
+        const session = yield* client.open
+        const watch = client.watch("Counter", null, { topics: "a" })
+        yield* client.call(session, 0, "Counter.Add", { by: 7 })
+        expect(client.changes(watch)).toEqual([[1, 7]])
       }),
   )
 
@@ -108,15 +112,15 @@ describe("Replica: watches of some topics", () => {
     "a watch hears its position within seconds, if there were changes that did not concern it",
     (log) =>
       Effect.gen(function* () {
-        const patron = yield* patronOn(log)
-        const session = yield* patron.open
-        const watch = patron.watch("Leases", null, { topics: "quiet" })
-        for (let request = 0; request < 20; request++) yield* put(patron, session, request, `busy${request % 3}`)
+        const client = yield* patronOn(log)
+        const session = yield* client.open
+        const watch = client.watch("Leases", null, { topics: "quiet" })
+        for (let request = 0; request < 20; request++) yield* put(client, session, request, `busy${request % 3}`)
         yield* Effect.sleep("6 seconds")
-        expect(patron.to(watch)).toMatchObject([{ _tag: "Watching", next: 1 }, { _tag: "Watching", next: 21 }])
+        expect(client.to(watch)).toMatchObject([{ _tag: "Watching", next: 1 }, { _tag: "Watching", next: 21 }])
         yield* Effect.sleep("1 hour")
         // Sixty seconds later, everything that was put has expired.
-        expect(patron.to(watch).slice(2)).toMatchObject([{ _tag: "Watching", next: 22 }])
+        expect(client.to(watch).slice(2)).toMatchObject([{ _tag: "Watching", next: 22 }])
       }),
   )
 
@@ -124,12 +128,12 @@ describe("Replica: watches of some topics", () => {
     "a watch may start from an index that is no longer kept if none of the dropped changes concerned it",
     (log) =>
       Effect.gen(function* () {
-        const patron = yield* patronOn(log, { limits: { historyCalls: 3 } })
-        const session = yield* patron.open
-        yield* put(patron, session, 0, "a")
-        for (let request = 1; request < 20; request++) yield* put(patron, session, request, `b${request % 4}`)
-        yield* put(patron, session, 20, "a")
-        const watch = (from: number, topics: Topics) => patron.to(patron.watch("Leases", from, { topics }))
+        const client = yield* patronOn(log, { limits: { historyCalls: 3 } })
+        const session = yield* client.open
+        yield* put(client, session, 0, "a")
+        for (let request = 1; request < 20; request++) yield* put(client, session, request, `b${request % 4}`)
+        yield* put(client, session, 20, "a")
+        const watch = (from: number, topics: Topics) => client.to(client.watch("Leases", from, { topics }))
         expect(watch(2, "a")).toMatchObject([{ _tag: "Watching" }, { _tag: "Changed", index: 21, changes: ["+a"] }])
         expect(watch(2, { prefix: "c" })).toMatchObject([{ _tag: "Watching", next: 22 }])
         expect(watch(1, "a")).toMatchObject([{ _tag: "ChangesCompacted", first: 19, next: 22, isVoid: false }])
@@ -148,11 +152,11 @@ describe("Replica: a watch from another history", () => {
       return other
     })
 
-  const add = (patron: Patron, session: string, ...requests: ReadonlyArray<number>) =>
-    Effect.forEach(requests, (request) => patron.call(session, request, "Counter.Add", { by: request + 1 }))
+  const add = (client: ScriptedClient, session: string, ...requests: ReadonlyArray<number>) =>
+    Effect.forEach(requests, (request) => client.call(session, request, "Counter.Add", { by: request + 1 }))
 
-  const last = (patron: Patron, watch: number) => {
-    const change = patron.to(watch).findLast(({ _tag }) => _tag === "Changed")
+  const last = (client: ScriptedClient, watch: number) => {
+    const change = client.to(watch).findLast(({ _tag }) => _tag === "Changed")
     return change?._tag === "Changed" ? change : undefined
   }
 

@@ -15,7 +15,7 @@ import { AwaitLeader, type Request, type Response, Watch } from "../../../src/re
 import { run } from "../../network/websocket/nodes.ts"
 import { other, replicaOn, self } from "../fixture.ts"
 import { as, Till } from "../gate/till.ts"
-import { Patron } from "../Patron.ts"
+import { ScriptedClient } from "../ScriptedClient.ts"
 import { Counter } from "../services.ts"
 
 const token = "correct horse battery staple"
@@ -46,7 +46,7 @@ const dial = Effect.fnUntraced(function* (url: string, shown = "") {
       return { request, close: () => {} }
     },
   }
-  return new Patron(replica)
+  return new ScriptedClient(replica)
 })
 
 describe("a guest", () => {

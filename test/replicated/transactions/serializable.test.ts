@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Random, type Schema } from "effect"
 import type { Ticket } from "../../../src/replicated/wire/transactions.ts"
-import { type Asked, elsewhere, RequestQueue } from "./Desk.ts"
+import { type Asked, elsewhere, TransactionBench } from "./TransactionBench.ts"
 import { Bank, Till } from "./services.ts"
 
 type Step = readonly [name: string, payload: Schema.Json]
@@ -35,9 +35,9 @@ interface Running {
 }
 
 /** Interleaves transactions. Returns the calls of those that commit, in the order of their commits. */
-const interleave = (draw: Draw, desk: RequestQueue, between: () => void) => {
+const interleave = (draw: Draw, bench: TransactionBench, between: () => void) => {
   const committed: Running["calls"] = []
-  const begin = (): Running => ({ ticket: desk.begin(draw(2) === 0 ? null : elsewhere), calls: [] })
+  const begin = (): Running => ({ ticket: bench.begin(draw(2) === 0 ? null : elsewhere), calls: [] })
   const running = Array.from({ length: 4 }, begin)
   let waits = 0
   for (let turn = 0; turn < 120; turn++) {
@@ -48,10 +48,10 @@ const interleave = (draw: Draw, desk: RequestQueue, between: () => void) => {
     if (last === "waits") waits++
     else if (last !== "aborted" && draw(3) > 0) {
       const step = stepOf(draw)
-      calls.push([step, desk.ask(ticket, ...step)])
+      calls.push([step, bench.ask(ticket, ...step)])
     } else {
-      if (last === "aborted" || draw(8) === 0) desk.abort(ticket)
-      else if (`${desk.commit(ticket)}` !== "aborted") committed.push(...calls)
+      if (last === "aborted" || draw(8) === 0) bench.abort(ticket)
+      else if (`${bench.commit(ticket)}` !== "aborted") committed.push(...calls)
       running[at] = begin()
     }
   }
@@ -69,11 +69,11 @@ describe("interleaved transactions", () => {
   it("get the answers, and leave the state, that they would one after another", () => {
     let [calls, allWaits] = [0, 0]
     for (const seed of seeds) {
-      const [desk, serial] = [new RequestQueue(Bank, Till), new RequestQueue(Bank, Till)]
-      const { committed, waits } = interleave(drawOf(seed), desk, () => {})
+      const [bench, serial] = [new TransactionBench(Bank, Till), new TransactionBench(Bank, Till)]
+      const { committed, waits } = interleave(drawOf(seed), bench, () => {})
       const expected = committed.map(([step]) => serial.call(undefined, ...step))
       expect(committed.map(([, { result }]) => result), `seed ${seed}`).toEqual(expected)
-      expect([desk.peek("Bank.All"), desk.bench.defects]).toEqual([serial.peek("Bank.All"), []])
+      expect([bench.peek("Bank.All"), bench.bench.defects]).toEqual([serial.peek("Bank.All"), []])
       calls += committed.length
       allWaits += waits
     }
@@ -82,7 +82,7 @@ describe("interleaved transactions", () => {
 
   it("go the same way on a machine that keeps starting from snapshots", () => {
     for (const seed of seeds.slice(0, 4)) {
-      const [steady, restarted] = [new RequestQueue(Bank, Till), new RequestQueue(Bank, Till)]
+      const [steady, restarted] = [new TransactionBench(Bank, Till), new TransactionBench(Bank, Till)]
       const images: Array<ReadonlyArray<string>> = []
       interleave(drawOf(seed), steady, () => images.push(steady.bench.image))
       interleave(drawOf(seed), restarted, () => {

@@ -3,7 +3,7 @@ import { expect, it } from "@effect/vitest"
 import { Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Migration, ReadOnly, ReplicatedService, Table } from "@synod/synod"
-import { elsewhere, RequestQueue } from "./Desk.ts"
+import { elsewhere, TransactionBench } from "./TransactionBench.ts"
 
 const Old = Schema.Struct({ id: Schema.Int, n: Schema.Int })
 
@@ -39,15 +39,15 @@ const row = { id: 1, n: 5, note: "new" }
 it.each([["an older version", [version(Old)]], ["no such service", []]])(
   "commits all that it has promised, under a leader with %s",
   (_, services) => {
-    const desk = new RequestQueue(New)
-    const ticket = desk.begin(elsewhere)
-    desk.call(ticket, "S.Set", { row })
-    desk.restart(services)
-    expect(desk.call(ticket, "S.All")).toBe("aborted")
-    desk.commit(ticket)
-    expect(desk.bench.changes).toEqual([["S", 1, [row]]])
-    desk.restart()
-    expect(desk.peek("S.All")).toEqual([1, row])
+    const bench = new TransactionBench(New)
+    const ticket = bench.begin(elsewhere)
+    bench.call(ticket, "S.Set", { row })
+    bench.restart(services)
+    expect(bench.call(ticket, "S.All")).toBe("aborted")
+    bench.commit(ticket)
+    expect(bench.bench.changes).toEqual([["S", 1, [row]]])
+    bench.restart()
+    expect(bench.peek("S.All")).toEqual([1, row])
   },
 )
 
@@ -59,37 +59,37 @@ for (const [committer, services] of Object.entries(versions)) {
     ["drops such a field with its row", versions.older, true, { id: 1, n: 7 }],
     ["drops a field that its version knows", versions.newer, false, { id: 1, n: 7 }],
   ])(`%s, if a leader with ${committer} code commits`, (_, writer, removes, expected) => {
-    const desk = new RequestQueue(New)
-    desk.call(undefined, "S.Set", { row })
-    desk.restart(writer)
-    const ticket = desk.begin(elsewhere)
-    if (removes) desk.call(ticket, "S.Remove")
-    for (const n of [6, 7]) desk.call(ticket, "S.Set", { row: { id: 1, n } })
-    desk.restart(services)
-    desk.commit(ticket)
-    desk.restart()
-    expect(desk.peek("S.All")).toEqual([3, expected])
+    const bench = new TransactionBench(New)
+    bench.call(undefined, "S.Set", { row })
+    bench.restart(writer)
+    const ticket = bench.begin(elsewhere)
+    if (removes) bench.call(ticket, "S.Remove")
+    for (const n of [6, 7]) bench.call(ticket, "S.Set", { row: { id: 1, n } })
+    bench.restart(services)
+    bench.commit(ticket)
+    bench.restart()
+    expect(bench.peek("S.All")).toEqual([3, expected])
   })
 }
 
 it("holds up a migration, which then converts its rows too", () => {
-  const desk = new RequestQueue(version(Old))
-  const ticket = desk.begin(elsewhere)
-  desk.call(ticket, "S.Set", { row: { id: 1, n: 5 } })
+  const bench = new TransactionBench(version(Old))
+  const ticket = bench.begin(elsewhere)
+  bench.call(ticket, "S.Set", { row: { id: 1, n: 5 } })
   const convert = ({ id, n }: typeof Old.Type) => ({ id, n: 100 * n })
-  desk.restart([version(Old, [Migration.rows("cents", { table: "state.rows", from: Old, to: Old, convert })])])
-  desk.pass(1)
-  desk.commit(ticket)
-  desk.pass(1)
-  expect([desk.peek("S.All"), desk.bench.defects]).toEqual([[1, { id: 1, n: 500 }], []])
+  bench.restart([version(Old, [Migration.rows("cents", { table: "state.rows", from: Old, to: Old, convert })])])
+  bench.pass(1)
+  bench.commit(ticket)
+  bench.pass(1)
+  expect([bench.peek("S.All"), bench.bench.defects]).toEqual([[1, { id: 1, n: 500 }], []])
 })
 
 it("a call that has waited for it is refused by a leader that lacks the procedure", () => {
-  const desk = new RequestQueue(New)
-  const ticket = desk.begin()
-  desk.call(ticket, "S.Set", { row })
-  const waiting = desk.ask(undefined, "S.Set", { row })
-  desk.restart([{ ...New, rpcs: New.rpcs.omit("Set") }])
-  desk.commit(ticket)
-  expect([waiting.result, desk.peek("S.All")]).toEqual([expect.stringContaining('has no procedure "Set"'), [1, row]])
+  const bench = new TransactionBench(New)
+  const ticket = bench.begin()
+  bench.call(ticket, "S.Set", { row })
+  const waiting = bench.ask(undefined, "S.Set", { row })
+  bench.restart([{ ...New, rpcs: New.rpcs.omit("Set") }])
+  bench.commit(ticket)
+  expect([waiting.result, bench.peek("S.All")]).toEqual([expect.stringContaining('has no procedure "Set"'), [1, row]])
 })

@@ -22,7 +22,7 @@ const parse = (name: string) => {
   return { service, procedure }
 }
 
-export class Patron {
+export class ScriptedClient {
   /** All responses of the replica, in order. */
   readonly heard: Array<Response> = []
   private readonly connection: Connection

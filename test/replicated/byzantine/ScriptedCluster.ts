@@ -38,7 +38,7 @@ export const bundleOf = (key: string, number: number, requests: ReadonlyArray<ob
   return { text, signature: sign(statements.bundle(digest(text))) }
 }
 
-export class Council {
+export class ScriptedCluster {
   view = 0
   /** How long the log takes to decide a proposal. */
   slotMs = 1
@@ -157,41 +157,43 @@ export class Council {
 }
 
 const start = Effect.fnUntraced(function* ({ own, services = [] }: Options) {
-  const council = new Council((yield* Timers).after)
+  const cluster = new ScriptedCluster((yield* Timers).after)
   for (const node of nodes) {
-    council.feeds.get(node)!.begin(Slot.make(0), Option.none())
+    cluster.feeds.get(node)!.begin(Slot.make(0), Option.none())
     const replica = yield* Replica.make({
       id: node,
-      cluster: "council",
+      cluster: "cluster",
       services: [KeyValue, LockServer, Election, Counter, Misfit, ...services],
       keys: yield* Keys.ofNode(node, nodes),
       quota: 1_000_000,
       patienceMs: 2000,
-      relay: (to, relay) => council.replicas.get(to)?.connect(() => {}).request({ ...relay, id: 1 }),
+      relay: (to, relay) => cluster.replicas.get(to)?.connect(() => {}).request({ ...relay, id: 1 }),
       ...own?.(node),
-    }).pipe(Effect.provideService(ReplicatedLog, council.logOf(node)))
-    council.replicas.set(node, replica)
+    }).pipe(Effect.provideService(ReplicatedLog, cluster.logOf(node)))
+    cluster.replicas.set(node, replica)
   }
-  council.lead()
+  cluster.lead()
   yield* Effect.sleep("10 seconds")
-  return council
+  return cluster
 })
 
 /** Runs a test in virtual time, with a client. It fails if a replica stops. */
-export const inCouncil = <A>(
-  test: (council: Council) => Generator<Effect.Effect<unknown, unknown, ReplicatedClient | Scope.Scope>, A, never>,
+export const inCluster = <A>(
+  test: (
+    cluster: ScriptedCluster,
+  ) => Generator<Effect.Effect<unknown, unknown, ReplicatedClient | Scope.Scope>, A, never>,
   options: Options = {},
 ) =>
   Simulation.run(
     Effect.scoped(Effect.gen(function* () {
-      const council = yield* start(options)
-      const body = Effect.provideService(Effect.gen(() => test(council)), ReplicatedClient, yield* council.client)
-      const failures = Array.from(council.replicas.values(), ({ failure }) => failure)
+      const cluster = yield* start(options)
+      const body = Effect.provideService(Effect.gen(() => test(cluster)), ReplicatedClient, yield* cluster.client)
+      const failures = Array.from(cluster.replicas.values(), ({ failure }) => failure)
       return yield* Effect.raceAllFirst([Effect.timeout(body, "5 minutes"), ...failures])
     })),
     { seed: 1 },
   ).pipe(Effect.map(({ value }) => Option.getOrThrow(value)))
 
 /** An honest tick, made now. */
-export const tickOf = ({ decided }: Council): Effect.Effect<Proposal> =>
+export const tickOf = ({ decided }: ScriptedCluster): Effect.Effect<Proposal> =>
   Effect.map(Clock.currentTimeMillis, (nowMs) => ({ ...decided[0]!, nowMs: Math.floor(nowMs), bundles: [] }))

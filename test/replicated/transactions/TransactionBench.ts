@@ -28,7 +28,7 @@ export interface Asked {
   result: unknown
 }
 
-export class RequestQueue {
+export class TransactionBench {
   bench: Bench
   private readonly services: ReadonlyArray<ReplicatedService.Any>
   private readonly session: string
