@@ -80,15 +80,12 @@ export const makeReplica: (
     }
 
     const core = yield* makeCore(yield* Machine, services, options)
+    const clock = new ServiceClock(core.hostClock)
     const liveQueries = new LiveQueries(core.after, core.nowMs)
     const viewRequests = yield* followViews(id, core.watches, liveQueries)
-    const parts = new Parts(core, options, {
-      limits,
-      liveQueries,
-      viewRequests,
-      setAlarm: yield* makeAlarm(core.hostClock),
-    })
-    const { applier, clock, rows, rules } = parts
+    const setAlarm = yield* makeAlarm(core.hostClock, clock, () => parts.proposer.tick())
+    const parts: Parts = new Parts(core, options, { limits, clock, liveQueries, viewRequests, setAlarm })
+    const { applier, rows, rules } = parts
 
     yield* applier.restore
     if (rows !== undefined) yield* rows.dropUnused
@@ -118,6 +115,7 @@ const slotsPerCheck = 256
 /** What is made before the other parts. */
 interface Prepared {
   readonly limits: Limits
+  readonly clock: ServiceClock
   readonly liveQueries: LiveQueries
   readonly viewRequests: ViewRequests
   readonly setAlarm: SetAlarm | undefined
@@ -167,7 +165,7 @@ class Parts {
   private readonly core: Core
   private readonly options: Options
 
-  constructor(core: Core, options: Options, { limits, liveQueries, setAlarm, viewRequests }: Prepared) {
+  constructor(core: Core, options: Options, { clock, limits, liveQueries, setAlarm, viewRequests }: Prepared) {
     const { forkSoon, hostClock, log, machine, origin, self, timers } = this.core = core
     const { clusters, host, others, rows, services } = this.options = options
     const [installedEnd, tick] = [() => this.applier.end, () => this.proposer.tick()]
@@ -183,7 +181,7 @@ class Parts {
     })
 
     const withQuota = host === undefined ? limits : { ...limits, quota: host.quota }
-    const clock = this.clock = new ServiceClock(hostClock)
+    this.clock = clock
     const proposer = this.proposer = new Proposer({
       ...{ ...core, clock, rules, identification, installedEnd },
       limits: (rules) => rules < ClusterVersion.withQuota ? limits : withQuota,
@@ -227,11 +225,10 @@ class Parts {
   /** The parts that the connections of clients use. */
   forClients(): ClientParts {
     const { applier, blocked, checkpoints, clock, compactor, compatibility, coordinator, core, digests, options } = this
-    const { identification, leaders, liveQueries, proposer, queries, readClock, reads, rows, rules, viewRequests } =
-      this
+    const { identification, leaders, liveQueries, proposer, queries, readClock, reads, rules, viewRequests } = this
     const { clusters, host, maxPayloadLength = defaultMaxPayloadLength } = options
     const statusFor = makeStatus(options, {
-      ...{ ...core, applier, compactor, viewRequests, compatibility, rows, digests },
+      ...{ ...core, applier, compactor, viewRequests, compatibility, rows: this.rows, digests },
       comparison: checkpoints && this.comparison,
       retired: () => this.retired,
     })

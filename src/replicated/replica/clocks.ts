@@ -133,11 +133,7 @@ export class Ticker {
    * sets itself again.
    */
   arm(): void {
-    this.setAlarm?.(
-      this.isLeading ? Math.min(this.machine.serviceDue, this.dateDueMs) : Infinity,
-      this.clock,
-      this.tick,
-    )
+    this.setAlarm?.(this.isLeading ? Math.min(this.machine.serviceDue, this.dateDueMs) : Infinity)
     if (!this.isLeading) return
     const { nextMs } = this
     if (!(nextMs < this.armedMs)) return
@@ -190,25 +186,28 @@ export class Ticker {
 }
 
 /** Sets the one alarm to a time of the service, or clears it with `Infinity`. */
-export type SetAlarm = (atMs: number, serviceClock: ServiceClock, ring: () => void) => void
+export type SetAlarm = (atMs: number) => void
 
 /**
  * Makes an alarm that rings when a `TestClock` reaches its time. With any other clock there is none. The ticker's timers
  * are those of the host, and do not notice when a test moves that clock.
  */
-export const makeAlarm: (clock: Clock.Clock) => Effect.Effect<SetAlarm | undefined, never, Scope.Scope> = Effect
-  .fnUntraced(
-    function* (clock) {
-      if (!Predicate.hasProperty(clock, "adjust")) return undefined
-      const replace = yield* FiberHandle.makeRuntime<never, never, void>()
-      let setMs = Infinity
-      return (atMs, serviceClock, ring) => {
-        if (atMs === setMs) return
-        setMs = atMs
-        replace(atMs === Infinity ? Effect.void : Effect.delay(Effect.sync(ring), Math.ceil(atMs) - serviceClock.nowMs))
-      }
-    },
-  )
+export const makeAlarm: (
+  clock: Clock.Clock,
+  serviceClock: ServiceClock,
+  ring: () => void,
+) => Effect.Effect<SetAlarm | undefined, never, Scope.Scope> = Effect.fnUntraced(
+  function* (clock, serviceClock, ring) {
+    if (!Predicate.hasProperty(clock, "adjust")) return undefined
+    const replace = yield* FiberHandle.makeRuntime<never, never, void>()
+    let setMs = Infinity
+    return (atMs) => {
+      if (atMs === setMs) return
+      setMs = atMs
+      replace(atMs === Infinity ? Effect.void : Effect.delay(Effect.sync(ring), Math.ceil(atMs) - serviceClock.nowMs))
+    }
+  },
+)
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The time of reads.
