@@ -7,7 +7,6 @@
 import { Cause, Exit, Predicate, PrimaryKey, Schema } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import { CheckedJson } from "../../model/Json.ts"
-import { decoded } from "../machine/Batch.ts"
 import { digestOf, type Key, maxKeyLength } from "../machine/IdempotencyCache.ts"
 import type * as Provided from "../machine/Provided.ts"
 import { type Fullness, unavailable } from "../machine/Service.ts"

@@ -22,7 +22,7 @@ import {
 import { type Guests, nameOf } from "./Guests.ts"
 import { maxPipelinedRequests, unreadTimeoutMs } from "./limits.ts"
 import type { Refusal } from "./metrics.ts"
-import { type OpenSocket, SocketDeadlines, type Unread } from "./OpenSockets.ts"
+import type { OpenSocket, SocketDeadlines, Unread } from "./OpenSockets.ts"
 import type { Flow, Job, Scheduler } from "./Scheduler.ts"
 import {
   type Body,

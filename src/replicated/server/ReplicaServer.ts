@@ -23,7 +23,7 @@ import { Answered, type Call, Invalid, type Query, type Request, type Response, 
 import { riskOf } from "../wire/token.ts"
 import * as Transactions from "../wire/transactions.ts"
 import { isLast, isLive } from "../wire/watches.ts"
-import { GuestConnection } from "./Guests.ts"
+import type { GuestConnection } from "./Guests.ts"
 import { listen, type OperatorCheck } from "./listener.ts"
 import * as metrics from "./metrics.ts"
 import { type Flow, type Job, Scheduler } from "./Scheduler.ts"

@@ -8,7 +8,7 @@
 import { Schema } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
 import * as Message from "../../role/Message.ts"
-import { maxAheadMs, maxBundleBytes } from "./limits.ts"
+import { maxBundleBytes } from "./limits.ts"
 import type { Topics } from "./watches.ts"
 
 /** Requests that a client has signed together. `text` is the JSON of its name and its `requests`. */
