@@ -17,45 +17,6 @@ import * as SocketProtocol from "./SocketProtocol.ts"
 import type { Listener, Transport } from "./Transport.ts"
 import { InvalidUrls, type Tls } from "./webSocketOptions.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Timers for a heartbeat that cannot tell a long answer from silence.
-
-/** The most that delays are multiplied by. */
-const maxFactor = 16
-
-/** How long after its last growth the factor returns to 1. */
-const memoryMs = 60_000
-
-/**
- * Timers whose delays double after each timeout that may have come too early. Otherwise a client on a slow link would
- * ask one node after another for a long answer, and never wait for its end.
- */
-class Backoff implements Timers {
-  private factor = 1
-  private grownMs = -Infinity
-  private readonly timers: Timers
-  private readonly nowMs: () => number
-
-  constructor(timers: Timers, nowMs: () => number) {
-    this.timers = timers
-    this.nowMs = nowMs
-  }
-
-  readonly after: Timers["after"] = (delayMs, callback) => this.timers.after(this.current * delayMs, callback)
-
-  grow(): void {
-    this.factor = Math.min(2 * this.current, maxFactor)
-    this.grownMs = this.nowMs()
-  }
-
-  private get current(): number {
-    return this.nowMs() - this.grownMs < memoryMs ? this.factor : 1
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A client's WebSockets in a browser.
-
 type Secret = Redacted.Redacted<string> | undefined
 
 /** Every node answers this request at once. Links number theirs from 1. */
@@ -89,11 +50,11 @@ const diagnose = async (address: string, token: Secret): Promise<string | TokenR
 }
 
 /** Handles an open socket. `lose` ends it. */
-const converse = (socket: WebSocket, listener: Listener, backoff: Backoff, lose: (problem: string) => void) => {
+const attach = (socket: WebSocket, listener: Listener, backoff: Backoff, lose: (problem: string) => void) => {
   /** The welcome answers the first ping. */
   let isPinged = true
   let isLate = false
-  const dialogue = SocketProtocol.start(backoff, {
+  const protocol = SocketProtocol.start(backoff, {
     ...listener,
     opened: (...welcome) => {
       isPinged = false
@@ -122,11 +83,11 @@ const converse = (socket: WebSocket, listener: Listener, backoff: Backoff, lose:
     if (typeof data !== "string") return lose("it sent a binary frame")
     if (isLate) backoff.grow()
     isLate = false
-    dialogue.heard()
-    dialogue.receive(data)
+    protocol.heard()
+    protocol.receive(data)
   }
   socket.onclose = ({ code, reason }) => lose(reason === "" ? `the connection ended with status ${code}` : reason)
-  return dialogue
+  return protocol
 }
 
 const open = (address: string, token: Secret) =>
@@ -134,13 +95,13 @@ const open = (address: string, token: Secret) =>
 
 const connect = (address: string, token: Secret, timers: Timers, backoff: Backoff, listener: Listener) => {
   const socket = open(address, token)
-  let dialogue: SocketProtocol.SocketProtocol | undefined
+  let protocol: SocketProtocol.SocketProtocol | undefined
   let isOver = false
   const close = () => {
     isOver = true
-    hurry()
-    dialogue?.flush()
-    dialogue?.stop()
+    cancelTimeout()
+    protocol?.flush()
+    protocol?.stop()
     socket.onopen = socket.onmessage = socket.onclose = null
     socket.close(normalClosure)
   }
@@ -149,14 +110,14 @@ const connect = (address: string, token: Secret, timers: Timers, backoff: Backof
     close()
     listener.lost(problem)
   }
-  const hurry = timers.after(SocketProtocol.welcomeMs, () => lose("no answer came in time"))
+  const cancelTimeout = timers.after(SocketProtocol.welcomeMs, () => lose("no answer came in time"))
   socket.onclose = () => {
-    hurry()
+    cancelTimeout()
     diagnose(address, token).then(lose)
   }
   socket.onopen = () => {
-    hurry()
-    dialogue = converse(socket, listener, backoff, lose)
+    cancelTimeout()
+    protocol = attach(socket, listener, backoff, lose)
   }
   return close
 }
@@ -186,3 +147,36 @@ export const connector: (token: Secret, tls?: Tls) => Effect.Effect<(url: string
       }
     }
   })
+
+/** The most that delays are multiplied by. */
+const maxFactor = 16
+
+/** How long after its last growth the factor returns to 1. */
+const memoryMs = 60_000
+
+/** Timers for a heartbeat that cannot tell a long answer from silence. Their delays double after each timeout that may
+ * have come too early. Otherwise a client on a slow link would ask one node after another for a long answer, and never
+ * wait for its end.
+ */
+class Backoff implements Timers {
+  private factor = 1
+  private grownMs = -Infinity
+  private readonly timers: Timers
+  private readonly nowMs: () => number
+
+  constructor(timers: Timers, nowMs: () => number) {
+    this.timers = timers
+    this.nowMs = nowMs
+  }
+
+  readonly after: Timers["after"] = (delayMs, callback) => this.timers.after(this.current * delayMs, callback)
+
+  grow(): void {
+    this.factor = Math.min(2 * this.current, maxFactor)
+    this.grownMs = this.nowMs()
+  }
+
+  private get current(): number {
+    return this.nowMs() - this.grownMs < memoryMs ? this.factor : 1
+  }
+}

@@ -1,9 +1,13 @@
 /**
- * A call that may change the state. It takes effect once, however often the client sends it.
+ * Calls and queries under way, and the sessions that make a call take effect once, however often the client sends it.
+ *
+ * A `PendingCall` waits for its turn at an `InFlightLimiter`, gets its number from a `Session`, and goes to the
+ * `Route`. Its answer comes back to `take`.
  *
  * @module
  */
 import { Effect, type Schema } from "effect"
+import { violated } from "../../internal/invariant.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import type { Caller } from "../wire/calls.ts"
@@ -15,163 +19,20 @@ import {
   type Exit,
   KeepAlive,
   Open,
-  type Query as QueryMessage,
+  type Query,
   type Request,
 } from "../wire/messages.ts"
 import { type CallError, OutcomeUnknown, type QueryError, Rejected, SessionExpired, Unavailable } from "./errors.ts"
+import { maxLanes } from "./limits.ts"
 import {
   type Answer,
+  CallerRequest,
   type InFlightLimiter,
+  InternalRequest,
   type PendingRequest,
-  Question,
   rejectionOf,
-  Waiting,
 } from "./PendingRequest.ts"
 import type { Route } from "./Route.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A client session. It makes a call take effect once, even if the client sends it twice.
-
-/** An open session, and the numbers of its calls. */
-class Session {
-  /** The name that the replicas gave it. */
-  readonly name: string
-  /** All calls with lower numbers are settled: answered, or given up. */
-  settled = 0
-  private next = 0
-  /** Settled calls with higher numbers. */
-  private readonly over = new Set<number>()
-
-  constructor(name: string) {
-    this.name = name
-  }
-
-  /** Returns the number for a new call. */
-  number(): number {
-    return this.next++
-  }
-
-  /** Notes that a call is settled. */
-  settle(number: number): void {
-    if (number === this.settled) this.settled++
-    else this.over.add(number)
-    while (this.over.delete(this.settled)) this.settled++
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Provides the session for calls. It opens one for the first call, keeps it alive, and replaces it when it has expired.
-
-/** A call that needs a session. */
-interface Member extends PendingRequest {
-  /** Puts the call into a session. */
-  readonly join: (session: Session) => void
-  /** Fails the call, because no session can be opened. */
-  readonly refuse: (problem: string, reason?: Rejected["reason"]) => void
-}
-
-/** How many times the client uses its session within the time after which an unused session expires. */
-const beatsPerLife = 3
-
-/** How long a closing client waits until its session is closed. After that the session expires by itself. */
-const farewell = "1 second"
-
-/** The session of a client, if one is open. */
-export class Sessions {
-  private readonly route: Route
-  private readonly after: Timers["after"]
-  private current: Session | undefined
-  private opening: PendingRequest | undefined
-  private waiting = new Set<Member>()
-  private cancelBeat: () => void = () => {}
-  private beat: PendingRequest | undefined
-
-  constructor(route: Route, after: Timers["after"]) {
-    this.route = route
-    this.after = after
-  }
-
-  /** Sends a call in a session, and opens one first if necessary. */
-  ask(member: Member): void {
-    if (this.current !== undefined) return this.enter(member, this.current)
-    this.waiting.add(member)
-    if (this.opening !== undefined) return
-    this.opening = new Question((id) => Open({ id }), (answer) => this.opened(answer))
-    this.route.ask(this.opening)
-  }
-
-  /** Forgets a call whose caller has gone. */
-  forget(member: Member): void {
-    this.waiting.delete(member)
-  }
-
-  /** Leaves a session that the replicas no longer know. */
-  expired(session: Session): void {
-    if (session === this.current) this.leave()
-  }
-
-  /** Closes the session, if one is open and a replica can be reached. */
-  readonly close: Effect.Effect<void> = Effect.suspend(() => {
-    this.opening?.end()
-    const session = this.current?.name
-    this.leave()
-    if (session === undefined || !this.route.isOpen) return Effect.void
-    return Effect.ignore(Effect.timeout(
-      Effect.callback<void>((resume) => {
-        this.route.ask(new Question((id) => Close({ id, session }), () => resume(Effect.void)))
-      }),
-      farewell,
-    ))
-  })
-
-  private opened(answer: Answer): void {
-    this.opening = undefined
-    const { waiting } = this
-    this.waiting = new Set()
-    if (answer._tag === "TokenRefused") {
-      for (const member of waiting) member.answer(answer)
-      return
-    }
-    if (answer._tag !== "Opened") {
-      const { problem, reason } = rejectionOf(answer, "Open")
-      for (const member of waiting) member.refuse(problem, reason)
-      return
-    }
-    const session = new Session(answer.session)
-    this.current = session
-    this.keepAlive(session, answer.timeToLiveMs / beatsPerLife)
-    for (const member of waiting) this.enter(member, session)
-  }
-
-  private enter(member: Member, session: Session): void {
-    if (member.isOver) return
-    member.join(session)
-    this.route.ask(member)
-  }
-
-  private keepAlive(session: Session, intervalMs: number): void {
-    this.cancelBeat = this.after(intervalMs, () => {
-      this.keepAlive(session, intervalMs)
-      // The last request is still under way, and repeats until it is answered.
-      if (this.beat !== undefined) return
-      this.beat = new Question((id) => KeepAlive({ id, session: session.name }), ({ _tag }) => {
-        this.beat = undefined
-        if (_tag === "NoSession") this.expired(session)
-      })
-      this.route.ask(this.beat)
-    })
-  }
-
-  private leave(): void {
-    this.cancelBeat()
-    this.beat?.end()
-    this.beat = undefined
-    this.current = undefined
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A call that may change the state.
 
 /** A procedure, its service, and its payload. */
 export interface Procedure extends Caller {
@@ -186,7 +47,7 @@ export interface Procedure extends Caller {
 }
 
 /** A call that is under way. */
-export class Command extends Waiting<Exit, CallError> implements Member {
+export class PendingCall extends CallerRequest<Exit, CallError> implements SessionCall {
   private readonly procedure: Procedure
   private readonly sessions: Sessions
   private readonly route: Route
@@ -199,10 +60,10 @@ export class Command extends Waiting<Exit, CallError> implements Member {
     procedure: Procedure,
     sessions: Sessions,
     route: Route,
-    turns: InFlightLimiter,
+    limiter: InFlightLimiter,
     resume: (outcome: Effect.Effect<Exit, CallError>) => void,
   ) {
-    super(JsonLength.of(procedure.payload), turns, resume)
+    super(JsonLength.of(procedure.payload), limiter, resume)
     this.procedure = procedure
     this.sessions = sessions
     this.route = route
@@ -231,7 +92,7 @@ export class Command extends Waiting<Exit, CallError> implements Member {
 
   request(id: number): Request {
     const { guest, headers, idempotencyKey, payload, procedure, service, span } = this.procedure
-    const { name: session = "", settled = 0 } = this.session ?? {}
+    const { name: session, settled } = this.session ?? violated("a call is sent before it has a session")
     const isFirst = !this.isInDoubt
     const call: Call = {
       _tag: "Call",
@@ -305,17 +166,14 @@ export class Command extends Waiting<Exit, CallError> implements Member {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// A call of a read-only procedure.
-
 /**
  * A linearizable read sees everything that was acknowledged before it began. A stale read sees the present state of one
  * replica.
  */
-export type Consistency = QueryMessage["consistency"]
+export type Consistency = Query["consistency"]
 
 /** A read that is under way. */
-export class Query extends Waiting<Answered, QueryError> {
+export class PendingQuery extends CallerRequest<Answered, QueryError> {
   private readonly procedure: Procedure
   private readonly consistency: Consistency
   private readonly route: Route
@@ -325,10 +183,10 @@ export class Query extends Waiting<Answered, QueryError> {
     procedure: Procedure,
     consistency: Consistency,
     route: Route,
-    turns: InFlightLimiter,
+    limiter: InFlightLimiter,
     resume: (outcome: Effect.Effect<Answered, QueryError>) => void,
   ) {
-    super(JsonLength.of(procedure.payload), turns, resume)
+    super(JsonLength.of(procedure.payload), limiter, resume)
     this.procedure = procedure
     this.consistency = consistency
     this.route = route
@@ -360,16 +218,152 @@ export class Query extends Waiting<Answered, QueryError> {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
+// Sessions. The client opens one for the first call, keeps it alive, and replaces it when it has expired.
+
+/** A call that needs a session. */
+interface SessionCall extends PendingRequest {
+  /** Puts the call into a session. */
+  readonly join: (session: Session) => void
+  /** Fails the call, because no session can be opened. */
+  readonly refuse: (problem: string, reason?: Rejected["reason"]) => void
+}
+
+/** How many times the client uses its session within the time after which an unused session expires. */
+const keepAlivesPerLife = 3
+
+/** How long a closing client waits until its session is closed. After that the session expires by itself. */
+const closeTimeout = "1 second"
+
+/** The session of a client, if one is open. */
+export class Sessions {
+  private readonly route: Route
+  private readonly after: Timers["after"]
+  private current: Session | undefined
+  private opening: PendingRequest | undefined
+  private waiting = new Set<SessionCall>()
+  private cancelKeepAlive: () => void = () => {}
+  private pendingKeepAlive: PendingRequest | undefined
+
+  constructor(route: Route, after: Timers["after"]) {
+    this.route = route
+    this.after = after
+  }
+
+  /** Sends a call in a session, and opens one first if necessary. */
+  ask(call: SessionCall): void {
+    if (this.current !== undefined) return this.enter(call, this.current)
+    this.waiting.add(call)
+    if (this.opening !== undefined) return
+    this.opening = new InternalRequest((id) => Open({ id }), (answer) => this.opened(answer))
+    this.route.ask(this.opening)
+  }
+
+  /** Forgets a call whose caller has gone. */
+  forget(call: SessionCall): void {
+    this.waiting.delete(call)
+  }
+
+  /** Leaves a session that the replicas no longer know. */
+  expired(session: Session): void {
+    if (session === this.current) this.leave()
+  }
+
+  /** Closes the session, if one is open and a replica can be reached. */
+  readonly close: Effect.Effect<void> = Effect.suspend(() => {
+    this.opening?.end()
+    const session = this.current?.name
+    this.leave()
+    if (session === undefined || !this.route.isOpen) return Effect.void
+    return Effect.ignore(Effect.timeout(
+      Effect.callback<void>((resume) => {
+        this.route.ask(new InternalRequest((id) => Close({ id, session }), () => resume(Effect.void)))
+      }),
+      closeTimeout,
+    ))
+  })
+
+  private opened(answer: Answer): void {
+    this.opening = undefined
+    const { waiting } = this
+    this.waiting = new Set()
+    if (answer._tag === "TokenRefused") {
+      for (const call of waiting) call.answer(answer)
+      return
+    }
+    if (answer._tag !== "Opened") {
+      const { problem, reason } = rejectionOf(answer, "Open")
+      for (const call of waiting) call.refuse(problem, reason)
+      return
+    }
+    const session = new Session(answer.session)
+    this.current = session
+    this.keepAlive(session, answer.timeToLiveMs / keepAlivesPerLife)
+    for (const call of waiting) this.enter(call, session)
+  }
+
+  private enter(call: SessionCall, session: Session): void {
+    if (call.isOver) return
+    call.join(session)
+    this.route.ask(call)
+  }
+
+  private keepAlive(session: Session, intervalMs: number): void {
+    this.cancelKeepAlive = this.after(intervalMs, () => {
+      this.keepAlive(session, intervalMs)
+      // The last request is still under way, and repeats until it is answered.
+      if (this.pendingKeepAlive !== undefined) return
+      this.pendingKeepAlive = new InternalRequest((id) => KeepAlive({ id, session: session.name }), ({ _tag }) => {
+        this.pendingKeepAlive = undefined
+        if (_tag === "NoSession") this.expired(session)
+      })
+      this.route.ask(this.pendingKeepAlive)
+    })
+  }
+
+  private leave(): void {
+    this.cancelKeepAlive()
+    this.pendingKeepAlive?.end()
+    this.pendingKeepAlive = undefined
+    this.current = undefined
+  }
+}
+
+/** An open session, and the numbers of its calls. */
+class Session {
+  /** The name that the replicas gave it. */
+  readonly name: string
+  /** All calls with lower numbers are settled: answered, or given up. */
+  settled = 0
+  private next = 0
+  /** Settled calls with higher numbers. */
+  private readonly over = new Set<number>()
+
+  constructor(name: string) {
+    this.name = name
+  }
+
+  /** Returns the number for a new call. */
+  number(): number {
+    return this.next++
+  }
+
+  /** Notes that a call is settled. */
+  settle(number: number): void {
+    if (number === this.settled) this.settled++
+    else this.over.add(number)
+    while (this.over.delete(this.settled)) this.settled++
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
 // Lets requests pass those that wait for locks. A lane holds only so many requests, counted from its oldest, so one that
 // waits would soon stop all others, and with them the commit that it waits for.
 
 /** The limit on requests under way, and the session of the calls among them. */
 interface Lane {
-  readonly turns: InFlightLimiter
+  readonly limiter: InFlightLimiter
   readonly sessions: Sessions
 }
-
-const maxLanes = 32
 
 /** The lanes for one kind of request. Nearly every client needs only the first. */
 export class Lanes {
@@ -384,15 +378,18 @@ export class Lanes {
     return this.lanes
   }
 
-  /** A lane that is full makes a plain request wait, which protects the nodes. One that is only held up does not. */
+  /**
+   * The lane for a request outside a transaction. If that lane is full, the request waits, which protects the nodes.
+   * But it skips a lane that only a few old requests hold up.
+   */
   get forPlain(): Lane {
-    for (const lane of this.lanes) if (!lane.turns.isHeldUp) return lane
+    for (const lane of this.lanes) if (!lane.limiter.isHeldUp) return lane
     return this.another()
   }
 
   /** A request of a transaction must not wait here, because the requests ahead of it may wait for its locks. */
   forTransaction(length: number): Lane {
-    for (const lane of this.lanes) if (lane.turns.startsAtOnce(length)) return lane
+    for (const lane of this.lanes) if (lane.limiter.startsAtOnce(length)) return lane
     return this.another()
   }
 

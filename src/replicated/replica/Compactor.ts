@@ -7,36 +7,15 @@ import { Cause, Deferred, Effect } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import { longRest } from "../../internal/time/rest.ts"
 import * as Slot from "../../model/Slot.ts"
-import type { ReplicatedLogService, Snapshot, SnapshotDraft } from "../../protocols/ReplicatedLog.ts"
-import type { ResultLog } from "../machine/commands/results.ts"
-import type { OnDefect } from "../machine/Procedure.ts"
+import type { Snapshot, SnapshotDraft } from "../../protocols/ReplicatedLog.ts"
 import * as Image from "../machine/snapshot/Image.ts"
-import { advance, finish, type Work } from "../machine/snapshot/json.ts"
+import { finish, type Work } from "../machine/snapshot/json.ts"
 import type { StateMachine, StateMachineImage } from "../machine/StateMachine.ts"
-import { type Mark, type MemoryBudget, TextSize } from "./MemoryBudget.ts"
+import { type Core, inSlices } from "./core.ts"
+import { type Mark, TextSize } from "./MemoryBudget.ts"
 import type { RowKeeper } from "./RowKeeper.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Runs long work between the other work of a node.
-
-/** The cost of a slice. It takes some milliseconds, and does not depend on a clock, so simulations can repeat it. */
-const costOfSlice = 524_288
-
-/** Does the first slice at once, and rests after each. Fails with whatever the work throws. */
-export const inSlices = <A>(work: Work<A>, rest: Effect.Effect<void>): Effect.Effect<A, unknown> =>
-  Effect.flatMap(
-    Effect.try({ try: () => advance(work, costOfSlice), catch: (error) => error }),
-    (result) => result.done === true ? Effect.succeed(result.value) : Effect.andThen(rest, inSlices(work, rest)),
-  )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Replaces the applied part of the log with snapshots.
-
-/** The parts that a compactor works with. */
-export interface Dependencies {
-  readonly log: ReplicatedLogService
-  readonly machine: StateMachine
-  readonly budget: MemoryBudget
+interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "onDefect" | "results" | "fork"> {
   /**
    * A snapshot is due after this many applied UTF-16 units, or after half the length of the last snapshot if that is more. A
    * restart takes about four times as long for a log as for a snapshot of the same length.
@@ -44,13 +23,10 @@ export interface Dependencies {
   readonly compactAfterLength: number
   /** A random number from 0 to 1. It makes a snapshot up to half as early, so that not all replicas write theirs at once. */
   readonly draw: () => number
-  readonly fork: (effect: Effect.Effect<void>) => void
-  readonly onDefect: OnDefect
-  readonly results: ResultLog | undefined
   readonly rows?: RowKeeper | undefined
 }
 
-/** The log between two agreed slots, if a snapshot is wanted soon. */
+/** Where nodes may lie: the length of log from one snapshot to the next while one is wanted soon. */
 const soonLength = 4096
 
 /** A changed row counts as at least this much log. Its patch may be short, but to replay that means to read and write the row. */
@@ -101,7 +77,10 @@ export class Compactor {
     return Deferred.await(stored)
   }
 
-  /** Makes a snapshot due, after which no node is sent the slots so far. */
+  /**
+   * Makes a snapshot due that leaves no slot below it in the log. A node that lags then gets the snapshot, not those
+   * slots.
+   */
   dropAll(): void {
     this.dropsAll = true
     this.sinceSnapshot = Infinity
@@ -113,7 +92,7 @@ export class Compactor {
   }
 
   /** Makes a snapshot due. */
-  hurry(): void {
+  makeDue(): void {
     this.sinceSnapshot = Infinity
   }
 
@@ -152,7 +131,7 @@ export class Compactor {
     const { machine, rows } = this.with
     if (rows === undefined) return true
     if (!rows.isBehind) rows.moveLarge()
-    this.hurry()
+    this.makeDue()
     return !rows.isBehind && (machine.tables === undefined || end > this.snapshotEnd)
   }
 
@@ -216,8 +195,8 @@ export class Compactor {
   }
 
   private answer(end: number, outcome: Effect.Effect<number, string>): void {
-    for (const [stored, least] of this.requests) {
-      if (least <= end && this.requests.delete(stored)) Deferred.doneUnsafe(stored, outcome)
+    for (const [stored, minEnd] of this.requests) {
+      if (minEnd <= end && this.requests.delete(stored)) Deferred.doneUnsafe(stored, outcome)
     }
   }
 }

@@ -1,9 +1,13 @@
 /**
  * The leader's way from requests to write sets in the log.
  *
- * It evaluates each batch on top of those that are still under way, and answers only when a batch is installed. If one is lost
- * or in doubt, it drops all that was computed after it, and starts again from the installed state. It never gives a write set
- * another predecessor: a call is evaluated again, and its session keeps it to once.
+ * It evaluates each batch on top of those that are still under way. So it knows the answers before the log has decided,
+ * and must hold them back: `send` puts them into `sent`, and only `installed` passes them on, after the applier has
+ * installed that very write set. On every other way out of `sent`, a request is evaluated again or gets `Unanswered`.
+ *
+ * If a write set is lost or in doubt, the pipeline drops all that was computed after it, and starts again from the
+ * installed state. It never gives a write set another predecessor. The calls run again, and their sessions keep them
+ * from taking effect twice.
  *
  * A node sends no heartbeats while a handler runs. So a long handler would cost it the leadership, and then its successor too.
  * Therefore a batch first gets only a short time. If that is not enough, the leader puts a *hold* into the log, which asks all
@@ -13,8 +17,7 @@
  * @module
  */
 import { Cause, Effect, Option, Schedule, type Schema } from "effect"
-import type { Timers } from "../../internal/time/Timers.ts"
-import type { ProposeError, ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
+import type { ProposeError } from "../../protocols/ReplicatedLog.ts"
 import type { Batch, Entry } from "../machine/Batch.ts"
 import { idOf, type Link, maxHeaderLength, type Part, toCommands } from "../machine/chain/Chain.ts"
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
@@ -22,24 +25,25 @@ import type { IsCommon, Suspect } from "../machine/deploy/Upkeep.ts"
 import type { Evaluation, Run } from "../machine/Evaluator.ts"
 import type { LeaderEvaluator } from "../machine/LeaderEvaluator.ts"
 import type { MachineState } from "../machine/MachineState.ts"
-import type { Answer, StateMachine } from "../machine/StateMachine.ts"
+import type { Answer } from "../machine/StateMachine.ts"
 import type { WriteSet } from "../machine/WriteSet.ts"
-import type { NotLeader, Unknown } from "../wire/messages.ts"
-import { overrun, Spoilers } from "./Overruns.ts"
+import type { NotLeader, Unavailable, Unknown } from "../wire/messages.ts"
+import type { Core } from "./core.ts"
+import { overrun, Quarantine } from "./Overruns.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Requests on their way into the log, and what can become of them.
+/** The outcome of a request whose batch is not known to be decided. It reveals nothing that a handler has computed. */
+export type Unanswered = Omit<NotLeader, "id"> | Omit<Unavailable, "id"> | Omit<Unknown, "id">
 
 /** The outcome of a request. */
-export type Outcome = Answer | Omit<NotLeader, "id"> | Omit<Unknown, "id">
+export type Outcome = Answer | Unanswered
 
 /** Receives the outcome. Called once, unless the replica stops first. */
 export type Resolve = (outcome: Outcome) => void
 
-/** An entry, and who waits for it. */
+/** An entry, and the callback for its outcome. */
 export interface Request {
   readonly entry: Entry
-  /** The length of its JSON in UTF-16 units, roughly. */
+  /** The `JsonLength` of its payload. */
   readonly length: number
   readonly resolve: Resolve
 }
@@ -55,56 +59,46 @@ export interface Queue {
   /** Whether neither a request nor a tick waits. */
   readonly isEmpty: boolean
   /** Makes the batch that follows a state, with at most so many requests. */
-  take(rules: number, after: Pick<MachineState, "batches" | "limits">, most?: number): Draft
+  take(rules: number, after: Pick<MachineState, "batches" | "limits">, maxCount?: number): Draft
   /** Takes back requests whose batch can never count. */
   retry(requests: ReadonlyArray<Request>): void
-  resolve(requests: ReadonlyArray<Request>, outcomeAt: (index: number) => Outcome): void
+  /** Gives each request its answer. Their batch must be decided and installed. */
+  answer(requests: ReadonlyArray<Request>, answers: ReadonlyArray<Answer>): void
+  /** Ends requests without their answers. */
+  fail(requests: ReadonlyArray<Request>, outcome: Unanswered): void
   /** Looks for something to propose, at the end of this turn of the event loop. */
   wake(): void
 }
 
-export const unknown: Outcome = { _tag: "Unknown" }
-export const unavailable = (why: string): Outcome => ({ _tag: "Unavailable", why })
+export const unknown: Unanswered = { _tag: "Unknown" }
+export const unavailable = (why: string): Unanswered => ({ _tag: "Unavailable", why })
 
 /** The outcome of the requests in a command that the log has not confirmed. */
-export const outcomeOf = (cause: Cause.Cause<ProposeError>): Outcome => {
+export const outcomeOf = (cause: Cause.Cause<ProposeError>): Unanswered => {
   const error = Option.getOrUndefined(Cause.findErrorOption(cause))
   const isInDoubt = error === undefined || error._tag === "ProposalTimeout" || error._tag === "LeaderChanged"
   return isInDoubt ? unknown : unavailable(error.message)
 }
 
-/** The answer to the entry at an index. */
-export const answerIn = (answers: ReadonlyArray<Answer>) => (index: number): Answer => {
-  const answer = answers[index]
-  if (answer === undefined) throw new Error(`entry ${index} of a batch has no answer`)
-  return answer
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The leader's way from requests to write sets in the log.
-
 /** The parts that a pipeline works with. */
-export interface Dependencies {
-  readonly log: ReplicatedLogService
-  readonly machine: StateMachine
-  readonly timers: Timers
-  /** A monotonic clock. */
-  readonly nowMs: () => number
-  /** Identifies this run of the replica. */
-  readonly origin: string
+export interface PipelineDependencies extends Pick<Core, "origin" | "log" | "machine" | "timers" | "nowMs" | "fork"> {
   /** All slots below are installed. */
   readonly installedEnd: () => number
   readonly isCommon: IsCommon
   readonly isDeploying: () => boolean
-  /** Runs an effect on its own fiber. It ends with the replica at the latest. */
-  readonly fork: (effect: Effect.Effect<void>) => void
 }
 
-/** A batch takes no further entries after the first time, and needs a hold after the second: half an election timeout. */
-const [enoughMs, briefMs] = [25, 250]
+/** A batch takes no further entries once it has run for this long. */
+const enoughMs = 25
 
-/** How long a hold lasts for work without a limit, and how much longer than the work, so that its result can arrive. */
-const [longestMs, marginMs] = [30_000, 3000]
+/** A batch that runs longer needs a hold. It is half an election timeout. */
+const briefMs = 250
+
+/** The time that a hold grants to work which has no limit of its own. */
+const unlimitedHoldMs = 30_000
+
+/** A hold lasts so much longer than its work, so that the result can arrive. */
+const marginMs = 3000
 
 /** The pause before a command is proposed again, or the log is tried after it has refused one. */
 const pauseMs = 100
@@ -112,12 +106,15 @@ const pauseMs = 100
 /** The rest after a slice of upkeep. Without one, a node would hardly look at its sockets. */
 const restMs = 2
 
-/** A write set under way. */
+/** A write set that is proposed and not yet installed. Its evaluation holds the answers to its requests. */
 interface Sent {
   readonly id: string
   readonly evaluation: Evaluation
   readonly requests: ReadonlyArray<Request>
-  /** Whether it is proposed again if in doubt, with nothing after it. That is for one that was dear to make. */
+  /**
+   * Whether it needed a hold, or has several parts. Then it is proposed again if in doubt, and nothing may follow it
+   * yet.
+   */
   readonly isAlone: boolean
   readonly hasUpkeep: boolean
 }
@@ -136,11 +133,11 @@ export class Pipeline {
   private isResting = false
   private isThrottled = false
   private partLength = 524_288
-  private readonly spoilers = new Spoilers(() => this.with.nowMs())
-  private readonly with: Dependencies
+  private readonly quarantine = new Quarantine(() => this.with.nowMs())
+  private readonly with: PipelineDependencies
   private readonly queue: Queue
 
-  constructor(dependencies: Dependencies, queue: Queue) {
+  constructor(dependencies: PipelineDependencies, queue: Queue) {
     this.with = dependencies
     this.queue = queue
   }
@@ -197,14 +194,17 @@ export class Pipeline {
     else if (this.endPause !== undefined) this.pause(marginMs)
   }
 
-  /** Answers the requests of an installed write set. After that of anybody else, none of those under way can count. */
+  /**
+   * Answers the requests of a write set that is decided and installed. If it is not this pipeline's oldest, those under
+   * way have lost their predecessor, so their requests are evaluated again.
+   */
   installed({ head, holdMs }: WriteSet, own: Evaluation | undefined): void {
     this.resume()
     const first = own !== undefined && this.sent[0]?.evaluation === own ? this.sent.shift() : undefined
     if (first !== undefined) {
       if (holdMs !== undefined) this.hold = { limitMs: holdMs - marginMs, isGranted: true }
       if (first.hasUpkeep) this.restFromUpkeep()
-      return this.queue.resolve(first.requests, answerIn(first.evaluation.answers))
+      return this.queue.answer(first.requests, first.evaluation.answers)
     }
     this.abandon()
     if (holdMs !== undefined && head.origin !== this.with.origin) this.pause(holdMs)
@@ -224,8 +224,8 @@ export class Pipeline {
   }
 
   private fork(): LeaderEvaluator {
-    const { spoilers, with: { isDeploying, machine } } = this
-    return this.evaluator = machine.fork({ isDeploying, overrunOf: (run) => spoilers.defectOf(run) })
+    const { quarantine, with: { isDeploying, machine } } = this
+    return this.evaluator = machine.fork({ isDeploying, overrunOf: (run) => quarantine.defectOf(run) })
   }
 
   private proposeNext(evaluator: LeaderEvaluator): Effect.Effect<void> {
@@ -236,12 +236,14 @@ export class Pipeline {
       ? undefined
       : evaluator.upkeep.next(isCommon)
     if (task?.mayBeLong !== true || holdsLog || timers.within === undefined) task?.run()
-    else if (Option.isNone(timers.within(briefMs / 2, task.run))) return this.need(longestMs)
+    else if (Option.isNone(timers.within(briefMs / 2, task.run))) return this.needHold(unlimitedHoldMs)
     if (queue.isEmpty && !holdsLog && task === undefined && !evaluator.hasNews) return Effect.void
     const draft = queue.take(ClusterVersion.withWriteSets, evaluator)
     const evaluation = this.evaluate(evaluator, draft)
-    if (evaluation === undefined) return this.stopped(evaluator, draft)
-    if (evaluator.spoiled !== undefined) return this.blame(evaluator.spoiled.runs, evaluator.spoiled.defect, draft)
+    if (evaluation === undefined) return this.timedOut(evaluator, draft)
+    if (evaluator.spoiled !== undefined) {
+      return this.quarantineRuns(evaluator.spoiled.runs, evaluator.spoiled.defect, draft)
+    }
     const taken = evaluation.answers.length
     if (taken < draft.requests.length) queue.retry(draft.requests.slice(taken))
     else if (!queue.isEmpty) queue.wake()
@@ -267,37 +269,45 @@ export class Pipeline {
     return evaluation
   }
 
-  /** The handler that was running gets its full time. If it has had that, it dies when the batch is evaluated again. */
-  private stopped({ running }: LeaderEvaluator, draft: Draft): Effect.Effect<void> {
+  /**
+   * Handles a batch that ran out of time. It asks for a hold with the full time limit of the handler that was running.
+   * If the handler has had that time already, its call fails with a defect.
+   */
+  private timedOut({ running }: LeaderEvaluator, draft: Draft): Effect.Effect<void> {
     const { hold, queue } = this
-    const limitMs = running === undefined || running.limitMs === Infinity ? longestMs : running.limitMs
+    const limitMs = running === undefined || running.limitMs === Infinity ? unlimitedHoldMs : running.limitMs
     if (hold === undefined || hold.limitMs < limitMs) {
       queue.retry(draft.requests)
-      return this.need(Math.max(Math.ceil(limitMs), briefMs))
+      return this.needHold(Math.max(Math.ceil(limitMs), briefMs))
     }
-    return this.blame(running === undefined ? [] : [running], overrun(limitMs), draft)
+    return this.quarantineRuns(running === undefined ? [] : [running], overrun(limitMs), draft)
   }
 
-  /** Has a batch evaluated again, in which these runs die at once. If they have done so already, the fault lies elsewhere. */
-  private blame(runs: ReadonlyArray<Run>, defect: Error, { requests }: Draft): Effect.Effect<void> {
-    const fresh = runs.filter((run) => this.spoilers.defectOf(run) === undefined)
+  /**
+   * Queues a batch again, so that these runs fail at once with the defect. If they were failing that way already, no
+   * handler is at fault, and the whole batch is refused.
+   */
+  private quarantineRuns(runs: ReadonlyArray<Run>, defect: Error, { requests }: Draft): Effect.Effect<void> {
+    const fresh = runs.filter((run) => this.quarantine.defectOf(run) === undefined)
     this.evaluator = undefined
-    for (const run of fresh) this.spoilers.add(run, defect)
+    for (const run of fresh) this.quarantine.add(run, defect)
     if (fresh.length > 0) return Effect.sync(() => this.queue.retry(requests))
     const why = `a batch has failed outside its handlers, in deadlines.next or a Schema: ${defect.message}`
     this.hold = undefined
-    this.queue.resolve(requests, () => unavailable(why))
+    this.queue.fail(requests, unavailable(why))
     return Effect.logError(why)
   }
 
-  private need(limitMs: number): Effect.Effect<void> {
+  private needHold(limitMs: number): Effect.Effect<void> {
     this.evaluator = undefined
     this.hold = { limitMs, isGranted: false }
     this.queue.wake()
     return Effect.void
   }
 
-  /** A hold runs nothing, so the time must not pass: something may be due. */
+  /**
+   * Proposes an empty write set that asks for a hold. It keeps the service's time, since it runs no work that is due.
+   */
   private askForHold(limitMs: number): Effect.Effect<void> {
     const { machine, machine: { dateMs, nowMs, ordinal } } = this.with
     const { entries: _, ...drafted } = this.queue.take(ClusterVersion.withWriteSets, machine, 0).batch
@@ -322,16 +332,17 @@ export class Pipeline {
     const only = commands.length === 1 && !wasHeld ? commands[0] : undefined
     sent.push({ id, evaluation, requests, isAlone: only === undefined, hasUpkeep })
     const proposed: Effect.Effect<unknown, ProposeError> = only === undefined
-      ? this.insist(id, commands)
+      ? this.proposeUntilDecided(id, commands)
       : log.propose(only)
     return Effect.matchCause(proposed, {
+      // Decided is not enough: the chain may still skip the write set. So the answers wait for `installed`.
       onSuccess: () => {},
       onFailure: (cause) => this.failed(id, cause, only === undefined),
     })
   }
 
   /** Proposes one part after the other, each until it is decided. An exact copy does no harm. */
-  private insist(id: string, commands: ReadonlyArray<Schema.Json>): Effect.Effect<void, ProposeError> {
+  private proposeUntilDecided(id: string, commands: ReadonlyArray<Schema.Json>): Effect.Effect<void, ProposeError> {
     const propose = (command: Schema.Json) =>
       Effect.suspend(() =>
         this.sent.some((one) => one.id === id) ? Effect.asVoid(this.with.log.propose(command)) : Effect.void
@@ -361,13 +372,13 @@ export class Pipeline {
   }
 
   /** Gives up a write set and all after it. Without an outcome, their requests are evaluated again. */
-  private drop(id: string | undefined, outcome: Outcome | undefined): boolean {
+  private drop(id: string | undefined, outcome: Unanswered | undefined): boolean {
     const at = this.sent.findIndex((one) => one.id === id)
     if (at < 0) return false
     this.evaluator = undefined
     for (const { requests } of this.sent.splice(at)) {
       if (outcome === undefined) this.queue.retry(requests)
-      else this.queue.resolve(requests, () => outcome)
+      else this.queue.fail(requests, outcome)
     }
     this.queue.wake()
     return true

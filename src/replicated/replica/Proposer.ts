@@ -1,10 +1,12 @@
 /**
- * Gathers the requests of clients into batches for the log.
+ * Gathers the requests of clients into batches, and keeps each until it has an outcome. The `Pipeline` takes the
+ * batches to the log.
  *
  * @module
  */
 import { Effect, Option, Scheduler } from "effect"
 import { InFlight } from "../../internal/InFlight.ts"
+import { violated } from "../../internal/invariant.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { type Batch, Configure, type Entry } from "../machine/Batch.ts"
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
@@ -12,100 +14,31 @@ import { toCommand } from "../machine/commands/packing.ts"
 import * as Limits from "../machine/Limits.ts"
 import type { Answer } from "../machine/StateMachine.ts"
 import type { ServiceClock } from "./clocks.ts"
-import type { Identification } from "./Host.ts"
+import type { Identification } from "./cluster.ts"
+import type { Core } from "./core.ts"
+import { fullBatchLength, maxBatchRequests, maxOpenRequests } from "./limits.ts"
 import {
-  answerIn,
-  type Dependencies as OfPipeline,
   type Draft,
   type Outcome,
   outcomeOf,
   Pipeline,
+  type PipelineDependencies,
   type Queue,
   type Request,
   type Resolve,
+  type Unanswered,
   unavailable,
   unknown,
 } from "./Pipeline.ts"
 import type { CommonRules } from "./versions.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Proposes batches as commands, for as long as some member runs a version without write sets.
-
-/** If a batch is ignored because another replica has proposed one meanwhile, its requests go back into the queue. */
-class Commands {
-  private readonly proposed = new InFlight<number, ReadonlyArray<Request>>()
-  private readonly with: OfPipeline
-  private readonly queue: Queue
-
-  constructor(dependencies: OfPipeline, queue: Queue) {
-    this.with = dependencies
-    this.queue = queue
-  }
-
-  /** Proposes all that waits. Once all members know write sets, it proposes only the empty batch that ends the commands. */
-  advance(rules: number, isSealed: boolean): void {
-    const { queue, with: { machine } } = this
-    if (rules < ClusterVersion.withWriteSets) {
-      while (!queue.isEmpty) this.propose(queue.take(rules, machine), isSealed)
-    } else if (this.proposed.size === 0 && !machine.mustConvert) this.propose(queue.take(rules, machine, 0), isSealed)
-  }
-
-  /** Answers the requests of a batch that has been applied. An ignored batch has no answers. */
-  applied({ number, origin }: Batch, answers: ReadonlyArray<Answer> | undefined): void {
-    const requests = origin === this.with.origin ? this.proposed.get(number) : undefined
-    if (requests === undefined) return
-    if (answers !== undefined) return this.resolve(number, answerIn(answers))
-    this.proposed.delete(number)
-    this.queue.retry(requests)
-  }
-
-  forget(): void {
-    for (const number of this.proposed.keys()) this.resolve(number, () => unknown)
-  }
-
-  private propose({ batch, requests }: Draft, isSealed: boolean): void {
-    const { fork, log, machine } = this.with
-    this.proposed.set(batch.number, requests)
-    const command = toCommand({ ...batch, ...isSealed && { isSealed }, unique: machine.uniqueIndexes })
-    fork(Effect.matchCause(log.propose(command), {
-      onSuccess: () => {},
-      onFailure: (cause) => this.resolve(batch.number, () => outcomeOf(cause)),
-    }))
-  }
-
-  private resolve(number: number, outcomeAt: (index: number) => Outcome): void {
-    const requests = this.proposed.get(number)
-    if (requests === undefined) return
-    this.proposed.delete(number)
-    this.queue.resolve(requests, outcomeAt)
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Gathers the requests of clients into batches for the log.
-
-export type { Outcome, Resolve }
-
-/** The parts that a proposer works with. */
-export interface Dependencies extends OfPipeline {
-  readonly self: NodeId
+interface Dependencies extends PipelineDependencies, Pick<Core, "self" | "seed" | "forkSoon"> {
   readonly clock: ServiceClock
   /** The limits for batches under these rules. */
   readonly limits: (rules: number) => Limits.Limits
   readonly rules: CommonRules
   readonly identification: Identification
-  /** Draws any safe integer. */
-  readonly seed: () => number
-  /** Like `fork`, but starts at the end of this turn of the event loop. */
-  readonly forkSoon: (effect: Effect.Effect<void>) => void
 }
-
-/** A batch is full when it has this many entries, or this length in UTF-16 units. */
-const maxEntries = 256
-const enoughLength = 131_072
-
-/** The most requests that may wait for their outcome. */
-const maxWaiting = 65_536
 
 const overloaded = unavailable("too many requests wait at this replica; try again later")
 const ignore: Resolve = () => {}
@@ -114,7 +47,7 @@ const ignore: Resolve = () => {}
 export class Proposer implements Queue {
   readonly pipeline: Pipeline
   /** For as long as some member does not know write sets. */
-  readonly commands: Commands
+  readonly commands: CommandProposer
   private waiting: Array<Request> = []
   /** The requests of batches that did not count, in order. They come before the waiting ones. */
   private again: Array<Request> = []
@@ -129,7 +62,7 @@ export class Proposer implements Queue {
   constructor(dependencies: Dependencies) {
     this.with = dependencies
     this.pipeline = new Pipeline(dependencies, this)
-    this.commands = new Commands(dependencies, this)
+    this.commands = new CommandProposer(dependencies, this)
     // A fiber that yields would be overtaken by that of the next batch, which the log would then skip.
     this.flush = Effect.flatMap(dependencies.log.leader, (leader) => this.flushTo(Option.getOrNull(leader))).pipe(
       Effect.provideService(Scheduler.PreventSchedulerYield, true),
@@ -138,7 +71,7 @@ export class Proposer implements Queue {
 
   /** Proposes an entry, or reports why it cannot. */
   add(entry: Entry, length: number, resolve: Resolve): void {
-    if (this.open >= maxWaiting) return resolve(overloaded)
+    if (this.open >= maxOpenRequests) return resolve(overloaded)
     this.open++
     this.waiting.push({ entry, length, resolve })
     this.wake()
@@ -174,17 +107,21 @@ export class Proposer implements Queue {
     this.with.forkSoon(this.flush)
   }
 
-  take(rules: number, { batches: seen, limits: present }: Parameters<Queue["take"]>[1], most = maxEntries): Draft {
+  take(
+    rules: number,
+    { batches: seen, limits: present }: Parameters<Queue["take"]>[1],
+    maxCount = maxBatchRequests,
+  ): Draft {
     const { clock, identification: { founding }, origin, seed } = this.with
     if (this.again.length > 0) this.waiting = [...this.again.splice(0), ...this.waiting]
     let [count, length] = [0, 0]
     for (const request of this.waiting) {
-      if (count === most || length >= enoughLength) break
+      if (count === maxCount || length >= fullBatchLength) break
       count++
       length += request.length
     }
     const [requests, limits] = [this.waiting.splice(0, count), this.with.limits(rules)]
-    if (most > 0 && !Limits.equals(present, limits)) {
+    if (maxCount > 0 && !Limits.equals(present, limits)) {
       requests.unshift({ entry: Configure({ limits }), length: 0, resolve: ignore })
     }
     if (this.ticking === "wanted") this.ticking = "under way"
@@ -204,7 +141,15 @@ export class Proposer implements Queue {
     this.wake()
   }
 
-  resolve(requests: ReadonlyArray<Request>, outcomeAt: (index: number) => Outcome): void {
+  answer(requests: ReadonlyArray<Request>, answers: ReadonlyArray<Answer>): void {
+    this.resolve(requests, (index) => answers[index] ?? violated(`entry ${index} of a batch has no answer`))
+  }
+
+  fail(requests: ReadonlyArray<Request>, outcome: Unanswered): void {
+    this.resolve(requests, () => outcome)
+  }
+
+  private resolve(requests: ReadonlyArray<Request>, outcomeAt: (index: number) => Outcome): void {
     if (this.ticking === "under way") this.ticking = undefined
     requests.forEach(({ entry, resolve }, index) => {
       if (entry._tag !== "Configure") this.open--
@@ -226,8 +171,61 @@ export class Proposer implements Queue {
     return Effect.void
   }
 
-  private refuse(outcome: Outcome): void {
+  private refuse(outcome: Unanswered): void {
     this.ticking = undefined
-    this.resolve([...this.again.splice(0), ...this.waiting.splice(0)], () => outcome)
+    this.fail([...this.again.splice(0), ...this.waiting.splice(0)], outcome)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Proposes batches as commands, for as long as some member runs a version without write sets.
+
+/** If a batch is ignored because another replica has proposed one meanwhile, its requests go back into the queue. */
+class CommandProposer {
+  private readonly proposed = new InFlight<number, ReadonlyArray<Request>>()
+  private readonly with: PipelineDependencies
+  private readonly queue: Queue
+
+  constructor(dependencies: PipelineDependencies, queue: Queue) {
+    this.with = dependencies
+    this.queue = queue
+  }
+
+  /** Proposes all that waits. Once all members know write sets, it proposes only the empty batch that ends the commands. */
+  advance(rules: number, isSealed: boolean): void {
+    const { queue, with: { machine } } = this
+    if (rules < ClusterVersion.withWriteSets) {
+      while (!queue.isEmpty) this.propose(queue.take(rules, machine), isSealed)
+    } else if (this.proposed.size === 0 && !machine.mustConvert) this.propose(queue.take(rules, machine, 0), isSealed)
+  }
+
+  /** Answers the requests of a batch that has been applied. An ignored batch has no answers. */
+  applied({ number, origin }: Batch, answers: ReadonlyArray<Answer> | undefined): void {
+    const requests = origin === this.with.origin ? this.proposed.get(number) : undefined
+    if (requests === undefined) return
+    this.proposed.delete(number)
+    if (answers === undefined) this.queue.retry(requests)
+    else this.queue.answer(requests, answers)
+  }
+
+  forget(): void {
+    for (const number of this.proposed.keys()) this.fail(number, unknown)
+  }
+
+  private propose({ batch, requests }: Draft, isSealed: boolean): void {
+    const { fork, log, machine } = this.with
+    this.proposed.set(batch.number, requests)
+    const command = toCommand({ ...batch, ...isSealed && { isSealed }, unique: machine.uniqueIndexes })
+    fork(Effect.matchCause(log.propose(command), {
+      onSuccess: () => {},
+      onFailure: (cause) => this.fail(batch.number, outcomeOf(cause)),
+    }))
+  }
+
+  private fail(number: number, outcome: Unanswered): void {
+    const requests = this.proposed.get(number)
+    if (requests === undefined) return
+    this.proposed.delete(number)
+    this.queue.fail(requests, outcome)
   }
 }

@@ -1,17 +1,20 @@
 /**
- * Runs the handlers of reads on the installed state, in slices, and stops one that exceeds its time limit.
+ * Runs the handlers of reads on the installed state, in slices, and stops one that exceeds its time limit. Runs live
+ * queries again as the state changes.
  *
  * @module
  */
 import { type Context, Option } from "effect"
+import { Sha256 } from "../../internal/hashes.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import type { Obstacle } from "../machine/Obstacle.ts"
 import type { ServiceInstance } from "../machine/ServiceInstance.ts"
-import type { StateMachine } from "../machine/StateMachine.ts"
 import type { Timestamp } from "../machine/Timestamp.ts"
 import type { Lock } from "../machine/transactions/locks.ts"
 import { SpeculativeRun } from "../machine/transactions/SpeculativeRun.ts"
-import type * as messages from "../wire/messages.ts"
+import * as messages from "../wire/messages.ts"
+import { Outdated } from "../wire/watches.ts"
+import type { Core } from "./core.ts"
 import { overrun, Overruns } from "./Overruns.ts"
 import type { Accepted } from "./payloads.ts"
 
@@ -31,13 +34,8 @@ export interface Reading {
   readonly locks: ReadonlyArray<Lock> | undefined
 }
 
-/** The parts that it works with. */
-export interface Dependencies {
-  readonly machine: StateMachine
-  readonly timers: Timers
+interface Dependencies extends Pick<Core, "machine" | "timers" | "nowMs" | "seed"> {
   readonly momentOf: (service: ServiceInstance) => Timestamp
-  readonly seed: () => number
-  readonly nowMs: () => number
 }
 
 interface Queued {
@@ -46,18 +44,24 @@ interface Queued {
   readonly then: (reading: Reading) => void
 }
 
-/** For so long, the same query dies at once. Its client has usually asked again before it got the answer. */
+/**
+ * After a query was stopped, the same one fails at once for this long. Its client has usually sent it again already.
+ */
 const rememberedMs = 60_000
 
-/** A query that has not ended with its slice by then runs alone, with its own limit. */
+/** The time limit of a whole slice. A query that is cut off by it runs again alone, with its own limit. */
 const togetherMs = 100
 
-/** After so long, the node does its other work first. Hundreds of reads that wait for the disk would cost it the lead. */
+/**
+ * After a slice this long, the node rests. Hundreds of reads that wait for the disk would cost it the leadership.
+ */
 const [sliceMs, restMs] = [20, 1]
 
 const limitOf = ({ accepted }: Query): number => accepted.located.procedure.timeLimitMs
 
-/** The reads of one replica. Watching the time takes longer than most reads, so those that come together share that. */
+/**
+ * The reads of one replica. Setting a time limit costs more than most reads, so those that come together share one.
+ */
 export class Queries {
   private readonly queued: Array<Queued> = []
   private readonly overruns = new Overruns()
@@ -119,9 +123,19 @@ export class Queries {
     if (defect !== undefined) return died(defect.message)
     const { machine, momentOf, seed } = this.with
     const { accepted: { located, payload }, provided, request } = query
-    const trial = awaited !== undefined && machine.mayMeetLocks(located.service) ? new SpeculativeRun() : undefined
-    const exit = machine.query(located, request.procedure, payload, seed(), provided, momentOf(located.service), trial)
-    const locks = trial && machine.transactions.locksToAwait(trial.finish().footprint, awaited)
+    const speculation = awaited !== undefined && machine.mayMeetLocks(located.service)
+      ? new SpeculativeRun()
+      : undefined
+    const exit = machine.query(
+      located,
+      request.procedure,
+      payload,
+      seed(),
+      provided,
+      momentOf(located.service),
+      speculation,
+    )
+    const locks = speculation && machine.transactions.locksToAwait(speculation.finish().footprint, awaited)
     return { exit, hasToldTime: machine.hasToldTime, obstacle: machine.obstacle, locks }
   }
 
@@ -147,3 +161,110 @@ const died = (defect: string): Reading => ({
   obstacle: undefined,
   locks: undefined,
 })
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Finds out when the answers to live queries are outdated.
+
+/** The shortest time between two rounds. */
+const roundPauseMs = 50
+
+/** How long a round runs before other work has a turn. */
+const roundSliceMs = 2
+
+/** After a slice the node rests this many times as long, so rounds take at most a fifth of its time. */
+const restFactor = 4
+
+/** A query whose client waits for another answer. */
+export interface LiveQuery {
+  readonly id: number
+  /** Runs the query on the present state. */
+  readonly run: () => messages.Exit
+  /** Sends the last response. */
+  readonly end: (response: messages.Response) => void
+}
+
+/** A hash, because answers may be long. */
+const digestOf = (exit: messages.Exit): string => {
+  const hash = new Sha256()
+  hash.add(JSON.stringify(exit))
+  return hash.hex()
+}
+
+/**
+ * The live queries of a replica. After the log has advanced, a round runs each of them again. One round serves all writes
+ * since the last, so the cost does not grow with their number. Nothing depends on published changes, so a round also
+ * notices due rows, snapshots, and the services that a query calls.
+ */
+export class LiveQueries {
+  private readonly digests = new Map<LiveQuery, string>()
+  /** Whether the log has advanced since the latest round began. */
+  private isBehind = false
+  /** Set during a round, and during the pause after it. */
+  private cancelRound: (() => void) | undefined
+  private readonly after: Timers["after"]
+  private readonly nowMs: () => number
+
+  constructor(after: Timers["after"], nowMs: () => number) {
+    this.after = after
+    this.nowMs = nowMs
+  }
+
+  get isEmpty(): boolean {
+    return this.digests.size === 0
+  }
+
+  /** Adds a query that has just given this answer. */
+  add(query: LiveQuery, answer: messages.Exit): void {
+    this.digests.set(query, digestOf(answer))
+  }
+
+  delete(query: LiveQuery): void {
+    this.digests.delete(query)
+  }
+
+  /** Notes that the state may have changed. */
+  advanced(): void {
+    if (this.digests.size === 0) return
+    this.isBehind = true
+    this.cancelRound ??= this.after(0, () => this.begin())
+  }
+
+  /** Ends all queries, so that their clients continue at another node. */
+  dismiss(why: string): void {
+    for (const query of [...this.digests.keys()]) this.end(query, messages.Unavailable({ id: query.id, why }))
+  }
+
+  stop(why: string): void {
+    this.dismiss(why)
+    this.cancelRound?.()
+  }
+
+  private begin(): void {
+    this.cancelRound = undefined
+    if (!this.isBehind) return
+    this.isBehind = false
+    this.slice([...this.digests.keys()].values())
+  }
+
+  private slice(left: Iterator<LiveQuery>): void {
+    const startMs = this.nowMs()
+    let next = left.next()
+    for (; next.done !== true; next = left.next()) {
+      this.check(next.value)
+      if (this.nowMs() - startMs >= roundSliceMs) break
+    }
+    const pauseMs = restFactor * (this.nowMs() - startMs)
+    this.cancelRound = next.done === true
+      ? this.after(Math.max(pauseMs, roundPauseMs), () => this.begin())
+      : this.after(pauseMs, () => this.slice(left))
+  }
+
+  private check(query: LiveQuery): void {
+    const digest = this.digests.get(query)
+    if (digest !== undefined && digest !== digestOf(query.run())) this.end(query, Outdated({ id: query.id }))
+  }
+
+  private end(query: LiveQuery, response: messages.Response): void {
+    if (this.digests.delete(query)) query.end(response)
+  }
+}

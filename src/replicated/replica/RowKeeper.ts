@@ -12,66 +12,20 @@ import type { Source } from "../../model/Text.ts"
 import type { ReplicatedLogService, Snapshot } from "../../protocols/ReplicatedLog.ts"
 import { importing, StoredTables, type StoreImage, tooLarge } from "../machine/rows/StoredTables.ts"
 import type { Work } from "../machine/snapshot/json.ts"
-import type { StateMachine, StateMachineImage } from "../machine/StateMachine.ts"
+import type { StateMachineImage } from "../machine/StateMachine.ts"
+import type { Core } from "./core.ts"
+import { maxUnstoredChanges } from "./limits.ts"
 import { bytesIn } from "./MemoryBudget.ts"
 import type { Pipeline } from "./Pipeline.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Keeps the log out of the heap while a snapshot is copied. That can take minutes, in which neither its sender nor its receiver can
-// drop a slot. The protocol and its readers share each slot's list of commands, so a getter in that list frees a command for all.
-
-/** Most snapshots are stored or read sooner. */
-const delayMs = 2000
-
-/** A getter takes about half of this. */
-const minBytes = 1024
-
-const getterOf = (read: Source) => (): Schema.Json => JSON.parse(read())
-
-/** Returns the bytes that it has freed. The list of a user's protocol may be frozen. */
-const spill = (commands: ReadonlyArray<unknown>, at: number, stores: RowStores): number => {
-  const { value, writable } = { ...Object.getOwnPropertyDescriptor(commands, at) }
-  const bytes = writable === true && Array.isArray(value) ? bytesIn(value.slice(1)) : 0
-  if (bytes < minBytes) return 0
-  Object.defineProperty(commands, at, { get: getterOf(stores.spill(JSON.stringify(value))) })
-  return bytes
-}
-
-/** Does some work. If that takes long, the write sets from a slot on go to the disk until it ends. */
-export const spillingDuring = <A, E>(
-  work: Effect.Effect<A, E>,
-  from: Slot,
-  { log, stores }: { readonly log: ReplicatedLogService; readonly stores: RowStores },
-  onFreed: (bytes: number) => void,
-): Effect.Effect<A, E> => {
-  const follow = log.follow(from, ({ commands }) => {
-    for (const at of commands.keys()) onFreed(spill(commands, at, stores))
-    return false
-  })
-  // If the slots are gone, nothing is left to free. If the node has failed, the applier reports it.
-  return Effect.raceFirst(work, Effect.catch(Effect.delay(follow, delayMs), () => Effect.never))
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Moves large tables into the node's store of rows, keeps that up to date, and makes its checkpoints.
-
-/** The parts that it works with. */
-export interface Dependencies {
+interface Dependencies extends Pick<Core, "origin" | "log" | "machine" | "fork"> {
   readonly stores: RowStores
-  readonly log: ReplicatedLogService
-  readonly machine: StateMachine
   readonly pipeline: Pipeline
-  /** Identifies this run of the replica. */
-  readonly origin: string
   /** Tables stay in the heap while they have at most this length together. */
   readonly heapLength: number
-  readonly fork: (effect: Effect.Effect<void>) => void
   /** Called when a snapshot should follow, or one that had to wait may begin. */
   readonly onReady: (wantsSnapshot: boolean) => void
 }
-
-/** A leader proposes nothing while more changes than this wait for its store. */
-const maxWaiting = 16_384
 
 /** A table may pass `heapLength` by about this much before it is noticed. */
 const maxLengthPerLook = 2 ** 22
@@ -109,7 +63,7 @@ export class RowKeeper {
       : new StoredTables(stores.open(attachment.name), heapLength * cacheShare)
   }
 
-  /** Follows write sets of this length. */
+  /** Call it after write sets of this total length have been installed. */
   installed(length: number): void {
     if ((this.sinceLook += length) < this.lengthPerLook) this.write()
     else this.moveLarge()
@@ -137,14 +91,14 @@ export class RowKeeper {
   write(): void {
     const { fork, machine, machine: { batches, records, tables }, pipeline } = this.with
     if (tables?.store.failure !== undefined) throw tables.store.failure
-    // A digest needs the version of the last one.
+    // A digest is updated from the version of the rows that it last saw, so it must catch up before the store moves.
     machine.catchUp()
     if (tables !== undefined && tables === this.frozen) return
     const waiting = tables === undefined ? 0 : tables.write(records, { batches, underWay: pipeline.underWay })
     if (tables !== undefined) this.follow(tables)
     this.isBehind = waiting > 1
     this.isMovingIn &&= this.isBehind
-    pipeline.throttle(waiting > maxWaiting && !this.isMovingIn)
+    pipeline.throttle(waiting > maxUnstoredChanges && !this.isMovingIn)
     if (waiting === 0) return this.reclaim()
     if (this.isWriteDue) return
     this.isWriteDue = true
@@ -223,4 +177,40 @@ export class RowKeeper {
       onReady(true)
     }))
   }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Keeps the log out of the heap while a snapshot is copied. That can take minutes, in which neither its sender nor its receiver can
+// drop a slot. The protocol and its readers share each slot's list of commands, so a getter in that list frees a command for all.
+
+/** Most snapshots are stored or read sooner. */
+const delayMs = 2000
+
+/** Shorter commands stay in the heap. A getter itself takes about half of this. */
+const minBytes = 1024
+
+const getterOf = (read: Source) => (): Schema.Json => JSON.parse(read())
+
+/** Returns the bytes that it has freed. The list of a user's protocol may be frozen. */
+const spill = (commands: ReadonlyArray<unknown>, at: number, stores: RowStores): number => {
+  const { value, writable } = { ...Object.getOwnPropertyDescriptor(commands, at) }
+  const bytes = writable === true && Array.isArray(value) ? bytesIn(value.slice(1)) : 0
+  if (bytes < minBytes) return 0
+  Object.defineProperty(commands, at, { get: getterOf(stores.spill(JSON.stringify(value))) })
+  return bytes
+}
+
+/** Does some work. If that takes long, the write sets from a slot on go to the disk until it ends. */
+export const spillingDuring = <A, E>(
+  work: Effect.Effect<A, E>,
+  from: Slot,
+  { log, stores }: { readonly log: ReplicatedLogService; readonly stores: RowStores },
+  onFreed: (bytes: number) => void,
+): Effect.Effect<A, E> => {
+  const follow = log.follow(from, ({ commands }) => {
+    for (const at of commands.keys()) onFreed(spill(commands, at, stores))
+    return false
+  })
+  // If the slots are gone, nothing is left to free. If the node has failed, the applier reports it.
+  return Effect.raceFirst(work, Effect.catch(Effect.delay(follow, delayMs), () => Effect.never))
 }

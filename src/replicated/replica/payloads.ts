@@ -1,14 +1,17 @@
 /**
- * Judges the payload of a request before it enters the log.
+ * Checks the payload of a request before it enters the log, and finds the keys under which a call's answer is
+ * remembered.
  *
  * @module
  */
-import { Cause, Exit, Schema } from "effect"
+import { Cause, Exit, Predicate, PrimaryKey, Schema } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import { CheckedJson } from "../../model/Json.ts"
+import { digestOf, type Key, maxKeyLength } from "../machine/IdempotencyCache.ts"
+import type * as Provided from "../machine/Provided.ts"
 import { type Fullness, unavailable } from "../machine/Service.ts"
 import type { Located, StateMachine } from "../machine/StateMachine.ts"
-import { isWithin, maxDepth } from "../wire/Depth.ts"
+import { isWithin, maxDepth } from "../wire/limits.ts"
 import * as messages from "../wire/messages.ts"
 import { lackOf } from "../wire/wording.ts"
 import type { Enlisted } from "./transactions/TransactionRequests.ts"
@@ -36,7 +39,7 @@ export const checkPayload = (
   const isQuery = request._tag === "Query"
   const located = machine.find(service, procedure)
   if (typeof located === "string") return { problem: located }
-  const { isReadOnly, payload: edge } = located.procedure
+  const { isReadOnly, payload: codec } = located.procedure
   if (isReadOnly !== isQuery && (isQuery || request.transaction === undefined)) {
     return {
       problem: `${service}.${procedure} ${isReadOnly ? "only reads: query it" : "may change things: call it"}`,
@@ -45,7 +48,7 @@ export const checkPayload = (
   if (!isWithin(payload, maxDepth)) {
     return { problem: `the payload nests deeper than ${maxDepth} levels; make it flatter` }
   }
-  const decoded = edge.decode(payload)
+  const decoded = codec.decode(payload)
   if (Exit.isFailure(decoded)) {
     return { problem: `the payload does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}` }
   }
@@ -54,7 +57,7 @@ export const checkPayload = (
     return { located, payload: decoded.value, json: payload }
   }
   try {
-    return { located, payload: decoded.value, json: edge.encode(decoded.value) }
+    return { located, payload: decoded.value, json: codec.encode(decoded.value) }
   } catch (error) {
     return { problem: `the payload cannot be encoded again: ${messageOf(error)}` }
   }
@@ -79,3 +82,33 @@ export const responseTo = ({ id, isFirst = false }: messages.Call, { error, why 
   isFirst && error !== undefined
     ? messages.Answered({ id, exit: { _tag: "Failure", error }, ageMs: 0 })
     : messages.Unavailable({ id, why, isFinal: true })
+
+/** A payload that any JSON matches may have a property of that name too. */
+const hasPrimaryKey = (payload: unknown): payload is PrimaryKey.PrimaryKey =>
+  PrimaryKey.isPrimaryKey(payload) && Predicate.isFunction(payload[PrimaryKey.symbol])
+
+/**
+ * The keys of a call; `undefined` if it has none, or an error message. A key holds for one procedure and one caller, as
+ * middleware has provided it. A primary key says by itself which calls are the same, so the rest of the payload may differ.
+ * The idempotency key comes first, so that its reuse is refused whatever the primary key is.
+ */
+export const keysOf = (
+  { guest, idempotencyKey, procedure, service }: messages.Call,
+  { json, payload }: { readonly payload: unknown; readonly json: Schema.Json },
+  caller: Provided.Values | undefined,
+): ReadonlyArray<Key> | string | undefined => {
+  if (idempotencyKey === undefined && !hasPrimaryKey(payload)) return undefined
+  if (idempotencyKey !== undefined && (idempotencyKey === "" || idempotencyKey.length > maxKeyLength)) {
+    return `an idempotency key has 1 to ${maxKeyLength} characters; use a UUID, for example`
+  }
+  const named = (...key: ReadonlyArray<string>) => ({
+    name: digestOf([service, procedure, caller ?? {}, ...key]),
+    ...guest !== undefined && { guest },
+  })
+  const given = idempotencyKey === undefined ? [] : [{ ...named("given", idempotencyKey), payload: digestOf(json) }]
+  try {
+    return hasPrimaryKey(payload) ? [...given, named("primary", PrimaryKey.value(payload))] : given
+  } catch (error) {
+    return `its primaryKey threw: ${messageOf(error)}`
+  }
+}

@@ -1,5 +1,6 @@
 /**
- * Finds the rules for new batches while a cluster is upgraded node by node.
+ * Keeps the log readable for all nodes while they are upgraded one by one. `CommonRules` follows their versions of
+ * Synod, and `CommonServices` their versions of the services.
  *
  * @module
  */
@@ -11,7 +12,7 @@ import * as ClusterVersion from "../machine/ClusterVersion.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 import type { Unavailable } from "../wire/messages.ts"
 import type { Catalog } from "../wire/Status.ts"
-import type { Host } from "./Host.ts"
+import type { Host } from "./cluster.ts"
 
 /** The latest rules that another replica knows. */
 interface Known {
@@ -21,7 +22,7 @@ interface Known {
 
 /**
  * The latest rules that all replicas know. A replica stops at a batch whose rules it does not know, so later rules than
- * `Rules.assumed` must be adopted: a leader names them once every member and learner has said that it knows them. From
+ * `ClusterVersion.assumed` must be adopted: a leader names them once every member and learner has said that it knows them. From
  * then on the log remembers them, and the nodes refuse peers that do not know them.
  */
 export class CommonRules {
@@ -83,7 +84,7 @@ export class CommonRules {
     return obstacle
   }
 
-  /** Whether later rules than `Rules.assumed` can ever be adopted. */
+  /** Whether later rules than `ClusterVersion.assumed` can ever be adopted. */
   get canAdopt(): boolean {
     return this.host !== undefined
   }
@@ -105,13 +106,12 @@ export class CommonRules {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Knows which versions of the services the other nodes run. A migration waits for all of them. While the log holds commands,
-// so does a call that would stop one of them.
+// The versions of the services. A migration waits until all members have it. While the log holds commands, the leader
+// also refuses a call that another node could not apply.
 
 /** Why a call must not go into the log. */
 export type Refusal = Pick<Unavailable, "why" | "isFinal">
 
-/** The parts that the check works with. */
 interface CommonServicesDependencies {
   readonly self: NodeId
   readonly own: Catalog
@@ -122,7 +122,7 @@ interface CommonServicesDependencies {
 }
 
 /** Calls wait so long for the catalog of a member. If it has failed since it connected, it must not hold them up. */
-const patienceMs = 5000
+const catalogTimeoutMs = 5000
 
 /** What a node has last said about its services. */
 interface Heard {
@@ -209,7 +209,7 @@ export class CommonServices {
     const nowMs = this.with.nowMs()
     const since = this.awaitedSince.get(node) ?? nowMs
     this.awaitedSince.set(node, since)
-    return nowMs - since < patienceMs
+    return nowMs - since < catalogTimeoutMs
   }
 
   private lackOf(catalog: Catalog, { payload, procedure, service }: Call): string | undefined {

@@ -6,51 +6,18 @@
 import { createHash, randomBytes } from "node:crypto"
 import { isIPv6 } from "node:net"
 import * as JsonLength from "../../model/JsonLength.ts"
-import { isOfGuest, maxHeadersLength } from "../wire/calls.ts"
+import { isOfGuest } from "../wire/calls.ts"
 import { Invalid, needsToken, NoSession, type Request, type Response, Unavailable } from "../wire/messages.ts"
 import { isLast } from "../wire/watches.ts"
-import { type OpenSocket, OpenSockets } from "./OpenSockets.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// HTTP answers that clients have not read yet.
-
-/** Counts unread answers, and finds the slowest readers when there are too many bytes. */
-export class Unread<Reader> {
-  /** The reader that made progress last is at the end. */
-  private readonly left = new Map<Reader, number>()
-  private total = 0
-  private readonly mostBytes: number
-
-  /** `mostBytes` is the limit for all readers together. */
-  constructor(mostBytes = 67_108_864) {
-    this.mostBytes = mostBytes
-  }
-
-  /**
-   * Notes how much a reader has left. Returns the readers to disconnect: those that have read nothing for the longest
-   * time.
-   */
-  note(reader: Reader, bytes: number): ReadonlyArray<Reader> {
-    this.total += bytes - (this.left.get(reader) ?? 0)
-    this.left.delete(reader)
-    if (bytes > 0) this.left.set(reader, bytes)
-    const slow: Array<Reader> = []
-    let freed = 0
-    for (const [other, length] of this.left) {
-      if (this.total - freed <= this.mostBytes) break
-      if (other === reader) break
-      slow.push(other)
-      freed += length
-    }
-    return slow
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Keeps guests within their share of a node.
-
-/** The most bytes of guests' requests and unread answers. That leaves others most of the scheduler's memory. */
-const maxBytes = 24 * 2 ** 20
+import {
+  assuredGuestRequests,
+  assuredGuestWatches,
+  maxEnvelopeLength,
+  maxGuestsLength,
+  sharedGuestRequests,
+  sharedGuestWatches,
+} from "./limits.ts"
+import { type OpenSocket, OpenSockets, Unread } from "./OpenSockets.ts"
 
 /** A connection that holds less does not count, so it is never closed for the memory of others. */
 const fewBytes = 16_384
@@ -61,7 +28,7 @@ export class Allowance {
   private readonly assured: number
   private readonly shared: number
 
-  /** Each connection may always take `assured`. Beyond that it may take as much of `shared` as all leave free. */
+  /** A connection may always hold `assured`. It may hold more, up to the part of `shared` that is still free. */
   constructor(assured: number, shared: number) {
     this.assured = assured
     this.shared = shared
@@ -92,13 +59,11 @@ export const nameOf = (address: string): string =>
 
 /** The guests of a node. */
 export class Guests {
-  /** Requests that wait for their answer. With the default limit of connections, guests cannot fill a replica's queues. */
-  readonly requests: Allowance = new Allowance(8, 4096)
-  /** Watches and live queries, in kilobytes of their requests, rounded up. */
-  readonly watches: Allowance = new Allowance(16, 32_768)
+  readonly requests: Allowance = new Allowance(assuredGuestRequests, sharedGuestRequests)
+  readonly watches: Allowance = new Allowance(assuredGuestWatches, sharedGuestWatches)
   private readonly sockets: OpenSockets
   private readonly entered = new WeakSet<OpenSocket>()
-  private readonly memory = new Unread<OpenSocket>(maxBytes)
+  private readonly memory = new Unread<OpenSocket>(maxGuestsLength)
   private readonly onDropped: (guest: OpenSocket) => void
 
   /** Guests may have half of the node's connections. `onDropped` reports one that is closed for its memory. */
@@ -131,9 +96,6 @@ export class Guests {
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The WebSocket of a guest. It marks each request as a guest's, so that the replica lets it reach only open services.
-
-/** The longest request of a guest, apart from its payload, in UTF-16 units of JSON. */
-const maxEnvelopeLength = 2 * maxHeadersLength
 
 /** The part of an allowance that one connection has taken, by request. */
 class Taken {

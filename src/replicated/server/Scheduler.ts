@@ -6,14 +6,21 @@
  * and so do the connections of an address. While other connections are active, the node rests after a large job for as
  * long as the job took, which leaves the others at least half of its time.
  *
+ * The scheduler adds up *lengths*. Each is taken in the unit that needs no further pass over the text:
+ *
+ * | length of       | WebSocket                           | HTTP                                                       |
+ * | --------------- | ----------------------------------- | ---------------------------------------------------------- |
+ * | a request       | `JsonLength` of payload and headers | bytes of `Content-Length`; 0 for a body in chunks          |
+ * | a response      | UTF-16 units of its JSON            | bytes; 0 for a stream. UTF-16 units on a direct route      |
+ * | its unread part | bytes                               | bytes. UTF-16 units for a direct response of at most 64 Ki |
+ *
+ * For ASCII text they about agree. A UTF-16 unit takes at most three bytes to send, and a unit of `JsonLength` six.
+ *
  * @module
  */
+import { violated } from "../../internal/invariant.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The jobs of one connection.
-//
-// Lengths are in bytes or UTF-16 units, whichever is known.
+import { maxKeptLength } from "./limits.ts"
 
 /** A request of a connection. */
 export interface Job {
@@ -27,8 +34,8 @@ export interface Job {
   readonly start: () => void
 }
 
-/** The common data of all connections from one address. */
-interface Origin {
+/** What the connections from one address use together. */
+interface AddressUsage {
   readonly address: string
   connections: number
   /** The length of their requests and unread responses. */
@@ -37,7 +44,7 @@ interface Origin {
 
 /** The jobs of one connection. Only schedulers use the fields. */
 export interface Flow {
-  readonly origin: Origin
+  readonly source: AddressUsage
   /** The small jobs that wait, and the number of those that run. */
   readonly small: Array<Job>
   smallRunning: number
@@ -55,169 +62,20 @@ export interface Flow {
   isOpen: boolean
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Takes turns among connections, so that neither a busy connection nor an address with many of them comes first.
-
-/** Members of groups. Groups take turns, and so do the members of each group. */
-class RoundRobin<Group, Member> {
-  private readonly groups = new Map<Group, Set<Member>>()
-
-  /** Adds a member behind the others of its group, unless it is already there. */
-  add(group: Group, member: Member): void {
-    const members = this.groups.get(group)
-    if (members === undefined) this.groups.set(group, new Set([member]))
-    else members.add(member)
-  }
-
-  /** Removes a member. The other members of its group wait until each other group has had a turn. */
-  remove(group: Group, member: Member): void {
-    const members = this.groups.get(group)
-    if (members?.delete(member) !== true) return
-    this.groups.delete(group)
-    if (members.size > 0) this.groups.set(group, members)
-  }
-
-  /** The member that has the next turn, if there is one. */
-  get next(): Member | undefined {
-    for (const members of this.groups.values()) for (const member of members) return member
-    return undefined
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Starts large jobs, a few at a time.
-
-/** The total length of the jobs that may run at a time. One job may always run, whatever its length. */
-const maxBusy = 524_288
-
-/**
- * A job that takes longer is waiting for something else than this node. It makes room for the next job, and the rest
- * after it is no longer than this.
- */
-const longestMs = 50
-
-/** How long the node may start jobs in a row that finish at once, before it does other work. */
-const maxAtOnceMs = 5
-
-/** A connection with this much unread response has to wait. */
-const maxUnread = 262_144
-
-interface Busy {
-  readonly length: number
-  readonly startedMs: number
-}
-
-/** The large jobs of a node. Addresses take turns, and so do the connections of each address. */
-class LargeJobs {
-  private readonly nowMs: () => number
-  private readonly after: Timers["after"]
-  private readonly lengthOf: (job: Job) => number
-  /** The connections with a job that may start. */
-  private readonly ready = new RoundRobin<Flow["origin"], Flow>()
-  /** The jobs that keep the node busy, the oldest first, and their total length. */
-  private readonly busy = new Map<Job, Busy>()
-  private busyLength = 0
-  private restsUntilMs = -Infinity
-  private isStarting = false
-  private cancelWake: () => void = () => {}
-
-  /** `lengthOf` estimates the length of a request and its response together. */
-  constructor(nowMs: () => number, after: Timers["after"], lengthOf: (job: Job) => number) {
-    this.nowMs = nowMs
-    this.after = after
-    this.lengthOf = lengthOf
-  }
-
-  /** Starts all jobs that may start after a change of a connection. */
-  update(flow: Flow): void {
-    if (flow.isOpen && flow.large.length > 0 && flow.unread < maxUnread) this.ready.add(flow.origin, flow)
-    else this.ready.remove(flow.origin, flow)
-    this.start()
-  }
-
-  /** Ends a job. With `rests`, the next one waits as long as this one took. */
-  finish(job: Job, rests: boolean): void {
-    const startedMs = this.makeRoom(job)
-    if (rests && startedMs !== undefined) {
-      const nowMs = this.nowMs()
-      this.restsUntilMs = Math.max(this.restsUntilMs, nowMs + Math.min(nowMs - startedMs, longestMs))
-    }
-    this.start()
-  }
-
-  private start(): void {
-    // A job that finishes as soon as it starts calls this method again.
-    if (this.isStarting) return
-    this.isStarting = true
-    this.cancelWake()
-    const beganMs = this.nowMs()
-    for (let flow = this.ready.next; flow !== undefined; flow = this.ready.next) {
-      const waitMs = this.startNext(flow, beganMs)
-      if (waitMs === undefined) continue
-      this.cancelWake = this.after(waitMs, () => this.start())
-      break
-    }
-    this.isStarting = false
-  }
-
-  /** Starts the next job of a connection. If it must wait, returns for how long at most. */
-  private startNext(flow: Flow, beganMs: number): number | undefined {
-    const nowMs = this.nowMs()
-    const [job] = flow.large
-    const length = job === undefined ? 0 : this.lengthOf(job)
-    const waitMs = Math.max(this.freeAtMs(length, nowMs), this.restsUntilMs) - nowMs
-    if (waitMs > 0) return waitMs
-    if (nowMs - beganMs > maxAtOnceMs) return 0
-    flow.large.shift()
-    this.ready.remove(flow.origin, flow)
-    if (job === undefined) return undefined
-    if (flow.large.length > 0) this.ready.add(flow.origin, flow)
-    flow.largeRunning.add(job)
-    this.busy.set(job, { length, startedMs: nowMs })
-    this.busyLength += length
-    job.start()
-    return undefined
-  }
-
-  /** The latest time at which there will be room for a job. */
-  private freeAtMs(length: number, nowMs: number): number {
-    for (const [job, { startedMs }] of this.busy) {
-      if (this.busyLength + length <= maxBusy) break
-      if (startedMs + longestMs > nowMs) return startedMs + longestMs
-      this.makeRoom(job)
-    }
-    return nowMs
-  }
-
-  /** Removes a job from those that keep the node busy. Returns when it started, unless it was removed before. */
-  private makeRoom(job: Job): number | undefined {
-    const busy = this.busy.get(job)
-    if (busy === undefined) return undefined
-    this.busy.delete(job)
-    this.busyLength -= busy.length
-    return busy.startedMs
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Shares out a node's work and memory, so that one client that asks for much slows the others little.
-
 /** A job is large if its request and the expected response have at least this total length. */
 const largeLength = 16_384
 
+/** The total length of the jobs that may run at a time. One job may always run, whatever its length. */
+const maxBusyLength = 524_288
+
 /** The expected length of a response before the first job of its kind is finished. */
-const unknownLength = maxBusy / 2
+const unknownLength = maxBusyLength / 2
 
 /** How many small jobs of a connection may run while other connections are active. */
 const maxSmall = 64
 
 /** A connection is active if it has submitted a job within this time. */
 const activeMs = 1000
-
-/**
- * The total length of all requests and unread responses. Each connection, and each address, may use as much as is free.
- */
-const maxKept = 67_108_864
 
 /** The most kinds of jobs to remember. Clients choose their names, so there could be any number. */
 const maxKinds = 1024
@@ -226,12 +84,17 @@ const maxKinds = 1024
 export class Scheduler {
   private readonly nowMs: () => number
   private readonly large: LargeJobs
-  private readonly origins = new Map<string, Origin>()
+  private readonly sources = new Map<string, AddressUsage>()
   private kept = 0
   private readonly responseLengths = new Map<string, number>()
-  /** Kinds with one unfinished job that claimed a short response. Further jobs of the kind wait for its result. */
-  private readonly tried = new Set<string>()
-  /** The connection with the latest job. It became that at `latestMs`, and the connection before it at `othersMs`. */
+  /**
+   * The kinds whose first job is under way as a small one, on the strength of its `likelyLength`. Until its response
+   * shows the real length, further jobs of that kind count as large.
+   */
+  private readonly probing = new Set<string>()
+  /**
+   * The connection that submitted the latest job, since `latestMs`. The one before it had taken over at `othersMs`.
+   */
   private latest: Flow | undefined
   private latestMs = -Infinity
   private othersMs = -Infinity
@@ -243,11 +106,11 @@ export class Scheduler {
 
   /** Adds a connection from an address. */
   connect(address: string): Flow {
-    const origin = this.origins.get(address) ?? { address, connections: 0, kept: 0 }
-    this.origins.set(address, origin)
-    origin.connections++
+    const source = this.sources.get(address) ?? { address, connections: 0, kept: 0 }
+    this.sources.set(address, source)
+    source.connections++
     return {
-      origin,
+      source,
       small: [],
       smallRunning: 0,
       parked: new Set(),
@@ -263,11 +126,11 @@ export class Scheduler {
   /** Starts a job, now or when it has its turn. Returns false, and drops the job, if there is no memory for it. */
   submit(flow: Flow, job: Job): boolean {
     this.noteActive(flow)
-    const { kept, origin } = flow
-    if (kept > 0 && Math.max(kept, origin.kept) + job.length > maxKept - this.kept) return false
+    const { kept, source } = flow
+    if (kept > 0 && Math.max(kept, source.kept) + job.length > maxKeptLength - this.kept) return false
     this.keep(flow, job.length)
     if (this.expectedLength(job) < largeLength) {
-      if (!this.responseLengths.has(job.kind)) this.tryOut(job.kind)
+      if (!this.responseLengths.has(job.kind)) this.probe(job.kind)
       flow.small.push(job)
       this.startSmall(flow)
     } else {
@@ -312,14 +175,14 @@ export class Scheduler {
     if (!flow.isOpen) return
     flow.isOpen = false
     this.keep(flow, -flow.kept)
-    if (--flow.origin.connections === 0) this.origins.delete(flow.origin.address)
+    if (--flow.source.connections === 0) this.sources.delete(flow.source.address)
     this.large.update(flow)
     for (const job of flow.largeRunning) this.large.finish(job, this.hasOthers(flow))
   }
 
   private keep(flow: Flow, length: number): void {
     flow.kept += length
-    flow.origin.kept += length
+    flow.source.kept += length
     this.kept += length
   }
 
@@ -351,19 +214,156 @@ export class Scheduler {
   }
 
   private expectedLength({ kind, length, likelyLength = unknownLength }: Job): number {
-    return length + (this.responseLengths.get(kind) ?? (this.tried.has(kind) ? unknownLength : likelyLength))
+    return length + (this.responseLengths.get(kind) ?? (this.probing.has(kind) ? unknownLength : likelyLength))
   }
 
-  private tryOut(kind: string): void {
+  private probe(kind: string): void {
     // A client that disconnects early leaves its kinds here for good.
-    if (this.tried.size >= maxKinds) this.tried.clear()
-    this.tried.add(kind)
+    if (this.probing.size >= maxKinds) this.probing.clear()
+    this.probing.add(kind)
   }
 
   private learn(kind: string, length: number): void {
     const known = this.responseLengths.get(kind) ?? length
-    if (this.tried.size > 0) this.tried.delete(kind)
+    if (this.probing.size > 0) this.probing.delete(kind)
     if (this.responseLengths.size >= maxKinds) this.responseLengths.clear()
     this.responseLengths.set(kind, Math.max(length, (7 * known + length) / 8))
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Starts large jobs, a few at a time.
+
+/**
+ * A job that takes longer is waiting for something else than this node. It makes room for the next job, and the rest
+ * after it is no longer than this.
+ */
+const maxBusyMs = 50
+
+/** How long the node may start jobs in a row that finish at once, before it does other work. */
+const maxAtOnceMs = 5
+
+/** A connection with this much unread response has to wait. */
+const maxUnreadLength = 262_144
+
+interface Busy {
+  readonly length: number
+  readonly startedMs: number
+}
+
+/** The large jobs of a node. Addresses take turns, and so do the connections of each address. */
+class LargeJobs {
+  private readonly nowMs: () => number
+  private readonly after: Timers["after"]
+  private readonly lengthOf: (job: Job) => number
+  /** The connections with a job that may start. */
+  private readonly ready = new RoundRobin<AddressUsage, Flow>()
+  /** The jobs that keep the node busy, the oldest first, and their total length. */
+  private readonly busy = new Map<Job, Busy>()
+  private busyLength = 0
+  private restsUntilMs = -Infinity
+  private isStarting = false
+  private cancelWake: () => void = () => {}
+
+  /** `lengthOf` estimates the length of a request and its response together. */
+  constructor(nowMs: () => number, after: Timers["after"], lengthOf: (job: Job) => number) {
+    this.nowMs = nowMs
+    this.after = after
+    this.lengthOf = lengthOf
+  }
+
+  /** Starts all jobs that may start after a change of a connection. */
+  update(flow: Flow): void {
+    if (flow.isOpen && flow.large.length > 0 && flow.unread < maxUnreadLength) this.ready.add(flow.source, flow)
+    else this.ready.remove(flow.source, flow)
+    this.start()
+  }
+
+  /** Ends a job. With `rests`, the next one waits as long as this one took. */
+  finish(job: Job, rests: boolean): void {
+    const startedMs = this.makeRoom(job)
+    if (rests && startedMs !== undefined) {
+      const nowMs = this.nowMs()
+      this.restsUntilMs = Math.max(this.restsUntilMs, nowMs + Math.min(nowMs - startedMs, maxBusyMs))
+    }
+    this.start()
+  }
+
+  private start(): void {
+    // A job that finishes as soon as it starts calls this method again.
+    if (this.isStarting) return
+    this.isStarting = true
+    this.cancelWake()
+    const beganMs = this.nowMs()
+    for (let flow = this.ready.next; flow !== undefined; flow = this.ready.next) {
+      const waitMs = this.startNext(flow, beganMs)
+      if (waitMs === undefined) continue
+      this.cancelWake = this.after(waitMs, () => this.start())
+      break
+    }
+    this.isStarting = false
+  }
+
+  /** Starts the next job of a connection. If it must wait, returns for how long at most. */
+  private startNext(flow: Flow, beganMs: number): number | undefined {
+    const nowMs = this.nowMs()
+    const job = flow.large[0] ?? violated("a connection has its turn, but no large job")
+    const length = this.lengthOf(job)
+    const waitMs = Math.max(this.freeAtMs(length, nowMs), this.restsUntilMs) - nowMs
+    if (waitMs > 0) return waitMs
+    if (nowMs - beganMs > maxAtOnceMs) return 0
+    flow.large.shift()
+    this.ready.remove(flow.source, flow)
+    if (flow.large.length > 0) this.ready.add(flow.source, flow)
+    flow.largeRunning.add(job)
+    this.busy.set(job, { length, startedMs: nowMs })
+    this.busyLength += length
+    job.start()
+    return undefined
+  }
+
+  /** The latest time at which there will be room for a job. */
+  private freeAtMs(length: number, nowMs: number): number {
+    for (const [job, { startedMs }] of this.busy) {
+      if (this.busyLength + length <= maxBusyLength) break
+      if (startedMs + maxBusyMs > nowMs) return startedMs + maxBusyMs
+      this.makeRoom(job)
+    }
+    return nowMs
+  }
+
+  /** Removes a job from those that keep the node busy. Returns when it started, unless it was removed before. */
+  private makeRoom(job: Job): number | undefined {
+    const busy = this.busy.get(job)
+    if (busy === undefined) return undefined
+    this.busy.delete(job)
+    this.busyLength -= busy.length
+    return busy.startedMs
+  }
+}
+
+/** Members of groups. Groups take turns, and so do the members of each group. */
+class RoundRobin<Group, Member> {
+  private readonly groups = new Map<Group, Set<Member>>()
+
+  /** Adds a member behind the others of its group, unless it is already there. */
+  add(group: Group, member: Member): void {
+    const members = this.groups.get(group)
+    if (members === undefined) this.groups.set(group, new Set([member]))
+    else members.add(member)
+  }
+
+  /** Removes a member. The other members of its group wait until each other group has had a turn. */
+  remove(group: Group, member: Member): void {
+    const members = this.groups.get(group)
+    if (members?.delete(member) !== true) return
+    this.groups.delete(group)
+    if (members.size > 0) this.groups.set(group, members)
+  }
+
+  /** The member that has the next turn, if there is one. */
+  get next(): Member | undefined {
+    for (const members of this.groups.values()) for (const member of members) return member
+    return undefined
   }
 }

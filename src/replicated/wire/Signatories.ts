@@ -1,11 +1,12 @@
 /**
- * The nodes of a cluster that bears lies. Their public keys define it, so no node can tell a client otherwise.
+ * The nodes of a cluster in which some may lie. Their public keys define it, so no node can tell a client otherwise.
  *
  * @module
  */
 import { Option, Predicate, Redacted, Schema } from "effect"
 import { ofText } from "../../model/digest/hash.ts"
 import { NodeId } from "../../model/NodeId.ts"
+import { minSignatories } from "./limits.ts"
 
 /** The public key of each node, by its name, as `synod keys` writes them. */
 export interface PublicKeys {
@@ -21,9 +22,6 @@ export interface Signatories {
   readonly faulty: number
 }
 
-/** Fewer nodes cannot outvote one that lies. */
-const fewest = 4
-
 /** The nodes with these keys. */
 export const of = (keys: PublicKeys): Signatories => {
   const nodes = Object.keys(keys).sort().map((node) => NodeId.make(node))
@@ -36,7 +34,7 @@ export const of = (keys: PublicKeys): Signatories => {
 const keyForm = /^MCowBQYDK2VwAyEA[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/
 
 /** What is wrong with a list of public keys; `undefined` if nothing is. It never quotes a key, which may be secret. */
-export const problemWith = (keys: unknown, least: number = fewest): string | undefined => {
+export const problemWith = (keys: unknown, minCount: number = minSignatories): string | undefined => {
   if (!Predicate.isObject(keys)) return 'give the key of each node by its name, as in { "a": "MCow…", "b": "MCow…" }'
   const entries = Object.entries(keys)
   for (const [node, key] of entries) {
@@ -51,8 +49,8 @@ export const problemWith = (keys: unknown, least: number = fewest): string | und
       return `"${first}" and "${node}" have the same key, so one could pose as the other: give each its own`
     }
   }
-  return entries.length < least
-    ? `there are ${entries.length}, and at least ${least} are needed: give all keys`
+  return entries.length < minCount
+    ? `there are ${entries.length}, and at least ${minCount} are needed: give all keys`
     : undefined
 }
 

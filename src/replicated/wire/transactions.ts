@@ -9,15 +9,13 @@ import { once } from "../../internal/memoize.ts"
 import { CheckedJson } from "../../model/Json.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { Name } from "./calls.ts"
+import { maxAttemptMs } from "./limits.ts"
 
 /** The name that these requests give as their service. */
 export const service = "Synod.Transactions"
 
 /** The calls are `Call` and `Order`. The queries are `Identify`, `List` and `End`. */
 export type Procedure = "Call" | "Order" | "Identify" | "List" | "End"
-
-/** The longest that an attempt may last. Old entries depend on it, so only new rules can change it. */
-export const mostTimeoutMs = 60_000
 
 /** A cluster. Replicas without a deployed node have an empty name and id. */
 export const Cluster = Schema.Struct({ name: Schema.String, id: Name })
@@ -44,7 +42,7 @@ export const Ticket = Schema.Struct({
   ...attemptFields,
   /** The client's date when the first attempt began. The older of two transactions wins a conflict. */
   beganMs: Schema.Int,
-  timeoutMs: Schema.Natural.check(Schema.isLessThanOrEqualTo(mostTimeoutMs)),
+  timeoutMs: Schema.Natural.check(Schema.isLessThanOrEqualTo(maxAttemptMs)),
   /** The cluster that decides; `null` if it is the one that gets the call. */
   home: Schema.NullOr(Cluster),
 })
@@ -102,7 +100,7 @@ export interface Receipt {
 export interface Identified {
   readonly cluster: Cluster
   readonly nowMs: number
-  /** Begins the ids of the asker's transactions. No other answer has it. */
+  /** Begins the ids of the client's transactions. No other answer has it. */
   readonly prefix: string
 }
 
@@ -127,27 +125,27 @@ const Listed = Schema.Struct({
 /** A transaction of which a cluster keeps a record. */
 export type Listed = typeof Listed.Type
 
-/** An operator's wish for a transaction. */
+/** The outcome that an operator gives a transaction. */
 export interface End {
   readonly name: string
   readonly outcome: "committed" | "aborted"
 }
 
-const edge = <A>(schema: () => Schema.Codec<A, unknown>): () => SchemaCodec.JsonEdge<A> =>
+const codec = <A>(schema: () => Schema.Codec<A, unknown>): () => SchemaCodec.JsonEdge<A> =>
   once(() => SchemaCodec.make(schema()))
 
-export const call: () => SchemaCodec.JsonEdge<Call> = edge(() =>
+export const call: () => SchemaCodec.JsonEdge<Call> = codec(() =>
   Schema.Struct({ to: Name, ticket: Ticket, service: Schema.String, procedure: Schema.String, payload: CheckedJson })
 )
-export const order: () => SchemaCodec.JsonEdge<Order> = edge(() => Order)
-export const addressed: () => SchemaCodec.JsonEdge<Addressed> = edge(() => Schema.Struct({ to: Name, order: Order }))
-export const receipt: () => SchemaCodec.JsonEdge<Receipt> = edge(() =>
+export const order: () => SchemaCodec.JsonEdge<Order> = codec(() => Order)
+export const addressed: () => SchemaCodec.JsonEdge<Addressed> = codec(() => Schema.Struct({ to: Name, order: Order }))
+export const receipt: () => SchemaCodec.JsonEdge<Receipt> = codec(() =>
   Schema.Struct({ found: Schema.Array(Schema.Literals(["open", "committed", "aborted"])), nowMs: Schema.Natural })
 )
-export const identified: () => SchemaCodec.JsonEdge<Identified> = edge(() =>
+export const identified: () => SchemaCodec.JsonEdge<Identified> = codec(() =>
   Schema.Struct({ cluster: Cluster, nowMs: Schema.Natural, prefix: Name })
 )
-export const list: () => SchemaCodec.JsonEdge<ReadonlyArray<Listed>> = edge(() => Schema.Array(Listed))
-export const end: () => SchemaCodec.JsonEdge<End> = edge(() =>
+export const list: () => SchemaCodec.JsonEdge<ReadonlyArray<Listed>> = codec(() => Schema.Array(Listed))
+export const end: () => SchemaCodec.JsonEdge<End> = codec(() =>
   Schema.Struct({ name: Name, outcome: Schema.Literals(["committed", "aborted"]) })
 )

@@ -1,9 +1,11 @@
 /**
- * The links of a client to all nodes of a cluster that bears lies. It checks which node has said what.
+ * The links of a client to all nodes of a cluster whose nodes may lie. They check each node's keys when they open, and
+ * the signature of all that it says.
  *
  * @module
  */
 import { Effect, Result } from "effect"
+import { violated } from "../../../internal/invariant.ts"
 import type { Timers } from "../../../internal/time/Timers.ts"
 import * as Identity from "../../../model/Identity.ts"
 import { NodeId } from "../../../model/NodeId.ts"
@@ -11,14 +13,11 @@ import { Invalid, type Request, type Response } from "../../wire/messages.ts"
 import type { Signatories } from "../../wire/Signatories.ts"
 import { vetted } from "../ClusterGuard.ts"
 import type { TokenRefused } from "../errors.ts"
-import { Question } from "../PendingRequest.ts"
+import { InternalRequest } from "../PendingRequest.ts"
 import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
-import { type Asker, Link } from "../Route.ts"
+import { Link, type LinkUser } from "../Route.ts"
 import type { Listener, Transport } from "../Transport.ts"
 import type { ClientKeys } from "./ClientKeys.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// What the parts of a quorum share.
 
 /** What the parts of a quorum work with. */
 export interface QuorumDependencies {
@@ -33,100 +32,10 @@ export interface QuorumDependencies {
   readonly outvoted: (node: NodeId) => void
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Keeps a client away from nodes that do not have its keys. If more of them say so than may lie, the client's keys are
-// wrong, and its requests fail at once.
-
-const cure = `give the client that cluster's keys.json, unchanged (option "keys"; synod: SYNOD_KEYS or --keys)`
-
-/** The problem with one such node. */
-export const otherKeys = `it has other keys than this client: check the address and the node's "publicKeys", or ${cure}`
-
-const wrongKeys = `this client's keys are not those of the cluster at its addresses: check the addresses, or ${cure}`
-
-/** Why a client must not use a node of this cluster; `undefined` if it may. */
-const problemWith = (
-  { signatories, wanted }: QuorumDependencies,
-  cluster: Identity.Identity | undefined,
-): string | undefined => {
-  if (cluster?.id !== signatories.id) return otherKeys
-  return wanted === undefined || wanted === cluster.id || wanted === cluster.name
-    ? undefined
-    : `it belongs to ${Identity.describe(cluster)}, not to "${wanted}": correct the option "cluster" (synod: --cluster)`
-}
-
-/** After this time, the client asks the nodes again. */
-const refusalMs = 1000
-
-/** Opens a connection that refuses every request because of the keys. Returns a function that closes it. */
-export const refuse = ({ lost, opened, responded }: Listener, { after }: QuorumDependencies): () => void => {
-  const cancel = after(refusalMs, () => lost(wrongKeys))
-  opened(NodeId.make("nobody"), ({ _tag, id }) => {
-    if (_tag !== "AwaitLeader" && _tag !== "Unwatch") responded(Invalid({ id, problem: wrongKeys }))
-  })
-  return cancel
-}
-
-/** Guards the transports of a client that asks one node at a time. */
-export class Guard {
-  /** Why the latest node at each address must not be used. */
-  private readonly problems = new Map<string, string | undefined>()
-  private readonly with: QuorumDependencies
-
-  constructor(dependencies: QuorumDependencies) {
-    this.with = dependencies
-  }
-
-  guarded(transport: Transport): Transport {
-    const { address, connect } = vetted(transport, (cluster, verdict) => {
-      this.problems.set(address, problemWith(this.with, cluster))
-      verdict(this.problems.get(address))
-    })
-    return {
-      address,
-      connect: (listener) => {
-        let endRefusal = () => {}
-        this.problems.delete(address)
-        const close = connect({
-          ...listener,
-          lost: (problem) => {
-            if (problem === otherKeys && this.areKeysWrong) endRefusal = refuse(listener, this.with)
-            else listener.lost(problem)
-          },
-        })
-        return () => {
-          close()
-          endRefusal()
-        }
-      },
-    }
-  }
-
-  /** Marks the nodes that run, but must not be used. */
-  marked(status: ReplicatedClientService["status"]): ReplicatedClientService["status"] {
-    return Effect.map(
-      status,
-      (nodes) =>
-        nodes.map((node) =>
-          Result.isFailure(node.status) && this.problems.get(node.address) !== undefined
-            ? { ...node, isRefused: true }
-            : node
-        ),
-    )
-  }
-
-  private get areKeysWrong(): boolean {
-    return [...this.problems.values()].filter((problem) => problem === otherKeys).length > this.with.signatories.faulty
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The links of a client to all nodes of a cluster that bears lies.
-
 /** A request to one node. */
 export interface Poll {
   readonly request: (id: number) => Request
-  readonly farewell?: (id: number) => Request
+  readonly cancellation?: (id: number) => Request
   /** The text that the node must have signed, given the digest of its responses, and how many it has sent before. */
   readonly statement: (digest: string, count: number) => string
   /** Whether a text could still change anything. If not, its signature is not checked. */
@@ -138,16 +47,16 @@ export interface Poll {
 }
 
 /** Hears of changes of the links. */
-export interface Observer {
+export interface LinksObserver {
   readonly opened: (link: Link) => void
   readonly lost: () => void
 }
 
 /** The first and the longest pause before a link opens again. */
-const [firstPauseMs, longestPauseMs] = [50, 1000]
+const [firstPauseMs, maxPauseMs] = [50, 1000]
 
 /** A poll at one link. It checks the node's messages one after the other. */
-class Asked extends Question {
+class PendingPoll extends InternalRequest {
   private readonly unchecked: Array<Response> = []
   private count = 0
   private readonly poll: Poll
@@ -161,8 +70,8 @@ class Asked extends Question {
     this.with = dependencies
   }
 
-  override farewell(id: number): Request | undefined {
-    return this.poll.farewell?.(id)
+  override cancellation(id: number): Request | undefined {
+    return this.poll.cancellation?.(id)
   }
 
   take(response: Response): void {
@@ -194,15 +103,15 @@ class Asked extends Question {
 }
 
 /** Keeps a link to every node open, until it is closed. */
-export class ReplicaLinks implements Asker {
+export class ReplicaLinks implements LinkUser {
   readonly links: ReadonlyArray<Link>
   /** Why each link that is not open was lost. */
   readonly problems = new Map<Link, string | TokenRefused>()
   private readonly pauses = new Map<Link, { readonly ms: number; readonly cancel: () => void }>()
-  private readonly observer: Observer
+  private readonly observer: LinksObserver
   private readonly with: QuorumDependencies
 
-  constructor(transports: ReadonlyArray<Transport>, dependencies: QuorumDependencies, observer: Observer) {
+  constructor(transports: ReadonlyArray<Transport>, dependencies: QuorumDependencies, observer: LinksObserver) {
     this.with = dependencies
     this.observer = observer
     this.links = transports.map((transport) =>
@@ -227,10 +136,10 @@ export class ReplicaLinks implements Asker {
 
   /** Polls the node of an open link. Returns a function that ends the poll. */
   ask(link: Link, poll: Poll): () => void {
-    if (link.node === undefined) throw new Error(`${link.address} has never been open`)
-    const asked = new Asked(poll, link.node, this.with)
-    link.ask(asked, this)
-    return () => asked.end()
+    if (link.node === undefined) violated(`${link.address} has never been open`)
+    const pending = new PendingPoll(poll, link.node, this.with)
+    link.ask(pending, this)
+    return () => pending.end()
   }
 
   opened(link: Link): void {
@@ -240,19 +149,100 @@ export class ReplicaLinks implements Asker {
   }
 
   lost(link: Link, problem: string | TokenRefused): void {
-    const ms = Math.min(2 * (this.pauses.get(link)?.ms ?? firstPauseMs / 2), longestPauseMs)
+    const ms = Math.min(2 * (this.pauses.get(link)?.ms ?? firstPauseMs / 2), maxPauseMs)
     this.pauses.set(link, { ms, cancel: this.with.after(ms, () => link.open()) })
     this.problems.set(link, problem)
     this.observer.lost()
   }
 
-  take(_link: Link, inquiry: unknown, response: Response): void {
-    if (inquiry instanceof Asked) inquiry.take(response)
+  take(_link: Link, pending: unknown, response: Response): void {
+    if (pending instanceof PendingPoll) pending.take(response)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Keeps a client away from nodes that do not have its keys. If more of them say so than may lie, the client's keys are
+// wrong, and its requests fail at once.
+
+const cure = `give the client that cluster's keys.json, unchanged (option "keys"; synod: SYNOD_KEYS or --keys)`
+
+/** The problem with one such node. */
+export const otherKeys = `it has other keys than this client: check the address and the node's "publicKeys", or ${cure}`
+
+const wrongKeys = `this client's keys are not those of the cluster at its addresses: check the addresses, or ${cure}`
+
+/** Why a client must not use a node of this cluster; `undefined` if it may. */
+const problemWith = (
+  { signatories, wanted }: QuorumDependencies,
+  cluster: Identity.Identity | undefined,
+): string | undefined => {
+  if (cluster?.id !== signatories.id) return otherKeys
+  return wanted === undefined || wanted === cluster.id || wanted === cluster.name
+    ? undefined
+    : `it belongs to ${Identity.describe(cluster)}, not to "${wanted}": correct the option "cluster" (synod: --cluster)`
+}
+
+/** After this time, the client asks the nodes again. */
+const refusalMs = 1000
+
+/** Opens a connection that refuses every request because of the keys. Returns a function that closes it. */
+export const openRefusing = ({ lost, opened, responded }: Listener, { after }: QuorumDependencies): () => void => {
+  const cancel = after(refusalMs, () => lost(wrongKeys))
+  opened(NodeId.make("nobody"), ({ _tag, id }) => {
+    if (_tag !== "AwaitLeader" && _tag !== "Unwatch") responded(Invalid({ id, problem: wrongKeys }))
+  })
+  return cancel
+}
+
+/** Guards the transports of a client that asks one node at a time. */
+export class KeyGuard {
+  /** Why the latest node at each address must not be used. */
+  private readonly problems = new Map<string, string | undefined>()
+  private readonly with: QuorumDependencies
+
+  constructor(dependencies: QuorumDependencies) {
+    this.with = dependencies
   }
 
-  retry(): void {}
+  guarded(transport: Transport): Transport {
+    const { address, connect } = vetted(transport, (cluster, verdict) => {
+      this.problems.set(address, problemWith(this.with, cluster))
+      verdict(this.problems.get(address))
+    })
+    return {
+      address,
+      connect: (listener) => {
+        let endRefusal = () => {}
+        this.problems.delete(address)
+        const close = connect({
+          ...listener,
+          lost: (problem) => {
+            if (problem === otherKeys && this.areKeysWrong) endRefusal = openRefusing(listener, this.with)
+            else listener.lost(problem)
+          },
+        })
+        return () => {
+          close()
+          endRefusal()
+        }
+      },
+    }
+  }
 
-  slow(): void {}
+  /** Marks the nodes that run, but must not be used. */
+  marked(status: ReplicatedClientService["status"]): ReplicatedClientService["status"] {
+    return Effect.map(
+      status,
+      (nodes) =>
+        nodes.map((node) =>
+          Result.isFailure(node.status) && this.problems.get(node.address) !== undefined
+            ? { ...node, isRefused: true }
+            : node
+        ),
+    )
+  }
 
-  silent(): void {}
+  private get areKeysWrong(): boolean {
+    return [...this.problems.values()].filter((problem) => problem === otherKeys).length > this.with.signatories.faulty
+  }
 }

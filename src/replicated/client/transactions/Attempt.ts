@@ -7,7 +7,6 @@ import { Clock, Deferred, Effect, Option, Schema, Stream } from "effect"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import type { Exit } from "../../wire/messages.ts"
 import * as Wire from "../../wire/transactions.ts"
-import type { Cluster, Identified, Order, Receipt } from "../../wire/transactions.ts"
 import type { Procedure } from "../calls.ts"
 import {
   type CallError,
@@ -21,68 +20,6 @@ import {
 import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
 import { Current, type Enclosing } from "./Current.ts"
 import * as Requests from "./requests.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A cluster as one client knows it. The client asks once, and every later receipt sets its idea of the cluster's time.
-
-const known = new WeakMap<ReplicatedClientService, Participant>()
-
-/** A cluster that takes part in transactions, and the client that reaches it. */
-export class Participant {
-  readonly client: ReplicatedClientService
-  readonly cluster: Cluster
-  private readonly clock: Clock.Clock
-  private readonly prefix: string
-  private offsetMs: number
-  private ids = 0
-
-  private constructor(client: ReplicatedClientService, { cluster, nowMs, prefix }: Identified, clock: Clock.Clock) {
-    this.client = client
-    this.cluster = cluster
-    this.clock = clock
-    this.prefix = prefix
-    this.offsetMs = nowMs - monotonicMs(clock)
-  }
-
-  static of(client: ReplicatedClientService): Effect.Effect<Participant, QueryError> {
-    const party = known.get(client)
-    return party === undefined ? Participant.anew(client) : Effect.succeed(party)
-  }
-
-  /** Asks again, as after a restore. */
-  static anew(client: ReplicatedClientService): Effect.Effect<Participant, QueryError> {
-    return Effect.zipWith(Requests.identify(client), Clock.Clock, (identified, clock) => {
-      const party = new Participant(client, identified, clock)
-      known.set(client, party)
-      return party
-    })
-  }
-
-  /** An estimate of the service's time. If it is wrong, an attempt ends early, and the next one knows better. */
-  get nowMs(): number {
-    return Math.floor(this.offsetMs + monotonicMs(this.clock))
-  }
-
-  /** An id that no other transaction has. It does not come from `Random`, because callers may seed that alike. */
-  nextId(): string {
-    return `${this.prefix}_${(this.ids++).toString(36)}`
-  }
-
-  /** Clusters without an id differ if their clients do. */
-  isSameAs({ client, cluster: { id } }: Participant): boolean {
-    return client === this.client || (id !== "" && id === this.cluster.id)
-  }
-
-  send(order: Order): Effect.Effect<Receipt, CallError> {
-    return Effect.map(Requests.send(this.client, this.cluster.id, order), (receipt) => {
-      this.offsetMs = receipt.nowMs - monotonicMs(this.clock)
-      return receipt
-    })
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The error of a transaction that was rolled back, and is not tried again.
 
 /**
  * A transaction has had no effect, and never will.
@@ -100,9 +37,6 @@ export class TransactionAborted extends Schema.TaggedError<TransactionAborted>()
     return `the transaction was rolled back, because ${this.problem}`
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// One attempt of a transaction, at its client.
 
 /** The errors of a transaction itself. Only after `OutcomeUnknown` can it have taken effect. */
 export type TransactionError = TransactionAborted | OutcomeUnknown | Rejected | TokenRefused | Unavailable
@@ -163,7 +97,7 @@ const stopOf = (error: CallError): Stop => {
   }
 }
 
-const partyOf = (client: ReplicatedClientService): Effect.Effect<Participant, Stop> =>
+const participantOf = (client: ReplicatedClientService): Effect.Effect<Participant, Stop> =>
   Effect.mapError(Participant.of(client), stopOf)
 
 /** What is known of an attempt before its first call. */
@@ -218,8 +152,8 @@ export class Attempt implements Enclosing {
       this.unanswered.set(procedure, client)
       const firstClient = this.firstClient ??= client
       const sent = Effect.flatMap(
-        partyOf(firstClient),
-        (home) => Effect.flatMap(partyOf(client), (party) => this.send(home, party, procedure)),
+        participantOf(firstClient),
+        (home) => Effect.flatMap(participantOf(client), (participant) => this.send(home, participant, procedure)),
       )
       return Effect.matchEffect(sent, {
         onSuccess: (exit) => {
@@ -273,8 +207,8 @@ export class Attempt implements Enclosing {
   /** Frees the locks in the other clusters. Only this client could commit, and it never will. */
   private release(): Effect.Effect<void> {
     const aborted = this.begun === undefined ? [] : [Wire.nameOf(this.begun.ticket)]
-    const finish = (party: Participant) =>
-      Effect.ignore(Effect.timeout(party.send({ _tag: "Finish", committed: [], aborted }), rollbackTimeout))
+    const finish = (participant: Participant) =>
+      Effect.ignore(Effect.timeout(participant.send({ _tag: "Finish", committed: [], aborted }), rollbackTimeout))
     return Effect.forEach(this.others, finish, { concurrency: "unbounded", discard: true })
   }
 
@@ -299,39 +233,39 @@ export class Attempt implements Enclosing {
     return Effect.interrupt
   }
 
-  private send(first: Participant, party: Participant, procedure: Procedure): Effect.Effect<Exit, Stop> {
+  private send(first: Participant, participant: Participant, procedure: Procedure): Effect.Effect<Exit, Stop> {
     const { idAt, ...plan } = this.plan
     const { home, ticket } = this.begun ??= {
       home: first,
       ticket: { ...plan, id: idAt(first), deadlineMs: first.nowMs + plan.timeoutMs, home: null },
     }
-    const isHome = party.isSameAs(home)
-    const known = isHome ? home : this.others.find((other) => other.isSameAs(party))
-    if (known === undefined) this.others.push(party)
+    const isHome = participant.isSameAs(home)
+    const known = isHome ? home : this.others.find((other) => other.isSameAs(participant))
+    if (known === undefined) this.others.push(participant)
     const payload = Wire.call().encode({
       // If the cluster has been restored meanwhile, it must refuse this attempt.
-      to: (known ?? party).cluster.id,
+      to: (known ?? participant).cluster.id,
       ticket: isHome ? ticket : { ...ticket, home: home.cluster },
       service: procedure.service,
       procedure: procedure.procedure,
       payload: procedure.payload,
     })
     return Effect.catch(
-      party.client.call({ ...procedure, service: Wire.service, procedure: "Call", payload }),
-      (error) => Effect.flatMap(this.explain(known ?? party, procedure, error), Effect.fail),
+      participant.client.call({ ...procedure, service: Wire.service, procedure: "Call", payload }),
+      (error) => Effect.flatMap(this.explain(known ?? participant, procedure, error), Effect.fail),
     )
   }
 
   /** A cluster that was restored refuses requests for its source. The next attempt knows its new id. */
   private explain(
-    party: Participant,
+    participant: Participant,
     { procedure, service }: Pick<Procedure, "procedure" | "service">,
     error: CallError,
   ): Effect.Effect<Stop> {
     if (error._tag !== "Rejected" || error.reason === "Aborted") return Effect.succeed(stopOf(error))
-    return Effect.match(Participant.anew(party.client), {
+    return Effect.match(Participant.anew(participant.client), {
       onSuccess: ({ cluster }) =>
-        cluster.id === party.cluster.id
+        cluster.id === participant.cluster.id
           ? new Rejected({ service, procedure, problem: error.problem })
           : new Again(error.problem),
       onFailure: stopOf,
@@ -341,3 +275,66 @@ export class Attempt implements Enclosing {
 
 const unknown = (problem: string): OutcomeUnknown =>
   new OutcomeUnknown({ service: "Transaction", procedure: "run", problem })
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A cluster as one client knows it. The client asks once, and every later receipt sets its idea of the cluster's time.
+
+const known = new WeakMap<ReplicatedClientService, Participant>()
+
+/** A cluster that takes part in transactions, and the client that reaches it. */
+export class Participant {
+  readonly client: ReplicatedClientService
+  readonly cluster: Wire.Cluster
+  private readonly clock: Clock.Clock
+  private readonly prefix: string
+  private offsetMs: number
+  private ids = 0
+
+  private constructor(
+    client: ReplicatedClientService,
+    { cluster, nowMs, prefix }: Wire.Identified,
+    clock: Clock.Clock,
+  ) {
+    this.client = client
+    this.cluster = cluster
+    this.clock = clock
+    this.prefix = prefix
+    this.offsetMs = nowMs - monotonicMs(clock)
+  }
+
+  static of(client: ReplicatedClientService): Effect.Effect<Participant, QueryError> {
+    const participant = known.get(client)
+    return participant === undefined ? Participant.anew(client) : Effect.succeed(participant)
+  }
+
+  /** Asks again, as after a restore. */
+  static anew(client: ReplicatedClientService): Effect.Effect<Participant, QueryError> {
+    return Effect.zipWith(Requests.identify(client), Clock.Clock, (identified, clock) => {
+      const participant = new Participant(client, identified, clock)
+      known.set(client, participant)
+      return participant
+    })
+  }
+
+  /** An estimate of the service's time. If it is wrong, an attempt ends early, and the next one knows better. */
+  get nowMs(): number {
+    return Math.floor(this.offsetMs + monotonicMs(this.clock))
+  }
+
+  /** An id that no other transaction has. It does not come from `Random`, because callers may seed that alike. */
+  nextId(): string {
+    return `${this.prefix}_${(this.ids++).toString(36)}`
+  }
+
+  /** Clusters without an id differ if their clients do. */
+  isSameAs({ client, cluster: { id } }: Participant): boolean {
+    return client === this.client || (id !== "" && id === this.cluster.id)
+  }
+
+  send(order: Wire.Order): Effect.Effect<Wire.Receipt, CallError> {
+    return Effect.map(Requests.send(this.client, this.cluster.id, order), (receipt) => {
+      this.offsetMs = receipt.nowMs - monotonicMs(this.clock)
+      return receipt
+    })
+  }
+}

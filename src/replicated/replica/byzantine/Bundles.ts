@@ -1,6 +1,9 @@
 /**
- * Decides whether a client's bundle may enter the log. The verdict depends only on the bundle and on the program, so a
- * client cannot make a correct primary propose what the backups refuse.
+ * The signed bundles of clients at one node: whether one may enter the log (`Bundles`), where it waits for that
+ * (`Pool`), and that it takes effect only once (`Signers`).
+ *
+ * Whether a bundle is valid depends only on the bundle and on the program. So a client cannot make a correct primary
+ * propose what the backups refuse.
  *
  * @module
  */
@@ -11,18 +14,16 @@ import type { Key } from "../../machine/IdempotencyCache.ts"
 import type { Work } from "../../machine/snapshot/json.ts"
 import type { StateMachine, StateMachineImage } from "../../machine/StateMachine.ts"
 import { type Contents, decodeContents } from "../../wire/frames.ts"
+import { maxBundleRequests } from "../../wire/limits.ts"
 import * as Members from "../../wire/members.ts"
 import type { Call, Request } from "../../wire/messages.ts"
 import type { Signatories } from "../../wire/Signatories.ts"
-import { type Bundle, fits, maxRequests, publicKeyIn, statements } from "../../wire/signed.ts"
+import { type Bundle, fits, publicKeyIn, statements } from "../../wire/signed.ts"
 import * as Transactions from "../../wire/transactions.ts"
-import { keysOf } from "../ClientConnection.ts"
-import { checkPayload } from "../payloads.ts"
+import { maxPoolLength, maxVerifiedLength } from "../limits.ts"
+import { checkPayload, keysOf } from "../payloads.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The keys with which a replica checks clients and other nodes, and signs its answers.
-
-/** The keys of a node in a cluster that bears lies. */
+/** The keys with which a replica checks clients and other nodes, and signs its answers. */
 export interface NodeKeys extends Keys {
   readonly signatories: Signatories
   /** The public keys of the only clients that may use the cluster. Default: any client may. */
@@ -31,20 +32,120 @@ export interface NodeKeys extends Keys {
   readonly verifyClient: (publicKey: string, text: string, signature: string) => boolean
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// A cache that is bounded by the length of its values.
+/** A bundle that has been read. */
+export interface ParsedBundle extends Contents {
+  readonly bundle: Bundle
+  /** Stands for the client's key. The names of its sessions end with it. */
+  readonly signer: string
+}
+
+/** A bundle that its client has signed. */
+export interface Verified extends ParsedBundle {
+  /** The keys of its calls, by the index of the request. */
+  readonly keys: ReadonlyMap<number, ReadonlyArray<Key>>
+  /** Why requests cannot be applied, by their index. One problem keeps the whole bundle out of the log. */
+  readonly problems: ReadonlyMap<number, string>
+}
+
+const notAllowed =
+  'the nodes serve only the clients in their setting "allowedClients", and no callers by HTTP: sign with ' +
+  'the private key of one (option "signingKey"; synod: SYNOD_SIGNING_KEY or --signing-key)'
+
+const problemWithForm = (request: Request, signer: string): string | undefined =>
+  "session" in request && !request.session.endsWith(`-${signer}`)
+    ? "the session belongs to another client's key"
+    : refusalOf(request)
+
+/** Whether two values of JSON are equal, in whatever order they have their keys. */
+export const isSame = (one: unknown, other: unknown): boolean => {
+  if (one === other) return true
+  if (Array.isArray(one)) {
+    return Array.isArray(other) && one.length === other.length && one.every((item, at) => isSame(item, other[at]))
+  }
+  if (!Predicate.isObject(one) || !Predicate.isObject(other)) return false
+  const keys = Object.keys(one).filter((key) => one[key] !== undefined)
+  return keys.length === Object.keys(other).length && keys.every((key) => isSame(one[key], other[key]))
+}
+
+/** Reads and checks bundles. */
+export class Bundles {
+  private readonly recent = new Recent<Verified>(maxVerifiedLength)
+  private readonly keys: NodeKeys
+  private readonly machine: StateMachine
+
+  constructor(keys: NodeKeys, machine: StateMachine) {
+    this.keys = keys
+    this.machine = machine
+  }
+
+  /** Reads a bundle without checking it. Returns an error message if it is malformed. */
+  parse(bundle: Bundle): ParsedBundle | string {
+    const known = this.find(bundle)
+    if (known !== undefined) return known
+    const contents = decodeContents(bundle.text)
+    if (typeof contents === "string") return `a bundle is malformed: ${contents}`
+    return { ...contents, bundle, signer: this.keys.digest(contents.key).slice(0, 22) }
+  }
+
+  /** Checks a bundle. Returns an error message if it is malformed, or if its client has not signed it. */
+  verify(bundle: Bundle): Verified | string {
+    const { signature, text } = bundle
+    const known = this.find(bundle)
+    if (known !== undefined) return known
+    // A lone surrogate has the same digest as U+FFFD.
+    if (!fits(text) || !text.isWellFormed()) return "a bundle is too long, or is not Unicode"
+    const parsed = this.parse(bundle)
+    if (typeof parsed === "string") return parsed
+    const { length } = parsed.requests
+    if (length === 0 || length > maxBundleRequests) {
+      return `a bundle has ${length} requests, not 1 to ${maxBundleRequests}`
+    }
+    const publicKey = publicKeyIn(parsed.key)
+    if (!this.keys.verifyClient(publicKey, statements.bundle(this.keys.digest(text)), signature)) {
+      return "a bundle is not signed by its client"
+    }
+    const [keys, problems] = [new Map<number, ReadonlyArray<Key>>(), new Map<number, string>()]
+    const ofClient = this.keys.allowed?.has(publicKey) === false ? notAllowed : undefined
+    parsed.requests.forEach((request, index) => {
+      const found = ofClient ?? problemWithForm(request, parsed.signer) ??
+        (request._tag === "Call" ? this.keysOf(request) : undefined)
+      if (typeof found === "string") problems.set(index, found)
+      else if (found !== undefined) keys.set(index, found)
+    })
+    const verified = { ...parsed, keys, problems }
+    this.recent.set(signature, verified, text.length)
+    return verified
+  }
+
+  private find({ signature, text }: Bundle): Verified | undefined {
+    const known = this.recent.get(signature)
+    return known?.bundle.text === text ? known : undefined
+  }
+
+  /** The keys of a call, if it has any, or an error message. */
+  private keysOf(call: Call): ReadonlyArray<Key> | string | undefined {
+    const checked = checkPayload(this.machine, call)
+    if (checked.problem !== undefined) return checked.problem
+    // Decoding may fill in values that depend on time or chance, and nobody may add them to what the client has signed.
+    if (!isSame(checked.json, call.payload)) {
+      return "its Schema changes the payload, and each node might change it in another way. " +
+        "Send it as the Schema encodes it, with all defaults, as a typed client does"
+    }
+    return keysOf(call, checked, undefined)
+  }
+}
 
 /** What a value takes besides its text. */
-const recentOverhead = 512
+const lengthPerValue = 512
 
-/** Keeps the latest values, and at least one. */
+/** A cache that is bounded by the length of its values. It keeps the latest, and at least one. */
 export class Recent<A> {
   private readonly kept = new Map<string, { readonly value: A; readonly length: number }>()
   private length = 0
-  private readonly most: number
+  private readonly capacity: number
 
-  constructor(most: number) {
-    this.most = most
+  constructor(capacity: number) {
+    this.capacity = capacity
   }
 
   get(key: string): A | undefined {
@@ -54,11 +155,11 @@ export class Recent<A> {
   set(key: string, value: A, length: number): void {
     this.delete(key)
     for (const oldest of this.kept.keys()) {
-      if (this.length + length <= this.most) break
+      if (this.length + length <= this.capacity) break
       this.delete(oldest)
     }
-    this.kept.set(key, { value, length: length + recentOverhead })
-    this.length += length + recentOverhead
+    this.kept.set(key, { value, length: length + lengthPerValue })
+    this.length += length + lengthPerValue
   }
 
   private delete(key: string): void {
@@ -98,170 +199,12 @@ const refusalOf = (request: Request): string | undefined => {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Decides whether a client's bundle may enter the log.
-
-/** A bundle that has been read. */
-export interface Opened extends Contents {
-  readonly bundle: Bundle
-  /** Stands for the client's key. The names of its sessions end with it. */
-  readonly signer: string
-}
-
-/** A bundle that its client has signed. */
-export interface Verified extends Opened {
-  /** The keys of its calls, by the index of the request. */
-  readonly keys: ReadonlyMap<number, ReadonlyArray<Key>>
-  /** Why requests cannot be applied, by their index. One problem keeps the whole bundle out of the log. */
-  readonly problems: ReadonlyMap<number, string>
-}
-
-const notAllowed =
-  'the nodes serve only the clients in their setting "allowedClients", and no callers by HTTP: sign with ' +
-  'the private key of one (option "signingKey"; synod: SYNOD_SIGNING_KEY or --signing-key)'
-
-const problemWithForm = (request: Request, signer: string): string | undefined =>
-  "session" in request && !request.session.endsWith(`-${signer}`)
-    ? "the session belongs to another client's key"
-    : refusalOf(request)
-
-/** Whether two values of JSON are equal, in whatever order they have their keys. */
-export const isSame = (one: unknown, other: unknown): boolean => {
-  if (one === other) return true
-  if (Array.isArray(one)) {
-    return Array.isArray(other) && one.length === other.length && one.every((item, at) => isSame(item, other[at]))
-  }
-  if (!Predicate.isObject(one) || !Predicate.isObject(other)) return false
-  const keys = Object.keys(one).filter((key) => one[key] !== undefined)
-  return keys.length === Object.keys(other).length && keys.every((key) => isSame(one[key], other[key]))
-}
-
-/** How much text of verified bundles to keep, so that each is checked once on its way through a node. */
-const recentLength = 2 ** 22
-
-/** Reads and checks bundles. */
-export class Bundles {
-  private readonly recent = new Recent<Verified>(recentLength)
-  private readonly keys: NodeKeys
-  private readonly machine: StateMachine
-
-  constructor(keys: NodeKeys, machine: StateMachine) {
-    this.keys = keys
-    this.machine = machine
-  }
-
-  /** Reads a bundle without checking it. Returns an error message if it is malformed. */
-  open(bundle: Bundle): Opened | string {
-    const known = this.find(bundle)
-    if (known !== undefined) return known
-    const contents = decodeContents(bundle.text)
-    if (typeof contents === "string") return `a bundle is malformed: ${contents}`
-    return { ...contents, bundle, signer: this.keys.digest(contents.key).slice(0, 22) }
-  }
-
-  /** Checks a bundle. Returns an error message if it is malformed, or if its client has not signed it. */
-  verify(bundle: Bundle): Verified | string {
-    const { signature, text } = bundle
-    const known = this.find(bundle)
-    if (known !== undefined) return known
-    // A lone surrogate has the same digest as U+FFFD.
-    if (!fits(text) || !text.isWellFormed()) return "a bundle is too long, or is not Unicode"
-    const opened = this.open(bundle)
-    if (typeof opened === "string") return opened
-    const { length } = opened.requests
-    if (length === 0 || length > maxRequests) return `a bundle has ${length} requests, not 1 to ${maxRequests}`
-    const publicKey = publicKeyIn(opened.key)
-    if (!this.keys.verifyClient(publicKey, statements.bundle(this.keys.digest(text)), signature)) {
-      return "a bundle is not signed by its client"
-    }
-    const [keys, problems] = [new Map<number, ReadonlyArray<Key>>(), new Map<number, string>()]
-    const ofClient = this.keys.allowed?.has(publicKey) === false ? notAllowed : undefined
-    opened.requests.forEach((request, index) => {
-      const found = ofClient ?? problemWithForm(request, opened.signer) ??
-        (request._tag === "Call" ? this.keysOf(request) : undefined)
-      if (typeof found === "string") problems.set(index, found)
-      else if (found !== undefined) keys.set(index, found)
-    })
-    const verified = { ...opened, keys, problems }
-    this.recent.set(signature, verified, text.length)
-    return verified
-  }
-
-  private find({ signature, text }: Bundle): Verified | undefined {
-    const known = this.recent.get(signature)
-    return known?.bundle.text === text ? known : undefined
-  }
-
-  /** The keys of a call, if it has any, or an error message. */
-  private keysOf(call: Call): ReadonlyArray<Key> | string | undefined {
-    const checked = checkPayload(this.machine, call)
-    if (checked.problem !== undefined) return checked.problem
-    // Decoding may fill in values that depend on time or chance, and nobody may add them to what the client has signed.
-    if (!isSame(checked.json, call.payload)) {
-      return "its Schema changes the payload, and each node might change it in another way. " +
-        "Send it as the Schema encodes it, with all defaults, as a typed client does"
-    }
-    return keysOf(call, checked, undefined)
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Makes each bundle take effect at most once. A session does that for a call that has run. But a call that was refused
-// leaves no trace there, and a faulty primary could order it again after its client has heard that nothing was done.
-
-type Image = NonNullable<StateMachineImage["signers"]>
-
-/** The number of each client's latest bundle. It is kept at least as long as the client's sessions. */
-export class Signers {
-  /** The least recently used first. */
-  private latest = new Map<string, { readonly number: number; readonly usedMs: number }>()
-
-  /** Whether a bundle can no longer take effect. */
-  isSpent({ number, signer }: { readonly signer: string; readonly number: number }): boolean {
-    return number <= (this.latest.get(signer)?.number ?? -1)
-  }
-
-  spend(signer: string, number: number, nowMs: number): void {
-    this.latest.delete(signer)
-    this.latest.set(signer, { number, usedMs: nowMs })
-  }
-
-  /** Forgets the clients that have been silent since this time. */
-  expire(sinceMs: number): void {
-    for (const [signer, { usedMs }] of this.latest) {
-      if (usedMs > sinceMs) return
-      this.latest.delete(signer)
-    }
-  }
-
-  get image(): Image {
-    return Array.from(this.latest, ([signer, { number, usedMs }]) => [signer, number, usedMs])
-  }
-
-  restore(image: Image = []): void {
-    this.latest = new Map(image.map(([signer, number, usedMs]) => [signer, { number, usedMs }]))
-  }
-}
-
-/** A state machine whose snapshots hold these signers too. */
-export const keeping = (Machine: typeof StateMachine, signers: Signers): typeof StateMachine =>
-  class extends Machine {
-    override get image(): StateMachineImage {
-      return { ...super.image, signers: signers.image }
-    }
-
-    override *restoring(image: StateMachineImage): Work<void> {
-      yield* super.restoring(image)
-      signers.restore(image.signers)
-    }
-  }
-
-// ---------------------------------------------------------------------------------------------------------------------
 // The bundles that wait for the log at one node.
 
-/** The most that may wait, in UTF-16 units, with an allowance for each bundle. */
-const [maxLength, poolOverhead] = [2 ** 24, 1024]
+/** What a waiting bundle counts besides its text. */
+const lengthPerBundle = 1024
 
-const lengthOf = ({ bundle }: Verified): number => bundle.text.length + poolOverhead
+const lengthOf = ({ bundle }: Verified): number => bundle.text.length + lengthPerBundle
 
 interface Waiting {
   readonly verified: Verified
@@ -290,7 +233,7 @@ export class Pool {
     const { number, signer } = verified
     if (this.signers.isSpent(verified) || number <= (this.waiting.get(signer)?.verified.number ?? -1)) return
     this.delete(signer)
-    if (this.length + lengthOf(verified) > maxLength) return
+    if (this.length + lengthOf(verified) > maxPoolLength) return
     this.waiting.set(signer, { verified, sinceMs: nowMs })
     this.length += lengthOf(verified)
   }
@@ -343,3 +286,54 @@ export class Pool {
     this.waiting.delete(signer)
   }
 }
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Makes each bundle take effect at most once. A session does that for a call that has run. But a call that was refused
+// leaves no trace there, and a faulty primary could order it again after its client has heard that nothing was done.
+
+type SignersImage = NonNullable<StateMachineImage["signers"]>
+
+/** The number of each client's latest bundle. It is kept at least as long as the client's sessions. */
+export class Signers {
+  /** The least recently used first. */
+  private latest = new Map<string, { readonly number: number; readonly usedMs: number }>()
+
+  /** Whether a bundle can no longer take effect. */
+  isSpent({ number, signer }: { readonly signer: string; readonly number: number }): boolean {
+    return number <= (this.latest.get(signer)?.number ?? -1)
+  }
+
+  spend(signer: string, number: number, nowMs: number): void {
+    this.latest.delete(signer)
+    this.latest.set(signer, { number, usedMs: nowMs })
+  }
+
+  /** Forgets the clients that have been silent since this time. */
+  expire(sinceMs: number): void {
+    for (const [signer, { usedMs }] of this.latest) {
+      if (usedMs > sinceMs) return
+      this.latest.delete(signer)
+    }
+  }
+
+  get image(): SignersImage {
+    return Array.from(this.latest, ([signer, { number, usedMs }]) => [signer, number, usedMs])
+  }
+
+  restore(image: SignersImage = []): void {
+    this.latest = new Map(image.map(([signer, number, usedMs]) => [signer, { number, usedMs }]))
+  }
+}
+
+/** A state machine whose snapshots hold these signers too. */
+export const withSigners = (Machine: typeof StateMachine, signers: Signers): typeof StateMachine =>
+  class extends Machine {
+    override get image(): StateMachineImage {
+      return { ...super.image, signers: signers.image }
+    }
+
+    override *restoring(image: StateMachineImage): Work<void> {
+      yield* super.restoring(image)
+      signers.restore(image.signers)
+    }
+  }

@@ -5,20 +5,20 @@
  * @module
  */
 import { Exit, type Schema } from "effect"
+import { violated } from "../../../internal/invariant.ts"
 import type { Batch, Entry } from "../../machine/Batch.ts"
-import { type Answer, type StateMachine, UnsupportedEntry } from "../../machine/StateMachine.ts"
+import { type Answer, UnsupportedEntry } from "../../machine/StateMachine.ts"
 import * as messages from "../../wire/messages.ts"
+import type { Core } from "../core.ts"
+import { maxReadLength } from "../limits.ts"
 import { checkPayload, responseTo } from "../payloads.ts"
-import type { Watcher, Watches } from "../Watches.ts"
-import type { Bundles, Opened, Signers } from "./Bundles.ts"
+import type { Watcher } from "../Watches.ts"
+import type { Bundles, ParsedBundle, Signers } from "./Bundles.ts"
 import * as Proposal from "./Proposal.ts"
 
-/** The parts that an executor works with. */
-export interface Dependencies {
-  readonly machine: StateMachine
+interface Dependencies extends Pick<Core, "machine" | "watches"> {
   readonly bundles: Bundles
   readonly signers: Signers
-  readonly watches: Watches
 }
 
 /** The source of a response: the index of an entry, a read, or a refusal. */
@@ -28,12 +28,9 @@ type Step = number | messages.Query | messages.Watch | {
 }
 
 /** A bundle that takes effect in the present batch. */
-export interface Applied extends Opened {
+export interface Applied extends ParsedBundle {
   readonly steps: ReadonlyArray<Step>
 }
-
-/** The most that the reads of one batch may return, in UTF-16 units. Its bundles share that. */
-const maxRead = 2 ** 23
 
 /** Finding the position of a watch takes about as long as a read of this length. */
 const watchLength = 8192
@@ -54,16 +51,16 @@ export class Executor {
 
   /** The batch of a decided command. It spends the bundles, so apply it at once. */
   read(command: unknown): Exit.Exit<Batch, Schema.SchemaError> {
-    return Exit.map(Proposal.edge.decode(command), (proposal) => this.batchOf(proposal))
+    return Exit.map(Proposal.codec.decode(command), (proposal) => this.batchOf(proposal))
   }
 
   /** The responses to a bundle of the latest batch, as JSON. */
   responsesTo({ requests, steps }: Applied, { seed }: Batch, answers: ReadonlyArray<Answer>): string {
-    let room = maxRead / this.applied.length
+    let room = maxReadLength / this.applied.length
     const texts = steps.map((step, index) => {
       if (typeof step === "number") {
         const [answer, id] = [answers[step], requests[index]?.id]
-        if (answer === undefined) throw new Error(`entry ${step} of a batch has no answer`)
+        if (answer === undefined) violated(`entry ${step} of a batch has no answer`)
         return JSON.stringify(
           answer._tag === "Answered" ? { ...answer, id, exit: portable(answer.exit) } : { ...answer, id },
         )
@@ -109,19 +106,19 @@ export class Executor {
     const entries: Array<Entry> = limits === undefined ? [] : [{ _tag: "Configure", limits }]
     signers.expire(timeMs - machine.limits.sessionTimeToLiveMs)
     this.applied = bundles.flatMap(({ bundle, notes }) => {
-      const opened = this.with.bundles.open(bundle)
-      if (typeof opened === "string") throw new UnsupportedEntry({ problem: opened })
-      if (signers.isSpent(opened)) return []
-      signers.spend(opened.signer, opened.number, timeMs)
+      const parsed = this.with.bundles.parse(bundle)
+      if (typeof parsed === "string") throw new UnsupportedEntry({ problem: parsed })
+      if (signers.isSpent(parsed)) return []
+      signers.spend(parsed.signer, parsed.number, timeMs)
       const byIndex = new Map(notes.map((note) => [note.index, note]))
-      const steps = opened.requests.map((request, index) => {
-        const step = this.entryOf(request, opened.signer, byIndex.get(index), timeMs)
+      const steps = parsed.requests.map((request, index) => {
+        const step = this.entryOf(request, parsed.signer, byIndex.get(index), timeMs)
         return step._tag === "Query" || step._tag === "Watch" || step._tag === "Refused" ? step : entries.push(step) - 1
       })
-      return [{ ...opened, steps }]
+      return [{ ...parsed, steps }]
     })
     const length = bundles.reduce((sum, { bundle }) => sum + bundle.text.length, 0)
-    // The backups have checked its time, so it need not have seen anything.
+    // `seen` guards against the time of a deposed leader. Here the backups have checked the time, so every batch counts.
     return { origin, number: 0, seen: machine.batches, nowMs: timeMs, seed, rules, unique, length, entries }
   }
 

@@ -13,8 +13,8 @@ import * as Limits from "../../machine/Limits.ts"
 import type { Fullness } from "../../machine/Service.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import { Name } from "../../wire/calls.ts"
-import { isWithin, maxDepth } from "../../wire/Depth.ts"
-import { Bundle, maxAheadMs, maxBehindMs, maxBundleBytes, maxRequests } from "../../wire/signed.ts"
+import { isWithin, maxAheadMs, maxBehindMs, maxBundleBytes, maxBundleRequests, maxDepth } from "../../wire/limits.ts"
+import { Bundle } from "../../wire/signed.ts"
 import { checkPayload, Growth, refusalOfGrowth } from "../payloads.ts"
 import { type Bundles, isSame, type Verified } from "./Bundles.ts"
 
@@ -45,19 +45,19 @@ const Proposal = Schema.Struct({
 /** A proposal without bundles is a tick. It declares no lengths: each replica measures them. */
 export type Proposal = typeof Proposal.Type
 
-export const edge: SchemaCodec.JsonEdge<Proposal> = SchemaCodec.make(Proposal, { onExcessProperty: "error" })
+export const codec: SchemaCodec.JsonEdge<Proposal> = SchemaCodec.make(Proposal, { onExcessProperty: "error" })
 
 /** A backup agrees that memory is full, or is not, within this fraction of its own. */
 const leeway = 0.1
 
 /** The first of these bundles, as many as one proposal may hold, or as have this length. At least one. */
-export const fitting = (bundles: Iterable<Verified>, mostLength: number = maxBundleBytes): Array<Verified> => {
+export const fitting = (bundles: Iterable<Verified>, maxLength: number = maxBundleBytes): Array<Verified> => {
   const taken: Array<Verified> = []
   let [length, requests] = [0, 0]
   for (const verified of bundles) {
     length += verified.bundle.text.length + verified.bundle.signature.length + 32
     requests += verified.requests.length
-    if (taken.length > 0 && (length > mostLength || requests > maxRequests)) break
+    if (taken.length > 0 && (length > maxLength || requests > maxBundleRequests)) break
     taken.push(verified)
   }
   return taken
@@ -102,14 +102,14 @@ const problemWithHead = (
 /** Why a backup must not vote for a command; `undefined` if it may. No replica stops at a command that passes. */
 export const problemWith = (command: Schema.Json, own: Own): string | undefined => {
   if (!isWithin(command, 2 * maxDepth)) return "it nests too deeply"
-  const decoded = edge.decode(command)
+  const decoded = codec.decode(command)
   if (Exit.isFailure(decoded)) {
     return `it is not a batch of client requests: ${Cause.prettyErrors(decoded.cause)[0]?.message}`
   }
   const { value: proposal } = decoded
   const ofHead = problemWithHead(proposal, own)
   if (ofHead !== undefined) return ofHead
-  if (proposal.bundles.length > maxRequests) return "it is too large"
+  if (proposal.bundles.length > maxBundleRequests) return "it is too large"
   const all: Array<Verified> = []
   for (const { bundle, notes } of proposal.bundles) {
     const verified = own.bundles.verify(bundle)

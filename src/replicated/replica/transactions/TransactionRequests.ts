@@ -5,138 +5,21 @@
  */
 import { Cause, Effect, Exit, Result, type Schema } from "effect"
 import * as JsonLength from "../../../model/JsonLength.ts"
-import type { NodeId } from "../../../model/NodeId.ts"
 import type { SchemaCodec } from "../../../runtime/SchemaCodec.ts"
 import * as ClusterVersion from "../../machine/ClusterVersion.ts"
-import type { StateMachine } from "../../machine/StateMachine.ts"
 import { OpenTransaction, type TransactionRecords, type Waiter } from "../../machine/transactions/Transactions.ts"
 import type * as messages from "../../wire/messages.ts"
 import * as Wire from "../../wire/transactions.ts"
-import {
-  type Attempt,
-  type Cluster,
-  type End,
-  type Listed,
-  nameOf,
-  type Order,
-  type Receipt,
-} from "../../wire/transactions.ts"
 import type { ServiceClock } from "../clocks.ts"
-import type { Host } from "../Host.ts"
-import type { Leaders } from "../Leaders.ts"
-import type { Outcome, Proposer, Resolve } from "../Proposer.ts"
+import type { Host, Leaders } from "../cluster.ts"
+import type { Core } from "../core.ts"
+import type { Outcome, Resolve } from "../Pipeline.ts"
+import type { Proposer } from "../Proposer.ts"
 import type { Reads } from "../Reads.ts"
 import type { CommonRules } from "../versions.ts"
 import type { Clusters, CommitCoordinator, Unreachable } from "./CommitCoordinator.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Ends a transaction for an operator. The operator's outcome counts only if the other cluster does not answer.
-
-/** How long another cluster has to answer. Twice that fits into a client's default timeout. */
-const answerTimeout = "4 seconds"
-
-const finish = ({ name, outcome }: End): Order => ({
-  _tag: "Finish",
-  committed: outcome === "committed" ? [name] : [],
-  aborted: outcome === "aborted" ? [name] : [],
-})
-
-/** The answer of another cluster; `undefined` if it gives none. */
-const answerOf = (clusters: Clusters, to: Cluster, order: Order): Effect.Effect<Receipt | undefined> =>
-  Effect.map(Effect.result(Effect.timeout(clusters.send(to, order), answerTimeout)), Result.getOrUndefined)
-
-const endOpen = Effect.fnUntraced(function* (clusters: Clusters, attempt: Attempt, home: Cluster | null, end: End) {
-  const ask: Order = { _tag: "Ask", attempts: [{ attempt, aborts: end.outcome === "aborted" }] }
-  const receipt = home === null ? yield* clusters.send(null, ask) : yield* answerOf(clusters, home, ask)
-  const found = receipt?.found[0]
-  const fate = found === undefined || (found === "open" && end.outcome === "aborted") ? end.outcome : found
-  if (fate === "open") return "its home answers, and only its client can commit it there; abort it, or wait"
-  if (home !== null) yield* clusters.send(null, finish({ ...end, outcome: fate }))
-  return fate === end.outcome ? undefined : `its home has ${fate} it, and so has this cluster now`
-})
-
-const endCommitted = Effect.fnUntraced(function* (clusters: Clusters, untold: ReadonlyArray<Cluster>, end: End) {
-  if (end.outcome === "aborted") return "it is committed, and cannot be aborted any more"
-  yield* Effect.forEach(untold, (cluster) =>
-    Effect.andThen(
-      answerOf(clusters, cluster, finish(end)),
-      clusters.send(null, { _tag: "Forget", cluster: cluster.id, names: [end.name] }),
-    ), { concurrency: "unbounded" })
-  return undefined
-})
-
-/** Returns the reason if the transaction has not ended as the operator asked. */
-const end = (
-  { decisions, open }: TransactionRecords,
-  clusters: Clusters,
-  wish: End,
-): Effect.Effect<string | undefined, Unreachable> => {
-  const ticket = open.get(wish.name)?.ticket
-  if (ticket !== undefined) return endOpen(clusters, ticket, ticket.home, wish)
-  const untold = decisions.committed.get(wish.name)
-  if (untold !== undefined) return endCommitted(clusters, untold.clusters, wish)
-  return Effect.succeed("this cluster has no such transaction; synod transactions lists those that it has")
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Shows an operator the transactions of a cluster.
-
-const nameOfClaim = (claim: OpenTransaction | Waiter): string => {
-  if (claim instanceof OpenTransaction) return claim.name
-  const { job } = claim
-  if (job._tag !== "Call") return job._tag === "Read" ? "a read" : `due work of ${job.name}`
-  return job.transaction === undefined ? `a call of ${job.service}.${job.procedure}` : nameOf(job.transaction)
-}
-
-/** The most transactions ahead of it that are named for one call. */
-const maxNamed = 8
-
-/** All transactions that are open or untold, the oldest first. */
-const list = (
-  transactions: TransactionRecords,
-  nowMs: number,
-  problemWith: (cluster: Cluster) => string | undefined,
-): ReadonlyArray<Listed> => {
-  const waiters = Map.groupBy(transactions.waiters.all, ({ rank }) => rank.name)
-  const obstaclesOf = (waiter: Waiter) => transactions.obstaclesTo(waiter).slice(0, maxNamed).map(nameOfClaim)
-  const ageOf = (sinceMs: number) => Math.max(Math.round(nowMs - sinceMs), 0)
-  const open = Array.from(
-    transactions.open.values(),
-    ({ footprint, name, rank, sinceMs, ticket: { home } }): Listed => ({
-      name,
-      state: "open",
-      home,
-      ageMs: ageOf(sinceMs),
-      services: footprint.locks.flatMap(({ _tag, service }) => _tag === "Shared" ? [service] : []),
-      locks: footprint.size,
-      waitsFor: [...new Set(waiters.get(rank.name)?.flatMap(obstaclesOf))],
-      untold: [],
-      problem: (home && problemWith(home)) ?? null,
-    }),
-  )
-  const committed = Array.from(transactions.decisions.committed, ([name, { clusters, sinceMs }]): Listed => ({
-    name,
-    state: "committed",
-    home: null,
-    ageMs: ageOf(sinceMs),
-    services: [],
-    locks: 0,
-    waitsFor: [],
-    untold: clusters,
-    problem: clusters.map(problemWith).find((problem) => problem !== undefined) ?? null,
-  }))
-  return [...open, ...committed].sort((a, b) => b.ageMs - a.ageMs)
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Checks the requests about transactions before they reach the log, and answers those that need no entry.
-
-/** The parts of the replica that it works with. */
-export interface Dependencies {
-  readonly self: NodeId
-  /** Identifies this run of the replica. */
-  readonly origin: string
-  readonly machine: StateMachine
+interface Dependencies extends Pick<Core, "self" | "origin" | "machine" | "fork"> {
   readonly proposer: Proposer
   readonly reads: Reads
   readonly leaders: Leaders
@@ -145,9 +28,8 @@ export interface Dependencies {
   readonly host: Host | undefined
   /** A replica without them has only transactions of its own cluster. */
   readonly clusters: Clusters | undefined
-  readonly courier: CommitCoordinator | undefined
+  readonly coordinator: CommitCoordinator | undefined
   readonly maxPayloadLength: number
-  readonly fork: (effect: Effect.Effect<void>) => void
 }
 
 /** A call of a procedure, and the transaction that it belongs to, if any. */
@@ -204,7 +86,7 @@ export class TransactionRequests {
       case "List":
         return this.whenCurrent(resolve, () => resolve(answered(Wire.list().encode(this.listed))))
       case "End":
-        return read(Wire.end(), (wish) => this.whenCurrent(resolve, () => this.end(wish, resolve)))
+        return read(Wire.end(), (ending) => this.whenCurrent(resolve, () => this.end(ending, resolve)))
       default:
         return resolve(invalid(`${Wire.service} has no such ${request._tag.toLowerCase()}: "${request.procedure}"`))
     }
@@ -219,8 +101,8 @@ export class TransactionRequests {
   }
 
   private get listed(): ReadonlyArray<Wire.Listed> {
-    const { courier, machine } = this.with
-    return list(machine.transactions, this.nowMs, (cluster) => courier?.problemWith(cluster))
+    const { coordinator, machine } = this.with
+    return listOf(machine.transactions, this.nowMs, (cluster) => coordinator?.problemWith(cluster))
   }
 
   private call(
@@ -273,12 +155,115 @@ export class TransactionRequests {
     this.with.reads.whenCurrent({ onCurrent, onRefused: (why) => resolve({ _tag: "Unavailable", why }) })
   }
 
-  private end(wish: Wire.End, resolve: Resolve): void {
+  private end(ending: Wire.End, resolve: Resolve): void {
     const { clusters, fork, machine } = this.with
     if (clusters === undefined) return resolve(invalid(alone))
-    fork(Effect.match(end(machine.transactions, clusters, wish), {
+    fork(Effect.match(endByOperator(machine.transactions, clusters, ending), {
       onSuccess: (refusal) => resolve(refusal === undefined ? answered(null) : invalid(refusal)),
       onFailure: ({ problem }) => resolve({ _tag: "Unknown", why: problem }),
     }))
   }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Shows an operator the transactions of a cluster.
+
+const nameOfClaim = (claim: OpenTransaction | Waiter): string => {
+  if (claim instanceof OpenTransaction) return claim.name
+  const { job } = claim
+  if (job._tag !== "Call") return job._tag === "Read" ? "a read" : `due work of ${job.name}`
+  return job.transaction === undefined ? `a call of ${job.service}.${job.procedure}` : Wire.nameOf(job.transaction)
+}
+
+/** For a call that waits, the list names at most so many of those that it waits for. */
+const maxNamed = 8
+
+/** All transactions that are open or untold, the oldest first. */
+const listOf = (
+  transactions: TransactionRecords,
+  nowMs: number,
+  problemWith: (cluster: Wire.Cluster) => string | undefined,
+): ReadonlyArray<Wire.Listed> => {
+  const waiters = Map.groupBy(transactions.waiters.all, ({ rank }) => rank.name)
+  const obstaclesOf = (waiter: Waiter) => transactions.obstaclesTo(waiter).slice(0, maxNamed).map(nameOfClaim)
+  const ageOf = (sinceMs: number) => Math.max(Math.round(nowMs - sinceMs), 0)
+  const open = Array.from(
+    transactions.open.values(),
+    ({ footprint, name, rank, sinceMs, ticket: { home } }): Wire.Listed => ({
+      name,
+      state: "open",
+      home,
+      ageMs: ageOf(sinceMs),
+      services: footprint.locks.flatMap(({ _tag, service }) => _tag === "Shared" ? [service] : []),
+      locks: footprint.size,
+      waitsFor: [...new Set(waiters.get(rank.name)?.flatMap(obstaclesOf))],
+      untold: [],
+      problem: (home && problemWith(home)) ?? null,
+    }),
+  )
+  const committed = Array.from(transactions.decisions.committed, ([name, { clusters, sinceMs }]): Wire.Listed => ({
+    name,
+    state: "committed",
+    home: null,
+    ageMs: ageOf(sinceMs),
+    services: [],
+    locks: 0,
+    waitsFor: [],
+    untold: clusters,
+    problem: clusters.map(problemWith).find((problem) => problem !== undefined) ?? null,
+  }))
+  return [...open, ...committed].sort((a, b) => b.ageMs - a.ageMs)
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Ends a transaction for an operator. The operator's outcome counts only if the other cluster does not answer.
+
+/** How long another cluster has to answer. Twice that fits into a client's default timeout. */
+const answerTimeout = "4 seconds"
+
+const finishOrder = ({ name, outcome }: Wire.End): Wire.Order => ({
+  _tag: "Finish",
+  committed: outcome === "committed" ? [name] : [],
+  aborted: outcome === "aborted" ? [name] : [],
+})
+
+/** The answer of another cluster; `undefined` if it gives none. */
+const answerOf = (clusters: Clusters, to: Wire.Cluster, order: Wire.Order): Effect.Effect<Wire.Receipt | undefined> =>
+  Effect.map(Effect.result(Effect.timeout(clusters.send(to, order), answerTimeout)), Result.getOrUndefined)
+
+const endOpen = Effect.fnUntraced(
+  function* (clusters: Clusters, attempt: Wire.Attempt, home: Wire.Cluster | null, end: Wire.End) {
+    const ask: Wire.Order = { _tag: "Ask", attempts: [{ attempt, aborts: end.outcome === "aborted" }] }
+    const receipt = home === null ? yield* clusters.send(null, ask) : yield* answerOf(clusters, home, ask)
+    const found = receipt?.found[0]
+    const fate = found === undefined || (found === "open" && end.outcome === "aborted") ? end.outcome : found
+    if (fate === "open") return "its home answers, and only its client can commit it there; abort it, or wait"
+    if (home !== null) yield* clusters.send(null, finishOrder({ ...end, outcome: fate }))
+    return fate === end.outcome ? undefined : `its home has ${fate} it, and so has this cluster now`
+  },
+)
+
+const endCommitted = Effect.fnUntraced(
+  function* (clusters: Clusters, untold: ReadonlyArray<Wire.Cluster>, end: Wire.End) {
+    if (end.outcome === "aborted") return "it is committed, and cannot be aborted any more"
+    yield* Effect.forEach(untold, (cluster) =>
+      Effect.andThen(
+        answerOf(clusters, cluster, finishOrder(end)),
+        clusters.send(null, { _tag: "Forget", cluster: cluster.id, names: [end.name] }),
+      ), { concurrency: "unbounded" })
+    return undefined
+  },
+)
+
+/** Returns the reason if the transaction has not ended as the operator asked. */
+const endByOperator = (
+  { decisions, open }: TransactionRecords,
+  clusters: Clusters,
+  ending: Wire.End,
+): Effect.Effect<string | undefined, Unreachable> => {
+  const ticket = open.get(ending.name)?.ticket
+  if (ticket !== undefined) return endOpen(clusters, ticket, ticket.home, ending)
+  const untold = decisions.committed.get(ending.name)
+  if (untold !== undefined) return endCommitted(clusters, untold.clusters, ending)
+  return Effect.succeed("this cluster has no such transaction; synod transactions lists those that it has")
 }
