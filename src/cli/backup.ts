@@ -1,5 +1,5 @@
 /**
- * Writes a backup of a running cluster to a file.
+ * `synod backup` and `synod snapshot`: has running nodes save their state, to a file here or to their own disks.
  *
  * @module
  */
@@ -37,11 +37,10 @@ import * as Members from "../replicated/client/Members.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import type { Status } from "../replicated/wire/messages.ts"
 import * as Token from "../replicated/wire/token.ts"
-import { magic, path } from "../serve/backup/format.ts"
+import { magic, path, snapshotPath } from "../serve/backup/format.ts"
 import { Reader, startsLikeBackup, type Summary } from "../serve/backup/Reader.ts"
 import { type Reach, readAuthority } from "./cluster.ts"
-import { print, printError } from "./output.ts"
-import { show } from "./progress.ts"
+import { print, printError, showProgress } from "./output.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Asks one node for a backup, or to take a snapshot.
@@ -124,9 +123,6 @@ export const download = (
     }),
   )
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Shows how far a backup has come.
-
 /** A size for people. */
 const sizeOf = (bytes: number): string =>
   bytes < 2 ** 20 ? `${Math.ceil(bytes / 2 ** 10)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`
@@ -140,8 +136,8 @@ const percent = (done: number, all: number): string => `${all === 0 ? 100 : Math
 const progressOf = Effect.fnUntraced(function* (reader: Reader) {
   const clock = yield* Clock.Clock
   const isTerminal = yield* (yield* Stdio.Stdio).stderrIsTerminal
-  const [say, everyMs] = isTerminal ? [show, 100] : [printError, 2000]
-  yield* Effect.addFinalizer(() => show(""))
+  const [say, everyMs] = isTerminal ? [showProgress, 100] : [printError, 2000]
+  yield* Effect.addFinalizer(() => showProgress(""))
   let dueMs = -Infinity
   return Effect.suspend(() => {
     const { bytes, header, parts, slots } = reader
@@ -240,7 +236,7 @@ export const replace = <A, E, R>(
   }).pipe(Effect.scoped)
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Writes a backup of a running cluster to a file.
+// Choosing a node, and copying its backup.
 
 /** No node gave a backup. */
 export class NotBackedUp extends Schema.TaggedError<NotBackedUp>()("NotBackedUp", {
@@ -384,4 +380,45 @@ export const backup = Effect.fnUntraced(function* (file: string, reach: Reach) {
   const target = yield* targetOf(file)
   const authority = yield* readAuthority(reach.authority)
   yield* report(file, yield* copyFromAny(file, target, reach, { ...reach, authority }))
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Has every node replace its log with a snapshot.
+
+const ofSnapshots: Route = { method: "POST", path: snapshotPath, lack: "takes no snapshots on request" }
+
+/** A node is silent while it writes its snapshot. */
+const minSnapshotTimeout = Duration.minutes(5)
+
+const decodeTaken = Schema.decodeEffect(Schema.fromJsonString(Schema.Struct({ snapshotEnd: Schema.Natural })))
+
+type Taken = { readonly snapshotEnd: number } | { readonly problem: string }
+
+const takeAt = (url: string, options: DownloadOptions): Effect.Effect<Taken> =>
+  download(url, options, ofSnapshots).pipe(
+    Stream.decodeText(),
+    Stream.mkString,
+    Effect.flatMap((text) => decodeTaken(text)),
+    Effect.catch((error) =>
+      Effect.succeed({ problem: error._tag === "NoBackup" ? error.problem : "its answer is not that of a node" })
+    ),
+  )
+
+const takenInWords = (taken: Taken): string =>
+  "problem" in taken ? `took no snapshot: ${taken.problem}` : `has a snapshot up to slot ${taken.snapshotEnd}`
+
+/** Asks one node after the other, so that the others serve at full speed. Returns the exit code. */
+export const snapshot = Effect.fnUntraced(function* (reach: Reach) {
+  const authority = yield* readAuthority(reach.authority)
+  const options = { ...reach, authority, timeout: Duration.max(reach.timeout, minSnapshotTimeout) }
+  const nodes: Array<Taken & { readonly address: string; readonly node?: string }> = []
+  for (const { address, status } of yield* (yield* ReplicatedClient).status) {
+    const taken = Result.isFailure(status)
+      ? { problem: status.failure.problem }
+      : { node: status.success.node, ...yield* takeAt(withSecrets(address, reach.nodes), options) }
+    nodes.push({ address, ...taken })
+  }
+  const lines = nodes.map((one) => `${one.node ?? one.address} ${takenInWords(one)}`)
+  yield* print(nodes, ({ part }) => lines.map(part).join("\n"))
+  return nodes.some((one) => "problem" in one) ? 1 : 0
 })

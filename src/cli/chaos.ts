@@ -12,6 +12,7 @@ import { publicName, readPublic } from "../serve/settings/keyFiles.ts"
 import { namesOf } from "../testing/chaos/Addresses.ts"
 import { format, type Options as Chaos, run } from "../testing/chaos/Chaos.ts"
 import * as Keys from "./keys.ts"
+import { maxChaosNodes } from "./limits.ts"
 import { type ClusterFlags, clusterOf, logNamed, NotDeployable } from "./logs.ts"
 import { Json, print } from "./output.ts"
 import * as Self from "./self.ts"
@@ -65,14 +66,11 @@ const directoryFor = Effect.fnUntraced(function* (keepData: Options["keepData"],
   )
 })
 
-/** The most nodes of a cluster. */
-const maxNodes = 7
-
 /** The flags of the cluster. Without `--nodes`, it is large enough for its liars, if any size is. */
 const sized = Effect.fnUntraced(function* ({ liars, nodes, protocol, viewService }: Options) {
   const enough = Option.map(
     Option.filter(liars, (count) => count > 1),
-    (count) => Math.min(3 * count + 1, maxNodes),
+    (count) => Math.min(3 * count + 1, maxChaosNodes),
   )
   return {
     protocol,

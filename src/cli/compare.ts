@@ -9,8 +9,7 @@ import { multiPaxos } from "../protocols/multipaxos/layer.ts"
 import { paxos } from "../protocols/paxos/layer.ts"
 import * as Compare from "../testing/compare/Compare.ts"
 import { Extensions } from "./Extensions.ts"
-import { Json, printWords } from "./output.ts"
-import { reporter, show } from "./progress.ts"
+import { Json, printWords, progressReporter, showProgress } from "./output.ts"
 import { protocolNamed, Protocols } from "./protocols.ts"
 
 /** The flags of the command. */
@@ -61,7 +60,7 @@ export const compare = Effect.fnUntraced(
     const protocols = yield* chosen(options.protocols)
     const regions = Option.isSome(options.regions) ? yield* regionsIn(options.regions.value) : undefined
     yield* prepare(output)
-    const [report, terminal] = [yield* reporter, yield* Effect.context<Stdio.Stdio>()]
+    const [report, terminal] = [yield* progressReporter, yield* Effect.context<Stdio.Stdio>()]
     const comparison = yield* Compare.run({
       protocols,
       regions,
@@ -71,7 +70,7 @@ export const compare = Effect.fnUntraced(
       // The directory for temporary files may be in memory, where a sync costs nothing.
       live: isSimulated ? undefined : { directory: output },
       onStep: (step) => Effect.provideContext(report(`Measuring: ${step}`), terminal),
-    }).pipe(Effect.ensuring(show("")))
+    }).pipe(Effect.ensuring(showProgress("")))
 
     const isJson = yield* Json
     const json = Compare.json(comparison)

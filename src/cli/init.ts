@@ -1,5 +1,5 @@
 /**
- * Writes a new project, which uses the very Synod that runs the command.
+ * Writes a new project, which uses the very Synod that runs the command. Its code comes from `examples/starter`.
  *
  * @module
  */
@@ -10,9 +10,6 @@ import { problemOf } from "../internal/files.ts"
 import * as Process from "../internal/process/Process.ts"
 import { release } from "../serve/version.ts"
 import { escape } from "./output.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The files of a new project besides its code, which is in `examples/starter`.
 
 /** Texts, by the names of their files. */
 interface Files {
@@ -119,9 +116,6 @@ const withClone = (name: string, clone: string): Starter => {
     `The manual is in \`${clone}/docs\`. For Node, run \`synod init\` from the tarball, as \`installing.md\` there says.\n`
   return { commands, files: { "deno.json": json(config), ...common(name, block(commands), manual) } }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Writes a new project, which uses the very Synod that runs the command.
 
 /** The project cannot be written. */
 export class NoProject extends Schema.TaggedError<NoProject>()("NoProject", {

@@ -20,6 +20,7 @@ import {
   type WatchedKeys,
   watchKeys,
 } from "../services/keyvalue/mod.ts"
+import { maxValueBytes } from "./limits.ts"
 import { Json, print, printError, type Show } from "./output.ts"
 
 /** There is no such key. */
@@ -137,9 +138,6 @@ export const watch = Effect.fnUntraced(function* (keys: WatchedKeys, from: numbe
   )
 })
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Reads a value for the key-value store from a file or from standard input.
-
 /** A file cannot be read, or its contents cannot be a value. */
 class UnusableValue extends Schema.TaggedError<UnusableValue>()("UnusableValue", {
   file: Schema.String,
@@ -149,9 +147,6 @@ class UnusableValue extends Schema.TaggedError<UnusableValue>()("UnusableValue",
     return `${this.file === "-" ? "standard input" : `the file ${this.file}`} ${this.problem}`
   }
 }
-
-/** No call is longer. The input may have no end. */
-const maxBytes = 2 ** 20
 
 /** The bytes of a file. `FileSystem.stream` reads at positions, which a pipe does not have. */
 const bytesOf = (file: string): Stream.Stream<Uint8Array, string> =>
@@ -171,12 +166,13 @@ export const readValue: (file: string) => Effect.Effect<string, UnusableValue, F
     let length = 0
     const bytes = Buffer.concat(
       yield* input.pipe(
-        Stream.takeUntil((chunk) => (length += chunk.length) > maxBytes),
+        // The input may have no end.
+        Stream.takeUntil((chunk) => (length += chunk.length) > maxValueBytes),
         Stream.mapError(unreadable),
         Stream.runCollect,
       ),
     )
-    if (length > maxBytes) {
+    if (length > maxValueBytes) {
       return yield* refused("has more than the 1 MiB that one call allows: store large data elsewhere")
     }
     // The command that writes to the pipe has probably failed.

@@ -12,9 +12,6 @@ import { variableOf } from "../serve/settings/load.ts"
 import { type Holding, LockServer } from "../services/lock/mod.ts"
 import * as Guard from "./guard/run.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Finds programs as shells do.
-
 type Fault = "NotFound" | "PermissionDenied"
 
 const faultAt = (place: string): Fault | undefined => {
@@ -26,7 +23,7 @@ const faultAt = (place: string): Fault | undefined => {
   }
 }
 
-/** Why a program cannot be run. It is named by its path, or found on the PATH; `undefined` if no problem is known. */
+/** Why a program cannot be run. It is named by its path, or found as shells do; `undefined` if no problem is known. */
 export const faultOf = (program: string): Fault | undefined => {
   // Deno hides a PATH that is not in UTF-8, but the system can still read it.
   const { PATH } = process.env
@@ -37,9 +34,6 @@ export const faultOf = (program: string): Fault | undefined => {
   const faults = places.map(faultAt)
   return faults.includes(undefined) ? undefined : faults.find((fault) => fault === "PermissionDenied") ?? "NotFound"
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Runs a command while holding a lock.
 
 /** The command of a lock cannot be started. */
 export class CommandNotRun extends Schema.TaggedError<CommandNotRun>()("CommandNotRun", {

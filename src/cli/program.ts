@@ -18,16 +18,12 @@ import { leaveAsyncContext } from "../runtime/AsyncContext.ts"
 import type { Application } from "../serve/Application.ts"
 import type { Services } from "../serve/services.ts"
 import type { Subject } from "../testing/campaign/mod.ts"
-import { problemWithArguments } from "./arguments.ts"
 import { run, synod } from "./command.ts"
 import { refuse, skipTeardown } from "./command/ending.ts"
 import { checkProtocols } from "./command/modules.ts"
 import { Extensions } from "./Extensions.ts"
-import { stopAtHangup } from "./hangup.ts"
+import { problemWithArguments } from "./garbled.ts"
 import * as Self from "./self.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Whether this process was started to run the command line.
 
 /** Flags that may come before a command, or replace it. */
 const globalFlags = ["--help", "-h", "--version", "-v", "--completions", "--log-level"]
@@ -49,9 +45,6 @@ const isCalledByMainModule = (): boolean => {
  * client that imports a program only for its services.
  */
 const isInvoked = (): boolean => isCalledByMainModule() || isCommand(process.argv.slice(2)[0] ?? "")
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The program `synod`, and programs like it that run services of their own.
 
 /** Files, paths, standard streams, terminal and processes, by Node's modules, which Deno has too. */
 const platform = Layer.provideMerge(
@@ -111,7 +104,7 @@ export const main = (options: Options = {}): void => {
   if (unknown !== undefined) process.stderr.write(`main: ${unknown}\n`)
   // The fibers of a node live for as long as it does.
   leaveAsyncContext()
-  stopAtHangup()
+  Self.stopAtHangup()
   skipTeardown()
   const args = process.argv.slice(2)
   const ofProtocols = options.protocols === undefined

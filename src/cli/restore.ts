@@ -1,17 +1,18 @@
 /**
- * Creates the directory of a node for a new cluster, from a backup of an old one: a file of `synod backup`, or a copy
- * of a node's directory. docs/backup.md says when to do this, and what is lost.
+ * Creates the directory of a node for a new cluster from an old one: from a file of `synod backup`, a copy of a node's
+ * directory, or the disk of a survivor. docs/backup.md says when to do this, and what is lost.
  *
  * @module
  */
 import { createHash } from "node:crypto"
-import { Array as Arr, Effect, FileSystem, Option, Schema } from "effect"
+import { Array as Arr, Console, Effect, FileSystem, Option, Schema, Stdio, Stream } from "effect"
 import { counted } from "../internal/counted.ts"
 import { problemOf } from "../internal/files.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import * as Membership from "../model/Membership.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import type { Attachment } from "../model/RowStore.ts"
+import { problemWithSize } from "../protocols/Claims.ts"
 import { keeping, type Kept, restore as restored } from "../protocols/log/Engine.ts"
 import * as ViewsDisk from "../protocols/reconfiguration/diskLayer.ts"
 import * as BackupFile from "../serve/backup/Reader.ts"
@@ -271,3 +272,52 @@ export const create = Effect.fnUntraced(
 
 /** Restores a backup. */
 export const restore = (options: Options) => Effect.flatMap(prepare(options), (prepared) => create(options, prepared))
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The last resort for a cluster that can never serve again: one node goes on with the disk of a survivor.
+
+/** The survivor's directory, and the new cluster. */
+interface RecoverOptions extends Omit<Options, "node"> {
+  /** Whether the operator has agreed already. */
+  readonly isAgreed: boolean
+}
+
+const agrees = Effect.gen(function* () {
+  yield* Console.error('Type "yes" to go on:')
+  const { stdin } = yield* Stdio.Stdio
+  const line = yield* stdin.pipe(Stream.decodeText, Stream.splitLines, Stream.runHead)
+  return Option.exists(line, (answer) => answer.trim().toLowerCase() === "yes")
+})
+
+/** Says what may be lost, asks, and creates the new disk. */
+export const recover = Effect.fnUntraced(function* ({ isAgreed, ...options }: RecoverOptions) {
+  const { cluster, directory, from } = options
+  const prepared = yield* prepare(options)
+  const { backup: { node }, initial: { dropped, logEnd, protocol } } = prepared
+  const misfit = problemWithSize(prepared.protocol, 1)
+  if (misfit !== undefined) {
+    const problem =
+      `the new cluster begins with one node, and ${misfit}. Choose another with --protocol, and change back later`
+    return yield* new NotRestored({ from, problem })
+  }
+  yield* Console.error([
+    `Cluster ${cluster} will go on with the ${counted(logEnd, "slot")} that node ${node} knows to be decided.`,
+    "This may lose writes that were acknowledged:",
+    `  - every write that did not reach ${node}`,
+    ...dropped === 0
+      ? []
+      : [`  - ${counted(dropped, "slot")} that ${node} had accepted but did not know to be decided`],
+    "Revisions and fencing tokens of lost writes will be given out again. The old nodes must never start again.",
+  ].join("\n"))
+  if (!isAgreed && !(yield* agrees)) {
+    return yield* new NotRestored({
+      from,
+      problem: 'you did not agree, so nothing was changed. Type "yes", or pass --yes',
+    })
+  }
+  yield* create({ cluster, directory, node }, prepared)
+  yield* Console.error(
+    `Start it alone, and then add members:\n  synod serve --cluster ${cluster} --node ${node} --directory ${directory} ` +
+      `--protocol ${protocol} --members ${node}=HOST:PEER-PORT:CLIENT-PORT`,
+  )
+})

@@ -1,13 +1,13 @@
 /**
- * This program: how to start it again, and the commit that it was built from.
+ * This program: how it was built and started, and how to start it again.
  *
  * @module
  */
-import { realpathSync } from "node:fs"
+import { readFileSync, realpathSync } from "node:fs"
 import { basename, dirname } from "node:path"
 import process from "node:process"
 import { pathToFileURL } from "node:url"
-import { Effect } from "effect"
+import { Effect, Schema } from "effect"
 import * as Process from "../internal/process/Process.ts"
 import { argumentsFor } from "../internal/process/program.ts"
 
@@ -41,3 +41,54 @@ export const commit: Effect.Effect<string, never, Process.Spawner> = Effect.gen(
 
 /** The name of the command that simulates the days of a campaign. */
 export const workerName = "simulate-days"
+
+/** The program is a bundle that contains Synod. */
+export class Bundled extends Schema.TaggedError<Bundled>()("Bundled", { command: Schema.String }) {
+  override get message(): string {
+    return `"${this.command}" needs the files of Synod, and this program is a bundle: leave packages out of the bundle ` +
+      "(esbuild: --packages=external)"
+  }
+}
+
+/** Fails if this module is no longer a file of its own. Some commands start or recognize modules by their paths. */
+export const refuseInBundle = (command: string): Effect.Effect<void, Bundled> =>
+  /\/cli\/self\.[jt]s\b/.test(import.meta.url) ? Effect.void : Effect.fail(new Bundled({ command }))
+
+// ---------------------------------------------------------------------------------------------------------------------
+// What happens when the terminal is closed.
+
+/** Reads a file about this process that Linux provides (proc(5)). Other systems have no such files. */
+const read = (file: string): string => {
+  try {
+    return readFileSync(`/proc/self/${file}`, "utf8")
+  } catch {
+    return ""
+  }
+}
+
+/** Whether SIGHUP is ignored: the first signal, and so the last bit. */
+const isIgnored = (): boolean => /^SigIgn:\s*[\da-f]*[13579bdf]$/m.test(read("status"))
+
+/**
+ * Whether standard input is write-only, as only `nohup` makes it. Deno 2.9.6 stops ignoring SIGHUP some 200 ms after
+ * its start, which may be before this program is loaded.
+ */
+const isWriteOnly = (): boolean => /^flags:\s*\d*1$/m.test(read("fdinfo/0"))
+
+let outlives: boolean | undefined
+
+/** Whether this process was started to outlive its terminal (`nohup`). */
+export const outlivesTerminal = (): boolean => outlives ??= isIgnored() || isWriteOnly()
+
+/**
+ * From now on, SIGHUP stops this process like SIGTERM, or does nothing if the process was started to outlive its
+ * terminal. Call it before anything listens to signals: with the first listener, Deno 2.9.6 stops ignoring SIGHUP.
+ */
+export const stopAtHangup = (): void => {
+  let isOver = outlivesTerminal()
+  process.on("SIGHUP", () => {
+    // The terminal and the shell both send it, and a second signal would end this process at once.
+    if (!isOver) process.kill(process.pid, "SIGTERM")
+    isOver = true
+  })
+}

@@ -23,8 +23,7 @@ import { endOf, isIdle } from "../testing/campaign/shrink.ts"
 import type { Subject } from "../testing/campaign/Subject.ts"
 import { Schedule } from "../testing/faults/Schedule.ts"
 import { Extensions } from "./Extensions.ts"
-import { print } from "./output.ts"
-import * as Progress from "./progress.ts"
+import { print, printNotice, type ProgressReporter, progressReporter, showProgress } from "./output.ts"
 import * as Self from "./self.ts"
 import { named, type Names, problemWithInvariants, Subjects } from "./subjects.ts"
 
@@ -135,11 +134,11 @@ const standingInWords = ({ days, elapsedMs, failures, simulatedMs }: Campaign.St
   (failures.length === 0 ? "" : `, ${failures.length} failed`)
 
 /** Names a failed day at once, because its full report may be minutes away. */
-const showProgress = (progress: Progress.Report) => (standing: Campaign.Standing, latest: Verdict.Verdict) =>
+const reportDay = (progress: ProgressReporter) => (standing: Campaign.Standing, latest: Verdict.Verdict) =>
   Effect.andThen(
     Verdict.isPassed(latest)
       ? Effect.void
-      : Progress.say(`${latest.subject}, seed ${latest.seed}, failed:\n${Finding.violations(latest)}`),
+      : printNotice(`${latest.subject}, seed ${latest.seed}, failed:\n${Finding.violations(latest)}`),
     progress(standingInWords(standing)),
   )
 
@@ -152,12 +151,12 @@ const report = Effect.fnUntraced(
   function* (failed: Verdict.Verdict, options: Options & Pick<Campaign.Options, "subjects">, team: Team.Team) {
     const { durationMs, subjects, trace } = options
     const name = `${failed.subject}, seed ${failed.seed}`
-    const progress = yield* Progress.reporter
+    const progress = yield* progressReporter
     const tell = (trials: number, strikes: number) =>
       progress(`${name}, failed; after ${counted(trials, "more day")}, ${counted(strikes, "fault")} left`)
-    yield* Progress.say(`${name}: looking for the fewest faults that fail it, for up to ${searchMs / 60_000} minutes`)
+    yield* printNotice(`${name}: looking for the fewest faults that fail it, for up to ${searchMs / 60_000} minutes`)
     const { trials, verdict } = yield* shrink(failed, durationMs, team, { told: tell, withinMs: searchMs })
-    yield* Progress.show("")
+    yield* showProgress("")
     const subject = yield* Team.find(subjects, failed.subject)
     const file = Option.getOrElse(trace, () => `${failed.subject}-${failed.seed}.trace.json`)
     const plan = yield* Plan.plan(subject, verdict.seed, verdict)
@@ -198,13 +197,13 @@ export const campaign = Effect.fnUntraced(function* (options: CampaignOptions) {
   const { args, command } = Self.command()
   const workers = yield* Team.processes(availableParallelism(), { command, args: [...args, Self.workerName] })
   const stdio = yield* Effect.context<Stdio.Stdio>()
-  const team = Team.withDeadline(workers, (notice) => Effect.provideContext(Progress.say(notice), stdio))
+  const team = Team.withDeadline(workers, (notice) => Effect.provideContext(printNotice(notice), stdio))
   const lived = Campaign.run(
     { ...options, subjects, seeds: yield* seedsOf(options, subjects) },
     team,
-    showProgress(yield* Progress.reporter),
+    reportDay(yield* progressReporter),
   )
-  const { coverage, days, elapsedMs, failures, simulatedMs } = yield* Effect.ensuring(lived, Progress.show(""))
+  const { coverage, days, elapsedMs, failures, simulatedMs } = yield* Effect.ensuring(lived, showProgress(""))
   // Report one failure per subject, because most others have the same cause.
   const firsts = [...new Map(failures.toReversed().map((failed) => [failed.subject, failed])).values()]
   const reports = yield* Effect.forEach(firsts, (failed) => report(failed, { ...options, subjects }, team))

@@ -38,7 +38,7 @@ import { printWords } from "./output.ts"
 import * as Self from "./self.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Decides how `synod start` opens the disks of its nodes.
+// The disks.
 
 /** More disks are missing than the cluster can recover. */
 class DisksLost extends Schema.TaggedError<DisksLost>()("DisksLost", {
@@ -136,7 +136,7 @@ export const keepOrCheck = Effect.fnUntraced(
 )
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Runs a cluster on this machine: one process per node, each with its own disk.
+// The nodes.
 
 /** The cluster to start. */
 export interface Options extends ClusterFlags {

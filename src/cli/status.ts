@@ -1,5 +1,5 @@
 /**
- * Shows the status of every node of a cluster.
+ * Shows the status of every node of a cluster, with warnings about clocks, versions and members without a vote.
  *
  * @module
  */
@@ -14,10 +14,7 @@ import { maxAheadMs } from "../replicated/wire/signed.ts"
 import { lackOf } from "../replicated/wire/wording.ts"
 import { print } from "./output.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Finds clocks that are too far apart for a cluster whose nodes may lie.
-
-/** The warning about the two clocks that are furthest apart. A slow answer causes none. */
+/** Warns of the two clocks that are furthest apart, if nodes that may lie cannot bear that. A slow answer causes none. */
 export const warningOfClocks = (nodes: ReadonlyArray<NodeStatus>): string | undefined => {
   const clocks = nodes.flatMap(({ aheadMs, status }) =>
     aheadMs !== undefined && Result.isSuccess(status) ? [{ node: status.success.node, ...aheadMs }] : []
@@ -29,10 +26,7 @@ export const warningOfClocks = (nodes: ReadonlyArray<NodeStatus>): string | unde
     `${slow.node}, and nodes refuse batches that are over ${maxAheadMs} ms ahead: set the clocks, for example with NTP`
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Shows which nodes run which version of each service.
-
-/** The rows of a table, with its head. Nodes that are too old to name their services share the last one. */
+/** The table of which nodes run which version, with its head. Nodes too old to say share the last row. */
 export const rowsOfVersions = (
   nodes: ReadonlyArray<Pick<Status, "node" | "services">>,
 ): ReadonlyArray<ReadonlyArray<string>> => {
@@ -72,9 +66,6 @@ export const warningsOfVersions = ([_head, ...rows]: ReadonlyArray<ReadonlyArray
   )
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Says what members without a vote wait for, and how to end the wait.
-
 /** The advice for the members among these nodes that have no vote; `undefined` if there is none to give. */
 export const adviceOnVotes = (
   answers: ReadonlyArray<Pick<Status, "decided" | "node" | "view" | "votes" | "warnings">>,
@@ -108,9 +99,6 @@ export const adviceOnVotes = (
     : "see synod members recover --help"
   return `${wait} If all run and this lasts, these wait for each other, because each may have lost its disk: ${cure}.`
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Shows the status of every node of a cluster.
 
 /** None of the nodes reported its status. The `refused` ones run, but are of another cluster or do not take the token. */
 export class NoNodeAnswers extends Schema.TaggedError<NoNodeAnswers>()("NoNodeAnswers", {

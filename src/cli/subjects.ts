@@ -1,5 +1,5 @@
 /**
- * The protocols and services that `synod simulate` can test.
+ * The protocols and services that `synod simulate` can test, and how its flags choose among them.
  *
  * @module
  */
@@ -123,9 +123,6 @@ export const problemWithInvariants = ({ invariants = [], services }: Extensions)
     return `the invariant "${invariant.name}" is about the service "${lacking.name}": add that to the services of main`
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The subjects that the flags of `synod simulate` name.
 
 /** The name of one protocol, of one service, or both. Without either name, the usual subjects are meant. */
 export interface Names {

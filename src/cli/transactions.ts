@@ -6,8 +6,7 @@
 import { Effect } from "effect"
 import { counted } from "../internal/counted.ts"
 import * as Transaction from "../replicated/client/transactions/Transaction.ts"
-import { escape, Json, print } from "./output.ts"
-import { ageOf, tableOf } from "./work/Store.ts"
+import { ageOf, escape, print, printAll, tableOf } from "./output.ts"
 
 const head = ["transaction", "state", "home", "age", "locks", "waits for"]
 
@@ -38,11 +37,7 @@ const wordsOf = (all: ReadonlyArray<Transaction.Listed>): string => {
 }
 
 /** Prints the transactions that are open, and the commits that other clusters have yet to finish. */
-export const list = Effect.gen(function* () {
-  const all = yield* Transaction.list
-  if (yield* Json) yield* Effect.forEach(all, (one) => print(one, ""), { discard: true })
-  else yield* print(all, wordsOf(all))
-})
+export const list = Effect.flatMap(Transaction.list, (all) => printAll(all, wordsOf(all)))
 
 /** Ends a transaction in this cluster. */
 export const end = (name: string, outcome: "committed" | "aborted") =>

@@ -1,11 +1,11 @@
 /** `synod workflows` and `synod queues`, and the metrics of both services. */
+import { readFileSync } from "node:fs"
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Stdio } from "effect"
 import { TestConsole } from "effect/testing"
-import { readFileSync } from "node:fs"
 import { Json } from "../../src/cli/output.ts"
-import * as Many from "../../src/cli/work/many.ts"
 import { store as jobs } from "../../src/cli/work/queues.ts"
+import * as Work from "../../src/cli/work/Store.ts"
 import type { Asking, Doomed } from "../../src/cli/work/Store.ts"
 import { store as executions } from "../../src/cli/work/workflows.ts"
 import * as Synod from "../../src/effect/mod.ts"
@@ -58,7 +58,7 @@ describe("synod queues", () => {
       yield* Effect.all([offer("mails", "1"), offer("mails", "2"), offer("mail", "3", 86_400_000)])
       yield* failNext("mails", "no")
       yield* Effect.delay(offer("mails", "4"), "90 seconds")
-      expect(yield* said(Many.overview(ofJobs, jobs))).toEqual([
+      expect(yield* said(Work.printOverview(ofJobs, jobs))).toEqual([
         "| queue | delayed | ready | running | completed | failed | oldest ready |",
         "| mail | 1 | 0 | 0 | 0 | 0 | |",
         "| mails | 0 | 2 | 0 | 0 | 1 | 1m 30s |",
@@ -71,11 +71,11 @@ describe("synod queues", () => {
     alone(function* () {
       const numbers = Array.from({ length: 1005 }, (_, n) => n)
       yield* Effect.forEach(numbers, (n) => offer(`queue ${n % 201}`, `${n}`), { concurrency: 100 })
-      expect(yield* said(Many.overview(ofJobs, jobs), true)).toHaveLength(201)
-      const listed = yield* said(Many.list(ofJobs, jobs, { state: "ready" }, 1002), true)
+      expect(yield* said(Work.printOverview(ofJobs, jobs), true)).toHaveLength(201)
+      const listed = yield* said(Work.printList(ofJobs, jobs, { state: "ready" }, 1002), true)
       expect(new Set(listed.slice(0, -1)).size).toBe(1002)
       expect(listed.at(-1)).toContain("Raise --limit")
-      expect((yield* said(Many.purge(ofJobs, jobs, { state: "ready" }, true))).at(-1)).toBe("1,005 jobs deleted")
+      expect((yield* said(Work.purgeAll(ofJobs, jobs, { state: "ready" }, true))).at(-1)).toBe("1,005 jobs deleted")
     }),
   )
 
@@ -88,9 +88,9 @@ describe("synod queues", () => {
       yield* Effect.delay(fail("mails", "new"), "1 minute")
       const doomed: Doomed<Synod.Queues.JobState> = { name: "mails", state: "failed", olderThanMs: 30_000 }
       const table = ["| queue | state | to delete | oldest |", "| mails | failed | 1 | 1m |"]
-      expect(yield* said(Many.purge(ofJobs, jobs, doomed, false)))
+      expect(yield* said(Work.purgeAll(ofJobs, jobs, doomed, false)))
         .toEqual([...table, "nothing was deleted: add --yes to delete 1 job"])
-      expect(yield* said(Many.purge(ofJobs, jobs, doomed, true))).toEqual([...table, "1 job deleted"])
+      expect(yield* said(Work.purgeAll(ofJobs, jobs, doomed, true))).toEqual([...table, "1 job deleted"])
       const { jobs: left } = yield* (yield* Synod.Queues.client).List({})
       expect(left.map(({ id }) => id).sort()).toEqual(["later", "new", "other"])
     }),
@@ -103,7 +103,7 @@ describe("synod queues", () => {
       yield* Effect.andThen(offer(name, name), failNext(name, `full${name}\n at send`))
       const shown = yield* said(jobs.show(name, name))
       expect(shown.slice(-3)).toEqual(["value 7", String.raw`last error full\u001b[2J\r`, " at send"])
-      const others = [Many.overview(ofJobs, jobs), Many.list(ofJobs, jobs, {}, 1)]
+      const others = [Work.printOverview(ofJobs, jobs), Work.printList(ofJobs, jobs, {}, 1)]
       expect([...shown, ...(yield* Effect.forEach(others, (one) => said(one))).flat()].join("")).not.toMatch(/\p{Cc}/u)
     }),
   )
@@ -136,12 +136,12 @@ describe("synod workflows", () => {
       yield* said(executions.cancel("Trip", "2", true))
       expect(yield* said(executions.cancel("Trip", "2", false))).toEqual(["the execution was cancelled already"])
       yield* Effect.sleep("5 seconds")
-      expect((yield* said(Many.overview(ofExecutions, executions), true)).map((line) => JSON.parse(line))).toEqual(
+      expect((yield* said(Work.printOverview(ofExecutions, executions), true)).map((line) => JSON.parse(line))).toEqual(
         [["", "ready"], ["Trip", "ready"], ["Trip", "cancelled"], ["Trip4", "ready"]].map(([workflow, state]) => (
           { workflow, state, count: 1, ageMs: expect.closeTo(5000, -2) }
         )),
       )
-      expect(yield* said(Many.list(ofExecutions, executions, { name: "Trip", state: "ready" }, 9)))
+      expect(yield* said(Work.printList(ofExecutions, executions, { name: "Trip", state: "ready" }, 9)))
         .toContain("| Trip | 1 | ready, told to cancel | 5s | |")
     }),
   )

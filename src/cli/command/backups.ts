@@ -37,7 +37,7 @@ export const snapshotCommand = Command.make("snapshot", client, (at) =>
   asClient(
     at,
     Effect.gen(function* () {
-      const { snapshot } = yield* Modules.snapshot
+      const { snapshot } = yield* Modules.backup
       exitWith(yield* snapshot(yield* reachOf(at)))
     }),
   )).pipe(

@@ -1,5 +1,5 @@
 /**
- * `synod lock`, `status` and `bench`: clients of the cluster.
+ * `synod lock`, `status`, `bench`, `call` and `transactions`: clients of the cluster.
  *
  * @module
  */
@@ -91,9 +91,6 @@ export const benchCommand = Command.make(
   ),
 )
 
-// ---------------------------------------------------------------------------------------------------------------------
-// `synod call`: any procedure of any service.
-
 const headerOf = (line: string): Option.Option<readonly [name: string, value: string]> => {
   const [, name, value = ""] = /^([\w!#$%&'*+.^`|~-]+):(.*)$/.exec(line) ?? []
   return name === undefined ? Option.none() : Option.some([name.toLowerCase(), value.trim()])
@@ -139,9 +136,6 @@ export const callCommand = Command.make(
     description: "Book a seat",
   }]),
 )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// `synod transactions`: see what holds locks, and end it by hand.
 
 const end = Command.make(
   "end",

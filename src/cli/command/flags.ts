@@ -1,5 +1,5 @@
 /**
- * Builds the flags of commands.
+ * The flags of commands, and how to tell them from texts that begin with a hyphen.
  *
  * @module
  */
@@ -48,6 +48,10 @@ export const duration = (
 ): Flag.Flag<Duration.Duration> =>
   anyDuration(name, withOtherwise(what, otherwise)).pipe(Flag.withDefault(Duration.fromInputUnsafe(otherwise)))
 
+/** A flag with any whole number. */
+export const integer = (name: string, metavar: string, what: string): Flag.Flag<number> =>
+  Flag.Int(name).pipe(Flag.withMetavar(metavar), Flag.withDescription(what))
+
 /** A flag with a whole number from 1 to `most`. */
 export const count = (
   name: string,
@@ -55,9 +59,7 @@ export const count = (
   what: string,
   most: number = Number.MAX_SAFE_INTEGER,
 ): Flag.Flag<number> =>
-  Flag.Int(name).pipe(
-    Flag.withMetavar(metavar),
-    Flag.withDescription(what),
+  integer(name, metavar, what).pipe(
     Flag.filter((value) => value > 0 && value <= most, () => `a whole number from 1 to ${most}`),
   )
 
@@ -76,9 +78,6 @@ export const protocol: Flag.Flag<string> = text(
     defaultProtocol,
   ),
 ).pipe(Flag.withFallbackConfig(Config.String(variableOf("protocol"))), Flag.withDefault(defaultProtocol))
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The flag `--json` of every command whose output programs may read.
 
 /** The flag after the command's name. */
 export const json: Flag.Flag<boolean> = boolean("json", "Print JSON, one value per line")

@@ -10,7 +10,7 @@ import * as Kv from "../kv.ts"
 import { readValue } from "../kv.ts"
 import { asClient, client } from "./asClient.ts"
 import { runCommand, usageError } from "./ending.ts"
-import { count, text, withJson } from "./flags.ts"
+import { count, integer, text, withJson } from "./flags.ts"
 
 const key = Argument.String("key").pipe(Argument.withDescription('The key. Put one that begins with "-" after --'))
 const value = {
@@ -108,9 +108,7 @@ const watch = Command.make(
     ...client,
     key: key.pipe(Argument.filter((key) => key !== "", () => "at least one character"), Argument.optional),
     prefix,
-    from: Flag.Int("from").pipe(
-      Flag.withMetavar("REVISION"),
-      Flag.withDescription("Begin with the changes of this revision (default: with the next change)"),
+    from: integer("from", "REVISION", "Begin with the changes of this revision (default: with the next change)").pipe(
       Flag.optional,
     ),
   },

@@ -79,7 +79,7 @@ const recoverCommand = Command.make(
     },
     json,
   },
-  ({ options }) => runCommand(Effect.flatMap(Modules.recover, ({ recover }) => recover(options))),
+  ({ options }) => runCommand(Effect.flatMap(Modules.restore, ({ recover }) => recover(options))),
 ).pipe(
   withJson,
   Command.withDescription(

@@ -6,11 +6,10 @@
  */
 import { Effect } from "effect"
 import { lazy } from "../../internal/lazy.ts"
-import { refuseInBundle } from "../bundled.ts"
+import { refuseInBundle } from "../self.ts"
 import "./packages.ts"
 
 export const preflight = lazy<typeof import("../preflight.ts")>(() => import("../preflight.ts" satisfies string))
-export const snapshot = lazy<typeof import("../snapshot.ts")>(() => import("../snapshot.ts" satisfies string))
 export const backup = lazy<typeof import("../backup.ts")>(() => import("../backup.ts" satisfies string))
 export const call = lazy<typeof import("../call.ts")>(() => import("../call.ts" satisfies string))
 export const chaos = lazy<typeof import("../chaos.ts")>(() => import("../chaos.ts" satisfies string))
@@ -30,7 +29,6 @@ export const lock = Effect.andThen(
 export const measure = lazy<typeof import("../measure.ts")>(() => import("../measure.ts" satisfies string))
 export const members = lazy<typeof import("../members.ts")>(() => import("../members.ts" satisfies string))
 export const queues = lazy<typeof import("../work/queues.ts")>(() => import("../work/queues.ts" satisfies string))
-export const recover = lazy<typeof import("../recover.ts")>(() => import("../recover.ts" satisfies string))
 export const restore = lazy<typeof import("../restore.ts")>(() => import("../restore.ts" satisfies string))
 export const serve = lazy<typeof import("../serve.ts")>(() => import("../serve.ts" satisfies string))
 export const simulate = Effect.andThen(

@@ -1,5 +1,5 @@
 /**
- * `synod serve` and `start`: nodes.
+ * `synod serve`, `start`, `keys` and `init`: the commands that set nodes up and run them.
  *
  * @module
  */
@@ -8,6 +8,7 @@ import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { flagOf } from "../../serve/settings/load.ts"
 import { type Setting, settings } from "../../serve/settings/settings.ts"
+import { maxFirstPort, maxStartNodes } from "../limits.ts"
 import { runCommand } from "./ending.ts"
 import { count, countOr, protocol, text, withOtherwise } from "./flags.ts"
 import * as Modules from "./modules.ts"
@@ -47,13 +48,18 @@ export const startCommand = Command.make(
       Flag.filter((path) => path !== "", () => "a path"),
       Flag.withDefault(".synod"),
     ),
-    port: countOr(7100, "port", "PORT", "The first port for peers. The ports for clients begin 100 above it", 65_000),
-    // Letters name the nodes.
+    port: countOr(
+      7100,
+      "port",
+      "PORT",
+      "The first port for peers. The ports for clients begin 100 above it",
+      maxFirstPort,
+    ),
     nodes: count(
       "nodes",
       "COUNT",
       withOtherwise("How many nodes: an odd number, if they decide by majority", "3, or 4 for pbft"),
-      25,
+      maxStartNodes,
     )
       .pipe(Flag.optional),
     protocol,
@@ -69,9 +75,6 @@ export const startCommand = Command.make(
 ).pipe(
   Command.withDescription("Starts a cluster on this machine, with one process per node, and shows the nodes' output"),
 )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// `synod keys`: makes the keys of nodes that do not trust each other.
 
 export const keysCommand = Command.make(
   "keys",
@@ -95,9 +98,6 @@ export const keysCommand = Command.make(
     description: "The keys of four nodes, in the directory keys",
   }]),
 )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// `synod init`: writes a new project.
 
 export const initCommand = Command.make(
   "init",

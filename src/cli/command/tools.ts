@@ -1,13 +1,14 @@
 /**
- * `synod simulate`: tests protocols and services in simulated days with faults.
+ * `synod simulate`, `explore`, `compare`, `chaos` and `trace`: the tools that test protocols and services.
  *
  * @module
  */
 import { Duration, Effect, Option } from "effect"
 import { Argument, CliError, Command, Flag } from "effect/cli"
+import { maxChaosNodes, maxChaosSeconds, maxFirstPort } from "../limits.ts"
 import { workerName } from "../self.ts"
 import { exitWith, runCommand, usageError } from "./ending.ts"
-import { boolean, count, countOr, duration, json, protocol, text, withJson, withOtherwise } from "./flags.ts"
+import { boolean, count, countOr, duration, integer, json, protocol, text, withJson, withOtherwise } from "./flags.ts"
 import * as Modules from "./modules.ts"
 
 const parseSchedule = (value: string) =>
@@ -35,36 +36,24 @@ export const simulateCommand = Command.make(
       "service",
       "NAME",
       "Only this service, such as key-value or KeyValue (default: every protocol and service)",
-    ).pipe(
-      Flag.optional,
-    ),
+    ).pipe(Flag.optional),
     nodes: count("nodes", "COUNT", "How many nodes each day has (default: the seed draws 1 to 5)").pipe(Flag.optional),
-    liars: Flag.Int("liars").pipe(
-      Flag.withMetavar("COUNT"),
-      Flag.withDescription(
-        "How many nodes lie on each day, of 3 × COUNT + 1 without --nodes (default: up to as many as the protocol tolerates)",
-      ),
-      Flag.optional,
-    ),
+    liars: integer(
+      "liars",
+      "COUNT",
+      "How many nodes lie on each day, of 3 × COUNT + 1 without --nodes (default: up to as many as the protocol tolerates)",
+    ).pipe(Flag.optional),
     seeds: count(
       "seeds",
       "COUNT",
       "How many days to simulate of each (default: 100, or no limit with --minutes)",
     )
       .pipe(Flag.optional),
-    from: Flag.Int("from").pipe(
-      Flag.withMetavar("SEED"),
-      Flag.withDescription(withOtherwise("The first seed", 0)),
-      Flag.withDefault(0),
-    ),
+    from: integer("from", "SEED", withOtherwise("The first seed", 0)).pipe(Flag.withDefault(0)),
     minutes: count("minutes", "COUNT", "Stop after this much real time").pipe(Flag.optional),
     duration: duration("duration", "How long faults strike on each day, in simulated time", "60 seconds"),
     keepsGoing: boolean("keep-going", "Continue after a failed day"),
-    seed: Flag.Int("seed").pipe(
-      Flag.withMetavar("SEED"),
-      Flag.withDescription("Repeat only the day of this seed"),
-      Flag.optional,
-    ),
+    seed: integer("seed", "SEED", "Repeat only the day of this seed").pipe(Flag.optional),
     schedule: text(
       "schedule",
       "JSON",
@@ -114,9 +103,6 @@ export const workerCommand = Command.make(
   () => runCommand(Effect.flatMap(Modules.simulate, ({ worker }) => worker)),
 ).pipe(Command.unlisted)
 
-// ---------------------------------------------------------------------------------------------------------------------
-// `synod explore`: checks every behaviour of a protocol in small worlds.
-
 const exitCodes = { holds: 0, violated: 1, "not exhausted": 2, "too small": 2 } as const
 
 export const exploreCommand = Command.make(
@@ -134,17 +120,11 @@ export const exploreCommand = Command.make(
     commands: count("commands", "COUNT", "How many commands, values or writes compete (default: 2)").pipe(
       Flag.optional,
     ),
-    crashes: Flag.Int("crashes").pipe(
-      Flag.withMetavar("COUNT"),
-      Flag.withDescription("How often a node may crash and restart (default: 1)"),
-      Flag.optional,
-    ),
+    crashes: integer("crashes", "COUNT", "How often a node may crash and restart (default: 1)").pipe(Flag.optional),
     maxStates: countOr(5_000_000, "max-states", "COUNT", "Give up a world after this many states"),
     trace: text("trace", "FILE", "Where to write the steps to a violation, for synod trace").pipe(Flag.optional),
     serve: boolean("serve", "Serve a page on which you choose each step, instead of checking every behaviour"),
-    port: Flag.Int("port").pipe(
-      Flag.withMetavar("PORT"),
-      Flag.withDescription("With --serve: the port on 127.0.0.1, or 0 for any free one (default: 7300)"),
+    port: integer("port", "PORT", "With --serve: the port on 127.0.0.1, or 0 for any free one (default: 7300)").pipe(
       Flag.optional,
     ),
     json,
@@ -164,9 +144,6 @@ export const exploreCommand = Command.make(
     "Checks every behaviour of a protocol in small worlds. Exits with 1 on a violation, and with 2 if a world is not proven",
   ),
 )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// `synod compare`: measures the commit latency of protocols side by side.
 
 export const compareCommand = Command.make(
   "compare",
@@ -201,19 +178,19 @@ export const compareCommand = Command.make(
   ),
 )
 
-// ---------------------------------------------------------------------------------------------------------------------
-// `synod chaos`: breaks a live cluster and checks it.
-
 export const chaosCommand = Command.make(
   "chaos",
   {
     options: {
-      seconds: countOr(60, "seconds", "SECONDS", "How long faults strike", 86_400),
-      nodes: count("nodes", "COUNT", withOtherwise("How many nodes a cluster has", "3, or the fewest that work"), 7)
+      seconds: countOr(60, "seconds", "SECONDS", "How long faults strike", maxChaosSeconds),
+      nodes: count(
+        "nodes",
+        "COUNT",
+        withOtherwise("How many nodes a cluster has", "3, or the fewest that work"),
+        maxChaosNodes,
+      )
         .pipe(Flag.optional),
-      seed: Flag.Int("seed").pipe(
-        Flag.withMetavar("SEED"),
-        Flag.withDescription("Draw the same faults again. Their effects still depend on timing"),
+      seed: integer("seed", "SEED", "Draw the same faults again. Their effects still depend on timing").pipe(
         Flag.optional,
       ),
       service: Flag.Literals("service", ["key-value", "lock-server", "bank", "deploys"]).pipe(
@@ -222,15 +199,12 @@ export const chaosCommand = Command.make(
         Flag.withDefault("key-value" as const),
       ),
       protocol,
-      liars: Flag.Int("liars").pipe(
-        Flag.withMetavar("COUNT"),
-        Flag.withDescription(withOtherwise("How many nodes lie", "as many as the protocol tolerates")),
+      liars: integer("liars", "COUNT", withOtherwise("How many nodes lie", "as many as the protocol tolerates")).pipe(
         Flag.filter((value) => value >= 0, () => "a whole number, 0 or more"),
         Flag.optional,
       ),
-      port: count("port", "PORT", withOtherwise("The first port for nodes and proxies", "any free ones"), 65_000).pipe(
-        Flag.optional,
-      ),
+      port: count("port", "PORT", withOtherwise("The first port for nodes and proxies", "any free ones"), maxFirstPort)
+        .pipe(Flag.optional),
       viewService: text(
         "view-service",
         "ADDRESSES",
@@ -242,9 +216,7 @@ export const chaosCommand = Command.make(
         "Also change the protocol this often, or with five nodes the members",
       ).pipe(Flag.optional),
       keepData: text("keep-data", "PATH", "Keep disks, logs and histories in this directory, even if the run passes")
-        .pipe(
-          Flag.optional,
-        ),
+        .pipe(Flag.optional),
     },
     json,
   },
@@ -269,9 +241,6 @@ export const liarCommand = Command.make(
   { orders: Argument.File("orders", { mustExist: true }) },
   ({ orders }) => runCommand(Effect.flatMap(Modules.chaosLiar, ({ liar }) => liar(orders))),
 ).pipe(Command.unlisted)
-
-// ---------------------------------------------------------------------------------------------------------------------
-// `synod trace`: draws a trace.
 
 export const traceCommand = Command.make(
   "trace",

@@ -10,8 +10,7 @@ import { saysNoProcedure, saysNoService } from "../../replicated/wire/wording.ts
 import * as Jobs from "../../services/stores/queue/operators.ts"
 import { toMs } from "../../services/stores/rows.ts"
 import * as Executions from "../../services/stores/workflow/operators.ts"
-import * as Many from "../work/many.ts"
-import type { Asking, Kind, Store } from "../work/Store.ts"
+import { type Asking, type Kind, printList, printOverview, purgeAll, type Store } from "../work/Store.ts"
 import { asClient, type Client, client } from "./asClient.ts"
 import { usageError } from "./ending.ts"
 import { anyDuration, boolean, countOr, text, withJson } from "./flags.ts"
@@ -56,7 +55,7 @@ const partsOf = <State extends string>(kind: Kind<State>, load: Effect.Effect<{ 
     },
     ({ limit, name, state, ...at }) => {
       const filter = { ...Record.getSomes({ name }), ...Record.getSomes({ state }) }
-      return run(at, (store) => Many.list(kind, store, filter, limit))
+      return run(at, (store) => printList(kind, store, filter, limit))
     },
   ).pipe(withJson, Command.withDescription(`Lists ${piece}s. Within a ${group} and a state, the oldest come first`))
 
@@ -78,7 +77,7 @@ const partsOf = <State extends string>(kind: Kind<State>, load: Effect.Effect<{ 
       }
       const olderThanMs = Option.map(olderThan, toMs)
       const doomed = { state, ...Record.getSomes({ name }), ...Record.getSomes({ olderThanMs }) }
-      yield* run(at, (store) => Many.purge(kind, store, doomed, isAgreed))
+      yield* run(at, (store) => purgeAll(kind, store, doomed, isAgreed))
     }),
   ).pipe(withJson, Command.withDescription(`Deletes the ${piece}s in a state, for good`))
 
@@ -89,7 +88,7 @@ const partsOf = <State extends string>(kind: Kind<State>, load: Effect.Effect<{ 
       Command.withDescription(description),
     )
 
-  const overview = Command.make(`${group}s`, client, (at) => run(at, (store) => Many.overview(kind, store))).pipe(
+  const overview = Command.make(`${group}s`, client, (at) => run(at, (store) => printOverview(kind, store))).pipe(
     withJson,
     Command.withDescription(`Counts the ${piece}s of Effect's ${group}s by state, or shows and mends them`),
   )

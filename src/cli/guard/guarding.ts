@@ -10,7 +10,7 @@ import { type ChildProcess, spawn } from "node:child_process"
 import { constants } from "node:os"
 import process from "node:process"
 import { signal } from "../../internal/process/program.ts"
-import { variable } from "./garbled.ts"
+import { garbledVariable } from "../garbled.ts"
 
 const [maxSilence = "", outlives = "", ...command] = process.argv.slice(2)
 
@@ -64,7 +64,9 @@ export interface Running {
  * A detached command first waits for a line on descriptor 3.
  */
 export const run = ({ detached }: { readonly detached: boolean }): Running => {
-  const script = `eval "$${variable}"; unset ${variable}; ${outlives === "" ? "" : `trap "" HUP; `}exec "$@"`
+  const script = `eval "$${garbledVariable}"; unset ${garbledVariable}; ${
+    outlives === "" ? "" : `trap "" HUP; `
+  }exec "$@"`
   const running = detached
     ? spawn("sh", ["-c", `(read line) <&3 || exit; exec 3<&-; ${script}`, "sh", ...command], {
       detached,

@@ -9,8 +9,8 @@ import process from "node:process"
 import { fileURLToPath } from "node:url"
 import { Console, Effect } from "effect"
 import { argumentsFor, signal, signalChild } from "../../internal/process/program.ts"
-import { outlivesTerminal } from "../hangup.ts"
-import { garbled, variable } from "./garbled.ts"
+import { garbledExports, garbledVariable } from "../garbled.ts"
+import { outlivesTerminal } from "../self.ts"
 
 /** A module beside this one, in TypeScript or as built. */
 const urlOf = (name: string): URL => new URL(`./${name}${import.meta.url.slice(-3)}`, import.meta.url)
@@ -36,7 +36,7 @@ const start = (command: ReadonlyArray<string>, silenceMs: number, usesLibc: bool
     ...options,
     ...command,
   ], {
-    env: { ...process.env, [variable]: garbled() },
+    env: { ...process.env, [garbledVariable]: garbledExports() },
     stdio: ["inherit", "inherit", "inherit", "ipc"],
     detached: !usesLibc,
   })

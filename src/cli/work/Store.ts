@@ -1,13 +1,13 @@
 /**
- * What `synod workflows` and `synod queues` need of their services.
+ * What `synod workflows` and `synod queues` need of their services, and how they count, list and delete work with that.
  *
  * @module
  */
-import { Duration, type Effect, type Stdio } from "effect"
-import { markdownTable } from "markdown-table"
+import { Array as Arr, Effect, type Stdio } from "effect"
+import { counted } from "../../internal/counted.ts"
 import type { Cursor } from "../../model/Table.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
-import { escape, escapeLines } from "../output.ts"
+import { ageOf, print, printAll, printError, tableOf } from "../output.ts"
 
 /** The words and states of a kind of work. */
 export interface Kind<State extends string> {
@@ -68,35 +68,85 @@ export interface Store<State extends string> {
   readonly purge: (doomed: Doomed<State>) => Asking<{ readonly purged: number; readonly hasMore: boolean }>
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Puts executions and jobs into words. Their names, ids, values and errors are text of others, so they are always escaped.
+const talliesOf = Effect.fnUntraced(
+  function* <State extends string>({ count }: Store<State>, filter: Partial<Doomed<State>>) {
+    let page = yield* count(filter)
+    const tallies = [...page.items]
+    while (page.next !== null) {
+      page = yield* count({ ...filter, after: page.next })
+      tallies.push(...page.items)
+    }
+    return tallies.sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name))
+  },
+)
 
-/** A table. Its first row is the head. */
-export const tableOf = (rows: ReadonlyArray<ReadonlyArray<string>>): string =>
-  markdownTable(rows.map((row) => row.map(escape)))
+const valuesOf = <State extends string>({ group }: Kind<State>, tallies: ReadonlyArray<Tally<State>>) =>
+  tallies.map(({ name, ...rest }) => ({ [group]: name, ...rest }))
 
-/** Named values, one below the other. It leaves out those that are `null`. */
-export const fieldsOf = (fields: { readonly [name: string]: string | null }): string => {
-  const width = Math.max(...Object.keys(fields).map((name) => name.length)) + 2
-  const indented = (value: string) => escapeLines(value.trimEnd()).replaceAll("\n", `\n${" ".repeat(width)}`)
-  return Object.entries(fields)
-    .flatMap(([name, value]) => value === null ? [] : [name.padEnd(width) + indented(value)])
-    .join("\n")
-}
+/** Prints how much work each name has in each state. */
+export const printOverview = Effect.fnUntraced(
+  function* <State extends string>(kind: Kind<State>, store: Store<State>) {
+    const tallies = yield* talliesOf(store, {})
+    const states = [...kind.underWay, ...kind.endings]
+    const rows = Array.from(Map.groupBy(tallies, ({ name }) => name), ([name, own]) => {
+      const of = (wanted: string) => own.find(({ state }) => state === wanted)
+      const ready = of("ready")
+      return [name, ...states.map((state) => `${of(state)?.count ?? 0}`), ready === undefined ? "" : ageOf(ready.ageMs)]
+    })
+    yield* printAll(
+      valuesOf(kind, tallies),
+      rows.length === 0 ? `there are no ${kind.piece}s` : tableOf([[kind.group, ...states, "oldest ready"], ...rows]),
+    )
+  },
+)
 
-/** An age in its two largest units, as in "3h 5m". A negative one is a time still to wait. */
-export const ageOf = (ageMs: number | null): string => {
-  if (ageMs === null) return "unknown"
-  const seconds = Math.round(Math.abs(ageMs) / 1000)
-  const words = seconds === 0 ? "0s" : Duration.format(Duration.seconds(seconds)).split(" ", 2).join(" ")
-  return ageMs < 0 ? `due in ${words}` : words
-}
+/** The most that the services list at once. */
+const pageSize = 1000
 
-const cellLength = 80
+/** Prints up to `limit` pieces of work, and says on standard error if there are more. */
+export const printList = Effect.fnUntraced(
+  function* <State extends string>({ piece }: Kind<State>, store: Store<State>, filter: Filter<State>, limit: number) {
+    const items: Array<Listed> = []
+    let after: Cursor | null | undefined
+    while (after !== null && items.length < limit) {
+      const size = Math.min(limit - items.length, pageSize)
+      const page = yield* store.list({ ...filter, limit: size, ...after && { after } })
+      items.push(...page.items)
+      after = page.next
+    }
+    yield* printAll(
+      items.map(({ value }) => value),
+      items.length === 0 ? `there are no such ${piece}s` : tableOf([store.head, ...items.map(({ cells }) => cells)]),
+    )
+    if (after !== null) yield* printError(`There are more ${piece}s than these ${limit}. Raise --limit to see them.`)
+  },
+)
 
-/** The start of a text, for a table. */
-export const startOf = (text: string | null): string => {
-  if (text === null) return ""
-  const [line = ""] = text.split("\n", 1)
-  return line.length > cellLength ? `${line.slice(0, cellLength - 1).toWellFormed()}…` : line
-}
+/** Says what it will delete. Deletes it if the operator has agreed, and otherwise fails. */
+export const purgeAll = Effect.fnUntraced(function* <State extends string>(
+  kind: Kind<State>,
+  store: Store<State>,
+  doomed: Doomed<State>,
+  isAgreed: boolean,
+) {
+  const tallies = yield* talliesOf(store, doomed)
+  const total = Arr.reduce(tallies, 0, (sum, { count }) => sum + count)
+  if (total === 0) return yield* print({ purged: 0 }, `there are no such ${kind.piece}s, so nothing was deleted`)
+  yield* printAll(
+    valuesOf(kind, tallies),
+    tableOf([
+      [kind.group, "state", "to delete", "oldest"],
+      ...tallies.map(({ ageMs, count, name, state }) => [name, state, `${count}`, ageOf(ageMs)]),
+    ]),
+  )
+  if (!isAgreed) {
+    return yield* Effect.fail(new Error(`nothing was deleted: add --yes to delete ${counted(total, kind.piece)}`))
+  }
+  let purged = 0
+  for (let hasMore = true; hasMore;) {
+    const portion = yield* store.purge(doomed)
+    purged += portion.purged
+    hasMore = portion.hasMore
+  }
+  yield* print({ purged }, `${counted(purged, kind.piece)} deleted`)
+})

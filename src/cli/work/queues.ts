@@ -6,8 +6,8 @@
 import { Effect } from "effect"
 import type { Job, JobState } from "../../services/stores/queue/operators.ts"
 import { Queues } from "../../services/stores/queue/service.ts"
-import { print } from "../output.ts"
-import { ageOf, fieldsOf, type Filter, startOf, type Store } from "./Store.ts"
+import { ageOf, fieldsOf, print, startOf } from "../output.ts"
+import type { Filter, Store } from "./Store.ts"
 
 const withQueue = <F extends Filter<JobState>>({ name, ...rest }: F) => ({
   ...rest,

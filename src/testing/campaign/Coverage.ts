@@ -9,33 +9,23 @@ import type { Subject } from "./Subject.ts"
 import { formatJudged, type Verdict } from "./Verdict.ts"
 
 /** How often something occurred, and on how many days. */
-export interface Count {
-  readonly times: number
-  readonly days: number
-}
+export const Count = Schema.Struct({ times: Schema.Natural, days: Schema.Natural })
+export type Count = typeof Count.Type
+
+const counts = Schema.Record(Schema.String, Count)
 
 /** What occurred on the days of a subject. */
-export interface Coverage {
-  readonly subject: string
-  readonly days: number
-  /** The situations that the subject declares, including those that never occurred. */
-  readonly situations: { readonly [name: string]: Count }
-  /** The number of strikes, by kind of fault. */
-  readonly faults: { readonly [kind: string]: Count }
-  /** What the days have judged, and what none of them has. */
-  readonly judged?: { readonly [what: string]: Count }
-}
-
-const counts = Schema.Record(Schema.String, Schema.Struct({ times: Schema.Natural, days: Schema.Natural }))
-
-/** The Schema of a coverage. */
-export const Coverage: Schema.Codec<Coverage, unknown> = Schema.Struct({
+export const Coverage = Schema.Struct({
   subject: Schema.String,
   days: Schema.Natural,
+  /** The situations that the subject declares, including those that never occurred. */
   situations: counts,
+  /** The number of strikes, by kind of fault. */
   faults: counts,
+  /** What the days have judged, and what none of them has. */
   judged: Schema.optionalKey(counts),
 })
+export type Coverage = typeof Coverage.Type
 
 const nothing: Count = { times: 0, days: 0 }
 

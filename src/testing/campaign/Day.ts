@@ -11,21 +11,13 @@ import { withoutTwin } from "../../model/twin.ts"
 import { Fault, Schedule } from "../faults/mod.ts"
 import { Events } from "../simulation/Events.ts"
 import { Nemesis, Simulation } from "../simulation/mod.ts"
+import { graceMs, maxMessagesPerSecond, maxViolations } from "./limits.ts"
 import type { Plan } from "./Plan.ts"
 import { Situations } from "./Situations.ts"
 import type { ClientOperations, Stage, Trial } from "./Subject.ts"
 import type { Judged, Verdict, Violation } from "./Verdict.ts"
 
 const all = { concurrency: "unbounded" } as const
-
-/** How long after the last fault a day must end, in virtual milliseconds. */
-const graceMs = 600_000
-
-/** How many violations to keep. One mistake often causes many. */
-const maxViolations = 100
-
-/** Nodes that send more messages within one second have lost control. Ordinary days stay far below. */
-const maxMessagesPerSecond = 50_000
 
 /** Counts a message with each call. Returns true for the one that makes a flood. */
 const floodMeter = (clock: Clock.Clock): () => boolean => {

@@ -7,19 +7,20 @@ import { Effect } from "effect"
 import { fromEntries, Trace } from "../../trace/mod.ts"
 import { Schedule } from "../faults/mod.ts"
 import { live } from "./Day.ts"
+import { maxTraceEvents } from "./limits.ts"
 import type { Plan } from "./Plan.ts"
 import type { ClientOperations } from "./Subject.ts"
 import * as Verdict from "./Verdict.ts"
 
-/** The largest number of violations to print, and of events to draw. */
-const [maxViolations, maxEvents] = [5, 5000]
+/** The most violations to print. */
+const maxPrinted = 5
 
 const indent = (text: string): string => text.replace(/^/gm, "  ")
 
 /** Formats the violations, each on lines of its own. */
 export const violations = ({ violations }: Verdict.Verdict): string => {
   const all = [...new Set(violations.map(Verdict.format))]
-  const shown = all.slice(0, maxViolations)
+  const shown = all.slice(0, maxPrinted)
   const more = all.length - shown.length
   return indent([...shown, ...(more > 0 ? [`and ${more} more`] : [])].join("\n"))
 }
@@ -71,7 +72,7 @@ export const trace: (plan: Plan) => Effect.Effect<readonly [verdict: Verdict.Ver
     const untilMs = wentWrongMs(told, verdict)
     const entries = told.isWithoutCluster
       ? []
-      : trace.filter(({ atMs }) => Math.floor(atMs) <= untilMs).slice(-maxEvents)
+      : trace.filter(({ atMs }) => Math.floor(atMs) <= untilMs).slice(-maxTraceEvents)
     const fromMs = entries[0]?.atMs ?? 0
     const isShown = ({ endedAt = Infinity, invokedAt }: Trace.Operation) => invokedAt <= untilMs && endedAt >= fromMs
     const operations = told.operations.filter(isShown)

@@ -117,10 +117,7 @@ export interface ClientOperations {
 /** @deprecated Use `ClientOperations`. */
 export type Told = ClientOperations
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Plants bugs between nodes and their world, to check that a campaign finds them.
-
-/** Wraps the network or the disk of each node. */
+/** Wraps the network or the disk of each node, to plant a bug that a campaign must find. */
 export interface Tampering {
   readonly network?: (network: NetworkService) => NetworkService
   readonly storage?: (storage: StorageService) => StorageService

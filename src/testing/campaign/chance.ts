@@ -1,5 +1,5 @@
 /**
- * Seeded random choices for simulated runs.
+ * Seeded random choices and pauses for simulated runs.
  *
  * @module
  */
@@ -15,14 +15,17 @@ export const pick = <A>(all: ReadonlyArray<A>): Effect.Effect<A> => Effect.orDie
 /** A whole number from `least` to `most`. */
 export const between = (least: number, most: number): Effect.Effect<number> => Random.nextIntBetween(least, most)
 
+/** Sleeps for a random time with this mean. */
+export const sleepAbout = (meanMs: number): Effect.Effect<void> =>
+  Effect.flatMap(Random.nextBetween(0, 2 * meanMs), Effect.sleep)
+
 /** A good link: 1 to 10 ms of delay, without losses. */
 export const calm: Link.Link = { ...Link.perfect, delay: Link.uniform(1, 10) }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Quiet periods, in which clients send nothing. Load hides bugs, because each new request repairs what an earlier one
-// has left undone.
-
-/** The load of a day: clients work for `busyMs`, rest for `quietMs`, and so on. */
+/**
+ * Clients work for `busyMs`, rest for `quietMs`, and so on. Constant load hides bugs, because each new request repairs
+ * what an earlier one has left undone.
+ */
 export interface Rhythm {
   readonly busyMs: number
   readonly quietMs: number

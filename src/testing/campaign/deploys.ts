@@ -29,10 +29,7 @@ import { loadOn, setupOf, Under } from "./services/subject.ts"
 import { Clients } from "./services/Workload.ts"
 import type { Stage, Subject, Trial } from "./Subject.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Which version of the depot each machine of a day runs, and how far the data has been migrated.
-
-/** The versions of a day. */
+/** Which version of the depot each machine runs, and how far the data has been migrated. */
 class Fleet {
   /** The most migrations that any node has installed. */
   generation = 0
@@ -145,7 +142,7 @@ const counting = (
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Days on which the nodes get other versions of a service, while faults strike.
+// The day.
 
 /** Where a test can plant a bug. */
 export interface Bug {

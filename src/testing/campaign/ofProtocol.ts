@@ -1,12 +1,16 @@
 /**
- * Any protocol as a subject.
+ * Any protocol as a subject, and the built-in ones by name.
  *
  * @module
  */
+import * as MultiPaxos from "../../protocols/multipaxos/layer.ts"
+import * as Paxos from "../../protocols/paxos/layer.ts"
 import type { Protocol } from "../../protocols/Protocol.ts"
+import * as Raft from "../../protocols/raft/layer.ts"
+import * as Viewstamped from "../../protocols/viewstamped/layer.ts"
+import { ofRegister } from "./consensus/register.ts"
 import { ofConsensus } from "./consensus/subject.ts"
 import { ofLog } from "./log/subject.ts"
-import { ofRegister } from "./register.ts"
 import type { Subject, Tampering } from "./Subject.ts"
 
 /** A protocol as a subject, whose days are drawn and judged by its claims. `tampering` can plant a bug. */
@@ -20,3 +24,15 @@ export const ofProtocol = (protocol: Protocol, tampering?: Tampering): Subject =
       return ofRegister(protocol, tampering)
   }
 }
+
+/** Paxos as a subject. `tampering` can plant a bug. */
+export const paxos = (tampering?: Tampering): Subject => ofConsensus(Paxos.paxos, tampering)
+
+/** Multi-Paxos as a subject. `tampering` can plant a bug. */
+export const multiPaxos = (tampering?: Tampering): Subject => ofLog(MultiPaxos.multiPaxos, tampering)
+
+/** Raft as a subject. `tampering` can plant a bug. */
+export const raft = (tampering?: Tampering): Subject => ofLog(Raft.raft, tampering)
+
+/** Viewstamped Replication as a subject. `tampering` can plant a bug. */
+export const viewstamped = (tampering?: Tampering): Subject => ofLog(Viewstamped.viewstamped, tampering)

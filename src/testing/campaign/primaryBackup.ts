@@ -24,15 +24,12 @@ import { LogHistory } from "../checking/mod.ts"
 import { transport } from "../cluster/Site.ts"
 import { Cluster, type Nemesis } from "../simulation/mod.ts"
 import { between, calm, oneOf } from "./chance.ts"
+import { drawEveryMs, startOperator } from "./log/cluster.ts"
 import * as LogClients from "./log/LogClients.ts"
 import { boundMs, drawFor, electionTimeoutMs } from "./log/Mix.ts"
-import { drawEveryMs, startOperator } from "./log/subject.ts"
 import { drawNodeCount } from "./sizes.ts"
 import type { Stage, Subject, Tampering } from "./Subject.ts"
-import { names, watchedCluster, type Watcher } from "./watchedCluster.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Checks the succession of views, as primaries announce them.
+import { combineTargets, names, restarts, watchedCluster, type Watcher } from "./watchedCluster.ts"
 
 /** The situations that a campaign of primary/backup should reach. */
 const situations = [
@@ -107,7 +104,7 @@ export const viewsOver = (
 export const lostViewService: Effect.Effect<never, Error> = Effect.fail(new Error("the message was lost"))
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Primary/backup as a subject of a campaign.
+// The day.
 
 const drawMix = Effect.gen(function* () {
   const { defects, maxDrift, pace, rhythm, syncMs, thinkMs } = yield* drawFor(multiPaxos)
@@ -154,17 +151,12 @@ const fromService: Effect.Effect<Views, unknown, Scope.Scope> = Effect.gen(funct
         Layer.provide(viewClientOf(service)),
       ),
     target: (servers) => {
-      const of = (node: NodeId) => servers.nodes.includes(node) ? servers : service
+      const both = combineTargets([servers, service])
       return {
-        nodes: [...servers.nodes, ...service.nodes],
-        up: Effect.zipWith(servers.up, service.up, (some, others) => [...some, ...others]),
-        crash: (node) => of(node).crash(node),
-        restart: (node) => of(node).restart(node),
-        loseDisk: (node) => of(node).loseDisk(node),
-        hardware: (node) => of(node).hardware(node),
+        ...both,
         hinder: (fault) => {
           faults.add(fault)
-          const ends = [servers.hinder(fault), service.hinder(fault), () => faults.delete(fault)]
+          const ends = [both.hinder(fault), () => faults.delete(fault)]
           return () => ends.forEach((end) => end())
         },
       }
@@ -185,7 +177,6 @@ const subject = (
   draw: Effect.map(drawMix, (mix) => {
     const { backups, defects, maxDown, maxDrift, missedPings, pace, pingMs: pingInterval, syncMs: syncTime } = mix
     const members = names(mix.servers)
-    const restarts = { max: Infinity, within: "1 second" } as const
     const options = { members, backups, missedPings, pingInterval, pace, restarts, timeout: electionTimeoutMs }
     return {
       mix,

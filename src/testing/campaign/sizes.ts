@@ -1,5 +1,6 @@
 /**
- * The number of nodes and the quorums of a day, and the faults that they allow, by the claims of its protocol.
+ * The numbers of nodes and liars of a day, its quorums, and the faults that they allow. The seed draws them within the
+ * claims of the protocol, unless the user fixes them.
  *
  * @module
  */
@@ -9,13 +10,8 @@ import type { NodeId } from "../../model/NodeId.ts"
 import * as Quorum from "../../model/Quorum.ts"
 import { type Claims, formatSizes, nearestSize } from "../../protocols/Claims.ts"
 import { oneOf } from "./chance.ts"
+import { maxNodes } from "./limits.ts"
 import type { Minority, Subject } from "./Subject.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The number of nodes of a day. The seed draws it, unless the user fixes it.
-
-/** The most nodes that a day can have. */
-const maxNodes = 7
 
 /** The fewest nodes that a subject can run with, and why. */
 export interface Fewest {
@@ -92,9 +88,6 @@ export const withNodeCount: (subject: Subject, nodes: number) => Effect.Effect<S
     return { ...subject, nodeCount: nodes, draw: Effect.provideService(subject.draw, Choose, () => nodes) }
   })
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The number of nodes and the quorums of a day, and the faults that they allow, by the claims of its protocol.
-
 /** The sizes of a day, and what happens to the minority after its last fault. */
 export interface Sizes {
   readonly nodes: number
@@ -126,9 +119,6 @@ export const spareOf = (claims: Claims, { nodes, quorums }: Pick<Sizes, "nodes" 
 /** The members that must always come back with their disks: those that may lead a protocol without fail-over. */
 export const neededOf = ({ failOver, firstLeader }: Claims, members: ReadonlyArray<NodeId>): ReadonlyArray<NodeId> =>
   failOver ? [] : members.filter((_, index) => typeof firstLeader !== "number" || index === firstLeader)
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Days with a fixed number of liars, whatever the subject tolerates.
 
 /** A subject cannot run with this number of liars. */
 export class WrongLiars extends Schema.TaggedError<WrongLiars>()("WrongLiars", {

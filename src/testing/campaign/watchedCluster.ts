@@ -1,18 +1,16 @@
 /**
- * A simulated cluster with a watcher, and optionally with planted bugs.
+ * A simulated cluster with a watcher and perhaps with planted bugs, and what all watchers share.
  *
  * @module
  */
-import { Effect, Layer, Random, type Scope } from "effect"
+import { Effect, Layer, Random, SchemaAST, type Scope } from "effect"
 import * as Address from "../../model/Address.ts"
 import { NodeId } from "../../model/NodeId.ts"
-import * as Signed from "../../model/Signed.ts"
 import { Recorder, type TraceEvent } from "../../model/Trace.ts"
 import { Network, type NetworkService } from "../../network/Network.ts"
-import { Decided, Snapshotted } from "../../protocols/log/events.ts"
-import { is } from "../../role/Message.ts"
 import { type Contents, Storage } from "../../storage/Storage.ts"
 import { Cluster } from "../simulation/mod.ts"
+import type { Target } from "../simulation/Nemesis.ts"
 import type { Tampering } from "./Subject.ts"
 
 /** Whether a disk is new. */
@@ -43,7 +41,11 @@ export interface Options<R, E> extends Cluster.Options<R, E> {
   readonly traffic?: (Watcher & { readonly counted: (network: NetworkService) => NetworkService }) | undefined
 }
 
-const plantedDefect = "a planted defect"
+/** Nodes keep running, however often their roles crash. */
+export const restarts = { max: Infinity, within: "1 second" } as const
+
+/** The message of the error by which `defects` crashes a role. */
+export const plantedDefect = "a planted defect"
 
 /** The violation, if this event is the crash of a role that no planted defect has caused. */
 export const unplannedCrash = (event: TraceEvent): string | undefined =>
@@ -97,82 +99,37 @@ export const watchedCluster = <R, E>(
     return yield* Cluster.make({ ...options, layer: watched })
   })
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Counts what nodes send each other once faults have ended, and compares it with what they had to learn.
-
-/** A message counts as data beyond this length. Heartbeats, votes and confirmations of reads are shorter. */
-const envelopeBytes = 256
-
-/** Signed statements are votes, however many of them a message passes on. They do not count as data. */
-const withoutProofs = (_field: string, value: unknown): unknown => Signed.is(value) ? null : value
-
-/** How often data may be sent. An election reports and proposes entries again, and a new snapshot restarts a transfer. */
-const maxRepeats = 4
-
-/** The data that a node may send or get without learning from it. */
-const slackBytes = 20_000
-
-/** What a node of an idle cluster may send per second: heartbeats and their answers, and the ticks that end leases. */
-const idleBytesPerSecond = 10_000
-
-/** The traffic since the count began. Lengths of JSON stand for bytes. */
-export class Traffic implements Watcher {
-  #count: { all: number; data: number; learned: number } | undefined
-  /** The first slot that each node has not learned on its present disk. */
-  readonly #ends = new Map<NodeId, number>()
-
-  /** Begins to count, from zero. */
-  begin(): void {
-    this.#count = { all: 0, data: 0, learned: 0 }
+/** Several clusters as one target of faults. Each keeps its own network, and a fault of the network strikes all. */
+export const combineTargets = <E>(targets: ReadonlyArray<Target<E>>): Target<E> => {
+  const of = (node: NodeId): Target<E> => {
+    const target = targets.find(({ nodes }) => nodes.includes(node))
+    if (target === undefined) throw new Error(`no cluster has a node "${node}"`)
+    return target
   }
-
-  /** The same network, with its datagrams counted. */
-  counted({ attach, send }: NetworkService): NetworkService {
-    return {
-      attach,
-      send: (envelope) => {
-        if (this.#count !== undefined) {
-          this.#count.all += JSON.stringify(envelope.message).length
-          this.#count.data += Math.max(0, JSON.stringify(envelope.message, withoutProofs).length - envelopeBytes)
-        }
-        send(envelope)
-      },
-    }
-  }
-
-  observe(traced: TraceEvent): void {
-    if (traced._tag !== "Emitted") return
-    const { event, self: { node } } = traced
-    if (is(Decided, event)) this.#learn(node, event.slot + 1, event.commands)
-    else if (is(Snapshotted, event)) this.#learn(node, event.end, event.parts)
-  }
-
-  loaded(node: NodeId, found: Contents): void {
-    if (isEmpty(found)) this.#ends.delete(node)
-  }
-
-  /** The violation, if this many nodes have sent more data than catching up explains. */
-  excessOfData(nodes: number): string | undefined {
-    const { data, learned } = this.#counted()
-    if (data <= maxRepeats * learned + nodes * slackBytes) return undefined
-    return `after the faults had ended, the nodes sent each other ${data} bytes of data to learn ${learned}`
-  }
-
-  /** The violation, if this many idle nodes have sent too much within this time. */
-  excessWhileIdle(nodes: number, seconds: number): string | undefined {
-    const { all, learned } = this.#counted()
-    if (all <= maxRepeats * learned + nodes * seconds * idleBytesPerSecond) return undefined
-    return `without faults and without calls, the nodes sent each other ${all} bytes in ${seconds} seconds`
-  }
-
-  #counted() {
-    if (this.#count === undefined) throw new Error("the count of the traffic has not begun")
-    return this.#count
-  }
-
-  #learn(node: NodeId, end: number, data: unknown): void {
-    if (end <= (this.#ends.get(node) ?? 0)) return
-    this.#ends.set(node, end)
-    if (this.#count !== undefined) this.#count.learned += JSON.stringify(data).length
+  return {
+    nodes: targets.flatMap(({ nodes }) => nodes),
+    up: Effect.map(Effect.forEach(targets, ({ up }) => up), (all) => all.flat()),
+    crash: (node) => of(node).crash(node),
+    restart: (node) => of(node).restart(node),
+    loseDisk: (node) => of(node).loseDisk(node),
+    hardware: (node) => {
+      const target = of(node)
+      return "hardware" in target ? target.hardware(node) : target.machine(node)
+    },
+    hinder: (fault) => {
+      const ends = targets.map(({ hinder }) => hinder(fault))
+      return () => ends.forEach((end) => end())
+    },
   }
 }
+
+/** The value of a key. If the map has none, it gets a new one. */
+export const valueIn = <K, V>(map: Map<K, V>, key: K, make: () => V): V => {
+  const value = map.get(key) ?? make()
+  map.set(key, value)
+  return value
+}
+
+/** The members of a union, such as the messages of a role. */
+export const variantsOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> =>
+  SchemaAST.isUnion(ast) ? ast.types.flatMap(variantsOf) : [ast]

@@ -9,7 +9,9 @@ import { Effect, Option, Schema } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
 import { twinOf, withoutTwin } from "../../model/twin.ts"
 import type { Contact } from "../../model/View.ts"
-import { hostname } from "./Proxy.ts"
+
+/** The only address that proxies listen on and connect to. */
+export const hostname = "127.0.0.1"
 
 /** A cluster. No two nodes of a run have the same name. */
 export interface Cluster {

@@ -19,15 +19,14 @@ import { isLie } from "../faults/Fault.ts"
 import type { Schedule } from "../faults/mod.ts"
 import { beginnings, liarsOf } from "../faults/Schedule.ts"
 import { Addresses, type Cluster, clustersOf, freePorts, portsFrom, type PortTaken } from "./Addresses.ts"
-import * as BankLoad from "./bank/BankLoad.ts"
-import { branches } from "./bank/BankLoad.ts"
-import { drawAcross } from "./bank/draw.ts"
+import * as BankLoad from "./BankLoad.ts"
+import { branches } from "./BankLoad.ts"
 import * as DeployLoad from "./DeployLoad.ts"
 import { commandOf, everyMs, holdMs, startDeployer } from "./DeployLoad.ts"
-import { check, draw, type NotLive, ofBuiltIn } from "./draw.ts"
+import { check, draw, drawAcross, type NotLive, ofBuiltIn, withLies } from "./draw.ts"
 import * as KeyValueLoad from "./KeyValueLoad.ts"
 import * as Liars from "./lies/Liars.ts"
-import { untold, withLies } from "./lies/Liars.ts"
+import { untold } from "./lies/Liars.ts"
 import type * as Orders from "./lies/orders.ts"
 import * as Links from "./Links.ts"
 import * as LiveNemesis from "./LiveNemesis.ts"
@@ -175,7 +174,7 @@ export const startNodes: (
 })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Runs a live cluster on this computer, injects faults while clients use it, and checks what the clients observed.
+// The run.
 
 /** The clusters to start, and how to break them. */
 export interface Options extends StartNodesOptions {
@@ -412,7 +411,7 @@ export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effe
 )
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Formats the result of a run.
+// The report in words.
 
 const list = (title: string, lines: ReadonlyArray<string>): ReadonlyArray<string> =>
   lines.map((line) => `${title}${line}`)

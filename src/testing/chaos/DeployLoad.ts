@@ -1,5 +1,5 @@
 /**
- * Clients of the depot, whose nodes get other versions during the run.
+ * Restarts live nodes with other versions of the depot, while clients use it.
  *
  * @module
  */
@@ -38,9 +38,6 @@ export const start: Start = Effect.fnUntraced(function* (options) {
     }),
   }
 })
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Restarts live nodes with other versions of the depot.
 
 /** The average time between two deploys, and between two faults. Processes need some seconds to start and to migrate. */
 export const everyMs = 8000

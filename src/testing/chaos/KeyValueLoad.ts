@@ -1,5 +1,6 @@
 /**
- * Clients of the key-value store. They read, write, swap and delete a few keys, and move on to new keys later.
+ * Clients of the key-value store, and the checks of what they observed. They read, write, swap and delete a few keys,
+ * and move on to new keys later.
  *
  * @module
  */
@@ -20,13 +21,10 @@ import {
   type Verdict,
 } from "./Load.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Checks the keys and revisions in the store's answers. The check of linearizability looks only at values.
-
 /** What an answer or a watch has said about one write. No two writes have the same value. */
 type Account = Pick<Entry, "value"> & Partial<Entry>
 
-/** Checks that all accounts of a write agree, as far as they overlap. */
+/** Checks that all reports of a write agree on its key and revisions. Linearizability looks only at values. */
 export const uncontradicted = (accounts: ReadonlyArray<Account>): Verdict => {
   const said = new Map<string, unknown>()
   const violations = accounts.flatMap(({ value, ...fields }) =>
@@ -38,9 +36,6 @@ export const uncontradicted = (accounts: ReadonlyArray<Account>): Verdict => {
   )
   return { holds: violations.length === 0 ? ["all answers about a write agree"] : [], violations, undecided: [] }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Checks whether all nodes hold the same data.
 
 /** How long the last node may take to catch up. */
 const catchUpTimeout = "20 seconds"
@@ -87,9 +82,6 @@ export const sameData = (isSame: boolean): Verdict =>
   isSame
     ? { holds: ["all nodes hold the same data"], violations: [], undecided: [] }
     : { holds: [], violations: ["the nodes hold different data, although nobody writes any more"], undecided: [] }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Checks what the clients of the key-value store observed.
 
 type Seen = History.History<Models.KeyValueInput, Models.KeyValueOutput>
 
@@ -176,7 +168,7 @@ export const judge = (evidence: Evidence): Verdict =>
   together([linearizable(evidence.history), durable(evidence), once(evidence), sameData(evidence.isSame)])
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Clients of the key-value store.
+// The clients.
 
 type Input = Models.KeyValueInput
 type Output = Models.KeyValueOutput

@@ -3,12 +3,251 @@
  *
  * @module
  */
+import { connect, createServer, type Socket } from "node:net"
 import { Effect, Random, type Scope } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import { withoutTwin } from "../../model/twin.ts"
 import { type Twin, Twins } from "../simulation/FaultyNetwork.ts"
-import type { Addresses } from "./Addresses.ts"
-import { Direction, type LinkFault, listen } from "./Proxy.ts"
+import { type Addresses, hostname } from "./Addresses.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A proxy for the connections that one node opens to another.
+
+/**
+ * A fault of one direction:
+ *
+ * - `Cut`: nothing arrives. If data was sent meanwhile it is lost, and the connection breaks once the cut ends.
+ * - `Clog`: all data waits until the fault ends, and then arrives at once.
+ * - `Delay`: each piece of data arrives later, by a random time between `minMs` and `maxMs`, in its order.
+ */
+export type LinkFault =
+  | { readonly _tag: "Cut" }
+  | { readonly _tag: "Clog" }
+  | { readonly _tag: "Delay"; readonly minMs: number; readonly maxMs: number }
+
+/** The data from one node to another, whichever of them opened the connection, and its active faults. */
+export class Direction {
+  private readonly faults = new Set<LinkFault>()
+  private readonly listeners = new Set<() => void>()
+  private readonly chance: () => number
+
+  /** `chance` returns a number from 0 (inclusive) to 1 (exclusive). */
+  constructor(chance: () => number) {
+    this.chance = chance
+  }
+
+  get isCut(): boolean {
+    return this.has("Cut")
+  }
+
+  get isClogged(): boolean {
+    return this.has("Clog")
+  }
+
+  /** How long a piece that is sent now is delayed: the sum of all active delays. */
+  delayMs(): number {
+    let sum = 0
+    for (const fault of this.faults) {
+      if (fault._tag === "Delay") sum += fault.minMs + (fault.maxMs - fault.minMs) * this.chance()
+    }
+    return sum
+  }
+
+  /** Begins a fault. Returns a function that ends it; calling it again does nothing. */
+  begin(fault: LinkFault): () => void {
+    const own = { ...fault }
+    this.faults.add(own)
+    this.notify()
+    return () => {
+      if (this.faults.delete(own)) this.notify()
+    }
+  }
+
+  /** Calls `listener` after each change. Returns a function that stops that. */
+  onChange(listener: () => void): () => void {
+    this.listeners.add(listener)
+    return () => void this.listeners.delete(listener)
+  }
+
+  private has(tag: LinkFault["_tag"]): boolean {
+    for (const { _tag } of this.faults) if (_tag === tag) return true
+    return false
+  }
+
+  private notify(): void {
+    for (const listener of [...this.listeners]) listener()
+  }
+}
+
+/** How many bytes may wait here before the pipe stops reading from the source. */
+const maxWaiting = 256 * 1024
+
+/** A piece of data, or the end of the stream. */
+interface Piece {
+  readonly bytes: Uint8Array | undefined
+  readonly dueMs: number
+}
+
+/** Forwards everything from `source` to `target`, including its end, as the direction's faults allow. */
+class Pipe {
+  private readonly source: Socket
+  private readonly target: Socket
+  private readonly direction: Direction
+  private readonly waiting: Array<Piece> = []
+  private waitingBytes = 0
+  private timer: ReturnType<typeof setTimeout> | undefined
+  private lacks = false
+  private readonly unlisten: () => void
+
+  constructor(source: Socket, target: Socket, direction: Direction) {
+    this.source = source
+    this.target = target
+    this.direction = direction
+    this.unlisten = direction.onChange(() => this.flow())
+    source.on("data", (bytes: Uint8Array) => this.take(bytes))
+    source.once("end", () => this.take(undefined))
+    // A broken socket, for example of a killed process, ends the stream too. A second end does nothing.
+    source.once("close", () => this.take(undefined))
+    target.on("drain", () => source.resume())
+  }
+
+  /** Stops forwarding. */
+  close(): void {
+    clearTimeout(this.timer)
+    this.unlisten()
+  }
+
+  private take(bytes: Uint8Array | undefined): void {
+    const last = this.waiting.at(-1)
+    this.waiting.push({ bytes, dueMs: Math.max(last?.dueMs ?? 0, performance.now() + this.direction.delayMs()) })
+    this.waitingBytes += bytes?.length ?? 0
+    if (this.waitingBytes > maxWaiting) this.source.pause()
+    this.flow()
+  }
+
+  /** Forwards the pieces that are due. */
+  private flow(): void {
+    clearTimeout(this.timer)
+    if (this.direction.isCut) {
+      this.lacks ||= this.waiting.length > 0
+      return
+    }
+    // Data is missing from the stream. Break the connection at both ends, as if a firewall had forgotten it.
+    if (this.lacks) return void this.breakOff()
+    if (this.direction.isClogged) return
+    for (let next = this.waiting[0]; next !== undefined; next = this.waiting[0]) {
+      const leftMs = next.dueMs - performance.now()
+      if (leftMs > 0) {
+        this.timer = setTimeout(() => this.flow(), Math.ceil(leftMs))
+        return
+      }
+      this.waiting.shift()
+      this.hand(next)
+    }
+  }
+
+  private hand({ bytes }: Piece): void {
+    if (bytes === undefined) return void this.target.end()
+    this.waitingBytes -= bytes.length
+    const isTaken = this.target.write(bytes)
+    if (isTaken && this.waitingBytes <= maxWaiting) this.source.resume()
+    else this.source.pause()
+  }
+
+  private breakOff(): void {
+    this.source.destroy()
+    this.target.destroy()
+  }
+}
+
+/** Where a proxy listens and leads, and the faults of its two directions. */
+export interface ProxyOptions {
+  /** Its own port. 0 takes any free one. */
+  readonly port: number
+  /** The port to which it connects now; `undefined` if it leads nowhere. */
+  readonly target: () => number | undefined
+  /** The direction from the node that connects. */
+  readonly there: Direction
+  /** The direction of the answers. */
+  readonly back: Direction
+}
+
+/** A running proxy. */
+export interface Proxy {
+  readonly port: number
+  /** Breaks all connections if the target has changed. */
+  readonly follow: () => void
+}
+
+/** Connects to the node, and forwards data in both directions until a connection ends. */
+const join = (caller: Socket, port: number, { back, there }: ProxyOptions, open: Set<Socket>): void => {
+  const callee = connect({ host: hostname, port, allowHalfOpen: true })
+  open.add(callee)
+  const pipes = [new Pipe(caller, callee, there), new Pipe(callee, caller, back)]
+  callee.setNoDelay(true)
+  // An error needs no handling here, because "close" follows.
+  callee.on("error", () => {})
+  const closed = (socket: Socket) => {
+    open.delete(socket)
+    if (!open.has(caller) && !open.has(callee)) { for (const pipe of pipes) pipe.close() }
+  }
+  for (const socket of [caller, callee]) socket.once("close", () => closed(socket))
+}
+
+/**
+ * Holds a connection whose first packets do not arrive, so it is open only at the caller's end. When the cut ends, it
+ * is closed, and the caller has to open another one.
+ */
+const hold = (caller: Socket, { back, there }: ProxyOptions): void => {
+  const look = () => {
+    if (!there.isCut && !back.isCut) caller.destroy()
+  }
+  const unlisten = [there.onChange(look), back.onChange(look)]
+  caller.once("close", () => unlisten.forEach((stop) => stop()))
+}
+
+/** Starts a proxy that listens until the scope closes. */
+export const listen: (options: ProxyOptions) => Effect.Effect<Proxy, never, Scope.Scope> = Effect.fnUntraced(
+  function* (options) {
+    const open = new Set<Socket>()
+    const breakAll = () => open.forEach((socket) => socket.destroy())
+    let target = options.target()
+    const server = createServer({ allowHalfOpen: true, noDelay: true }, (caller) => {
+      open.add(caller)
+      caller.on("error", () => {})
+      caller.once("close", () => open.delete(caller))
+      if (options.there.isCut || options.back.isCut) hold(caller, options)
+      else if (target === undefined) caller.destroy()
+      else join(caller, target, options, open)
+    })
+    const port = yield* Effect.acquireRelease(
+      Effect.callback<number>((resume) => {
+        server.once("error", (cause) => resume(Effect.die(cause)))
+        server.listen(options.port, hostname, () => {
+          const address = server.address()
+          resume(
+            address === null || typeof address === "string"
+              ? Effect.die(new Error("a proxy has no port"))
+              : Effect.succeed(address.port),
+          )
+        })
+      }),
+      () =>
+        Effect.sync(() => {
+          server.close()
+          breakAll()
+        }),
+    )
+    const follow = () => {
+      if (options.target() !== target) breakAll()
+      target = options.target()
+    }
+    return { port, follow }
+  },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// All links.
 
 /** A link from one node to another. */
 export type Link = readonly [from: NodeId, to: NodeId]

@@ -13,10 +13,6 @@ import type { NodeId } from "../../model/NodeId.ts"
 import * as Disk from "./disk.ts"
 import type { RunReporter } from "./Load.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Runs `synod serve` as a child process that can be killed, paused, or denied writes. Only this file depends on the
-// operating system: it uses a shell, and `prlimit` and `setpriv` from util-linux, which need no privileges.
-
 /** The program to run. */
 export interface NodeProcessOptions {
   /** The program's main module: `synod`, or a program with the same command line. */
@@ -110,9 +106,6 @@ export const startNodeProcess: (options: NodeProcessOptions) => Effect.Effect<No
       }
     },
   )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A live node: a process that is restarted whenever it ends, and its disk.
 
 /** The settings of a live node. */
 export interface Options {

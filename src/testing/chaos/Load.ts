@@ -57,7 +57,7 @@ export const waitUntil = <E, R>(
   })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// What clients do while the cluster is broken, and how to check the answers that they received.
+// Loads and their verdicts.
 
 /** Connects a client to the nodes at these addresses. `timeout` limits each call. */
 export type Connect = (
@@ -220,9 +220,6 @@ export const startWorkers = (
     return Effect.map(Effect.orDie(Layer.build(layer)), (context) => Effect.provideContext(operation(client), context))
   })
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Derives the outcome of an operation from its result.
-
 /** An error with a tag and a message. */
 export interface Failure {
   readonly _tag: string
@@ -251,9 +248,6 @@ export const outcomeOf = (exit: Exit.Exit<unknown, Failure>, violated: (violatio
       return "refused"
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Receives the events of a run while the cluster is broken.
 
 /** Receives the events of a run as they happen. */
 export interface RunReporter {

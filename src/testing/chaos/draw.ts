@@ -4,13 +4,14 @@
  *
  * @module
  */
-import { Effect, Random, Schema } from "effect"
+import { Array as Arr, Effect, Random, Schema } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import { type Claims, usual } from "../../protocols/Claims.ts"
 import { Dice } from "../faults/Dice.ts"
 import { classOf } from "../faults/Fault.ts"
-import { type Kind, kinds } from "../faults/Kinds.ts"
+import { addLies, amongPeers, type Kind, kinds, type LyingOptions } from "../faults/Kinds.ts"
 import { Fault, type Schedule } from "../faults/mod.ts"
+import type { Cluster } from "./Addresses.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Faults that cannot be injected into the processes of a live cluster from outside.
@@ -74,7 +75,7 @@ export const check = ({ strikes }: Schedule.Schedule): Effect.Effect<void, NotLi
   Effect.forEach(strikes, ({ fault }) => refusal(fault) ?? Effect.void, { discard: true })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Draws the faults of a live cluster.
+// The faults of one cluster.
 
 /** The claims that limit the faults. */
 export type Claimed = Pick<Claims, "bears" | "disksThatMayBeLost">
@@ -224,3 +225,131 @@ export const draw: (
     }
   },
 )
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The faults of several clusters: those of each one, and those of the links between them.
+
+/** A transaction needs both clusters and their links at once. If each had the usual pace, few would commit. */
+const apartMs = 4000
+
+/** The nodes of one cluster, and all others. */
+interface Sides {
+  readonly own: ReadonlyArray<NodeId>
+  readonly others: ReadonlyArray<NodeId>
+}
+
+/** Keeps a fault that was drawn for one cluster from striking the others. */
+const confined = (fault: Fault.Fault, { others, own }: Sides): Fault.Fault => {
+  if (fault._tag === "Partition") return { ...fault, groups: fault.groups.map((group) => [...group, ...others]) }
+  if (fault._tag !== "Disturb" || fault.directions !== "all") return fault
+  return { ...fault, directions: own.flatMap((from) => own.flatMap((to) => to === from ? [] : [[from, to] as const])) }
+}
+
+/** The faults between a node's cluster and the others. */
+const kindsBetween = (sidesOf: (node: NodeId) => Sides): ReadonlyArray<Kind> => {
+  const kind = (tag: Kind["tag"], draw: (dice: Dice, node: NodeId, sides: Sides) => Fault.Fault): Kind => ({
+    tag,
+    takes: "nothing",
+    isLocal: false,
+    draw: (dice, node) => draw(dice, node, sidesOf(node)),
+  })
+  const oneWay = (tag: "Clog" | "Cut") =>
+    kind(tag, (dice, from, { others }) => ({ _tag: tag, from, to: Arr.getUnsafe(others, dice.below(others.length)) }))
+  return [
+    kind("Partition", (_, __, { others, own }) => ({ _tag: "Partition", groups: [own, others] })),
+    // Only this node is cut off from the other clusters. If it leads, nobody tells them what was decided.
+    kind("Partition", (_, node, { others, own }) => ({
+      _tag: "Partition",
+      groups: [own, [...own.filter((peer) => peer !== node), ...others]],
+    })),
+    kind("Disturb", (dice, _, { others, own }) => ({
+      _tag: "Disturb",
+      directions: own.flatMap((from) => others.map((to) => [from, to] as const)),
+      minDelayMs: 0,
+      maxDelayMs: dice.spread(10, 1000),
+      loss: 0,
+      duplication: 0,
+      reordering: 0,
+    })),
+    oneWay("Clog"),
+    oneWay("Cut"),
+  ]
+}
+
+/** Draws a schedule of this length. In each cluster, one node may lose its disk. */
+export const drawAcross: (
+  clusters: ReadonlyArray<Cluster>,
+  durationMs: number,
+  claims: Claimed,
+) => Effect.Effect<Schedule.Schedule> = Effect.fnUntraced(function* (clusters, durationMs, claims) {
+  const all = clusters.flatMap(({ nodes }) => nodes)
+  const around = (own: ReadonlyArray<NodeId>): Sides => ({ own, others: all.filter((node) => !own.includes(node)) })
+  const sidesOf = (node: NodeId) => around(clusters.flatMap(({ nodes }) => nodes.includes(node) ? nodes : []))
+  const within = yield* Effect.forEach(
+    clusters,
+    ({ nodes }) =>
+      Effect.map(draw(nodes, durationMs, apartMs, claims), ({ faulty, strikes }) => ({
+        faulty,
+        strikes: strikes.map((strike) => ({ ...strike, fault: confined(strike.fault, around(nodes)) })),
+      })),
+  )
+  const dice = new Dice(yield* Random.Random)
+  const between = storms(dice, kindsBetween(sidesOf), { nodes: all, faulty: [] }, durationMs, apartMs)
+  return {
+    faulty: within.flatMap(({ faulty }) => faulty),
+    strikes: [...within.flatMap(({ strikes }) => strikes), ...between].sort((one, other) => one.atMs - other.atMs),
+  }
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Liars and their lies.
+
+const lies = amongPeers.filter((tag) => !isNeverLive(tag))
+
+/** A liar that is always wrong would never help to make up a quorum. */
+const misanswerLikelihood = 0.5
+
+/** A twin is a process. It must start and connect before it can lie. */
+const shortestTwinMs = 10_000
+
+/** The strikes with twins that last long enough, and without those that would replace another too soon. */
+function* unhurried(strikes: ReadonlyArray<Schedule.Strike>, durationMs: number): Generator<Schedule.Strike> {
+  const freeMs = new Map<NodeId, number>()
+  for (const strike of strikes) {
+    const { atMs, fault, forMs = Infinity } = strike
+    if (fault._tag !== "Twin") yield strike
+    else if (atMs >= (freeMs.get(fault.node) ?? 0)) {
+      freeMs.set(fault.node, atMs + shortestTwinMs)
+      const longer = Math.max(forMs, shortestTwinMs)
+      yield atMs + longer < durationMs ? { atMs, fault, forMs: longer } : { atMs, fault }
+    }
+  }
+}
+
+/** What the lies depend on. */
+interface DrawOptions extends Pick<LyingOptions, "nodes" | "durationMs" | "bears"> {
+  readonly liars: number
+}
+
+/** The schedule with this many liars. They give wrong answers all the time, and their last lies to peers never end. */
+export const withLies: (
+  schedule: Schedule.Schedule,
+  options: DrawOptions,
+) => Effect.Effect<Schedule.Schedule> = Effect.fnUntraced(function* (schedule, options) {
+  const drawn = addLies(new Dice(yield* Random.Random), schedule, { ...options, lies })
+  const { liars = [] } = drawn
+  // No peer can talk to both copies of a node, so one that does not lie talks to the twin.
+  const seenBy = options.nodes.filter((node) => !liars.includes(node)).slice(0, 1)
+  // Nodes that trust each other stop for good when they hear that a twin has a newer disk. So their twins come late.
+  const twinsFromMs = options.bears.includes("arbitrary") ? 0 : options.durationMs / 2
+  const timely = drawn.strikes.filter(({ atMs, fault }) => fault._tag !== "Twin" || atMs >= twinsFromMs)
+  const strikes = Array.from(unhurried(timely, options.durationMs), ({ fault, ...time }) => ({
+    ...time,
+    fault: fault._tag === "Twin" && fault.seenBy === "all" ? { ...fault, seenBy } : fault,
+  }))
+  const misanswers = liars.map((node): Schedule.Strike => ({
+    atMs: 0,
+    fault: { _tag: "Misanswer", node, likelihood: misanswerLikelihood },
+  }))
+  return { ...drawn, strikes: [...misanswers, ...strikes] }
+})

@@ -17,12 +17,9 @@ import {
   summary,
 } from "./orders.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// What the depot must answer. The model has no tables, indexes or migrations, since clients must not notice those.
-
 const seenBy = (version: number, item: Item): Item => hasNotes(version) ? item : { ...item, note: null }
 
-/** The depot after the changes so far. */
+/** What the depot must answer. It has no tables, indexes or migrations, since clients must not notice those. */
 class Model {
   readonly #items = new Map<number, Item>()
   readonly #payments: Array<readonly [ticket: number, amount: number]> = []
@@ -93,9 +90,6 @@ class Model {
     return shown(seenBy(version, item))
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Judges what the clients of the depot have asked and heard.
 
 /** When an operation began and ended, by a counter that all clients share. */
 export interface Span {

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest"
 import * as Address from "../../../src/model/Address.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
-import { PaxosChecker, situations } from "../../../src/testing/campaign/paxos/Checker.ts"
+import { PaxosChecker, situations } from "../../../src/testing/campaign/consensus/PaxosChecker.ts"
 import { Situations } from "../../../src/testing/campaign/Situations.ts"
 
 const [a, b] = [NodeId.make("a"), NodeId.make("b")]

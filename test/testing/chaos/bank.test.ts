@@ -4,7 +4,7 @@ import { Context, Effect, Layer, Random } from "effect"
 import { ReplicatedClient, type ReplicatedClientService } from "../../../src/replicated/mod.ts"
 import * as Wire from "../../../src/replicated/wire/transactions.ts"
 import { Addresses, clustersOf } from "../../../src/testing/chaos/Addresses.ts"
-import * as BankLoad from "../../../src/testing/chaos/bank/BankLoad.ts"
+import * as BankLoad from "../../../src/testing/chaos/BankLoad.ts"
 import {
   accounts,
   branches,
@@ -13,9 +13,8 @@ import {
   openingBalance,
   type Ordered,
   receiptOf,
-} from "../../../src/testing/chaos/bank/BankLoad.ts"
-import { drawAcross } from "../../../src/testing/chaos/bank/draw.ts"
-import { ofBuiltIn, refusal } from "../../../src/testing/chaos/draw.ts"
+} from "../../../src/testing/chaos/BankLoad.ts"
+import { drawAcross, ofBuiltIn, refusal } from "../../../src/testing/chaos/draw.ts"
 import { TestCluster } from "../../../src/testing/mod.ts"
 
 /** Lets clients work for some seconds of virtual time, and returns the verdict. */

@@ -1,7 +1,8 @@
 /** Two ends of a connection through a proxy: one that sends, and one that returns everything and records it. */
-import { Effect, type Scope } from "effect"
 import { connect, createServer, type Socket } from "node:net"
-import { Direction, hostname, listen } from "../../../src/testing/chaos/Proxy.ts"
+import { Effect, type Scope } from "effect"
+import { hostname } from "../../../src/testing/chaos/Addresses.ts"
+import { Direction, listen } from "../../../src/testing/chaos/Links.ts"
 
 /** The end that sends through the proxy. */
 export interface Talker {

@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Random } from "effect"
 import { freePorts, portsFrom } from "../../../src/testing/chaos/Addresses.ts"
-import { Direction, listen } from "../../../src/testing/chaos/Proxy.ts"
+import { Direction, listen } from "../../../src/testing/chaos/Links.ts"
 
 it.live("runs with the same seed choose different ports, so they can run side by side", () =>
   Effect.gen(function* () {

@@ -3,11 +3,8 @@
  *
  * @module
  */
-import { Data, Deferred, Effect, Exit, Option, Predicate, Random, Schedule, type Scope, Stream } from "effect"
+import { Data, Effect, Exit, Option, Predicate, Schedule, type Scope, Stream } from "effect"
 import { messageOf } from "../../../internal/messageOf.ts"
-import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
-import { Timers } from "../../../internal/time/Timers.ts"
-import { Recorder } from "../../../model/Trace.ts"
 import type { CallError } from "../../../replicated/client/errors.ts"
 import { make, ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
@@ -17,9 +14,9 @@ import type { TypedClient } from "../../../replicated/client/TypedClient.ts"
 import { type Balances, Bank, type Procedures } from "../../bank/Bank.ts"
 import { BankHistory, type Models } from "../../checking/mod.ts"
 import { clientPortOf } from "../../cluster/Site.ts"
-import { Dice } from "../../faults/Dice.ts"
+import type { Dice } from "../../faults/Dice.ts"
 import type { Deployment } from "../node/Deployment.ts"
-import { forwarding, scattering } from "../node/transports.ts"
+import { FaultyTransport, forwarding, scattering } from "../node/transports.ts"
 import { mayBeDone } from "../services/Workload.ts"
 import type { Stage } from "../Subject.ts"
 import {
@@ -38,9 +35,6 @@ import {
   total,
 } from "./Ledger.ts"
 import { type BankStage, type Both, both, cities, type City, type Mix, otherThan } from "./Mix.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A client of both banks. It writes into the ledger what it asks, and what it hears.
 
 /** The error with which a transaction gives up by itself: a withdrawal was refused, or an audit found another total. */
 class Objection extends Data.TaggedError("Objection") {}
@@ -61,7 +55,7 @@ const outcomeOf = (exit: Exit.Exit<unknown, { readonly _tag: string }>, { mayCom
   return mayCommit && (error === undefined || mayBeDone(error)) ? "unknown" : "failed"
 }
 
-/** Makes one operation at a time. */
+/** A client of both banks. It makes one operation at a time, and writes what it asks and hears into the ledger. */
 class Teller {
   readonly #name: string
   readonly #banks: Both<TypedClient<Procedures>>
@@ -170,137 +164,6 @@ class Teller {
     }
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The way to a cluster, from a client or from the nodes of another cluster. The nemesis does not reach such connections,
-// so a line has troubles of its own.
-
-/** Each completes the sentence "The line from a to b …". */
-const troubles = ["is cut", "loses answers", "delays requests", "delays answers"] as const
-type Trouble = typeof troubles[number]
-
-/** Longer than most timeouts of calls and of transactions. */
-const longestMs = 6000
-
-/** How long a client may take to notice that its connection is dead. */
-const noticeMs = 2000
-
-interface World {
-  readonly dice: Dice
-  readonly timers: Timers
-  readonly nowMs: () => number
-}
-
-/** Runs each task after its delay, but never before an earlier one. */
-const inOrder = ({ nowMs, timers }: World): (delayMs: number, task: () => void) => void => {
-  const queue: Array<() => void> = []
-  let lastMs = 0
-  return (delayMs, task) => {
-    lastMs = Math.max(lastMs, nowMs() + delayMs)
-    queue.push(task)
-    timers.after(lastMs - nowMs(), () => queue.shift()?.())
-  }
-}
-
-/** As with TCP, messages arrive in order, and a connection that loses one is dead. */
-export class FaultyTransport {
-  readonly #name: string
-  readonly #latencyMs: number
-  readonly #world: World
-  #trouble: Trouble | undefined
-  /** The longest delay while the trouble is one. */
-  #delayMs = 0
-  #onCall: (() => void) | undefined
-
-  private constructor(name: string, latencyMs: number, world: World) {
-    this.#name = name
-    this.#latencyMs = latencyMs
-    this.#world = world
-  }
-
-  /** Half of all lines have this latency, and the others almost none. So a message can overtake one on another line. */
-  static readonly make: (from: string, to: string, latencyMs: number) => Effect.Effect<FaultyTransport> = Effect
-    .fnUntraced(
-      function* (from, to, latencyMs) {
-        const nowMs = yield* Effect.clockWith((clock) => Effect.succeed(() => monotonicMs(clock)))
-        const world = { dice: new Dice(yield* Random.Random), timers: yield* Timers, nowMs }
-        return new FaultyTransport(`the line from ${from} to ${to}`, world.dice.oneOf(2, latencyMs), world)
-      },
-    )
-
-  /** Has troubles until it is interrupted. Each begins with one of the next few calls, so that it hits every step. */
-  readonly suffer: (everyMs: number) => Effect.Effect<never> = Effect.fnUntraced({ self: this }, function* (everyMs) {
-    const [{ dice }, recorder] = [this.#world, yield* Recorder]
-    const fault = this.#name
-    yield* Effect.addFinalizer(() => Effect.sync(() => this.#onCall = undefined))
-    while (true) {
-      yield* Effect.sleep(dice.below(2 * everyMs))
-      const [trouble, hasBegun] = [dice.oneOf<Trouble>(...troubles), yield* Deferred.make<void>()]
-      let calls = dice.below(4)
-      this.#onCall = () => {
-        if (calls-- > 0) return
-        this.#onCall = undefined
-        this.#trouble = trouble
-        this.#delayMs = dice.spread(300, longestMs)
-        recorder?.({ _tag: "FaultBegan", fault, label: `${fault} ${trouble}`, nodes: [] })
-        Deferred.doneUnsafe(hasBegun, Effect.void)
-      }
-      yield* Effect.ensuring(
-        Effect.andThen(Deferred.await(hasBegun), Effect.sleep(dice.spread(500, longestMs))),
-        Effect.sync(() => {
-          if (this.#trouble !== undefined) recorder?.({ _tag: "FaultEnded", fault })
-          this.#trouble = undefined
-        }),
-      )
-    }
-  }, Effect.scoped)
-
-  /** The same transport, over this line. Nothing leaves a client that `isDead`. */
-  carrying({ address, connect }: Transport, isDead: () => boolean = () => false): Transport {
-    const { dice } = this.#world
-    const delayBy = (trouble: Trouble) => dice.below(this.#trouble === trouble ? this.#delayMs : this.#latencyMs)
-    return {
-      address,
-      connect: ({ lost, opened, responded, silent }) => {
-        const [out, back] = [inOrder(this.#world), inOrder(this.#world)]
-        let [isBroken, isOver] = [false, false]
-        const tell = (delayMs: number, event: () => void) => back(delayMs, () => isOver ? undefined : event())
-        const lose = (delayMs: number, problem: Parameters<typeof lost>[0]) => {
-          if (isBroken) return
-          isBroken = true
-          out(0, () => close())
-          tell(delayMs, () => lost(problem))
-        }
-        const passes = (...fatal: ReadonlyArray<Trouble>): boolean => {
-          const isFatal = isDead() || fatal.some((trouble) => trouble === this.#trouble)
-          if (isFatal) lose(dice.below(noticeMs), "it has fallen silent")
-          return !isBroken
-        }
-        const close = connect({
-          opened: (node, send, cluster) => {
-            const carry: typeof send = (request) => {
-              if (request._tag === "Call") this.#onCall?.()
-              if (passes("is cut")) out(delayBy("delays requests"), () => send(request))
-            }
-            if (passes("is cut")) tell(delayBy("delays answers"), () => opened(node, carry, cluster))
-          },
-          responded: (response) => {
-            if (passes("is cut", "loses answers")) tell(delayBy("delays answers"), () => responded(response))
-          },
-          silent: () => isBroken ? undefined : tell(0, silent),
-          lost: (problem) => lose(0, problem),
-        })
-        return () => {
-          isOver = true
-          lose(0, "it is closed")
-        }
-      },
-    }
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The load of a day: clients that work, stall and die, and those that must get through once faults have ended.
 
 /** What the clients of a day work with. */
 export interface Surroundings {

@@ -1,5 +1,5 @@
 /**
- * Everything that clients and watches have seen on a day, and its checks.
+ * The accounts of two banks, the operations of clients on them, and the checks of all that clients and watches saw.
  *
  * @module
  */
@@ -11,9 +11,6 @@ import type { Dice } from "../../faults/Dice.ts"
 import type { ClientOperations } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
 import { type BankStage, cities, type City } from "./Mix.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The accounts of the two banks, and what clients want to do with them.
 
 /** A call of the bank. */
 export type Input = Models.BankInput
@@ -107,7 +104,7 @@ export const drawPlain = (dice: Dice): Input => {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Everything that clients and watches have seen on a day, and its checks.
+// The record, and its checks.
 
 /** `order` tells events of the same millisecond apart. */
 interface Moment {

@@ -1,5 +1,5 @@
 /**
- * The settings of a day of two banks.
+ * The settings of a day of two banks, and the situations that such days should reach.
  *
  * @module
  */
@@ -83,9 +83,6 @@ export const faultsOf = (mix: Mix): Pick<Setup, "away" | "limits" | "minority" |
     away: least(({ nodes }) => nodes - majority(nodes).phase1),
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The situations that days of transactions should reach.
 
 /** Those besides the situations of logs and clients. */
 export const bankSituations = [

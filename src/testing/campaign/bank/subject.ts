@@ -4,7 +4,6 @@
  * @module
  */
 import { Clock, Effect, Fiber, FiberSet, Random, type Scope } from "effect"
-import type { NodeId } from "../../../model/NodeId.ts"
 import * as Table from "../../../model/Table.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
@@ -18,17 +17,18 @@ import { Bank } from "../../bank/Bank.ts"
 import { type Evaluated, observed, type Observer } from "../../cluster/observed.ts"
 import { clientPortOf } from "../../cluster/Site.ts"
 import { Dice } from "../../faults/Dice.ts"
-import type { Target } from "../../simulation/Nemesis.ts"
 import { logSituations } from "../claims.ts"
 import type { Deployment, Software } from "../node/Deployment.ts"
 import { machinesOf } from "../node/Mix.ts"
 import { recoveryMs } from "../node/Operator.ts"
 import { lenient } from "../node/situations.ts"
+import { FaultyTransport } from "../node/transports.ts"
 import * as Node from "../node/trial.ts"
 import { orderIn } from "../services/audit/Failure.ts"
 import { answerMs } from "../services/subject.ts"
 import type { Stage, Subject, Trial } from "../Subject.ts"
-import { Customers, FaultyTransport } from "./Customers.ts"
+import { combineTargets } from "../watchedCluster.ts"
+import { Customers } from "./Customers.ts"
 import { Ledger, openingOf } from "./Ledger.ts"
 import {
   bankSituations,
@@ -43,33 +43,6 @@ import {
   type Mix,
   otherThan,
 } from "./Mix.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The machines of several clusters as one target of faults.
-
-/** Each cluster keeps its own network. A fault of the network strikes all of them. */
-const together = <E>(targets: ReadonlyArray<Target<E>>): Target<E> => {
-  const of = (node: NodeId): Target<E> => {
-    const target = targets.find(({ nodes }) => nodes.includes(node))
-    if (target === undefined) throw new Error(`no cluster has a node "${node}"`)
-    return target
-  }
-  return {
-    nodes: targets.flatMap(({ nodes }) => nodes),
-    up: Effect.map(Effect.forEach(targets, ({ up }) => up), (all) => all.flat()),
-    crash: (node) => of(node).crash(node),
-    restart: (node) => of(node).restart(node),
-    loseDisk: (node) => of(node).loseDisk(node),
-    hardware: (node) => {
-      const target = of(node)
-      return "hardware" in target ? target.hardware(node) : target.machine(node)
-    },
-    hinder: (fault) => {
-      const ends = targets.map(({ hinder }) => hinder(fault))
-      return () => ends.forEach((end) => end())
-    },
-  }
-}
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Looks into the state machines of one cluster. Their records of transactions must be equal after each batch, whether they
@@ -202,7 +175,7 @@ class Inspector {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Transactions over two clusters of the deployed node, as the subject of a campaign.
+// The day.
 
 /** Where a test can plant a bug. */
 export interface Bug {
@@ -306,7 +279,7 @@ const start: (
   const calm = Effect.andThen(Effect.sync(() => isCalm = true), FiberSet.clear(troubles))
   const contest = yield* Effect.cached(customers.contest)
   return {
-    cluster: together(trials.map(({ cluster }) => cluster)),
+    cluster: combineTargets(trials.map(({ cluster }) => cluster)),
     insist: (node) =>
       Effect.all([calm, Effect.forEach(trials, ({ insist }) => insist(node), all), contest], { discard: true }),
     rest: Effect.all([Fiber.interruptAll(load), tidy, Effect.forEach(trials, ({ rest }) => rest, all)], {

@@ -7,11 +7,11 @@ import { Effect, Fiber, Layer, Predicate, Random, Schedule, Schema } from "effec
 import type { NodeId } from "../../../model/NodeId.ts"
 import { AtomicCommit, type Outcome, Resource, type Work } from "../../../protocols/AtomicCommit.ts"
 import type { Cluster } from "../../simulation/mod.ts"
-import { between, calm, oneOf } from "../chance.ts"
+import { between, calm, oneOf, sleepAbout } from "../chance.ts"
 import type { Situations } from "../Situations.ts"
 import { drawNodeCount } from "../sizes.ts"
 import type { Minority, Stage, Subject, Tampering } from "../Subject.ts"
-import { names, watchedCluster, type Watcher } from "../watchedCluster.ts"
+import { names, restarts, valueIn, watchedCluster, type Watcher } from "../watchedCluster.ts"
 import type { CommitProtocol } from "./protocols.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -90,14 +90,12 @@ export class Resources {
   }
 
   #get(id: string): Transaction {
-    const transaction = this.#transactions.get(id) ?? { among: [], states: new Map() }
-    this.#transactions.set(id, transaction)
-    return transaction
+    return valueIn(this.#transactions, id, () => ({ among: [], states: new Map() }))
   }
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The clients of a simulated commit protocol.
+// The clients.
 
 /** The situations that the clients of any commit protocol should reach. */
 const situations = [
@@ -148,8 +146,7 @@ class Clients {
         refuser === undefined ? "a transaction that a fault aborted" : "a transaction that a participant refused",
       )
     })
-    const think = Effect.flatMap(Random.nextBetween(0, 2 * thinkMs), Effect.sleep)
-    return Effect.forever(Effect.andThen(think, Effect.forkChild(Effect.ignore(transaction))))
+    return Effect.forever(Effect.andThen(sleepAbout(thinkMs), Effect.forkChild(Effect.ignore(transaction))))
   }
 
   /** Waits until a node is in doubt about no earlier transaction, and then commits one with the other healed nodes. */
@@ -202,7 +199,7 @@ class Clients {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Finds the records of transactions that nodes still keep.
+// The day.
 
 /** The cells on all disks that belong to one of these transactions, except the outcomes that initiators keep for callers. */
 export const leftovers = (
@@ -217,16 +214,10 @@ export const leftovers = (
       .map(([cell]) => `${cell} at ${node}`)
   )
 
-// ---------------------------------------------------------------------------------------------------------------------
-// A commit protocol as the subject of a campaign.
-
 const stepTimeout = 200
 
 /** Enough for two of a leader's longest waits in Paxos Commit, and for a few attempts at a new transaction. */
 const boundMs = 80 * stepTimeout
-
-/** Nodes keep running, however often their roles crash. */
-const restarts = { max: Infinity, within: "1 second" } as const
 
 const timedOut = "a participant that timed out in doubt"
 const restarted = "a node that restarted with prepared work"

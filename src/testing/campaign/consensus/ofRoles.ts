@@ -1,5 +1,5 @@
 /**
- * What the subjects of all protocols without a log share: a cluster, and faults that are drawn by the claims.
+ * What the subjects of all protocols without a log share: settings, a cluster, and faults that are drawn by the claims.
  *
  * @module
  */
@@ -15,10 +15,7 @@ import { calm, oneOf } from "../chance.ts"
 import { drawSizes, neededOf, type Sizes, spareOf } from "../sizes.ts"
 import type { ClientOperations, Stage, Subject, Tampering } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
-import { names, together, unplannedCrash, watchedCluster, type Watcher } from "../watchedCluster.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The settings of a day of a protocol without a log. Each seed draws its own mix of sizes and load.
+import { names, restarts, together, unplannedCrash, watchedCluster, type Watcher } from "../watchedCluster.ts"
 
 /** How long a proposer waits for an answer before it retries, and a learner before it asks the others. */
 const timeoutMs = 100
@@ -87,9 +84,6 @@ export const currentInstances = (
     (nowMs) => Array.from({ length: instances }, (_, index) => `i${Math.floor(nowMs / turnMs)}.${index}`),
   )
 
-// ---------------------------------------------------------------------------------------------------------------------
-// What the subjects of all protocols without a log share: a cluster, and faults that are drawn by the claims.
-
 /** The clients of a day, and what they have observed. */
 export interface Clients {
   /** Makes calls at a node from time to time, over all the node's lives. */
@@ -122,9 +116,6 @@ export interface Usage<R> {
   ) => Clients
   readonly checks?: (mix: Mix, stage: Stage, liars: ReadonlyArray<NodeId>) => Checks
 }
-
-/** Nodes keep running, however often their roles crash. */
-const restarts = { max: Infinity, within: "1 second" } as const
 
 /** Reports a role that crashes by its own fault. */
 const crashes = (stage: Stage): Watcher => ({

@@ -11,14 +11,12 @@ import { Consensus } from "../../../protocols/Consensus.ts"
 import type { ConsensusProtocol } from "../../../protocols/consensus/ConsensusProtocol.ts"
 import { ConsensusHistory } from "../../checking/mod.ts"
 import type { Cluster } from "../../simulation/mod.ts"
-import * as Paxos from "../paxos/Checker.ts"
-import { followsPaxos } from "../paxos/Checker.ts"
+import { sleepAbout } from "../chance.ts"
 import type { Stage, Subject, Tampering } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
 import { type Clients, currentInstances, type Mix, ofRoles } from "./ofRoles.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The clients of a simulated consensus protocol, and everything that they observe.
+import * as Paxos from "./PaxosChecker.ts"
+import { followsPaxos } from "./PaxosChecker.ts"
 
 /** The situations that a campaign of any consensus protocol should reach. */
 const situations = [
@@ -61,10 +59,9 @@ class ConsensusClients implements Clients, ConsensusHistory.ConsensusHistory {
 
   /** Proposes at a node from time to time, for a random current instance, over all the node's lives. */
   client(node: NodeId): Effect.Effect<never> {
-    const think = Effect.flatMap(Random.nextBetween(0, 2 * this.#mix.thinkMs), Effect.sleep)
     const instance = Effect.flatMap(currentInstances(this.#mix), (instances) => Effect.orDie(Random.choice(instances)))
     const proposal = Effect.flatMap(instance, (instance) => this.#propose(node, instance))
-    return Effect.forever(Effect.andThen(think, Effect.forkChild(proposal)))
+    return Effect.forever(Effect.andThen(sleepAbout(this.#mix.thinkMs), Effect.forkChild(proposal)))
   }
 
   verdict(): ReadonlyArray<string> {
@@ -105,9 +102,6 @@ class ConsensusClients implements Clients, ConsensusHistory.ConsensusHistory {
     return Effect.forEach(instances, settle, { concurrency: "unbounded", discard: true })
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Any protocol for consensus as the subject of a campaign.
 
 /**
  * A protocol for consensus as a subject. It is judged by what its clients learn. If its roles follow Paxos, their

@@ -16,26 +16,22 @@ import { Entry } from "../../../protocols/log/Entry.ts"
 import type { Snapshotted } from "../../../protocols/log/events.ts"
 import * as Image from "../../../protocols/log/Image.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
-import * as SnapshotImage from "../../../replicated/machine/snapshot/Image.ts"
+import { decode as decodeMachineImage } from "../../../replicated/machine/snapshot/Image.ts"
 import { finish } from "../../../replicated/machine/snapshot/json.ts"
 import { restoring } from "../../../replicated/machine/stored/image.ts"
 import { difference } from "../../../replicated/machine/stored/Stored.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import type { Stage } from "../Subject.ts"
-import { isEmpty, unplannedCrash } from "../watchedCluster.ts"
+import { isEmpty, unplannedCrash, valueIn } from "../watchedCluster.ts"
 import { ofStored, ReplicaWatcher, type Said, votes } from "./replicaChecks.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Compares the snapshots that two nodes have made of the same slots.
+type Parts = ReadonlyArray<string>
 
-type SnapshotsParts = ReadonlyArray<string>
-
-const hasStore = ([header]: SnapshotsParts): boolean =>
-  header?.startsWith('{"format":"synod services","version":7,') === true
+const hasStore = ([header]: Parts): boolean => header?.startsWith('{"format":"synod services","version":7,') === true
 
 /** An image with digests in place of its states. */
-const digested = (parts: SnapshotsParts): string => {
-  const { store, stored, ...rest } = SnapshotImage.decode(parts)
+const digested = (parts: Parts): string => {
+  const { store, stored, ...rest } = decodeMachineImage(parts)
   const records = stored?.records.map(({ state: image, ...record }) => {
     const state = image === undefined ? undefined : finish(restoring(image))
     store?.tables.forEach(({ digest, path, service }) => {
@@ -47,12 +43,9 @@ const digested = (parts: SnapshotsParts): string => {
   return JSON.stringify([rest, stored?.chain, records])
 }
 
-/** They must have the same text, except that each node decides for itself which rows are in its store. */
-const areSame = (one: SnapshotsParts, other: SnapshotsParts): boolean =>
+/** Snapshots of the same slots must have the same text, except that each node decides which rows are in its store. */
+const areSame = (one: Parts, other: Parts): boolean =>
   one.join("") === other.join("") || ((hasStore(one) || hasStore(other)) && digested(one) === digested(other))
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Checks the messages and disks of the replicas of a log against their protocol.
 
 /** What a node has claimed to others, over all its lives. */
 class Claims {
@@ -75,8 +68,7 @@ class Claims {
 }
 
 /**
- * The messages that only a leader sends. It must not send them after a handover, when its peers no longer rely on it
- * (handover.ts).
+ * The messages that only a leader sends. It must not send them after a handover, when its peers no longer rely on it.
  */
 const ofLeaders: ReadonlySet<Said["_tag"]> = new Set([
   "Accept",
@@ -281,9 +273,7 @@ export class LogChecker extends ReplicaWatcher {
   }
 
   #claimsOf(node: NodeId): Claims {
-    const claims = this.#claims.get(node) ?? new Claims()
-    this.#claims.set(node, claims)
-    return claims
+    return valueIn(this.#claims, node, () => new Claims())
   }
 
   #violated(violation: string): void {

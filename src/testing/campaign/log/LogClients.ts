@@ -17,7 +17,7 @@ import {
 } from "../../../protocols/ReplicatedLog.ts"
 import type { LogHistory } from "../../checking/mod.ts"
 import type { Cluster } from "../../simulation/mod.ts"
-import { awaitBusy, between, oneOf, type Rhythm } from "../chance.ts"
+import { awaitBusy, between, oneOf, type Rhythm, sleepAbout } from "../chance.ts"
 import type { Stage } from "../Subject.ts"
 import { boundMs, electionTimeoutMs } from "./Mix.ts"
 
@@ -75,7 +75,7 @@ export const isDue = (
   byzantine === undefined ? end - last >= compactEvery : byzantine.isSnapshotDue(end, compactEvery * slotLength)
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The clients and readers of a simulated log, and everything that they observe.
+// The clients and readers.
 
 /** The situations that a campaign of any replicated log should reach. */
 export const situations = [
@@ -195,16 +195,15 @@ export class LogClients implements LogHistory.LogHistory {
    */
   client(node: NodeId): Effect.Effect<never> {
     const { rhythm, thinkMs } = this.#habits
-    const pause = (meanMs: number) => Effect.flatMap(Random.nextBetween(0, 2 * meanMs), Effect.sleep)
     const ask = Effect.flatMap(Random.nextBoolean, (reads) => reads ? this.readIndex(node) : this.propose(node))
     return Effect.forever(Effect.gen(function* () {
       const count = (yield* Random.next) < burstShare ? yield* between(2, maxBurst) : 1
       yield* awaitBusy(rhythm)
-      yield* pause(thinkMs * Math.sqrt(count))
+      yield* sleepAbout(thinkMs * Math.sqrt(count))
       const gapMs = count === 1 ? 0 : yield* oneOf(0, 3)
       for (let asked = 0; asked < count; asked++) {
         yield* Effect.forkChild(ask)
-        if (gapMs > 0) yield* pause(gapMs)
+        if (gapMs > 0) yield* sleepAbout(gapMs)
       }
     }))
   }

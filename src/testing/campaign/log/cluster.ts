@@ -1,9 +1,9 @@
 /**
- * Starts a simulated cluster of a replicated log.
+ * Starts a simulated cluster of a replicated log, with its checks and its handovers.
  *
  * @module
  */
-import { Clock, Effect, Layer, Option, Random, type Scope, Stream } from "effect"
+import { Clock, Effect, type Fiber, Layer, Option, Random, type Scope, Stream } from "effect"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import * as Slot from "../../../model/Slot.ts"
@@ -13,18 +13,15 @@ import type { Options, Refused } from "../../../protocols/log/layer.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { ReplicatedLog, type ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
 import type { Cluster } from "../../simulation/mod.ts"
-import { between, calm } from "../chance.ts"
+import { between, calm, oneOf, sleepAbout } from "../chance.ts"
 import type { Stage, Tampering } from "../Subject.ts"
-import { names, together, type Traffic, watchedCluster } from "../watchedCluster.ts"
+import { names, restarts, together, watchedCluster } from "../watchedCluster.ts"
 import { LogChecker } from "./Checker.ts"
 import { appliedAfter, fromParts, type Habits, isDue, nothingApplied, toParts } from "./LogClients.ts"
 import { electionTimeoutMs, type Mix } from "./Mix.ts"
 import { Confirmations, Copies, quorumsOf, vocabularyOf, Votes } from "./replicaChecks.ts"
 import { Statements } from "./Statements.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The client of a lying node. It proposes and makes snapshots, so that the node and its twin have something to lie about.
-// Nobody judges what it gets.
+import type { Traffic } from "./Traffic.ts"
 
 const propose = Effect.fnUntraced(function* (log: ReplicatedLogService, node: NodeId, { thinkMs }: Habits) {
   yield* Effect.sleep(yield* Random.nextBetween(0, 4 * thinkMs))
@@ -46,19 +43,16 @@ const read = Effect.fnUntraced(function* (log: ReplicatedLogService, habits: Hab
   })
 })
 
-/** Runs on a node for as long as its log does. */
+/**
+ * The client of a lying node. It proposes and makes snapshots, so that the node and its twin have something to lie
+ * about. Nobody judges what it gets.
+ */
 const accomplice = (node: NodeId, habits: Habits): Layer.Layer<never, never, ReplicatedLog> =>
   Layer.effectDiscard(Effect.gen(function* () {
     const log = yield* ReplicatedLog
     yield* Effect.forkScoped(Effect.forever(propose(log, node, habits)))
     yield* Effect.forkScoped(Effect.forever(Effect.catchTag(read(log, habits), "Compacted", () => Effect.sleep(1))))
   }))
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Starts a simulated cluster of a replicated log.
-
-/** Nodes keep running, however often their roles crash. */
-export const restarts = { max: Infinity, within: "1 second" } as const
 
 /** The lease options. `maxClockDrift` compares the slowest clock with the fastest one. */
 export const lease = ({ leaseMs, maxDrift }: Pick<Mix, "leaseMs" | "maxDrift">): Partial<Pick<Options, "lease">> =>
@@ -132,3 +126,26 @@ export const startCluster = (
     return watchedCluster({ nodes: members, layer, links: calm, syncTime, defects, traffic, liars }, watcher, tampering)
   })
 }
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Asks nodes to hand over the leadership, as a stopping node does. Here the node keeps running.
+
+/** Draws the average time between two requests to a node, in milliseconds: frequent, occasional or rare. */
+export const drawEveryMs: Effect.Effect<number> = oneOf(1000, 10_000, 1_000_000)
+
+/** Asks a node to hand over again and again, over all its lives. A node that does not lead ignores the request. */
+const operate = (
+  { on }: Cluster.Cluster<ReplicatedLog, unknown>,
+  node: NodeId,
+  everyMs: number,
+): Effect.Effect<never> => {
+  const handOver = on(node)(Effect.flatMap(ReplicatedLog, ({ resign }) => resign))
+  return Effect.forever(Effect.andThen(sleepAbout(everyMs), Effect.ignore(handOver)))
+}
+
+/** Starts that for each node. It runs until its fiber is interrupted or the scope closes. */
+export const startOperator = (
+  cluster: Cluster.Cluster<ReplicatedLog, unknown>,
+  everyMs: number,
+): Effect.Effect<ReadonlyArray<Fiber.Fiber<never>>, never, Scope.Scope> =>
+  Effect.forEach(cluster.nodes, (node) => Effect.forkScoped(operate(cluster, node, everyMs)))

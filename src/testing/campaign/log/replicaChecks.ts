@@ -1,5 +1,5 @@
 /**
- * The base of the checks on the replicas of a log. It picks their events out of a day, and gives them types.
+ * Checks the confirmations, copies and votes of a log's replicas. They find a mistake long before it loses data.
  *
  * @module
  */
@@ -27,7 +27,7 @@ import type { Internal as OfViewstamped } from "../../../protocols/viewstamped/v
 import type { Role } from "../../../role/Role.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import type { Stage } from "../Subject.ts"
-import { isEmpty, type Watcher } from "../watchedCluster.ts"
+import { isEmpty, valueIn, variantsOf, type Watcher } from "../watchedCluster.ts"
 import type { Mix } from "./Mix.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -53,11 +53,8 @@ const optionsWith = (quorums: Quorums) => Effect.runSync(settle(quorums))
 
 const roleOf = ({ makeReplica }: LogProtocol): Role => makeReplica(optionsWith(majority(3)))
 
-const membersOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> =>
-  SchemaAST.isUnion(ast) ? ast.types.flatMap(membersOf) : [ast]
-
 const messagesOf = ({ receives, sends }: Role): ReadonlyArray<SchemaAST.AST> =>
-  [receives.ast, sends.ast].flatMap(membersOf)
+  [receives.ast, sends.ast].flatMap(variantsOf)
 
 const tagsOf = (message: SchemaAST.AST): ReadonlyArray<string> =>
   (SchemaAST.isObjects(message) ? message.propertySignatures : [])
@@ -84,7 +81,7 @@ export const quorumsOf = ({ engineOf }: LogProtocol, given: Quorums): Quorums =>
   engineOf(optionsWith(given)).quorums ?? given
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The base of the checks on the replicas of a log.
+// The base of the checks. It picks the events of replicas out of a day, and gives them types.
 
 /** The messages by which a node supports a candidate. */
 export const votes: ReadonlySet<Said["_tag"]> = new Set(["Promise", "Vote", "DoViewChange"])
@@ -283,16 +280,12 @@ export class Confirmations extends ReplicaWatcher {
 
   #followersOf(ballot: Ballot.Ballot): Map<NodeId, Confirming> {
     const key = Ballot.format(this.rank(ballot))
-    const followers = this.#confirmings.get(key) ?? new Map<NodeId, Confirming>()
-    this.#confirmings.set(key, followers)
-    return followers
+    return valueIn(this.#confirmings, key, () => new Map<NodeId, Confirming>())
   }
 
   #confirmingOf(ballot: Ballot.Ballot, follower: NodeId): Confirming {
     const followers = this.#followersOf(ballot)
-    const confirming = followers.get(follower) ?? new Confirming()
-    followers.set(follower, confirming)
-    return confirming
+    return valueIn(followers, follower, () => new Confirming())
   }
 }
 
@@ -532,8 +525,6 @@ export class Votes extends ReplicaWatcher {
   }
 
   #voterOf(node: NodeId): Voter {
-    const voter = this.#voters.get(node) ?? new Voter()
-    this.#voters.set(node, voter)
-    return voter
+    return valueIn(this.#voters, node, () => new Voter())
   }
 }

@@ -1,41 +1,34 @@
 /**
- * The protocols for a replicated log as subjects of a campaign.
+ * Any protocol for a replicated log as the subject of a campaign.
  *
  * @module
  */
-import { Clock, Effect, Fiber, Random, type Scope } from "effect"
+import { Clock, Effect, Fiber, Random } from "effect"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { majority } from "../../../model/Quorum.ts"
 import { bearsLies } from "../../../protocols/Claims.ts"
 import { Decided, Following, Leading } from "../../../protocols/log/events.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { settle } from "../../../protocols/log/settings.ts"
-import * as MultiPaxos from "../../../protocols/multipaxos/layer.ts"
-import * as Raft from "../../../protocols/raft/layer.ts"
-import { ReplicatedLog } from "../../../protocols/ReplicatedLog.ts"
-import * as Viewstamped from "../../../protocols/viewstamped/layer.ts"
 import { is } from "../../../role/Message.ts"
 import { LogHistory } from "../../checking/mod.ts"
 import * as Scenarios from "../../faults/Scenarios.ts"
 import { Events } from "../../simulation/Events.ts"
-import type { Cluster, Nemesis } from "../../simulation/mod.ts"
+import type { Nemesis } from "../../simulation/mod.ts"
 import { oneOf } from "../chance.ts"
-import { logSituations as situations, reachable } from "../claims.ts"
+import { logSituations, reachable } from "../claims.ts"
 import { lenient } from "../node/situations.ts"
 import { drawNodeCountWithin, neededOf, spareOf } from "../sizes.ts"
 import type { Setup, Stage, Subject, Tampering } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
-import { names, Traffic } from "../watchedCluster.ts"
-import { checkCalm } from "./calming.ts"
-import { startCluster } from "./cluster.ts"
+import { names } from "../watchedCluster.ts"
+import { drawEveryMs, startCluster, startOperator } from "./cluster.ts"
 import * as LogClients from "./LogClients.ts"
 import { awaitReaders, checkHeldReaders, type Snapshots } from "./LogClients.ts"
 import { boundMs, boundMsOf, canLose, drawFor, electionTimeoutMs, type Mix } from "./Mix.ts"
 import { vocabularyOf } from "./replicaChecks.ts"
 import * as Statements from "./Statements.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Days on which the nodes found their cluster together.
+import { checkCalm, Traffic } from "./Traffic.ts"
 
 /** Waits until all founders have their votes. If that takes too long, the day will report it at its end. */
 const awaitFounding = (
@@ -60,33 +53,6 @@ const foundAgain = ({ loseDisk, nodes, restart }: Nemesis.Target<unknown>): Effe
       yield* Effect.sleep(electionTimeoutMs)
     }
   })
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Asks nodes to hand over the leadership, as a stopping node does. Here the node keeps running.
-
-/** Draws the average time between two requests to a node, in milliseconds: frequent, occasional or rare. */
-export const drawEveryMs: Effect.Effect<number> = oneOf(1000, 10_000, 1_000_000)
-
-/** Asks a node to hand over again and again, over all its lives. A node that does not lead ignores the request. */
-const operate = (
-  { on }: Cluster.Cluster<ReplicatedLog, unknown>,
-  node: NodeId,
-  everyMs: number,
-): Effect.Effect<never> => {
-  const wait = Effect.flatMap(Random.nextBetween(0, 2 * everyMs), Effect.sleep)
-  const handOver = on(node)(Effect.flatMap(ReplicatedLog, ({ resign }) => resign))
-  return Effect.forever(Effect.andThen(wait, Effect.ignore(handOver)))
-}
-
-/** Starts an operator for each node. Each runs until its fiber is interrupted or the scope closes. */
-export const startOperator = (
-  cluster: Cluster.Cluster<ReplicatedLog, unknown>,
-  everyMs: number,
-): Effect.Effect<ReadonlyArray<Fiber.Fiber<never>>, never, Scope.Scope> =>
-  Effect.forEach(cluster.nodes, (node) => Effect.forkScoped(operate(cluster, node, everyMs)))
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A day of a replicated log with given settings: its cluster, its clients and its verdict.
 
 /** The settings of the log, and those of its readers and its operator. */
 interface Settings extends Mix, Snapshots {
@@ -156,7 +122,7 @@ const setupOf = (protocol: LogProtocol, mix: Settings, tampering?: Tampering): S
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The protocols for a replicated log as subjects of a campaign.
+// Subjects whose days are drawn from a seed.
 
 /** Whether replicas can wait for their vote on an empty disk. Such replicas keep the field `whole` on disk. */
 const canWaitForVote = (protocol: LogProtocol, { nodes, quorums }: Mix): Effect.Effect<boolean> =>
@@ -186,15 +152,6 @@ const drawMix = Effect.fnUntraced(function* (protocol: LogProtocol) {
   }
 })
 
-/** Multi-Paxos as a subject. `tampering` can plant a bug. */
-export const multiPaxos = (tampering?: Tampering): Subject => ofLog(MultiPaxos.multiPaxos, tampering)
-
-/** Raft as a subject. `tampering` can plant a bug. */
-export const raft = (tampering?: Tampering): Subject => ofLog(Raft.raft, tampering)
-
-/** Viewstamped Replication as a subject. `tampering` can plant a bug. */
-export const viewstamped = (tampering?: Tampering): Subject => ofLog(Viewstamped.viewstamped, tampering)
-
 /** Any protocol for a log as a subject. `tampering` can plant a bug. */
 export const ofLog = (protocol: LogProtocol, tampering?: Tampering): Subject => ({
   name: protocol.name,
@@ -203,7 +160,7 @@ export const ofLog = (protocol: LogProtocol, tampering?: Tampering): Subject => 
   bears: protocol.bears,
   takesLiars: true,
   situations: reachable(protocol, [
-    ...situations,
+    ...logSituations,
     ...LogClients.situations,
     ...vocabularyOf(protocol).signs ? Statements.situations : [],
   ]),

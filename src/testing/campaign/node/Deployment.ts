@@ -1,5 +1,5 @@
 /**
- * The machines of a day as their operator has them: what is installed on each, and how to start and stop it.
+ * The machines of a day: what runs on each, how to start and stop it, and the checks on what it does.
  *
  * @module
  */
@@ -32,12 +32,13 @@ import type { Contents } from "../../../storage/Storage.ts"
 import * as Site from "../../cluster/Site.ts"
 import type { Failure, Options, Program } from "../../cluster/Site.ts"
 import { calm } from "../chance.ts"
-import * as Log from "../log/Checker.ts"
+import { LogChecker } from "../log/Checker.ts"
 import { lease } from "../log/cluster.ts"
+import { Traffic } from "../log/Traffic.ts"
 import type { Route } from "../services/Workload.ts"
 import type { Stage, Tampering } from "../Subject.ts"
-import * as Views from "../views/Checker.ts"
-import { isEmpty, Traffic, watchedCluster, type Watcher } from "../watchedCluster.ts"
+import { ViewChecker } from "../views/Checker.ts"
+import { isEmpty, plantedDefect, watchedCluster, type Watcher } from "../watchedCluster.ts"
 import { foundersOf, machinesOf, type Mix, strangersOf } from "./Mix.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -54,7 +55,7 @@ const withoutViews = (event: TraceEvent): TraceEvent | undefined => {
   return message.inView === 1 ? { ...event, message: message.message } : undefined
 }
 
-/** Passes the events of nodes on to the watches of views and of logs. */
+/** Passes the events of nodes on to the checkers of views and of logs. */
 class NodeChecker implements Watcher {
   /** The nodes that run on an old copy of their disks. Their events contradict their past, and reach nobody. */
   readonly excused = new Set<NodeId>()
@@ -65,7 +66,7 @@ class NodeChecker implements Watcher {
   /** The nodes that have had a vote, and those of them that have lost their disks since. */
   readonly #voters = new Set<NodeId>()
   readonly #lost = new Set<NodeId>()
-  readonly #views: Views.ViewChecker
+  readonly #views: ViewChecker
   readonly #log: Watcher
   readonly #others: ReadonlyArray<Watcher>
 
@@ -80,8 +81,8 @@ class NodeChecker implements Watcher {
     const [role] = host.latest.split(".")
     this.#stage = stage
     this.#first = first
-    this.#views = new Views.ViewChecker(stage, first)
-    this.#log = new Log.LogChecker(stage, { ...protocol, latest: protocol.latest.replace(/^[^.]+/, `${role}`) })
+    this.#views = new ViewChecker(stage, first)
+    this.#log = new LogChecker(stage, { ...protocol, latest: protocol.latest.replace(/^[^.]+/, `${role}`) })
     this.#others = [this.#views, ...others]
   }
 
@@ -125,9 +126,9 @@ class NodeChecker implements Watcher {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// A service that only the operator calls, to probe the cluster and to load it. It leaves the subject's state alone.
+// What the nodes run: the deployed node, varied by the settings of the day and by planted bugs.
 
-/** Counts its writes, and holds one text. */
+/** A service that only the operator calls, to probe the cluster and to load it. It leaves the subject's state alone. */
 export const Probe = ReplicatedService.make("OperatorProbe", {
   rpcs: RpcGroup.make(
     Rpc.make("Write"),
@@ -148,9 +149,6 @@ export const Probe = ReplicatedService.make("OperatorProbe", {
     },
   },
 })
-
-// ---------------------------------------------------------------------------------------------------------------------
-// What the nodes of a day run: the deployed node, varied by the day's mix and by planted bugs.
 
 /** What a subject runs on its nodes. */
 export interface Software {
@@ -216,7 +214,7 @@ const partsOf = (software: Software, { pace, sessionTimeToLiveMs }: Mix): ServeP
 })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The machines of a day as their operator has them: what is installed on each, and how to start and stop it.
+// The machines.
 
 /** Turns the usual program of a machine into the one that it runs. */
 export type Installation = (usual: Program) => Program
@@ -316,7 +314,7 @@ export const make: (
         const expectation = expected.get(machine)
         if (expectation !== undefined && message.includes(expectation.words)) {
           Deferred.doneUnsafe(expectation.stopped, Effect.void)
-        } else if (message.includes("a planted defect")) fork(restart(machine))
+        } else if (message.includes(plantedDefect)) fork(restart(machine))
         // The nemesis restarts a node whose disk has failed.
         else if (!hasDiskFailed && !strangers.includes(machine)) stage.violated(`${machine} stopped: ${message}`)
       })

@@ -1,9 +1,10 @@
 /**
- * The operator of a day. It changes the cluster by the commands of the manual, and does what their answers say.
+ * The operator of a day. It changes the cluster by the commands of the manual, and does what their answers say. After
+ * the last fault, it checks that the cluster recovers.
  *
  * @module
  */
-import { Deferred, Effect, Fiber, Option, Random, Schedule, Stream } from "effect"
+import { Deferred, Effect, Fiber, Option, Schedule, Stream } from "effect"
 import type { Membership } from "../../../model/Membership.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { Change, ChangeRefused, Progress } from "../../../model/Reconfiguration.ts"
@@ -15,9 +16,9 @@ import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts
 import type { Status } from "../../../replicated/wire/messages.ts"
 import { needsViewService } from "../../../serve/protocols.ts"
 import { addressOf, membershipOn } from "../../cluster/Site.ts"
-import { pick } from "../chance.ts"
-import { checkCalm } from "../log/calming.ts"
+import { pick, sleepAbout } from "../chance.ts"
 import { boundMs } from "../log/Mix.ts"
+import { checkCalm } from "../log/Traffic.ts"
 import type { Stage } from "../Subject.ts"
 import { type Deployment, Probe, protocolsOf, type Software } from "./Deployment.ts"
 import { machinesOf, type Mix } from "./Mix.ts"
@@ -59,10 +60,7 @@ export class Operator {
 
   /** Waits for about this long, unless faults have ended. */
   pause(ms: number): Effect.Effect<void> {
-    return Effect.raceFirst(
-      Effect.flatMap(Random.nextBetween(0, 2 * ms), Effect.sleep),
-      Deferred.await(this.faultsEnded),
-    )
+    return Effect.raceFirst(sleepAbout(ms), Deferred.await(this.faultsEnded))
   }
 
   /** Waits until something holds. `what` completes the sentence "The operator waits for …". */
@@ -151,9 +149,6 @@ export class Operator {
     if (wanted !== found) this.stage.violated(`after ${after}, the members are ${found} instead of ${wanted}`)
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Orderly changes of the members and the protocol, one after the other.
 
 /** Starts a node on an idle machine, and brings it into the cluster. */
 export const join = (operator: Operator, node: NodeId, change: Change = add(node)): Effect.Effect<void> =>

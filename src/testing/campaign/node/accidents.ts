@@ -379,7 +379,7 @@ const secondCluster = Effect.fnUntraced(function* (operator: Operator, { node, p
 }, Effect.scoped)
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The operator's accidents.
+// All kinds.
 
 const byKind: { readonly [kind in Accident["kind"]]: (operator: Operator, accident: Accident) => Effect.Effect<void> } =
   {

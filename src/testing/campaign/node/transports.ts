@@ -1,15 +1,19 @@
 /**
- * A client that lets a node pass its calls on, through the node's own client. Calls over HTTP go this way.
+ * The ways from a client to deployed nodes: through a node, to any member, to a liar, and over a faulty link.
  *
  * @module
  */
-import { Effect } from "effect"
+import { Deferred, Effect, Random } from "effect"
+import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
+import { Timers } from "../../../internal/time/Timers.ts"
 import type { Keys } from "../../../model/Keys.ts"
+import { Recorder } from "../../../model/Trace.ts"
 import { OutcomeUnknown, Unavailable } from "../../../replicated/client/errors.ts"
 import { make, ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
 import type { Listener, Transport } from "../../../replicated/client/Transport.ts"
 import type { Request } from "../../../replicated/wire/messages.ts"
+import { Dice } from "../../faults/Dice.ts"
 import { misanswering } from "../../faults/Liar.ts"
 import { timeoutMs } from "../services/Workload.ts"
 import type { Stage } from "../Subject.ts"
@@ -17,7 +21,10 @@ import type { Deployment } from "./Deployment.ts"
 
 const problem = "the node that was asked is down, or did not answer in time"
 
-/** Keeps to one member until it fails, as a load balancer does. Watches and the status come from `direct`. */
+/**
+ * A client that lets a node pass its calls on, as with calls over HTTP. It keeps to one member until that fails, as a
+ * load balancer does. Watches and the status come from `direct`.
+ */
 export const forwarding = (
   direct: ReplicatedClientService,
   { members, site }: Deployment,
@@ -55,10 +62,10 @@ export const forwarding = (
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// A client that sends each query to any member, as one `synod kv get` after another does.
-
-/** Other clients keep to the leader, so only these queries reach nodes that lag or are cut off. */
+/**
+ * A client that sends each query to any member, as one `synod kv get` after another does. Other clients keep to the
+ * leader, so only these queries reach nodes that lag or are cut off.
+ */
 export const scattering = (own: ReplicatedClientService, { route }: Deployment): ReplicatedClientService => ({
   ...own,
   query: Effect.fnUntraced(function* (query, consistency) {
@@ -132,3 +139,132 @@ export const withTwin = (node: Transport, twin: Transport): Transport => ({
     }
   },
 })
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The link to a cluster, from a client or from the nodes of another cluster. The nemesis does not reach such
+// connections, so a link has faults of its own.
+
+/** Each completes the sentence "The line from a to b …". */
+const troubles = ["is cut", "loses answers", "delays requests", "delays answers"] as const
+
+type Trouble = typeof troubles[number]
+
+/** Longer than most timeouts of calls and of transactions. */
+const longestMs = 6000
+
+/** How long a client may take to notice that its connection is dead. */
+const noticeMs = 2000
+
+interface World {
+  readonly dice: Dice
+  readonly timers: Timers
+  readonly nowMs: () => number
+}
+
+/** Runs each task after its delay, but never before an earlier one. */
+const inOrder = ({ nowMs, timers }: World): (delayMs: number, task: () => void) => void => {
+  const queue: Array<() => void> = []
+  let lastMs = 0
+  return (delayMs, task) => {
+    lastMs = Math.max(lastMs, nowMs() + delayMs)
+    queue.push(task)
+    timers.after(lastMs - nowMs(), () => queue.shift()?.())
+  }
+}
+
+/** As with TCP, messages arrive in order, and a connection that loses one is dead. */
+export class FaultyTransport {
+  readonly #name: string
+  readonly #latencyMs: number
+  readonly #world: World
+  #trouble: Trouble | undefined
+  /** The longest delay while the trouble is one. */
+  #delayMs = 0
+  #onCall: (() => void) | undefined
+
+  private constructor(name: string, latencyMs: number, world: World) {
+    this.#name = name
+    this.#latencyMs = latencyMs
+    this.#world = world
+  }
+
+  /** Half of all lines have this latency, and the others almost none. So a message can overtake one on another line. */
+  static readonly make: (from: string, to: string, latencyMs: number) => Effect.Effect<FaultyTransport> = Effect
+    .fnUntraced(
+      function* (from, to, latencyMs) {
+        const nowMs = yield* Effect.clockWith((clock) => Effect.succeed(() => monotonicMs(clock)))
+        const world = { dice: new Dice(yield* Random.Random), timers: yield* Timers, nowMs }
+        return new FaultyTransport(`the line from ${from} to ${to}`, world.dice.oneOf(2, latencyMs), world)
+      },
+    )
+
+  /** Has troubles until it is interrupted. Each begins with one of the next few calls, so that it hits every step. */
+  readonly suffer: (everyMs: number) => Effect.Effect<never> = Effect.fnUntraced({ self: this }, function* (everyMs) {
+    const [{ dice }, recorder] = [this.#world, yield* Recorder]
+    const fault = this.#name
+    yield* Effect.addFinalizer(() => Effect.sync(() => this.#onCall = undefined))
+    while (true) {
+      yield* Effect.sleep(dice.below(2 * everyMs))
+      const [trouble, hasBegun] = [dice.oneOf<Trouble>(...troubles), yield* Deferred.make<void>()]
+      let calls = dice.below(4)
+      this.#onCall = () => {
+        if (calls-- > 0) return
+        this.#onCall = undefined
+        this.#trouble = trouble
+        this.#delayMs = dice.spread(300, longestMs)
+        recorder?.({ _tag: "FaultBegan", fault, label: `${fault} ${trouble}`, nodes: [] })
+        Deferred.doneUnsafe(hasBegun, Effect.void)
+      }
+      yield* Effect.ensuring(
+        Effect.andThen(Deferred.await(hasBegun), Effect.sleep(dice.spread(500, longestMs))),
+        Effect.sync(() => {
+          if (this.#trouble !== undefined) recorder?.({ _tag: "FaultEnded", fault })
+          this.#trouble = undefined
+        }),
+      )
+    }
+  }, Effect.scoped)
+
+  /** The same transport, over this line. Nothing leaves a client that `isDead`. */
+  carrying({ address, connect }: Transport, isDead: () => boolean = () => false): Transport {
+    const { dice } = this.#world
+    const delayBy = (trouble: Trouble) => dice.below(this.#trouble === trouble ? this.#delayMs : this.#latencyMs)
+    return {
+      address,
+      connect: ({ lost, opened, responded, silent }) => {
+        const [out, back] = [inOrder(this.#world), inOrder(this.#world)]
+        let [isBroken, isOver] = [false, false]
+        const tell = (delayMs: number, event: () => void) => back(delayMs, () => isOver ? undefined : event())
+        const lose = (delayMs: number, problem: Parameters<typeof lost>[0]) => {
+          if (isBroken) return
+          isBroken = true
+          out(0, () => close())
+          tell(delayMs, () => lost(problem))
+        }
+        const passes = (...fatal: ReadonlyArray<Trouble>): boolean => {
+          const isFatal = isDead() || fatal.some((trouble) => trouble === this.#trouble)
+          if (isFatal) lose(dice.below(noticeMs), "it has fallen silent")
+          return !isBroken
+        }
+        const close = connect({
+          opened: (node, send, cluster) => {
+            const carry: typeof send = (request) => {
+              if (request._tag === "Call") this.#onCall?.()
+              if (passes("is cut")) out(delayBy("delays requests"), () => send(request))
+            }
+            if (passes("is cut")) tell(delayBy("delays answers"), () => opened(node, carry, cluster))
+          },
+          responded: (response) => {
+            if (passes("is cut", "loses answers")) tell(delayBy("delays answers"), () => responded(response))
+          },
+          silent: () => isBroken ? undefined : tell(0, silent),
+          lost: (problem) => lose(0, problem),
+        })
+        return () => {
+          isOver = true
+          lose(0, "it is closed")
+        }
+      },
+    }
+  }
+}

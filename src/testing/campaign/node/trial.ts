@@ -14,7 +14,7 @@ import {
 import { toPart } from "../../../replicated/machine/chain/Chain.ts"
 import { isFounded } from "../../cluster/Site.ts"
 import { oneOf, pick } from "../chance.ts"
-import { startOperator } from "../log/subject.ts"
+import { startOperator } from "../log/cluster.ts"
 import type { Situations } from "../Situations.ts"
 import type { Stage, Trial } from "../Subject.ts"
 import { happen, lastRelease } from "./accidents.ts"
@@ -23,10 +23,6 @@ import type { Software } from "./Deployment.ts"
 import { foundersOf, membersOf, type Mix } from "./Mix.ts"
 import { add, change, Operator, Recovery } from "./Operator.ts"
 import { mishapSituations } from "./situations.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Lets a log do often what its contract allows, and what the protocols seldom do: it refuses, loses, repeats and reorders
-// the write sets of its leader.
 
 const [refused, lost, overtaken, repeated, late, deposed] = mishapSituations
 
@@ -38,7 +34,10 @@ const inDoubt: Proposal = Effect.flatMap(
   (isSilent) => Effect.fail(isSilent ? new ProposalTimeout() : new LeaderChanged()),
 )
 
-/** The mishaps of one node's log. */
+/**
+ * Lets a log do often what its contract allows, and what the protocols seldom do: it refuses, loses, repeats and
+ * reorders the write sets of its leader.
+ */
 class Mishaps {
   readonly #log: ReplicatedLogService
   readonly #situations: Situations<Situation>
@@ -99,9 +98,6 @@ const withMishaps = (
       likelihood() > 0 && toPart(command) !== undefined ? mishaps.propose(command, likelihood()) : log.propose(command),
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A day of deployed nodes with their operator, for any load on them.
 
 /** The clients of a day. */
 export interface Load {

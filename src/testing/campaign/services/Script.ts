@@ -14,9 +14,7 @@ import type * as ReplicatedService from "../../../replicated/ReplicatedService.t
 import { readyMade, type Services } from "../../../serve/services.ts"
 import type { MakeWorkload } from "./Workload.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Takes random calls past middleware, which would deny them all. Each call names what the middleware shall provide.
-
+/** Middleware would deny all random calls, so they bypass it. This header holds what the middleware would provide. */
 const header = "synod-provided"
 const decode = Schema.decodeUnknownSync(Schema.fromJsonString(Values))
 
@@ -44,9 +42,6 @@ const bypassed = (service: ReplicatedService.Any): ReplicatedService.Any => {
 /** A call for which the stand-ins provide these values. */
 export const providing = (call: Procedure, values: Values | undefined): Procedure =>
   values === undefined ? call : { ...call, headers: { [header]: JSON.stringify(values) } }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// What the subject of a service tests: that service, those that belong with it, and their invariants.
 
 /** What a program has passed to `main`. */
 export interface Surroundings {

@@ -1,5 +1,5 @@
 /**
- * What clients do with a service on a day, and how to check their observations.
+ * The clients of a service: what they do on a day, how they reach the cluster, and how to check their observations.
  *
  * @module
  */
@@ -27,9 +27,6 @@ export interface Workload {
  * Makes the workload of a day. The workload reports situations and violations to `stage` as soon as it observes them.
  */
 export type MakeWorkload = (stage: Stage) => Workload
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Records the operations of clients on a service, and checks them.
 
 /** The budget of the search for an order: some seconds, although most searches take milliseconds. */
 const budget = { maxSteps: 10_000_000 }
@@ -98,9 +95,6 @@ const outcomes = { Returned: "ok", Failed: "failed", Unknown: "unknown" } as con
 /** Whether a call that failed with this error may have taken effect. */
 export const mayBeDone = ({ _tag }: { readonly _tag: string }): boolean =>
   _tag === "OutcomeUnknown" || _tag === "SessionExpired"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Typed clients of a simulated cluster.
 
 /** The timeout of a call. */
 export const timeoutMs = 5000

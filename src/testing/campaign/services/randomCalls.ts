@@ -143,7 +143,7 @@ export class RandomCaller {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Answers that a node gives before the log, so that no handler has run.
+// The workload.
 
 const tagOf = (error: unknown): unknown => Predicate.hasProperty(error, "_tag") ? error._tag : error
 
@@ -160,9 +160,6 @@ export const mayBeRefusal = ({ procedures }: Compiled, call: Procedure, exit: me
   const error = refusal === undefined ? undefined : procedure.error.encode(refusal)
   return error !== undefined && exit._tag === "Failure" && tagOf(error) === tagOf(exit.error)
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A workload for any services.
 
 const full = () => new Unavailable({ problem: "a node is full" })
 

@@ -24,10 +24,10 @@ import * as Site from "../../cluster/Site.ts"
 import { awaitBusy, calm, oneOf } from "../chance.ts"
 import { reachable, serviceClaims } from "../claims.ts"
 import { LogChecker } from "../log/Checker.ts"
+import { drawEveryMs, startOperator } from "../log/cluster.ts"
 import { boundMs, boundMsOf, drawFor as mixDrawFor } from "../log/Mix.ts"
 import { vocabularyOf } from "../log/replicaChecks.ts"
 import * as Statements from "../log/Statements.ts"
-import { drawEveryMs, startOperator } from "../log/subject.ts"
 import type { Base, Deployment } from "../node/Deployment.ts"
 import { drawFor, limitsOf, machinesOf, type Mix } from "../node/Mix.ts"
 import { recoveryMs } from "../node/Operator.ts"
@@ -43,9 +43,6 @@ import { Journal, writingTo } from "./audit/Journal.ts"
 import { drawInputs, RandomCaller, randomCalls, type Variety } from "./randomCalls.ts"
 import { type Script, scriptOf, Surroundings } from "./Script.ts"
 import { Clients, type MakeWorkload, type Route, timeoutMs, type Workload } from "./Workload.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A script on one day: its workload, and all that judges it.
 
 /** A script on one day. */
 interface Play extends Pick<Workload, "act" | "look"> {
@@ -301,7 +298,7 @@ const drawAmongLiars: (base: Base, script: Script) => Effect.Effect<Setup> = Eff
 )
 
 // ---------------------------------------------------------------------------------------------------------------------
-// A replicated service as the subject of a campaign, on the node that you deploy.
+// A day on nodes that trust each other, and the subject.
 
 /** How to test a service. */
 export interface Options {

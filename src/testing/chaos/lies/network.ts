@@ -103,7 +103,7 @@ export const lyingConnect = (
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The network of a lying process. It tells the lies of a simulated liar to real peers.
+// Its network, which tells the lies of a simulated liar to real peers.
 
 /** The same network, with the lies that `orders` names at each moment. A node tells itself the truth. */
 export const lyingNetwork = (
@@ -140,9 +140,6 @@ export const lyingNetwork = (
     },
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The ports of a lying process.
 
 /** How often the process reads its orders, and reports its lies. */
 const interval = "50 millis"

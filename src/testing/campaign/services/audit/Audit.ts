@@ -145,7 +145,7 @@ const fewestCalls = (program: Program, failure: Failure): Failure | undefined =>
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Judges a day of services.
+// The audit.
 
 /** What a day has left to judge. */
 export interface Evidence {

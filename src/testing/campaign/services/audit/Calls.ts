@@ -1,5 +1,6 @@
 /**
- * Records the calls and the linearizable reads of a day's clients, whatever their workload.
+ * Records the calls and the linearizable reads of a day's clients, whatever their workload, and matches them with the
+ * log.
  *
  * @module
  */
@@ -8,7 +9,6 @@ import type { Procedure } from "../../../../replicated/client/calls.ts"
 import { Rejected } from "../../../../replicated/client/errors.ts"
 import type { ReplicatedClientService } from "../../../../replicated/client/ReplicatedClientService.ts"
 import type * as messages from "../../../../replicated/wire/messages.ts"
-import type { Exit as WireExit } from "../../../../replicated/wire/messages.ts"
 import type { Trace } from "../../../../trace/mod.ts"
 import { mayBeDone } from "../Workload.ts"
 import { asLogged, callInWords, exitInWords, type Logged } from "./Failure.ts"
@@ -106,7 +106,7 @@ export interface Given {
   /** Equal for equal calls. */
   readonly key: string
   readonly position: number
-  readonly exit: WireExit
+  readonly exit: messages.Exit
 }
 
 /** A call whose outcome the log does not explain. */
@@ -118,7 +118,8 @@ interface Mismatch {
 }
 
 /** Whether two answers are the same. */
-export const isSame = (a: WireExit, b: WireExit): boolean => a === b || JSON.stringify(a) === JSON.stringify(b)
+export const isSame = (a: messages.Exit, b: messages.Exit): boolean =>
+  a === b || JSON.stringify(a) === JSON.stringify(b)
 
 const endOf = ({ ended }: Asked): number => ended?.position ?? Infinity
 

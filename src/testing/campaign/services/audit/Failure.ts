@@ -1,5 +1,5 @@
 /**
- * What a replay has found, and the steps that led to it.
+ * What a replay has found, the calls and transactions that led to it, and both in words.
  *
  * @module
  */
@@ -9,7 +9,6 @@ import type { Procedure } from "../../../../replicated/client/calls.ts"
 import type { Batch, Call } from "../../../../replicated/machine/Batch.ts"
 import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
 import type * as messages from "../../../../replicated/wire/messages.ts"
-import type { Exit as WireExit } from "../../../../replicated/wire/messages.ts"
 import * as Wire from "../../../../replicated/wire/transactions.ts"
 import type { SchemaCodec } from "../../../../runtime/SchemaCodec.ts"
 import { words } from "../../../../trace/words.ts"
@@ -30,7 +29,7 @@ export interface Ran {
   readonly call: Call
   /** With the seed, it decides the call's random numbers. */
   readonly ordinal: number
-  readonly exit: WireExit
+  readonly exit: messages.Exit
 }
 
 /** The steps that a step consists of, in their order. */
@@ -73,7 +72,7 @@ export const callInWords = ({ payload, procedure, service }: Procedure): string 
   `${service}.${procedure}${payload === null ? "" : ` ${short(words(payload))}`}`
 
 /** Such as `fails with Poor {balance 1}`. */
-export const exitInWords = (exit: WireExit): string => {
+export const exitInWords = (exit: messages.Exit): string => {
   if (exit._tag === "Success") return exit.value === null ? "ok" : short(words(exit.value))
   return exit._tag === "Failure" ? `fails with ${short(words(exit.error))}` : `dies: ${exit.defect}`
 }

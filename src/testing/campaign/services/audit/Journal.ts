@@ -14,9 +14,6 @@ import { RealWorld } from "../../../simulation/SimulationError.ts"
 import type { Stage } from "../../Subject.ts"
 import { harm } from "./Failure.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Finds the line of the author's code from which an error came.
-
 const ownFolder = new URL("../../../../", import.meta.url).pathname
 
 const isAuthors = (place: string): boolean =>
@@ -29,14 +26,11 @@ const placeOf = (thrown: unknown, depth = 0): string | undefined => {
   return placeOf(thrown.cause, depth + 1) ?? Array.from(frames, ([, place = ""]) => place).find(isAuthors)
 }
 
-/** Adds the file and line to the words about an error, unless they are unknown or already there. */
+/** Adds the author's file and line to the words about an error, unless they are unknown or already there. */
 export const withPlace = (words: string, thrown: unknown): string => {
   const place = placeOf(thrown)
   return place === undefined || words.includes(place) ? words : `${words}\nIt was thrown at ${place}`
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// What the state machines of a day have done: the batches that they applied, their answers, and the defects of services.
 
 /** A batch of the log. */
 export interface Applied {

@@ -21,15 +21,15 @@ import { isSame } from "./Calls.ts"
 import { exitInWords, type Failure, impure, orderIn, type Ran, type Step } from "./Failure.ts"
 import { defectInWords, type Read, withPlace } from "./Journal.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// An evaluator that pauses wherever a state may have changed: after due work, after each call, and after each commit.
-
 /** A call has run. It does not count if a lock was in its way: then it runs again in its turn, or never. */
 interface Turn extends Ran {
   readonly counts: boolean
 }
 
-/** The base of a replay and of its twin. It runs commands, so it shares nothing with the way in which the nodes store states. */
+/**
+ * An evaluator that pauses wherever a state may have changed: after due work, after each call, and after each commit.
+ * It runs commands, so it shares nothing with the way in which the nodes store states.
+ */
 abstract class Stepwise extends CommandEvaluator {
   /** The exit of the latest handler. */
   #exit: Exit | undefined
@@ -86,9 +86,6 @@ abstract class Stepwise extends CommandEvaluator {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// A second state machine that takes the same steps as a replay. If the two differ, a handler is not deterministic.
-
 /** Makes a change in place a defect. */
 const refuseCopy = (_: string, why: Error): never => {
   throw why
@@ -101,7 +98,7 @@ interface Likeness {
   readonly services: ReadonlyMap<string, { readonly state: unknown; readonly digests: string }>
 }
 
-/** It takes each batch before the replay does, and leaves a likeness for each pause. */
+/** Takes each step before a replay does. If the two differ at a pause, a handler is not deterministic. */
 class Twin extends Stepwise {
   /** The oldest first. The replay takes them out. */
   readonly likenesses: Array<Likeness> = []
@@ -117,9 +114,6 @@ class Twin extends Stepwise {
     this.likenesses.push({ turn, services: new Map(this.#tested.map((name) => [name, of(name)])) })
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A state machine without a cluster, which checks invariants after every call and commit, and compares itself with a twin.
 
 /** What to replay, and what to check. */
 export interface Program {

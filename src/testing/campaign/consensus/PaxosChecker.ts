@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Schema, SchemaAST } from "effect"
+import { Schema } from "effect"
 import * as Address from "../../../model/Address.ts"
 import * as Ballot from "../../../model/Ballot.ts"
 import { above, zero } from "../../../model/Ballot.ts"
@@ -29,7 +29,7 @@ import { runStep } from "../../../role/runStep.ts"
 import type { Output } from "../../../role/Step.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import type { Stage } from "../Subject.ts"
-import { names, type Watcher } from "../watchedCluster.ts"
+import { names, valueIn, variantsOf, type Watcher } from "../watchedCluster.ts"
 
 /** The situations that a campaign of Paxos should reach. */
 export const situations = [
@@ -65,12 +65,6 @@ class Instance {
 
 const decodeBallot = Schema.decodeUnknownSync(Ballot.Ballot)
 const decodeAccepted = Schema.decodeUnknownSync(Schema.NullOr(Proposal))
-
-const valueIn = <K, V>(map: Map<K, V>, key: K, make: () => V): V => {
-  const value = map.get(key) ?? make()
-  map.set(key, value)
-  return value
-}
 
 /** Checks the invariants of Paxos at every event. */
 export class PaxosChecker implements Watcher {
@@ -228,14 +222,11 @@ export class PaxosChecker implements Watcher {
 // Finds out from its roles whether a protocol may be held to the rules of Paxos. Its name says nothing, and neither do
 // the tags of its messages: a correct variant may use them in another way.
 
-const membersOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> =>
-  SchemaAST.isUnion(ast) ? ast.types.flatMap(membersOf) : [ast]
-
 /** Whether a role has the name and the fields of another, and sends and emits only messages that the other does. */
 const speaksLike = (role: Role, model: Role): boolean =>
   role.name === model.name && Object.keys(model.fields).every((field) => field in role.fields) &&
   (["sends", "emits"] as const).every((part) =>
-    membersOf(role[part].ast).every((message) => membersOf(model[part].ast).includes(message))
+    variantsOf(role[part].ast).every((message) => variantsOf(model[part].ast).includes(message))
   )
 
 /** Whether a learner decides once these acceptors have accepted a proposal. */

@@ -5,15 +5,15 @@
  * @module
  */
 import { Cause, Context, Effect, Exit, Layer, Random } from "effect"
-import { counted } from "../../../internal/counted.ts"
-import { OutcomeUnknown, Unavailable } from "../../../replicated/client/errors.ts"
-import * as Transaction from "../../../replicated/client/transactions/Transaction.ts"
-import { ReplicatedClient, type ReplicatedClientService } from "../../../replicated/mod.ts"
-import { type Entry, KeyValue } from "../../../services/keyvalue/mod.ts"
-import { BankHistory, type Models } from "../../checking/mod.ts"
-import { Dice } from "../../faults/Dice.ts"
-import { agree, sameData } from "../KeyValueLoad.ts"
-import { type Options, outcomeOf, repeat, type Start, timeout, together, type Verdict, waitUntil } from "../Load.ts"
+import { counted } from "../../internal/counted.ts"
+import { OutcomeUnknown, Unavailable } from "../../replicated/client/errors.ts"
+import * as Transaction from "../../replicated/client/transactions/Transaction.ts"
+import { ReplicatedClient, type ReplicatedClientService } from "../../replicated/mod.ts"
+import { type Entry, KeyValue } from "../../services/keyvalue/mod.ts"
+import { BankHistory, type Models } from "../checking/mod.ts"
+import { Dice } from "../faults/Dice.ts"
+import { agree, sameData } from "./KeyValueLoad.ts"
+import { type Options, outcomeOf, repeat, type Start, timeout, together, type Verdict, waitUntil } from "./Load.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // A bank in the key-value stores of two clusters, so that its nodes need no service of their own. The stores hold the
@@ -101,13 +101,12 @@ const balances = (stores: Stores, order: ReadonlyArray<Branch> = branches) =>
 const receipts = (stores: Stores) =>
   Effect.map(under(stores, branches, ofReceipts), (found): ReadonlySet<string> => new Set(found.keys()))
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Lets a client go away in the middle of a transaction, as if its process had been killed. An interruption would not do,
-// because the client would roll back.
-
 const problem = "the client has gone away"
 
-/** Lets so many calls through, to all clusters together. The answer to the last one is lost. */
+/**
+ * Lets a client go away in a transaction, as if its process had been killed. After an interruption it would roll back.
+ * So many calls get through, to all clusters together. The answer to the last one is lost.
+ */
 class Departure {
   #callsLeft: number
 
@@ -236,7 +235,7 @@ export const judge = (evidence: Evidence): Verdict => {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Clients of a bank in two clusters.
+// The clients.
 
 type Clients = { readonly [branch in Branch]: ReplicatedClientService }
 

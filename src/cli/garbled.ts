@@ -1,12 +1,13 @@
 /**
- * Refuses arguments that are not in UTF-8. Deno 2.9.6 replaces each byte that it cannot read by U+FFFD, so two
- * different keys could become the same.
+ * Arguments and environment variables that are not in UTF-8. The arguments are refused: Deno 2.9.6 replaces each byte
+ * that it cannot read by U+FFFD, so two different keys could become the same. The variables are preserved for the
+ * command of `synod lock`.
  *
  * @module
  */
+import { isUtf8 } from "node:buffer"
 import { readFileSync } from "node:fs"
 import process from "node:process"
-import { isUtf8 } from "node:buffer"
 
 /** Reads a file of a process under /proc. `undefined` if the process is gone, or the system is not Linux. */
 const read = (pid: number, file: string): Uint8Array | undefined => {
@@ -53,4 +54,22 @@ export const problemWithArguments = (args: ReadonlyArray<string>): string | unde
     ? undefined
     : `argument ${position} is not in UTF-8 but in another encoding, perhaps Windows-1252: ` +
       "set the terminal, or the file that it comes from, to UTF-8"
+}
+
+/** The variable that carries the shell code of `garbledExports`. */
+export const garbledVariable = "SYNOD_GARBLED"
+
+const octal = (byte: number): string => `\\${byte.toString(8).padStart(3, "0")}`
+
+/**
+ * Shell code that sets the variables of this process which are not in UTF-8. Deno 2.9.6 hides them from its programs
+ * and their children, and Node 24 replaces what it cannot read. Only Linux shows them.
+ */
+export const garbledExports = (): string => {
+  try {
+    const entries = split(readFileSync("/proc/self/environ")).filter((entry) => !isUtf8(entry))
+    return entries.map((entry) => `export "$(printf '${Array.from(entry, octal).join("")}')"\n`).join("")
+  } catch {
+    return ""
+  }
 }

@@ -4,20 +4,17 @@
  * @module
  */
 import { Clock, Effect, Predicate, Random, Schedule, type Schema } from "effect"
-import type { NodeId } from "../../model/NodeId.ts"
-import type { RegisterClaims } from "../../protocols/Claims.ts"
-import { Register, type RegisterService } from "../../protocols/Register.ts"
-import type { RegisterProtocol } from "../../protocols/register/RegisterProtocol.ts"
-import { Models } from "../checking/mod.ts"
-import type { Cluster } from "../simulation/mod.ts"
-import { oneOf, pick } from "./chance.ts"
-import { type Clients, currentInstances, type Mix, ofRoles } from "./consensus/ofRoles.ts"
-import { Operations } from "./services/Workload.ts"
-import type { ClientOperations, Stage, Subject, Tampering } from "./Subject.ts"
-import type { Judged } from "./Verdict.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The clients of simulated registers, and everything that they observe.
+import type { NodeId } from "../../../model/NodeId.ts"
+import type { RegisterClaims } from "../../../protocols/Claims.ts"
+import { Register, type RegisterService } from "../../../protocols/Register.ts"
+import type { RegisterProtocol } from "../../../protocols/register/RegisterProtocol.ts"
+import { Models } from "../../checking/mod.ts"
+import type { Cluster } from "../../simulation/mod.ts"
+import { oneOf, pick } from "../chance.ts"
+import { Operations } from "../services/Workload.ts"
+import type { ClientOperations, Stage, Subject, Tampering } from "../Subject.ts"
+import type { Judged } from "../Verdict.ts"
+import { type Clients, currentInstances, type Mix, ofRoles } from "./ofRoles.ts"
 
 /** The situations that a campaign of a protocol for registers should reach. */
 const situationsOf = ({ swaps }: RegisterClaims): ReadonlyArray<string> => [
@@ -166,9 +163,6 @@ class RegisterClients implements Clients {
     if (this.#doubtful.has(output)) reached("a read of a value whose write had an unknown outcome")
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Any protocol for registers as the subject of a campaign.
 
 /** A protocol for registers as a subject. What its clients observe must be linearizable. `tampering` can plant a bug. */
 export const ofRegister = (protocol: RegisterProtocol, tampering?: Tampering): Subject =>

@@ -1,0 +1,117 @@
+/**
+ * Checks that the traffic between nodes calms down once faults have ended. It compares what they send each other with
+ * what they had to learn.
+ *
+ * @module
+ */
+import { Effect } from "effect"
+import type { NodeId } from "../../../model/NodeId.ts"
+import * as Signed from "../../../model/Signed.ts"
+import type { TraceEvent } from "../../../model/Trace.ts"
+import type { NetworkService } from "../../../network/Network.ts"
+import { Decided, Snapshotted } from "../../../protocols/log/events.ts"
+import { is } from "../../../role/Message.ts"
+import type { Contents } from "../../../storage/Storage.ts"
+import type { Stage } from "../Subject.ts"
+import { isEmpty, type Watcher } from "../watchedCluster.ts"
+import { electionTimeoutMs } from "./Mix.ts"
+
+/** A message counts as data beyond this length. Heartbeats, votes and confirmations of reads are shorter. */
+const envelopeBytes = 256
+
+/** Signed statements are votes, however many of them a message passes on. They do not count as data. */
+const withoutProofs = (_field: string, value: unknown): unknown => Signed.is(value) ? null : value
+
+/** How often data may be sent. An election reports and proposes entries again, and a new snapshot restarts a transfer. */
+const maxRepeats = 4
+
+/** The data that a node may send or get without learning from it. */
+const slackBytes = 20_000
+
+/** What a node of an idle cluster may send per second: heartbeats and their answers, and the ticks that end leases. */
+const idleBytesPerSecond = 10_000
+
+/** The traffic since the count began. Lengths of JSON stand for bytes. */
+export class Traffic implements Watcher {
+  #count: { all: number; data: number; learned: number } | undefined
+  /** The first slot that each node has not learned on its present disk. */
+  readonly #ends = new Map<NodeId, number>()
+
+  /** Begins to count, from zero. */
+  begin(): void {
+    this.#count = { all: 0, data: 0, learned: 0 }
+  }
+
+  /** The same network, with its datagrams counted. */
+  counted({ attach, send }: NetworkService): NetworkService {
+    return {
+      attach,
+      send: (envelope) => {
+        if (this.#count !== undefined) {
+          this.#count.all += JSON.stringify(envelope.message).length
+          this.#count.data += Math.max(0, JSON.stringify(envelope.message, withoutProofs).length - envelopeBytes)
+        }
+        send(envelope)
+      },
+    }
+  }
+
+  observe(traced: TraceEvent): void {
+    if (traced._tag !== "Emitted") return
+    const { event, self: { node } } = traced
+    if (is(Decided, event)) this.#learn(node, event.slot + 1, event.commands)
+    else if (is(Snapshotted, event)) this.#learn(node, event.end, event.parts)
+  }
+
+  loaded(node: NodeId, found: Contents): void {
+    if (isEmpty(found)) this.#ends.delete(node)
+  }
+
+  /** The violation, if this many nodes have sent more data than catching up explains. */
+  excessOfData(nodes: number): string | undefined {
+    const { data, learned } = this.#counted()
+    if (data <= maxRepeats * learned + nodes * slackBytes) return undefined
+    return `after the faults had ended, the nodes sent each other ${data} bytes of data to learn ${learned}`
+  }
+
+  /** The violation, if this many idle nodes have sent too much within this time. */
+  excessWhileIdle(nodes: number, seconds: number): string | undefined {
+    const { all, learned } = this.#counted()
+    if (all <= maxRepeats * learned + nodes * seconds * idleBytesPerSecond) return undefined
+    return `without faults and without calls, the nodes sent each other ${all} bytes in ${seconds} seconds`
+  }
+
+  #counted() {
+    if (this.#count === undefined) throw new Error("the count of the traffic has not begun")
+    return this.#count
+  }
+
+  #learn(node: NodeId, end: number, data: unknown): void {
+    if (end <= (this.#ends.get(node) ?? 0)) return
+    this.#ends.set(node, end)
+    if (this.#count !== undefined) this.#count.learned += JSON.stringify(data).length
+  }
+}
+
+/** How long the cluster may take to calm down after its last call, and how long its traffic is measured then. */
+export interface Times {
+  readonly calmMs: number
+  readonly idleSeconds: number
+}
+
+/** The last proposals of a bare log end within an election timeout. */
+const ofLogs: Times = { calmMs: electionTimeoutMs, idleSeconds: 1 }
+
+/** Judges the traffic since its count began, and then that of the idle cluster. The load must have stopped. */
+export const checkCalm: (traffic: Traffic, nodes: number, stage: Stage, times?: Times) => Effect.Effect<void> = Effect
+  .fnUntraced(
+    function* (traffic, nodes, { violated }, { calmMs, idleSeconds } = ofLogs) {
+      yield* Effect.sleep(calmMs)
+      const ofData = traffic.excessOfData(nodes)
+      traffic.begin()
+      yield* Effect.sleep(idleSeconds * 1000)
+      for (const excess of [ofData, traffic.excessWhileIdle(nodes, idleSeconds)]) {
+        if (excess !== undefined) violated(excess, "liveness")
+      }
+    },
+  )
