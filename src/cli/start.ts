@@ -23,6 +23,7 @@ import {
 import { ChildProcess } from "effect/process"
 import { counted } from "../internal/counted.ts"
 import { makeDataDirectory, NotWritten, problemOf, write } from "../internal/files.ts"
+import { supervise } from "../internal/process/supervise.ts"
 import { NodeId } from "../model/NodeId.ts"
 import { bearsLies, maxLiars } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
@@ -40,6 +41,26 @@ import * as Self from "./self.ts"
 // ---------------------------------------------------------------------------------------------------------------------
 // The disks.
 
+/** This file exists until all disks have been made, even if the first start is interrupted, as by a full disk. */
+const unfinishedName = "unfinished"
+
+const exists = Effect.fnUntraced(function* (directory: string, name: string) {
+  return yield* (yield* FileSystem.FileSystem).exists((yield* Path.Path).join(directory, name))
+})
+
+const hasDisk = (directory: string, node: NodeId) => exists(directory, filesOf(node).database)
+
+/** Removes the file of an unfinished start once every member has a disk. */
+const markFinished = Effect.fnUntraced(function* (directory: string, members: ReadonlyArray<Member>) {
+  const [files, { join }] = [yield* FileSystem.FileSystem, yield* Path.Path]
+  const unfinished = join(directory, unfinishedName)
+  yield* Effect.forEach(members, ({ id }) => hasDisk(directory, id)).pipe(
+    Effect.repeat({ until: (are) => !are.includes(false), schedule: Schedule.spaced("200 millis") }),
+    Effect.andThen(files.remove(unfinished, { force: true })),
+    Effect.catch((error) => Effect.logWarning(`cannot remove "${unfinished}": ${problemOf(error)}`)),
+  )
+})
+
 /** More disks are missing than the cluster can recover. */
 class DisksLost extends Schema.TaggedError<DisksLost>()("DisksLost", {
   directory: Schema.String,
@@ -53,6 +74,28 @@ class DisksLost extends Schema.TaggedError<DisksLost>()("DisksLost", {
     return `the disks of ${this.nodes.join(", ")} are not in "${this.directory}", and ${limit}` +
       `: put them back,${restore} or remove the directory to start with an empty cluster`
   }
+}
+
+/** The directory holds just the disks of a cluster with fewer nodes. */
+export class SmallerCluster extends Schema.TaggedError<SmallerCluster>()("SmallerCluster", {
+  directory: Schema.String,
+  found: Schema.Int,
+  missing: Schema.Array(NodeId),
+}) {
+  override get message(): string {
+    const { directory, found, missing } = this
+    return `"${directory}" holds the disks of ${counted(found, "node")}, and none of ${missing.join(", ")}. ` +
+      `To grow that cluster, start it with --nodes ${found} and run synod members add (docs/members.md). ` +
+      "For a new cluster, name another --directory. If those disks were lost, put them back or restore a backup (docs/backup.md)"
+  }
+}
+
+/** Tells a larger `--nodes` from a loss of disks, as far as the directory shows it. */
+const explainLoss = (lost: DisksLost, members: ReadonlyArray<Member>): DisksLost | SmallerCluster => {
+  const { directory, nodes: missing } = lost
+  const found = members.length - missing.length
+  const isSmaller = found % 2 === 1 && members.slice(found).every(({ id }) => missing.includes(id))
+  return isSmaller ? new SmallerCluster({ directory, found, missing }) : lost
 }
 
 /**
@@ -93,7 +136,7 @@ const Flags = Schema.Struct({
 type Flags = typeof Flags.Type
 
 /** The file beside the disks that holds them. */
-const fileName = "flags.json"
+const flagsName = "flags.json"
 
 /** The directory holds a cluster that was founded with other flags. */
 class OtherFlags extends Schema.TaggedError<OtherFlags>()("OtherFlags", {
@@ -118,17 +161,17 @@ class OtherFlags extends Schema.TaggedError<OtherFlags>()("OtherFlags", {
 export const keepOrCheck = Effect.fnUntraced(
   function* (directory: string, given: Flags, hasDisks: ReadonlyArray<boolean>) {
     const { join } = yield* Path.Path
-    const file = join(directory, fileName)
+    const file = join(directory, flagsName)
     if (!hasDisks.includes(true)) return yield* write(file, JSON.stringify(given))
-    const { exists, readFileString } = yield* FileSystem.FileSystem
-    if (!(yield* exists(file))) return
+    const { readFileString } = yield* FileSystem.FileSystem
+    if (!(yield* exists(directory, flagsName))) return
     // A crash during the first start may have cut the file short.
     const recorded = Schema.decodeUnknownOption(Schema.fromJsonString(Flags))(yield* readFileString(file))
     if (Option.isNone(recorded)) return
     const first = recorded.value
     const lacksService = first.viewService !== undefined && given.viewService === undefined
     const differs = first.protocol !== given.protocol || first.nodes !== given.nodes
-    const isFixed = yield* exists(join(directory, publicName))
+    const isFixed = yield* exists(directory, publicName)
     if (lacksService || (differs && (isFixed || hasDisks.includes(false)))) {
       return yield* new OtherFlags({ directory, first, isFixed })
     }
@@ -149,6 +192,9 @@ export interface Options extends ClusterFlags {
   readonly clusters: Option.Option<string>
 }
 
+/** Settings, by their variables. */
+type Environment = { readonly [variable: string]: string | Redacted.Redacted }
+
 /** The nodes of one cluster. */
 interface Cluster {
   readonly directory: string
@@ -156,8 +202,8 @@ interface Cluster {
   readonly protocol: LogProtocol
   /** The flags that describe it, unless they are always the same. */
   readonly flags?: Flags
-  /** Further settings of each node, by their variables. */
-  readonly env: { readonly [variable: string]: string }
+  /** Further settings of each node. */
+  readonly env: Environment
 }
 
 /** Every node has failed, and would fail again. The output of each says why. */
@@ -166,31 +212,6 @@ export class ClusterEnded extends Schema.TaggedError<ClusterEnded>()("ClusterEnd
     return `all nodes (${this.nodes.join(", ")}) have failed: see their output above`
   }
 }
-
-/** The directory holds just the disks of a cluster with fewer nodes. */
-export class SmallerCluster extends Schema.TaggedError<SmallerCluster>()("SmallerCluster", {
-  directory: Schema.String,
-  found: Schema.Int,
-  missing: Schema.Array(NodeId),
-}) {
-  override get message(): string {
-    const { directory, found, missing } = this
-    return `"${directory}" holds the disks of ${counted(found, "node")}, and none of ${missing.join(", ")}. ` +
-      `To grow that cluster, start it with --nodes ${found} and run synod members add (docs/members.md). ` +
-      "For a new cluster, name another --directory. If those disks were lost, put them back or restore a backup (docs/backup.md)"
-  }
-}
-
-/** Tells a larger `--nodes` from a loss of disks, as far as the directory shows it. */
-const explain = (lost: DisksLost, members: ReadonlyArray<Member>): DisksLost | SmallerCluster => {
-  const { directory, nodes: missing } = lost
-  const found = members.length - missing.length
-  const isSmaller = found % 2 === 1 && members.slice(found).every(({ id }) => missing.includes(id))
-  return isSmaller ? new SmallerCluster({ directory, found, missing }) : lost
-}
-
-/** The exit code of a process that ended in order after a signal. */
-const interrupted = 130
 
 const membersOf = (nodes: number, port: number, firstName = "a"): ReadonlyArray<Member> =>
   Array.from({ length: nodes }, (_, index) => ({
@@ -215,9 +236,9 @@ const secretIn = Effect.fnUntraced(function* (directory: string) {
 
 /** The same for the keys of nodes that do not trust each other. A disk is bound to its keys, so lost ones stay lost. */
 const keysIn = Effect.fnUntraced(function* (directory: string, members: ReadonlyArray<Member>, isNew: boolean) {
-  const [files, { join }] = [yield* FileSystem.FileSystem, yield* Path.Path]
+  const { join } = yield* Path.Path
   const nodes = members.map(({ id }) => id)
-  if (isNew && !(yield* files.exists(join(directory, publicName)))) yield* Keys.write(directory, nodes)
+  if (isNew && !(yield* exists(directory, publicName))) yield* Keys.write(directory, nodes)
   return (node: NodeId) => ({
     [variableOf("privateKey")]: join(directory, privateNameOf(node)),
     [variableOf("publicKeys")]: join(directory, publicName),
@@ -225,7 +246,7 @@ const keysIn = Effect.fnUntraced(function* (directory: string, members: Readonly
 })
 
 /** Prints the output of a process line by line, with the name of its node in front. */
-const say = <E>(node: NodeId, output: Stream.Stream<Uint8Array, E>): Effect.Effect<void, E, Stdio.Stdio> =>
+const printOutput = <E>(node: NodeId, output: Stream.Stream<Uint8Array, E>): Effect.Effect<void, E, Stdio.Stdio> =>
   output.pipe(
     Stream.decodeText,
     Stream.splitLines,
@@ -248,90 +269,74 @@ const nextSignal = Effect.andThen(
   }),
 )
 
-/**
- * Checks the directory of a cluster. Returns an effect that starts the nodes, prints their output, and restarts a node
- * that is killed, but not one that fails. That effect fails when no node is left.
- */
-const prepare = Effect.fnUntraced(function* ({ directory, env, flags, members, protocol }: Cluster) {
-  const files = yield* FileSystem.FileSystem
-  const { join } = yield* Path.Path
-  const isData = (name: string) =>
-    ["secret", "unfinished", "views", fileName, publicName].includes(name) || /^[a-z](\.key)?$/.test(name)
+/** Runs the process of a node, and prints its output. Returns its exit code, or `undefined` if it was killed. */
+const runNode = Effect.fnUntraced(function* (node: NodeId, directory: string, env: Environment) {
+  const { args, command } = Self.command()
+  const child = yield* ChildProcess.make(command, [...args, "serve"], {
+    extendEnv: true,
+    stdin: "ignore",
+    env: { ...env, [variableOf("node")]: node, [variableOf("directory")]: directory },
+  })
+  yield* Console.log(`${node} │ process ${child.pid}, disk ${directory}`)
+  // Print everything that a node says until it has stopped. A second signal kills a node that takes too long.
+  const said = yield* Effect.forkChild(printOutput(node, child.all), { uninterruptible: true })
+  const stop = Effect.raceFirst(child.kill(), Effect.andThen(nextSignal, child.kill({ killSignal: "SIGKILL" })))
+  yield* Effect.onInterrupt(Fiber.join(said), () => Effect.andThen(Effect.ignore(stop), Fiber.await(said)))
+  return Option.getOrUndefined(yield* Effect.option(child.exitCode))
+}, Effect.scoped)
+
+/** Restarts a node that is killed, but not one that fails: it would fail again. */
+const keepAlive = Effect.fnUntraced(function* (node: NodeId, root: string, first: Settings["disk"], env: Environment) {
+  const directory = (yield* Path.Path).join(root, node)
+  const say = (line: string) => Console.log(`${node} │ ${line}`)
+  let disk = first
+  yield* supervise({
+    run: Effect.suspend(() => runNode(node, directory, { ...env, [variableOf("disk")]: disk })),
+    onExit: (code) => Effect.as(say(`failed with code ${code}, and is not restarted: see its output above`), "give up"),
+    beforeRestart: Effect.gen(function* () {
+      yield* say("was killed, and restarts in a second")
+      yield* Effect.sleep("1 second")
+      disk = (yield* hasDisk(root, node)) ? "existing" : (yield* exists(root, unfinishedName)) ? "new" : "replaced"
+    }),
+  })
+})
+
+const isData = (name: string): boolean =>
+  ["secret", unfinishedName, "views", flagsName, publicName].includes(name) || /^[a-z](\.key)?$/.test(name)
+
+/** Creates or checks the directory of a cluster. Returns how each node opens its disk, and how it proves who it is. */
+const openDirectory = Effect.fnUntraced(function* ({ directory, flags, members, protocol }: Cluster) {
   const notWritten = (error: PlatformError.PlatformError) =>
     new NotWritten({ file: directory, problem: problemOf(error) })
   yield* Effect.mapError(makeDataDirectory(directory, isData), notWritten)
-  const all = members.map(({ clientPort, host, id, peerPort }) => `${id}=${host}:${peerPort}:${clientPort}`).join(",")
-
-  const hasDisk = ({ id }: Member) => files.exists(filesOf(join(directory, id)).database)
-  const isThere = new Map(
-    yield* Effect.forEach(members, (member) => Effect.map(hasDisk(member), (isThere) => [member.id, isThere] as const)),
-  )
-  // This file exists until all disks have been made, even if the first start is interrupted, as by a full disk.
-  const unfinished = join(directory, "unfinished")
-  if (![...isThere.values()].includes(true)) yield* write(unfinished, "")
-  const isBegun = Effect.map(files.exists(unfinished), (isUnfinished) => !isUnfinished)
-  const disks = yield* Effect.fromResult(disksOf(directory, isThere, yield* isBegun, protocol)).pipe(
-    Effect.mapError((lost) => explain(lost, members)),
+  const isThere = new Map<NodeId, boolean>()
+  for (const { id } of members) isThere.set(id, yield* hasDisk(directory, id))
+  const isNew = ![...isThere.values()].includes(true)
+  if (isNew) yield* write((yield* Path.Path).join(directory, unfinishedName), "")
+  const isBegun = !(yield* exists(directory, unfinishedName))
+  const disks = yield* Effect.fromResult(disksOf(directory, isThere, isBegun, protocol)).pipe(
+    Effect.mapError((lost) => explainLoss(lost, members)),
   )
   if (flags !== undefined) yield* keepOrCheck(directory, flags, [...isThere.values()])
-  const isNew = ![...isThere.values()].includes(true)
   const credentialsOf = bearsLies(protocol)
     ? yield* keysIn(directory, members, isNew)
     : yield* Effect.mapError(secretIn(directory), notWritten)
-  const finish = Effect.forEach(members, hasDisk).pipe(
-    Effect.repeat({ until: (are) => !are.includes(false), schedule: Schedule.spaced("200 millis") }),
-    Effect.andThen(files.remove(unfinished, { force: true })),
-    Effect.catch((error) => Effect.logWarning(`cannot remove "${unfinished}": ${problemOf(error)}`)),
-  )
+  return { credentialsOf, disks }
+})
 
-  const runNode = Effect.fnUntraced(function* ({ id }: Member, start: Settings["disk"]) {
-    const disk = join(directory, id)
-    const { args, command } = Self.command()
-    const node = ChildProcess.make(
-      command,
-      [...args, "serve"],
-      {
-        extendEnv: true,
-        stdin: "ignore",
-        env: {
-          [variableOf("node")]: id,
-          [variableOf("members")]: all,
-          ...credentialsOf(id),
-          [variableOf("directory")]: disk,
-          [variableOf("disk")]: start,
-          [variableOf("protocol")]: protocol.name,
-          ...env,
-        },
-      },
-    )
-    const child = yield* node
-    yield* Console.log(`${id} │ process ${child.pid}, disk ${disk}`)
-    // Print everything that a node says until it has stopped. A second signal kills a node that takes too long.
-    const said = yield* Effect.forkChild(say(id, child.all), { uninterruptible: true })
-    const stop = Effect.raceFirst(child.kill(), Effect.andThen(nextSignal, child.kill({ killSignal: "SIGKILL" })))
-    yield* Effect.onInterrupt(Fiber.join(said), () => Effect.andThen(Effect.ignore(stop), Fiber.await(said)))
-    // A process that was killed by a signal has no exit code.
-    return yield* Effect.option(child.exitCode)
-  }, Effect.scoped)
-
-  const keepAlive = Effect.fnUntraced(function* (member: Member) {
-    let disk = disks.get(member.id) ?? "existing"
-    while (true) {
-      const code = yield* runNode(member, disk)
-      // Any other code means a failure that would happen again.
-      if (Option.isSome(code) && code.value !== interrupted) {
-        return yield* Console.log(
-          `${member.id} │ failed with code ${code.value}, and is not restarted: see its output above`,
-        )
-      }
-      yield* Console.log(`${member.id} │ was killed, and restarts in a second`)
-      yield* Effect.sleep("1 second")
-      disk = (yield* hasDisk(member)) ? "existing" : (yield* isBegun) ? "replaced" : "new"
-    }
+/** Opens the directory of a cluster. Returns an effect that runs its nodes, and fails when none is left. */
+const prepare = Effect.fnUntraced(function* (cluster: Cluster) {
+  const { directory, members, protocol } = cluster
+  const { credentialsOf, disks } = yield* openDirectory(cluster)
+  const all = members.map(({ clientPort, host, id, peerPort }) => `${id}=${host}:${peerPort}:${clientPort}`).join(",")
+  const env = { [variableOf("members")]: all, [variableOf("protocol")]: protocol.name, ...cluster.env }
+  return Effect.gen(function* () {
+    yield* Effect.forkChild(markFinished(directory, members))
+    yield* Effect.forEach(disks, ([id, disk]) => keepAlive(id, directory, disk, { ...credentialsOf(id), ...env }), {
+      concurrency: "unbounded",
+    })
+    return yield* new ClusterEnded({ nodes: members.map(({ id }) => id) })
   })
-  const nodes = Effect.forEach(members, keepAlive, { concurrency: "unbounded", discard: true })
-  const ended = Effect.suspend(() => new ClusterEnded({ nodes: members.map(({ id }) => id) }))
-  return Effect.forkChild(finish).pipe(Effect.andThen(nodes), Effect.andThen(ended))
 })
 
 /** The ports of a local view service begin this far above those of the cluster. */

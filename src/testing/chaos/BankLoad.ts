@@ -13,7 +13,18 @@ import { type Entry, KeyValue } from "../../services/keyvalue/mod.ts"
 import { BankHistory, type Models } from "../checking/mod.ts"
 import { Dice } from "../faults/Dice.ts"
 import { agree, sameData } from "./KeyValueLoad.ts"
-import { type Options, outcomeOf, repeat, type Start, timeout, together, type Verdict, waitUntil } from "./Load.ts"
+import {
+  holdsUnless,
+  type Options,
+  outcomeOf,
+  repeat,
+  type Start,
+  timeout,
+  together,
+  undecided,
+  type Verdict,
+  waitUntil,
+} from "./Load.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // A bank in the key-value stores of two clusters, so that its nodes need no service of their own. The stores hold the
@@ -162,14 +173,6 @@ export interface Evidence {
 }
 
 const total = accounts.length * openingBalance
-
-const holdsUnless = (violations: ReadonlyArray<string>, property: string): Verdict => ({
-  holds: violations.length === 0 ? [property] : [],
-  violations,
-  undecided: [],
-})
-
-const undecided = (why: string): Verdict => ({ holds: [], violations: [], undecided: [why] })
 
 const addsUp = (reads: Evidence["audits"], what: string): Verdict =>
   holdsUnless(BankHistory.violations({ total, reads }), `the total is ${total} and no balance is negative in ${what}`)

@@ -20,21 +20,19 @@ import type { Schedule } from "../faults/mod.ts"
 import { beginnings, liarsOf } from "../faults/Schedule.ts"
 import { Addresses, type Cluster, clustersOf, freePorts, portsFrom, type PortTaken } from "./Addresses.ts"
 import * as BankLoad from "./BankLoad.ts"
-import { branches } from "./BankLoad.ts"
 import * as DeployLoad from "./DeployLoad.ts"
-import { commandOf, everyMs, holdMs, startDeployer } from "./DeployLoad.ts"
 import { check, draw, drawAcross, type NotLive, ofBuiltIn, withLies } from "./draw.ts"
 import * as KeyValueLoad from "./KeyValueLoad.ts"
 import * as Liars from "./lies/Liars.ts"
-import { untold } from "./lies/Liars.ts"
 import type * as Orders from "./lies/orders.ts"
+import { maxLag, maxRecoveryMs, maxViolations, perLiarMs, recoveryMs } from "./limits.ts"
 import * as Links from "./Links.ts"
 import * as LiveNemesis from "./LiveNemesis.ts"
-import type { Target } from "./LiveNemesis.ts"
 import * as LiveNode from "./LiveNode.ts"
 import {
   type Connect,
   type Counts,
+  type Load,
   onlyCluster,
   overloadedMs,
   type RunReporter,
@@ -49,11 +47,11 @@ import * as Operator from "./operator.ts"
 // ---------------------------------------------------------------------------------------------------------------------
 // Checks whether a cluster is healthy, by the status of its nodes and the progress of its clients.
 
-/** How many slots a healthy node may be behind, because some are always in flight. */
-const maxLag = 1000
+/** What is still wrong; empty if nothing is. */
+type Check = Effect.Effect<ReadonlyArray<string>>
 
 /** What is wrong with the cluster. Empty if all nodes answer, vote, follow the same leader and keep up. */
-const lacks: (monitor: ReplicatedClientService) => Effect.Effect<ReadonlyArray<string>> = Effect.fnUntraced(
+const lacks: (monitor: ReplicatedClientService) => Check = Effect.fnUntraced(
   function* ({ status }) {
     const nodes = yield* status
     const well = nodes.flatMap(({ status }) => Result.isSuccess(status) ? [status.success] : [])
@@ -74,7 +72,7 @@ const lacks: (monitor: ReplicatedClientService) => Effect.Effect<ReadonlyArray<s
 /** Connects to these nodes of each cluster. Returns a check that says what is wrong with them. */
 const monitor: (
   clusters: ReadonlyArray<ReadonlyArray<string>>,
-) => Effect.Effect<Effect.Effect<ReadonlyArray<string>>, WebSocketClient.InvalidUrls, Scope.Scope> = Effect.fnUntraced(
+) => Effect.Effect<Check, WebSocketClient.InvalidUrls, Scope.Scope> = Effect.fnUntraced(
   function* (clusters) {
     const clients = yield* Effect.forEach(clusters, (urls) => Layer.build(WebSocketClient.layer({ urls, timeout })))
     const each = Effect.forEach(clients, (client) => lacks(Context.get(client, ReplicatedClient)))
@@ -83,7 +81,7 @@ const monitor: (
 )
 
 /** Returns a check that names the clients that have received no answer since this call. */
-const unanswered = (progress: () => ReadonlyArray<number>): Effect.Effect<ReadonlyArray<string>> => {
+const unanswered = (progress: () => ReadonlyArray<number>): Check => {
   const before = progress()
   return Effect.sync(() =>
     progress().flatMap((answers, client) =>
@@ -96,7 +94,7 @@ const unanswered = (progress: () => ReadonlyArray<number>): Effect.Effect<Readon
 // Starts the nodes of a run, and the proxies between them.
 
 /** What the nodes run, and where. */
-interface StartNodesOptions {
+interface NodeOptions {
   /** The protocol of the log, as `synod serve` takes it. Default: that of a node that is not told another. */
   readonly protocol?: string
   /** The setting `viewService` of the nodes. Default: none. */
@@ -112,7 +110,7 @@ interface StartNodesOptions {
 }
 
 /** Running nodes. */
-interface Nodes extends Target {
+interface Nodes extends LiveNemesis.Target {
   readonly addresses: Addresses
   /** Where clients reach the cluster of this name. */
   readonly urlsOf: (cluster: string) => Urls
@@ -126,7 +124,7 @@ const lenient = (reporter: RunReporter): RunReporter => ({ ...reporter, violated
 
 /** Starts everything. It ends when the scope closes. */
 export const startNodes: (
-  options: StartNodesOptions & Pick<LiveNode.Options, "command">,
+  options: NodeOptions & Pick<LiveNode.Options, "command">,
   clusters: ReadonlyArray<Cluster>,
   liars: ReadonlyArray<NodeId>,
   reporter: RunReporter,
@@ -177,7 +175,7 @@ export const startNodes: (
 // The run.
 
 /** The clusters to start, and how to break them. */
-export interface Options extends StartNodesOptions {
+export interface Options extends NodeOptions {
   /** How many nodes a cluster has. */
   readonly nodes: number
   /** How long faults strike. */
@@ -236,20 +234,8 @@ export interface Report {
   readonly violations: ReadonlyArray<string>
 }
 
-/** How long a cluster may take to recover once all faults have ended. */
-const recoveryMs = 30_000
-
-/** The same limit if the processor is overloaded all the time. */
-const maxRecoveryMs = 300_000
-
-/** A liar may lead when the other faults end, and by then the timeout that replaces it may have grown to this. */
-const perLiarMs = 32_000
-
 /** How long clients work without faults before all nodes are killed. */
 const workMs = 1000
-
-/** The largest number of violations to report: one mistake may show in many places. */
-const maxViolations = 10
 
 /** The number of clients. */
 const clients = 6
@@ -258,7 +244,7 @@ const clients = 6
 const services = {
   "key-value": { start: KeyValueLoad.start, clusters: [onlyCluster] },
   "lock-server": { start: LockLoad.start, clusters: [onlyCluster] },
-  bank: { start: BankLoad.start, clusters: branches },
+  bank: { start: BankLoad.start, clusters: BankLoad.branches },
   deploys: { start: DeployLoad.start, clusters: [onlyCluster] },
 } satisfies { readonly [service: string]: { readonly start: Start; readonly clusters: ReadonlyArray<string> } }
 
@@ -292,7 +278,7 @@ const drawFor = Effect.fnUntraced(function* (options: Options, clusters: Readonl
   const schedule = yield* clusters.length > 1 ? drawAcross(clusters, durationMs, claimed) : draw(
     nodes,
     durationMs,
-    options.service === "deploys" ? everyMs : changes && Operator.faultsApartMs,
+    options.service === "deploys" ? DeployLoad.everyMs : changes && Operator.faultsApartMs,
     claimed,
   )
   return yield* withLies(schedule, { nodes, liars, durationMs, bears: claims.bears })
@@ -310,105 +296,132 @@ const countFaults = ({ strikes }: Schedule.Schedule): Report["faults"] => {
   return counts
 }
 
+/** Waits until a check passes. Reports a violation and returns false if that takes too long. */
+const passes = ({ reporter }: Nodes, check: Check, otherwise: string, withinMs = recoveryMs): Effect.Effect<boolean> =>
+  Effect.map(waitUntil(check, { ...limits, withinMs }), (left) => {
+    if (left.length > 0) reporter.violated(`${otherwise}: ${left.join("; ")}`)
+    return left.length === 0
+  })
+
+/** Waits until all nodes are healthy. Returns the check on the health of the correct ones. */
+const awaitStart = Effect.fnUntraced(function* (live: Nodes, clusters: ReadonlyArray<Cluster>) {
+  const healthOf = (which: "all" | "correct") => monitor(clusters.map(({ name }) => live.urlsOf(name)[which]))
+  const otherwise = `the cluster did not start within ${recoveryMs} ms`
+  yield* Effect.scoped(Effect.flatMap(healthOf("all"), (health) => passes(live, health, otherwise)))
+  return yield* healthOf("correct")
+})
+
+/** Everything that is at work while faults strike. */
+interface Running {
+  readonly live: Nodes
+  readonly health: Check
+  readonly load: Load
+  readonly nemesis: LiveNemesis.LiveNemesis
+  readonly operator: Operator.Operator | undefined
+  readonly deployer: DeployLoad.Deployer | undefined
+}
+
+/** Ends all faults but the lies. Every client must then get an answer. */
+const outlastLies = Effect.fnUntraced(function* ({ live, load, nemesis }: Running, liars: number) {
+  yield* nemesis.heal((fault) => !isLie(fault))
+  live.reporter.happened("only the lies go on")
+  const withinMs = recoveryMs + liars * perLiarMs
+  yield* passes(live, unanswered(load.progress), `no progress for ${withinMs} ms, while only lies went on`, withinMs)
+})
+
+/** Ends all faults, deploys and changes. Returns how long the cluster took to recover, or `null` if it did not. */
+const recover = Effect.fnUntraced(function* ({ deployer, health, live, load, nemesis, operator }: Running) {
+  const clock = yield* Clock.Clock
+  if (deployer !== undefined) yield* deployer.finish
+  yield* nemesis.heal(() => true)
+  live.reporter.happened("all faults have ended")
+  const healedMs = monotonicMs(clock)
+  if (operator !== undefined) {
+    yield* operator.stop
+    yield* passes(live, operator.addAll, "not every node became a member again")
+  }
+  const lacking = Effect.zipWith(health, unanswered(load.progress), (some, others) => [...some, ...others])
+  const withinMs = recoveryMs + (deployer === undefined ? 0 : DeployLoad.holdMs)
+  if (!(yield* passes(live, lacking, `not recovered ${withinMs} ms after the last fault`, withinMs))) return null
+  const recoveredMs = Math.round(monotonicMs(clock) - healedMs)
+  live.reporter.happened(`recovered in ${recoveredMs} ms`)
+  return recoveredMs
+})
+
+/** Kills all nodes while clients are still working, so even the latest acknowledged writes must be on the disks. */
+const restartAll = Effect.fnUntraced(function* ({ health, live, load }: Running) {
+  yield* Effect.sleep(workMs)
+  live.reporter.happened("killing and restarting all nodes")
+  const stopping = yield* Effect.forkChild(load.stop, { startImmediately: true })
+  const ends = yield* Effect.forEach(live.nodes.values(), ({ down }) => down, { concurrency: "unbounded" })
+  yield* Effect.all(ends, { discard: true })
+  yield* passes(live, health, `not recovered ${recoveryMs} ms after the restart of all nodes`)
+  yield* Fiber.join(stopping)
+})
+
+/** Checks what the clients observed, and writes it to a file. */
+const judge = Effect.fnUntraced(function* ({ live: { reporter }, load }: Running, file: string) {
+  const verdict = yield* load.judge
+  for (const violation of verdict.violations.slice(0, maxViolations)) reporter.violated(violation)
+  const more = verdict.violations.length - maxViolations
+  if (more > 0) reporter.violated(`and ${more} more`)
+  writeFileSync(file, JSON.stringify(load.seen()))
+  return verdict
+})
+
 type NotStarted = NotLive | PortTaken | WebSocketClient.InvalidUrls
 
 /** Runs a schedule against new clusters and checks the result. Everything that it starts has ended when it returns. */
-export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effect.fnUntraced(
-  function* (options) {
-    const { claims = ofBuiltIn, connect = byWebSocket(options), directory, nodes, print, seconds, seed, service } =
-      options
-    const clusters = clustersOf(services[service].clusters, nodes)
-    const clock = yield* Clock.Clock
-    const nowMs = () => monotonicMs(clock)
-    const { elections, reporter, violations } = reporterOf(print, nowMs)
-    const schedule = options.schedule ?? (yield* drawFor(options, clusters))
-    writeFileSync(`${directory}/schedule.json`, JSON.stringify(schedule, undefined, 2))
+export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effect.fnUntraced(function* (options) {
+  const { claims = ofBuiltIn, connect = byWebSocket(options), directory, nodes, seconds, seed, service } = options
+  const clusters = clustersOf(services[service].clusters, nodes)
+  const clock = yield* Clock.Clock
+  const { elections, reporter, violations } = reporterOf(options.print, () => monotonicMs(clock))
+  const schedule = options.schedule ?? (yield* drawFor(options, clusters))
+  writeFileSync(`${directory}/schedule.json`, JSON.stringify(schedule, undefined, 2))
+  yield* check(schedule)
+  const liars = liarsOf(schedule)
+  const tolerated = bearsLies(claims) ? maxLiars(nodes) : 0
 
-    yield* check(schedule)
-    const liars = liarsOf(schedule)
-    const depot = service === "deploys" ? { command: commandOf(0) } : undefined
-    const live = yield* startNodes({ ...options, ...depot }, clusters, liars, reporter)
-    const nemesis = yield* LiveNemesis.make(live)
-    const { urlsOf } = live
-    const healthOf = (which: "all" | "correct") => monitor(clusters.map(({ name }) => urlsOf(name)[which]))
-    /** Waits until nothing is lacking. Reports a violation and returns false if that takes too long. */
-    const until = (lacking: Effect.Effect<ReadonlyArray<string>>, otherwise: string, withinMs = recoveryMs) =>
-      Effect.map(waitUntil(lacking, { ...limits, withinMs }), (left) => {
-        if (left.length > 0) reporter.violated(`${otherwise}: ${left.join("; ")}`)
-        return left.length === 0
-      })
+  const depot = service === "deploys" ? { command: DeployLoad.commandOf(0) } : undefined
+  const live = yield* startNodes({ ...options, ...depot }, clusters, liars, reporter)
+  const nemesis = yield* LiveNemesis.make(live)
+  const health = yield* awaitStart(live, clusters)
+  reporter.happened(`${live.nodes.size} nodes are running; starting ${clients} clients and the faults`)
+  const { urlsOf } = live
+  const load = yield* services[service].start({ clients, connect, urlsOf, limits, violated: reporter.violated })
+  const endMs = monotonicMs(clock) + seconds * 1000
+  const operator = options.changes && (yield* Operator.start({ ...live, claims }, options.changes))
+  const deployer = depot && (yield* DeployLoad.startDeployer(live))
+  const running = { live, health, load, nemesis, operator, deployer }
 
-    const started = Effect.flatMap(
-      healthOf("all"),
-      (all) => until(all, `the cluster did not start within ${recoveryMs} ms`),
-    )
-    yield* Effect.scoped(started)
-    const health = yield* healthOf("correct")
-    reporter.happened(`${live.nodes.size} nodes are running; starting ${clients} clients and the faults`)
-    const load = yield* services[service].start({ clients, connect, urlsOf, limits, violated: reporter.violated })
-    const endMs = nowMs() + seconds * 1000
-    const operator = options.changes &&
-      (yield* Operator.start({ ...live, claims }, options.changes))
-    const deployer = depot && (yield* startDeployer(live))
-    yield* nemesis.run(schedule)
-    yield* Effect.sleep(Math.max(0, endMs - nowMs()))
+  yield* nemesis.run(schedule)
+  yield* Effect.sleep(Math.max(0, endMs - monotonicMs(clock)))
+  if (liars.length > 0 && liars.length <= tolerated) yield* outlastLies(running, liars.length)
+  const recoveredMs = yield* recover(running)
+  yield* restartAll(running)
+  const verdict = yield* judge(running, `${directory}/seen.json`)
 
-    const tolerated = bearsLies(claims) ? maxLiars(nodes) : 0
-    if (liars.length > 0 && liars.length <= tolerated) {
-      yield* nemesis.heal((fault) => !isLie(fault))
-      reporter.happened("only the lies go on")
-      const withinMs = recoveryMs + liars.length * perLiarMs
-      yield* until(unanswered(load.progress), `no progress for ${withinMs} ms, while only lies went on`, withinMs)
-    }
-    if (deployer !== undefined) yield* deployer.finish
-    yield* nemesis.heal(() => true)
-    reporter.happened("all faults have ended")
-    const healedMs = nowMs()
-    if (operator !== undefined) {
-      yield* operator.stop
-      yield* until(operator.addAll, "not every node became a member again")
-    }
-    const lacking = Effect.zipWith(health, unanswered(load.progress), (some, others) => [...some, ...others])
-    const withinMs = recoveryMs + (deployer === undefined ? 0 : holdMs)
-    const hasRecovered = yield* until(lacking, `not recovered ${withinMs} ms after the last fault`, withinMs)
-    const recoveredMs = hasRecovered ? Math.round(nowMs() - healedMs) : null
-    if (hasRecovered) reporter.happened(`recovered in ${recoveredMs} ms`)
-
-    yield* Effect.sleep(workMs)
-    // Clients are still working, so even the latest acknowledged writes must be on the disks.
-    reporter.happened("killing and restarting all nodes")
-    const stopping = yield* Effect.forkChild(load.stop, { startImmediately: true })
-    const ends = yield* Effect.forEach(live.nodes.values(), ({ down }) => down, { concurrency: "unbounded" })
-    yield* Effect.forEach(ends, (end) => end, { discard: true })
-    yield* until(health, `not recovered ${recoveryMs} ms after the restart of all nodes`)
-    yield* Fiber.join(stopping)
-    const verdict = yield* load.judge
-    for (const violation of verdict.violations.slice(0, maxViolations)) reporter.violated(violation)
-    const more = verdict.violations.length - maxViolations
-    if (more > 0) reporter.violated(`and ${more} more`)
-    writeFileSync(`${directory}/seen.json`, JSON.stringify(load.seen()))
-    const lies = live.liars.counts()
-    const faults = countFaults(schedule)
-    return {
-      seed,
-      clusters: clusters.length,
-      nodes,
-      service,
-      seconds,
-      faults,
-      ...operator && { changes: operator.changes },
-      ...deployer && { deploys: deployer.deploys },
-      ...liars.length > 0 && { lying: { liars, tolerated, lies } },
-      elections: elections(),
-      operations: load.counts(),
-      recoveredMs,
-      holds: verdict.holds,
-      undecided: [...verdict.undecided, ...liars.length > 0 ? untold(lies, faults) : []],
-      violations,
-    }
-  },
-  (effect, { seed }) => Random.withSeed(Effect.scoped(effect), seed),
-)
+  const lies = live.liars.counts()
+  const faults = countFaults(schedule)
+  return {
+    seed,
+    clusters: clusters.length,
+    nodes,
+    service,
+    seconds,
+    faults,
+    ...operator && { changes: operator.changes },
+    ...deployer && { deploys: deployer.deploys },
+    ...liars.length > 0 && { lying: { liars, tolerated, lies } },
+    elections: elections(),
+    operations: load.counts(),
+    recoveredMs,
+    holds: verdict.holds,
+    undecided: [...verdict.undecided, ...liars.length > 0 ? Liars.untold(lies, faults) : []],
+    violations,
+  }
+}, (effect, { seed }) => Random.withSeed(Effect.scoped(effect), seed))
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The report in words.

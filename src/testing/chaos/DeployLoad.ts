@@ -8,7 +8,7 @@ import type { NodeId } from "../../model/NodeId.ts"
 import { Customers } from "../deploys/Customers.ts"
 import { Rollouts } from "../deploys/Rollouts.ts"
 import { on, type Target } from "./LiveNemesis.ts"
-import { onlyCluster, outcomeOf, type Start, startWorkers, timeout } from "./Load.ts"
+import { holdsUnless, onlyCluster, outcomeOf, type Start, startWorkers, timeout } from "./Load.ts"
 
 /** Three slices, and two parts of a write set. */
 const stock = { count: 1100, padding: 500 }
@@ -33,8 +33,7 @@ export const start: Start = Effect.fnUntraced(function* (options) {
     judge: Effect.gen(function* () {
       yield* Fiber.interrupt(following)
       outcomeOf(yield* Effect.exit(connected(look)), violated)
-      const violations = customers.verdict()
-      return { holds: violations.length === 0 ? holds : [], violations, undecided: [] }
+      return holdsUnless(customers.verdict(), ...holds)
     }),
   }
 })
@@ -49,7 +48,7 @@ export const holdMs = 33_000
 export const commandOf = (version: number): ReadonlyArray<string> => ["chaos-depot", `${version}`]
 
 /** Deploys at work. */
-interface Deployer {
+export interface Deployer {
   /** How often each kind of deploy has begun. */
   readonly deploys: { readonly [kind: string]: number }
   /** Ends with a version that has every migration, on all nodes. */

@@ -12,12 +12,14 @@ import { format, History, Linearizability, Models, Recorder, RestartHistory, Ses
 import {
   type Connect,
   type Failure,
+  holdsUnless,
   onlyCluster,
   outcomeOf,
   type Start,
   startWorkers,
   timeout,
   together,
+  undecided,
   type Verdict,
 } from "./Load.ts"
 
@@ -34,7 +36,7 @@ export const uncontradicted = (accounts: ReadonlyArray<Account>): Verdict => {
       return said.get(subject) === now ? [] : [`${subject} was reported as ${said.get(subject)} and as ${now}`]
     })
   )
-  return { holds: violations.length === 0 ? ["all answers about a write agree"] : [], violations, undecided: [] }
+  return holdsUnless(violations, "all answers about a write agree")
 }
 
 /** How long the last node may take to catch up. */
@@ -79,9 +81,10 @@ export const agree = (
 
 /** The verdict on the result of `agree`. */
 export const sameData = (isSame: boolean): Verdict =>
-  isSame
-    ? { holds: ["all nodes hold the same data"], violations: [], undecided: [] }
-    : { holds: [], violations: ["the nodes hold different data, although nobody writes any more"], undecided: [] }
+  holdsUnless(
+    isSame ? [] : ["the nodes hold different data, although nobody writes any more"],
+    "all nodes hold the same data",
+  )
 
 type Seen = History.History<Models.KeyValueInput, Models.KeyValueOutput>
 
@@ -108,14 +111,8 @@ const linearizable = (history: Seen): Verdict => {
   const verdict = Linearizability.check(Models.keyValue, history, {
     isOver: () => performance.now() - beganMs > searchMs,
   })
-  switch (verdict._tag) {
-    case "Linearizable":
-      return { holds: ["each key is linearizable"], violations: [], undecided: [] }
-    case "NotLinearizable":
-      return { holds: [], violations: [format(verdict)], undecided: [] }
-    case "Unknown":
-      return { holds: [], violations: [], undecided: [format(verdict)] }
-  }
+  if (verdict._tag === "Unknown") return undecided(format(verdict))
+  return holdsUnless(verdict._tag === "Linearizable" ? [] : [format(verdict)], "each key is linearizable")
 }
 
 /** The operations that write or delete a value. */
@@ -128,27 +125,18 @@ const writes = (history: Seen) =>
   })
 
 const durable = ({ found, history, unanswered }: Evidence): Verdict => {
-  const undecided = unanswered.length === 0 ? [] : [`no answer for ${unanswered.length} keys after the restart`]
-  const violations = RestartHistory.violations({
-    found,
-    writes: writes(history).filter(({ isDone, isUnknown, name }) => (isDone || isUnknown) && !unanswered.includes(name))
-      .map(
-        ({ endMs, invokedMs, isDone, name, value }) => ({
-          name,
-          value,
-          invokedMs,
-          acknowledgedMs: isDone ? endMs : null,
-        }),
-      ),
-  })
-  const holds = violations.length === 0 ? ["no acknowledged write was lost in the restart of all nodes"] : []
-  return { holds, violations, undecided }
+  const possible = writes(history)
+    .filter(({ isDone, isUnknown, name }) => (isDone || isUnknown) && !unanswered.includes(name))
+    .map(({ endMs, isDone, ...write }) => ({ ...write, acknowledgedMs: isDone ? endMs : null }))
+  const violations = RestartHistory.violations({ found, writes: possible })
+  return {
+    ...holdsUnless(violations, "no acknowledged write was lost in the restart of all nodes"),
+    undecided: unanswered.length === 0 ? [] : [`no answer for ${unanswered.length} keys after the restart`],
+  }
 }
 
 const once = ({ changes, history, watched }: Evidence): Verdict => {
-  if (Exit.isFailure(watched)) {
-    return { holds: [], violations: [], undecided: [`the watch ended early: ${Cause.pretty(watched.cause)}`] }
-  }
+  if (Exit.isFailure(watched)) return undecided(`the watch ended early: ${Cause.pretty(watched.cause)}`)
   const puts = writes(history).flatMap(({ value, ...write }) => value === null ? [] : [{ ...write, value }])
   const valuesOf = (is: (put: typeof puts[number]) => boolean) => new Set(puts.filter(is).map(({ value }) => value))
   const violations = SessionHistory.violations({
@@ -157,7 +145,7 @@ const once = ({ changes, history, watched }: Evidence): Verdict => {
     refused: valuesOf(({ isDone, isUnknown }) => !isDone && !isUnknown),
     effects: [{ seenBy: "a watch", commands: changes }],
   })
-  return { holds: violations.length === 0 ? ["every write took effect once"] : [], violations, undecided: [] }
+  return holdsUnless(violations, "every write took effect once")
 }
 
 /**
@@ -228,6 +216,19 @@ const draw = Effect.fnUntraced(function* (name: string, value: string, expected:
   return input
 })
 
+/** Notes every write from the first one on, until the last key is written. */
+const watchWrites = (values: Array<string>, accounts: Array<Account>) =>
+  watchKeys({ prefix }, { from: 1 }).pipe(
+    Stream.takeUntil((change) => change._tag === "Put" && change.entry.key === lastKey),
+    Stream.runForEach((change) =>
+      Effect.sync(() => {
+        if (change._tag !== "Put" || change.entry.key === lastKey) return
+        values.push(change.entry.value)
+        accounts.push(change.entry)
+      })
+    ),
+  )
+
 /** Starts the clients, and a watch of all changes. */
 export const start: Start = Effect.fnUntraced(function* (options) {
   const { connect, violated } = options
@@ -254,18 +255,7 @@ export const start: Start = Effect.fnUntraced(function* (options) {
   })
 
   const changes: Array<string> = []
-  const watching = yield* watchKeys({ prefix }, { from: 1 }).pipe(
-    Stream.takeUntil((change) => change._tag === "Put" && change.entry.key === lastKey),
-    Stream.runForEach((change) =>
-      Effect.sync(() => {
-        if (change._tag !== "Put" || change.entry.key === lastKey) return
-        changes.push(change.entry.value)
-        accounts.push(change.entry)
-      })
-    ),
-    Effect.provide(connect(urls, timeout)),
-    Effect.forkScoped,
-  )
+  const watching = yield* Effect.forkScoped(Effect.provide(watchWrites(changes, accounts), connect(urls, timeout)))
   const workers = yield* startWorkers(options, urls, alone, (client) =>
     Effect.gen(function* () {
       const store = yield* KeyValue.client
@@ -275,36 +265,30 @@ export const start: Start = Effect.fnUntraced(function* (options) {
       return yield* ask(`client ${client}`, store, yield* draw(name, `${client}.${number}`, lastSeen.get(name) ?? null))
     }))
 
-  /** Reads every key once more and records it. `found` lacks the keys that got no answer. */
-  const readAll = Effect.gen(function* () {
-    const store = yield* KeyValue.client
+  /** Reads every key once more, and records that too. */
+  const readAll = Effect.fnUntraced(function* (store: Store) {
     const names = new Set(recorder.history.flatMap((event) => event._tag === "Invoked" ? [event.input.name] : []))
-    const found = new Map<string, string | null>()
+    const found = new Map<string, string>()
+    const unanswered: Array<string> = []
     for (const name of names) {
-      if ((yield* ask("reader", store, { _tag: "Get", name })) === "answered") {
-        found.set(name, lastSeen.get(name) ?? null)
-      }
+      const outcome = yield* ask("reader", store, { _tag: "Get", name })
+      const value = lastSeen.get(name)
+      if (outcome !== "answered") unanswered.push(name)
+      else if (typeof value === "string") found.set(name, value)
     }
-    return { names, found }
+    return { found, unanswered }
   })
 
   return {
     ...workers,
     seen: () => ({ history: recorder.history, changes }),
     judge: Effect.gen(function* () {
-      const { found, names } = yield* readAll
       const store = yield* KeyValue.client
+      const { found, unanswered } = yield* readAll(store)
       yield* Effect.ignore(store.Put({ key: lastKey, value: "" }))
       const watched = yield* Effect.exit(Effect.timeout(Fiber.join(watching), watchTimeout))
-      const unanswered = [...names].filter((name) => !found.has(name))
-      const verdict = judge({
-        history: recorder.history,
-        found: new Map([...found].flatMap(([name, value]) => value === null ? [] : [[name, value] as const])),
-        unanswered,
-        changes,
-        watched,
-        isSame: yield* agree(connect, correct, prefix),
-      })
+      const isSame = yield* agree(connect, correct, prefix)
+      const verdict = judge({ history: recorder.history, found, unanswered, changes, watched, isSame })
       return together([verdict, uncontradicted(accounts)])
     }).pipe(Effect.provide(connect(urls, timeout))),
   }

@@ -1,5 +1,6 @@
 /**
- * A live node: a process that is restarted whenever it ends, and its disk.
+ * A live node: a child process that is restarted whenever it ends, and its disk. It can be killed, paused, or denied
+ * writes. That takes a shell, and `prlimit` and `setpriv` from util-linux, which need no privileges.
  *
  * @module
  */
@@ -9,6 +10,7 @@ import process from "node:process"
 import type { Readable } from "node:stream"
 import { Deferred, Effect, Exit, Latch, Random, type Scope, Semaphore } from "effect"
 import { argumentsFor, signalChild } from "../../internal/process/program.ts"
+import { supervise } from "../../internal/process/supervise.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as Disk from "./disk.ts"
 import type { RunReporter } from "./Load.ts"
@@ -62,63 +64,58 @@ const read = (stream: Readable, file: number, line: (line: string) => void): voi
 }
 
 /** Starts the process. It is killed when the scope closes, and when this process ends for any reason. */
-export const startNodeProcess: (options: NodeProcessOptions) => Effect.Effect<NodeProcess, never, Scope.Scope> = Effect
-  .fnUntraced(
-    function* ({ command = ["serve"], env, line, log, program }) {
-      const file = yield* Effect.acquireRelease(
-        Effect.sync(() => openSync(log, "a")),
-        (file) => Effect.sync(() => closeSync(file)),
-      )
-      const ended = yield* Deferred.make<number | undefined>()
-      const killed = (child: ChildProcess) =>
-        Effect.suspend(() => {
-          signalChild(child, "SIGKILL")
-          return Effect.asVoid(Deferred.await(ended))
-        })
-      const child = yield* Effect.acquireRelease(
-        Effect.sync(() => {
-          const words = ["-c", script, "sh", process.execPath, ...argumentsFor(program), ...command]
-          const child = spawn("sh", words, {
-            env: { ...inherited(), NO_COLOR: "1", ...env },
-            stdio: ["ignore", "pipe", "pipe"],
-          })
-          read(child.stdout, file, line)
-          read(child.stderr, file, line)
-          child.on("error", (cause) => Deferred.doneUnsafe(ended, Exit.die(cause)))
-          child.on("close", (code) => Deferred.doneUnsafe(ended, Exit.succeed(code ?? undefined)))
-          return child
-        }),
-        killed,
-      )
-      const { pid } = child
-      // Without a process there is an error, and `ended` dies of it.
-      if (pid === undefined) return yield* Effect.andThen(Deferred.await(ended), Effect.never)
-      return {
-        pid,
-        ended: Deferred.await(ended),
-        kill: killed(child),
-        signal: (name) => signalChild(child, name),
-        limit: (canWrite) =>
-          Effect.callback((resume) => {
-            const limit = `--fsize=${canWrite ? "unlimited" : "0"}:`
-            spawn("prlimit", ["--pid", `${pid}`, limit], { stdio: "ignore" }).on("close", () => resume(Effect.void))
-          }),
-      }
-    },
+export const startNodeProcess = Effect.fnUntraced(function* (
+  options: NodeProcessOptions,
+): Effect.fn.Return<NodeProcess, never, Scope.Scope> {
+  const { command = ["serve"], env, line, log, program } = options
+  const file = yield* Effect.acquireRelease(
+    Effect.sync(() => openSync(log, "a")),
+    (file) => Effect.sync(() => closeSync(file)),
   )
+  const ended = yield* Deferred.make<number | undefined>()
+  const killed = (child: ChildProcess) =>
+    Effect.suspend(() => {
+      signalChild(child, "SIGKILL")
+      return Effect.asVoid(Deferred.await(ended))
+    })
+  const child = yield* Effect.acquireRelease(
+    Effect.sync(() => {
+      const words = ["-c", script, "sh", process.execPath, ...argumentsFor(program), ...command]
+      const child = spawn("sh", words, {
+        env: { ...inherited(), NO_COLOR: "1", ...env },
+        stdio: ["ignore", "pipe", "pipe"],
+      })
+      read(child.stdout, file, line)
+      read(child.stderr, file, line)
+      child.on("error", (cause) => Deferred.doneUnsafe(ended, Exit.die(cause)))
+      child.on("close", (code) => Deferred.doneUnsafe(ended, Exit.succeed(code ?? undefined)))
+      return child
+    }),
+    killed,
+  )
+  const { pid } = child
+  // Without a process there is an error, and `ended` dies of it.
+  if (pid === undefined) return yield* Effect.andThen(Deferred.await(ended), Effect.never)
+  return {
+    pid,
+    ended: Deferred.await(ended),
+    kill: killed(child),
+    signal: (name) => signalChild(child, name),
+    limit: (canWrite) =>
+      Effect.callback((resume) => {
+        const limit = `--fsize=${canWrite ? "unlimited" : "0"}:`
+        spawn("prlimit", ["--pid", `${pid}`, limit], { stdio: "ignore" }).on("close", () => resume(Effect.void))
+      }),
+  }
+})
 
-/** The settings of a live node. */
-export interface Options {
+// ---------------------------------------------------------------------------------------------------------------------
+// The node, and its faults.
+
+/** The settings of a live node. `env` has all of them except those of its disk. */
+export interface Options extends Omit<NodeProcessOptions, "line"> {
   readonly node: NodeId
-  /** The program's main module: `synod`, or a program with the same command line. */
-  readonly program: string
-  /** The command and its arguments. Default: `serve`. */
-  readonly command?: ReadonlyArray<string>
-  /** The settings of the node, except those of its disk. */
-  readonly env: { readonly [variable: string]: string }
   readonly directory: string
-  /** The file that receives the output of the process. */
-  readonly log: string
   readonly reporter: RunReporter
   /** Called for each line that the running node prints. */
   readonly line?: (line: string) => void
@@ -156,7 +153,7 @@ const serving = /serves clients at/
 const leading = /\bleads, (.+)$/
 
 /** How long a node stays down before it restarts. */
-const pause = "500 millis"
+const restartDelay = "500 millis"
 
 /**
  * How long a node may take to refuse its disk. Starting a process on a busy computer takes long, which is not its
@@ -166,17 +163,6 @@ const refusalTimeout = "3 minutes"
 
 /** What a node must print about a damaged disk, and about a read-only one. */
 const cures = { damaged: /start the node as "replaced"/, readOnly: /let the node's user write/ }
-
-/** The exit code of a process that was interrupted, for example by Ctrl-C in a terminal. */
-const interrupted = 130
-
-/** One run of the process. */
-interface Life {
-  readonly process: NodeProcess
-  /** Whether the process may exit by itself, because it could not write. */
-  isExcused: boolean
-  lastLine: string
-}
 
 /** The active reasons for a condition. Each begins and ends independently. */
 const reasons = () => {
@@ -193,143 +179,181 @@ const reasons = () => {
   }
 }
 
+/** The process of a node over all its lives, and the faults that strike it. */
+class SupervisedProcess {
+  /** How the node starts if it has no disk. */
+  withoutDisk: "new" | "replaced" = "new"
+  #options: Options
+  #running: NodeProcess | undefined
+  /** Whether the latest process may exit by itself, because it could not write. */
+  #isExcused = false
+  #lastLine = ""
+  readonly #downs = reasons()
+  readonly #pauses = reasons()
+  readonly #fulls = reasons()
+  readonly #up = Latch.makeUnsafe(true)
+  /** Only one fault at a time may start or stop the process. */
+  readonly #power = Semaphore.makeUnsafe(1)
+
+  constructor(options: Options) {
+    this.#options = options
+  }
+
+  /** Starts a process on the node's disk. */
+  launch(line: (line: string) => void): Effect.Effect<NodeProcess, never, Scope.Scope> {
+    const { directory, env } = this.#options
+    const disk = Disk.isThere(directory) ? "existing" : this.withoutDisk
+    return startNodeProcess({ ...this.#options, line, env: { ...env, SYNOD_DIRECTORY: directory, SYNOD_DISK: disk } })
+  }
+
+  readonly #start = this.#power.withPermit(Effect.gen({ self: this }, function* () {
+    if (this.#downs.isAny) return undefined
+    const process = yield* this.launch((line) => this.#hear(line))
+    this.#running = process
+    this.#isExcused = this.#fulls.isAny
+    this.#lastLine = ""
+    if (this.#pauses.isAny) process.signal("SIGSTOP")
+    if (this.#fulls.isAny) yield* process.limit(false)
+    return process
+  }))
+
+  /** Keeps a process running whenever no fault holds the node down. */
+  readonly keepAlive: Effect.Effect<void> = supervise({
+    run: Effect.scoped(Effect.gen({ self: this }, function* () {
+      const process = yield* Effect.andThen(this.#up.await, this.#start)
+      const code = process && (yield* process.ended)
+      this.#running = undefined
+      return code
+    })),
+    onExit: (code) =>
+      Effect.sync(() => {
+        const { node, reporter } = this.#options
+        if (!this.#isExcused) reporter.violated(`${node} exited with code ${code}; its last line: ${this.#lastLine}`)
+        return "restart"
+      }),
+    beforeRestart: Effect.suspend(() => this.#downs.isAny ? Effect.void : Effect.sleep(restartDelay)),
+  })
+
+  readonly down: LiveNode["down"] = this.#power.withPermit(Effect.gen({ self: this }, function* () {
+    const end = this.#downs.begin()
+    yield* this.#up.close
+    if (this.#running !== undefined) yield* this.#running.kill
+    return Effect.suspend(() => end() && !this.#downs.isAny ? Effect.asVoid(this.#up.open) : Effect.void)
+  }))
+
+  readonly restartWith: LiveNode["restartWith"] = (command) =>
+    Effect.suspend(() => {
+      this.#options = { ...this.#options, command }
+      return Effect.uninterruptible(Effect.flatten(this.down))
+    })
+
+  readonly diskFull: LiveNode["diskFull"] = (once) =>
+    this.#power.withPermit(Effect.gen({ self: this }, function* () {
+      const end = this.#fulls.begin()
+      const release = this.#power.withPermit(
+        Effect.suspend(() => end() && !this.#fulls.isAny && this.#running ? this.#running.limit(true) : Effect.void),
+      )
+      const process = this.#running
+      if (process === undefined) return release
+      this.#isExcused = true
+      yield* process.limit(false)
+      if (once) yield* Effect.forkDetach(Effect.andThen(process.ended, release))
+      return release
+    }))
+
+  readonly paused: LiveNode["paused"] = Effect.sync(() => {
+    const end = this.#pauses.begin()
+    this.#running?.signal("SIGSTOP")
+    return Effect.sync(() => {
+      if (end() && !this.#pauses.isAny) this.#running?.signal("SIGCONT")
+    })
+  })
+
+  #hear(line: string): void {
+    const { line: onLine, node, reporter } = this.#options
+    if (line.trim() !== "") this.#lastLine = line.trim()
+    const ballot = leading.exec(line)?.[1]
+    if (ballot !== undefined) reporter.elected(node, ballot)
+    onLine?.(line)
+  }
+}
+
+/** Starts a node on a faulty disk, and returns whether it refuses that. If so, its output must name the cure. */
+const refusesDisk = Effect.fnUntraced(
+  function* (supervised: SupervisedProcess, { node, reporter }: Options, namesCure: (output: string) => boolean) {
+    const served = yield* Deferred.make<"served">()
+    const lines: Array<string> = []
+    const process = yield* supervised.launch((line) => {
+      lines.push(line)
+      if (serving.test(line)) Deferred.doneUnsafe(served, Effect.succeed("served"))
+    })
+    const outcome = yield* Effect.raceFirst(process.ended, Deferred.await(served)).pipe(
+      Effect.timeoutOrElse({ duration: refusalTimeout, orElse: () => Effect.succeed("undecided" as const) }),
+    )
+    if (outcome === "served") return false
+    const said = lines.filter((line) => line.trim() !== "").join(" ")
+    if (namesCure(said)) reporter.happened(`${node} refuses its disk, and says how to fix it`)
+    else reporter.violated(`${node} neither serves nor says how to fix its disk (${outcome}): ${said}`)
+    return true
+  },
+  Effect.scoped,
+)
+
+/** The faults that change the disk of a node. They do so one at a time, while the node is down. */
+const diskFaults = (
+  supervised: SupervisedProcess,
+  options: Options,
+  random: Random.Random,
+): Pick<LiveNode, "diskDamaged" | "diskLost" | "diskReadOnly"> => {
+  const { directory, node, reporter } = options
+  const [damaged, readOnly, disk] = [reasons(), reasons(), Semaphore.makeUnsafe(1)]
+  let disksLost = 0
+  const namesCure = (said: string) =>
+    (damaged.isAny && cures.damaged.test(said)) || (readOnly.isAny && cures.readOnly.test(said))
+  const refuses = refusesDisk(supervised, options, namesCure)
+  const whileDown = Effect.fnUntraced(function* (change: Effect.Effect<End>) {
+    const restart = yield* supervised.down
+    const undo = yield* disk.withPermit(change)
+    return Effect.andThen(disk.withPermit(undo), restart)
+  })
+  const lose = (keptAs?: string) =>
+    Effect.sync(() => {
+      // A node that was killed before it had created its disk has nothing to lose.
+      if (!Disk.isThere(directory)) return
+      supervised.withoutDisk = "replaced"
+      Disk.lose(directory, keptAs)
+    })
+  return {
+    diskLost: whileDown(Effect.as(lose(), Effect.void)),
+    diskDamaged: (how) =>
+      whileDown(Effect.gen(function* () {
+        if (!Disk.isThere(directory)) return Effect.void
+        const end = damaged.begin()
+        Disk.damage(directory, how, () => random.nextDoubleUnsafe())
+        if (yield* refuses) return Effect.andThen(Effect.sync(end), lose(`${directory}-damaged-${++disksLost}`))
+        end()
+        reporter.happened(`${node} serves: the damage hit only free or old records`)
+        return Effect.void
+      })),
+    diskReadOnly: whileDown(Effect.gen(function* () {
+      if (!Disk.isThere(directory)) return Effect.void
+      const end = readOnly.begin()
+      Disk.setWritable(directory, false)
+      if (!(yield* refuses)) reporter.violated(`${node} serves although its disk is read-only`)
+      return Effect.sync(() => {
+        if (end() && !readOnly.isAny) Disk.setWritable(directory, true)
+      })
+    })),
+  }
+}
+
 /** Starts a node with an empty disk. When the scope closes, the process is killed. */
 export const make: (options: Options) => Effect.Effect<LiveNode, never, Scope.Scope> = Effect.fnUntraced(
-  function* ({ command, directory, env, line: onLine, log, node, program, reporter }) {
-    const [downs, pauses, fulls] = [reasons(), reasons(), reasons()]
-    const wrong = { damaged: reasons(), readOnly: reasons() }
-    const random = yield* Random.Random
-    const up = yield* Latch.make(true)
-    // Only one fault at a time may start or stop the process, and only one may change the disk.
-    const [power, disk] = [yield* Semaphore.make(1), yield* Semaphore.make(1)]
-    let absent: "new" | "replaced" = "new"
-    let life: Life | undefined
-    let disksLost = 0
-
-    const launch = (line: (line: string) => void) =>
-      startNodeProcess({
-        program,
-        command,
-        log,
-        line,
-        env: { ...env, SYNOD_DIRECTORY: directory, SYNOD_DISK: Disk.isThere(directory) ? "existing" : absent },
-      })
-    const hear = (line: string) => {
-      if (life !== undefined && line.trim() !== "") life.lastLine = line.trim()
-      const ballot = leading.exec(line)?.[1]
-      if (ballot !== undefined) reporter.elected(node, ballot)
-      onLine?.(line)
-    }
-    const live = Effect.scoped(Effect.gen(function* () {
-      const started = yield* power.withPermit(Effect.gen(function* () {
-        if (downs.isAny) return
-        const process = yield* launch(hear)
-        life = { process, isExcused: fulls.isAny, lastLine: "" }
-        if (pauses.isAny) process.signal("SIGSTOP")
-        if (fulls.isAny) yield* process.limit(false)
-        return life
-      }))
-      if (started === undefined) return
-      const code = yield* started.process.ended
-      life = undefined
-      if (code !== undefined && code !== interrupted && !started.isExcused) {
-        reporter.violated(`${node} exited with code ${code}; its last line: ${started.lastLine}`)
-      }
-      if (!downs.isAny) yield* Effect.sleep(pause)
-    }))
-    yield* Effect.forkScoped(Effect.forever(Effect.andThen(up.await, live)))
-
-    const down = power.withPermit(Effect.gen(function* () {
-      const end = downs.begin()
-      yield* up.close
-      const process = life?.process
-      if (process !== undefined) yield* process.kill
-      return Effect.suspend(() => end() && !downs.isAny ? Effect.asVoid(up.open) : Effect.void)
-    }))
-
-    /** Whether the node refuses its disk, as it must. It also has to print how to fix a current fault of the disk. */
-    const refuses: Effect.Effect<boolean> = Effect.scoped(Effect.gen(function* () {
-      const served = yield* Deferred.make<"served">()
-      const lines: Array<string> = []
-      const process = yield* launch((line) => {
-        lines.push(line)
-        if (serving.test(line)) Deferred.doneUnsafe(served, Effect.succeed("served"))
-      })
-      const outcome = yield* Effect.raceFirst(process.ended, Deferred.await(served)).pipe(
-        Effect.timeoutOrElse({ duration: refusalTimeout, orElse: () => Effect.succeed("undecided" as const) }),
-      )
-      const said = lines.filter((line) => line.trim() !== "").join(" ")
-      if (outcome === "served") return false
-      const names = (cure: keyof typeof cures) => wrong[cure].isAny && cures[cure].test(said)
-      if (names("damaged") || names("readOnly")) reporter.happened(`${node} refuses its disk, and says how to fix it`)
-      else reporter.violated(`${node} neither serves nor says how to fix its disk (${outcome}): ${said}`)
-      return true
-    }))
-
-    /** Changes the disk while the node is down. */
-    const withDisk = (change: Effect.Effect<Effect.Effect<void>>) =>
-      Effect.flatMap(
-        down,
-        (end) => Effect.map(disk.withPermit(change), (undo) => Effect.andThen(disk.withPermit(undo), end)),
-      )
-
-    const lose = (keptAs?: string) =>
-      Effect.sync(() => {
-        // A node that was killed before it had created its disk has nothing to lose.
-        if (!Disk.isThere(directory)) return
-        absent = "replaced"
-        Disk.lose(directory, keptAs)
-      })
-
-    return {
-      node,
-      down,
-      restartWith: (next) =>
-        Effect.suspend(() => {
-          command = next
-          return Effect.uninterruptible(Effect.flatten(down))
-        }),
-      diskLost: withDisk(Effect.as(lose(), Effect.void)),
-      diskDamaged: (how) =>
-        withDisk(Effect.gen(function* () {
-          if (!Disk.isThere(directory)) return Effect.void
-          const end = wrong.damaged.begin()
-          Disk.damage(directory, how, () => random.nextDoubleUnsafe())
-          if (yield* refuses) {
-            return Effect.andThen(Effect.sync(end), lose(`${directory}-damaged-${++disksLost}`))
-          }
-          end()
-          reporter.happened(`${node} serves: the damage hit only free or old records`)
-          return Effect.void
-        })),
-      diskReadOnly: withDisk(Effect.gen(function* () {
-        if (!Disk.isThere(directory)) return Effect.void
-        const end = wrong.readOnly.begin()
-        Disk.setWritable(directory, false)
-        if (!(yield* refuses)) reporter.violated(`${node} serves although its disk is read-only`)
-        return Effect.sync(() => {
-          if (end() && !wrong.readOnly.isAny) Disk.setWritable(directory, true)
-        })
-      })),
-      diskFull: (once) =>
-        power.withPermit(Effect.gen(function* () {
-          const end = fulls.begin()
-          const release = power.withPermit(
-            Effect.suspend(() => end() && !fulls.isAny && life !== undefined ? life.process.limit(true) : Effect.void),
-          )
-          if (life === undefined) return release
-          life.isExcused = true
-          yield* life.process.limit(false)
-          if (once) yield* Effect.forkDetach(Effect.andThen(life.process.ended, release))
-          return release
-        })),
-      paused: Effect.sync(() => {
-        const end = pauses.begin()
-        life?.process.signal("SIGSTOP")
-        return Effect.sync(() => {
-          if (end() && !pauses.isAny) life?.process.signal("SIGCONT")
-        })
-      }),
-    }
+  function* (options) {
+    const supervised = new SupervisedProcess(options)
+    const { diskFull, down, keepAlive, paused, restartWith } = supervised
+    yield* Effect.forkScoped(keepAlive)
+    const ofDisk = diskFaults(supervised, options, yield* Random.Random)
+    return { node: options.node, down, paused, diskFull, restartWith, ...ofDisk }
   },
 )

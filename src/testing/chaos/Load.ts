@@ -74,6 +74,16 @@ export interface Urls {
   readonly alone: ReadonlyArray<string>
 }
 
+/** Receives the events of a run as they happen. */
+export interface RunReporter {
+  /** Something happened that is allowed. */
+  readonly happened: (line: string) => void
+  /** Something happened that must not. */
+  readonly violated: (violation: string) => void
+  /** A node became the leader in this ballot. */
+  readonly elected: (node: NodeId, ballot: string) => void
+}
+
 /** The options of a load. */
 export interface Options {
   /** The number of clients that know all nodes. */
@@ -119,6 +129,16 @@ export interface Verdict {
   readonly undecided: ReadonlyArray<string>
 }
 
+/** The verdict on properties that these violations would break. */
+export const holdsUnless = (violations: ReadonlyArray<string>, ...properties: ReadonlyArray<string>): Verdict => ({
+  holds: violations.length === 0 ? properties : [],
+  violations,
+  undecided: [],
+})
+
+/** The verdict of a check that could not be finished. */
+export const undecided = (why: string): Verdict => ({ holds: [], violations: [], undecided: [why] })
+
 /** The verdict of several checks together. */
 export const together = (all: ReadonlyArray<Verdict>): Verdict => ({
   holds: all.flatMap(({ holds }) => holds),
@@ -150,12 +170,7 @@ export const maxPauseMs = 20
 type Outcome = keyof Counts
 
 /** Running clients. */
-interface Workers {
-  readonly counts: () => Counts
-  /** The number of answers received by each client that knows all nodes. */
-  readonly progress: () => ReadonlyArray<number>
-  readonly stop: Effect.Effect<void>
-}
+type Workers = Pick<Load, "counts" | "progress" | "stop">
 
 /** How long a client lives before a new one replaces it, which has to find the leader again. */
 const [leastLifeMs, maxLifeMs] = [500, 10_000]
@@ -247,14 +262,4 @@ export const outcomeOf = (exit: Exit.Exit<unknown, Failure>, violated: (violatio
       violated(`a client failed with ${failure?._tag}: ${failure?.message}`)
       return "refused"
   }
-}
-
-/** Receives the events of a run as they happen. */
-export interface RunReporter {
-  /** Something happened that is allowed. */
-  readonly happened: (line: string) => void
-  /** Something happened that must not. */
-  readonly violated: (violation: string) => void
-  /** A node became the leader in this ballot. */
-  readonly elected: (node: NodeId, ballot: string) => void
 }

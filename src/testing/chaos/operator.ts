@@ -27,10 +27,7 @@ export interface Cluster {
   readonly nodes: ReadonlyMap<NodeId, LiveNode>
   readonly addresses: Addresses
   readonly reporter: RunReporter
-}
-
-/** The nodes, and the claims of the protocol that bears least among those that they may run. */
-export interface Claimed extends Cluster {
+  /** The claims of the protocol that bears least among those that the nodes may run. */
   readonly claims: Claims
 }
 
@@ -47,7 +44,7 @@ const oneIn = (count: number): Effect.Effect<boolean> => Effect.map(Random.next,
 /** The changes of members that fit a view. Learners come first, so that no change is left open for long. */
 const changesOf = (
   { learners, members }: View.View,
-  { addresses: { contacts }, claims: { sizes } }: Claimed,
+  { addresses: { contacts }, claims: { sizes } }: Cluster,
 ): ReadonlyArray<Change> => {
   if (learners.length > 0) return learners.map(({ address, node }) => ({ _tag: "Add", node, address }))
   const outside = contacts.filter(({ node }) => View.find(members, node) === undefined)
@@ -59,7 +56,7 @@ const changesOf = (
 
 /** Carries out one change or two at once, and calls `count` for each that is done. */
 const round = Effect.fnUntraced(
-  function* (cluster: Claimed, { protocols }: Options, count: (tag: string) => void) {
+  function* (cluster: Cluster, { protocols }: Options, count: (tag: string) => void) {
     const { nodes, reporter } = cluster
     const { leader, view } = yield* Members.list
     const strike = (node: NodeId | null, fault: "down" | "diskLost", what: string) => {
@@ -97,7 +94,7 @@ const round = Effect.fnUntraced(
 
 /** Starts a change at each interval, or as soon as the last one is done, until it is interrupted. */
 const operate = (
-  cluster: Claimed,
+  cluster: Cluster,
   options: Options,
   count: (tag: string) => void,
 ): Effect.Effect<unknown, never, ReplicatedClient> =>
@@ -127,7 +124,7 @@ export interface Operator {
 
 /** Starts the changes. */
 export const start: (
-  cluster: Claimed,
+  cluster: Cluster,
   options: Options,
 ) => Effect.Effect<Operator, WebSocketClient.InvalidUrls, Scope.Scope> = Effect.fnUntraced(
   function* (cluster, options) {
