@@ -39,7 +39,7 @@ import type { Status } from "../replicated/wire/messages.ts"
 import * as Token from "../replicated/wire/token.ts"
 import { magic, path, snapshotPath } from "../serve/backup/format.ts"
 import { Reader, startsLikeBackup, type Summary } from "../serve/backup/Reader.ts"
-import { type Reach, readAuthority } from "./cluster.ts"
+import { type ClusterAccess, readAuthority } from "./cluster.ts"
 import { print, printError, showProgress } from "./output.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -275,7 +275,7 @@ const isRemoved = ({ node, view }: Status): boolean => view !== undefined && !Vi
  * The nodes that answer, best first. Their status also shows that it is safe to send them the token: the client never
  * sends it in clear to a node that talks TLS.
  */
-export const sourcesOf = Effect.fnUntraced(function* ({ nodes }: Reach) {
+export const sourcesOf = Effect.fnUntraced(function* ({ nodes }: ClusterAccess) {
   const client = yield* ReplicatedClient
   const answering = Effect.map(
     client.status,
@@ -327,29 +327,33 @@ const warnOfDifferences = (status: Status) =>
 const cure = "Try again when synod status shows a leader. If it never does, copy a stopped node (docs/backup.md)"
 
 /** Asks one node after the other, and all of them again while the timeout lasts. */
-const copyFromAny = Effect.fnUntraced(function* (file: string, target: string, reach: Reach, options: DownloadOptions) {
-  const clock = yield* Clock.Clock
-  const deadlineMs = monotonicMs(clock) + Duration.toMillis(reach.timeout)
-  const said = new Set<string>()
-  while (true) {
-    const failures: Array<NoBackup> = []
-    for (const source of yield* sourcesOf(reach)) {
-      const outcome = yield* Effect.catchTag(copy(target, source, options), "NoBackup", Effect.succeed)
-      if (!(outcome instanceof NoBackup)) return yield* Effect.as(warnOfDifferences(source.status), outcome)
-      const { problem, status } = outcome
-      if (status === 403) return yield* new NotBackedUp({ file, problem })
-      failures.push(outcome)
-      const line = `node ${source.status.node} gave no backup: ${problem}`
-      if (!said.has(line)) yield* printError(line)
-      said.add(line)
+const copyFromAny = Effect.fnUntraced(
+  function* (file: string, target: string, access: ClusterAccess, options: DownloadOptions) {
+    const clock = yield* Clock.Clock
+    const deadlineMs = monotonicMs(clock) + Duration.toMillis(access.timeout)
+    const said = new Set<string>()
+    while (true) {
+      const failures: Array<NoBackup> = []
+      for (const source of yield* sourcesOf(access)) {
+        const outcome = yield* Effect.catchTag(copy(target, source, options), "NoBackup", Effect.succeed)
+        if (!(outcome instanceof NoBackup)) return yield* Effect.as(warnOfDifferences(source.status), outcome)
+        const { problem, status } = outcome
+        if (status === 403) return yield* new NotBackedUp({ file, problem })
+        failures.push(outcome)
+        const line = `node ${source.status.node} gave no backup: ${problem}`
+        if (!said.has(line)) yield* printError(line)
+        said.add(line)
+      }
+      if (Array.isArrayNonEmpty(failures) && failures.every(({ status }) => status === 404)) {
+        return yield* new NotBackedUp({ file, problem: "upgrade the nodes, or copy a stopped one (docs/backup.md)" })
+      }
+      if (monotonicMs(clock) >= deadlineMs) {
+        return yield* new NotBackedUp({ file, problem: `no node gave one. ${cure}` })
+      }
+      yield* Effect.sleep("250 millis")
     }
-    if (Array.isArrayNonEmpty(failures) && failures.every(({ status }) => status === 404)) {
-      return yield* new NotBackedUp({ file, problem: "upgrade the nodes, or copy a stopped one (docs/backup.md)" })
-    }
-    if (monotonicMs(clock) >= deadlineMs) return yield* new NotBackedUp({ file, problem: `no node gave one. ${cure}` })
-    yield* Effect.sleep("250 millis")
-  }
-})
+  },
+)
 
 const report = (file: string, { bytes, header, sha256 }: Summary) => {
   const { cluster, end, node, protocol, snapshotEnd, time } = header
@@ -376,10 +380,10 @@ const report = (file: string, { bytes, header, sha256 }: Summary) => {
 }
 
 /** Writes a backup, and prints what is in it. */
-export const backup = Effect.fnUntraced(function* (file: string, reach: Reach) {
+export const backup = Effect.fnUntraced(function* (file: string, access: ClusterAccess) {
   const target = yield* targetOf(file)
-  const authority = yield* readAuthority(reach.authority)
-  yield* report(file, yield* copyFromAny(file, target, reach, { ...reach, authority }))
+  const authority = yield* readAuthority(access.authority)
+  yield* report(file, yield* copyFromAny(file, target, access, { ...access, authority }))
 })
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -408,14 +412,14 @@ const takenInWords = (taken: Taken): string =>
   "problem" in taken ? `took no snapshot: ${taken.problem}` : `has a snapshot up to slot ${taken.snapshotEnd}`
 
 /** Asks one node after the other, so that the others serve at full speed. Returns the exit code. */
-export const snapshot = Effect.fnUntraced(function* (reach: Reach) {
-  const authority = yield* readAuthority(reach.authority)
-  const options = { ...reach, authority, timeout: Duration.max(reach.timeout, minSnapshotTimeout) }
+export const snapshot = Effect.fnUntraced(function* (access: ClusterAccess) {
+  const authority = yield* readAuthority(access.authority)
+  const options = { ...access, authority, timeout: Duration.max(access.timeout, minSnapshotTimeout) }
   const nodes: Array<Taken & { readonly address: string; readonly node?: string }> = []
   for (const { address, status } of yield* (yield* ReplicatedClient).status) {
     const taken = Result.isFailure(status)
       ? { problem: status.failure.problem }
-      : { node: status.success.node, ...yield* takeAt(withSecrets(address, reach.nodes), options) }
+      : { node: status.success.node, ...yield* takeAt(withSecrets(address, access.nodes), options) }
     nodes.push({ address, ...taken })
   }
   const lines = nodes.map((one) => `${one.node ?? one.address} ${takenInWords(one)}`)

@@ -128,8 +128,8 @@ export const problemWithProtocols: Effect.Effect<string | undefined> = Effect.ge
   const extensions = yield* Extensions
   const own = extensions.protocols ?? []
   if (!Array.isArray(extensions.protocols ?? [])) return "protocols must be a list, as in main({ protocols: [Chain] })"
-  const stranger = own.findIndex((value) => !isProtocol(value))
-  if (stranger >= 0) return `entry ${stranger + 1} of protocols is not a protocol: pass the result of ${makers}`
+  const invalid = own.findIndex((value) => !isProtocol(value))
+  if (invalid >= 0) return `entry ${invalid + 1} of protocols is not a protocol: pass the result of ${makers}`
   const nameless = own.findIndex(({ name }) => !Predicate.isString(name))
   if (nameless >= 0) return `entry ${nameless + 1} of protocols has no name: add one, as in name: "my-log"`
   const readyMade = yield* Effect.provideService(Protocols, Extensions, { ...extensions, protocols: [] })

@@ -13,7 +13,7 @@ import type { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { type InvalidKeyFile, pemOf, readPrivate, readPublic } from "../serve/settings/keyFiles.ts"
 
 /** The addresses of a cluster, and how to connect to it. */
-export interface Reach {
+export interface ClusterAccess {
   /** The nodes' addresses for clients, separated by commas: `HOST:PORT`, or a URL as a WebSocket client takes it. */
   readonly nodes: string
   readonly token: Option.Option<Redacted.Redacted>
@@ -58,7 +58,7 @@ export class NoAuthority extends Schema.TaggedError<NoAuthority>()("NoAuthority"
 
 /** The trusted authorities as PEM text, if a file was given. */
 export const readAuthority = (
-  given: Reach["authority"],
+  given: ClusterAccess["authority"],
 ): Effect.Effect<Option.Option<string>, NoAuthority, FileSystem.FileSystem> =>
   Effect.transposeOption(Option.map(given, (file) =>
     Effect.mapBoth(readText(file), {
@@ -76,7 +76,7 @@ const urlOf = (address: string, scheme: string): Effect.Effect<string, WebSocket
 
 /** A client of the cluster. */
 export const layer = (
-  { authority, cluster, keys: file, nodes: given, signingKey, timeout, token }: Reach,
+  { authority, cluster, keys: file, nodes: given, signingKey, timeout, token }: ClusterAccess,
 ): Layer.Layer<ReplicatedClient, WebSocketClient.InvalidUrls | NoAuthority | InvalidKeyFile, FileSystem.FileSystem> =>
   Layer.unwrap(Effect.gen(function* () {
     // A `Config` takes an empty variable for a missing one, and the client would then believe a single node.

@@ -17,7 +17,7 @@ import * as Services from "../serve/services.ts"
 import { RocksEngine } from "../storage/rows/RocksEngine.ts"
 import { Stores } from "../storage/rows/Store.ts"
 import { download, sourcesOf } from "./backup.ts"
-import { type Reach, readAuthority } from "./cluster.ts"
+import { type ClusterAccess, readAuthority } from "./cluster.ts"
 import { Extensions } from "./Extensions.ts"
 import { print } from "./output.ts"
 
@@ -84,10 +84,10 @@ export const ofFile = Effect.fnUntraced(function* (file: string) {
 })
 
 /** Checks against the running cluster. */
-export const ofCluster = Effect.fnUntraced(function* (reach: Reach) {
-  const options = { ...reach, authority: yield* readAuthority(reach.authority) }
+export const ofCluster = Effect.fnUntraced(function* (access: ClusterAccess) {
+  const options = { ...access, authority: yield* readAuthority(access.authority) }
   const problems = new Set<string>()
-  for (const { url } of yield* sourcesOf(reach)) {
+  for (const { url } of yield* sourcesOf(access)) {
     const backup = yield* Effect.result(read(download(url, options)))
     if (backup._tag === "Success") return yield* check(backup.success)
     problems.add(backup.failure.problem)

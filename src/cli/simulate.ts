@@ -14,10 +14,10 @@ import {
   Finding,
   Plan,
   shrink,
-  Team,
   Verdict,
   withLiars,
   withNodeCount,
+  WorkerPool,
 } from "../testing/campaign/mod.ts"
 import { endOf, isIdle } from "../testing/campaign/shrink.ts"
 import type { Subject } from "../testing/campaign/Subject.ts"
@@ -129,17 +129,17 @@ const simulated = (ms: number): string => {
   return `${inUnits} of simulated time`
 }
 
-const standingInWords = ({ days, elapsedMs, failures, simulatedMs }: Campaign.Standing): string =>
+const progressInWords = ({ days, elapsedMs, failures, simulatedMs }: Campaign.Progress): string =>
   `${counted(days, "day")}, ${simulated(simulatedMs)}, ${(days / elapsedMs * 1000).toFixed(1)} days per second` +
   (failures.length === 0 ? "" : `, ${failures.length} failed`)
 
 /** Names a failed day at once, because its full report may be minutes away. */
-const reportDay = (progress: ProgressReporter) => (standing: Campaign.Standing, latest: Verdict.Verdict) =>
+const reportDay = (reportProgress: ProgressReporter) => (progress: Campaign.Progress, latest: Verdict.Verdict) =>
   Effect.andThen(
     Verdict.isPassed(latest)
       ? Effect.void
       : printNotice(`${latest.subject}, seed ${latest.seed}, failed:\n${Finding.violations(latest)}`),
-    progress(standingInWords(standing)),
+    reportProgress(progressInWords(progress)),
   )
 
 /** A day may fail only because its protocol claims more than it can do. */
@@ -148,20 +148,24 @@ const claimsOf = ({ setup: { nodes }, subject: { protocol } }: Plan.Plan): Reado
 
 /** Shrinks the schedule of a failed day, writes its trace, and explains how to repeat it. */
 const report = Effect.fnUntraced(
-  function* (failed: Verdict.Verdict, options: Options & Pick<Campaign.Options, "subjects">, team: Team.Team) {
+  function* (
+    failed: Verdict.Verdict,
+    options: Options & Pick<Campaign.Options, "subjects">,
+    pool: WorkerPool.WorkerPool,
+  ) {
     const { durationMs, subjects, trace } = options
     const name = `${failed.subject}, seed ${failed.seed}`
-    const progress = yield* progressReporter
+    const reportProgress = yield* progressReporter
     const tell = (trials: number, strikes: number) =>
-      progress(`${name}, failed; after ${counted(trials, "more day")}, ${counted(strikes, "fault")} left`)
+      reportProgress(`${name}, failed; after ${counted(trials, "more day")}, ${counted(strikes, "fault")} left`)
     yield* printNotice(`${name}: looking for the fewest faults that fail it, for up to ${searchMs / 60_000} minutes`)
-    const { trials, verdict } = yield* shrink(failed, durationMs, team, { told: tell, withinMs: searchMs })
+    const { trials, verdict } = yield* shrink(failed, durationMs, pool, { told: tell, withinMs: searchMs })
     yield* showProgress("")
-    const subject = yield* Team.find(subjects, failed.subject)
+    const subject = yield* WorkerPool.find(subjects, failed.subject)
     const file = Option.getOrElse(trace, () => `${failed.subject}-${failed.seed}.trace.json`)
     const plan = yield* Plan.plan(subject, verdict.seed, verdict)
     // Report the failure even if its trace cannot be written.
-    const untold = yield* Effect.matchEffect(traced(file, plan), {
+    const traceProblem = yield* Effect.matchEffect(traced(file, plan), {
       onSuccess: () => Effect.undefined,
       onFailure: ({ message }) => Effect.succeed(message),
     })
@@ -182,11 +186,11 @@ const report = Effect.fnUntraced(
       `settings: ${JSON.stringify(verdict.mix)}`,
       ...claimsOf(plan),
       `Again:   ${again}`,
-      untold === undefined ? `Picture: ${picture(file)}` : `No trace: ${untold}`,
+      traceProblem === undefined ? `Picture: ${picture(file)}` : `No trace: ${traceProblem}`,
     ]
     return {
       words: words.join("\n"),
-      data: { commit, verdict, trials, again, ...untold === undefined ? { trace: file } : {} },
+      data: { commit, verdict, trials, again, ...traceProblem === undefined ? { trace: file } : {} },
     }
   },
 )
@@ -195,18 +199,18 @@ const report = Effect.fnUntraced(
 export const campaign = Effect.fnUntraced(function* (options: CampaignOptions) {
   const subjects = yield* chosen(options)
   const { args, command } = Self.command()
-  const workers = yield* Team.processes(availableParallelism(), { command, args: [...args, Self.workerName] })
+  const workers = yield* WorkerPool.processes(availableParallelism(), { command, args: [...args, Self.workerName] })
   const stdio = yield* Effect.context<Stdio.Stdio>()
-  const team = Team.withDeadline(workers, (notice) => Effect.provideContext(printNotice(notice), stdio))
+  const pool = WorkerPool.withDeadline(workers, (notice) => Effect.provideContext(printNotice(notice), stdio))
   const lived = Campaign.run(
     { ...options, subjects, seeds: yield* seedsOf(options, subjects) },
-    team,
+    pool,
     reportDay(yield* progressReporter),
   )
   const { coverage, days, elapsedMs, failures, simulatedMs } = yield* Effect.ensuring(lived, showProgress(""))
   // Report one failure per subject, because most others have the same cause.
   const firsts = [...new Map(failures.toReversed().map((failed) => [failed.subject, failed])).values()]
-  const reports = yield* Effect.forEach(firsts, (failed) => report(failed, { ...options, subjects }, team))
+  const reports = yield* Effect.forEach(firsts, (failed) => report(failed, { ...options, subjects }, pool))
   const unjudged = failures.length > 0 ? [] : [...new Set(coverage.flatMap(Coverage.unjudged))]
   const seeds = failures.map(({ seed, subject }) => `${subject} ${seed}`).join(", ")
   yield* print(
@@ -229,16 +233,16 @@ const lengthOf = (schedule: Schedule): string =>
 
 const wordsOf = (verdict: Verdict.Verdict, picture: Option.Option<string>, isGiven: boolean): string => {
   const { digest, recoveryMs, restartMs, schedule, seed, simulatedMs, subject } = verdict
-  const isWell = Verdict.isPassed(verdict)
+  const hasPassed = Verdict.isPassed(verdict)
   return [
     `${subject}, seed ${seed}, ${counted(schedule.strikes.filter((strike) => !isIdle(strike)).length, "fault")}: ${
-      isWell ? "passed" : "failed:"
+      hasPassed ? "passed" : "failed:"
     }`,
-    ...(isWell ? [] : [Finding.violations(verdict)]),
+    ...(hasPassed ? [] : [Finding.violations(verdict)]),
     `  ${Math.round(simulatedMs / 1000)} s simulated, digest ${digest >>> 0}; ` +
     `recovered in ${recoveryMs} ms, and in ${restartMs} ms after a restart of all nodes`,
     ...verdict.judged === undefined ? [] : Verdict.formatJudged(verdict.judged),
-    ...isGiven && isWell ? [lengthOf(schedule)] : [],
+    ...isGiven && hasPassed ? [lengthOf(schedule)] : [],
     ...Option.match(picture, { onNone: () => [], onSome: (command) => [`Picture: ${command}`] }),
   ].join("\n")
 }
@@ -247,24 +251,24 @@ const wordsOf = (verdict: Verdict.Verdict, picture: Option.Option<string>, isGiv
 export const day = Effect.fnUntraced(function* (options: DayOptions) {
   const { durationMs, schedule, seed, trace } = options
   const given = Option.isSome(schedule) ? { durationMs, schedule: schedule.value } : { durationMs }
-  let isWell = true
+  let hasPassed = true
   for (const subject of yield* chosen(options)) {
     const plan = yield* Plan.plan(subject, seed, given)
     const verdict = Option.isSome(trace)
       ? yield* traced(trace.value, plan)
-      : yield* Team.alone([subject]).live({ ...given, subject: subject.name, seed })
-    isWell &&= Verdict.isPassed(verdict)
+      : yield* WorkerPool.alone([subject]).live({ ...given, subject: subject.name, seed })
+    hasPassed &&= Verdict.isPassed(verdict)
     yield* print(
       verdict,
       wordsOf(verdict, Option.map(trace, picture), Option.isSome(schedule)) +
         (Verdict.isPassed(verdict) ? "" : claimsOf(plan).map((line) => `\n${line}`).join("")),
     )
   }
-  return isWell
+  return hasPassed
 })
 
 /** Simulates the days that another process asks for. */
 export const worker = Effect.gen(function* () {
   const { stdin } = yield* Stdio.Stdio
-  yield* Team.serve(yield* Subjects, stdin)
+  yield* WorkerPool.serve(yield* Subjects, stdin)
 })

@@ -24,10 +24,10 @@ import {
   primaryBackup,
   primaryBackupPaxos,
   type Subject,
-  Team,
   views,
+  WorkerPool,
 } from "../testing/campaign/mod.ts"
-import { Surroundings } from "../testing/campaign/services/Script.ts"
+import { ProgramUnderTest } from "../testing/campaign/services/Suite.ts"
 import { Extensions } from "./Extensions.ts"
 import { Protocols } from "./protocols.ts"
 
@@ -106,7 +106,7 @@ export const Choice: Effect.Effect<Choice> = Effect.gen(function* () {
   ]
   const surround = (subject: Subject): Subject => ({
     ...subject,
-    draw: Effect.provideService(subject.draw, Surroundings, { services, invariants, application }),
+    draw: Effect.provideService(subject.draw, ProgramUnderTest, { services, invariants, application }),
   })
   return { usual: distinct(usual).map(surround), all: distinct([...usual, ...others]).map(surround) }
 })
@@ -167,7 +167,7 @@ export const named = Effect.fnUntraced(function* (options: Names) {
   const find = (kind: Subject["kind"], name: string) => {
     const found = all.find((subject) => subject.kind === kind && subject.name === subjectName(name, all))
     return found === undefined
-      ? Team.find(usual.filter((subject) => subject.kind === kind), name)
+      ? WorkerPool.find(usual.filter((subject) => subject.kind === kind), name)
       : Effect.succeed(found)
   }
   const protocol = Option.isSome(options.protocol) ? yield* find("protocol", options.protocol.value) : undefined

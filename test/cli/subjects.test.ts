@@ -5,7 +5,7 @@ import { Invariant, KeyValue } from "@synod/synod"
 import { Raft } from "@synod/synod/protocols"
 import { Extensions } from "../../src/cli/Extensions.ts"
 import { named, nameOn, problemWithInvariants, subjectName, Subjects } from "../../src/cli/subjects.ts"
-import { Day, ofService, Plan, Team, withNodeCount } from "../../src/testing/campaign/mod.ts"
+import { Day, ofService, Plan, withNodeCount, WorkerPool } from "../../src/testing/campaign/mod.ts"
 import { Tally } from "./tally.ts"
 
 it.effect.each(
@@ -33,7 +33,7 @@ it.effect("a day judges the program's invariants, and names the singletons and r
   Effect.gen(function* () {
     const application = { singletons: { outbox: () => Effect.void }, openRoutes: Layer.empty }
     const program = { services: [Tally], subjects: [], invariants, ...application }
-    const found = yield* Team.find(yield* Effect.provideService(Subjects, Extensions, program), "tally")
+    const found = yield* WorkerPool.find(yield* Effect.provideService(Subjects, Extensions, program), "tally")
     const plan = yield* Plan.plan(yield* withNodeCount(found, 1), 1, { schedule: { faulty: [], strikes: [] } })
     const { judged = {} } = (yield* Day.live(plan)).verdict
     expect(judged[`the invariant "no count is negative"`]).toBeGreaterThan(1)
@@ -52,7 +52,7 @@ it.effect("a service with clients of its own can be simulated on the program's p
       subjects: [own],
       protocols: [{ ...Raft.raft, name: "mine", sizes: { least: 5, most: 5 } }],
     }
-    const found = yield* Team.find(yield* Effect.provideService(Subjects, Extensions, program), "tally-mine")
+    const found = yield* WorkerPool.find(yield* Effect.provideService(Subjects, Extensions, program), "tally-mine")
     const { setup } = yield* Plan.plan(found, 1)
     expect(setup).toMatchObject({ boundMs: 1, mix: { nodes: 5 } })
   }))

@@ -6,7 +6,7 @@ import { TestConsole } from "effect/testing"
 import { Json } from "../../src/cli/output.ts"
 import { store as jobs } from "../../src/cli/work/queues.ts"
 import * as Work from "../../src/cli/work/Store.ts"
-import type { Asking, Doomed } from "../../src/cli/work/Store.ts"
+import type { PurgeFilter, StoreCall } from "../../src/cli/work/Store.ts"
 import { store as executions } from "../../src/cli/work/workflows.ts"
 import * as Synod from "../../src/effect/mod.ts"
 import { Replica } from "../../src/replicated/mod.ts"
@@ -22,7 +22,7 @@ const ofJobs = { group: "queue", piece: "job", ...Synod.Queues }
 const ofExecutions = { group: "workflow", piece: "execution", ...Synod.Workflows }
 
 /** All lines that a command prints, with its error last, and without the padding of tables. */
-const said = (command: Asking<void>, isJson = false) =>
+const said = (command: StoreCall<void>, isJson = false) =>
   Effect.gen(function* () {
     const error = yield* Effect.match(command, { onSuccess: () => [], onFailure: ({ message }) => [message] })
     const all = [...yield* TestConsole.logLines, ...yield* TestConsole.errorLines, ...error]
@@ -86,11 +86,11 @@ describe("synod queues", () => {
       yield* later
       yield* Effect.all([fail("mails", "old"), fail("bills", "other"), offer("mails", "later", 3_600_000)])
       yield* Effect.delay(fail("mails", "new"), "1 minute")
-      const doomed: Doomed<Synod.Queues.JobState> = { name: "mails", state: "failed", olderThanMs: 30_000 }
+      const filter: PurgeFilter<Synod.Queues.JobState> = { name: "mails", state: "failed", olderThanMs: 30_000 }
       const table = ["| queue | state | to delete | oldest |", "| mails | failed | 1 | 1m |"]
-      expect(yield* said(Work.purgeAll(ofJobs, jobs, doomed, false)))
+      expect(yield* said(Work.purgeAll(ofJobs, jobs, filter, false)))
         .toEqual([...table, "nothing was deleted: add --yes to delete 1 job"])
-      expect(yield* said(Work.purgeAll(ofJobs, jobs, doomed, true))).toEqual([...table, "1 job deleted"])
+      expect(yield* said(Work.purgeAll(ofJobs, jobs, filter, true))).toEqual([...table, "1 job deleted"])
       const { jobs: left } = yield* (yield* Synod.Queues.client).List({})
       expect(left.map(({ id }) => id).sort()).toEqual(["later", "new", "other"])
     }),

@@ -18,7 +18,7 @@ import { duration, json, text } from "./flags.ts"
 
 /** The flags of every command that is a client of the cluster. */
 export const client = {
-  reach: {
+  access: {
     nodes: text(
       "nodes",
       "ADDRESSES",
@@ -61,7 +61,7 @@ type Token = Option.Option<Redacted.Redacted>
 
 /** The values of those flags. */
 export interface Client {
-  readonly reach: Cluster.Reach
+  readonly access: Cluster.ClusterAccess
   readonly operatorToken: Token
 }
 
@@ -70,24 +70,24 @@ const inEnvironment = (token: Config.Config<Redacted.Redacted>): Effect.Effect<T
   Effect.orDie(Config.option(token))
 
 /** The clients' token, which is never the operator's variable or flag. */
-export const clientToken = ({ reach: { token } }: Client): Effect.Effect<Token> =>
+export const clientToken = ({ access: { token } }: Client): Effect.Effect<Token> =>
   Option.isSome(token) ? Effect.succeed(token) : inEnvironment(Cluster.token)
 
 /** The operator's token. Either flag overrides both variables. */
-const operatorTokenOf = ({ operatorToken, reach }: Client): Effect.Effect<Token> =>
-  Option.isSome(operatorToken) || Option.isSome(reach.token)
+const operatorTokenOf = ({ operatorToken, access }: Client): Effect.Effect<Token> =>
+  Option.isSome(operatorToken) || Option.isSome(access.token)
     ? Effect.succeed(operatorToken)
     : inEnvironment(Config.Redacted(variableOf("operatorToken")))
 
 /** How to reach the cluster: with the operator's token if there is one, and else with the clients'. */
-export const reachOf = Effect.fnUntraced(function* (given: Client) {
+export const accessOf = Effect.fnUntraced(function* (given: Client) {
   const operatorToken = yield* operatorTokenOf(given)
   const token = Option.isSome(operatorToken) ? operatorToken : yield* clientToken(given)
-  return { ...given.reach, token } satisfies Cluster.Reach
+  return { ...given.access, token } satisfies Cluster.ClusterAccess
 })
 
 /** Refuses an address that is invalid for lack of brackets. The client explains all other faults. */
-const checkBrackets = ({ nodes }: Cluster.Reach): Effect.Effect<void, Error> => {
+const checkBrackets = ({ nodes }: Cluster.ClusterAccess): Effect.Effect<void, Error> => {
   const wrong = nodes.split(",").map((address) => withoutSecrets(address.trim())).find((address) =>
     Location.hintOn(address) !== "" && !URL.canParse(address.includes("://") ? address : `http://${address}`)
   )
@@ -108,8 +108,8 @@ export const asClient = <A, E, R>(
   effect: Effect.Effect<A, E, R | ReplicatedClient>,
 ): Effect.Effect<A, CliError.UserError, FileSystem.FileSystem | Exclude<R, ReplicatedClient>> =>
   Effect.gen(function* () {
-    const [reach, operatorToken] = [yield* reachOf(given), yield* operatorTokenOf(given)]
-    return yield* runCommand(Effect.andThen(checkBrackets(reach), Effect.provide(effect, Cluster.layer(reach)))).pipe(
+    const [access, operatorToken] = [yield* accessOf(given), yield* operatorTokenOf(given)]
+    return yield* runCommand(Effect.andThen(checkBrackets(access), Effect.provide(effect, Cluster.layer(access)))).pipe(
       // Only the answer goes to standard output.
       Effect.provideService(Logger.LogToStderr, true),
       // The message may contain a key or a server's answer, but must stay on one line.

@@ -6,7 +6,7 @@
 import { Effect, Option, Schema } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { NodeId } from "../../model/NodeId.ts"
-import { asClient, client, reachOf } from "./asClient.ts"
+import { accessOf, asClient, client } from "./asClient.ts"
 import { exitWith, runCommand } from "./ending.ts"
 import { json, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
@@ -25,7 +25,7 @@ export const backupCommand = Command.make(
       at,
       Effect.gen(function* () {
         const { backup } = yield* Modules.backup
-        yield* backup(file, yield* reachOf(at))
+        yield* backup(file, yield* accessOf(at))
       }),
     ),
 ).pipe(
@@ -38,7 +38,7 @@ export const snapshotCommand = Command.make("snapshot", client, (at) =>
     at,
     Effect.gen(function* () {
       const { snapshot } = yield* Modules.backup
-      exitWith(yield* snapshot(yield* reachOf(at)))
+      exitWith(yield* snapshot(yield* accessOf(at)))
     }),
   )).pipe(
     withJson,
@@ -58,7 +58,7 @@ export const preflightCommand = Command.make(
     exitWith(
       yield* Option.isSome(from)
         ? runCommand(ofFile(from.value))
-        : asClient(at, Effect.flatMap(reachOf(at), ofCluster)),
+        : asClient(at, Effect.flatMap(accessOf(at), ofCluster)),
     )
   }),
 ).pipe(

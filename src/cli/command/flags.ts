@@ -32,7 +32,7 @@ export const boolean = (name: string, what: string): Flag.Flag<boolean> => {
 }
 
 /** A description with the default. */
-export const withOtherwise = (what: string, otherwise: string | number): string => `${what} (default: ${otherwise})`
+export const withDefaultText = (what: string, otherwise: string | number): string => `${what} (default: ${otherwise})`
 
 const inWords = Schema.decodeOption(DurationInWords)
 
@@ -46,34 +46,34 @@ export const duration = (
   what: string,
   otherwise: `${number} seconds`,
 ): Flag.Flag<Duration.Duration> =>
-  anyDuration(name, withOtherwise(what, otherwise)).pipe(Flag.withDefault(Duration.fromInputUnsafe(otherwise)))
+  anyDuration(name, withDefaultText(what, otherwise)).pipe(Flag.withDefault(Duration.fromInputUnsafe(otherwise)))
 
 /** A flag with any whole number. */
 export const integer = (name: string, metavar: string, what: string): Flag.Flag<number> =>
   Flag.Int(name).pipe(Flag.withMetavar(metavar), Flag.withDescription(what))
 
-/** A flag with a whole number from 1 to `most`. */
+/** A flag with a whole number from 1 to `max`. */
 export const count = (
   name: string,
   metavar: string,
   what: string,
-  most: number = Number.MAX_SAFE_INTEGER,
+  max: number = Number.MAX_SAFE_INTEGER,
 ): Flag.Flag<number> =>
   integer(name, metavar, what).pipe(
-    Flag.filter((value) => value > 0 && value <= most, () => `a whole number from 1 to ${most}`),
+    Flag.filter((value) => value > 0 && value <= max, () => `a whole number from 1 to ${max}`),
   )
 
 /** A count with a default. */
 export const countOr = (
   otherwise: number,
-  ...[name, metavar, what, most]: Parameters<typeof count>
-): Flag.Flag<number> => count(name, metavar, withOtherwise(what, otherwise), most).pipe(Flag.withDefault(otherwise))
+  ...[name, metavar, what, max]: Parameters<typeof count>
+): Flag.Flag<number> => count(name, metavar, withDefaultText(what, otherwise), max).pipe(Flag.withDefault(otherwise))
 
 /** The protocol of the nodes that a command starts. */
 export const protocol: Flag.Flag<string> = text(
   "protocol",
   "NAME",
-  withOtherwise(
+  withDefaultText(
     "The protocol by which the nodes agree, such as raft or one of your own [env: SYNOD_PROTOCOL]",
     defaultProtocol,
   ),

@@ -10,7 +10,7 @@ import { flagOf } from "../../serve/settings/load.ts"
 import { type Setting, settings } from "../../serve/settings/settings.ts"
 import { maxFirstPort, maxStartNodes } from "../limits.ts"
 import { runCommand } from "./ending.ts"
-import { count, countOr, protocol, text, withOtherwise } from "./flags.ts"
+import { count, countOr, protocol, text, withDefaultText } from "./flags.ts"
 import * as Modules from "./modules.ts"
 
 export const serveCommand = Command.make(
@@ -18,7 +18,7 @@ export const serveCommand = Command.make(
   {
     given: Object.fromEntries(
       Object.entries<Setting<unknown>>(settings).map(([name, { metavar, otherwise, what }]) => {
-        const inWords = otherwise === "" ? what : withOtherwise(what, otherwise)
+        const inWords = otherwise === "" ? what : withDefaultText(what, otherwise)
         return [name, text(flagOf(name), metavar, inWords).pipe(Flag.optional)]
       }),
     ),
@@ -44,7 +44,7 @@ export const serveCommand = Command.make(
 export const startCommand = Command.make(
   "start",
   {
-    directory: text("directory", "PATH", withOtherwise("Where the nodes' disks are kept", ".synod")).pipe(
+    directory: text("directory", "PATH", withDefaultText("Where the nodes' disks are kept", ".synod")).pipe(
       Flag.filter((path) => path !== "", () => "a path"),
       Flag.withDefault(".synod"),
     ),
@@ -58,7 +58,7 @@ export const startCommand = Command.make(
     nodes: count(
       "nodes",
       "COUNT",
-      withOtherwise("How many nodes: an odd number, if they decide by majority", "3, or 4 for pbft"),
+      withDefaultText("How many nodes: an odd number, if they decide by majority", "3, or 4 for pbft"),
       maxStartNodes,
     )
       .pipe(Flag.optional),
@@ -68,7 +68,7 @@ export const startCommand = Command.make(
       "ADDRESSES",
       'Where a view service for primary-backup runs, or "local" to start one of three nodes too',
     ).pipe(Flag.optional),
-    cluster: text("cluster", "NAME", withOtherwise("The cluster's name", "synod")).pipe(Flag.optional),
+    cluster: text("cluster", "NAME", withDefaultText("The cluster's name", "synod")).pipe(Flag.optional),
     clusters: text("clusters", settings.clusters.metavar, settings.clusters.what).pipe(Flag.optional),
   },
   (options) => runCommand(Effect.flatMap(Modules.start, ({ start }) => start(options))),
@@ -79,7 +79,7 @@ export const startCommand = Command.make(
 export const keysCommand = Command.make(
   "keys",
   {
-    directory: text("directory", "PATH", withOtherwise("Where to write the files", "keys")).pipe(
+    directory: text("directory", "PATH", withDefaultText("Where to write the files", "keys")).pipe(
       Flag.filter((path) => path !== "", () => "a path"),
       Flag.withDefault("keys"),
     ),

@@ -8,7 +8,7 @@ import { Argument, CliError, Command, Flag } from "effect/cli"
 import { maxChaosNodes, maxChaosSeconds, maxFirstPort } from "../limits.ts"
 import { workerName } from "../self.ts"
 import { exitWith, runCommand, usageError } from "./ending.ts"
-import { boolean, count, countOr, duration, integer, json, protocol, text, withJson, withOtherwise } from "./flags.ts"
+import { boolean, count, countOr, duration, integer, json, protocol, text, withDefaultText, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
 
 const parseSchedule = (value: string) =>
@@ -49,7 +49,7 @@ export const simulateCommand = Command.make(
       "How many days to simulate of each (default: 100, or no limit with --minutes)",
     )
       .pipe(Flag.optional),
-    from: integer("from", "SEED", withOtherwise("The first seed", 0)).pipe(Flag.withDefault(0)),
+    from: integer("from", "SEED", withDefaultText("The first seed", 0)).pipe(Flag.withDefault(0)),
     minutes: count("minutes", "COUNT", "Stop after this much real time").pipe(Flag.optional),
     duration: duration("duration", "How long faults strike on each day, in simulated time", "60 seconds"),
     keepsGoing: boolean("keep-going", "Continue after a failed day"),
@@ -78,15 +78,15 @@ export const simulateCommand = Command.make(
       "--keep-going": rest.keepsGoing,
     }
     const options = { ...rest, protocol, service, durationMs: Duration.toMillis(duration) }
-    const lived = Option.isSome(seed) ? day({ ...options, schedule, seed: seed.value }) : campaign({
+    const simulated = Option.isSome(seed) ? day({ ...options, schedule, seed: seed.value }) : campaign({
       ...options,
       seeds,
       withinMs: Option.match(minutes, { onNone: () => Infinity, onSome: (minutes) => minutes * 60_000 }),
     })
     yield* runCommand(
       checkTogether({ schedule, seed }, ofCampaigns).pipe(
-        Effect.andThen(lived),
-        Effect.map((isWell) => exitWith(isWell ? 0 : 1)),
+        Effect.andThen(simulated),
+        Effect.map((hasPassed) => exitWith(hasPassed ? 0 : 1)),
       ),
     )
   }),
@@ -163,13 +163,13 @@ export const compareCommand = Command.make(
     nodes: countOr(3, "nodes", "COUNT", "How many nodes count round trips and run live. Regions have one node each"),
     quick: boolean("quick", "Take fewer samples. The figures are noisier"),
     isSimulated: boolean("simulated", "Run no live nodes. The figures are then the same on every machine"),
-    output: text("output", "DIRECTORY", withOtherwise("Where to write compare.html and compare.json", "here"))
+    output: text("output", "DIRECTORY", withDefaultText("Where to write compare.html and compare.json", "here"))
       .pipe(Flag.withAlias("o"), Flag.withDefault(".")),
     json,
   },
   ({ json: _, ...options }) =>
     runCommand(Effect.flatMap(Modules.compare, ({ compare }) => compare(options))).pipe(
-      Effect.map((isWell) => exitWith(isWell ? 0 : 1)),
+      Effect.map((hasPassed) => exitWith(hasPassed ? 0 : 1)),
     ),
 ).pipe(
   withJson,
@@ -186,7 +186,7 @@ export const chaosCommand = Command.make(
       nodes: count(
         "nodes",
         "COUNT",
-        withOtherwise("How many nodes a cluster has", "3, or the fewest that work"),
+        withDefaultText("How many nodes a cluster has", "3, or the fewest that work"),
         maxChaosNodes,
       )
         .pipe(Flag.optional),
@@ -195,15 +195,20 @@ export const chaosCommand = Command.make(
       ),
       service: Flag.Literals("service", ["key-value", "lock-server", "bank", "deploys"]).pipe(
         Flag.withMetavar("NAME"),
-        Flag.withDescription(withOtherwise("Which service the clients use. The bank has two clusters", "key-value")),
+        Flag.withDescription(withDefaultText("Which service the clients use. The bank has two clusters", "key-value")),
         Flag.withDefault("key-value" as const),
       ),
       protocol,
-      liars: integer("liars", "COUNT", withOtherwise("How many nodes lie", "as many as the protocol tolerates")).pipe(
+      liars: integer("liars", "COUNT", withDefaultText("How many nodes lie", "as many as the protocol tolerates")).pipe(
         Flag.filter((value) => value >= 0, () => "a whole number, 0 or more"),
         Flag.optional,
       ),
-      port: count("port", "PORT", withOtherwise("The first port for nodes and proxies", "any free ones"), maxFirstPort)
+      port: count(
+        "port",
+        "PORT",
+        withDefaultText("The first port for nodes and proxies", "any free ones"),
+        maxFirstPort,
+      )
         .pipe(Flag.optional),
       viewService: text(
         "view-service",

@@ -10,14 +10,14 @@ import { saysNoProcedure, saysNoService } from "../../replicated/wire/wording.ts
 import * as Jobs from "../../services/stores/queue/operators.ts"
 import { toMs } from "../../services/stores/rows.ts"
 import * as Executions from "../../services/stores/workflow/operators.ts"
-import { type Asking, type Kind, printList, printOverview, purgeAll, type Store } from "../work/Store.ts"
+import { type Kind, printList, printOverview, purgeAll, type Store, type StoreCall } from "../work/Store.ts"
 import { asClient, type Client, client } from "./asClient.ts"
 import { usageError } from "./ending.ts"
 import { anyDuration, boolean, countOr, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
 
 /** Runs a command as a client. A node that lacks the service or the procedure is of an older version. */
-const ask = (at: Client, command: Asking<void>) =>
+const ask = (at: Client, command: StoreCall<void>) =>
   asClient(
     at,
     Effect.mapError(command, (error) =>
@@ -31,7 +31,7 @@ const isAgreed = boolean("yes", "Delete it. Without this flag, the command only 
 /** The parts that both commands have. */
 const partsOf = <State extends string>(kind: Kind<State>, load: Effect.Effect<{ readonly store: Store<State> }>) => {
   const { endings, group, piece, underWay } = kind
-  const run = (at: Client, use: (store: Store<State>) => Asking<void>) =>
+  const run = (at: Client, use: (store: Store<State>) => StoreCall<void>) =>
     ask(at, Effect.flatMap(load, ({ store }) => use(store)))
   const states = [...underWay, ...endings]
   const name = Flag.optional(text(group, "NAME", `Only the ${piece}s of this ${group}`))
@@ -76,8 +76,8 @@ const partsOf = <State extends string>(kind: Kind<State>, load: Effect.Effect<{ 
         return yield* usageError(`synod ${group}s purge`, problem)
       }
       const olderThanMs = Option.map(olderThan, toMs)
-      const doomed = { state, ...Record.getSomes({ name }), ...Record.getSomes({ olderThanMs }) }
-      yield* run(at, (store) => purgeAll(kind, store, doomed, isAgreed))
+      const filter = { state, ...Record.getSomes({ name }), ...Record.getSomes({ olderThanMs }) }
+      yield* run(at, (store) => purgeAll(kind, store, filter, isAgreed))
     }),
   ).pipe(withJson, Command.withDescription(`Deletes the ${piece}s in a state, for good`))
 

@@ -12,13 +12,13 @@ import process from "node:process"
 import { signal } from "../../internal/process/program.ts"
 import { garbledVariable } from "../garbled.ts"
 
-const [maxSilence = "", outlives = "", ...command] = process.argv.slice(2)
+const [maxSilenceMs = "", outlives = "", ...command] = process.argv.slice(2)
 
 /** The longest time between two checks whether the command may continue. */
 const maxPauseMs = 500
 
 /** How long the rest of the group may take to end after SIGTERM, and again after SIGKILL. */
-const patienceMs = 1000
+const graceMs = 1000
 
 /** Whether the command was started to outlive its terminal. */
 export const outlivesTerminal: boolean = outlives !== ""
@@ -29,11 +29,11 @@ export const mustEnd = async (uptimeMs: () => number, onCheck?: () => void): Pro
   let heardMs = uptimeMs()
   const check = () => {
     onCheck?.()
-    if (uptimeMs() - heardMs <= Number(maxSilence)) return
+    if (uptimeMs() - heardMs <= Number(maxSilenceMs)) return
     console.error("synod lock was paused, or the machine slept, so the lock may be lost: ending its command")
     over.resolve()
   }
-  const checking = setInterval(check, Math.min(maxPauseMs, Number(maxSilence) / 10))
+  const checking = setInterval(check, Math.min(maxPauseMs, Number(maxSilenceMs) / 10))
   process.on("disconnect", over.resolve)
   process.on("message", () => {
     check()
@@ -47,7 +47,7 @@ export const mustEnd = async (uptimeMs: () => number, onCheck?: () => void): Pro
 export const clear = async (group: number): Promise<void> => {
   for (const name of ["SIGTERM", "SIGKILL"] as const) {
     signal(-group, name)
-    const endMs = performance.now() + patienceMs
+    const endMs = performance.now() + graceMs
     while (signal(-group, 0) && performance.now() < endMs) await new Promise((resolve) => setTimeout(resolve, 10))
   }
 }

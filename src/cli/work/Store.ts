@@ -25,7 +25,7 @@ export interface Filter<State> {
 }
 
 /** The work to delete. */
-export interface Doomed<State> extends Filter<State> {
+export interface PurgeFilter<State> extends Filter<State> {
   readonly state: State
   readonly olderThanMs?: number
 }
@@ -51,25 +51,27 @@ export interface Page<Item, Place> {
 }
 
 /** A call of the service. */
-export type Asking<A> = Effect.Effect<A, Error, ReplicatedClient | Stdio.Stdio>
+export type StoreCall<A> = Effect.Effect<A, Error, ReplicatedClient | Stdio.Stdio>
 
 /** The service of a kind of work. `show`, `retry` and `cancel` print their outcome. */
 export interface Store<State extends string> {
   /** The head of the table of `list`. */
   readonly head: ReadonlyArray<string>
-  readonly count: (filter: Partial<Doomed<State>> & { readonly after?: string }) => Asking<Page<Tally<State>, string>>
+  readonly count: (
+    filter: Partial<PurgeFilter<State>> & { readonly after?: string },
+  ) => StoreCall<Page<Tally<State>, string>>
   readonly list: (
     filter: Filter<State> & { readonly limit: number; readonly after?: Cursor },
-  ) => Asking<Page<Listed, Cursor>>
-  readonly show: (name: string, id: string) => Asking<void>
-  readonly retry: (name: string, id: string) => Asking<void>
-  readonly cancel: (name: string, id: string, isForced: boolean) => Asking<void>
+  ) => StoreCall<Page<Listed, Cursor>>
+  readonly show: (name: string, id: string) => StoreCall<void>
+  readonly retry: (name: string, id: string) => StoreCall<void>
+  readonly cancel: (name: string, id: string, isForced: boolean) => StoreCall<void>
   /** Deletes a portion. */
-  readonly purge: (doomed: Doomed<State>) => Asking<{ readonly purged: number; readonly hasMore: boolean }>
+  readonly purge: (filter: PurgeFilter<State>) => StoreCall<{ readonly purged: number; readonly hasMore: boolean }>
 }
 
 const talliesOf = Effect.fnUntraced(
-  function* <State extends string>({ count }: Store<State>, filter: Partial<Doomed<State>>) {
+  function* <State extends string>({ count }: Store<State>, filter: Partial<PurgeFilter<State>>) {
     let page = yield* count(filter)
     const tallies = [...page.items]
     while (page.next !== null) {
@@ -126,10 +128,10 @@ export const printList = Effect.fnUntraced(
 export const purgeAll = Effect.fnUntraced(function* <State extends string>(
   kind: Kind<State>,
   store: Store<State>,
-  doomed: Doomed<State>,
+  filter: PurgeFilter<State>,
   isAgreed: boolean,
 ) {
-  const tallies = yield* talliesOf(store, doomed)
+  const tallies = yield* talliesOf(store, filter)
   const total = Arr.reduce(tallies, 0, (sum, { count }) => sum + count)
   if (total === 0) return yield* print({ purged: 0 }, `there are no such ${kind.piece}s, so nothing was deleted`)
   yield* printAll(
@@ -144,7 +146,7 @@ export const purgeAll = Effect.fnUntraced(function* <State extends string>(
   }
   let purged = 0
   for (let hasMore = true; hasMore;) {
-    const portion = yield* store.purge(doomed)
+    const portion = yield* store.purge(filter)
     purged += portion.purged
     hasMore = portion.hasMore
   }

@@ -50,5 +50,5 @@ export const store: Store<JobState> = {
     yield* (yield* Queues.client).Cancel({ queue, id })
     yield* print({ queue, id }, "the job is cancelled, and counts as failed")
   }),
-  purge: (doomed) => Effect.flatMap(Queues.client, ({ Purge }) => Purge(withQueue(doomed))),
+  purge: (filter) => Effect.flatMap(Queues.client, ({ Purge }) => Purge(withQueue(filter))),
 }

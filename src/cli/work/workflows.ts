@@ -95,7 +95,7 @@ export const store: Store<Status> = {
           "To end it at once without them, add --force",
     )
   }),
-  purge: (doomed) => Effect.flatMap(Workflows.client, ({ Purge }) => Purge(withWorkflow(doomed))),
+  purge: (filter) => Effect.flatMap(Workflows.client, ({ Purge }) => Purge(withWorkflow(filter))),
 }
 
 /** Deletes the deferreds that were completed for executions which have not started. */

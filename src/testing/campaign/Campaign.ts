@@ -7,8 +7,8 @@ import { Clock, Effect } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import * as Coverage from "./Coverage.ts"
 import type { Subject } from "./Subject.ts"
-import type { Failure, Task, Team } from "./Team.ts"
 import { isPassed, type Verdict } from "./Verdict.ts"
+import type { Failure, Task, WorkerPool } from "./WorkerPool.ts"
 
 /** What to simulate, and for how long. */
 export interface Options {
@@ -27,7 +27,7 @@ export interface Options {
 }
 
 /** The progress of a campaign, or its result. */
-export interface Standing {
+export interface Progress {
   readonly days: number
   readonly simulatedMs: number
   readonly elapsedMs: number
@@ -36,6 +36,9 @@ export interface Standing {
   /** The coverage of each subject, in the order of the subjects. */
   readonly coverage: ReadonlyArray<Coverage.Coverage>
 }
+
+/** @deprecated Use `Progress`. */
+export type Standing = Progress
 
 function* tasks({ durationMs, from, seeds, subjects }: Options): Generator<Task, undefined> {
   for (let seed = from; seed < from + seeds; seed++) {
@@ -46,37 +49,37 @@ function* tasks({ durationMs, from, seeds, subjects }: Options): Generator<Task,
 }
 
 /** Adds the verdict of one more day. */
-const after = (standing: Standing, verdict: Verdict, elapsedMs: number): Standing => ({
-  days: standing.days + 1,
-  simulatedMs: standing.simulatedMs + verdict.simulatedMs,
+const after = (progress: Progress, verdict: Verdict, elapsedMs: number): Progress => ({
+  days: progress.days + 1,
+  simulatedMs: progress.simulatedMs + verdict.simulatedMs,
   elapsedMs,
-  failures: isPassed(verdict) ? standing.failures : [...standing.failures, verdict],
-  coverage: standing.coverage.map((one) => one.subject === verdict.subject ? Coverage.add(one, verdict) : one),
+  failures: isPassed(verdict) ? progress.failures : [...progress.failures, verdict],
+  coverage: progress.coverage.map((one) => one.subject === verdict.subject ? Coverage.add(one, verdict) : one),
 })
 
-/** Simulates the days, as many at once as the team has workers. Calls `onProgress` after each day. */
+/** Simulates the days, as many at once as the pool has workers. Calls `onProgress` after each day. */
 export const run: <E = never, R = never>(
   options: Options,
-  team: Team,
-  onProgress: (standing: Standing, latest: Verdict) => Effect.Effect<void, E, R>,
-) => Effect.Effect<Standing, Failure | E, R> = Effect.fnUntraced(function* (options, team, onProgress) {
+  pool: WorkerPool,
+  onProgress: (progress: Progress, latest: Verdict) => Effect.Effect<void, E, R>,
+) => Effect.Effect<Progress, Failure | E, R> = Effect.fnUntraced(function* (options, pool, onProgress) {
   const clock = yield* Clock.Clock
   const beganMs = monotonicMs(clock)
   const elapsedMs = () => monotonicMs(clock) - beganMs
   const coverage = options.subjects.map(Coverage.none)
-  let standing: Standing = { days: 0, simulatedMs: 0, elapsedMs: 0, failures: [], coverage }
+  let progress: Progress = { days: 0, simulatedMs: 0, elapsedMs: 0, failures: [], coverage }
   const all = tasks(options)
   const next = (): Task | undefined => {
-    const isOver = elapsedMs() >= options.withinMs || (standing.failures.length > 0 && !options.keepsGoing)
+    const isOver = elapsedMs() >= options.withinMs || (progress.failures.length > 0 && !options.keepsGoing)
     return isOver ? undefined : all.next().value
   }
   const worker = Effect.gen(function* () {
     for (let task = next(); task !== undefined; task = next()) {
-      const verdict = yield* team.live(task)
-      standing = after(standing, verdict, elapsedMs())
-      yield* onProgress(standing, verdict)
+      const verdict = yield* pool.live(task)
+      progress = after(progress, verdict, elapsedMs())
+      yield* onProgress(progress, verdict)
     }
   })
-  yield* Effect.all(Array.from({ length: team.size }, () => worker), { concurrency: "unbounded", discard: true })
-  return standing
+  yield* Effect.all(Array.from({ length: pool.size }, () => worker), { concurrency: "unbounded", discard: true })
+  return progress
 })

@@ -12,8 +12,8 @@ export const oneOf = <A>(...all: readonly [A, ...ReadonlyArray<A>]): Effect.Effe
 /** One element of an array, which must not be empty. */
 export const pick = <A>(all: ReadonlyArray<A>): Effect.Effect<A> => Effect.orDie(Random.choice(all))
 
-/** A whole number from `least` to `most`. */
-export const between = (least: number, most: number): Effect.Effect<number> => Random.nextIntBetween(least, most)
+/** A whole number from `min` to `max`. */
+export const between = (min: number, max: number): Effect.Effect<number> => Random.nextIntBetween(min, max)
 
 /** Sleeps for a random time with this mean. */
 export const sleepAbout = (meanMs: number): Effect.Effect<void> =>
@@ -26,19 +26,19 @@ export const calm: Link.Link = { ...Link.perfect, delay: Link.uniform(1, 10) }
  * Clients work for `busyMs`, rest for `quietMs`, and so on. Constant load hides bugs, because each new request repairs
  * what an earlier one has left undone.
  */
-export interface Rhythm {
+export interface DutyCycle {
   readonly busyMs: number
   readonly quietMs: number
 }
 
 /** Draws the rhythm of a day. Half of all days have no quiet periods. */
-export const drawRhythm: Effect.Effect<Rhythm> = Effect.all({
+export const drawDutyCycle: Effect.Effect<DutyCycle> = Effect.all({
   busyMs: oneOf(1000, 3000, 10_000),
   quietMs: oneOf(0, 0, 0, 2000, 5000, 30_000),
 })
 
 /** Waits until the current quiet period is over. Returns at once if there is none. */
-export const awaitBusy = ({ busyMs, quietMs }: Rhythm): Effect.Effect<void> =>
+export const awaitBusy = ({ busyMs, quietMs }: DutyCycle): Effect.Effect<void> =>
   Effect.flatMap(Clock.currentTimeMillis, (nowMs) => {
     const intoMs = nowMs % (busyMs + quietMs)
     return intoMs < busyMs ? Effect.void : Effect.sleep(busyMs + quietMs - intoMs)

@@ -14,18 +14,18 @@ import { type Link, type Part, toPart } from "../../replicated/machine/chain/Cha
 import type { LeaderEvaluator, Policy } from "../../replicated/machine/LeaderEvaluator.ts"
 import { StateMachine } from "../../replicated/machine/StateMachine.ts"
 import { isFields, isRows } from "../../replicated/machine/stored/Stored.ts"
-import { Customers, customerSituations, type Stock } from "../deploys/Customers.ts"
 import { depot } from "../deploys/Depot.ts"
+import { DepotClients, depotSituations, type TableSize } from "../deploys/DepotClients.ts"
 import { generationOf, perGeneration } from "../deploys/orders.ts"
 import { Rollouts, rolloutSituations } from "../deploys/Rollouts.ts"
 import { between, oneOf } from "./chance.ts"
 import { serviceClaims } from "./claims.ts"
+import { type DeploymentConfig, drawDeploymentConfig, foundersOf, machinesOf } from "./node/config.ts"
 import type { Deployment, Software } from "./node/Deployment.ts"
-import * as NodeMix from "./node/Mix.ts"
-import { lenient, mishapSituations } from "./node/situations.ts"
+import { ignoringUndeclared, mishapSituations } from "./node/situations.ts"
 import * as Node from "./node/trial.ts"
 import { defectInWords } from "./services/audit/Journal.ts"
-import { loadOn, setupOf, Under } from "./services/subject.ts"
+import { loadOn, setupOf, UnderlyingProtocol } from "./services/subject.ts"
 import { Clients } from "./services/Workload.ts"
 import type { Stage, Subject, Trial } from "./Subject.ts"
 
@@ -150,8 +150,8 @@ export interface Bug {
   readonly machine?: typeof StateMachine
 }
 
-interface Mix extends NodeMix.Mix {
-  readonly stock: Stock
+interface RolloutConfig extends DeploymentConfig {
+  readonly stock: TableSize
   readonly deployEveryMs: number
   /** The longest command that the log takes; `null` for the protocol's own limit. */
   readonly maxLength: number | null
@@ -162,8 +162,8 @@ interface Mix extends NodeMix.Mix {
 /** A table that gets new indexes at once, one of three slices, and one that does not fit into a command. */
 const [small, large, heavy] = [{ count: 12, padding: 0 }, { count: 1100, padding: 0 }, { count: 600, padding: 900 }]
 
-const drawMix: (protocol: LogProtocol) => Effect.Effect<Mix> = Effect.fnUntraced(function* (protocol) {
-  const usual = yield* NodeMix.drawFor(protocol)
+const drawConfig: (protocol: LogProtocol) => Effect.Effect<RolloutConfig> = Effect.fnUntraced(function* (protocol) {
+  const usual = yield* drawDeploymentConfig(protocol)
   const stock = yield* oneOf(small, small, small, small, small, large, large, heavy)
   return {
     ...usual,
@@ -192,57 +192,69 @@ const slowIf = (isSlow: () => boolean): NonNullable<Timers["within"]> => (limitM
   Option.filter(Option.some(run()), () => limitMs > 1000 || !isSlow())
 
 /** Each client begins a few operations shortly after one another, so that several batches are under way. */
-const loadOf = (customers: Customers, mix: Mix, stage: Stage, deployment: Deployment): Node.Load => {
-  const one = Effect.flatMap(between(0, 20), (ms) => Effect.delay(Effect.ignore(customers.act), ms))
+const loadOf = (clients: DepotClients, config: RolloutConfig, stage: Stage, deployment: Deployment): Node.Load => {
+  const one = Effect.flatMap(between(0, 20), (ms) => Effect.delay(Effect.ignore(clients.act), ms))
   const burst = Effect.flatMap(oneOf(1, 2, 4), (count) => Effect.replicateEffect(one, count, { concurrency: count }))
-  const of = (act: typeof customers.look) =>
-    loadOn(deployment, { act: () => act, look: () => customers.look, recording: (same) => same }, mix, stage)
-  const follow = new Clients(deployment.route, stage).as(customers.follow)
-  return { ...of(customers.probe), callers: [...of(burst).callers, follow] }
+  const of = (act: typeof clients.look) =>
+    loadOn(deployment, { act: () => act, look: () => clients.look, recording: (same) => same }, config, stage)
+  const follow = new Clients(deployment.route, stage).as(clients.follow)
+  return { ...of(clients.probe), callers: [...of(burst).callers, follow] }
 }
 
 /** Notes a migration. Unless the members change, each of them must have had it. */
-const noting = (fleet: Fleet, mix: Mix, { violated }: Stage) => (generation: number, isFirst: boolean): void => {
-  fleet.generation = Math.max(fleet.generation, generation)
-  const lacking = NodeMix.foundersOf(mix).find((node) => !fleet.hasHad(node, generation))
-  if (isFirst || lacking === undefined || mix.changeEveryMs !== null) return
-  violated(`migration ${generation} has begun, although ${lacking} has never had it`)
-}
+const noting =
+  (fleet: Fleet, config: RolloutConfig, { violated }: Stage) => (generation: number, isFirst: boolean): void => {
+    fleet.generation = Math.max(fleet.generation, generation)
+    const lacking = foundersOf(config).find((node) => !fleet.hasHad(node, generation))
+    if (isFirst || lacking === undefined || config.changeEveryMs !== null) return
+    violated(`migration ${generation} has begun, although ${lacking} has never had it`)
+  }
 
 /** Whether a single member that fits the data is enough, because all are healed and the others hand over to it. */
-const isOneEnough = ({ canLose, changeEveryMs, minority }: Mix, { failOver, handOver }: LogProtocol): boolean =>
-  canLose === 0 && changeEveryMs === null && minority === "recovers too" && failOver && handOver
+const isOneEnough = (
+  { canLose, changeEveryMs, minority }: RolloutConfig,
+  { failOver, handOver }: LogProtocol,
+): boolean => canLose === 0 && changeEveryMs === null && minority === "recovers too" && failOver && handOver
 
-const judgesOf = (customers: Customers): Pick<Trial, "judged" | "verdict"> => ({
-  verdict: Effect.sync(() => customers.verdict()),
+const judgesOf = (clients: DepotClients): Pick<Trial, "judged" | "verdict"> => ({
+  verdict: Effect.sync(() => clients.verdict()),
   judged: () => ({
-    "a call or a transaction, against the watches and a model": customers.seen.errands.length,
-    "a read or a refusal, against that model": customers.seen.reads.length,
+    "a call or a transaction, against the watches and a model": clients.seen.errands.length,
+    "a read or a refusal, against that model": clients.seen.reads.length,
   }),
 })
 
-const start = Effect.fnUntraced(function* (mix: Mix, protocol: LogProtocol, bug: Bug, stage: Stage) {
+const start = Effect.fnUntraced(function* (config: RolloutConfig, protocol: LogProtocol, bug: Bug, stage: Stage) {
   const { situations: { reached }, violated } = stage
-  const [fleet, rollouts, customers] = [new Fleet(), new Rollouts(), new Customers(mix.stock, { reached, violated })]
-  const [nodes, random, calm] = [NodeMix.machinesOf(mix), yield* Random.Random, yield* Deferred.make<void>()]
-  const isSlow = () => !Deferred.isDoneUnsafe(calm) && random.nextDoubleUnsafe() < mix.slowBatches
+  const [fleet, rollouts, clients] = [
+    new Fleet(),
+    new Rollouts(),
+    new DepotClients(config.stock, { reached, violated }),
+  ]
+  const [nodes, random, calm] = [machinesOf(config), yield* Random.Random, yield* Deferred.make<void>()]
+  const isSlow = () => !Deferred.isDoneUnsafe(calm) && random.nextDoubleUnsafe() < config.slowBatches
   const software: Software = {
-    ...{ protocol, services: [depot(0)], tampering: undefined, log: limitedTo(mix.maxLength) },
-    ...mix.slowBatches > 0 && { within: slowIf(isSlow) },
+    ...{ protocol, services: [depot(0)], tampering: undefined, log: limitedTo(config.maxLength) },
+    ...config.slowBatches > 0 && { within: slowIf(isSlow) },
     servicesAt: (node) => [depot(fleet.versionOf(node))],
-    machine: counting(bug.machine ?? StateMachine, stage, noting(fleet, mix, stage)),
+    machine: counting(bug.machine ?? StateMachine, stage, noting(fleet, config, stage)),
   }
-  const { deployment, ...trial } = yield* Node.start(mix, software, stage, (at) => loadOf(customers, mix, stage, at))
+  const { deployment, ...trial } = yield* Node.start(
+    config,
+    software,
+    stage,
+    (at) => loadOf(clients, config, stage, at),
+  )
   const install = fleet.install.bind(fleet, deployment)
-  const deploying = yield* rollouts.run({ nodes, everyMs: mix.deployEveryMs, install, reached }).pipe(
+  const deploying = yield* rollouts.run({ nodes, everyMs: config.deployEveryMs, install, reached }).pipe(
     Effect.raceFirst(Deferred.await(calm)),
-    Effect.andThen(fleet.keepFit(deployment, isOneEnough(mix, protocol) ? nodes.slice(0, 1) : nodes)),
+    Effect.andThen(fleet.keepFit(deployment, isOneEnough(config, protocol) ? nodes.slice(0, 1) : nodes)),
     Effect.forkScoped,
   )
   // The restart of all nodes is the last deploy.
   const finish = Effect.map(Fiber.interrupt(deploying), () => nodes.forEach((node) => fleet.give(node, rollouts.final)))
   const faultsEnded = () => void Deferred.doneUnsafe(calm, Effect.void)
-  return { ...trial, ...judgesOf(customers), faultsEnded, rest: Effect.andThen(trial.rest, finish) } satisfies Trial
+  return { ...trial, ...judgesOf(clients), faultsEnded, rest: Effect.andThen(trial.rest, finish) } satisfies Trial
 })
 
 /** Deploys of one service's versions as a subject. `bug` can plant a bug. */
@@ -250,10 +262,10 @@ export const deploys = (bug: Bug = {}): Subject => ({
   name: "deploys",
   takesProtocol: true,
   needsWriteSets: true,
-  ...serviceClaims([...rolloutSituations, ...machineSituations, ...mishapSituations, ...customerSituations]),
+  ...serviceClaims([...rolloutSituations, ...machineSituations, ...mishapSituations, ...depotSituations]),
   draw: Effect.gen(function* () {
-    const protocol = yield* Under
-    const mix = yield* drawMix(protocol)
-    return setupOf(mix, (stage) => start(mix, protocol, bug, lenient(stage)))
+    const protocol = yield* UnderlyingProtocol
+    const config = yield* drawConfig(protocol)
+    return setupOf(config, (stage) => start(config, protocol, bug, ignoringUndeclared(stage)))
   }),
 })

@@ -27,5 +27,7 @@ export { ofService, onProtocol, type Options as ServiceOptions } from "./service
 export { shrink, type ShrinkOptions, type Shrunk } from "./shrink.ts"
 export type { ClientOperations, Minority, Scenarios, Setup, Stage, Subject, Tampering, Told, Trial } from "./Subject.ts"
 export { Situations } from "./Situations.ts"
-export * as Team from "./Team.ts"
+export * as WorkerPool from "./WorkerPool.ts"
+/** @deprecated Use `WorkerPool`. */
+export * as Team from "./WorkerPool.ts"
 export * as Verdict from "./Verdict.ts"

@@ -24,9 +24,9 @@ import { LogHistory } from "../checking/mod.ts"
 import { transport } from "../cluster/Site.ts"
 import { Cluster, type Nemesis } from "../simulation/mod.ts"
 import { between, calm, oneOf } from "./chance.ts"
-import { drawEveryMs, startOperator } from "./log/cluster.ts"
+import { drawResignEveryMs, startHandovers } from "./log/cluster.ts"
+import { boundMs, drawLogConfig, electionTimeoutMs } from "./log/config.ts"
 import * as LogClients from "./log/LogClients.ts"
-import { boundMs, drawFor, electionTimeoutMs } from "./log/Mix.ts"
 import { drawNodeCount } from "./sizes.ts"
 import type { Stage, Subject, Tampering } from "./Subject.ts"
 import { combineTargets, names, restarts, watchedCluster, type Watcher } from "./watchedCluster.ts"
@@ -41,7 +41,7 @@ const situations = [
 const isStart = Schema.is(StartView.schema)
 
 /** Checks that a number names one view, and that each primary was primary or backup of the view before. */
-const watch = ({ situations, violated }: Stage): Watcher => {
+const successionChecker = ({ situations, violated }: Stage): Watcher => {
   const begun = new Map<number, StartView>()
   const observe = (event: TraceEvent) => {
     if (event._tag !== "Sent" || !isStart(event.message)) return
@@ -106,8 +106,8 @@ export const lostViewService: Effect.Effect<never, Error> = Effect.fail(new Erro
 // ---------------------------------------------------------------------------------------------------------------------
 // The day.
 
-const drawMix = Effect.gen(function* () {
-  const { defects, maxDrift, pace, rhythm, syncMs, thinkMs } = yield* drawFor(multiPaxos)
+const drawConfig = Effect.gen(function* () {
+  const { defects, maxDrift, pace, rhythm, syncMs, thinkMs } = yield* drawLogConfig(multiPaxos)
   const servers = yield* drawNodeCount([2, 3, 4, 5], { nodes: 2, because: "a primary needs a backup" })
   const own = yield* Effect.all({
     backups: between(1, servers - 1),
@@ -116,7 +116,7 @@ const drawMix = Effect.gen(function* () {
     maxDown: oneOf(1, servers),
     compactEvery: oneOf(2, 5, 20, 1_000_000),
     partLength: oneOf(200, 2000),
-    resignEveryMs: drawEveryMs,
+    resignEveryMs: drawResignEveryMs,
   })
   return { servers, ...own, defects, maxDrift, pace, rhythm, syncMs, thinkMs }
 })
@@ -174,12 +174,12 @@ const subject = (
   kind: "protocol",
   bears: ["crash", "omission", "timing"],
   situations: [...situations, ...LogClients.situations],
-  draw: Effect.map(drawMix, (mix) => {
-    const { backups, defects, maxDown, maxDrift, missedPings, pace, pingMs: pingInterval, syncMs: syncTime } = mix
-    const members = names(mix.servers)
+  draw: Effect.map(drawConfig, (config) => {
+    const { backups, defects, maxDown, maxDrift, missedPings, pace, pingMs: pingInterval, syncMs: syncTime } = config
+    const members = names(config.servers)
     const options = { members, backups, missedPings, pingInterval, pace, restarts, timeout: electionTimeoutMs }
     return {
-      mix,
+      mix: config,
       nodes: [...members, ...otherNodes],
       limits: { canLose: 0, canLoseDisks: false, maxDown, maxDrift },
       minority: "recovers too",
@@ -189,16 +189,16 @@ const subject = (
         const views = yield* startViews
         const layer = (id: NodeId) => views.layer({ ...options, id })
         const nodes = { nodes: members, layer, links: calm, syncTime, defects }
-        const servers = yield* watchedCluster(nodes, watch(stage), tampering)
-        const seen = new LogClients.LogClients(servers, mix, stage)
+        const servers = yield* watchedCluster(nodes, successionChecker(stage), tampering)
+        const seen = new LogClients.LogClients(servers, config, stage)
         for (const node of members) yield* Effect.forkScoped(seen.reader(node))
         const clients = yield* Effect.forEach(members, (node) => Effect.forkScoped(seen.client(node)))
-        const operators = yield* startOperator(servers, mix.resignEveryMs)
+        const handovers = yield* startHandovers(servers, config.resignEveryMs)
         const isOver = () => members.every((node) => seen.hasReadAll(node))
         return {
           cluster: views.target(servers),
           insist: (node) => members.includes(node) ? seen.insist(node) : Effect.void,
-          rest: Fiber.interruptAll([...clients, ...operators]),
+          rest: Fiber.interruptAll([...clients, ...handovers]),
           settle: Effect.asVoid(Effect.repeat(Effect.sleep(pingInterval), { until: isOver })),
           verdict: Effect.sync(() => LogHistory.violations(seen)),
         }

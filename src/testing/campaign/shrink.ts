@@ -4,10 +4,10 @@
  * @module
  */
 import { Clock, Effect } from "effect"
-import { Schedule, Shrink } from "../faults/mod.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
-import type { Failure, Team } from "./Team.ts"
+import { Schedule, Shrink } from "../faults/mod.ts"
 import type { Verdict } from "./Verdict.ts"
+import type { Failure, WorkerPool } from "./WorkerPool.ts"
 
 /** The result of the search. */
 export interface Shrunk {
@@ -65,9 +65,9 @@ export interface ShrinkOptions<E = never, R = never> {
 export const shrink: <E = never, R = never>(
   failed: Verdict,
   durationMs: number,
-  team: Team,
+  pool: WorkerPool,
   options?: ShrinkOptions<E, R>,
-) => Effect.Effect<Shrunk, Failure | E, R> = Effect.fnUntraced(function* (failed, durationMs, team, options = {}) {
+) => Effect.Effect<Shrunk, Failure | E, R> = Effect.fnUntraced(function* (failed, durationMs, pool, options = {}) {
   const { maxTrials = 400, told = () => Effect.void, withinMs = Infinity } = options
   const clock = yield* Clock.Clock
   const endsAtMs = monotonicMs(clock) + withinMs
@@ -79,7 +79,7 @@ export const shrink: <E = never, R = never>(
   for (let step = search.next(); step.done !== true && trials < maxTrials; trials++) {
     if (monotonicMs(clock) >= endsAtMs) break
     const tried = yield* Effect.catchTag(
-      team.live({ ...day, schedule: step.value }),
+      pool.live({ ...day, schedule: step.value }),
       "DayUnfinished",
       () => Effect.undefined,
     )

@@ -21,12 +21,15 @@ export interface Fewest {
 }
 
 /** Says why a subject cannot run with this many nodes; `undefined` if it can. */
-type Objection = (nodes: number) => string | undefined
+type SizeCheck = (nodes: number) => string | undefined
 
 /** Replaces the number of nodes that a seed has drawn. */
-const Choose = Context.Reference<(drawn: number, objection: Objection) => number>("synod/campaign/NodeCount", {
-  defaultValue: () => (drawn) => drawn,
-})
+const ChooseNodeCount = Context.Reference<(drawn: number, problemWith: SizeCheck) => number>(
+  "synod/campaign/NodeCount",
+  {
+    defaultValue: () => (drawn) => drawn,
+  },
+)
 
 /**
  * The number of nodes of a day: the fixed one, or else one of `usual`. Repeat a number to make it more likely. A subject
@@ -37,7 +40,7 @@ export const drawNodeCount = (
   fewest?: Fewest,
 ): Effect.Effect<number> =>
   Effect.zipWith(
-    Choose,
+    ChooseNodeCount,
     oneOf(...usual),
     (choose, drawn) =>
       choose(drawn, (nodes) =>
@@ -52,7 +55,7 @@ export const drawNodeCountWithin = (
   usual: readonly [number, ...ReadonlyArray<number>],
 ): Effect.Effect<number> =>
   Effect.zipWith(
-    Choose,
+    ChooseNodeCount,
     oneOf(...usual),
     (choose, drawn) =>
       choose(
@@ -77,15 +80,15 @@ export const withNodeCount: (subject: Subject, nodes: number) => Effect.Effect<S
   .fnUntraced(function* (subject, nodes) {
     const refuse = (problem: string) => new WrongNodeCount({ subject: subject.name, nodes, problem })
     if (!Number.isInteger(nodes) || nodes < 1 || nodes > maxNodes) return yield* refuse(`choose 1 to ${maxNodes}`)
-    const objections: Array<string | undefined> = []
-    const probe = Effect.provideService(subject.draw, Choose, (drawn, objection) => {
-      objections.push(objection(nodes))
+    const problems: Array<string | undefined> = []
+    const probe = Effect.provideService(subject.draw, ChooseNodeCount, (drawn, problemWith) => {
+      problems.push(problemWith(nodes))
       return drawn
     })
     yield* Random.withSeed(probe, subject.name)
-    if (objections.length === 0) return yield* refuse("it chooses its nodes itself; call drawNodeCount in its draw")
-    for (const objection of objections) if (objection !== undefined) return yield* refuse(objection)
-    return { ...subject, nodeCount: nodes, draw: Effect.provideService(subject.draw, Choose, () => nodes) }
+    if (problems.length === 0) return yield* refuse("it chooses its nodes itself; call drawNodeCount in its draw")
+    for (const problem of problems) if (problem !== undefined) return yield* refuse(problem)
+    return { ...subject, nodeCount: nodes, draw: Effect.provideService(subject.draw, ChooseNodeCount, () => nodes) }
   })
 
 /** The sizes of a day, and what happens to the minority after its last fault. */

@@ -27,7 +27,7 @@ export interface Watcher {
 }
 
 /** Several watchers as one. */
-export const together = (...watchers: ReadonlyArray<Watcher>): Watcher => ({
+export const combineWatchers = (...watchers: ReadonlyArray<Watcher>): Watcher => ({
   observe: (event) => watchers.forEach((watcher) => watcher.observe(event)),
   loaded: (...found) => watchers.forEach((watcher) => watcher.loaded(...found)),
 })

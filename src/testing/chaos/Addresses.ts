@@ -130,7 +130,7 @@ export class Addresses {
 // Finds free ports on this computer.
 
 /** The system does not assign these ports by itself; programs must ask for them by number. */
-const [leastPort, maxPort] = [10_000, 32_000]
+const [minPort, maxPort] = [10_000, 32_000]
 
 const lastPort = 65_535
 
@@ -155,7 +155,7 @@ const takenAmong = (first: number, count: number): Effect.Effect<Option.Option<n
 export const freePorts: (count: number) => Effect.Effect<number> = Effect.fnUntraced(function* (count) {
   while (true) {
     // Not drawn from the seed: two runs with the same seed would take the same ports.
-    const first = randomInt(leastPort, maxPort)
+    const first = randomInt(minPort, maxPort)
     if (Option.isNone(yield* takenAmong(first, count))) return first
   }
 })

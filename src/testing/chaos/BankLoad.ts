@@ -14,13 +14,13 @@ import { BankHistory, type Models } from "../checking/mod.ts"
 import { Dice } from "../faults/Dice.ts"
 import { agree, sameData } from "./KeyValueLoad.ts"
 import {
+  combineVerdicts,
   holdsUnless,
   type Options,
   outcomeOf,
-  repeat,
+  repeatOperations,
   type Start,
   timeout,
-  together,
   undecided,
   type Verdict,
   waitUntil,
@@ -79,14 +79,14 @@ const change = Effect.fnUntraced(function* (stores: Stores, transfer: Transfer, 
 })
 
 /** Makes a transfer; run it in a transaction. It finds an overdraft last, so that a rollback has everything to undo. */
-const move = (stores: Stores, transfer: Transfer) =>
+const makeTransfer = (stores: Stores, transfer: Transfer) =>
   Effect.andThen(
     change(stores, transfer, transfer.to, transfer.amount),
     change(stores, transfer, transfer.from, -transfer.amount),
   )
 
 /** The values under a prefix in these branches, by the rest of their keys. */
-const under = Effect.fnUntraced(function* (stores: Stores, order: ReadonlyArray<Branch>, prefix: string) {
+const readPrefix = Effect.fnUntraced(function* (stores: Stores, order: ReadonlyArray<Branch>, prefix: string) {
   const found = new Map<string, string>()
   for (const branch of order) {
     let from: string | null = prefix
@@ -101,16 +101,16 @@ const under = Effect.fnUntraced(function* (stores: Stores, order: ReadonlyArray<
 })
 
 /** Reads all balances, from one branch after the other. */
-const balances = (stores: Stores, order: ReadonlyArray<Branch> = branches) =>
+const readBalances = (stores: Stores, order: ReadonlyArray<Branch> = branches) =>
   Effect.map(
-    under(stores, order, ofBalances),
+    readPrefix(stores, order, ofBalances),
     (found): Models.Balances =>
       Object.fromEntries(accounts.map(({ name }) => [name, Number(found.get(name) ?? openingBalance)])),
   )
 
 /** Reads the names of all receipts. */
-const receipts = (stores: Stores) =>
-  Effect.map(under(stores, branches, ofReceipts), (found): ReadonlySet<string> => new Set(found.keys()))
+const readReceipts = (stores: Stores) =>
+  Effect.map(readPrefix(stores, branches, ofReceipts), (found): ReadonlySet<string> => new Set(found.keys()))
 
 const problem = "the client has gone away"
 
@@ -156,7 +156,7 @@ export interface Ordered extends Transfer {
 }
 
 /** What the stores hold in the end. */
-interface Books {
+interface FinalState {
   readonly balances: Models.Balances
   readonly receipts: ReadonlySet<string>
 }
@@ -169,7 +169,7 @@ export interface Evidence {
   /** The transactions that the clusters still list, or why they do not answer. */
   readonly open: ReadonlyArray<string>
   /** The books after the restart of all nodes, or why they could not be read. */
-  readonly books: Books | string
+  readonly books: FinalState | string
 }
 
 const total = accounts.length * openingBalance
@@ -181,10 +181,10 @@ const describe = ({ amount, from, id, to }: Transfer): string =>
   `transfer ${id} of ${amount} from ${from.name} to ${to.name}`
 
 /** The accounts of a transfer that have its receipt. */
-const booked = (transfer: Transfer, { receipts }: Books) =>
+const booked = (transfer: Transfer, { receipts }: FinalState) =>
   [transfer.from, transfer.to].filter((account) => receipts.has(receiptOf(transfer, account)))
 
-const atomic = (transfers: ReadonlyArray<Ordered>, books: Books): Verdict => {
+const atomic = (transfers: ReadonlyArray<Ordered>, books: FinalState): Verdict => {
   const violations = transfers.flatMap((transfer) => {
     const [one, other] = booked(transfer, books)
     if (one === undefined) return transfer.told === "committed" ? [`lost: ${describe(transfer)} was acknowledged`] : []
@@ -200,7 +200,7 @@ const atomic = (transfers: ReadonlyArray<Ordered>, books: Books): Verdict => {
 }
 
 /** A lost update or a transfer that ran twice may keep the total, but not every balance. */
-const exact = (transfers: ReadonlyArray<Ordered>, books: Books): Verdict => {
+const exact = (transfers: ReadonlyArray<Ordered>, books: FinalState): Verdict => {
   const whole = transfers.filter((transfer) => booked(transfer, books).length === 2)
   const violations = accounts.flatMap(({ name }) => {
     const expected = whole.reduce(
@@ -225,7 +225,7 @@ const closed = ({ open, transfers }: Evidence): Verdict =>
 export const judge = (evidence: Evidence): Verdict => {
   const { audits, books, transfers } = evidence
   const isAcross = ({ from, to, told }: Ordered) => told === "committed" && from.branch !== to.branch
-  return together([
+  return combineVerdicts([
     audits.length === 0 ? undecided("no audit committed") : addsUp(audits, counted(audits.length, "audit")),
     ...typeof books === "string" ? [undecided(`the final state could not be read: ${books}`)] : [
       addsUp([{ seenBy: "the last read", balances: books.balances }], "the final state"),
@@ -247,13 +247,13 @@ const auditLikelihood = 0.1
 /** The largest transfer. Some then overdraw an account. */
 const maxAmount = 60
 
-const patient: Transaction.Options = { timeout: "2 seconds", retryFor: "2 seconds" }
+const usualOptions: Transaction.Options = { timeout: "2 seconds", retryFor: "2 seconds" }
 
 /** The locks of a client that goes away stay until its timeout, and every audit waits for them. */
-const hasty: Transaction.Options = { timeout: "1 second", retryFor: 0 }
+const departingOptions: Transaction.Options = { timeout: "1 second", retryFor: 0 }
 
 /** The shortest and the longest time between two departures. */
-const [leastStayMs, maxStayMs] = [1000, 5000]
+const [minStayMs, maxStayMs] = [1000, 5000]
 
 const clientsOf = ({ connect, urlsOf }: Options) => {
   const of = (branch: Branch) =>
@@ -285,7 +285,10 @@ export const start: Start = Effect.fnUntraced(function* (options) {
     const [from, to] = dice.shuffled(accounts)
     if (from === undefined || to === undefined) return yield* Effect.die(new Error("a bank has at least two accounts"))
     const order = { id: ++drawn, from, to, amount: 1 + dice.below(maxAmount) }
-    const exit = yield* Transaction.run(move(stores, order), departure === undefined ? patient : hasty).pipe(
+    const exit = yield* Transaction.run(
+      makeTransfer(stores, order),
+      departure === undefined ? usualOptions : departingOptions,
+    ).pipe(
       Effect.as("committed" as const),
       Effect.catchTag("Overdrawn", () => Effect.succeed("failed" as const)),
       Effect.exit,
@@ -297,18 +300,18 @@ export const start: Start = Effect.fnUntraced(function* (options) {
   })
 
   const audit = Effect.fnUntraced(function* (stores: Stores, seenBy: string) {
-    const exit = yield* Effect.exit(Transaction.run(balances(stores, dice.shuffled(branches)), patient))
+    const exit = yield* Effect.exit(Transaction.run(readBalances(stores, dice.shuffled(branches)), usualOptions))
     if (Exit.isSuccess(exit)) audits.push({ seenBy: `audit ${audits.length + 1} of ${seenBy}`, balances: exit.value })
     return outcomeOf(exit, violated)
   })
 
   const goAway = Effect.fnUntraced(function* ({ paris, tokyo }: Clients) {
-    yield* Effect.sleep(dice.spread(leastStayMs, maxStayMs))
+    yield* Effect.sleep(dice.spread(minStayMs, maxStayMs))
     const departure = new Departure(1 + dice.below(callsOfTransfer))
     return yield* transfer(yield* storesOf({ paris: departure.of(paris), tokyo: departure.of(tokyo) }), departure)
   })
 
-  const workers = yield* repeat(
+  const workers = yield* repeatOperations(
     options.clients,
     1,
     Effect.fnUntraced(function* (client) {
@@ -328,7 +331,7 @@ export const start: Start = Effect.fnUntraced(function* (options) {
       const stores = yield* storesOf(clients)
       const listed = Effect.forEach(branches, (branch) => openIn(clients, branch))
       const open = yield* waitUntil(Effect.map(listed, (all) => all.flat()), limits)
-      const read = Effect.all({ balances: balances(stores), receipts: receipts(stores) })
+      const read = Effect.all({ balances: readBalances(stores), receipts: readReceipts(stores) })
       const books = yield* Effect.catchCause(
         Effect.retry(read, { times: 2 }),
         (cause) => Effect.succeed(Cause.pretty(cause)),
@@ -337,7 +340,7 @@ export const start: Start = Effect.fnUntraced(function* (options) {
         branches,
         (branch) => agree(connect, urlsOf(branch).correct, prefix),
       )
-      return together([judge({ transfers, audits, open, books }), sameData(agreed.every((isSame) => isSame))])
+      return combineVerdicts([judge({ transfers, audits, open, books }), sameData(agreed.every((isSame) => isSame))])
     })),
   }
 })

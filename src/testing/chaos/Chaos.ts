@@ -51,7 +51,7 @@ import * as Operator from "./operator.ts"
 type Check = Effect.Effect<ReadonlyArray<string>>
 
 /** What is wrong with the cluster. Empty if all nodes answer, vote, follow the same leader and keep up. */
-const lacks: (monitor: ReplicatedClientService) => Check = Effect.fnUntraced(
+const problemsOf: (monitor: ReplicatedClientService) => Check = Effect.fnUntraced(
   function* ({ status }) {
     const nodes = yield* status
     const well = nodes.flatMap(({ status }) => Result.isSuccess(status) ? [status.success] : [])
@@ -75,7 +75,7 @@ const monitor: (
 ) => Effect.Effect<Check, WebSocketClient.InvalidUrls, Scope.Scope> = Effect.fnUntraced(
   function* (clusters) {
     const clients = yield* Effect.forEach(clusters, (urls) => Layer.build(WebSocketClient.layer({ urls, timeout })))
-    const each = Effect.forEach(clients, (client) => lacks(Context.get(client, ReplicatedClient)))
+    const each = Effect.forEach(clients, (client) => problemsOf(Context.get(client, ReplicatedClient)))
     return Effect.map(each, (all) => all.flat())
   },
 )
@@ -120,7 +120,7 @@ interface Nodes extends LiveNemesis.Target {
 const snapshotBytes = 256 * 1024
 
 /** No check judges a liar. Its own lies may well make it exit. */
-const lenient = (reporter: RunReporter): RunReporter => ({ ...reporter, violated: reporter.happened })
+const withoutViolations = (reporter: RunReporter): RunReporter => ({ ...reporter, violated: reporter.happened })
 
 /** Starts everything. It ends when the scope closes. */
 export const startNodes: (
@@ -158,7 +158,7 @@ export const startNodes: (
       log: `${directory}/${node}.log`,
       env: envOf(node),
       ...options.command && { command: options.command },
-      ...lying.includes(node) ? { ...liars.processOf(node), reporter: lenient(reporter) } : { reporter },
+      ...lying.includes(node) ? { ...liars.processOf(node), reporter: withoutViolations(reporter) } : { reporter },
     })
     nodes.set(node, started)
   }
@@ -248,7 +248,7 @@ const services = {
   deploys: { start: DeployLoad.start, clusters: [onlyCluster] },
 } satisfies { readonly [service: string]: { readonly start: Start; readonly clusters: ReadonlyArray<string> } }
 
-const limits = { withinMs: recoveryMs, mostMs: maxRecoveryMs, overloadedMs }
+const limits = { withinMs: recoveryMs, maxMs: maxRecoveryMs, overloadedMs }
 
 /** Prints each event with the time since now, and collects violations. */
 const reporterOf = (print: Options["print"], nowMs: () => number) => {
@@ -418,7 +418,7 @@ export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effe
     operations: load.counts(),
     recoveredMs,
     holds: verdict.holds,
-    undecided: [...verdict.undecided, ...liars.length > 0 ? Liars.untold(lies, faults) : []],
+    undecided: [...verdict.undecided, ...liars.length > 0 ? Liars.undecidedBy(lies, faults) : []],
     violations,
   }
 }, (effect, { seed }) => Random.withSeed(Effect.scoped(effect), seed))

@@ -5,7 +5,7 @@
  */
 import { Effect, Fiber, Schedule, type Scope } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
-import { Customers } from "../deploys/Customers.ts"
+import { DepotClients } from "../deploys/DepotClients.ts"
 import { Rollouts } from "../deploys/Rollouts.ts"
 import { on, type Target } from "./LiveNemesis.ts"
 import { holdsUnless, onlyCluster, outcomeOf, type Start, startWorkers, timeout } from "./Load.ts"
@@ -22,18 +22,18 @@ const holds = [
 export const start: Start = Effect.fnUntraced(function* (options) {
   const { connect, limits, violated } = options
   const { all: urls, alone } = options.urlsOf(onlyCluster)
-  const customers = new Customers(stock, { violated, reached: () => {} })
+  const clients = new DepotClients(stock, { violated, reached: () => {} })
   const connected = Effect.provide(connect(urls, timeout), { local: true })
-  const following = yield* Effect.forkScoped(connected(customers.follow))
-  const act = Effect.map(Effect.exit(customers.act), (exit) => outcomeOf(exit, violated))
-  const look = Effect.timeout(Effect.retry(customers.look, Schedule.spaced("200 millis")), limits.mostMs)
+  const following = yield* Effect.forkScoped(connected(clients.follow))
+  const act = Effect.map(Effect.exit(clients.act), (exit) => outcomeOf(exit, violated))
+  const look = Effect.timeout(Effect.retry(clients.look, Schedule.spaced("200 millis")), limits.maxMs)
   return {
     ...yield* startWorkers(options, urls, alone, () => act),
-    seen: () => customers.seen,
+    seen: () => clients.seen,
     judge: Effect.gen(function* () {
       yield* Fiber.interrupt(following)
       outcomeOf(yield* Effect.exit(connected(look)), violated)
-      return holdsUnless(customers.verdict(), ...holds)
+      return holdsUnless(clients.verdict(), ...holds)
     }),
   }
 })

@@ -10,6 +10,7 @@ import type { InvalidUrls } from "../../replicated/client/mod.ts"
 import { type Entry, type Expectation, KeyValue, watchKeys } from "../../services/keyvalue/mod.ts"
 import { format, History, Linearizability, Models, Recorder, RestartHistory, SessionHistory } from "../checking/mod.ts"
 import {
+  combineVerdicts,
   type Connect,
   type Failure,
   holdsUnless,
@@ -18,18 +19,17 @@ import {
   type Start,
   startWorkers,
   timeout,
-  together,
   undecided,
   type Verdict,
 } from "./Load.ts"
 
 /** What an answer or a watch has said about one write. No two writes have the same value. */
-type Account = Pick<Entry, "value"> & Partial<Entry>
+type WriteReport = Pick<Entry, "value"> & Partial<Entry>
 
 /** Checks that all reports of a write agree on its key and revisions. Linearizability looks only at values. */
-export const uncontradicted = (accounts: ReadonlyArray<Account>): Verdict => {
+export const uncontradicted = (reports: ReadonlyArray<WriteReport>): Verdict => {
   const said = new Map<string, unknown>()
-  const violations = accounts.flatMap(({ value, ...fields }) =>
+  const violations = reports.flatMap(({ value, ...fields }) =>
     Object.entries(fields).flatMap(([field, now]) => {
       const subject = `the ${field} of the write of "${value}"`
       if (!said.has(subject)) said.set(subject, now)
@@ -153,7 +153,7 @@ const once = ({ changes, history, watched }: Evidence): Verdict => {
  * once, and that all nodes hold the same data.
  */
 export const judge = (evidence: Evidence): Verdict =>
-  together([linearizable(evidence.history), durable(evidence), once(evidence), sameData(evidence.isSame)])
+  combineVerdicts([linearizable(evidence.history), durable(evidence), once(evidence), sameData(evidence.isSame)])
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The clients.
@@ -176,17 +176,17 @@ const lastKey = `${prefix}last`
 
 const expecting = (value: string | null): Expectation => value === null ? { exists: false } : { value }
 
-/** Runs an operation, and returns the output that the model expects. Adds what the answer says of a write to `accounts`. */
-const perform = (store: Store, input: Input, accounts: Array<Account>): Effect.Effect<Output, Failure> => {
+/** Runs an operation, and returns the output that the model expects. Adds what the answer says of a write to `reports`. */
+const perform = (store: Store, input: Input, reports: Array<WriteReport>): Effect.Effect<Output, Failure> => {
   const key = input.name
   const written = <A>(value: string, output: A) => ({ revision }: { readonly revision: number }) => {
-    accounts.push({ key, value, modRevision: revision })
+    reports.push({ key, value, modRevision: revision })
     return output
   }
   switch (input._tag) {
     case "Get":
       return Effect.map(store.Get({ key }), (entry) => {
-        if (entry !== null) accounts.push(entry)
+        if (entry !== null) reports.push(entry)
         return entry?.value ?? null
       })
     case "Put":
@@ -217,14 +217,14 @@ const draw = Effect.fnUntraced(function* (name: string, value: string, expected:
 })
 
 /** Notes every write from the first one on, until the last key is written. */
-const watchWrites = (values: Array<string>, accounts: Array<Account>) =>
+const watchWrites = (values: Array<string>, reports: Array<WriteReport>) =>
   watchKeys({ prefix }, { from: 1 }).pipe(
     Stream.takeUntil((change) => change._tag === "Put" && change.entry.key === lastKey),
     Stream.runForEach((change) =>
       Effect.sync(() => {
         if (change._tag !== "Put" || change.entry.key === lastKey) return
         values.push(change.entry.value)
-        accounts.push(change.entry)
+        reports.push(change.entry)
       })
     ),
   )
@@ -237,12 +237,12 @@ export const start: Start = Effect.fnUntraced(function* (options) {
   const nowMs = () => monotonicMs(clock)
   const recorder = new Recorder<Input, Output>()
   const lastSeen = new Map<string, string | null>()
-  const accounts: Array<Account> = []
+  const reports: Array<WriteReport> = []
   let drawn = 0
 
   const ask = Effect.fnUntraced(function* (process: string, store: Store, input: Input) {
     recorder.invoked(process, input, nowMs())
-    const exit = yield* Effect.exit(perform(store, input, accounts))
+    const exit = yield* Effect.exit(perform(store, input, reports))
     if (Exit.isSuccess(exit)) {
       recorder.returned(process, exit.value, nowMs())
       if (input._tag === "Get" && typeof exit.value !== "boolean") lastSeen.set(input.name, exit.value)
@@ -255,7 +255,7 @@ export const start: Start = Effect.fnUntraced(function* (options) {
   })
 
   const changes: Array<string> = []
-  const watching = yield* Effect.forkScoped(Effect.provide(watchWrites(changes, accounts), connect(urls, timeout)))
+  const watching = yield* Effect.forkScoped(Effect.provide(watchWrites(changes, reports), connect(urls, timeout)))
   const workers = yield* startWorkers(options, urls, alone, (client) =>
     Effect.gen(function* () {
       const store = yield* KeyValue.client
@@ -289,7 +289,7 @@ export const start: Start = Effect.fnUntraced(function* (options) {
       const watched = yield* Effect.exit(Effect.timeout(Fiber.join(watching), watchTimeout))
       const isSame = yield* agree(connect, correct, prefix)
       const verdict = judge({ history: recorder.history, found, unanswered, changes, watched, isSame })
-      return together([verdict, uncontradicted(accounts)])
+      return combineVerdicts([verdict, uncontradicted(reports)])
     }).pipe(Effect.provide(connect(urls, timeout))),
   }
 })

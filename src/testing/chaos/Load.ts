@@ -35,7 +35,7 @@ interface Limits {
   /** The limit without the time in which the processor was overloaded. */
   readonly withinMs: number
   /** The limit with all time included. */
-  readonly mostMs: number
+  readonly maxMs: number
   /** A clock that advances only while the processor is overloaded. */
   readonly overloadedMs: () => number
 }
@@ -43,7 +43,7 @@ interface Limits {
 /** Checks again and again until nothing is lacking. Returns what is still lacking when the time is up. */
 export const waitUntil = <E, R>(
   lacking: Effect.Effect<ReadonlyArray<string>, E, R>,
-  { mostMs, overloadedMs, withinMs }: Limits,
+  { maxMs, overloadedMs, withinMs }: Limits,
 ): Effect.Effect<ReadonlyArray<string>, E, R> =>
   Effect.gen(function* () {
     const clock = yield* Clock.Clock
@@ -52,7 +52,7 @@ export const waitUntil = <E, R>(
       yield* Effect.sleep(interval)
       const lacks = yield* lacking
       const passedMs = monotonicMs(clock) - beganMs
-      if (lacks.length === 0 || passedMs > mostMs || passedMs - (overloadedMs() - loadedMs) > withinMs) return lacks
+      if (lacks.length === 0 || passedMs > maxMs || passedMs - (overloadedMs() - loadedMs) > withinMs) return lacks
     }
   })
 
@@ -140,7 +140,7 @@ export const holdsUnless = (violations: ReadonlyArray<string>, ...properties: Re
 export const undecided = (why: string): Verdict => ({ holds: [], violations: [], undecided: [why] })
 
 /** The verdict of several checks together. */
-export const together = (all: ReadonlyArray<Verdict>): Verdict => ({
+export const combineVerdicts = (all: ReadonlyArray<Verdict>): Verdict => ({
   holds: all.flatMap(({ holds }) => holds),
   violations: all.flatMap(({ violations }) => violations),
   undecided: all.flatMap(({ undecided }) => undecided),
@@ -173,13 +173,13 @@ type Outcome = keyof Counts
 type Workers = Pick<Load, "counts" | "progress" | "stop">
 
 /** How long a client lives before a new one replaces it, which has to find the leader again. */
-const [leastLifeMs, maxLifeMs] = [500, 10_000]
+const [minLifeMs, maxLifeMs] = [500, 10_000]
 
 /**
  * Starts `clients` clients that must make progress, and `further` ones that need not. `begin` connects a client anew, and
  * returns the operation that it repeats.
  */
-export const repeat: (
+export const repeatOperations: (
   clients: number,
   further: number,
   begin: (client: number) => Effect.Effect<Effect.Effect<Outcome>, never, Scope.Scope>,
@@ -192,7 +192,7 @@ export const repeat: (
 
     const life = Effect.fnUntraced(function* (client: number) {
       const operation = yield* begin(client)
-      const endMs = monotonicMs(clock) + (yield* Random.nextBetween(leastLifeMs, maxLifeMs))
+      const endMs = monotonicMs(clock) + (yield* Random.nextBetween(minLifeMs, maxLifeMs))
       while (!isStopped && monotonicMs(clock) < endMs) {
         const outcome = yield* operation
         counts[outcome]++
@@ -228,7 +228,7 @@ export const startWorkers = (
   alone: ReadonlyArray<string>,
   operation: (client: number) => Effect.Effect<Outcome, never, ReplicatedClient>,
 ): Effect.Effect<Workers, never, Scope.Scope> =>
-  repeat(clients, alone.length, (client) => {
+  repeatOperations(clients, alone.length, (client) => {
     const url = alone[client - clients]
     const layer = url === undefined ? connect(urls, timeout) : connect([url], shortTimeout)
     // The cluster's own addresses are always valid.

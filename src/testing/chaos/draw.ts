@@ -84,10 +84,10 @@ export type Claimed = Pick<Claims, "bears" | "disksThatMayBeLost">
 export const ofBuiltIn: Claims = { ...usual, disksThatMayBeLost: (members) => members > 1 ? 1 : 0 }
 
 /** The shortest and the longest duration of a fault. */
-const [shortestMs, longestMs] = [200, 6000]
+const [minFaultMs, maxFaultMs] = [200, 6000]
 
 /** The range of the average time between two faults. Each storm draws its own. */
-const [leastMeanMs, maxMeanMs] = [400, 3000]
+const [minMeanMs, maxMeanMs] = [400, 3000]
 
 /** Changes a fault so that a live cluster can have it. */
 const inPart = (fault: Fault.Fault): Fault.Fault => {
@@ -109,9 +109,9 @@ const kindsFor = ({ bears, disksThatMayBeLost }: Claimed, nodes: number): Readon
   )
 
 /** Chooses the kinds of faults of a storm: about two thirds of them, so that storms differ. */
-const mixOf = (dice: Dice, possible: ReadonlyArray<Kind>): ReadonlyArray<Kind> => {
-  const mix = possible.filter(() => dice.isDrawn(2 / 3))
-  return mix.length > 0 ? mix : possible
+const drawKinds = (dice: Dice, possible: ReadonlyArray<Kind>): ReadonlyArray<Kind> => {
+  const chosen = possible.filter(() => dice.isDrawn(2 / 3))
+  return chosen.length > 0 ? chosen : possible
 }
 
 const ofDisks: ReadonlySet<Fault.Fault["_tag"]> = new Set(["Crash", "DamageRecord", "LoseRecord", "ReadOnlyDisk"])
@@ -157,14 +157,14 @@ const storm = (
   nodes: ReadonlyArray<NodeId>,
   faulty: ReadonlyArray<NodeId>,
   durationMs: number,
-  leastApartMs: number,
+  minApartMs: number,
 ): ReadonlyArray<Schedule.Strike> => {
-  const mix = mixOf(dice, possible)
-  const meanMs = Math.max(leastApartMs, dice.spread(leastMeanMs, maxMeanMs))
+  const chosen = drawKinds(dice, possible)
+  const meanMs = Math.max(minApartMs, dice.spread(minMeanMs, maxMeanMs))
   const mayPart = possible.some(({ tag }) => tag === "Partition")
   const strikes: Array<Schedule.Strike> = []
   const diskIsBackMs = new Map<NodeId, number>()
-  for (let atMs = dice.below(meanMs); atMs < durationMs - shortestMs; atMs += 1 + dice.below(2 * meanMs)) {
+  for (let atMs = dice.below(meanMs); atMs < durationMs - minFaultMs; atMs += 1 + dice.below(2 * meanMs)) {
     const [forgetful] = faulty
     const isFree = atMs + amnesiaMs < durationMs && diskIsBackMs.values().every((backMs) => backMs <= atMs)
     if (forgetful !== undefined && isFree && mayPart && dice.isDrawn(amnesiaLikelihood)) {
@@ -172,12 +172,12 @@ const storm = (
       for (const node of nodes) diskIsBackMs.set(node, atMs + amnesiaMs)
       continue
     }
-    const kind = mix[dice.below(mix.length)]
+    const kind = chosen[dice.below(chosen.length)]
     const hit = kind?.takes === "disk" ? faulty : nodes
     const node = hit[dice.below(hit.length)]
     if (kind === undefined || node === undefined) continue
     const fault = inPart(kind.draw(dice, node, { nodes, maxDrift: 0 }))
-    const forMs = Math.min(dice.spread(shortestMs, longestMs), durationMs - atMs)
+    const forMs = Math.min(dice.spread(minFaultMs, maxFaultMs), durationMs - atMs)
     // With two faults of a disk at once, it would be unclear what the node must report.
     if (isOfDisk(fault) && atMs < (diskIsBackMs.get(node) ?? 0)) continue
     if (isOfDisk(fault)) diskIsBackMs.set(node, atMs + forMs)
@@ -195,11 +195,11 @@ export const storms = (
   possible: ReadonlyArray<Kind>,
   { faulty, nodes }: { readonly nodes: ReadonlyArray<NodeId>; readonly faulty: ReadonlyArray<NodeId> },
   durationMs: number,
-  leastApartMs: number,
+  minApartMs: number,
 ): ReadonlyArray<Schedule.Strike> => {
   const strikes: Array<Schedule.Strike> = []
   for (let fromMs = 0; fromMs < durationMs; fromMs += stormMs + calmMs) {
-    const drawn = storm(dice, possible, nodes, faulty, Math.min(stormMs, durationMs - fromMs), leastApartMs)
+    const drawn = storm(dice, possible, nodes, faulty, Math.min(stormMs, durationMs - fromMs), minApartMs)
     strikes.push(...drawn.map((strike) => ({ ...strike, atMs: fromMs + strike.atMs })))
   }
   return strikes
@@ -208,20 +208,20 @@ export const storms = (
 /**
  * Draws a schedule of this length. All nodes may be down at once, but all come back. Only one of them ever loses its disk, and
  * only if the protocol claims to bear that. Two nodes that lack their disks at the same time cannot recover (multipaxos/README.md, "A lost disk").
- * On average, faults are at least `leastApartMs` apart.
+ * On average, faults are at least `minApartMs` apart.
  */
 export const draw: (
   nodes: ReadonlyArray<NodeId>,
   durationMs: number,
-  leastApartMs?: number,
+  minApartMs?: number,
   claims?: Claimed,
 ) => Effect.Effect<Schedule.Schedule> = Effect.fnUntraced(
-  function* (nodes, durationMs, leastApartMs = 0, claims = ofBuiltIn) {
+  function* (nodes, durationMs, minApartMs = 0, claims = ofBuiltIn) {
     const dice = new Dice(yield* Random.Random)
     const faulty = dice.shuffled(nodes).slice(0, Math.min(1, claims.disksThatMayBeLost(nodes.length)))
     return {
       faulty,
-      strikes: storms(dice, kindsFor(claims, nodes.length), { nodes, faulty }, durationMs, leastApartMs),
+      strikes: storms(dice, kindsFor(claims, nodes.length), { nodes, faulty }, durationMs, minApartMs),
     }
   },
 )
@@ -310,17 +310,17 @@ const lies = amongPeers.filter((tag) => !isNeverLive(tag))
 const misanswerLikelihood = 0.5
 
 /** A twin is a process. It must start and connect before it can lie. */
-const shortestTwinMs = 10_000
+const minTwinMs = 10_000
 
 /** The strikes with twins that last long enough, and without those that would replace another too soon. */
-function* unhurried(strikes: ReadonlyArray<Schedule.Strike>, durationMs: number): Generator<Schedule.Strike> {
+function* withLastingTwins(strikes: ReadonlyArray<Schedule.Strike>, durationMs: number): Generator<Schedule.Strike> {
   const freeMs = new Map<NodeId, number>()
   for (const strike of strikes) {
     const { atMs, fault, forMs = Infinity } = strike
     if (fault._tag !== "Twin") yield strike
     else if (atMs >= (freeMs.get(fault.node) ?? 0)) {
-      freeMs.set(fault.node, atMs + shortestTwinMs)
-      const longer = Math.max(forMs, shortestTwinMs)
+      freeMs.set(fault.node, atMs + minTwinMs)
+      const longer = Math.max(forMs, minTwinMs)
       yield atMs + longer < durationMs ? { atMs, fault, forMs: longer } : { atMs, fault }
     }
   }
@@ -343,7 +343,7 @@ export const withLies: (
   // Nodes that trust each other stop for good when they hear that a twin has a newer disk. So their twins come late.
   const twinsFromMs = options.bears.includes("arbitrary") ? 0 : options.durationMs / 2
   const timely = drawn.strikes.filter(({ atMs, fault }) => fault._tag !== "Twin" || atMs >= twinsFromMs)
-  const strikes = Array.from(unhurried(timely, options.durationMs), ({ fault, ...time }) => ({
+  const strikes = Array.from(withLastingTwins(timely, options.durationMs), ({ fault, ...time }) => ({
     ...time,
     fault: fault._tag === "Twin" && fault.seenBy === "all" ? { ...fault, seenBy } : fault,
   }))

@@ -35,7 +35,7 @@ export interface Cluster {
 export const faultsApartMs = 5000
 
 /** A smaller cluster would not survive the loss of a disk. */
-const leastMembers = 3
+const minMembers = 3
 
 const pick = <A>(all: ReadonlyArray<A>): Effect.Effect<A> => Effect.orDie(Random.choice(all))
 
@@ -50,7 +50,7 @@ const changesOf = (
   const outside = contacts.filter(({ node }) => View.find(members, node) === undefined)
   return members.flatMap(({ node: old }): ReadonlyArray<Change> => [
     ...outside.flatMap((contact) => [{ _tag: "Add", ...contact }, { _tag: "Replace", old, ...contact }] as const),
-    ...members.length > Math.max(leastMembers, sizes.least) ? [{ _tag: "Remove", node: old } as const] : [],
+    ...members.length > Math.max(minMembers, sizes.least) ? [{ _tag: "Remove", node: old } as const] : [],
   ])
 }
 

@@ -98,7 +98,7 @@ export interface Span {
 }
 
 /** A call, or a transaction. If its outcome is unknown, it never ends. */
-export interface Errand extends Span {
+export interface Write extends Span {
   readonly orders: ReadonlyArray<Order>
   readonly outcome: ReadonlyArray<Receipt> | "failed" | "unknown"
 }
@@ -111,13 +111,13 @@ export interface Read extends Span, Answer {
 /** All that clients know. */
 export interface Seen {
   /** By their numbers. */
-  readonly errands: ReadonlyArray<Errand>
+  readonly errands: ReadonlyArray<Write>
   readonly reads: ReadonlyArray<Read>
   /** From the first one on, and up to one that was made after all answers. */
   readonly changes: ReadonlyArray<Change>
 }
 
-/** What takes effect at once: an errand, or the end of a hold. */
+/** What takes effect at once: a write, or the end of a hold. */
 type Step =
   | { readonly _tag: "Done"; readonly errand: number; readonly receipts: Array<Receipt> }
   | Extract<Change, { readonly _tag: "Expired" }>

@@ -7,7 +7,7 @@ import { Schema } from "effect"
 
 const { Int } = Schema
 
-/** A write. `Restock` rewrites `count` rows at once, and `Pay` changes the state outside the table. */
+/** What a call changes. `Restock` rewrites `count` rows at once, and `Pay` changes the state outside the table. */
 export const Order = Schema.TaggedUnion({
   Add: { id: Int, amount: Int },
   Label: { id: Int, code: Int },
@@ -33,7 +33,7 @@ export type Receipt = typeof Receipt.Type
 /** Refuses a `Label`. The value is the row that has the code. */
 export const Taken = Schema.TaggedStruct("Taken", Answer.fields)
 
-/** What watches see. An errand is a call or a transaction, which its client has numbered. */
+/** What watches see. `errand` is the number that a client has given to its call or transaction. */
 export const Change = Schema.TaggedUnion({
   Done: { errand: Int, receipt: Receipt },
   Expired: { id: Int, version: Int },

@@ -1,6 +1,6 @@
 /** Subjects and teams that return prepared verdicts. */
 import { Effect } from "effect"
-import type { Subject, Team, Verdict } from "../../../src/testing/campaign/mod.ts"
+import type { Subject, Verdict, WorkerPool } from "../../../src/testing/campaign/mod.ts"
 
 /** A subject with only a name and declared situations. */
 export const named = (name: string, situations: ReadonlyArray<string> = []): Subject => ({
@@ -29,14 +29,14 @@ export const verdict = (changes: Partial<Verdict.Verdict> = {}): Verdict.Verdict
 /** A violation. */
 export const wrong: Verdict.Violation = { kind: "safety", atMs: 1, what: "it is wrong" }
 
-/** A team that records its tasks, and returns the verdict that `judge` makes for each. */
-export const teamOf = (judge: (task: Team.Task) => Partial<Verdict.Verdict>, size = 1) => {
-  const tasks: Array<Team.Task> = []
-  const live: Team.Team["live"] = (task) =>
+/** A pool that records its tasks, and returns the verdict that `judge` makes for each. */
+export const poolOf = (judge: (task: WorkerPool.Task) => Partial<Verdict.Verdict>, size = 1) => {
+  const tasks: Array<WorkerPool.Task> = []
+  const live: WorkerPool.WorkerPool["live"] = (task) =>
     Effect.sync(() => {
       tasks.push(task)
       const { durationMs: _, ...known } = task
       return verdict({ ...known, ...judge(task) })
     })
-  return { tasks, team: { size, live } }
+  return { tasks, pool: { size, live } }
 }

@@ -14,10 +14,10 @@ import {
   Plan,
   shrink,
   type Subject,
-  Team,
   views,
   withLiars,
   withNodeCount,
+  WorkerPool,
 } from "../../../src/testing/campaign/mod.ts"
 import { Fault, type Schedule } from "../../../src/testing/faults/mod.ts"
 import { Trace } from "../../../src/trace/mod.ts"
@@ -91,9 +91,9 @@ describe("A day with a liar that the protocol does not tolerate", () => {
   it.effect("shrinks to one lie, which fails again, and shows in the trace", () =>
     Effect.gen(function* () {
       const subject = yield* withLiars(paxos(), 1)
-      const team = Team.alone([subject])
-      const failed = yield* team.live({ subject: subject.name, seed: 1, durationMs: 2000 })
-      const { schedule } = (yield* shrink(failed, 2000, team, { maxTrials: 15 })).verdict
+      const pool = WorkerPool.alone([subject])
+      const failed = yield* pool.live({ subject: subject.name, seed: 1, durationMs: 2000 })
+      const { schedule } = (yield* shrink(failed, 2000, pool, { maxTrials: 15 })).verdict
       const lies = schedule.strikes.map(({ fault }) => fault).filter(Fault.isLie)
       expect(lies.map(({ node }) => node)).toEqual(schedule.liars)
       const [again, text] = yield* Finding.trace(yield* Plan.plan(yield* withNodeCount(paxos(), 4), 1, { schedule }))

@@ -13,7 +13,7 @@ import { raft } from "../../../src/protocols/raft/layer.ts"
 import { Vote } from "../../../src/protocols/raft/state.ts"
 import { Confirmations, Copies, Votes } from "../../../src/testing/campaign/log/replicaChecks.ts"
 import { Situations } from "../../../src/testing/campaign/Situations.ts"
-import { together } from "../../../src/testing/campaign/watchedCluster.ts"
+import { combineWatchers } from "../../../src/testing/campaign/watchedCluster.ts"
 
 const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]
 const slot = Slot.make(0)
@@ -25,7 +25,7 @@ const violationsOf = (events: ReadonlyArray<TraceEvent | number>, leaseMs: numbe
   const stage = { situations: new Situations<string>([]), violated: (what: string) => void violations.push(what) }
   let nowMs = 0
   const settings = { members: [a, b, c], quorums: { phase1: 2, phase2: 2 }, leaseMs, maxDrift: 0, nowMs: () => nowMs }
-  const watcher = together(...[Copies, Votes, Confirmations].map((Check) => new Check(stage, raft, settings)))
+  const watcher = combineWatchers(...[Copies, Votes, Confirmations].map((Check) => new Check(stage, raft, settings)))
   for (const event of events) {
     if (typeof event === "number") nowMs += event
     else watcher.observe(event)

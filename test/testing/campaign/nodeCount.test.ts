@@ -7,9 +7,9 @@ import {
   primaryBackupPaxos,
   raft,
   type Subject,
-  Team,
   views,
   withNodeCount,
+  WorkerPool,
 } from "../../../src/testing/campaign/mod.ts"
 
 const countsOf = (subject: Subject) =>
@@ -49,7 +49,7 @@ describe("the number of nodes", () => {
 
   it.effect("reaches a worker, its verdict, and the command that repeats the day", () =>
     Effect.gen(function* () {
-      const verdict = yield* Team.alone([raft()]).live({ subject: "raft", seed: 0, durationMs: 500, nodes: 2 })
+      const verdict = yield* WorkerPool.alone([raft()]).live({ subject: "raft", seed: 0, durationMs: 500, nodes: 2 })
       assert.include(verdict.mix, { nodes: 2 })
       assert.include(Finding.command(["synod"], raft(), verdict, "day.json"), "--protocol raft --nodes 2 --seed 0")
     }))

@@ -3,8 +3,8 @@ import { expect, it } from "@effect/vitest"
 import { Effect, Fiber, Option } from "effect"
 import { TestClock } from "effect/testing"
 import { NodeId } from "../../../src/model/NodeId.ts"
+import { boundMs } from "../../../src/testing/campaign/log/config.ts"
 import { awaitReaders, checkHeldReaders } from "../../../src/testing/campaign/log/LogClients.ts"
-import { boundMs } from "../../../src/testing/campaign/log/Mix.ts"
 
 const nodes = [NodeId.make("a")]
 

@@ -37,10 +37,14 @@ const proposal = receives(Propose({ client: a, request: 0, command: "x" }))
 const violationsOf = (steps: ReadonlyArray<Step>): ReadonlyArray<string> => {
   const violations: Array<string> = []
   const stage = { situations: new Situations<string>(situations), violated: (what: string) => violations.push(what) }
-  const watch = new BareViewChecker(stage, Setup.make({ protocols: [raft], first, address: "" }, options(3)), () => {})
+  const checker = new BareViewChecker(
+    stage,
+    Setup.make({ protocols: [raft], first, address: "" }, options(3)),
+    () => {},
+  )
   for (const step of ["new disk" as const, ...steps]) {
-    if (step === "new disk") watch.loaded(b.node, { cells: new Map(), logs: new Map() })
-    else watch.observe(step)
+    if (step === "new disk") checker.loaded(b.node, { cells: new Map(), logs: new Map() })
+    else checker.observe(step)
   }
   return violations
 }

@@ -27,7 +27,7 @@ const banked = (seconds: number, wrap: (client: ReplicatedClientService) => Repl
       clients: 2,
       connect: ([url]) => Layer.succeed(ReplicatedClient, url === "paris" ? paris : tokyo),
       urlsOf: (name) => ({ all: [name], correct: [name], alone: [] }),
-      limits: { withinMs: 10_000, mostMs: 10_000, overloadedMs: () => 0 },
+      limits: { withinMs: 10_000, maxMs: 10_000, overloadedMs: () => 0 },
       violated: (violation) => violations.push(violation),
     })
     yield* Effect.sleep(seconds * 1000)

@@ -13,7 +13,7 @@ import { Addresses, clustersOf, freePorts, hostname } from "../../../src/testing
 import { format, type Report } from "../../../src/testing/chaos/Chaos.ts"
 import { refusal, withLies } from "../../../src/testing/chaos/draw.ts"
 import { uncontradicted } from "../../../src/testing/chaos/KeyValueLoad.ts"
-import { untold } from "../../../src/testing/chaos/lies/Liars.ts"
+import { undecidedBy } from "../../../src/testing/chaos/lies/Liars.ts"
 import { lyingConnect, lyingNetwork } from "../../../src/testing/chaos/lies/network.ts"
 import * as Orders from "../../../src/testing/chaos/lies/orders.ts"
 import * as Links from "../../../src/testing/chaos/Links.ts"
@@ -184,7 +184,12 @@ it.effect("A live twin gets ten seconds to start and to speak, and the next one 
 
 it("A run is undecided about lies if none was told, and about twins if none of them spoke", () => {
   const [some, twins] = [{ ...Orders.none, answers: 1 }, { Twin: 2 }]
-  expect([untold(Orders.none, twins), untold(some, twins), untold(some, {}), untold({ ...some, ofTwins: 1 }, twins)])
+  expect([
+    undecidedBy(Orders.none, twins),
+    undecidedBy(some, twins),
+    undecidedBy(some, {}),
+    undecidedBy({ ...some, ofTwins: 1 }, twins),
+  ])
     .toEqual([[expect.stringContaining("none was told")], [expect.stringContaining("twins")], [], []])
 })
 

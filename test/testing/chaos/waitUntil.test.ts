@@ -14,7 +14,7 @@ const waited = (readyMs: number, overloadMs: number) =>
       const clock = yield* Clock.Clock
       const nowMs = () => clock.currentTimeMillisUnsafe()
       const lacking = Effect.sync(() => nowMs() < readyMs ? ["a leader"] : [])
-      const limits = { withinMs: 30_000, mostMs: 300_000, overloadedMs: () => Math.min(nowMs(), overloadMs) }
+      const limits = { withinMs: 30_000, maxMs: 300_000, overloadedMs: () => Math.min(nowMs(), overloadMs) }
       return [yield* waitUntil(lacking, limits), nowMs()] as const
     }),
     1,

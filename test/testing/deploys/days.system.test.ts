@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { machineSituations } from "../../../src/testing/campaign/deploys.ts"
 import { Day, deploys, keyValue, Plan, type Subject, withNodeCount } from "../../../src/testing/campaign/mod.ts"
 import { mishapSituations } from "../../../src/testing/campaign/node/situations.ts"
-import { customerSituations } from "../../../src/testing/deploys/Customers.ts"
+import { depotSituations } from "../../../src/testing/deploys/DepotClients.ts"
 import { rolloutSituations } from "../../../src/testing/deploys/Rollouts.ts"
 import { synod, temporaryDirectory } from "../../cli/program.ts"
 
@@ -22,7 +22,7 @@ const reach = Effect.fnUntraced(function* (subject: Subject, situations: Readonl
 })
 
 it.effect("days of deploys pass, and reach their situations", () =>
-  reach(deploys(), [...rolloutSituations, ...machineSituations, ...mishapSituations, ...customerSituations]))
+  reach(deploys(), [...rolloutSituations, ...machineSituations, ...mishapSituations, ...depotSituations]))
 
 it.effect("days of any other service meet the mishaps of a log too", () => reach(keyValue(), mishapSituations))
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest"
-import { type Errand, judge, type Read, type Seen } from "../../../src/testing/deploys/judge.ts"
+import { judge, type Read, type Seen, type Write } from "../../../src/testing/deploys/judge.ts"
 import type { Change, Order, Receipt } from "../../../src/testing/deploys/orders.ts"
 
 const add: Order = { _tag: "Add", id: 0, amount: 10 }
@@ -15,9 +15,9 @@ const done = (errand: number, receipt: Receipt): Change => ({ _tag: "Done", erra
 
 // Version 1 writes a note, and version 0 rewrites the row without knowing of that.
 const [one, two] = [{ version: 1, value: row(11, 7, 7), ticket: 7 }, { version: 0, value: row(21, 8, null), ticket: 8 }]
-const first: Errand = { orders: [add], began: 1, ended: 2, outcome: [one] }
-const second: Errand = { orders: [add], began: 5, ended: 8, outcome: [two] }
-const unknown: Errand = { ...second, ended: Infinity, outcome: "unknown" }
+const first: Write = { orders: [add], began: 1, ended: 2, outcome: [one] }
+const second: Write = { orders: [add], began: 5, ended: 8, outcome: [two] }
+const unknown: Write = { ...second, ended: Infinity, outcome: "unknown" }
 const right: Seen = { errands: [first, second], reads: [], changes: [done(0, one), done(1, two)] }
 
 const get = (began: number, value: Read["value"]): Read => ({

@@ -10,7 +10,7 @@ import { BankHistory, type History, Models, Serializability, type Transactions }
 import type { Dice } from "../../faults/Dice.ts"
 import type { ClientOperations } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
-import { type BankStage, cities, type City } from "./Mix.ts"
+import { type BankStage, cities, type City } from "./config.ts"
 
 /** A call of the bank. */
 export type Input = Models.BankInput
@@ -42,7 +42,7 @@ export const cityOf = (input: Input): City =>
 export const allOf = (city: City): Input => ({ _tag: "Range", from: `${city}/`, to: `${city}/~` })
 
 /** The work of a transaction. The calls of one step are made at once, and concern different accounts. */
-export interface Errand {
+export interface TransactionPlan {
   readonly steps: ReadonlyArray<ReadonlyArray<Input>>
   /** Whether it reads all accounts, and fails if it finds another total. */
   readonly isAudit: boolean
@@ -63,19 +63,22 @@ const paying = (from: string, to: string, amount: number): ReadonlyArray<Input> 
   { _tag: "Deposit", account: to, amount },
 ]
 
-const inAnyOrder = (dice: Dice, calls: ReadonlyArray<Input>): Errand["steps"] =>
+const inAnyOrder = (dice: Dice, calls: ReadonlyArray<Input>): TransactionPlan["steps"] =>
   dice.isDrawn(1 / 2) ? [dice.shuffled(calls)] : dice.shuffled(calls).map((call) => [call])
 
 /** An audit of both banks. */
-export const drawAudit = (dice: Dice): Errand => ({ steps: inAnyOrder(dice, cities.map(allOf)), isAudit: true })
+export const drawAudit = (dice: Dice): TransactionPlan => ({
+  steps: inAnyOrder(dice, cities.map(allOf)),
+  isAudit: true,
+})
 
 /** A transfer. It may read before it writes, so that its locks must grow, and it may read its own writes. */
-export const drawTransfer = (dice: Dice, payer: City, payee: City): Errand => {
+export const drawTransfer = (dice: Dice, payer: City, payee: City): TransactionPlan => {
   const [from, to, amount] = [drawAccount(dice, payer), drawAccount(dice, payee), dice.oneOf(1, 1, 2) * coin]
   if (from === to) return drawTransfer(dice, payer, payee)
   const payments = inAnyOrder(dice, paying(from, to, amount))
   const reads = () =>
-    dice.oneOf<Errand["steps"]>([], [], [], [[drawRange(dice, dice.oneOf(payer, payee))]], [[
+    dice.oneOf<TransactionPlan["steps"]>([], [], [], [[drawRange(dice, dice.oneOf(payer, payee))]], [[
       { _tag: "Balance", account: from },
       { _tag: "Balance", account: to },
     ]])
@@ -83,7 +86,7 @@ export const drawTransfer = (dice: Dice, payer: City, payee: City): Errand => {
 }
 
 /** Opposite transfers between two accounts. The first begins with a read elsewhere, so it comes late to its locks. */
-export const drawDuel = (dice: Dice): readonly [Errand, Errand] => {
+export const drawDeadlock = (dice: Dice): readonly [TransactionPlan, TransactionPlan] => {
   const [here, there] = [drawAccount(dice, "paris"), drawAccount(dice, "tokyo")]
   const elsewhere: Input = { _tag: "Balance", account: `${dice.oneOf(...cities)}/z` }
   return [
@@ -107,7 +110,7 @@ export const drawPlain = (dice: Dice): Input => {
 // The record, and its checks.
 
 /** `order` tells events of the same millisecond apart. */
-interface Moment {
+interface EventTime {
   readonly order: number
   readonly atMs: number
 }
@@ -120,11 +123,11 @@ export interface Operation {
   /** Its name. The changes of its payments bear it. */
   readonly memo: string
   readonly client: string
-  readonly began: Moment
+  readonly began: EventTime
   readonly calls: Array<Transactions.Call<Input, Models.BankOutput>>
   /** Whether its client has done all that comes before a commit. */
   mayCommit: boolean
-  ended?: Moment & { readonly outcome: Outcome }
+  ended?: EventTime & { readonly outcome: Outcome }
 }
 
 type Event = History.Event<Transactions.Transaction<Input, Models.BankOutput>, Transactions.End>
@@ -153,7 +156,7 @@ const paymentsOf = ({ calls }: Operation): ReadonlyArray<Payment> =>
 export class Ledger {
   readonly #operations = new Map<string, Operation>()
   /** The changes that watches have seen of each operation, and when they saw the first. */
-  readonly #seen = new Map<string, { readonly first: Moment; readonly changes: Array<Change> }>()
+  readonly #seen = new Map<string, { readonly first: EventTime; readonly changes: Array<Change> }>()
   /** The balances as the watches have them. */
   readonly #balances = new Map(Object.entries(opening))
   readonly #reads: Array<BankHistory.BankHistory["reads"][number]> = []
@@ -240,7 +243,7 @@ export class Ledger {
     }
   }
 
-  get #now(): Moment {
+  get #now(): EventTime {
     return { order: this.#order++, atMs: this.#clock.currentTimeMillisUnsafe() }
   }
 

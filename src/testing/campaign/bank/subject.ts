@@ -18,31 +18,31 @@ import { type Evaluated, observed, type Observer } from "../../cluster/observed.
 import { clientPortOf } from "../../cluster/Site.ts"
 import { Dice } from "../../faults/Dice.ts"
 import { logSituations } from "../claims.ts"
+import { machinesOf } from "../node/config.ts"
 import type { Deployment, Software } from "../node/Deployment.ts"
-import { machinesOf } from "../node/Mix.ts"
 import { recoveryMs } from "../node/Operator.ts"
-import { lenient } from "../node/situations.ts"
+import { ignoringUndeclared } from "../node/situations.ts"
 import { FaultyTransport } from "../node/transports.ts"
 import * as Node from "../node/trial.ts"
 import { orderIn } from "../services/audit/Failure.ts"
 import { answerMs } from "../services/subject.ts"
 import type { Stage, Subject, Trial } from "../Subject.ts"
 import { combineTargets } from "../watchedCluster.ts"
-import { Customers } from "./Customers.ts"
-import { Ledger, openingOf } from "./Ledger.ts"
+import { BankClients } from "./BankClients.ts"
 import {
+  type BankConfig,
   bankSituations,
   type BankStage,
   type Both,
   both,
   cities,
   type City,
-  drawFor,
+  drawBankConfig,
   drawProtocols,
   faultsOf,
-  type Mix,
   otherThan,
-} from "./Mix.ts"
+} from "./config.ts"
+import { Ledger, openingOf } from "./Ledger.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Looks into the state machines of one cluster. Their records of transactions must be equal after each batch, whether they
@@ -66,7 +66,7 @@ const questionsIn = (call: Call, answer: Answer | undefined): ReadonlyArray<Ques
 }
 
 /** Counts the situations of one cluster's transactions, and compares its replicas. */
-class Inspector {
+class TransactionChecker {
   /** What the cluster keeps of transactions after its latest batch; `undefined` if nothing. */
   leftovers: string | undefined
   /** If those are only records of aborts: how long the service's time has to run until the last of them expires. */
@@ -186,7 +186,7 @@ export interface Bug {
 }
 
 /** How long records may outlive the load: the longest timeout of a transaction, and then some elections. */
-const tidyMs = 5000 + answerMs
+const cleanupMs = 5000 + answerMs
 
 const all = { concurrency: "unbounded", discard: true } as const
 
@@ -197,32 +197,32 @@ const banks = both((city) => {
   return { ...Bank, initial: Table.setMany(Bank.initial, accounts) }
 })
 
-/** Starts both clusters, each with a line to the other. */
-const deploy = Effect.fnUntraced(function* (mix: Mix, protocols: Both<LogProtocol>, bug: Bug, stage: Stage) {
+/** Starts both clusters, each with a link to the other. */
+const deploy = Effect.fnUntraced(function* (config: BankConfig, protocols: Both<LogProtocol>, bug: Bug, stage: Stage) {
   const deployed = new Map<City, Deployment>()
   const start = Effect.fnUntraced(function* (city: City) {
     const other = otherThan(city)
-    const line = yield* FaultyTransport.make(city, other, mix.latencyMs)
-    const inspector = new Inspector(city, () => deployed.get(city)?.watch.latest.number ?? 1, stage)
+    const link = yield* FaultyTransport.make(city, other, config.latencyMs)
+    const checker = new TransactionChecker(city, () => deployed.get(city)?.checker.latest.number ?? 1, stage)
     const software: Software = {
       services: [banks[city]],
-      machine: inspector.machine(bug.machine ?? StateMachine),
+      machine: checker.machine(bug.machine ?? StateMachine),
       protocol: protocols[city],
       tampering: undefined,
       log: (same) => same,
       neighbours: {
-        settings: { cluster: city, clusters: `${other}=${machinesOf(mix[other]).map(clientPortOf).join()}` },
+        settings: { cluster: city, clusters: `${other}=${machinesOf(config[other]).map(clientPortOf).join()}` },
         reach: (address) => {
           const site = deployed.get(other)?.site
-          return site && line.carrying(site.reach(address))
+          return site && link.carrying(site.reach(address))
         },
       },
     }
-    const trial = yield* Node.start(mix[city], software, stage, (deployment) => {
+    const trial = yield* Node.start(config[city], software, stage, (deployment) => {
       deployed.set(city, deployment)
       return idle
     })
-    return { line, inspector, trial, deployment: yield* Effect.orDie(Effect.fromNullishOr(deployed.get(city))) }
+    return { link, checker, trial, deployment: yield* Effect.orDie(Effect.fromNullishOr(deployed.get(city))) }
   })
   return yield* Effect.all(both(start), { concurrency: "unbounded" })
 })
@@ -231,39 +231,44 @@ const deploy = Effect.fnUntraced(function* (mix: Mix, protocols: Both<LogProtoco
  * Waits until no cluster keeps anything of any transaction. A home must remember an abort until the attempt's deadline. That
  * lies further ahead if the service's time has stood still unknown to the client, but never by more than the day's length.
  */
-const awaitTidy = (inspectors: Both<Inspector>, { violated }: Stage): Effect.Effect<void> =>
+const awaitCleanup = (checkers: Both<TransactionChecker>, { violated }: Stage): Effect.Effect<void> =>
   Effect.gen(function* () {
-    const untidy = () => cities.filter((city) => inspectors[city].leftovers !== undefined)
+    const withLeftovers = () => cities.filter((city) => checkers[city].leftovers !== undefined)
     const wait = Effect.fnUntraced(function* (ms: number) {
-      for (let waitedMs = 0; waitedMs < ms && untidy().length > 0; waitedMs += 100) yield* Effect.sleep(100)
+      for (let waitedMs = 0; waitedMs < ms && withLeftovers().length > 0; waitedMs += 100) yield* Effect.sleep(100)
     })
-    yield* wait(tidyMs)
+    yield* wait(cleanupMs)
     const aheadMs = Math.min(
-      Math.max(...cities.map((city) => inspectors[city].expiresInMs)),
+      Math.max(...cities.map((city) => checkers[city].expiresInMs)),
       yield* Clock.currentTimeMillis,
     )
     if (aheadMs > 0) yield* wait(aheadMs + answerMs)
-    for (const city of untidy()) {
-      violated(`long after the last transaction, ${city} still keeps ${inspectors[city].leftovers}`, "liveness")
+    for (const city of withLeftovers()) {
+      violated(`long after the last transaction, ${city} still keeps ${checkers[city].leftovers}`, "liveness")
     }
   })
 
 const start: (
-  mix: Mix,
+  config: BankConfig,
   protocols: Both<LogProtocol>,
   bug: Bug,
   stage: Stage,
-) => Effect.Effect<Trial, never, Scope.Scope> = Effect.fnUntraced(function* (mix, protocols, bug, stage) {
-  const sites = yield* deploy(mix, protocols, bug, stage)
+) => Effect.Effect<Trial, never, Scope.Scope> = Effect.fnUntraced(function* (config, protocols, bug, stage) {
+  const sites = yield* deploy(config, protocols, bug, stage)
   const trials = cities.map((city) => sites[city].trial)
   const ledger = new Ledger(yield* Clock.Clock, stage)
-  const troubles = yield* FiberSet.make<never>()
-  const { troubleEveryMs } = mix
+  const linkFaults = yield* FiberSet.make<never>()
+  const { troubleEveryMs } = config
   let isCalm = false
-  const expose = (line: FaultyTransport) =>
-    troubleEveryMs === null || isCalm ? Effect.void : Effect.asVoid(FiberSet.run(troubles, line.suffer(troubleEveryMs)))
-  const customers = new Customers({
-    ...{ mix, ledger, stage, expose },
+  const expose = (link: FaultyTransport) =>
+    troubleEveryMs === null || isCalm
+      ? Effect.void
+      : Effect.asVoid(FiberSet.run(linkFaults, link.injectFaults(troubleEveryMs)))
+  const clients = new BankClients({
+    config,
+    ledger,
+    stage,
+    expose,
     clusters: both((city) => sites[city].deployment),
     dice: new Dice(yield* Random.Random),
     isCalm: () => isCalm,
@@ -273,19 +278,21 @@ const start: (
     Effect.forkScoped(
       Effect.catchDefect(client, (defect) => Effect.sync(() => stage.violated(`a client died: ${defect}`, "defect"))),
     )
-  yield* Effect.forEach(cities, (city) => Effect.andThen(expose(sites[city].line), fork(customers.watch(city))))
-  const load = yield* Effect.all(Array.from({ length: mix.clients }, (_, index) => fork(customers.customer(index))))
-  const tidy = awaitTidy(both((city) => sites[city].inspector), stage)
-  const calm = Effect.andThen(Effect.sync(() => isCalm = true), FiberSet.clear(troubles))
-  const contest = yield* Effect.cached(customers.contest)
+  yield* Effect.forEach(cities, (city) => Effect.andThen(expose(sites[city].link), fork(clients.watch(city))))
+  const load = yield* Effect.all(Array.from({ length: config.clients }, (_, index) => fork(clients.work(index))))
+  const cleanup = awaitCleanup(both((city) => sites[city].checker), stage)
+  const calm = Effect.andThen(Effect.sync(() => isCalm = true), FiberSet.clear(linkFaults))
+  const contend = yield* Effect.cached(clients.contend)
   return {
     cluster: combineTargets(trials.map(({ cluster }) => cluster)),
     insist: (node) =>
-      Effect.all([calm, Effect.forEach(trials, ({ insist }) => insist(node), all), contest], { discard: true }),
-    rest: Effect.all([Fiber.interruptAll(load), tidy, Effect.forEach(trials, ({ rest }) => rest, all)], {
+      Effect.all([calm, Effect.forEach(trials, ({ insist }) => insist(node), all), contend], { discard: true }),
+    rest: Effect.all([Fiber.interruptAll(load), cleanup, Effect.forEach(trials, ({ rest }) => rest, all)], {
       discard: true,
     }),
-    settle: Effect.all([Effect.forEach(trials, ({ settle }) => settle, all), customers.close, tidy], { discard: true }),
+    settle: Effect.all([Effect.forEach(trials, ({ settle }) => settle, all), clients.close, cleanup], {
+      discard: true,
+    }),
     verdict: Effect.sync(() => ledger.verdict()),
     judged: () => ({
       ...ledger.judged,
@@ -304,13 +311,13 @@ export const bank = (bug: Bug = {}): Subject => ({
   situations: [...logSituations, "a call that a node passed on", ...bankSituations],
   draw: Effect.gen(function* () {
     const protocols = yield* drawProtocols
-    const mix = yield* drawFor(protocols)
+    const config = yield* drawBankConfig(protocols)
     return {
-      mix,
-      ...faultsOf(mix),
+      mix: config,
+      ...faultsOf(config),
       boundMs: recoveryMs + answerMs,
-      restoreMs: recoveryMs + answerMs + tidyMs,
-      start: (stage) => start(mix, protocols, bug, lenient(stage)),
+      restoreMs: recoveryMs + answerMs + cleanupMs,
+      start: (stage) => start(config, protocols, bug, ignoringUndeclared(stage)),
     }
   }),
 })

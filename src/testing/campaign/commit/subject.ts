@@ -231,7 +231,7 @@ const watcherOf = ({ situations: { reached } }: Stage, resources: Resources): Wa
   },
 })
 
-const drawMix = Effect.fnUntraced(function* ({ isFaultTolerant }: CommitProtocol) {
+const drawConfig = Effect.fnUntraced(function* ({ isFaultTolerant }: CommitProtocol) {
   const nodes = yield* drawNodeCount([3, 5])
   const most = isFaultTolerant ? Math.floor((nodes - 1) / 2) : 0
   const minority = isFaultTolerant ? yield* oneOf<Minority>("recovers too", "is down", "is cut off") : "recovers too"
@@ -254,11 +254,11 @@ export const ofCommit = (protocol: CommitProtocol, tampering?: Tampering): Subje
   kind: "protocol",
   bears: protocol.bears,
   situations: [...situations, timedOut, restarted],
-  draw: Effect.map(drawMix(protocol), (mix) => {
-    const { defects, faults, maxDown, maxDrift, minority } = mix
-    const members = names(mix.nodes)
+  draw: Effect.map(drawConfig(protocol), (config) => {
+    const { defects, faults, maxDown, maxDrift, minority } = config
+    const members = names(config.nodes)
     return {
-      mix,
+      mix: config,
       nodes: members,
       // A participant's vote is on its own disk only.
       limits: { canLose: faults, canLoseDisks: false, maxDown, maxDrift },
@@ -270,12 +270,12 @@ export const ofCommit = (protocol: CommitProtocol, tampering?: Tampering): Subje
         const layer = (id: NodeId) =>
           Layer.provide(
             protocol.layer({ id, members, faults, stepTimeout, restarts }),
-            resources.layer(id, mix.resourceMs),
+            resources.layer(id, config.resourceMs),
           )
-        const options = { nodes: members, layer, links: calm, syncTime: mix.syncMs, defects }
+        const options = { nodes: members, layer, links: calm, syncTime: config.syncMs, defects }
         const cluster = yield* watchedCluster(options, watcherOf(stage, resources), tampering)
         const clients = new Clients(cluster, resources, stage.situations.reached)
-        const load = yield* Effect.forkScoped(clients.load(mix.thinkMs))
+        const load = yield* Effect.forkScoped(clients.load(config.thinkMs))
         const collected = Effect.gen(function* () {
           const left = () => leftovers(cluster, clients.names)
           for (let ms = 0; ms < boundMs && left().length > 0; ms += stepTimeout) yield* Effect.sleep(stepTimeout)

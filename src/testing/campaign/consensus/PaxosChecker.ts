@@ -39,7 +39,7 @@ export const situations = [
 ] as const
 
 /** What a node has claimed to others about one instance, over all its lives. */
-class Claims {
+class Commitments {
   /** The lowest ballot that its acceptor may still accept. */
   promised = Ballot.zero
   /** The highest ballot in which its acceptor has accepted. */
@@ -57,7 +57,7 @@ class Claims {
 
 /** Everything known about one instance. */
 class Instance {
-  readonly claims = new Map<NodeId, Claims>()
+  readonly commitments = new Map<NodeId, Commitments>()
   /** The value proposed in each ballot. */
   readonly proposals = new Map<string, Schema.Json>()
   acceptances: Acceptances = {}
@@ -98,7 +98,7 @@ export class PaxosChecker implements Watcher {
   loaded(node: NodeId, { cells }: Contents, isFirst: boolean): void {
     for (const [name, instance] of this.#instances) {
       // The node may have stored more than it has claimed, if it crashed before it could send it.
-      const claims = valueIn(instance.claims, node, () => new Claims())
+      const commitments = valueIn(instance.commitments, node, () => new Commitments())
       const cell = <A>(part: string, decode: (stored: unknown) => A, none: A): A => {
         const stored = cells.get(`${part}/${name}`)
         return stored === undefined ? none : decode(stored)
@@ -110,11 +110,15 @@ export class PaxosChecker implements Watcher {
         const missing = (what: string) => this.#stage.violated(`${what} of ${name} is not on the disk of ${node}`)
         const promised = cell("Acceptor.promised", decodeBallot, Ballot.zero)
         const round = cell("Proposer.round", Number, 0)
-        if (Ballot.isLessThan(promised, claims.promised)) missing(`the promise ${Ballot.format(claims.promised)}`)
-        if (Ballot.isLessThan(accepted, claims.accepted)) missing(`the acceptance ${Ballot.format(claims.accepted)}`)
-        if (round < claims.prepared.round) missing(`the round ${claims.prepared.round}`)
+        if (Ballot.isLessThan(promised, commitments.promised)) {
+          missing(`the promise ${Ballot.format(commitments.promised)}`)
+        }
+        if (Ballot.isLessThan(accepted, commitments.accepted)) {
+          missing(`the acceptance ${Ballot.format(commitments.accepted)}`)
+        }
+        if (round < commitments.prepared.round) missing(`the round ${commitments.prepared.round}`)
       }
-      claims.accepts(accepted)
+      commitments.accepts(accepted)
     }
   }
 
@@ -135,19 +139,21 @@ export class PaxosChecker implements Watcher {
   }
 
   #promises(from: Address.Address, ballot: Ballot.Ballot): void {
-    const claims = this.#claimsOf(from)
-    if (Ballot.isLessThan(ballot, claims.promised)) this.#goesBack(from, "promises", ballot, claims.promised)
-    claims.promised = Ballot.max(claims.promised, ballot)
+    const commitments = this.#commitmentsOf(from)
+    if (Ballot.isLessThan(ballot, commitments.promised)) this.#goesBack(from, "promises", ballot, commitments.promised)
+    commitments.promised = Ballot.max(commitments.promised, ballot)
   }
 
   #accepts(from: Address.Address, proposal: Proposal): void {
     const { ballot } = proposal
-    const claims = this.#claimsOf(from)
+    const commitments = this.#commitmentsOf(from)
     // It may repeat an acceptance from before its promise.
-    const isNew = !claims.acceptedIn.has(Ballot.format(ballot))
-    if (isNew && Ballot.isLessThan(ballot, claims.promised)) this.#goesBack(from, "accepts", ballot, claims.promised)
-    claims.accepts(ballot)
-    claims.promised = Ballot.max(claims.promised, ballot)
+    const isNew = !commitments.acceptedIn.has(Ballot.format(ballot))
+    if (isNew && Ballot.isLessThan(ballot, commitments.promised)) {
+      this.#goesBack(from, "accepts", ballot, commitments.promised)
+    }
+    commitments.accepts(ballot)
+    commitments.promised = Ballot.max(commitments.promised, ballot)
     const instance = this.#instanceOf(from)
     const before = instance.acceptances
     instance.acceptances = record(before, from.node, proposal)
@@ -163,13 +169,13 @@ export class PaxosChecker implements Watcher {
 
   #prepares(from: Address.Address, ballot: Ballot.Ballot): void {
     const { round } = ballot
-    const claims = this.#claimsOf(from)
+    const commitments = this.#commitmentsOf(from)
     const life = this.#lifeOf(from.node)
-    const { prepared } = claims
+    const { prepared } = commitments
     // It sends the same ballot to each acceptor, but only within one life.
     const isNew = round > prepared.round || round === prepared.round && life === prepared.life
     if (!isNew || ballot.node !== from.node) this.#goesBack(from, "prepares", ballot, { ...prepared, node: from.node })
-    claims.prepared = { round, life }
+    commitments.prepared = { round, life }
   }
 
   #proposes(from: Address.Address, { ballot, value }: Proposal): void {
@@ -213,8 +219,8 @@ export class PaxosChecker implements Watcher {
     return valueIn(this.#instances, instance, () => new Instance())
   }
 
-  #claimsOf(address: Address.Address): Claims {
-    return valueIn(this.#instanceOf(address).claims, address.node, () => new Claims())
+  #commitmentsOf(address: Address.Address): Commitments {
+    return valueIn(this.#instanceOf(address).commitments, address.node, () => new Commitments())
   }
 }
 

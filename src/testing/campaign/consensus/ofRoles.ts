@@ -15,7 +15,7 @@ import { calm, oneOf } from "../chance.ts"
 import { drawSizes, neededOf, type Sizes, spareOf } from "../sizes.ts"
 import type { ClientOperations, Stage, Subject, Tampering } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
-import { names, restarts, together, unplannedCrash, watchedCluster, type Watcher } from "../watchedCluster.ts"
+import { combineWatchers, names, restarts, unplannedCrash, watchedCluster, type Watcher } from "../watchedCluster.ts"
 
 /** How long a proposer waits for an answer before it retries, and a learner before it asks the others. */
 const timeoutMs = 100
@@ -39,7 +39,7 @@ const boundMs: number = 10 * timeoutMs
 const restoreMs: number = 20 * clientTimeoutMs
 
 /** The settings of a day. Times are in milliseconds. */
-export interface Mix extends Sizes {
+export interface RolesConfig extends Sizes {
   /** Clients use this many instances or registers at a time. After `turnMs` they move on to new ones. */
   readonly instances: number
   readonly turnMs: number
@@ -56,7 +56,7 @@ export interface Mix extends Sizes {
 }
 
 /** Draws settings that a protocol with these claims takes. */
-const draw: (claims: Claims) => Effect.Effect<Mix> = Effect.fnUntraced(function* (claims) {
+const draw: (claims: Claims) => Effect.Effect<RolesConfig> = Effect.fnUntraced(function* (claims) {
   const { minority, nodes, quorums } = yield* drawSizes(claims, [3, 5])
   return {
     nodes,
@@ -77,7 +77,7 @@ const draw: (claims: Claims) => Effect.Effect<Mix> = Effect.fnUntraced(function*
 
 /** The names of the instances that clients use now. */
 export const currentInstances = (
-  { instances, turnMs }: Pick<Mix, "instances" | "turnMs">,
+  { instances, turnMs }: Pick<RolesConfig, "instances" | "turnMs">,
 ): Effect.Effect<ReadonlyArray<string>> =>
   Effect.map(
     Clock.currentTimeMillis,
@@ -110,11 +110,11 @@ export interface Usage<R> {
   readonly situations: ReadonlyArray<string>
   readonly clients: (
     cluster: Cluster.Cluster<R, unknown>,
-    mix: Mix,
+    config: RolesConfig,
     stage: Stage,
     liars: ReadonlyArray<NodeId>,
   ) => Clients
-  readonly checks?: (mix: Mix, stage: Stage, liars: ReadonlyArray<NodeId>) => Checks
+  readonly checks?: (config: RolesConfig, stage: Stage, liars: ReadonlyArray<NodeId>) => Checks
 }
 
 /** Reports a role that crashes by its own fault. */
@@ -138,13 +138,13 @@ export const ofRoles = <R>(
   bears: protocol.bears,
   situations: usage.situations,
   takesLiars: true,
-  draw: Effect.map(draw(protocol), (mix) => {
-    const { canLoseDisks, defects, maxDown, maxDrift, minority, quorums, syncMs: syncTime } = mix
-    const members = names(mix.nodes)
-    const spare = spareOf(protocol, mix)
+  draw: Effect.map(draw(protocol), (config) => {
+    const { canLoseDisks, defects, maxDown, maxDrift, minority, quorums, syncMs: syncTime } = config
+    const members = names(config.nodes)
+    const spare = spareOf(protocol, config)
     const losses = { canLose: canLoseDisks ? 1 : spare, canLoseForEver: spare > 0, canLoseDisks }
     return {
-      mix,
+      mix: config,
       nodes: members,
       limits: { ...losses, maxDown, maxDrift, needed: neededOf(protocol, members) },
       minority,
@@ -155,13 +155,13 @@ export const ofRoles = <R>(
         const correct = members.filter((node) => !liars.includes(node))
         const layer = (id: NodeId) =>
           usage.layer({ id, members, quorums, patience, timeout: clientTimeoutMs, restarts })
-        const checks = usage.checks?.(mix, stage, liars) ?? { watchers: [], judged: {} }
+        const checks = usage.checks?.(config, stage, liars) ?? { watchers: [], judged: {} }
         const cluster = yield* watchedCluster(
           { nodes: members, layer, links: calm, syncTime, defects, liars },
-          together(crashes(stage), ...checks.watchers),
+          combineWatchers(crashes(stage), ...checks.watchers),
           tampering,
         )
-        const clients = usage.clients(cluster, mix, stage, liars)
+        const clients = usage.clients(cluster, config, stage, liars)
         const fibers = yield* Effect.forEach(correct, (node) => Effect.forkScoped(clients.client(node)))
         return {
           cluster,

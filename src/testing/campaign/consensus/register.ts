@@ -14,7 +14,7 @@ import { oneOf, pick } from "../chance.ts"
 import { Operations } from "../services/Workload.ts"
 import type { ClientOperations, Stage, Subject, Tampering } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
-import { type Clients, currentInstances, type Mix, ofRoles } from "./ofRoles.ts"
+import { type Clients, currentInstances, ofRoles, type RolesConfig } from "./ofRoles.ts"
 
 /** The situations that a campaign of a protocol for registers should reach. */
 const situationsOf = ({ swaps }: RegisterClaims): ReadonlyArray<string> => [
@@ -24,7 +24,7 @@ const situationsOf = ({ swaps }: RegisterClaims): ReadonlyArray<string> => [
 ]
 
 /** With fewer completed calls during the faults, nearly any history is linearizable. Such a day proves nothing. */
-const fewestCalls = 20
+const minCalls = 20
 
 type Input = Extract<Models.KeyValueInput, { readonly _tag: "Get" | "Put" | "CompareAndSwap" }>
 
@@ -55,25 +55,30 @@ class RegisterClients implements Clients {
   #completed = 0
   #completedInFaults = 0
   readonly #cluster: Cluster.Cluster<Register, unknown>
-  readonly #mix: Mix
+  readonly #config: RolesConfig
   readonly #stage: Stage
   /** A swap, or a write if the protocol has no swaps. */
   readonly #change: "Put" | "CompareAndSwap"
 
-  constructor(cluster: Cluster.Cluster<Register, unknown>, mix: Mix, stage: Stage, { swaps }: RegisterClaims) {
+  constructor(
+    cluster: Cluster.Cluster<Register, unknown>,
+    config: RolesConfig,
+    stage: Stage,
+    { swaps }: RegisterClaims,
+  ) {
     this.#cluster = cluster
-    this.#mix = mix
+    this.#config = config
     this.#stage = stage
     this.#change = swaps ? "CompareAndSwap" : "Put"
   }
 
   /** Two clients per node. All clients wake at the same moments, so that their calls compete. */
   client(node: NodeId): Effect.Effect<never> {
-    const periodMs = 4 * this.#mix.thinkMs
+    const periodMs = 4 * this.#config.thinkMs
     const burst = Effect.fnUntraced({ self: this }, function* (client: string) {
       yield* Effect.sleep(periodMs - (yield* Clock.currentTimeMillis) % periodMs + (yield* Random.nextBetween(1, 30)))
       if (yield* Random.nextBoolean) return
-      const name = yield* pick((yield* currentInstances(this.#mix)).slice(0, 2))
+      const name = yield* pick((yield* currentInstances(this.#config)).slice(0, 2))
       for (let calls = 0; calls < 3; calls++) {
         const _tag = yield* oneOf<Input["_tag"]>("Get", "Get", "Put", this.#change)
         yield* this.#call(client, node, this.#input(_tag, client, name))
@@ -106,7 +111,7 @@ class RegisterClients implements Clients {
 
   judged(): Judged {
     return {
-      "linearizability of calls during faults": this.#completedInFaults < fewestCalls ? 0 : this.#completedInFaults,
+      "linearizability of calls during faults": this.#completedInFaults < minCalls ? 0 : this.#completedInFaults,
     }
   }
 
@@ -171,7 +176,7 @@ export const ofRegister = (protocol: RegisterProtocol, tampering?: Tampering): S
     {
       layer: protocol.layer,
       situations: situationsOf(protocol),
-      clients: (cluster, mix, stage) => new RegisterClients(cluster, mix, stage, protocol),
+      clients: (cluster, config, stage) => new RegisterClients(cluster, config, stage, protocol),
     },
     tampering,
   )

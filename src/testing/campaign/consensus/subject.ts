@@ -14,7 +14,7 @@ import type { Cluster } from "../../simulation/mod.ts"
 import { sleepAbout } from "../chance.ts"
 import type { Stage, Subject, Tampering } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
-import { type Clients, currentInstances, type Mix, ofRoles } from "./ofRoles.ts"
+import { type Clients, currentInstances, ofRoles, type RolesConfig } from "./ofRoles.ts"
 import * as Paxos from "./PaxosChecker.ts"
 import { followsPaxos } from "./PaxosChecker.ts"
 
@@ -30,26 +30,26 @@ class ConsensusClients implements Clients, ConsensusHistory.ConsensusHistory {
   readonly learned: Array<ConsensusHistory.Learned> = []
   #count = 0
   readonly #on: Cluster.Cluster<Consensus, unknown>["on"]
-  readonly #mix: Pick<Mix, "instances" | "thinkMs" | "turnMs">
+  readonly #config: Pick<RolesConfig, "instances" | "thinkMs" | "turnMs">
   readonly #stage: Stage
   /** A liar may propose any value, so validity cannot be judged. */
   readonly #hasLiars: boolean
 
   constructor(
     { on }: Cluster.Cluster<Consensus, unknown>,
-    mix: Pick<Mix, "instances" | "thinkMs" | "turnMs">,
+    config: Pick<RolesConfig, "instances" | "thinkMs" | "turnMs">,
     stage: Stage,
     hasLiars = false,
   ) {
     this.#hasLiars = hasLiars
     this.#on = on
-    this.#mix = mix
+    this.#config = config
     this.#stage = stage
   }
 
   /** Proposes for all current instances at a node until it has learned their values. */
   insist(node: NodeId): Effect.Effect<void> {
-    return Effect.flatMap(currentInstances(this.#mix), (instances) => this.#settle(node, instances))
+    return Effect.flatMap(currentInstances(this.#config), (instances) => this.#settle(node, instances))
   }
 
   /** Proposes for all instances of the day at a node until it has learned their values. */
@@ -59,9 +59,12 @@ class ConsensusClients implements Clients, ConsensusHistory.ConsensusHistory {
 
   /** Proposes at a node from time to time, for a random current instance, over all the node's lives. */
   client(node: NodeId): Effect.Effect<never> {
-    const instance = Effect.flatMap(currentInstances(this.#mix), (instances) => Effect.orDie(Random.choice(instances)))
+    const instance = Effect.flatMap(
+      currentInstances(this.#config),
+      (instances) => Effect.orDie(Random.choice(instances)),
+    )
     const proposal = Effect.flatMap(instance, (instance) => this.#propose(node, instance))
-    return Effect.forever(Effect.andThen(sleepAbout(this.#mix.thinkMs), Effect.forkChild(proposal)))
+    return Effect.forever(Effect.andThen(sleepAbout(this.#config.thinkMs), Effect.forkChild(proposal)))
   }
 
   verdict(): ReadonlyArray<string> {
@@ -113,7 +116,7 @@ export const ofConsensus = (protocol: ConsensusProtocol, tampering?: Tampering):
   return ofRoles(protocol, {
     layer: protocol.layer,
     situations: [...isPaxos ? Paxos.situations : [], ...situations],
-    clients: (cluster, mix, stage, liars) => new ConsensusClients(cluster, mix, stage, liars.length > 0),
+    clients: (cluster, config, stage, liars) => new ConsensusClients(cluster, config, stage, liars.length > 0),
     checks: ({ canLoseDisks, nodes, quorums }, stage, liars) =>
       isPaxos && liars.length === 0 && !canLoseDisks && followsPaxos(protocol, nodes, quorums)
         ? { watchers: [new Paxos.PaxosChecker(stage, quorums.phase2)], judged: { "the roles' messages and disks": 1 } }

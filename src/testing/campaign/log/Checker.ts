@@ -23,7 +23,7 @@ import { difference } from "../../../replicated/machine/stored/Stored.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import type { Stage } from "../Subject.ts"
 import { isEmpty, unplannedCrash, valueIn } from "../watchedCluster.ts"
-import { ofStored, ReplicaWatcher, type Said, votes } from "./replicaChecks.ts"
+import { type KnownMessage, ofStored, ReplicaWatcher, votes } from "./replicaChecks.ts"
 
 type Parts = ReadonlyArray<string>
 
@@ -48,7 +48,7 @@ const areSame = (one: Parts, other: Parts): boolean =>
   one.join("") === other.join("") || ((hasStore(one) || hasStore(other)) && digested(one) === digested(other))
 
 /** What a node has claimed to others, over all its lives. */
-class Claims {
+class Commitments {
   /** The lowest ballot that it may still accept. */
   promised = Ballot.zero
   /** The ballot in which it last accepted each slot. */
@@ -70,7 +70,7 @@ class Claims {
 /**
  * The messages that only a leader sends. It must not send them after a handover, when its peers no longer rely on it.
  */
-const ofLeaders: ReadonlySet<Said["_tag"]> = new Set([
+const ofLeaders: ReadonlySet<KnownMessage["_tag"]> = new Set([
   "Accept",
   "Append",
   "Heartbeat",
@@ -91,7 +91,7 @@ const decodeEntry = Schema.decodeUnknownSync(Entry)
  * - snapshots of the same slots are equal.
  */
 export class LogChecker extends ReplicaWatcher {
-  readonly #claims = new Map<NodeId, Claims>()
+  readonly #commitments = new Map<NodeId, Commitments>()
   /** The leader of each ballot. */
   readonly #leaders = new Map<string, NodeId>()
   readonly #log: Array<ReadonlyArray<Schema.Json>> = []
@@ -120,12 +120,12 @@ export class LogChecker extends ReplicaWatcher {
     // When a later role starts, such as a failure detector, the replica may have claimed more since the disk was read.
     if (!isFirst) return
     const { cells, logs } = found
-    if (isEmpty(found)) this.#claims.delete(node)
-    const claims = this.#claimsOf(node)
+    if (isEmpty(found)) this.#commitments.delete(node)
+    const commitments = this.#commitmentsOf(node)
     const promised = ofStored(cells.get(this.protocol.latest) ?? 0)
-    if (Ballot.isLessThan(promised, claims.promised)) {
+    if (Ballot.isLessThan(promised, commitments.promised)) {
       this.#violated(
-        `${node} promised ${Ballot.format(claims.promised)}, but its disk has ${Ballot.format(promised)}`,
+        `${node} promised ${Ballot.format(commitments.promised)}, but its disk has ${Ballot.format(promised)}`,
       )
     }
     if (!this.vocabulary.isCommon) return
@@ -135,14 +135,14 @@ export class LogChecker extends ReplicaWatcher {
     if (log !== undefined && log.firstIndex > end) {
       this.#violated(`${node} has a log from slot ${log.firstIndex} on, but a snapshot only of the slots below ${end}`)
     }
-    if (end < claims.snapshotEnd) {
+    if (end < commitments.snapshotEnd) {
       this.#violated(
-        `${node} had a snapshot of the slots below ${claims.snapshotEnd}, but its disk has one of those below ${end}`,
+        `${node} had a snapshot of the slots below ${commitments.snapshotEnd}, but its disk has one of those below ${end}`,
       )
     }
-    for (const [slot, ballot] of claims.accepted) {
+    for (const [slot, ballot] of commitments.accepted) {
       if (log !== undefined && slot < log.firstIndex) {
-        claims.accepted.delete(slot)
+        commitments.accepted.delete(slot)
         continue
       }
       const stored = log?.entries[slot - log.firstIndex]
@@ -153,24 +153,26 @@ export class LogChecker extends ReplicaWatcher {
   }
 
   #begins(node: NodeId): void {
-    const claims = this.#claimsOf(node)
-    claims.nextSlot = 0
-    claims.leads = undefined
+    const commitments = this.#commitmentsOf(node)
+    commitments.nextSlot = 0
+    commitments.leads = undefined
   }
 
-  protected override sent(node: NodeId, _to: NodeId, message: Said): void {
+  protected override sent(node: NodeId, _to: NodeId, message: KnownMessage): void {
     const ballot = this.ballotOf(message)
     if (ballot === undefined) return
-    const claims = this.#claimsOf(node)
-    if (Ballot.isLessThan(ballot, claims.promised)) {
-      this.#violated(`${node} promised ${Ballot.format(claims.promised)}, but then sent ${JSON.stringify(message)}`)
+    const commitments = this.#commitmentsOf(node)
+    if (Ballot.isLessThan(ballot, commitments.promised)) {
+      this.#violated(
+        `${node} promised ${Ballot.format(commitments.promised)}, but then sent ${JSON.stringify(message)}`,
+      )
     }
-    claims.promised = Ballot.max(claims.promised, ballot)
-    if (message._tag === "Accepted") claims.accepted.set(message.slot, message.ballot)
+    commitments.promised = Ballot.max(commitments.promised, ballot)
+    if (message._tag === "Accepted") commitments.accepted.set(message.slot, message.ballot)
     if (message._tag === "Handover") {
-      if (!Ballot.equals(ballot, claims.handedOver)) this.stage.situations.reached("a leader that hands over")
-      claims.handedOver = ballot
-    } else if (ofLeaders.has(message._tag) && Ballot.equals(ballot, claims.handedOver)) {
+      if (!Ballot.equals(ballot, commitments.handedOver)) this.stage.situations.reached("a leader that hands over")
+      commitments.handedOver = ballot
+    } else if (ofLeaders.has(message._tag) && Ballot.equals(ballot, commitments.handedOver)) {
       this.#violated(`${node} handed over ${Ballot.format(ballot)}, but then sent ${JSON.stringify(message)}`)
     }
     if (message._tag === "Accept") this.#proposes(message.slot, ballot)
@@ -179,10 +181,10 @@ export class LogChecker extends ReplicaWatcher {
     }
   }
 
-  protected override received(from: NodeId, node: NodeId, message: Said): void {
+  protected override received(from: NodeId, node: NodeId, message: KnownMessage): void {
     const ballot = this.ballotOf(message)
     if (ballot === undefined || from === node) return
-    const { acceptors, voters } = this.#claimsOf(node)
+    const { acceptors, voters } = this.#commitmentsOf(node)
     const add = (all: Map<string, Set<NodeId>>, key: string) =>
       all.set(key, (all.get(key) ?? new Set<NodeId>()).add(from))
     if (votes.has(message._tag)) add(voters, Ballot.format(ballot))
@@ -203,12 +205,13 @@ export class LogChecker extends ReplicaWatcher {
         return this.#leads(node, event.ballot)
       case "Leaderless":
       case "Following": {
-        const claims = this.#claimsOf(node)
-        const isDeposed = claims.leads !== undefined && !Ballot.equals(this.rank(claims.leads), claims.handedOver)
+        const commitments = this.#commitmentsOf(node)
+        const isDeposed = commitments.leads !== undefined &&
+          !Ballot.equals(this.rank(commitments.leads), commitments.handedOver)
         if (isDeposed && event._tag === "Leaderless") {
           this.stage.situations.reached("a leader that steps down before another takes over")
         }
-        claims.leads = undefined
+        commitments.leads = undefined
         return
       }
       case "Decided":
@@ -223,12 +226,12 @@ export class LogChecker extends ReplicaWatcher {
   }
 
   #snapshotted(node: NodeId, { end, first, parts }: Snapshotted): void {
-    const claims = this.#claimsOf(node)
-    if (first > claims.nextSlot && claims.nextSlot > 0) {
+    const commitments = this.#commitmentsOf(node)
+    if (first > commitments.nextSlot && commitments.nextSlot > 0) {
       this.stage.situations.reached("a snapshot installed by a replica that was behind")
     }
-    claims.nextSlot = Math.max(claims.nextSlot, first)
-    claims.snapshotEnd = end
+    commitments.nextSlot = Math.max(commitments.nextSlot, first)
+    commitments.snapshotEnd = end
     const known = this.#snapshots.get(end)
     if (known === undefined) this.#snapshots.set(end, { node, parts })
     else if (!areSame(known.parts, parts)) {
@@ -244,22 +247,22 @@ export class LogChecker extends ReplicaWatcher {
       this.stage.situations.reached("a new leader while slots are in flight")
     }
     this.#leaders.set(ballot, leader)
-    this.#claimsOf(node).leads = led
+    this.#commitmentsOf(node).leads = led
     if (leader !== node) this.#violated(`both ${leader} and ${node} lead in ${ballot}`)
     // A protocol that votes by other messages is not judged here.
     const { phase1 } = this.#quorums
-    const voters = this.#claimsOf(node).voters.get(ballot)
+    const voters = this.#commitmentsOf(node).voters.get(ballot)
     if (voters !== undefined && voters.size + 1 < phase1) {
       this.#violated(`${node} leads in ${ballot} with the votes of ${voters.size + 1} nodes, but needs ${phase1}`)
     }
   }
 
   #decides(node: NodeId, slot: number, commands: ReadonlyArray<Schema.Json>): void {
-    const claims = this.#claimsOf(node)
-    if (slot !== claims.nextSlot) this.#violated(`${node} decides slot ${slot} instead of ${claims.nextSlot}`)
-    claims.nextSlot = slot + 1
-    if (claims.leads !== undefined && this.vocabulary.tags.has("Accepted")) {
-      const count = 1 + (claims.acceptors.get(`${Ballot.format(claims.leads)} ${slot}`)?.size ?? 0)
+    const commitments = this.#commitmentsOf(node)
+    if (slot !== commitments.nextSlot) this.#violated(`${node} decides slot ${slot} instead of ${commitments.nextSlot}`)
+    commitments.nextSlot = slot + 1
+    if (commitments.leads !== undefined && this.vocabulary.tags.has("Accepted")) {
+      const count = 1 + (commitments.acceptors.get(`${Ballot.format(commitments.leads)} ${slot}`)?.size ?? 0)
       const { phase2 } = this.#quorums
       if (count < phase2) this.#violated(`${node} takes slot ${slot} as chosen with ${count} of ${phase2} acceptances`)
     }
@@ -272,8 +275,8 @@ export class LogChecker extends ReplicaWatcher {
     }
   }
 
-  #claimsOf(node: NodeId): Claims {
-    return valueIn(this.#claims, node, () => new Claims())
+  #commitmentsOf(node: NodeId): Commitments {
+    return valueIn(this.#commitments, node, () => new Commitments())
   }
 
   #violated(violation: string): void {

@@ -17,9 +17,9 @@ import {
 } from "../../../protocols/ReplicatedLog.ts"
 import type { LogHistory } from "../../checking/mod.ts"
 import type { Cluster } from "../../simulation/mod.ts"
-import { awaitBusy, between, oneOf, type Rhythm, sleepAbout } from "../chance.ts"
+import { awaitBusy, between, type DutyCycle, oneOf, sleepAbout } from "../chance.ts"
 import type { Stage } from "../Subject.ts"
-import { boundMs, electionTimeoutMs } from "./Mix.ts"
+import { boundMs, electionTimeoutMs } from "./config.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The state that a reader of a simulated log computes, and its snapshots.
@@ -87,10 +87,10 @@ export const situations = [
 ] as const
 
 /** How the clients and readers behave. */
-export interface Habits extends Snapshots {
+export interface ClientConfig extends Snapshots {
   /** The average time between two requests of a client, in milliseconds. */
   readonly thinkMs: number
-  readonly rhythm: Rhythm
+  readonly rhythm: DutyCycle
   /** Whether clients ask for read indexes. Default: true. */
   readonly reads?: boolean
 }
@@ -127,12 +127,12 @@ export class LogClients implements LogHistory.LogHistory {
   readonly #latest = new Map<NodeId, LogHistory.Reading>()
   readonly #compacting = new Set<NodeId>()
   readonly #on: Cluster.Cluster<ReplicatedLog, unknown>["on"]
-  readonly #habits: Habits
+  readonly #clientConfig: ClientConfig
   readonly #stage: Stage
 
-  constructor({ on }: Cluster.Cluster<ReplicatedLog, unknown>, habits: Habits, stage: Stage) {
+  constructor({ on }: Cluster.Cluster<ReplicatedLog, unknown>, clientConfig: ClientConfig, stage: Stage) {
     this.#on = on
-    this.#habits = habits
+    this.#clientConfig = clientConfig
     this.#stage = stage
   }
 
@@ -160,7 +160,7 @@ export class LogClients implements LogHistory.LogHistory {
   /** Asks a node for a read index, which must cover every slot that was decided before. Returns whether it gave one. */
   readIndex(node: NodeId): Effect.Effect<boolean> {
     return Effect.suspend(() => {
-      if (this.#habits.reads === false) return Effect.succeed(true)
+      if (this.#clientConfig.reads === false) return Effect.succeed(true)
       const end = this.#end
       const read = this.#on(node)(Effect.flatMap(ReplicatedLog, ({ readIndex }) => readIndex))
       return Effect.match(read, {
@@ -194,7 +194,7 @@ export class LogClients implements LogHistory.LogHistory {
    * bursts, which fill batches and windows, and overtake each other.
    */
   client(node: NodeId): Effect.Effect<never> {
-    const { rhythm, thinkMs } = this.#habits
+    const { rhythm, thinkMs } = this.#clientConfig
     const ask = Effect.flatMap(Random.nextBoolean, (reads) => reads ? this.readIndex(node) : this.propose(node))
     return Effect.forever(Effect.gen(function* () {
       const count = (yield* Random.next) < burstShare ? yield* between(2, maxBurst) : 1
@@ -253,11 +253,11 @@ export class LogClients implements LogHistory.LogHistory {
           this.#receive(received, { slot, index, command: String(command) })
         }
         this.#compacting.delete(node)
-        if (!isDue(log, this.#habits, compacted, end)) return Effect.void
+        if (!isDue(log, this.#clientConfig, compacted, end)) return Effect.void
         this.#compacting.add(node)
         compacted = end
         const count = received.length
-        return log.compact({ end, parts: toParts({ count, digest: this.#digest(count) }, this.#habits) })
+        return log.compact({ end, parts: toParts({ count, digest: this.#digest(count) }, this.#clientConfig) })
       }
       const all = Stream.runForEach(follows ? followed(log, end) : log.decidedSlots(end), takeSlot)
       const again = ({ first }: Compacted) => {

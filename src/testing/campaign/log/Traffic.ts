@@ -14,7 +14,7 @@ import { is } from "../../../role/Message.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import type { Stage } from "../Subject.ts"
 import { isEmpty, type Watcher } from "../watchedCluster.ts"
-import { electionTimeoutMs } from "./Mix.ts"
+import { electionTimeoutMs } from "./config.ts"
 
 /** A message counts as data beyond this length. Heartbeats, votes and confirmations of reads are shorter. */
 const envelopeBytes = 256

@@ -15,21 +15,21 @@ import { ReplicatedLog, type ReplicatedLogService } from "../../../protocols/Rep
 import type { Cluster } from "../../simulation/mod.ts"
 import { between, calm, oneOf, sleepAbout } from "../chance.ts"
 import type { Stage, Tampering } from "../Subject.ts"
-import { names, restarts, together, watchedCluster } from "../watchedCluster.ts"
+import { combineWatchers, names, restarts, watchedCluster } from "../watchedCluster.ts"
 import { LogChecker } from "./Checker.ts"
-import { appliedAfter, fromParts, type Habits, isDue, nothingApplied, toParts } from "./LogClients.ts"
-import { electionTimeoutMs, type Mix } from "./Mix.ts"
+import { electionTimeoutMs, type LogConfig } from "./config.ts"
+import { appliedAfter, type ClientConfig, fromParts, isDue, nothingApplied, toParts } from "./LogClients.ts"
 import { Confirmations, Copies, quorumsOf, vocabularyOf, Votes } from "./replicaChecks.ts"
 import { Statements } from "./Statements.ts"
 import type { Traffic } from "./Traffic.ts"
 
-const propose = Effect.fnUntraced(function* (log: ReplicatedLogService, node: NodeId, { thinkMs }: Habits) {
+const propose = Effect.fnUntraced(function* (log: ReplicatedLogService, node: NodeId, { thinkMs }: ClientConfig) {
   yield* Effect.sleep(yield* Random.nextBetween(0, 4 * thinkMs))
   yield* Effect.forkChild(log.propose(`${node}-${yield* between(0, 1_000_000)}`))
 })
 
 /** Reads until the log has dropped the next slot. */
-const read = Effect.fnUntraced(function* (log: ReplicatedLogService, habits: Habits) {
+const read = Effect.fnUntraced(function* (log: ReplicatedLogService, clientConfig: ClientConfig) {
   const snapshot = Option.getOrUndefined(yield* log.snapshot)
   let applied = snapshot === undefined ? nothingApplied : fromParts(snapshot.parts)
   let compacted = snapshot?.end ?? Slot.Slot.make(0)
@@ -37,9 +37,9 @@ const read = Effect.fnUntraced(function* (log: ReplicatedLogService, habits: Hab
     for (const [index, command] of commands.entries()) {
       applied = appliedAfter(applied, { slot, index, command: String(command) })
     }
-    if (!isDue(log, habits, compacted, Slot.advance(slot))) return Effect.void
+    if (!isDue(log, clientConfig, compacted, Slot.advance(slot))) return Effect.void
     compacted = Slot.advance(slot)
-    return log.compact({ end: compacted, parts: toParts(applied, habits) })
+    return log.compact({ end: compacted, parts: toParts(applied, clientConfig) })
   })
 })
 
@@ -47,22 +47,26 @@ const read = Effect.fnUntraced(function* (log: ReplicatedLogService, habits: Hab
  * The client of a lying node. It proposes and makes snapshots, so that the node and its twin have something to lie
  * about. Nobody judges what it gets.
  */
-const accomplice = (node: NodeId, habits: Habits): Layer.Layer<never, never, ReplicatedLog> =>
+const liarClient = (node: NodeId, clientConfig: ClientConfig): Layer.Layer<never, never, ReplicatedLog> =>
   Layer.effectDiscard(Effect.gen(function* () {
     const log = yield* ReplicatedLog
-    yield* Effect.forkScoped(Effect.forever(propose(log, node, habits)))
-    yield* Effect.forkScoped(Effect.forever(Effect.catchTag(read(log, habits), "Compacted", () => Effect.sleep(1))))
+    yield* Effect.forkScoped(Effect.forever(propose(log, node, clientConfig)))
+    yield* Effect.forkScoped(
+      Effect.forever(Effect.catchTag(read(log, clientConfig), "Compacted", () => Effect.sleep(1))),
+    )
   }))
 
 /** The lease options. `maxClockDrift` compares the slowest clock with the fastest one. */
-export const lease = ({ leaseMs, maxDrift }: Pick<Mix, "leaseMs" | "maxDrift">): Partial<Pick<Options, "lease">> =>
+export const lease = (
+  { leaseMs, maxDrift }: Pick<LogConfig, "leaseMs" | "maxDrift">,
+): Partial<Pick<Options, "lease">> =>
   leaseMs === null ? {} : { lease: { duration: leaseMs, maxClockDrift: 2 * maxDrift / (1 + maxDrift) } }
 
 const detectors = {
   "none": {},
   "heartbeat": { detector: heartbeat({ every: 100, timeout: 200 }) },
   "phi-accrual": { detector: phiAccrual({ every: 100, threshold: 2 }) },
-} as const satisfies Record<Mix["detector"], Partial<Options>>
+} as const satisfies Record<LogConfig["detector"], Partial<Options>>
 
 /** A monotonic clock that starts this many hours ahead. Real ones count from the boot, so no two agree. */
 const clockAhead = (hours: number): Layer.Layer<never> =>
@@ -74,23 +78,23 @@ const clockAhead = (hours: number): Layer.Layer<never> =>
     }),
   )
 
-/** Starts the nodes of a mix, with watchers that check the protocol. */
+/** Starts the nodes of a day, with watchers that check the protocol. */
 export const startCluster = (
   protocol: LogProtocol,
-  mix: Mix & Pick<Options, "founds">,
+  config: LogConfig & Pick<Options, "founds">,
   stage: Stage,
   tampering?: Tampering,
   traffic?: Traffic,
-  lying?: { readonly liars: ReadonlyArray<NodeId>; readonly habits: Habits },
+  lying?: { readonly liars: ReadonlyArray<NodeId>; readonly clientConfig: ClientConfig },
 ): Effect.Effect<Cluster.Cluster<ReplicatedLog, Refused>, Refused | Cluster.NodeDown, Scope.Scope> => {
-  const { defects, founds = false, pace, quorums, syncMs: syncTime } = mix
-  const members = names(mix.nodes)
+  const { defects, founds = false, pace, quorums, syncMs: syncTime } = config
+  const members = names(config.nodes)
   const options = {
     members,
     quorums,
     pace,
-    ...lease(mix),
-    ...detectors[mix.detector],
+    ...lease(config),
+    ...detectors[config.detector],
     // A lying leader can hold up every request for a few timeouts, and still keep its office.
     timeout: (bearsLies(protocol) ? 5 : 1) * electionTimeoutMs,
     restarts,
@@ -98,7 +102,7 @@ export const startCluster = (
   const layer = (id: NodeId, isReplaced: boolean) => {
     // A liar that has lost its disk keeps quiet about it.
     if (lying?.liars.includes(id)) {
-      return Layer.provideMerge(accomplice(id, lying.habits), protocol.layer({ ...options, id, founds }))
+      return Layer.provideMerge(liarClient(id, lying.clientConfig), protocol.layer({ ...options, id, founds }))
     }
     // After a lost disk, the first founder is told so. The others start as founders again.
     const rejoin = isReplaced && (!founds || id === members[0])
@@ -115,10 +119,10 @@ export const startCluster = (
       new Copies(stage, protocol, { members, quorums: own }),
       new Votes(stage, protocol, options),
       ...isConfirmed
-        ? [new Confirmations(stage, protocol, { ...mix, quorums: own, nowMs: () => monotonicMs(clock) })]
+        ? [new Confirmations(stage, protocol, { ...config, quorums: own, nowMs: () => monotonicMs(clock) })]
         : [],
     ]
-    const watcher = together(
+    const watcher = combineWatchers(
       new LogChecker(stage, protocol, own),
       ...isCommon && liars.length === 0 ? amongCorrect() : [],
       ...signs ? [new Statements(stage, members, liars)] : [],
@@ -131,10 +135,10 @@ export const startCluster = (
 // Asks nodes to hand over the leadership, as a stopping node does. Here the node keeps running.
 
 /** Draws the average time between two requests to a node, in milliseconds: frequent, occasional or rare. */
-export const drawEveryMs: Effect.Effect<number> = oneOf(1000, 10_000, 1_000_000)
+export const drawResignEveryMs: Effect.Effect<number> = oneOf(1000, 10_000, 1_000_000)
 
 /** Asks a node to hand over again and again, over all its lives. A node that does not lead ignores the request. */
-const operate = (
+const handOverRepeatedly = (
   { on }: Cluster.Cluster<ReplicatedLog, unknown>,
   node: NodeId,
   everyMs: number,
@@ -144,8 +148,8 @@ const operate = (
 }
 
 /** Starts that for each node. It runs until its fiber is interrupted or the scope closes. */
-export const startOperator = (
+export const startHandovers = (
   cluster: Cluster.Cluster<ReplicatedLog, unknown>,
   everyMs: number,
 ): Effect.Effect<ReadonlyArray<Fiber.Fiber<never>>, never, Scope.Scope> =>
-  Effect.forEach(cluster.nodes, (node) => Effect.forkScoped(operate(cluster, node, everyMs)))
+  Effect.forEach(cluster.nodes, (node) => Effect.forkScoped(handOverRepeatedly(cluster, node, everyMs)))

@@ -28,19 +28,19 @@ import type { Role } from "../../../role/Role.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import type { Stage } from "../Subject.ts"
 import { isEmpty, valueIn, variantsOf, type Watcher } from "../watchedCluster.ts"
-import type { Mix } from "./Mix.ts"
+import type { LogConfig } from "./config.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // What the checks on replicas understand of a protocol. They find it out from its role, never from its name.
 
 /** The messages whose meaning the checks know. Any protocol may use them. */
-export type Said = OfMultiPaxos | OfRaft | OfViewstamped | Answer
+export type KnownMessage = OfMultiPaxos | OfRaft | OfViewstamped | Answer
 
 /** What the checks understand of a protocol. */
 interface Vocabulary {
   /** The tags of the known messages that it uses. A message of its own with such a tag may mean something else. */
   readonly tags: ReadonlySet<string>
-  readonly isKnown: (message: unknown) => message is Said
+  readonly isKnown: (message: unknown) => message is KnownMessage
   /** Whether a replica keeps its latest leadership as a ballot. If it keeps a round, each round has one leader. */
   readonly keepsBallots: boolean
   /** Whether it has the state and the disk of the common parts of logs. */
@@ -71,7 +71,8 @@ export const vocabularyOf: (protocol: LogProtocol) => Vocabulary = memoize((prot
     tags,
     isCommon: "whole" in initial,
     signs: messagesOf(role).includes(PrePrepare.schema.ast),
-    isKnown: (message): message is Said => Predicate.hasProperty(message, "_tag") && tags.has(String(message._tag)),
+    isKnown: (message): message is KnownMessage =>
+      Predicate.hasProperty(message, "_tag") && tags.has(String(message._tag)),
     keepsBallots: typeof Reflect.get(initial, protocol.latest.slice(protocol.latest.indexOf(".") + 1, -1)) !== "number",
   }
 })
@@ -84,7 +85,7 @@ export const quorumsOf = ({ engineOf }: LogProtocol, given: Quorums): Quorums =>
 // The base of the checks. It picks the events of replicas out of a day, and gives them types.
 
 /** The messages by which a node supports a candidate. */
-export const votes: ReadonlySet<Said["_tag"]> = new Set(["Promise", "Vote", "DoViewChange"])
+export const votes: ReadonlySet<KnownMessage["_tag"]> = new Set(["Promise", "Vote", "DoViewChange"])
 
 /** The leadership of a round that has one leader. */
 export const ofRound = (round: number): Ballot.Ballot => ({ ...Ballot.zero, round })
@@ -112,13 +113,13 @@ export abstract class ReplicaWatcher implements Watcher {
   }
 
   /** A replica sends a message to another. */
-  protected sent(_from: NodeId, _to: NodeId, _message: Said): void {}
+  protected sent(_from: NodeId, _to: NodeId, _message: KnownMessage): void {}
 
   /** A client asks a replica, or a replica answers a client. */
-  protected served(_from: NodeId, _to: NodeId, _message: Said): void {}
+  protected served(_from: NodeId, _to: NodeId, _message: KnownMessage): void {}
 
   /** A replica receives a message from another. */
-  protected received(_from: NodeId, _to: NodeId, _message: Said): void {}
+  protected received(_from: NodeId, _to: NodeId, _message: KnownMessage): void {}
 
   protected emitted(_node: NodeId, _event: Event): void {}
 
@@ -159,7 +160,7 @@ export abstract class ReplicaWatcher implements Watcher {
   }
 
   /** The rank of the leadership in which the sender of a message takes part. */
-  protected ballotOf(message: Said): Ballot.Ballot | undefined {
+  protected ballotOf(message: KnownMessage): Ballot.Ballot | undefined {
     if ("ballot" in message) return this.rank(message.ballot)
     if ("promised" in message) return this.rank(message.promised)
     if ("term" in message) return ofRound(message.term)
@@ -183,12 +184,12 @@ export abstract class ReplicaWatcher implements Watcher {
 // decided something.
 
 /** The settings that confirmations depend on, and the true time in milliseconds. */
-interface Timing extends Pick<Mix, "quorums" | "leaseMs" | "maxDrift"> {
+interface Timing extends Pick<LogConfig, "quorums" | "leaseMs" | "maxDrift"> {
   readonly nowMs: () => number
 }
 
 /** The messages by which a node votes, for another node or for itself. */
-const electing: ReadonlySet<Said["_tag"]> = new Set([...votes, "Prepare", "RequestVote"])
+const electing: ReadonlySet<KnownMessage["_tag"]> = new Set([...votes, "Prepare", "RequestVote"])
 
 /** The confirmations of one leadership by one follower, in true time. */
 class Confirming {
@@ -221,7 +222,7 @@ export class Confirmations extends ReplicaWatcher {
     this.#timing = timing
   }
 
-  protected override served(from: NodeId, to: NodeId, message: Said): void {
+  protected override served(from: NodeId, to: NodeId, message: KnownMessage): void {
     if (message._tag === "ReadIndex") this.#readAtMs.set(`${from} ${message.request}`, this.#timing.nowMs())
     else if (message._tag === "ReadAt") {
       for (const request of message.requests) {
@@ -230,7 +231,7 @@ export class Confirmations extends ReplicaWatcher {
     }
   }
 
-  protected override sent(from: NodeId, _to: NodeId, message: Said): void {
+  protected override sent(from: NodeId, _to: NodeId, message: KnownMessage): void {
     const ballot = this.ballotOf(message)
     if (message._tag === "Confirmed") {
       const confirming = this.#confirmingOf(message.ballot, from)
@@ -242,7 +243,7 @@ export class Confirmations extends ReplicaWatcher {
     }
   }
 
-  protected override received(from: NodeId, to: NodeId, message: Said): void {
+  protected override received(from: NodeId, to: NodeId, message: KnownMessage): void {
     if (message._tag === "Confirmed") this.#confirmingOf(message.ballot, from).receivedAtMs = this.#timing.nowMs()
     if (message._tag !== "Confirm" || this.#timing.leaseMs === null) return
     const { askedAtMs } = this.#confirmingOf(message.ballot, to)
@@ -350,7 +351,7 @@ export class Copies extends ReplicaWatcher {
     }
   }
 
-  protected override sent(from: NodeId, to: NodeId, { _tag }: Said): void {
+  protected override sent(from: NodeId, to: NodeId, { _tag }: KnownMessage): void {
     if (_tag !== "Vote") return
     const [voter, candidate] = [this.#states.get(from), this.#states.get(to)]
     if (voter === undefined || candidate?.mode._tag !== "Candidate") return
@@ -363,7 +364,7 @@ export class Copies extends ReplicaWatcher {
     }
   }
 
-  protected override served(from: NodeId, _to: NodeId, message: Said): void {
+  protected override served(from: NodeId, _to: NodeId, message: KnownMessage): void {
     const { size } = this.#decisions
     if (message._tag !== "ReadAt" || message.slot <= size) return
     this.violatedOnce(`${from} gives the read index ${message.slot}, but only ${size} slots are decided`)
@@ -427,7 +428,7 @@ export class Copies extends ReplicaWatcher {
 // Checks how replicas vote, over all their lives and disks. A wrong vote elects a second leader only in a close election.
 
 /** The messages that count towards a quorum. */
-const counting: ReadonlySet<Said["_tag"]> = new Set([...votes, "Accepted", "Appended", "Confirmed"])
+const counting: ReadonlySet<KnownMessage["_tag"]> = new Set([...votes, "Accepted", "Appended", "Confirmed"])
 
 /** What a node has done with its vote. */
 class Voter {
@@ -463,7 +464,7 @@ export class Votes extends ReplicaWatcher {
     if (isFirst && hasRun && isEmpty(found)) voter.answers = new Map()
   }
 
-  protected override sent(from: NodeId, to: NodeId, message: Said): void {
+  protected override sent(from: NodeId, to: NodeId, message: KnownMessage): void {
     const { answers, supported } = this.#voterOf(to)
     if (answers !== undefined && !answers.has(from)) {
       if (message._tag === "Rejoined") {

@@ -17,15 +17,15 @@ import { Events } from "../../simulation/Events.ts"
 import type { Nemesis } from "../../simulation/mod.ts"
 import { oneOf } from "../chance.ts"
 import { logSituations, reachable } from "../claims.ts"
-import { lenient } from "../node/situations.ts"
+import { ignoringUndeclared } from "../node/situations.ts"
 import { drawNodeCountWithin, neededOf, spareOf } from "../sizes.ts"
 import type { Setup, Stage, Subject, Tampering } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
 import { names } from "../watchedCluster.ts"
-import { drawEveryMs, startCluster, startOperator } from "./cluster.ts"
+import { drawResignEveryMs, startCluster, startHandovers } from "./cluster.ts"
+import { boundMs, boundMsOf, canLose, drawLogConfig, electionTimeoutMs, type LogConfig } from "./config.ts"
 import * as LogClients from "./LogClients.ts"
 import { awaitReaders, checkHeldReaders, type Snapshots } from "./LogClients.ts"
-import { boundMs, boundMsOf, canLose, drawFor, electionTimeoutMs, type Mix } from "./Mix.ts"
 import { vocabularyOf } from "./replicaChecks.ts"
 import * as Statements from "./Statements.ts"
 import { checkCalm, Traffic } from "./Traffic.ts"
@@ -54,8 +54,8 @@ const foundAgain = ({ loseDisk, nodes, restart }: Nemesis.Target<unknown>): Effe
     }
   })
 
-/** The settings of the log, and those of its readers and its operator. */
-interface Settings extends Mix, Snapshots {
+/** The settings of the log, and those of its readers and its handovers. */
+interface DayConfig extends LogConfig, Snapshots {
   readonly resignEveryMs: number
   /** Whether the nodes found their cluster together. */
   readonly founds: boolean
@@ -74,40 +74,40 @@ const withAnyCommands = ({ acknowledged, readings, refused }: LogHistory.LogHist
 })
 
 /** The day with these settings. `tampering` can plant a bug. */
-const setupOf = (protocol: LogProtocol, mix: Settings, tampering?: Tampering): Setup => {
-  const { founds, maxDown, maxDrift, minority, nodes } = mix
-  const canLoseDisks = mix.canLoseDisks && protocol.disksThatMayBeLost(nodes) > 0
+const setupOf = (protocol: LogProtocol, config: DayConfig, tampering?: Tampering): Setup => {
+  const { founds, maxDown, maxDrift, minority, nodes } = config
+  const canLoseDisks = config.canLoseDisks && protocol.disksThatMayBeLost(nodes) > 0
   // One of two members may lose its disk, but the other cannot go on without it.
-  const spare = canLose(protocol, mix)
+  const spare = canLose(protocol, config)
   const usual = { canLose: canLoseDisks ? 1 : spare, canLoseForEver: spare > 0, canLoseDisks }
   // Founders need each other. So faults may strike before they have their votes only if every node comes back whole.
   const strikesFounders = founds && minority === "recovers too" && !canLoseDisks
   const losses = strikesFounders ? { ...usual, canLose: 0 } : usual
   return {
-    mix,
+    mix: config,
     nodes: names(nodes),
     limits: { ...losses, maxDown, maxDrift, needed: neededOf(protocol, names(nodes)) },
     minority,
-    away: spareOf(protocol, mix),
+    away: spareOf(protocol, config),
     boundMs: boundMsOf(protocol, nodes),
     restoreMs: boundMs,
     start: Effect.fnUntraced(function* (given, liars = []) {
       const correct = names(nodes).filter((node) => !liars.includes(node))
-      const stage = lenient(given)
+      const stage = ignoringUndeclared(given)
       const traffic = new Traffic()
-      const cluster = yield* startCluster(protocol, mix, stage, tampering, traffic, { liars, habits: mix })
-      const logClients = new LogClients.LogClients(cluster, { ...mix, reads: protocol.reads !== "none" }, stage)
+      const cluster = yield* startCluster(protocol, config, stage, tampering, traffic, { liars, clientConfig: config })
+      const logClients = new LogClients.LogClients(cluster, { ...config, reads: protocol.reads !== "none" }, stage)
       if (founds && !strikesFounders) yield* awaitFounding(correct, (node) => logClients.votes(node))
       for (const node of correct) yield* Effect.forkScoped(logClients.reader(node))
       const clients = yield* Effect.forEach(correct, (node) => Effect.forkScoped(logClients.client(node)))
-      const operators = yield* startOperator(cluster, mix.resignEveryMs)
+      const handovers = yield* startHandovers(cluster, config.resignEveryMs)
       return {
         cluster,
         faultsEnded: () => traffic.begin(),
         insist: (node) => logClients.insist(node),
         votes: (node) => logClients.votes(node),
         rest: Effect.andThen(
-          Fiber.interruptAll([...clients, ...operators]),
+          Fiber.interruptAll([...clients, ...handovers]),
           liars.length > 0 ? Effect.void : checkCalm(traffic, nodes, stage),
         ),
         ...liars.length > 0 && { judged: () => amongLiars },
@@ -125,25 +125,25 @@ const setupOf = (protocol: LogProtocol, mix: Settings, tampering?: Tampering): S
 // Subjects whose days are drawn from a seed.
 
 /** Whether replicas can wait for their vote on an empty disk. Such replicas keep the field `whole` on disk. */
-const canWaitForVote = (protocol: LogProtocol, { nodes, quorums }: Mix): Effect.Effect<boolean> =>
+const canWaitForVote = (protocol: LogProtocol, { nodes, quorums }: LogConfig): Effect.Effect<boolean> =>
   Effect.map(
     Effect.orDie(settle(quorums)),
     (options) => protocol.disksThatMayBeLost(nodes) > 0 && protocol.makeReplica(options).durable.includes("whole"),
   )
 
-const drawMix = Effect.fnUntraced(function* (protocol: LogProtocol) {
-  const drawn = yield* drawFor(protocol)
-  const habits = yield* Effect.all({
+const drawConfig = Effect.fnUntraced(function* (protocol: LogProtocol) {
+  const drawn = yield* drawLogConfig(protocol)
+  const clientConfig = yield* Effect.all({
     compactEvery: oneOf(2, 5, 20, 1_000_000),
     partLength: oneOf(200, 2000),
-    resignEveryMs: drawEveryMs,
+    resignEveryMs: drawResignEveryMs,
   })
   // With one slot per message, a fault can come between any two slots. A long log would take too long to send that way.
-  const isOneByOne = habits.compactEvery < 1_000_000 && (yield* Random.nextBoolean)
+  const isOneByOne = clientConfig.compactEvery < 1_000_000 && (yield* Random.nextBoolean)
   const canWaitForOthers = Math.min(drawn.quorums.phase1, drawn.quorums.phase2) > 1
   return {
     ...drawn,
-    ...habits,
+    ...clientConfig,
     pace: isOneByOne ? { ...drawn.pace, maxTransfer: 1 } : drawn.pace,
     founds: canWaitForOthers && (yield* Random.nextBoolean) && (yield* canWaitForVote(protocol, drawn)),
     // Most mistakes in a recovery show only if a disk is lost while other nodes fail too.
@@ -164,7 +164,7 @@ export const ofLog = (protocol: LogProtocol, tampering?: Tampering): Subject => 
     ...LogClients.situations,
     ...vocabularyOf(protocol).signs ? Statements.situations : [],
   ]),
-  draw: Effect.map(drawMix(protocol), (mix) => setupOf(protocol, mix, tampering)),
+  draw: Effect.map(drawConfig(protocol), (config) => setupOf(protocol, config, tampering)),
 })
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -178,7 +178,7 @@ const views = [undefined, "decisions in two views or more", "decisions in three 
 const twinsSituations = [...decisions, ...views.filter((view) => view !== undefined)]
 
 /** A light load, so that the partitions alone decide what happens. */
-const mixOf = (nodes: number): Settings => ({
+const twinsConfig = (nodes: number): DayConfig => ({
   ...{ nodes, quorums: majority(nodes), minority: "recovers too" },
   pace: { window: 3, maxBatch: 10, maxPending: 10, maxTransfer: 10, maxMessageLength: 2 ** 21, maxParts: 8, keep: 0 },
   ...{ syncMs: 1, defects: 0, thinkMs: 300, rhythm: { busyMs: 1000, quietMs: 0 } },
@@ -190,7 +190,7 @@ const mixOf = (nodes: number): Settings => ({
 const watchProgress = Effect.fnUntraced(function* ({ situations }: Stage, correct: ReadonlyArray<NodeId>) {
   const [clock, listen] = [yield* Clock.Clock, yield* Events]
   const viewOf = new Map<NodeId, number>()
-  const fruitful = new Set<number | undefined>()
+  const decidedViews = new Set<number | undefined>()
   let end = 0
   listen?.((traced) => {
     if (traced._tag !== "Emitted" || !correct.includes(traced.self.node)) return
@@ -201,8 +201,8 @@ const watchProgress = Effect.fnUntraced(function* ({ situations }: Stage, correc
     const decision = decisions[Scenarios.roundAt(clock.currentTimeMillisUnsafe())]
     if (decision === undefined) return
     situations.reached(decision)
-    const view = fruitful.has(viewOf.get(node)) ? undefined : views[fruitful.size]
-    fruitful.add(viewOf.get(node))
+    const view = decidedViews.has(viewOf.get(node)) ? undefined : views[decidedViews.size]
+    decidedViews.add(viewOf.get(node))
     if (view !== undefined) situations.reached(view)
   })
 })
@@ -217,7 +217,7 @@ export const ofTwins = (protocol: LogProtocol): Subject => ({
     schedule: (number) => Scenarios.schedule(nodes, twins, number),
   }),
   draw: Effect.map(drawNodeCountWithin(protocol, [4]), (nodes) => {
-    const setup = setupOf(protocol, mixOf(nodes))
+    const setup = setupOf(protocol, twinsConfig(nodes))
     return {
       ...setup,
       start: (stage, liars = []) =>

@@ -39,7 +39,7 @@ import type { Route } from "../services/Workload.ts"
 import type { Stage, Tampering } from "../Subject.ts"
 import { ViewChecker } from "../views/Checker.ts"
 import { isEmpty, plantedDefect, watchedCluster, type Watcher } from "../watchedCluster.ts"
-import { foundersOf, machinesOf, type Mix, strangersOf } from "./Mix.ts"
+import { type DeploymentConfig, foundersOf, machinesOf, strangersOf } from "./config.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Watches deployed nodes: their views, and in view 1 also the rules of their protocol.
@@ -204,7 +204,7 @@ const timersOf = ({ within }: Software): Layer.Layer<never> =>
   within === undefined ? Layer.empty : Layer.effect(Timers, Effect.map(Timers, (timers) => ({ ...timers, within })))
 
 /** The parts of each node. */
-const partsOf = (software: Software, { pace, sessionTimeToLiveMs }: Mix): ServeParts => ({
+const partsOf = (software: Software, { pace, sessionTimeToLiveMs }: DeploymentConfig): ServeParts => ({
   protocols: () => pace === "tight" ? allTightened(protocolsOf(software)) : protocolsOf(software),
   replica: (options) =>
     Layer.provide(
@@ -226,34 +226,34 @@ export const usual: Installation = (same) => same
 class Inventory {
   readonly installed: Map<NodeId, Installation>
   readonly traffic = new Traffic()
-  readonly watch: NodeChecker
-  readonly #mix: Mix
+  readonly checker: NodeChecker
+  readonly #config: DeploymentConfig
   readonly #software: Software
 
-  constructor(mix: Mix, software: Software, stage: Stage, initial: Installation) {
+  constructor(config: DeploymentConfig, software: Software, stage: Stage, initial: Installation) {
     const { protocol } = software
-    const founders = foundersOf(mix)
+    const founders = foundersOf(config)
     const first = View.first(founders.map((node) => ({ node, address: Site.addressOf(node) })), protocol.name)
     this.installed = new Map(founders.map((node) => [node, initial]))
-    this.watch = new NodeChecker(stage, first, protocol, protocolsOf(software)[0], [this.traffic])
-    this.#mix = mix
+    this.checker = new NodeChecker(stage, first, protocol, protocolsOf(software)[0], [this.traffic])
+    this.#config = config
     this.#software = software
   }
 
   /** Founders keep their first settings, however stale. Once the cluster has changed, a new disk needs `join`. */
   programOf(node: NodeId, isReplaced: boolean): Program | undefined {
-    const { founders, members, number } = this.watch.latest
-    const { lease: leased } = lease(this.#mix)
+    const { founders, members, number } = this.checker.latest
+    const { lease: leased } = lease(this.#config)
     const joins = !founders.includes(node) || (isReplaced && number > 1)
     const settings = {
       ...joins ? { join: View.namesOf(members).map(Site.clientPortOf).join() } : { members: Site.membersOf(founders) },
-      ...leased && { lease: `${this.#mix.leaseMs} millis`, leaseClockDrift: leased.maxClockDrift },
+      ...leased && { lease: `${this.#config.leaseMs} millis`, leaseClockDrift: leased.maxClockDrift },
       protocol: this.#software.protocol.name,
-      snapshotBytes: this.#mix.compactAfterLength,
+      snapshotBytes: this.#config.compactAfterLength,
       ...this.#software.neighbours?.settings,
     }
     const software = { ...this.#software, services: this.#software.servicesAt?.(node) ?? this.#software.services }
-    const references = Context.make(ServeParts, partsOf(software, this.#mix)).pipe(
+    const references = Context.make(ServeParts, partsOf(software, this.#config)).pipe(
       Context.add(Machine, this.#software.machine),
       // The tables of a day are tiny. On days with many snapshots, they still move into the store.
       Context.add(HeapShare, 0.05),
@@ -275,7 +275,7 @@ const watchAlarms = Effect.fnUntraced(function* ({ statusOf }: Site.Site, machin
 /** Running machines. */
 export interface Deployment {
   readonly site: Site.Site
-  readonly watch: NodeChecker
+  readonly checker: NodeChecker
   readonly traffic: Traffic
   /** The members of the latest view. */
   readonly members: () => ReadonlyArray<NodeId>
@@ -297,16 +297,16 @@ export interface Deployment {
 
 /** Starts the founders. A node that stops is a violation, unless a fault or an accident explains it. */
 export const make: (
-  mix: Mix,
+  config: DeploymentConfig,
   software: Software,
   stage: Stage,
   initial: Installation,
 ) => Effect.Effect<Deployment, never, Scope.Scope> = Effect
-  .fnUntraced(function* (mix, software, stage, initial) {
-    const inventory = new Inventory(mix, software, stage, initial)
-    const { installed, traffic, watch } = inventory
+  .fnUntraced(function* (config, software, stage, initial) {
+    const inventory = new Inventory(config, software, stage, initial)
+    const { installed, traffic, checker } = inventory
     const expected = new Map<NodeId, { readonly words: string; readonly stopped: Deferred.Deferred<void> }>()
-    const strangers = strangersOf(mix)
+    const strangers = strangersOf(config)
     const listeners = new Set<HandshakeListener>()
     const fork = yield* FiberSet.makeRuntime<never, void>()
     const onFailure = (machine: NodeId, { error: { message }, hasDiskFailed }: Failure) =>
@@ -321,25 +321,25 @@ export const make: (
     const { network = (same: NetworkService) => same } = software.tampering ?? {}
     const tampering = { ...software.tampering, network: (own: NetworkService) => network(traffic.counted(own)) }
     const site: Site.Site = yield* Site.make({
-      nodes: [...machinesOf(mix), ...strangers],
+      nodes: [...machinesOf(config), ...strangers],
       links: calm,
-      syncTime: mix.syncMs,
+      syncTime: config.syncMs,
       programOf: (machine, isReplaced) => inventory.programOf(machine, isReplaced),
       onFailure,
       elsewhere: (address) => software.neighbours?.reach(address),
       onHandshake: (...handshake) => listeners.forEach((listener) => listener(...handshake)),
-    }, (options) => watchedCluster({ ...options, defects: mix.defects }, watch, tampering))
+    }, (options) => watchedCluster({ ...options, defects: config.defects }, checker, tampering))
 
     // A fault may crash a machine again while it starts.
     const restart = (machine: NodeId) => Effect.ignore(site.restart(machine))
     const reboot = (machine: NodeId, before: Effect.Effect<void>) =>
       Effect.uninterruptible(Effect.map(before, () => void fork(restart(machine))))
     const uninstall = (machine: NodeId) => Effect.sync(() => void installed.delete(machine))
-    for (const machine of machinesOf(mix)) yield* Effect.forkScoped(watchAlarms(site, machine, stage))
-    const members = () => View.namesOf(watch.latest.members)
+    for (const machine of machinesOf(config)) yield* Effect.forkScoped(watchAlarms(site, machine, stage))
+    const members = () => View.namesOf(checker.latest.members)
     return {
-      site: { ...site, nodes: machinesOf(mix), restart },
-      watch,
+      site: { ...site, nodes: machinesOf(config), restart },
+      checker,
       traffic,
       members,
       route: () => ({

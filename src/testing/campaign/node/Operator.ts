@@ -17,11 +17,11 @@ import type { Status } from "../../../replicated/wire/messages.ts"
 import { needsViewService } from "../../../serve/protocols.ts"
 import { addressOf, membershipOn } from "../../cluster/Site.ts"
 import { pick, sleepAbout } from "../chance.ts"
-import { boundMs } from "../log/Mix.ts"
+import { boundMs } from "../log/config.ts"
 import { checkCalm } from "../log/Traffic.ts"
 import type { Stage } from "../Subject.ts"
+import { type DeploymentConfig, machinesOf } from "./config.ts"
 import { type Deployment, Probe, protocolsOf, type Software } from "./Deployment.ts"
-import { machinesOf, type Mix } from "./Mix.ts"
 import type { NodeSituation } from "./situations.ts"
 
 /** The time between two attempts, and between two looks at the cluster. */
@@ -36,22 +36,22 @@ export const replace = (old: NodeId, node: NodeId): Change => ({ _tag: "Replace"
 /** The tools of an operator. */
 export class Operator {
   readonly deployment: Deployment
-  readonly mix: Mix
+  readonly config: DeploymentConfig
   readonly stage: Stage
   /** Done once faults have ended. The operator then finishes its work without pauses. */
   readonly faultsEnded: Deferred.Deferred<void> = Deferred.makeUnsafe()
   /** What the operator is doing, for the report of a day on which it never finishes. */
   doing = "nothing"
 
-  constructor(deployment: Deployment, mix: Mix, stage: Stage) {
+  constructor(deployment: Deployment, config: DeploymentConfig, stage: Stage) {
     this.deployment = deployment
-    this.mix = mix
+    this.config = config
     this.stage = stage
   }
 
   /** The machine of the cluster that runs no member, if there is one. */
   get spare(): NodeId | undefined {
-    return machinesOf(this.mix).find((machine) => !View.lists(this.deployment.watch.latest, machine))
+    return machinesOf(this.config).find((machine) => !View.lists(this.deployment.checker.latest, machine))
   }
 
   reached(situation: NodeSituation): void {
@@ -156,13 +156,13 @@ export const join = (operator: Operator, node: NodeId, change: Change = add(node
 
 /** Makes one change that the cluster can bear, by the claims of its first protocol. The others bear as much. */
 export const change = Effect.fnUntraced(function* (operator: Operator, software: Software) {
-  const { deployment, mix, spare } = operator
+  const { deployment, config, spare } = operator
   const { nodesThatMayFail, sizes } = software.protocol
   const known = protocolsOf(software)
   const protocols = known.map(({ name }) => name).filter((name) => !needsViewService(known, name))
   const members = deployment.members()
   const [old, protocol] = [yield* pick(members), yield* pick(protocols)]
-  const canShrink = members.length > sizes.least && nodesThatMayFail(members.length - 1) >= mix.canLose
+  const canShrink = members.length > sizes.least && nodesThatMayFail(members.length - 1) >= config.canLose
   yield* yield* pick([
     operator.insist({ _tag: "Protocol", protocol }),
     ...canShrink ? [operator.remove(old)] : [],
@@ -223,7 +223,7 @@ export class Recovery {
 
   /** Checks the bytes that the recovery has cost, and those of an idle cluster. Call it once the load has stopped. */
   get checkTraffic(): Effect.Effect<void> {
-    const { deployment: { traffic }, mix, stage } = this.#operator
-    return checkCalm(traffic, machinesOf(mix).length, stage, { calmMs: 1000, idleSeconds: 2 })
+    const { deployment: { traffic }, config, stage } = this.#operator
+    return checkCalm(traffic, machinesOf(config).length, stage, { calmMs: 1000, idleSeconds: 2 })
   }
 }

@@ -21,8 +21,8 @@ import type { Contents } from "../../../storage/Storage.ts"
 import { addressOf, isFounded, membershipOn, membersOf } from "../../cluster/Site.ts"
 import { pick } from "../chance.ts"
 import type { Stage } from "../Subject.ts"
+import { type Accident, foundersOf, strangersOf } from "./config.ts"
 import { type Installation, Probe } from "./Deployment.ts"
-import { type Accident, foundersOf, strangersOf } from "./Mix.ts"
 import { add, join, type Operator, replace } from "./Operator.ts"
 import type { NodeSituation } from "./situations.ts"
 
@@ -38,7 +38,7 @@ const spareOf = ({ spare }: Operator): NodeId => {
 const waitsFor = (node: NodeId) => ({ note }: Progress): boolean => note.startsWith(`waiting for ${node} to start`)
 
 /** The operator interrupts a replacement before the new node runs. The cluster must finish it by itself. */
-const interrupted = Effect.fnUntraced(function* (operator: Operator, { node: old, pauseMs }: Accident) {
+const interruptedCommand = Effect.fnUntraced(function* (operator: Operator, { node: old, pauseMs }: Accident) {
   const { deployment } = operator
   const [node, before] = [spareOf(operator), deployment.members()]
   yield* operator.insist(replace(old, node), waitsFor(node))
@@ -51,7 +51,7 @@ const interrupted = Effect.fnUntraced(function* (operator: Operator, { node: old
 })
 
 /** The operator interrupts a wrong command, and gives the right one. That one must count, or be refused. */
-const corrected = Effect.fnUntraced(function* (operator: Operator, { node: old, pauseMs }: Accident) {
+const correctedCommand = Effect.fnUntraced(function* (operator: Operator, { node: old, pauseMs }: Accident) {
   const { deployment } = operator
   const [node, before] = [spareOf(operator), deployment.members()]
   const right = yield* pick([replace(old, node), add(node)])
@@ -70,7 +70,7 @@ const corrected = Effect.fnUntraced(function* (operator: Operator, { node: old, 
   const kept = before.filter((member) => right._tag === "Add" || member !== old)
   operator.expectMembers([...kept, node], `correcting ${JSON.stringify(wrong)} to ${JSON.stringify(right)}`)
   // The next accident needs a spare machine again.
-  const leaver = before.find((member) => !View.lists(deployment.watch.latest, member))
+  const leaver = before.find((member) => !View.lists(deployment.checker.latest, member))
   yield* operator.remove(leaver ?? old)
 })
 
@@ -78,7 +78,7 @@ const corrected = Effect.fnUntraced(function* (operator: Operator, { node: old, 
 // A node that was started with too little memory.
 
 /** Less than the first snapshot of any service takes. */
-const maxBytes = 100
+const tooFewBytes = 100
 
 /** How long a leader may take to hear of a node's memory. */
 const noticeMs = 3000
@@ -94,7 +94,7 @@ const fullNode = Effect.fnUntraced(function* (operator: Operator, { node, pauseM
   const { deployment } = operator
   yield* deployment.start(node, ({ references, ...usual }) => ({
     ...usual,
-    references: Context.add(references, MostBytes, maxBytes),
+    references: Context.add(references, MostBytes, tooFewBytes),
   }))
   yield* operator.pause(noticeMs + pauseMs)
   yield* Effect.catch(operator.write, ({ message }) =>
@@ -139,7 +139,7 @@ const asProposed = (batch: Schema.Json): Schema.Json =>
   Object.fromEntries(Object.entries<Schema.Json>(Object(batch)).filter(([field]) => batchFields.includes(field)))
 
 /** A log that proposes batches in the release's form, and reports those which the release would apply differently. */
-const checked = (log: ReplicatedLogService, node: NodeId, { violated }: Stage): ReplicatedLogService => ({
+const releasedLog = (log: ReplicatedLogService, node: NodeId, { violated }: Stage): ReplicatedLogService => ({
   ...log,
   propose: (batch) => log.propose(asProposed(batch)),
   follow: (from, take) =>
@@ -174,7 +174,7 @@ export const lastRelease = (stage: Stage): Installation => ({ node, references, 
         Layer.effect(Replica, Effect.map(Replica, withoutTransactions)),
         parts.replica({ ...options, rules }),
       ),
-      Layer.effect(ReplicatedLog, Effect.map(ReplicatedLog, (log) => checked(log, node, stage))),
+      Layer.effect(ReplicatedLog, Effect.map(ReplicatedLog, (log) => releasedLog(log, node, stage))),
     )
   return {
     node,
@@ -199,7 +199,7 @@ const upgrade = Effect.fnUntraced(function* (operator: Operator, { pauseMs }: Ac
 // A node that has missed much data, and catches up over a slow link while the leader serves many reads.
 
 /** Several times the slack of the bound on traffic. */
-const missed = "x".repeat(100_000)
+const missedText = "x".repeat(100_000)
 
 /** The delay of the node's messages. Some twenty rounds of reads fit into its round trip. */
 const delayMs = 100
@@ -218,7 +218,7 @@ const longAbsence = Effect.fnUntraced(function* (operator: Operator, { node }: A
   // A new member might wait for the absent one.
   yield* operator.awaitStatus("all members to vote", members(), ({ votes }) => votes)
   yield* stop(node)
-  const store = operator.asClient(Effect.flatMap(Probe.client, ({ Store }) => Store({ text: missed })))
+  const store = operator.asClient(Effect.flatMap(Probe.client, ({ Store }) => Store({ text: missedText })))
   yield* operator.step(`writing while ${node} is away`, Effect.eventually(store))
   yield* Deferred.await(faultsEnded)
   yield* Effect.eventually(operator.write)
@@ -266,7 +266,7 @@ const startOnCopy = Effect.fnUntraced(function* (operator: Operator, node: NodeI
 /** The copy is taken from a node in this state. The operator may try twice before it does what the node says. */
 const oldCopy = (state: "stopped" | "running") =>
   Effect.fnUntraced(function* (operator: Operator, { node, pauseMs }: Accident) {
-    const { members, site, start, stop, watch, wipe } = operator.deployment
+    const { members, site, start, stop, checker, wipe } = operator.deployment
     const { disk } = site.hardware(node)
     // The cure needs every other member.
     yield* operator.awaitStatus("all members to vote", members(), isFounded)
@@ -276,13 +276,13 @@ const oldCopy = (state: "stopped" | "running") =>
     yield* operator.pause(pauseMs)
     yield* moveOn(operator, node, copy)
     yield* stop(node)
-    watch.excused.add(node)
+    checker.excused.add(node)
     disk.putBack(copy)
     yield* startOnCopy(operator, node)
     if (yield* Random.nextBoolean) yield* startOnCopy(operator, node)
     operator.reached(`an old copy of a ${state} node's disk that was refused`)
     yield* wipe(node)
-    watch.excused.delete(node)
+    checker.excused.delete(node)
     yield* start(node)
     yield* operator.awaitStatus(`${node} to vote`, [node], ({ votes }) => votes)
   })
@@ -291,10 +291,10 @@ const oldCopy = (state: "stopped" | "running") =>
 // Nodes of another cluster at the addresses of this one. They know its secret.
 
 /** How long an address stays wrong at least. Peers dial it again within this time. */
-const leastMs = 1000
+const minWrongMs = 1000
 
 /** The other cluster has no clients. So anybody who asks it for more than its status has mistaken it. */
-const unused = (replica: RunningReplica, machine: NodeId, { violated }: Stage): RunningReplica => ({
+const expectingNoCalls = (replica: RunningReplica, machine: NodeId, { violated }: Stage): RunningReplica => ({
   ...replica,
   connect: (respond) => {
     const connection = replica.connect(respond)
@@ -310,14 +310,14 @@ const unused = (replica: RunningReplica, machine: NodeId, { violated }: Stage): 
   },
 })
 
-/** Runs a node of the cluster that has these nodes on these machines. Its events stay out of the watch, the journal and the trace. */
+/** Runs a node of the cluster that has these nodes on these machines. Its events stay out of the checks, the journal and the trace. */
 const stranger =
   (machines: ReadonlyMap<NodeId, NodeId>, node: NodeId, stage: Stage, cluster?: string): Installation =>
   ({ node: machine, references, settings: { protocol } }) => {
     const parts = Context.get(references, ServeParts)
     const replica: ServeParts["replica"] = (options) =>
       Layer.provide(
-        Layer.effect(Replica, Effect.map(Replica, (own) => unused(own, machine, stage))),
+        Layer.effect(Replica, Effect.map(Replica, (own) => expectingNoCalls(own, machine, stage))),
         parts.replica(options),
       )
     const members = membersOf([...machines.keys()], (node) => machines.get(node) ?? node)
@@ -334,7 +334,7 @@ const stranger =
 
 /** Until the scope closes, no node may talk to one of the other cluster. */
 const keepApart = (operator: Operator, situation: NodeSituation) => {
-  const strangers = strangersOf(operator.mix)
+  const strangers = strangersOf(operator.config)
   return operator.deployment.onHandshake((from, to, outcome) => {
     if (strangers.includes(from) === strangers.includes(to)) return
     if (outcome === "refused") operator.reached(situation)
@@ -344,15 +344,15 @@ const keepApart = (operator: Operator, situation: NodeSituation) => {
 
 /** A member is down, and its address goes to a single node of another cluster, which has the member's name. */
 const reusedAddress = Effect.fnUntraced(function* (operator: Operator, { node, pauseMs }: Accident) {
-  const { deployment: { members, site, start, stop }, mix, stage } = operator
-  const [machine] = strangersOf(mix)
+  const { deployment: { members, site, start, stop }, config, stage } = operator
+  const [machine] = strangersOf(config)
   if (machine === undefined) return yield* Effect.die(new Error("the day has no stranger to reuse an address"))
   yield* keepApart(operator, "a stranger at a member's address that was refused")
   yield* start(machine, stranger(new Map([[node, machine]]), node, stage, "staging"))
   yield* operator.awaitId([...members(), machine])
   yield* stop(node)
   site.assign(node, machine)
-  yield* operator.pause(leastMs + pauseMs)
+  yield* operator.pause(minWrongMs + pauseMs)
   yield* stop(machine)
   site.assign(node, node)
   yield* start(node)
@@ -360,9 +360,9 @@ const reusedAddress = Effect.fnUntraced(function* (operator: Operator, { node, p
 
 /** A second cluster has the same name and members. One node of each comes back at the address of the other. */
 const secondCluster = Effect.fnUntraced(function* (operator: Operator, { node, pauseMs }: Accident) {
-  const { deployment: { members, site, start, stop }, mix, stage } = operator
-  const strangers = strangersOf(mix)
-  const twins = Array.zip(foundersOf(mix), strangers)
+  const { deployment: { members, site, start, stop }, config, stage } = operator
+  const strangers = strangersOf(config)
+  const twins = Array.zip(foundersOf(config), strangers)
   const [name, twin] = twins.find(([name]) => name === node) ?? (yield* pick(twins))
   const startTwin = (name: NodeId, machine: NodeId) => start(machine, stranger(new Map(twins), name, stage))
   yield* keepApart(operator, "a node of a second cluster with the same name and members that was refused")
@@ -372,7 +372,7 @@ const secondCluster = Effect.fnUntraced(function* (operator: Operator, { node, p
   site.assign(node, twin)
   site.assign(twin, node)
   yield* Effect.andThen(start(node), startTwin(name, twin))
-  yield* operator.pause(leastMs + pauseMs)
+  yield* operator.pause(minWrongMs + pauseMs)
   yield* Effect.forEach([node, ...strangers], stop)
   for (const machine of [node, twin]) site.assign(machine, machine)
   yield* start(node)
@@ -388,8 +388,8 @@ const byKind: { readonly [kind in Accident["kind"]]: (operator: Operator, accide
     "reused address": reusedAddress,
     "second cluster": secondCluster,
     "last release": upgrade,
-    "interrupted command": interrupted,
-    "corrected command": corrected,
+    "interrupted command": interruptedCommand,
+    "corrected command": correctedCommand,
     "full node": fullNode,
     "long absence": longAbsence,
   }

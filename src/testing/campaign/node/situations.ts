@@ -29,13 +29,13 @@ export const nodeSituations = [
 export type NodeSituation = typeof nodeSituations[number]
 
 /** A stage that ignores the situations which its subject has not declared, such as the rarer ones of views. */
-export const lenient = (stage: Stage): Stage => {
+export const ignoringUndeclared = (stage: Stage): Stage => {
   const declared = new Set(Object.keys(stage.situations.counts))
   const reached = (name: string) => declared.has(name) ? stage.situations.reached(name) : undefined
   return { situations: Object.assign(new Situations<string>([]), { reached }), violated: stage.violated }
 }
 
-/** The situations that mishaps should bring about. */
+/** The situations that the faults of a log should bring about. */
 export const mishapSituations = [
   "a batch that was refused while later ones were under way",
   "a batch that was lost while later ones were under way",

@@ -99,7 +99,7 @@ export const withWrongAnswers = (
 })
 
 /** A connection that is open once it has `send`. */
-interface Link {
+interface TwinConnection {
   send?: (request: Request) => void
   close?: () => void
 }
@@ -108,8 +108,8 @@ interface Link {
 export const withTwin = (node: Transport, twin: Transport): Transport => ({
   address: node.address,
   connect: (listener) => {
-    let link: Link | undefined
-    const ofTwin = (own: Link): Listener => ({
+    let link: TwinConnection | undefined
+    const ofTwin = (own: TwinConnection): Listener => ({
       opened: (_, send) => own.send = send,
       responded: listener.responded,
       silent: () => {},
@@ -117,7 +117,7 @@ export const withTwin = (node: Transport, twin: Transport): Transport => ({
     })
     const toTwin = (request: Request) => {
       if (link !== undefined) return link.send?.(request)
-      const own: Link = {}
+      const own: TwinConnection = {}
       link = own
       own.close = twin.connect(ofTwin(own))
     }
@@ -145,12 +145,12 @@ export const withTwin = (node: Transport, twin: Transport): Transport => ({
 // connections, so a link has faults of its own.
 
 /** Each completes the sentence "The line from a to b …". */
-const troubles = ["is cut", "loses answers", "delays requests", "delays answers"] as const
+const linkFaults = ["is cut", "loses answers", "delays requests", "delays answers"] as const
 
-type Trouble = typeof troubles[number]
+type LinkFault = typeof linkFaults[number]
 
 /** Longer than most timeouts of calls and of transactions. */
-const longestMs = 6000
+const maxFaultMs = 6000
 
 /** How long a client may take to notice that its connection is dead. */
 const noticeMs = 2000
@@ -177,8 +177,8 @@ export class FaultyTransport {
   readonly #name: string
   readonly #latencyMs: number
   readonly #world: World
-  #trouble: Trouble | undefined
-  /** The longest delay while the trouble is one. */
+  #fault: LinkFault | undefined
+  /** The longest delay while the fault is one. */
   #delayMs = 0
   #onCall: (() => void) | undefined
 
@@ -188,7 +188,7 @@ export class FaultyTransport {
     this.#world = world
   }
 
-  /** Half of all lines have this latency, and the others almost none. So a message can overtake one on another line. */
+  /** Half of all links have this latency, and the others almost none. So a message can overtake one on another link. */
   static readonly make: (from: string, to: string, latencyMs: number) => Effect.Effect<FaultyTransport> = Effect
     .fnUntraced(
       function* (from, to, latencyMs) {
@@ -198,37 +198,41 @@ export class FaultyTransport {
       },
     )
 
-  /** Has troubles until it is interrupted. Each begins with one of the next few calls, so that it hits every step. */
-  readonly suffer: (everyMs: number) => Effect.Effect<never> = Effect.fnUntraced({ self: this }, function* (everyMs) {
-    const [{ dice }, recorder] = [this.#world, yield* Recorder]
-    const fault = this.#name
-    yield* Effect.addFinalizer(() => Effect.sync(() => this.#onCall = undefined))
-    while (true) {
-      yield* Effect.sleep(dice.below(2 * everyMs))
-      const [trouble, hasBegun] = [dice.oneOf<Trouble>(...troubles), yield* Deferred.make<void>()]
-      let calls = dice.below(4)
-      this.#onCall = () => {
-        if (calls-- > 0) return
-        this.#onCall = undefined
-        this.#trouble = trouble
-        this.#delayMs = dice.spread(300, longestMs)
-        recorder?.({ _tag: "FaultBegan", fault, label: `${fault} ${trouble}`, nodes: [] })
-        Deferred.doneUnsafe(hasBegun, Effect.void)
+  /** Has faults until it is interrupted. Each begins with one of the next few calls, so that it hits every step. */
+  readonly injectFaults: (everyMs: number) => Effect.Effect<never> = Effect.fnUntraced(
+    { self: this },
+    function* (everyMs) {
+      const [{ dice }, recorder] = [this.#world, yield* Recorder]
+      const name = this.#name
+      yield* Effect.addFinalizer(() => Effect.sync(() => this.#onCall = undefined))
+      while (true) {
+        yield* Effect.sleep(dice.below(2 * everyMs))
+        const [fault, hasBegun] = [dice.oneOf<LinkFault>(...linkFaults), yield* Deferred.make<void>()]
+        let calls = dice.below(4)
+        this.#onCall = () => {
+          if (calls-- > 0) return
+          this.#onCall = undefined
+          this.#fault = fault
+          this.#delayMs = dice.spread(300, maxFaultMs)
+          recorder?.({ _tag: "FaultBegan", fault: name, label: `${name} ${fault}`, nodes: [] })
+          Deferred.doneUnsafe(hasBegun, Effect.void)
+        }
+        yield* Effect.ensuring(
+          Effect.andThen(Deferred.await(hasBegun), Effect.sleep(dice.spread(500, maxFaultMs))),
+          Effect.sync(() => {
+            if (this.#fault !== undefined) recorder?.({ _tag: "FaultEnded", fault: name })
+            this.#fault = undefined
+          }),
+        )
       }
-      yield* Effect.ensuring(
-        Effect.andThen(Deferred.await(hasBegun), Effect.sleep(dice.spread(500, longestMs))),
-        Effect.sync(() => {
-          if (this.#trouble !== undefined) recorder?.({ _tag: "FaultEnded", fault })
-          this.#trouble = undefined
-        }),
-      )
-    }
-  }, Effect.scoped)
+    },
+    Effect.scoped,
+  )
 
-  /** The same transport, over this line. Nothing leaves a client that `isDead`. */
+  /** The same transport, over this link. Nothing leaves a client that `isDead`. */
   carrying({ address, connect }: Transport, isDead: () => boolean = () => false): Transport {
     const { dice } = this.#world
-    const delayBy = (trouble: Trouble) => dice.below(this.#trouble === trouble ? this.#delayMs : this.#latencyMs)
+    const delayBy = (fault: LinkFault) => dice.below(this.#fault === fault ? this.#delayMs : this.#latencyMs)
     return {
       address,
       connect: ({ lost, opened, responded, silent }) => {
@@ -241,8 +245,8 @@ export class FaultyTransport {
           out(0, () => close())
           tell(delayMs, () => lost(problem))
         }
-        const passes = (...fatal: ReadonlyArray<Trouble>): boolean => {
-          const isFatal = isDead() || fatal.some((trouble) => trouble === this.#trouble)
+        const passes = (...fatal: ReadonlyArray<LinkFault>): boolean => {
+          const isFatal = isDead() || fatal.some((fault) => fault === this.#fault)
           if (isFatal) lose(dice.below(noticeMs), "it has fallen silent")
           return !isBroken
         }

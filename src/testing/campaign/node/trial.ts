@@ -14,13 +14,13 @@ import {
 import { toPart } from "../../../replicated/machine/chain/Chain.ts"
 import { isFounded } from "../../cluster/Site.ts"
 import { oneOf, pick } from "../chance.ts"
-import { startOperator } from "../log/cluster.ts"
+import { startHandovers } from "../log/cluster.ts"
 import type { Situations } from "../Situations.ts"
 import type { Stage, Trial } from "../Subject.ts"
 import { happen, lastRelease } from "./accidents.ts"
+import { type DeploymentConfig, foundersOf, membersOf } from "./config.ts"
 import * as Deployment from "./Deployment.ts"
 import type { Software } from "./Deployment.ts"
-import { foundersOf, membersOf, type Mix } from "./Mix.ts"
 import { add, change, Operator, Recovery } from "./Operator.ts"
 import { mishapSituations } from "./situations.ts"
 
@@ -38,11 +38,11 @@ const inDoubt: Proposal = Effect.flatMap(
  * Lets a log do often what its contract allows, and what the protocols seldom do: it refuses, loses, repeats and
  * reorders the write sets of its leader.
  */
-class Mishaps {
+class LogFaults {
   readonly #log: ReplicatedLogService
   readonly #situations: Situations<Situation>
   /** Proposals that go out along with a later one. */
-  readonly #strays: Array<Proposal> = []
+  readonly #delayed: Array<Proposal> = []
   #count = 0
 
   constructor(log: ReplicatedLogService, situations: Situations<Situation>) {
@@ -55,10 +55,10 @@ class Mishaps {
     return Effect.flatMap(Random.next, (chance) => {
       this.#count++
       if (chance < likelihood) return Effect.flatMap(pick(mishapSituations), (kind) => this.#strike(kind, usual))
-      const stray = chance < 0.5 ? this.#strays.shift() : undefined
-      return stray === undefined
+      const earlier = chance < 0.5 ? this.#delayed.shift() : undefined
+      return earlier === undefined
         ? usual
-        : Effect.andThen(Effect.forkChild(Effect.ignore(stray), { startImmediately: true }), usual)
+        : Effect.andThen(Effect.forkChild(Effect.ignore(earlier), { startImmediately: true }), usual)
     })
   }
 
@@ -67,7 +67,7 @@ class Mishaps {
     const reached = Effect.sync(() => this.#situations.reached(kind))
     const linger = Effect.flatMap(oneOf(5, 30, 300), Effect.sleep)
     const fallBehind = Effect.flatMap(linger, () => this.#count > count ? reached : Effect.void)
-    const stray = Effect.sync(() => this.#strays.push(Effect.tap(usual, reached)))
+    const delay = Effect.sync(() => this.#delayed.push(Effect.tap(usual, reached)))
     switch (kind) {
       case refused:
         return Effect.andThen(fallBehind, Effect.fail(new Overloaded()))
@@ -76,26 +76,26 @@ class Mishaps {
       case overtaken:
         return Effect.andThen(fallBehind, usual)
       case repeated:
-        return Effect.tap(usual, stray)
+        return Effect.tap(usual, delay)
       case late:
-        return linger.pipe(Effect.andThen(stray), Effect.andThen(inDoubt))
+        return linger.pipe(Effect.andThen(delay), Effect.andThen(inDoubt))
       case deposed:
         return this.#log.resign.pipe(Effect.andThen(usual), Effect.tap(reached))
     }
   }
 }
 
-/** The same log, in which a write set has a mishap with the present likelihood. */
-const withMishaps = (
+/** The same log, in which a write set has a fault with the present likelihood. */
+const withLogFaults = (
   log: ReplicatedLogService,
   likelihood: () => number,
   situations: Situations<Situation>,
 ): ReplicatedLogService => {
-  const mishaps = new Mishaps(log, situations)
+  const faults = new LogFaults(log, situations)
   return {
     ...log,
     propose: (command) =>
-      likelihood() > 0 && toPart(command) !== undefined ? mishaps.propose(command, likelihood()) : log.propose(command),
+      likelihood() > 0 && toPart(command) !== undefined ? faults.propose(command, likelihood()) : log.propose(command),
   }
 }
 
@@ -112,20 +112,20 @@ export interface Load {
 /** Waits until all founders have voted, and the cluster takes writes. */
 const found = Effect.fnUntraced(function* (operator: Operator) {
   yield* operator.step("waiting for the first write", Effect.eventually(operator.write))
-  yield* operator.awaitStatus("all founders to vote", foundersOf(operator.mix), isFounded)
+  yield* operator.awaitStatus("all founders to vote", foundersOf(operator.config), isFounded)
 })
 
 /** Brings the cluster to its size. */
 const grow = Effect.fnUntraced(function* (operator: Operator, initial: Deployment.Installation) {
-  const { deployment: { start }, mix } = operator
-  for (const node of membersOf(mix).filter((node) => !foundersOf(mix).includes(node))) {
+  const { deployment: { start }, config } = operator
+  for (const node of membersOf(config).filter((node) => !foundersOf(config).includes(node))) {
     yield* Effect.andThen(start(node, initial), operator.insist(add(node)))
   }
 })
 
 /** The work of the operator while faults strike. It finishes an accident, but walks away from a change. */
 const work = (operator: Operator, software: Software): Effect.Effect<void> => {
-  const { faultsEnded, mix: { accident, changeEveryMs } } = operator
+  const { faultsEnded, config: { accident, changeEveryMs } } = operator
   if (changeEveryMs !== null) {
     const next = change(operator, software)
     return Effect.raceFirst(
@@ -147,26 +147,26 @@ const work = (operator: Operator, software: Software): Effect.Effect<void> => {
 
 /** Starts the nodes, their operator and their load. */
 export const start: (
-  mix: Mix,
+  config: DeploymentConfig,
   software: Software,
   stage: Stage,
   loadOf: (deployment: Deployment.Deployment) => Load,
 ) => Effect.Effect<Omit<Trial, "verdict"> & { readonly deployment: Deployment.Deployment }, never, Scope.Scope> = Effect
   .fnUntraced(
-    function* (mix, software, stage, loadOf) {
-      const initial = mix.accident?.kind === "last release" ? lastRelease(stage) : Deployment.usual
-      let { mishaps = 0 } = mix
-      const log: Software["log"] = (own) => software.log(withMishaps(own, () => mishaps, stage.situations))
-      const deployment = yield* Deployment.make(mix, { ...software, log }, stage, initial)
+    function* (config, software, stage, loadOf) {
+      const initial = config.accident?.kind === "last release" ? lastRelease(stage) : Deployment.usual
+      let faultLikelihood = config.mishaps ?? 0
+      const log: Software["log"] = (own) => software.log(withLogFaults(own, () => faultLikelihood, stage.situations))
+      const deployment = yield* Deployment.make(config, { ...software, log }, stage, initial)
       const { members, site } = deployment
-      const operator = new Operator(deployment, mix, stage)
+      const operator = new Operator(deployment, config, stage)
       const recovery = new Recovery(operator)
       const founding = yield* Effect.forkScoped(found(operator))
       const setUp = yield* Effect.cached(Effect.andThen(Fiber.join(founding), grow(operator, initial)))
-      if (mix.founding === "calm") yield* setUp
+      if (config.founding === "calm") yield* setUp
       const { callers, insist, look } = loadOf(deployment)
       const calling = yield* Effect.forEach(callers, (caller) => Effect.forkScoped(caller))
-      const stopLoad = Fiber.interruptAll([...calling, ...yield* startOperator(site, mix.resignEveryMs)])
+      const stopLoad = Fiber.interruptAll([...calling, ...yield* startHandovers(site, config.resignEveryMs)])
       const working = yield* Effect.forkScoped(
         Effect.catchDefect(
           Effect.andThen(setUp, work(operator, software)),
@@ -175,12 +175,14 @@ export const start: (
       )
       // Calls and elections repair what a recovery has left undone. So a day with quiet periods ends in one.
       const recover = yield* Effect.cached(Effect.gen(function* () {
-        mishaps = 0
-        const isQuiet = mix.rhythm.quietMs > 0
+        faultLikelihood = 0
+        const isQuiet = config.rhythm.quietMs > 0
         if (isQuiet) yield* stopLoad
-        const regained = deployment.watch.regained
+        const regained = deployment.checker.regained
         yield* Effect.delay(recovery.begin(working), 1)
-        if (isQuiet && deployment.watch.regained > regained) operator.reached("a vote regained while no client called")
+        if (isQuiet && deployment.checker.regained > regained) {
+          operator.reached("a vote regained while no client called")
+        }
       }))
       const crash = (node: NodeId) =>
         Effect.suspend(() => {

@@ -125,12 +125,12 @@ class Bank {
 }
 
 const workload = (stage: Stage): Workload => {
-  const [shelf, bank] = [new Registers(stage), new Bank(stage)]
+  const [ofKeys, bank] = [new Registers(stage), new Bank(stage)]
   return {
     act: Effect.fnUntraced(function* (client) {
       switch (yield* oneOf<"register" | "move" | "look">("register", "register", "move", "look")) {
         case "register":
-          return yield* shelf.act(client)
+          return yield* ofKeys.act(client)
         case "move":
           return yield* bank.move
         case "look":
@@ -138,9 +138,9 @@ const workload = (stage: Stage): Workload => {
       }
     }),
     look: (client) =>
-      Effect.andThen(Effect.forEach(registers, (name) => shelf.get(client, name), { discard: true }), bank.look),
-    verdict: shelf.verdict,
-    told: shelf.told,
+      Effect.andThen(Effect.forEach(registers, (name) => ofKeys.get(client, name), { discard: true }), bank.look),
+    verdict: ofKeys.verdict,
+    told: ofKeys.told,
   }
 }
 

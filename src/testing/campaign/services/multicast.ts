@@ -28,7 +28,7 @@ export const State = Schema.Struct({ founder: Schema.String, messages: Schema.Ar
 export type State = typeof State.Type
 
 /** One process. It is in each group at most once. */
-export interface Life {
+export interface ProcessHistory {
   readonly name: string
   /** Its id and its first state, by group. */
   readonly members: Map<string, { readonly id: number; readonly state: State }>
@@ -38,7 +38,7 @@ export interface Life {
 
 export const textOf = ({ count, sender }: Message): string => `${sender}#${count}`
 
-export const after = ({ founder, messages }: State, message: Message): State => ({
+export const stateAfter = ({ founder, messages }: State, message: Message): State => ({
   founder,
   messages: [...messages, textOf(message)],
 })
@@ -47,7 +47,7 @@ const keyOf = (event: Event<Message>): string =>
   event._tag === "View" ? `view ${event.id} of ${event.group}` : textOf(event.message)
 
 /** Finds out whether two processes say different things about one subject. */
-class Accounts {
+class Agreement {
   private readonly first = new Map<string, { readonly by: string; readonly said: string }>()
   private readonly check: string
   readonly conflicts: Array<string> = []
@@ -65,8 +65,8 @@ class Accounts {
 }
 
 /** What each member has read in its own group. */
-function* membershipsOf(lives: ReadonlyArray<Life>) {
-  for (const { events, members, name } of lives) {
+function* membershipsOf(histories: ReadonlyArray<ProcessHistory>) {
+  for (const { events, members, name } of histories) {
     for (const [group, member] of members) {
       yield { ...member, name, events: events.filter((event) => event.group === group) }
     }
@@ -82,20 +82,20 @@ function* pairsOf<A>(all: ReadonlyArray<A>): Generator<readonly [A, A]> {
 }
 
 /** All members read stretches of one sequence: whoever reads on after an event reads the same next one. */
-const disagreements = (lives: ReadonlyArray<Life>): ReadonlyArray<string> => {
-  const accounts = new Accounts("agreement")
-  for (const { events, name } of membershipsOf(lives)) {
+const disagreements = (histories: ReadonlyArray<ProcessHistory>): ReadonlyArray<string> => {
+  const agreement = new Agreement("agreement")
+  for (const { events, name } of membershipsOf(histories)) {
     for (const [before, next] of pairsOf(events.map(keyOf))) {
-      accounts.note(`the event after ${before}`, name, next)
-      accounts.note(`the event before ${next}`, name, before)
+      agreement.note(`the event after ${before}`, name, next)
+      agreement.note(`the event before ${next}`, name, before)
     }
   }
-  return accounts.conflicts
+  return agreement.conflicts
 }
 
 /** A process reads the messages of each sender once, and in the order of sending. */
-function* reorderings(lives: ReadonlyArray<Life>): Generator<string> {
-  for (const { events, name } of lives) {
+function* reorderings(histories: ReadonlyArray<ProcessHistory>): Generator<string> {
+  for (const { events, name } of histories) {
     const messages = events.flatMap((event) => event._tag === "Delivery" ? [event.message] : [])
     for (const own of Map.groupBy(messages, ({ sender }) => sender).values()) {
       for (const [before, next] of pairsOf(own)) {
@@ -106,9 +106,9 @@ function* reorderings(lives: ReadonlyArray<Life>): Generator<string> {
 }
 
 /** Views rise, include their reader, and are the same for all. A message comes from a member of the present view. */
-function* wrongViews(lives: ReadonlyArray<Life>): Generator<string> {
-  const accounts = new Accounts("views")
-  for (const { events, id, name } of membershipsOf(lives)) {
+function* wrongViews(histories: ReadonlyArray<ProcessHistory>): Generator<string> {
+  const agreement = new Agreement("views")
+  for (const { events, id, name } of membershipsOf(histories)) {
     let view: View | undefined
     for (const event of events) {
       const isRight = event._tag === "View"
@@ -119,32 +119,32 @@ function* wrongViews(lives: ReadonlyArray<Life>): Generator<string> {
       }
       if (event._tag !== "View") continue
       view = event
-      accounts.note(keyOf(view), name, `[${view.members.map((peer) => peer.name).join(" ")}]`)
+      agreement.note(keyOf(view), name, `[${view.members.map((peer) => peer.name).join(" ")}]`)
     }
   }
-  yield* accounts.conflicts
+  yield* agreement.conflicts
 }
 
 /** In each view, a newcomer has the state that the older members have computed, unless the state began anew. */
-const wrongStates = (lives: ReadonlyArray<Life>): ReadonlyArray<string> => {
-  const accounts = new Accounts("state transfer")
-  for (const { events, name, state: first } of membershipsOf(lives)) {
+const wrongStates = (histories: ReadonlyArray<ProcessHistory>): ReadonlyArray<string> => {
+  const agreement = new Agreement("state transfer")
+  for (const { events, name, state: first } of membershipsOf(histories)) {
     let state = first
     for (const event of events) {
-      if (event._tag === "Delivery") state = after(state, event.message)
-      else accounts.note(`the state from ${state.founder} in ${keyOf(event)}`, name, `[${state.messages.join(" ")}]`)
+      if (event._tag === "Delivery") state = stateAfter(state, event.message)
+      else agreement.note(`the state from ${state.founder} in ${keyOf(event)}`, name, `[${state.messages.join(" ")}]`)
     }
   }
-  return accounts.conflicts
+  return agreement.conflicts
 }
 
 /** Three processes can form a cycle although each pair agrees, so this looks at all orders together. */
-const cycles = (lives: ReadonlyArray<Life>): ReadonlyArray<string> => {
+const cycles = (histories: ReadonlyArray<ProcessHistory>): ReadonlyArray<string> => {
   const earlier = new Map<string, Set<string>>()
   const later = new Map<string, Set<string>>()
   const link = (links: typeof later, from: string, to: string) =>
     links.set(from, (links.get(from) ?? new Set()).add(to))
-  for (const { events } of lives) {
+  for (const { events } of histories) {
     for (const [before, next] of pairsOf(events.map(keyOf))) {
       link(later, before, next)
       link(earlier, next, before)
@@ -169,12 +169,12 @@ const cycles = (lives: ReadonlyArray<Life>): ReadonlyArray<string> => {
 }
 
 /** All violations in what these processes have observed. */
-export const violations = (lives: ReadonlyArray<Life>): ReadonlyArray<string> => [
-  ...disagreements(lives),
-  ...reorderings(lives),
-  ...wrongViews(lives),
-  ...wrongStates(lives),
-  ...cycles(lives),
+export const violations = (histories: ReadonlyArray<ProcessHistory>): ReadonlyArray<string> => [
+  ...disagreements(histories),
+  ...reorderings(histories),
+  ...wrongViews(histories),
+  ...wrongStates(histories),
+  ...cycles(histories),
 ]
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -217,7 +217,10 @@ const schemas = { message: Message, question: Schema.Null, answer: State }
 
 /** Each process brings an initial state with its own name, so the checks can tell where a state began. */
 const groupOf = (name: string, founder: string) =>
-  ProcessGroup.make(name, { ...schemas, state: { schema: State, initial: { founder, messages: [] }, apply: after } })
+  ProcessGroup.make(name, {
+    ...schemas,
+    state: { schema: State, initial: { founder, messages: [] }, apply: stateAfter },
+  })
 
 type Member = ProcessGroup.Member<Message, State, null, State>
 
@@ -230,7 +233,7 @@ const upTo = (ms: number) => Effect.flatMap(Random.next, (drawn) => Effect.sleep
 
 /** The processes of one day. Each joins some groups, takes part for a moment, and then leaves or goes silent. */
 class GroupClients {
-  private readonly lives: Array<Life> = []
+  private readonly histories: Array<ProcessHistory> = []
   private readonly offices: Array<LockHistory.Held> = []
   private processes = 0
   private rounds = 0
@@ -247,8 +250,8 @@ class GroupClients {
   /** Fails unless one of its processes in overlapping groups does all its work. */
   private readonly round = Effect.gen({ self: this }, function* () {
     const number = ++this.rounds
-    const member = Effect.isSuccess(this.process((name, line) => this.takePart(name, line)))
-    const candidate = Effect.as(Effect.ignore(this.process((name, line) => this.lead(name, line))), false)
+    const member = Effect.isSuccess(this.process((name, connection) => this.takePart(name, connection)))
+    const candidate = Effect.as(Effect.ignore(this.process((name, connection) => this.lead(name, connection))), false)
     const processes = [...Effect.replicate(member, 4), ...Effect.replicate(candidate, yield* oneOf(0, 0, 3))]
     const ended = yield* Effect.all(processes, { concurrency: "unbounded" })
     if (!ended.includes(true)) return yield* Effect.fail("no process did all its work")
@@ -268,7 +271,7 @@ class GroupClients {
   ).pipe(Effect.andThen(this.act))
 
   verdict(): ReadonlyArray<string> {
-    return [...violations(this.lives), ...LockHistory.violations({ held: this.offices, accepted: [] })]
+    return [...violations(this.histories), ...LockHistory.violations({ held: this.offices, accepted: [] })]
   }
 
   private reached(situation: typeof situations[number]): void {
@@ -277,18 +280,18 @@ class GroupClients {
 
   /** Runs a process with a lease of its own. */
   private process<E extends { readonly _tag: string }>(
-    run: (name: string, line: FaultyConnection) => Effect.Effect<void, E, ProcessGroup.Process>,
+    run: (name: string, connection: FaultyConnection) => Effect.Effect<void, E, ProcessGroup.Process>,
   ): Effect.Effect<void, E, ReplicatedClient> {
     return Effect.gen({ self: this }, function* () {
       const name = `p${this.processes++}`
       const onLostAnswer = () => this.reached("a call of a process that was repeated after a lost answer")
-      const line = new FaultyConnection(this.tamper(yield* ReplicatedClient), onLostAnswer)
+      const connection = new FaultyConnection(this.tamper(yield* ReplicatedClient), onLostAnswer)
       const layer = Layer.provide(
         ProcessGroup.layer({ timeToLive: timeToLiveMs }),
-        Layer.succeed(ReplicatedClient, line.client),
+        Layer.succeed(ReplicatedClient, connection.client),
       )
       yield* upTo(200)
-      yield* run(name, line).pipe(
+      yield* run(name, connection).pipe(
         Effect.tapError(({ _tag }) =>
           Effect.sync(() => {
             if (_tag === "Expelled") this.reached("a member that learned of its expulsion")
@@ -302,32 +305,32 @@ class GroupClients {
   }
 
   /** Ends one process in eight by silence. It must learn that it is out. */
-  private mayGoSilent(name: string, line: FaultyConnection, { lost }: Pick<Member, "lost">) {
+  private mayGoSilent(name: string, connection: FaultyConnection, { lost }: Pick<Member, "lost">) {
     return Effect.gen({ self: this }, function* () {
       if ((yield* between(1, 8)) > 1) return yield* Effect.never
       yield* upTo(300)
-      line.isCut = true
+      connection.isCut = true
       yield* Effect.timeoutOption(lost, timeToLiveMs)
       this.stage.violated(`${name} was silent for its whole lease, and did not learn that it is out`, "liveness")
     })
   }
 
-  private takePart(name: string, line: FaultyConnection) {
+  private takePart(name: string, connection: FaultyConnection) {
     return Effect.scoped(Effect.gen({ self: this }, function* () {
-      const life: Life = { name, members: new Map(), events: [] }
-      this.lives.push(life)
+      const history: ProcessHistory = { name, members: new Map(), events: [] }
+      this.histories.push(history)
       const isSlow = (yield* between(1, 10)) === 1
       const members = yield* Effect.forEach(
         yield* oneOf<ReadonlyArray<string>>(...overlaps),
-        (group) => this.join(life, group, isSlow),
+        (group) => this.join(history, group, isSlow),
         {
           concurrency: "unbounded",
         },
       )
       const reading = yield* Effect.forkScoped(
         Stream.runForEach(ProcessGroup.merge(...members), (event) => {
-          life.events.push(event)
-          const own = life.members.get(event.group)
+          history.events.push(event)
+          const own = history.members.get(event.group)
           if (event._tag === "View" && event.id === own?.id && event.members.length > 1 && own.state.founder === name) {
             this.reached("a newcomer whose elders all left before it had the state")
           }
@@ -343,13 +346,13 @@ class GroupClients {
         }
         // Some stay long enough to see a silent member expelled.
         yield* upTo(yield* oneOf(300, 2 * timeToLiveMs, 2 * timeToLiveMs))
-        if (line.isCut) return yield* Effect.never
+        if (connection.isCut) return yield* Effect.never
       })
-      yield* Effect.raceAllFirst([work, Fiber.join(reading), this.mayGoSilent(name, line, yield* pick(members))])
+      yield* Effect.raceAllFirst([work, Fiber.join(reading), this.mayGoSilent(name, connection, yield* pick(members))])
     }))
   }
 
-  private join({ members, name }: Life, group: string, isSlow: boolean) {
+  private join({ members, name }: ProcessHistory, group: string, isSlow: boolean) {
     return Effect.gen({ self: this }, function* () {
       const answer = (_: null, { state }: ProcessGroup.Asked<State>) => Effect.as(upTo(20), state)
       const member = yield* groupOf(group, name).join({ name, answer, capacity: isSlow ? 4 : undefined })
@@ -375,7 +378,7 @@ class GroupClients {
     })
   }
 
-  private lead(owner: string, line: FaultyConnection) {
+  private lead(owner: string, connection: FaultyConnection) {
     return Effect.gen({ self: this }, function* () {
       const askedMs = yield* Clock.currentTimeMillis
       const work = Effect.fnUntraced(
@@ -386,17 +389,17 @@ class GroupClients {
           if (Option.exists(seen, (token) => token !== office.token)) {
             this.stage.violated(`tokens: a worker of ${owner} got another`)
           }
-          yield* line.isCut ? Effect.never : upTo(100)
+          yield* connection.isCut ? Effect.never : upTo(100)
         },
       )
       yield* Work.coordinate((office) =>
         Effect.acquireUseRelease(
           Clock.currentTimeMillis,
-          () => Effect.raceFirst(work(office), this.mayGoSilent(owner, line, office)),
+          () => Effect.raceFirst(work(office), this.mayGoSilent(owner, connection, office)),
           (fromMs) =>
             Effect.map(Clock.currentTimeMillis, (toMs) => {
               this.offices.push({ lock: "the office", owner, token: office.token, askedMs, fromMs, toMs })
-              if (line.isCut) this.reached("a coordinator that lost its office")
+              if (connection.isCut) this.reached("a coordinator that lost its office")
             }),
         ), { answer: (_, { token }) => Effect.as(upTo(20), token ?? null) })
     })
@@ -417,8 +420,8 @@ export const multicast = (
     situations,
     maxDrift,
     workload: (stage) => {
-      const crowd = new GroupClients(stage, bug.client ?? ((same) => same))
-      return { act: () => crowd.act, look: () => crowd.look, verdict: () => crowd.verdict() }
+      const clients = new GroupClients(stage, bug.client ?? ((same) => same))
+      return { act: () => clients.act, look: () => clients.look, verdict: () => clients.verdict() }
     },
   }),
   name: "multicast",

@@ -14,7 +14,7 @@ import type { Values } from "../../../replicated/machine/Provided.ts"
 import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import type * as messages from "../../../replicated/wire/messages.ts"
 import { isArray } from "../../../trace/words.ts"
-import { providing } from "./Script.ts"
+import { providing } from "./Suite.ts"
 import type { Workload } from "./Workload.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -54,19 +54,19 @@ interface Input {
 }
 
 /** How many payloads to draw for each procedure, and how large their strings and collections may be. */
-export interface Variety {
+export interface SampleOptions {
   readonly count: number
   readonly size: number
 }
 
-const sample = (schema: Schema.Top, variety: Variety, what: string) =>
+const sample = (schema: Schema.Top, sampling: SampleOptions, what: string) =>
   Effect.catchCause(
-    Effect.suspend(() => Arbitrary.sampleEffect(Arbitrary.schema(schema), variety)),
+    Effect.suspend(() => Arbitrary.sampleEffect(Arbitrary.schema(schema), sampling)),
     () => Effect.die(new Error(`no ${what} can be drawn from its Schema; give the service a workload`)),
   )
 
 /** Draws a few callers: what the middleware of a service might provide. */
-const drawCallers = ({ name, provided = {} }: ReplicatedService.Any, service: Compiled, { size }: Variety) => {
+const drawCallers = ({ name, provided = {} }: ReplicatedService.Any, service: Compiled, { size }: SampleOptions) => {
   const schemas = Object.fromEntries(Object.entries(provided).filter(([, schema]) => schema !== null))
   return Effect.map(
     sample(Schema.Struct(schemas), { count: 3, size }, `provided service of ${name}`),
@@ -76,22 +76,24 @@ const drawCallers = ({ name, provided = {} }: ReplicatedService.Any, service: Co
 }
 
 /** Draws random requests to a service. */
-export const drawInputs: (service: ReplicatedService.Any, variety: Variety) => Effect.Effect<ReadonlyArray<Input>> =
-  Effect.fnUntraced(function* (definition, variety) {
-    const service = compile(definition)
-    const callers = yield* drawCallers(definition, service, variety)
-    const inputs: Array<Input> = []
-    for (const [name, rpc] of definition.rpcs.requests) {
-      const [procedure, { middlewares, payloadSchema }] = [service.procedures.get(name), propsOf(rpc)]
-      if (procedure === undefined) throw new Error(`${service.name}.${name} was not compiled`)
-      for (const payload of yield* sample(payloadSchema, variety, `payload of ${service.name}.${name}`)) {
-        const call = { service: service.name, procedure: name, payload: procedure.payload.encode(payload) }
-        const provided = middlewares.size > 0 ? callers[inputs.length % callers.length] : undefined
-        inputs.push({ call, service, procedure, provided })
-      }
+export const drawInputs: (
+  service: ReplicatedService.Any,
+  sampling: SampleOptions,
+) => Effect.Effect<ReadonlyArray<Input>> = Effect.fnUntraced(function* (definition, sampling) {
+  const service = compile(definition)
+  const callers = yield* drawCallers(definition, service, sampling)
+  const inputs: Array<Input> = []
+  for (const [name, rpc] of definition.rpcs.requests) {
+    const [procedure, { middlewares, payloadSchema }] = [service.procedures.get(name), propsOf(rpc)]
+    if (procedure === undefined) throw new Error(`${service.name}.${name} was not compiled`)
+    for (const payload of yield* sample(payloadSchema, sampling, `payload of ${service.name}.${name}`)) {
+      const call = { service: service.name, procedure: name, payload: procedure.payload.encode(payload) }
+      const provided = middlewares.size > 0 ? callers[inputs.length % callers.length] : undefined
+      inputs.push({ call, service, procedure, provided })
     }
-    return inputs
-  })
+  }
+  return inputs
+})
 
 /** Values that go back into calls must not grow with each round, or they would overflow. */
 const isSmall = (leaf: Leaf): boolean => typeof leaf === "string" ? leaf.length <= 64 : Math.abs(leaf) <= 1000

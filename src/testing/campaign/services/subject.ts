@@ -24,28 +24,28 @@ import * as Site from "../../cluster/Site.ts"
 import { awaitBusy, calm, oneOf } from "../chance.ts"
 import { reachable, serviceClaims } from "../claims.ts"
 import { LogChecker } from "../log/Checker.ts"
-import { drawEveryMs, startOperator } from "../log/cluster.ts"
-import { boundMs, boundMsOf, drawFor as mixDrawFor } from "../log/Mix.ts"
+import { drawResignEveryMs, startHandovers } from "../log/cluster.ts"
+import { boundMs, boundMsOf, drawLogConfig } from "../log/config.ts"
 import { vocabularyOf } from "../log/replicaChecks.ts"
 import * as Statements from "../log/Statements.ts"
+import { type DeploymentConfig, drawDeploymentConfig, limitsOf, machinesOf } from "../node/config.ts"
 import type { Base, Deployment } from "../node/Deployment.ts"
-import { drawFor, limitsOf, machinesOf, type Mix } from "../node/Mix.ts"
 import { recoveryMs } from "../node/Operator.ts"
-import { lenient, mishapSituations, nodeSituations } from "../node/situations.ts"
+import { ignoringUndeclared, mishapSituations, nodeSituations } from "../node/situations.ts"
 import { forwarding, scattering, withTwin, withWrongAnswers } from "../node/transports.ts"
 import { type Load, start } from "../node/trial.ts"
 import { spareOf } from "../sizes.ts"
 import type { Setup, Stage, Subject, Tampering, Trial } from "../Subject.ts"
-import { names, together, watchedCluster } from "../watchedCluster.ts"
+import { combineWatchers, names, watchedCluster } from "../watchedCluster.ts"
 import { Audit } from "./audit/Audit.ts"
 import { Calls } from "./audit/Calls.ts"
 import { Journal, writingTo } from "./audit/Journal.ts"
-import { drawInputs, RandomCaller, randomCalls, type Variety } from "./randomCalls.ts"
-import { type Script, scriptOf, Surroundings } from "./Script.ts"
+import { drawInputs, RandomCaller, randomCalls, type SampleOptions } from "./randomCalls.ts"
+import { ProgramUnderTest, type Suite, suiteOf } from "./Suite.ts"
 import { Clients, type MakeWorkload, type Route, timeoutMs, type Workload } from "./Workload.ts"
 
-/** A script on one day. */
-interface Play extends Pick<Workload, "act" | "look"> {
+/** The workload of a suite on one day, and all that judges it. */
+interface AuditedWorkload extends Pick<Workload, "act" | "look"> {
   /** The state machine for the nodes. */
   readonly machine: typeof StateMachine
   /** Records the calls of a client under this name. */
@@ -57,27 +57,27 @@ interface Play extends Pick<Workload, "act" | "look"> {
 const [ofClients, ofMachine] = [{ count: 6, size: 2 }, { count: 24, size: 4 }]
 
 /** A caller has random numbers of its own, so that the faults of the day do not change them. */
-const drawCaller = Effect.fnUntraced(function* ({ called }: Script, variety: Variety) {
-  const inputs = yield* Effect.forEach(called, (service) => drawInputs(service, variety))
+const drawCaller = Effect.fnUntraced(function* ({ called }: Suite, sampling: SampleOptions) {
+  const inputs = yield* Effect.forEach(called, (service) => drawInputs(service, sampling))
   return new RandomCaller(inputs.flat(), yield* Random.withSeed(Effect.service(Random.Random), yield* Random.nextInt))
 })
 
-const workloadOf = (script: Script, stage: Stage): Effect.Effect<readonly [Workload, RandomCaller | undefined]> =>
-  script.workload === undefined
+const workloadOf = (suite: Suite, stage: Stage): Effect.Effect<readonly [Workload, RandomCaller | undefined]> =>
+  suite.workload === undefined
     ? Effect.zipWith(
-      drawCaller(script, ofClients),
-      drawCaller(script, ofMachine),
+      drawCaller(suite, ofClients),
+      drawCaller(suite, ofMachine),
       (clients, alone) => [randomCalls(clients), alone],
     )
-    : Effect.succeed([script.workload(stage), undefined])
+    : Effect.succeed([suite.workload(stage), undefined])
 
 /** Begins a day. */
-const begin: (script: Script, stage: Stage) => Effect.Effect<Play> = Effect.fnUntraced(
-  function* (script, stage) {
-    const [{ act, look, told, verdict }, caller] = yield* workloadOf(script, stage)
+const startAudited: (suite: Suite, stage: Stage) => Effect.Effect<AuditedWorkload> = Effect.fnUntraced(
+  function* (suite, stage) {
+    const [{ act, look, told, verdict }, caller] = yield* workloadOf(suite, stage)
     // The journal knows the services only once a node has started.
     let made: Audit | undefined
-    const makeAudit = (): Audit => new Audit({ script, journal, calls, caller }, stage)
+    const makeAudit = (): Audit => new Audit({ suite, journal, calls, caller }, stage)
     const audit = () => made ??= makeAudit()
     // A defect may end the day, so its audit cannot wait.
     const explain = (where: string): boolean => {
@@ -100,9 +100,9 @@ const begin: (script: Script, stage: Stage) => Effect.Effect<Play> = Effect.fnUn
           return verdict()
         }),
         judged: () => ({
-          ...script.workload && { "the workload's own checks": 1 },
+          ...suite.workload && { "the workload's own checks": 1 },
           ...audit().judged,
-          ...Object.fromEntries(script.omitted.map((what) => [what, 0])),
+          ...Object.fromEntries(suite.omitted.map((what) => [what, 0])),
         }),
         told: told ?? (() => audit().told),
       },
@@ -121,22 +121,22 @@ const spaced = Schedule.spaced("20 millis")
 
 /** The clients of a workload. `via` may replace the client of the caller with this index. */
 const loadOf = (
-  play: Pick<Play, "act" | "look" | "recording">,
-  mix: Pick<Mix, "clients" | "rhythm" | "thinkMs">,
+  workload: Pick<AuditedWorkload, "act" | "look" | "recording">,
+  config: Pick<DeploymentConfig, "clients" | "rhythm" | "thinkMs">,
   route: () => Route,
   stage: Stage,
   via: (own: ReplicatedClientService, index: number) => ReplicatedClientService,
 ): Load => {
   const pool = new Clients(route, stage)
-  const think = Effect.flatMap(Random.next, (drawn) => Effect.sleep(2 * drawn * mix.thinkMs))
-  const pause = Effect.andThen(think, awaitBusy(mix.rhythm))
+  const think = Effect.flatMap(Random.next, (drawn) => Effect.sleep(2 * drawn * config.thinkMs))
+  const pause = Effect.andThen(think, awaitBusy(config.rhythm))
   let count = 0
   const named = <A>(use: (client: string) => Effect.Effect<A>) => Effect.suspend(() => use(`c${count++}`))
   let hasDied = false
   /** A workload that dies fails the day, which goes on so that it can be judged. */
-  const attempt = (act: Play["act"], name: string) =>
+  const attempt = (act: AuditedWorkload["act"], name: string) =>
     Effect.scoped(Effect.suspend(() => act(name))).pipe(
-      Effect.updateService(ReplicatedClient, (own) => play.recording(own, name)),
+      Effect.updateService(ReplicatedClient, (own) => workload.recording(own, name)),
       Effect.catchDefect((defect) =>
         Effect.sync(() => {
           if (!hasDied) stage.violated(`client ${name} died: ${messageOf(defect)}`, "defect")
@@ -144,19 +144,19 @@ const loadOf = (
         })
       ),
     )
-  const insist = (act: Play["act"]) =>
+  const insist = (act: AuditedWorkload["act"]) =>
     named((name) => Effect.asVoid(Effect.orDie(pool.as(Effect.retry(attempt(act, name), { schedule: spaced })))))
   const caller = (index: number) =>
     named((name) => {
-      const call = Effect.andThen(pause, Effect.ignore(attempt(play.act, name)))
+      const call = Effect.andThen(pause, Effect.ignore(attempt(workload.act, name)))
       // A client keeps to the cluster that it finds first, so it looks before an accident can mislead it.
       const calls = Effect.andThen(ReplicatedClient.use(({ status }) => status), Effect.forever(call))
       return pool.as(Effect.updateService(calls, ReplicatedClient, (own) => via(own, index)))
     })
   return {
-    callers: Array.from({ length: mix.clients }, (_, index) => caller(index)),
-    insist: insist(play.act),
-    look: insist(play.look),
+    callers: Array.from({ length: config.clients }, (_, index) => caller(index)),
+    insist: insist(workload.act),
+    look: insist(workload.look),
   }
 }
 
@@ -188,13 +188,13 @@ const claimsAmongLiars = (
   ],
 })
 
-const drawMix = Effect.fnUntraced(function* ({ protocol }: Base) {
-  const { maxDown, minority, nodes, quorums, rhythm, syncMs, thinkMs } = yield* mixDrawFor(protocol)
+const drawConfigWithLiars = Effect.fnUntraced(function* ({ protocol }: Base) {
+  const { maxDown, minority, nodes, quorums, rhythm, syncMs, thinkMs } = yield* drawLogConfig(protocol)
   const own = yield* Effect.all({
     clients: oneOf(1, 3, 5),
     pace: oneOf("default", "tight", "tight"),
     snapshotBytes: oneOf(10_000, 10_000, 50_000, 1_000_000),
-    resignEveryMs: drawEveryMs,
+    resignEveryMs: drawResignEveryMs,
   })
   return { nodes, minority, syncMs, thinkMs, rhythm, maxDown, canLose: spareOf(protocol, { nodes, quorums }), ...own }
 })
@@ -206,32 +206,32 @@ const tightened = (protocol: LogProtocol): LogProtocol => ({
 })
 
 /** What runs on a day, and who judges it. */
-interface Day extends Base {
-  readonly mix: Effect.Success<ReturnType<typeof drawMix>>
-  readonly script: Script
-  readonly play: Play
+interface LyingDay extends Base {
+  readonly config: Effect.Success<ReturnType<typeof drawConfigWithLiars>>
+  readonly suite: Suite
+  readonly workload: AuditedWorkload
   readonly stage: Stage
   readonly liars: ReadonlyArray<NodeId>
 }
 
 /** Starts the nodes. Only the correct ones write to the journal of the day, and only they must keep running. */
-const startSite = ({ liars, mix, play, protocol, script, stage, tampering }: Day) => {
-  const nodes = names(mix.nodes)
-  const settings = { members: Site.membersOf(nodes), protocol: protocol.name, snapshotBytes: mix.snapshotBytes }
+const startSite = ({ liars, config, workload, protocol, suite, stage, tampering }: LyingDay) => {
+  const nodes = names(config.nodes)
+  const settings = { members: Site.membersOf(nodes), protocol: protocol.name, snapshotBytes: config.snapshotBytes }
   const program = {
     settings,
-    protocols: [mix.pace === "tight" ? tightened(protocol) : protocol],
-    services: script.services.filter((one) => !readyMade.includes(one)),
+    protocols: [config.pace === "tight" ? tightened(protocol) : protocol],
+    services: suite.services.filter((one) => !readyMade.includes(one)),
   }
-  const watcher = together(
+  const watcher = combineWatchers(
     new LogChecker(stage, protocol),
     ...vocabularyOf(protocol).signs ? [new Statements.Statements(stage, nodes, liars)] : [],
   )
   return Site.make({
-    ...{ nodes, links: calm, syncTime: mix.syncMs },
+    ...{ nodes, links: calm, syncTime: config.syncMs },
     programOf: (node) => ({
       ...{ ...program, node },
-      references: liars.includes(node) ? Context.empty() : Context.make(Machine, play.machine),
+      references: liars.includes(node) ? Context.empty() : Context.make(Machine, workload.machine),
     }),
     // The nemesis restarts a node whose disk has failed.
     onFailure: (node, { error, hasDiskFailed }) =>
@@ -242,7 +242,7 @@ const startSite = ({ liars, mix, play, protocol, script, stage, tampering }: Day
 }
 
 /** Clients talk to all nodes, liars included. */
-const routeOf = Effect.fnUntraced(function* (site: Site.Site, { liars, stage }: Day): Effect.fn.Return<Route> {
+const routeOf = Effect.fnUntraced(function* (site: Site.Site, { liars, stage }: LyingDay): Effect.fn.Return<Route> {
   const keyring = yield* Keyring
   const reach = (node: NodeId) => {
     const [direct, keys] = [site.reach(Site.clientPortOf(node)), keyring(node)]
@@ -262,35 +262,35 @@ const routeOf = Effect.fnUntraced(function* (site: Site.Site, { liars, stage }: 
 })
 
 /** Draws such a day. */
-const drawAmongLiars: (base: Base, script: Script) => Effect.Effect<Setup> = Effect.fnUntraced(
-  function* (base, script) {
-    const mix = yield* drawMix(base)
-    const { canLose, maxDown, minority, nodes } = mix
+const drawAmongLiars: (base: Base, suite: Suite) => Effect.Effect<Setup> = Effect.fnUntraced(
+  function* (base, suite) {
+    const config = yield* drawConfigWithLiars(base)
+    const { canLose, maxDown, minority, nodes } = config
     const boundMs = boundMsOf(base.protocol, nodes) + answerMs
     return {
-      ...{ mix, nodes: names(nodes), minority, away: canLose, boundMs, restoreMs: boundMs },
+      ...{ mix: config, nodes: names(nodes), minority, away: canLose, boundMs, restoreMs: boundMs },
       // Drift would part the wall clocks for good, and a node with gaps on its disk only stops.
       limits: { canLose, canLoseDisks: false, maxDown, maxDrift: 0, lies: toldByNodes },
       start: Effect.fnUntraced(function* (given, liars = []) {
-        const [play, stage] = [yield* begin(script, given), lenient(given)]
-        const day = { ...base, mix, script, play, stage, liars }
+        const [workload, stage] = [yield* startAudited(suite, given), ignoringUndeclared(given)]
+        const day = { ...base, config, suite, workload, stage, liars }
         const site = yield* startSite(day)
         const route = yield* routeOf(site, day)
-        const { callers, insist, look } = loadOf(play, mix, () => route, stage, (own) => own)
+        const { callers, insist, look } = loadOf(workload, config, () => route, stage, (own) => own)
         const calling = yield* Effect.forEach(callers, (caller) => Effect.forkScoped(caller))
-        const operators = yield* startOperator(site, mix.resignEveryMs)
+        const handovers = yield* startHandovers(site, config.resignEveryMs)
         const correct = site.nodes.filter((node) => !liars.includes(node))
         const catchUp = Effect.flatMap(Effect.forEach(correct, site.statusOf), (all) => {
           const end = Math.max(...all.map((status) => status?.decided ?? 0))
           return site.until(() => correct, ({ decided }) => decided >= end)
         })
         return {
-          ...play.judges,
+          ...workload.judges,
           cluster: site,
           insist: () => insist,
-          rest: Fiber.interruptAll([...calling, ...operators]),
+          rest: Fiber.interruptAll([...calling, ...handovers]),
           settle: Effect.andThen(look, catchUp),
-          judged: () => ({ ...play.judges.judged?.(), "the amount of traffic between the nodes": 0 }),
+          judged: () => ({ ...workload.judges.judged?.(), "the amount of traffic between the nodes": 0 }),
         }
       }),
     }
@@ -321,43 +321,51 @@ export interface Options {
 const kebab = (name: string): string => name.replace(/(?<=[a-z0-9])[A-Z]/g, (letter) => `-${letter}`).toLowerCase()
 
 /** The clients of a workload on deployed nodes. */
-export const loadOn = (deployment: Deployment, play: Parameters<typeof loadOf>[0], mix: Mix, stage: Stage): Load =>
-  loadOf(play, mix, deployment.route, stage, (client, index) => {
-    if (index < mix.forwarded) return forwarding(client, deployment, stage, index)
+export const loadOn = (
+  deployment: Deployment,
+  workload: Parameters<typeof loadOf>[0],
+  config: DeploymentConfig,
+  stage: Stage,
+): Load =>
+  loadOf(workload, config, deployment.route, stage, (client, index) => {
+    if (index < config.forwarded) return forwarding(client, deployment, stage, index)
     // A new client cannot tell its cluster from a stranger at a member's address.
-    return mix.accident === null ? scattering(client, deployment) : client
+    return config.accident === null ? scattering(client, deployment) : client
   })
 
 /** A day on deployed nodes. */
-export const setupOf = (mix: Mix, start: Setup["start"]): Setup => ({
-  mix,
-  nodes: machinesOf(mix),
-  limits: limitsOf(mix),
-  minority: mix.minority,
+export const setupOf = (config: DeploymentConfig, start: Setup["start"]): Setup => ({
+  mix: config,
+  nodes: machinesOf(config),
+  limits: limitsOf(config),
+  minority: config.minority,
   boundMs: recoveryMs + answerMs,
   restoreMs: recoveryMs + answerMs,
   start,
 })
 
-const drawDeployed: (base: Base, script: Script, maxDrift: number) => Effect.Effect<Setup> = Effect
-  .fnUntraced(function* (base, script, maxDrift) {
-    const drawn = yield* drawFor(base.protocol)
-    const mix = { ...drawn, maxDrift: Math.min(drawn.maxDrift, maxDrift), mishaps: yield* oneOf(0, 0, 0.1) }
+const drawDeployed: (base: Base, suite: Suite, maxDrift: number) => Effect.Effect<Setup> = Effect
+  .fnUntraced(function* (base, suite, maxDrift) {
+    const drawn = yield* drawDeploymentConfig(base.protocol)
+    const config = { ...drawn, maxDrift: Math.min(drawn.maxDrift, maxDrift), mishaps: yield* oneOf(0, 0, 0.1) }
     return setupOf(
-      mix,
+      config,
       Effect.fnUntraced(function* (stage) {
-        const [play, own] = [yield* begin(script, stage), lenient(stage)]
-        const software = { ...base, services: script.services, machine: play.machine }
-        const trial = yield* start(mix, software, own, (deployment) => loadOn(deployment, play, mix, own))
-        return { ...trial, ...play.judges }
+        const [workload, own] = [yield* startAudited(suite, stage), ignoringUndeclared(stage)]
+        const software = { ...base, services: suite.services, machine: workload.machine }
+        const trial = yield* start(config, software, own, (deployment) => loadOn(deployment, workload, config, own))
+        return { ...trial, ...workload.judges }
       }),
     )
   })
 
 /** The protocol under a service. */
-export const Under: Context.Reference<LogProtocol> = Context.Reference<LogProtocol>("synod/campaign/Under", {
-  defaultValue: () => multiPaxos,
-})
+export const UnderlyingProtocol: Context.Reference<LogProtocol> = Context.Reference<LogProtocol>(
+  "synod/campaign/UnderlyingProtocol",
+  {
+    defaultValue: () => multiPaxos,
+  },
+)
 
 /** The same service with the same clients, on another protocol. Its name then ends with that of the protocol. */
 export const onProtocol = (subject: Subject, protocol: LogProtocol): Subject => {
@@ -369,7 +377,7 @@ export const onProtocol = (subject: Subject, protocol: LogProtocol): Subject => 
     takesProtocol: false,
     bears,
     situations: reachable(protocol, subject.situations),
-    draw: Effect.provideService(subject.draw, Under, protocol),
+    draw: Effect.provideService(subject.draw, UnderlyingProtocol, protocol),
   }
   return bearsLies(protocol) ? { ...usual, ...claimsAmongLiars(usual, protocol) } : usual
 }
@@ -387,16 +395,16 @@ export const ofService = (
     takesProtocol: true,
     ...serviceClaims([...nodeSituations, ...mishapSituations, ...situations]),
     draw: Effect.gen(function* () {
-      const [program, base] = [yield* Surroundings, { protocol: yield* Under, tampering, log }]
-      const script = scriptOf(service, workload, { ...program, invariants: [...program.invariants, ...invariants] })
-      const idle = invariants.find((invariant) => !script.invariants.includes(invariant))
+      const [program, base] = [yield* ProgramUnderTest, { protocol: yield* UnderlyingProtocol, tampering, log }]
+      const suite = suiteOf(service, workload, { ...program, invariants: [...program.invariants, ...invariants] })
+      const idle = invariants.find((invariant) => !suite.invariants.includes(invariant))
       if (idle !== undefined) {
         return yield* Effect.die(
           new Error(`the invariant "${idle.name}" is not about ${service.name}; pass it to main`),
         )
       }
-      if (bearsLies(base.protocol)) return yield* drawAmongLiars(base, script)
-      return yield* drawDeployed(base, script, maxDrift ?? Infinity)
+      if (bearsLies(base.protocol)) return yield* drawAmongLiars(base, suite)
+      return yield* drawDeployed(base, suite, maxDrift ?? Infinity)
     }),
   }
   return protocol === undefined ? subject : onProtocol(subject, protocol)

@@ -134,7 +134,7 @@ const viewOf = (message: unknown): number | undefined => {
 }
 
 /** Checks that the messages of a protocol stay within their view. */
-class Borders {
+class ViewIsolation {
   /** The last view that each node has reported in its current life. */
   readonly #entered = new Map<NodeId, number>()
   readonly #states = new Map<NodeId, State>()
@@ -178,7 +178,7 @@ class Borders {
 }
 
 /** What a replica has told its readers since it started. */
-class Told {
+class Delivered {
   nextSlot = 0
   snapshotEnd = 0
 }
@@ -194,7 +194,7 @@ class Commands {
   readonly #decided = new Set<number>()
   /** How often each command may still be decided. */
   readonly #received = new Map<Schema.Json, number>()
-  readonly #told = new Map<NodeId, Told>()
+  readonly #delivered = new Map<NodeId, Delivered>()
   readonly #stage: Stage
 
   constructor(stage: Stage) {
@@ -204,9 +204,9 @@ class Commands {
   observe(traced: TraceEvent): void {
     switch (traced._tag) {
       case "Started":
-        return void this.#told.delete(traced.node)
+        return void this.#delivered.delete(traced.node)
       case "Restarted":
-        return void this.#told.delete(traced.self.node)
+        return void this.#delivered.delete(traced.self.node)
       case "Received":
         if (is(Propose, traced.message)) this.#allow(traced.message.command, 1)
         return
@@ -222,18 +222,20 @@ class Commands {
   }
 
   #decides(node: NodeId, { commands, slot }: Decided): void {
-    const told = this.#toldBy(node)
-    if (slot !== told.nextSlot) this.#stage.violated(`${node} decides slot ${slot} instead of ${told.nextSlot}`)
-    told.nextSlot = slot + 1
+    const delivered = this.#deliveredBy(node)
+    if (slot !== delivered.nextSlot) {
+      this.#stage.violated(`${node} decides slot ${slot} instead of ${delivered.nextSlot}`)
+    }
+    delivered.nextSlot = slot + 1
     if (!this.#decided.has(slot)) { for (const command of commands) this.#allow(command, -1) }
     this.#decided.add(slot)
   }
 
   #snapshots(node: NodeId, { end, first }: Snapshotted): void {
-    const told = this.#toldBy(node)
-    if (end < told.snapshotEnd) this.#stage.violated(`the snapshot of ${node} went back to the slots below ${end}`)
-    told.snapshotEnd = end
-    told.nextSlot = Math.max(told.nextSlot, first)
+    const delivered = this.#deliveredBy(node)
+    if (end < delivered.snapshotEnd) this.#stage.violated(`the snapshot of ${node} went back to the slots below ${end}`)
+    delivered.snapshotEnd = end
+    delivered.nextSlot = Math.max(delivered.nextSlot, first)
   }
 
   #allow(command: Schema.Json, more: number): void {
@@ -242,8 +244,8 @@ class Commands {
     if (times < 0) this.#stage.violated(`${JSON.stringify(command)} was decided more often than it was received`)
   }
 
-  #toldBy(node: NodeId): Told {
-    return valueIn(this.#told, node, () => new Told())
+  #deliveredBy(node: NodeId): Delivered {
+    return valueIn(this.#delivered, node, () => new Delivered())
   }
 }
 
@@ -383,7 +385,7 @@ export class BareViewChecker implements Watcher {
   constructor(stage: Stage, setup: Setup, onSeal: (node: NodeId) => void) {
     this.views = new ViewChecker(stage, setup.first)
     this.#disks = new Disks(stage)
-    this.#checks = [this.views, this.#disks, new Leaders(stage, setup), new Borders(stage), new Commands(stage)]
+    this.#checks = [this.views, this.#disks, new Leaders(stage, setup), new ViewIsolation(stage), new Commands(stage)]
     this.#onSeal = onSeal
   }
 

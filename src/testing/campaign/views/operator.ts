@@ -11,7 +11,7 @@ import * as View from "../../../model/View.ts"
 import { Views } from "../../../protocols/Views.ts"
 import type { Cluster } from "../../simulation/mod.ts"
 import { oneOf, pick } from "../chance.ts"
-import { boundMs } from "../log/Mix.ts"
+import { boundMs } from "../log/config.ts"
 import type { Stage } from "../Subject.ts"
 import type { ViewChecker } from "./Checker.ts"
 
@@ -25,7 +25,7 @@ export const situations = [
 ] as const
 
 /** How the operator behaves. */
-export interface Habits {
+export interface OperatorConfig {
   /** The average time between two changes, in milliseconds. */
   readonly changeEveryMs: number
   /** The operator does not shrink the cluster below this size. */
@@ -33,8 +33,8 @@ export interface Habits {
   readonly protocols: ReadonlyArray<string>
 }
 
-const someMemberOf = (watch: ViewChecker): Effect.Effect<NodeId> =>
-  Effect.suspend(() => pick(View.namesOf(watch.latest.members)))
+const someMemberOf = (checker: ViewChecker): Effect.Effect<NodeId> =>
+  Effect.suspend(() => pick(View.namesOf(checker.latest.members)))
 
 const shrinks = (change: Change, { members }: View.View): boolean =>
   (change._tag === "Remove" || change._tag === "Replace") && View.find(members, change.node) !== undefined
@@ -46,10 +46,10 @@ const isTrueOf = (view: View.View, change: Change): boolean => {
 }
 
 /** Takes one step of a change, and returns whether it is done. If so, that must be true of a view that was current meanwhile. */
-const step = Effect.fnUntraced(function* (change: Change, watch: ViewChecker, { violated }: Stage) {
-  const earliest = watch.latest.number
+const step = Effect.fnUntraced(function* (change: Change, checker: ViewChecker, { violated }: Stage) {
+  const earliest = checker.latest.number
   const { isDone, view } = yield* (yield* Views).advance(change)
-  if (isDone && (view < earliest || !isTrueOf(watch.view(view), change))) {
+  if (isDone && (view < earliest || !isTrueOf(checker.view(view), change))) {
     violated(`${JSON.stringify(change)} was asked for in view ${earliest}, and wrongly called done in view ${view}`)
   }
   return isDone
@@ -57,8 +57,13 @@ const step = Effect.fnUntraced(function* (change: Change, watch: ViewChecker, { 
 
 /** Changes the protocol of a healthy cluster, and adds a node if there is one left. */
 export const finish = Effect.fnUntraced(
-  function* (cluster: Cluster.Cluster<Views, unknown>, { protocols }: Habits, watch: ViewChecker, stage: Stage) {
-    const { latest } = watch
+  function* (
+    cluster: Cluster.Cluster<Views, unknown>,
+    { protocols }: OperatorConfig,
+    checker: ViewChecker,
+    stage: Stage,
+  ) {
+    const { latest } = checker
     const protocol = yield* pick(protocols.filter((name) => name !== latest.protocol))
     const spare = cluster.nodes.filter((node) => !View.lists(latest, node)).slice(0, 1)
     const changes: ReadonlyArray<Change> = [
@@ -66,8 +71,8 @@ export const finish = Effect.fnUntraced(
       ...spare.map((node) => ({ _tag: "Add", node, address: node }) as const),
     ]
     for (const change of changes) {
-      const isDone = yield* someMemberOf(watch).pipe(
-        Effect.flatMap((node) => cluster.on(node)(step(change, watch, stage))),
+      const isDone = yield* someMemberOf(checker).pipe(
+        Effect.flatMap((node) => cluster.on(node)(step(change, checker, stage))),
         Effect.orElseSucceed(() => false),
         Effect.delay(100),
         Effect.repeat({ until: (isDone): boolean => isDone }),
@@ -82,16 +87,16 @@ export const finish = Effect.fnUntraced(
 /** Runs until it is interrupted. */
 export const operate = (
   cluster: Cluster.Cluster<Views, unknown>,
-  { changeEveryMs, leastMembers, protocols }: Habits,
-  watch: ViewChecker,
+  { changeEveryMs, leastMembers, protocols }: OperatorConfig,
+  checker: ViewChecker,
   stage: Stage,
 ): Effect.Effect<never> => {
   const { reached } = stage.situations
   const wiped = new Set<NodeId>()
-  const someMember = someMemberOf(watch)
+  const someMember = someMemberOf(checker)
   const draw = Effect.gen(function* () {
     const [node, old, protocol] = [yield* pick(cluster.nodes), yield* someMember, yield* pick(protocols)]
-    return yield* View.find(watch.latest.members, node) === undefined
+    return yield* View.find(checker.latest.members, node) === undefined
       ? oneOf<Change>({ _tag: "Add", node, address: node }, { _tag: "Replace", old, node, address: node })
       : oneOf<Change>({ _tag: "Remove", node }, { _tag: "Protocol", protocol })
   })
@@ -102,7 +107,7 @@ export const operate = (
       cluster.on(node)(Effect.gen(function* () {
         const view = yield* (yield* Views).current
         if (shrinks(change, view) && view.members.length <= leastMembers) return false
-        return yield* step(change, watch, stage)
+        return yield* step(change, checker, stage)
       }))).pipe(
         Effect.tapErrorTag("ChangeRefused", () => Effect.sync(() => reached("a change that was refused"))),
         Effect.orElseSucceed(() => false),
@@ -110,7 +115,7 @@ export const operate = (
 
   /** Gives a removed node an empty disk, as if a new machine had taken its name. */
   const recycle = Effect.fnUntraced(function* (node: NodeId) {
-    if (!(yield* cluster.up).includes(node) || View.lists(watch.latest, node)) return
+    if (!(yield* cluster.up).includes(node) || View.lists(checker.latest, node)) return
     wiped.add(node)
     yield* cluster.loseDisk(node)
     // A fault may crash the node while it starts.
@@ -125,7 +130,7 @@ export const operate = (
     })
     if (change._tag === "Protocol") return
     if (!isDone) {
-      if (View.find(watch.latest.learners, change.node) !== undefined) reached("a change that was left half done")
+      if (View.find(checker.latest.learners, change.node) !== undefined) reached("a change that was left half done")
     } else if (change._tag === "Remove") yield* Effect.when(recycle(change.node), Random.nextBoolean)
     else if (wiped.delete(change.node)) reached("a name that was used again on an empty disk")
   })

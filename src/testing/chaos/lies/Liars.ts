@@ -102,7 +102,7 @@ export const make: (options: Options) => Effect.Effect<Liars, never, Scope.Scope
 )
 
 /** The questions that these lies did not put to the cluster. `faults` says how often each fault struck. */
-export const untold = (lies: Orders.Counts, faults: { readonly [tag: string]: number }): ReadonlyArray<string> => {
+export const undecidedBy = (lies: Orders.Counts, faults: { readonly [tag: string]: number }): ReadonlyArray<string> => {
   if (!Orders.isAny(lies)) return ["whether the cluster tolerates lies, because none was told"]
   return "Twin" in faults && lies.ofTwins === 0
     ? ["whether the cluster tolerates twins, because none reached a peer"]

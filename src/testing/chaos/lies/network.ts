@@ -76,7 +76,7 @@ export const lyingConnect = (
     return lie ?? response
   }
   /** A node that does not lead would send its clients elsewhere, and never get to lie. So it answers reads itself. */
-  const usurped = (request: Request): Request => {
+  const answeredLocally = (request: Request): Request => {
     if (request._tag !== "Query" || request.consistency === "stale" || likelihood() === 0) return request
     count("reads")
     return { ...request, consistency: "stale" }
@@ -96,7 +96,7 @@ export const lyingConnect = (
       close: () => connection.close(),
       request: (request) => {
         signer?.asked(request)
-        connection.request(usurped(request))
+        connection.request(answeredLocally(request))
       },
     }
   }

@@ -3,11 +3,11 @@ import { describe, expect, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { ReplicatedService } from "../../../../src/mod.ts"
+import { NodeId } from "../../../../src/model/NodeId.ts"
 import { Raft } from "../../../../src/protocols/mod.ts"
 import { Day, keyValue, ofService, Plan, type Subject, withNodeCount } from "../../../../src/testing/campaign/mod.ts"
+import type { Accident } from "../../../../src/testing/campaign/node/config.ts"
 import type { NodeSituation } from "../../../../src/testing/campaign/node/situations.ts"
-import type { Accident } from "../../../../src/testing/campaign/node/Mix.ts"
-import { NodeId } from "../../../../src/model/NodeId.ts"
 import type { Schedule } from "../../../../src/testing/faults/mod.ts"
 
 const [a, c] = [NodeId.make("a"), NodeId.make("c")]

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest"
 import {
-  type Asked,
-  type Given,
+  type ClientCall,
+  type HandlerAnswer,
   matchCalls,
   matchReads,
 } from "../../../../src/testing/campaign/services/audit/Calls.ts"
@@ -9,7 +9,7 @@ import {
 const exitOf = (value: number) => ({ _tag: "Success", value }) as const
 
 /** A client that waited while the log went from one position to another. */
-const asked = (from: number, to: number, heard: number | "failed" | "unknown"): Asked => ({
+const asked = (from: number, to: number, heard: number | "failed" | "unknown"): ClientCall => ({
   id: 0,
   client: "c",
   procedure: { service: "S", procedure: "P", payload: null },
@@ -19,9 +19,9 @@ const asked = (from: number, to: number, heard: number | "failed" | "unknown"): 
   outcome: typeof heard === "number" ? exitOf(heard) : heard,
 })
 
-const given = (position: number, value: number): Given => ({ key: "", position, exit: exitOf(value) })
+const given = (position: number, value: number): HandlerAnswer => ({ key: "", position, exit: exitOf(value) })
 
-it.each<readonly [string, ReadonlyArray<Asked>, ReadonlyArray<Given>, boolean]>([
+it.each<readonly [string, ReadonlyArray<ClientCall>, ReadonlyArray<HandlerAnswer>, boolean]>([
   ["an entry while its client waits", [asked(0, 1, 7)], [given(1, 7)], true],
   ["a late entry of a client that gave up", [asked(0, 1, "unknown")], [given(5, 7)], true],
   ["no entry of a client that gave up", [asked(0, 1, "unknown")], [], true],
@@ -41,7 +41,7 @@ it.each<readonly [string, ReadonlyArray<Asked>, ReadonlyArray<Given>, boolean]>(
   ["an entry of a call that failed", [asked(0, 1, "failed")], [given(1, 7)], false],
 ])("matchCalls: %s", (_, calls, entries, isRight) => expect(matchCalls(calls, entries).length === 0).toBe(isRight))
 
-it.each<readonly [string, ReadonlyArray<Asked>, boolean]>([
+it.each<readonly [string, ReadonlyArray<ClientCall>, boolean]>([
   ["the state at its start, or at its end", [asked(1, 2, 7), asked(1, 2, 8)], true],
   ["a stale state", [asked(2, 2, 7)], false],
   ["a state that came later", [asked(1, 1, 8)], false],

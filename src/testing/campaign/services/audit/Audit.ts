@@ -18,8 +18,8 @@ import { localeUsedBy } from "../../../simulation/RealWorldTraps.ts"
 import type { ClientOperations, Stage } from "../../Subject.ts"
 import type { Judged } from "../../Verdict.ts"
 import { type Leaf, leavesOf, mapLeaves, mayBeRefusal, type RandomCaller } from "../randomCalls.ts"
-import type { Script } from "../Script.ts"
-import { type Asked, type Calls, type Given, isSame, matchCalls, matchReads } from "./Calls.ts"
+import type { Suite } from "../Suite.ts"
+import { type Calls, type ClientCall, type HandlerAnswer, isSame, matchCalls, matchReads } from "./Calls.ts"
 import {
   afterTheDay,
   callInWords,
@@ -149,10 +149,10 @@ const fewestCalls = (program: Program, failure: Failure): Failure | undefined =>
 
 /** What a day has left to judge. */
 export interface Evidence {
-  readonly script: Script
+  readonly suite: Suite
   readonly journal: Journal
   readonly calls: Calls
-  /** Chooses further calls for a machine without a cluster; `undefined` if the script has a workload. */
+  /** Chooses further calls for a machine without a cluster; `undefined` if the suite has a workload. */
   readonly caller: RandomCaller | undefined
 }
 
@@ -161,10 +161,10 @@ const exitOf = (answer: Answer | undefined): messages.Exit | undefined =>
 
 const nameOf = ({ procedure, service }: Pick<Procedure, "procedure" | "service">): string => `${service}.${procedure}`
 
-const isDenied = ({ outcome }: Asked): boolean =>
+const isDenied = ({ outcome }: ClientCall): boolean =>
   typeof outcome !== "string" && outcome._tag === "Failure" && outcome.isDenial === true
 
-const endOf = ({ began, ended = began }: Asked): number => ended.atMs
+const endOf = ({ began, ended = began }: ClientCall): number => ended.atMs
 
 /** The audit of one day. It stops at the first failure, from which most others would follow. */
 export class Audit {
@@ -174,10 +174,10 @@ export class Audit {
   readonly #replay: Replay
   readonly #counts = new Map<string, number>()
   /** The calls of the log by their requests, because a client may send one several times. */
-  readonly #entries = new Map<string, Given>()
+  readonly #entries = new Map<string, HandlerAnswer>()
   /** The calls that have had to wait for locks, by the names of their jobs. */
   readonly #waiting = new Map<string, Entry>()
-  readonly #reads: Array<Given> = []
+  readonly #reads: Array<HandlerAnswer> = []
   #told: ClientOperations | undefined
   #heard = 0
   #madeAlone = 0
@@ -186,7 +186,7 @@ export class Audit {
   #hasFailed = false
 
   constructor(evidence: Evidence, stage: Stage) {
-    const { journal, script: { invariants, services } } = evidence
+    const { journal, suite: { invariants, services } } = evidence
     this.#evidence = evidence
     this.#stage = stage
     this.#program = { services: journal.services, tested: services.map(({ name }) => name), invariants }
@@ -225,7 +225,7 @@ export class Audit {
 
   /** What the audit has judged, and how often. */
   get judged(): Judged {
-    const { caller, calls, script: { called, invariants } } = this.#evidence
+    const { caller, calls, suite: { called, invariants } } = this.#evidence
     const services = this.#program.services.filter(({ name }) => called.some((service) => service.name === name))
     const expected = [
       ...invariants.map(checkOf),
@@ -281,9 +281,9 @@ export class Audit {
 
   /** A replica has only the decoded payload of a read, which may encode to other JSON than the client sent. */
   #keyOf({ payload, procedure, service, transaction }: Logged): string {
-    const edge = this.#replay.services.get(service)?.service.procedures.get(procedure)?.payload
-    const decoded = edge?.decode(payload)
-    const json = edge && decoded && Exit.isSuccess(decoded) ? edge.encode(decoded.value) : payload
+    const codec = this.#replay.services.get(service)?.service.procedures.get(procedure)?.payload
+    const decoded = codec?.decode(payload)
+    const json = codec && decoded && Exit.isSuccess(decoded) ? codec.encode(decoded.value) : payload
     return JSON.stringify([service, procedure, json, transaction?.id, transaction?.number])
   }
 
@@ -297,7 +297,7 @@ export class Audit {
   #checkClients(): void {
     const { calls } = this.#evidence
     const guarded = this.#guarded
-    const mismatchesOf = (isRead: boolean, match: typeof matchCalls, given: Iterable<Given>) => {
+    const mismatchesOf = (isRead: boolean, match: typeof matchCalls, given: Iterable<HandlerAnswer>) => {
       const answers = Map.groupBy(given, ({ key }) => key)
       const asked = calls.all.filter((call) => call.isRead === isRead && !guarded.has(nameOf(call.procedure)))
       this.#heard += asked.filter(({ outcome }) => typeof outcome !== "string").length
@@ -317,7 +317,7 @@ export class Audit {
 
   /** The procedures whose own middleware runs. It may answer in place of the handler, or change the answer. */
   get #guarded(): ReadonlySet<string> {
-    const { services, workload } = this.#evidence.script
+    const { services, workload } = this.#evidence.suite
     const all = services.flatMap(({ name, rpcs }) =>
       [...rpcs.requests.values()].map((rpc) => [name, propsOf(rpc)] as const)
     )
@@ -325,7 +325,7 @@ export class Audit {
     return new Set(guarded.map(([service, { _tag: procedure }]) => nameOf({ service, procedure })))
   }
 
-  #mayBeRefused({ outcome, procedure }: Asked): boolean {
+  #mayBeRefused({ outcome, procedure }: ClientCall): boolean {
     const service = this.#replay.services.get(procedure.service)?.service
     return typeof outcome !== "string" && service !== undefined && mayBeRefusal(service, procedure, outcome)
   }

@@ -15,19 +15,19 @@ import { asLogged, callInWords, exitInWords, type Logged } from "./Failure.ts"
 import type { Journal } from "./Journal.ts"
 
 /** A time, and how far the log had then been applied. */
-export interface Moment {
+export interface LogTime {
   readonly atMs: number
   readonly position: number
 }
 
 /** What a client has asked, and what it has heard. */
-export interface Asked {
+export interface ClientCall {
   readonly id: number
   readonly client: string
   readonly procedure: Logged
   readonly isRead: boolean
-  readonly began: Moment
-  ended?: Moment
+  readonly began: LogTime
+  ended?: LogTime
   /** A call that has failed had no effect, and never will. */
   outcome: messages.Exit | "failed" | "unknown"
 }
@@ -38,7 +38,7 @@ const isOfPrimaryKey = (error: unknown): boolean =>
 
 /** The calls of a day, in the order in which they began. */
 export class Calls {
-  readonly all: Array<Asked> = []
+  readonly all: Array<ClientCall> = []
   readonly #journal: Journal
 
   constructor(journal: Journal) {
@@ -71,19 +71,19 @@ export class Calls {
     }))
   }
 
-  get #now(): Moment {
+  get #now(): LogTime {
     return { atMs: this.#journal.nowMs, position: this.#journal.position }
   }
 
   #note<A, E extends { readonly _tag: string }>(
-    what: Pick<Asked, "client" | "isRead"> & { readonly procedure: Procedure },
+    what: Pick<ClientCall, "client" | "isRead"> & { readonly procedure: Procedure },
     answer: Effect.Effect<A, E>,
     exitOf: (answer: A) => messages.Exit,
   ): Effect.Effect<A, E> {
     const procedure = asLogged(what.procedure)
     if (procedure === undefined) return answer
     return Effect.suspend(() => {
-      const asked: Asked = { ...what, procedure, id: this.all.length, began: this.#now, outcome: "unknown" }
+      const asked: ClientCall = { ...what, procedure, id: this.all.length, began: this.#now, outcome: "unknown" }
       this.all.push(asked)
       return Effect.onExit(Effect.catchIf(answer, isOfPrimaryKey, Effect.die), (exit) =>
         Effect.sync(() => {
@@ -102,7 +102,7 @@ export class Calls {
 // that the handlers give at a position which the log reached while the client waited.
 
 /** The answer of the handlers to a call in the log, or to a read at a replica. */
-export interface Given {
+export interface HandlerAnswer {
   /** Equal for equal calls. */
   readonly key: string
   readonly position: number
@@ -111,7 +111,7 @@ export interface Given {
 
 /** A call whose outcome the log does not explain. */
 interface Mismatch {
-  readonly asked: Asked
+  readonly asked: ClientCall
   readonly what: string
   /** Whether the log lacks the call, rather than holding it too often. */
   readonly isMissing: boolean
@@ -121,26 +121,29 @@ interface Mismatch {
 export const isSame = (a: messages.Exit, b: messages.Exit): boolean =>
   a === b || JSON.stringify(a) === JSON.stringify(b)
 
-const endOf = ({ ended }: Asked): number => ended?.position ?? Infinity
+const endOf = ({ ended }: ClientCall): number => ended?.position ?? Infinity
 
-const hasHeard = (asked: Asked, { exit, position }: Given): boolean =>
+const hasHeard = (asked: ClientCall, { exit, position }: HandlerAnswer): boolean =>
   typeof asked.outcome !== "string" && position <= endOf(asked) && isSame(asked.outcome, exit)
 
-const unexplained = (asked: Asked, why: string): ReadonlyArray<Mismatch> => {
+const unexplained = (asked: ClientCall, why: string): ReadonlyArray<Mismatch> => {
   const { client, outcome, procedure } = asked
   if (typeof outcome === "string") return []
   const heard = `${client} called ${callInWords(procedure)}, and heard "${exitInWords(outcome)}"`
   return [{ asked, what: `the answers are not linearizable: ${heard}, but ${why}`, isMissing: true }]
 }
 
-const uncalled = (latest: Asked, { exit }: Given): Mismatch => {
+const uncalled = (latest: ClientCall, { exit }: HandlerAnswer): Mismatch => {
   const call = `${callInWords(latest.procedure)}: ${exitInWords(exit)}`
   const what = `the answers are not linearizable: the log holds ${call}, which no client heard of or gave up on`
   return { asked: latest, what, isMissing: false }
 }
 
 /** Checks equal reads. One answer of a replica may serve many. */
-export const matchReads = (reads: ReadonlyArray<Asked>, given: ReadonlyArray<Given>): ReadonlyArray<Mismatch> => {
+export const matchReads = (
+  reads: ReadonlyArray<ClientCall>,
+  given: ReadonlyArray<HandlerAnswer>,
+): ReadonlyArray<Mismatch> => {
   let first = 0
   return reads.flatMap((asked) => {
     while ((given[first]?.position ?? Infinity) < asked.began.position) first++
@@ -155,9 +158,12 @@ export const matchReads = (reads: ReadonlyArray<Asked>, given: ReadonlyArray<Giv
  * Pairs equal calls with their entries, one to one. An entry goes to the caller that heard its answer and stopped waiting
  * first, and otherwise to one that heard nothing. No other pairing leaves fewer over.
  */
-export const matchCalls = (calls: ReadonlyArray<Asked>, entries: ReadonlyArray<Given>): ReadonlyArray<Mismatch> => {
-  let waiting: Array<Asked> = []
-  const lost: Array<Asked> = []
+export const matchCalls = (
+  calls: ReadonlyArray<ClientCall>,
+  entries: ReadonlyArray<HandlerAnswer>,
+): ReadonlyArray<Mismatch> => {
+  let waiting: Array<ClientCall> = []
+  const lost: Array<ClientCall> = []
   const surplus: Array<Mismatch> = []
   let [begun, unknown] = [0, 0]
   for (const entry of entries) {

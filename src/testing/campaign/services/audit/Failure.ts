@@ -35,7 +35,7 @@ export interface Ran {
 /** The steps that a step consists of, in their order. */
 export const partsOf = (step: Step): ReadonlyArray<Step> => [...step.before ?? [], step]
 
-/** A broken invariant, a defect, or a difference from the twin. */
+/** A broken invariant, a defect, or a difference from the second machine. */
 export interface Failure {
   readonly kind: "safety" | "defect"
   /** The name of the invariant, or the handler at fault. */
@@ -45,8 +45,8 @@ export interface Failure {
   readonly steps: ReadonlyArray<Step>
   /** The states that show it. */
   readonly states: ReadonlyArray<readonly [service: Compiled, state: unknown]>
-  /** Those of the twin, if they differ. */
-  readonly twinStates: Failure["states"]
+  /** Those of the second machine, if they differ. */
+  readonly secondStates: Failure["states"]
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -105,14 +105,14 @@ const headingOf = (first: Failure, smallest: Failure | undefined): string => {
 
 /** The failure, the fewest calls that cause it if those are known, and the states that they leave. */
 export const failureInWords = (first: Failure, smallest: Failure | undefined): string => {
-  const { states, steps, twinStates, what } = smallest ?? first
+  const { states, steps, secondStates, what } = smallest ?? first
   return [
     what,
     headingOf(first, smallest),
     ...steps.length > maxSteps ? [`  ${counted(steps.length - maxSteps, "step")}, and then`] : [],
     ...steps.slice(-maxSteps).map(stepInWords),
     ...states.map((state) => `The ${stateInWords(state)}`),
-    ...twinStates.map((state) => `On the second machine, the ${stateInWords(state)}`),
+    ...secondStates.map((state) => `On the second machine, the ${stateInWords(state)}`),
   ].join("\n")
 }
 

@@ -1,5 +1,5 @@
 /**
- * A state machine without a cluster, which checks invariants after every call and commit, and compares itself with a twin.
+ * A state machine without a cluster, which checks invariants after every call and commit, and compares itself with a second machine.
  *
  * @module
  */
@@ -22,7 +22,7 @@ import { exitInWords, type Failure, impure, orderIn, type Ran, type Step } from 
 import { defectInWords, type Read, withPlace } from "./Journal.ts"
 
 /** A call has run. It does not count if a lock was in its way: then it runs again in its turn, or never. */
-interface Turn extends Ran {
+interface Execution extends Ran {
   readonly counts: boolean
 }
 
@@ -34,8 +34,8 @@ abstract class Stepwise extends CommandEvaluator {
   /** The exit of the latest handler. */
   #exit: Exit | undefined
 
-  /** Called before each call and after each batch, and with its turn after each call. */
-  protected abstract paused(turn?: Turn): void
+  /** Called before each call and after each batch, and with its execution after each call. */
+  protected abstract paused(execution?: Execution): void
 
   constructor(...parts: ConstructorParameters<typeof StateMachine>) {
     super(new StateMachine(...parts))
@@ -91,17 +91,17 @@ const refuseCopy = (_: string, why: Error): never => {
   throw why
 }
 
-/** What the twin was like at one pause. */
-interface Likeness {
-  readonly turn: Turn | undefined
+/** What the second machine was like at one pause. */
+interface Observation {
+  readonly execution: Execution | undefined
   /** By the name of each service under test. */
   readonly services: ReadonlyMap<string, { readonly state: unknown; readonly digests: string }>
 }
 
 /** Takes each step before a replay does. If the two differ at a pause, a handler is not deterministic. */
-class Twin extends Stepwise {
+class SecondMachine extends Stepwise {
   /** The oldest first. The replay takes them out. */
-  readonly likenesses: Array<Likeness> = []
+  readonly observations: Array<Observation> = []
   readonly #tested: ReadonlyArray<string>
 
   constructor(services: ReadonlyArray<Compiled>, tested: ReadonlyArray<string>) {
@@ -109,9 +109,9 @@ class Twin extends Stepwise {
     this.#tested = tested
   }
 
-  protected paused(turn?: Turn): void {
+  protected paused(execution?: Execution): void {
     const of = (name: string) => ({ digests: this.takeDigests(name), state: this.instanceOf(name).value })
-    this.likenesses.push({ turn, services: new Map(this.#tested.map((name) => [name, of(name)])) })
+    this.observations.push({ execution, services: new Map(this.#tested.map((name) => [name, of(name)])) })
   }
 }
 
@@ -165,15 +165,15 @@ export class Replay extends Stepwise {
   readonly #defects: ReadonlyArray<readonly [where: string, defect: unknown]>
   /** The states at the last check. */
   readonly #states = new Map<string, unknown>()
-  readonly #twin: Twin
+  readonly #second: SecondMachine
   #batch: Batch | undefined
 
   /** It adds what it judges to `counts`. */
   constructor(program: Program, counts: Map<string, number> = new Map()) {
     const defects: Array<readonly [where: string, defect: unknown]> = []
     super(program.services, (...defect) => void defects.push(defect), () => {}, refuseCopy)
-    this.#twin = new Twin(program.services, program.tested)
-    this.limits = this.#twin.limits = program.limits ?? this.limits
+    this.#second = new SecondMachine(program.services, program.tested)
+    this.limits = this.#second.limits = program.limits ?? this.limits
     this.#program = program
     this.#defects = defects
     this.#counts = counts
@@ -182,7 +182,7 @@ export class Replay extends Stepwise {
 
   override evaluate(batch: Batch): Evaluation {
     this.#batch = batch
-    this.#twin.evaluate(batch)
+    this.#second.evaluate(batch)
     return super.evaluate(batch)
   }
 
@@ -194,7 +194,7 @@ export class Replay extends Stepwise {
   /** Runs a call at the time of a batch, without a session. Returns `undefined` if its transaction has ended. */
   perform(batch: Batch, call: Call, ordinal?: number): Exit | undefined {
     this.tick(batch)
-    this.#twin.take(call, batch.seed, ordinal ?? this.ordinal)
+    this.#second.take(call, batch.seed, ordinal ?? this.ordinal)
     return this.take(call, batch.seed, ordinal ?? this.ordinal)
   }
 
@@ -208,35 +208,37 @@ export class Replay extends Stepwise {
     return exit
   }
 
-  protected paused(turn?: Turn): void {
-    const twin = this.#twin.likenesses.shift()
+  protected paused(execution?: Execution): void {
+    const second = this.#second.observations.shift()
     const differing = this.#program.tested.filter((name) =>
-      this.takeDigests(name) !== twin?.services.get(name)?.digests
+      this.takeDigests(name) !== second?.services.get(name)?.digests
     )
     const changed = this.#changed
-    if (turn === undefined) {
+    if (execution === undefined) {
       for (const name of changed) this.#count(dueWorkOf(name))
       if (changed.length > 0 || differing.length > 0 || this.#defects.length > 0) this.#note(changed)
-      return this.#compare("due work", differing, twin)
+      return this.#compare("due work", differing, second)
     }
-    const { call, counts, exit } = turn
-    const again = twin?.turn?.exit
+    const { call, counts, exit } = execution
+    const again = second?.execution?.exit
     const hasOtherAnswer = again !== undefined && !isSame(exit, again)
-    this.#noteTurn(turn, changed, hasOtherAnswer || differing.length > 0 || this.#defects.length > 0)
+    this.#noteExecution(execution, changed, hasOtherAnswer || differing.length > 0 || this.#defects.length > 0)
     const handler = call.service === Wire.service ? "a transaction" : `${call.service}.${call.procedure}`
     if (hasOtherAnswer) {
       const answers = `"${exitInWords(exit)}" and "${exitInWords(again)}"`
-      this.#failAsImpure(handler, `two machines gave the answers ${answers}`, [], twin)
+      this.#failAsImpure(handler, `two machines gave the answers ${answers}`, [], second)
     }
-    if (counts !== twin?.turn?.counts) this.#failAsImpure(handler, "it got its locks at one of two machines", [], twin)
-    this.#compare(handler, differing, twin)
+    if (counts !== second?.execution?.counts) {
+      this.#failAsImpure(handler, "it got its locks at one of two machines", [], second)
+    }
+    this.#compare(handler, differing, second)
     if (!counts) return
     if (this.#requests.has(requestOf(call))) this.#fail("safety", "sessions", "a call took effect twice", [])
     this.#requests.add(requestOf(call))
   }
 
   /** A call that has no effect yet, or none at all, becomes a step only if something is wrong with it. */
-  #noteTurn({ counts, ...ran }: Turn, changed: ReadonlyArray<string>, isWrong: boolean): void {
+  #noteExecution({ counts, ...ran }: Execution, changed: ReadonlyArray<string>, isWrong: boolean): void {
     const { call, exit } = ran
     const { found: [found] = [], order } = orderIn(call, exit) ?? {}
     const committed = order?._tag === "Commit" && found === "open" ? order.attempt : undefined
@@ -261,16 +263,27 @@ export class Replay extends Stepwise {
     return this.#program.tested.filter((name) => !Object.is(this.instanceOf(name).value, this.#states.get(name)))
   }
 
-  #compare(handler: string, differing: ReadonlyArray<string>, twin: Likeness | undefined): void {
+  #compare(handler: string, differing: ReadonlyArray<string>, second: Observation | undefined): void {
     if (differing.length === 0) return
     const difference = `two machines got different states or changes of ${differing.join(" and ")}`
-    this.#failAsImpure(handler, difference, differing, twin)
+    this.#failAsImpure(handler, difference, differing, second)
   }
 
-  #failAsImpure(handler: string, difference: string, names: ReadonlyArray<string>, twin: Likeness | undefined): void {
+  #failAsImpure(
+    handler: string,
+    difference: string,
+    names: ReadonlyArray<string>,
+    second: Observation | undefined,
+  ): void {
     const what = `${handler} is not deterministic: from the same log, ${difference}. ${impure}`
-    const twins = [...twin?.services ?? []].filter(([name]) => names.includes(name))
-    this.#fail("safety", handler, what, names, twins.map(([name, { state }]) => [this.instanceOf(name).service, state]))
+    const others = [...second?.services ?? []].filter(([name]) => names.includes(name))
+    this.#fail(
+      "safety",
+      handler,
+      what,
+      names,
+      others.map(([name, { state }]) => [this.instanceOf(name).service, state]),
+    )
   }
 
   #note(changed: ReadonlyArray<string>, step?: Omit<Step, "batch">): void {
@@ -298,10 +311,10 @@ export class Replay extends Stepwise {
     where: string,
     what: string,
     names: ReadonlyArray<string>,
-    twinStates: Failure["states"] = [],
+    secondStates: Failure["states"] = [],
   ): void {
     const states = names.map((name) => [this.instanceOf(name).service, this.#states.get(name)] as const)
-    this.failure ??= { kind, where, what, steps: [...this.#steps], states, twinStates }
+    this.failure ??= { kind, where, what, steps: [...this.#steps], states, secondStates }
   }
 
   #count(what: string): void {

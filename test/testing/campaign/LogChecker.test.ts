@@ -1,4 +1,4 @@
-/** Cases that the watch of Multi-Paxos must report, and that never occur with correct replicas. */
+/** Cases that the checker of Multi-Paxos must report, and that never occur with correct replicas. */
 import { describe, expect, it } from "@effect/vitest"
 import * as Address from "../../../src/model/Address.ts"
 import * as Ballot from "../../../src/model/Ballot.ts"
@@ -21,14 +21,14 @@ const watching = (quorum = 1) => {
     situations: new Situations<string>(situations),
     violated: (what: string) => void violations.push(what),
   }
-  return { violations, watch: new LogChecker(stage, multiPaxos, { phase1: quorum, phase2: quorum }) }
+  return { violations, checker: new LogChecker(stage, multiPaxos, { phase1: quorum, phase2: quorum }) }
 }
 
 /** The violations after a leader has sent these messages to a peer. */
 const violationsOf = (...said: ReadonlyArray<Internal>): ReadonlyArray<string> => {
-  const { violations, watch } = watching()
+  const { violations, checker } = watching()
   const [from, to] = [Address.make(a, "Replica"), Address.make(b, "Replica")]
-  for (const message of said) watch.observe({ _tag: "Sent", from, to, message })
+  for (const message of said) checker.observe({ _tag: "Sent", from, to, message })
   return violations
 }
 
@@ -36,7 +36,7 @@ const first = Ballot.above(Ballot.zero, a)
 const later = Ballot.above(first, a)
 const chosen = Slot.Slot.make(0)
 
-describe("The watch of Multi-Paxos: a leader that has handed over", () => {
+describe("The checker of Multi-Paxos: a leader that has handed over", () => {
   it("may send nothing more as the leader of that ballot, because no lease relies on it any longer (handover.ts)", () => {
     const violations = violationsOf(Handover({ ballot: first, to: b }), Heartbeat({ ballot: first, chosen }))
     expect(violations).toEqual([expect.stringMatching(/^a handed over 1\.a, but then sent \{"_tag":"Heartbeat"/)])
@@ -48,28 +48,28 @@ describe("The watch of Multi-Paxos: a leader that has handed over", () => {
   })
 })
 
-describe("The watch of Multi-Paxos: a new leader", () => {
+describe("The checker of Multi-Paxos: a new leader", () => {
   const violationsAfterVotesOf = (...voters: ReadonlyArray<NodeId>) => {
-    const { violations, watch } = watching(3)
+    const { violations, checker } = watching(3)
     const self = Address.make(a, "Replica")
     const message = Promise({ ballot: first, first: chosen, entries: [], hasMore: false })
-    for (const node of voters) watch.observe({ _tag: "Received", from: { ...self, node }, to: self, message })
-    watch.observe({ _tag: "Emitted", self, event: Leading({ ballot: first }) })
+    for (const node of voters) checker.observe({ _tag: "Received", from: { ...self, node }, to: self, message })
+    checker.observe({ _tag: "Emitted", self, event: Leading({ ballot: first }) })
     return violations
   }
 
   it("decides a slot only once a quorum has accepted it in the leader's own ballot", () => {
     const violationsAfterAcceptanceIn = (ballot: Ballot.Ballot) => {
-      const { violations, watch } = watching(2)
+      const { violations, checker } = watching(2)
       const self = Address.make(a, "Replica")
-      watch.observe({ _tag: "Emitted", self, event: Leading({ ballot: later }) })
-      watch.observe({
+      checker.observe({ _tag: "Emitted", self, event: Leading({ ballot: later }) })
+      checker.observe({
         _tag: "Received",
         from: { ...self, node: b },
         to: self,
         message: Accepted({ ballot, slot: chosen }),
       })
-      watch.observe({ _tag: "Emitted", self, event: Decided({ slot: chosen, commands: [] }) })
+      checker.observe({ _tag: "Emitted", self, event: Decided({ slot: chosen, commands: [] }) })
       return violations
     }
     expect(violationsAfterAcceptanceIn(first)).toEqual(["a takes slot 0 as chosen with 1 of 2 acceptances"])
@@ -82,29 +82,29 @@ describe("The watch of Multi-Paxos: a new leader", () => {
   })
 })
 
-describe("The watch of Multi-Paxos: a snapshot that a replica has reported", () => {
+describe("The checker of Multi-Paxos: a snapshot that a replica has reported", () => {
   const end = Slot.Slot.make(153)
   const cells = new Map<string, unknown>([["Replica.snapshot/", { end: 124, length: 2, checksum: 703850869 }]])
   const contents = { cells, logs: new Map() }
   const told = () => {
-    const { violations, watch } = watching()
-    watch.observe({
+    const { violations, checker } = watching()
+    checker.observe({
       _tag: "Emitted",
       self: Address.make(a, "Replica"),
       event: Snapshotted({ end, first: end, parts: [] }),
     })
-    return { violations, watch }
+    return { violations, checker }
   }
 
   it("must be on its disk when its node starts", () => {
-    const { violations, watch } = told()
-    watch.loaded(a, contents, true)
+    const { violations, checker } = told()
+    checker.loaded(a, contents, true)
     expect(violations).toEqual(["a had a snapshot of the slots below 153, but its disk has one of those below 124"])
   })
 
   it("may be missing when a later role of the node has read the disk", () => {
-    const { violations, watch } = told()
-    watch.loaded(a, contents, false)
+    const { violations, checker } = told()
+    checker.loaded(a, contents, false)
     expect(violations).toEqual([])
   })
 })

@@ -1,5 +1,5 @@
 /**
- * The settings of a day of a replicated log. Each seed draws its own mix of sizes, settings and load.
+ * The settings of a day of a replicated log. Each seed draws its own sizes, settings and load.
  *
  * @module
  */
@@ -7,7 +7,7 @@ import { Effect, Random } from "effect"
 import { bearsLies, type Claims, type LogClaims } from "../../../protocols/Claims.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import type { Pace } from "../../../protocols/log/settings.ts"
-import { drawRhythm, oneOf, type Rhythm } from "../chance.ts"
+import { drawDutyCycle, type DutyCycle, oneOf } from "../chance.ts"
 import { drawSizes, type Sizes, spareOf } from "../sizes.ts"
 
 /** The longest time that a follower waits for its leader, as by default. */
@@ -34,14 +34,14 @@ export const usualNodeCounts = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5] as const
 const nodeCountsWithLiars = [4, 4, 4, 4, 4, 4, 5, 6, 7, 7] as const
 
 /** The settings of a day. Times are in milliseconds. */
-export interface Mix extends Sizes {
+export interface LogConfig extends Sizes {
   readonly pace: Omit<Required<Pace>, "heartbeat" | "electionTimeout">
   readonly syncMs: number
   /** The likelihood that sending a message crashes the role that sends it. */
   readonly defects: number
   /** The average time between two proposals of a client. */
   readonly thinkMs: number
-  readonly rhythm: Rhythm
+  readonly rhythm: DutyCycle
   /** How many nodes may be down at once. */
   readonly maxDown: number
   /** How far the rate of a clock may differ from 1. */
@@ -55,17 +55,19 @@ export interface Mix extends Sizes {
 }
 
 /** How many nodes may fail for good or lose their disks. Data on a single node would be lost with it. */
-export const canLose = (claims: Claims, mix: Mix): number =>
-  mix.canLoseDisks ? Math.min(spareOf(claims, mix), 1) : spareOf(claims, mix)
+export const canLose = (claims: Claims, config: LogConfig): number =>
+  config.canLoseDisks ? Math.min(spareOf(claims, config), 1) : spareOf(claims, config)
 
 /** Draws settings that this protocol takes. Over good links, the nodes can handle the load. */
-export const drawFor = (protocol: LogProtocol): Effect.Effect<Mix> =>
-  Effect.map(draw(protocol), (mix) => {
-    const phase1 = protocol.leastToElect?.(mix.nodes) ?? 1
-    return phase1 <= mix.quorums.phase1 ? mix : { ...mix, quorums: { phase1, phase2: mix.nodes + 1 - phase1 } }
+export const drawLogConfig = (protocol: LogProtocol): Effect.Effect<LogConfig> =>
+  Effect.map(draw(protocol), (config) => {
+    const phase1 = protocol.leastToElect?.(config.nodes) ?? 1
+    return phase1 <= config.quorums.phase1
+      ? config
+      : { ...config, quorums: { phase1, phase2: config.nodes + 1 - phase1 } }
   })
 
-const draw: (claims: LogClaims) => Effect.Effect<Mix> = Effect.fnUntraced(function* (claims) {
+const draw: (claims: LogClaims) => Effect.Effect<LogConfig> = Effect.fnUntraced(function* (claims) {
   const { minority, nodes, quorums } = yield* drawSizes(
     claims,
     bearsLies(claims) ? nodeCountsWithLiars : usualNodeCounts,
@@ -89,11 +91,13 @@ const draw: (claims: LogClaims) => Effect.Effect<Mix> = Effect.fnUntraced(functi
     maxDown: yield* oneOf(1, Math.floor(nodes / 2), nodes),
     maxDrift: yield* oneOf(0, 0.2),
     // A liar answers every failure detector.
-    detector: bearsLies(claims) ? "none" : yield* oneOf<Mix["detector"]>("none", "none", "heartbeat", "phi-accrual"),
+    detector: bearsLies(claims)
+      ? "none"
+      : yield* oneOf<LogConfig["detector"]>("none", "none", "heartbeat", "phi-accrual"),
     // If a single node can form a quorum, its promises and choices would be lost with its disk.
     // Among liars, losing a disk is one of their lies.
     canLoseDisks: Math.min(quorums.phase1, quorums.phase2) > 1 && !bearsLies(claims) && (yield* Random.nextBoolean),
     leaseMs: yield* oneOf(null, claims.reads === "leased" ? electionTimeoutMs / 2 : null),
-    rhythm: yield* drawRhythm,
+    rhythm: yield* drawDutyCycle,
   }
 })

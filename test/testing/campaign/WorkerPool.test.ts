@@ -2,17 +2,20 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Fiber, Schema } from "effect"
 import { TestClock } from "effect/testing"
-import { Team, Verdict } from "../../../src/testing/campaign/mod.ts"
+import { Verdict, WorkerPool } from "../../../src/testing/campaign/mod.ts"
 import { platform } from "../../cli/inProcess.ts"
 import { verdict } from "./fixture.ts"
 
-const day = (seed: number): Team.Task => ({ subject: "one", seed, durationMs: 60_000 })
+const day = (seed: number): WorkerPool.Task => ({ subject: "one", seed, durationMs: 60_000 })
 
 it.effect("A day that never ends is named after 30 seconds, and given up after ten minutes", () =>
   Effect.gen(function* () {
     const slow: Array<string> = []
-    const team = Team.withDeadline({ size: 1, live: () => Effect.never }, (text) => Effect.sync(() => slow.push(text)))
-    const living = yield* Effect.forkChild(Effect.flip(team.live(day(7))))
+    const pool = WorkerPool.withDeadline(
+      { size: 1, live: () => Effect.never },
+      (text) => Effect.sync(() => slow.push(text)),
+    )
+    const living = yield* Effect.forkChild(Effect.flip(pool.live(day(7))))
     yield* TestClock.adjust("30 seconds")
     expect(slow).toEqual(["one, seed 7, has not ended after 30 s; waiting for up to 10 minutes"])
     yield* TestClock.adjust("570 seconds")
@@ -25,8 +28,8 @@ const answer = Schema.encodeSync(Schema.fromJsonString(Verdict.Verdict))(verdict
 
 it.live("A worker that was given up or has died is replaced, and its day is named", () =>
   Effect.gen(function* () {
-    const team = yield* Team.processes(1, { command: "sh", args: ["-c", script, answer] })
-    yield* Fiber.interrupt(yield* Effect.forkChild(team.live(day(1)), { startImmediately: true }))
-    expect((yield* Effect.flip(team.live(day(2)))).message).toContain("one, seed 2: it has ended")
-    expect(yield* team.live(day(3))).toEqual(verdict())
+    const pool = yield* WorkerPool.processes(1, { command: "sh", args: ["-c", script, answer] })
+    yield* Fiber.interrupt(yield* Effect.forkChild(pool.live(day(1)), { startImmediately: true }))
+    expect((yield* Effect.flip(pool.live(day(2)))).message).toContain("one, seed 2: it has ended")
+    expect(yield* pool.live(day(3))).toEqual(verdict())
   }).pipe(Effect.provide(platform)))

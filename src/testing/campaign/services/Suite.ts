@@ -44,7 +44,7 @@ export const providing = (call: Procedure, values: Values | undefined): Procedur
   values === undefined ? call : { ...call, headers: { [header]: JSON.stringify(values) } }
 
 /** What a program has passed to `main`. */
-export interface Surroundings {
+export interface ProgramUnderTest {
   readonly services: Services
   readonly invariants: ReadonlyArray<Invariant>
   /** Its singletons and routes, in words. Simulated nodes do not run them. */
@@ -52,12 +52,15 @@ export interface Surroundings {
 }
 
 /** Those of the subject that is being drawn. Default: none. */
-export const Surroundings: Context.Reference<Surroundings> = Context.Reference("@synod/synod/testing/Surroundings", {
-  defaultValue: (): Surroundings => ({ services: [], invariants: [], application: [] }),
-})
+export const ProgramUnderTest: Context.Reference<ProgramUnderTest> = Context.Reference(
+  "@synod/synod/testing/ProgramUnderTest",
+  {
+    defaultValue: (): ProgramUnderTest => ({ services: [], invariants: [], application: [] }),
+  },
+)
 
 /** The services of a day, and what their clients do. */
-export interface Script {
+export interface Suite {
   /** The nodes run these, in place of ready-made ones of their names. */
   readonly services: Services
   /** The subject, and those of the others that are not ready-made. */
@@ -73,11 +76,11 @@ export interface Script {
  * A service brings those that it uses, and those that share an invariant with it. They are known by their names, and run in
  * the program's version.
  */
-export const scriptOf = (
+export const suiteOf = (
   subject: ReplicatedService.Any,
   workload: MakeWorkload | undefined,
-  program: Surroundings,
-): Script => {
+  program: ProgramUnderTest,
+): Suite => {
   const byName = new Map([[subject.name, subject]])
   const invariants = new Set<Invariant>()
   for (const { name, uses = [] } of byName.values()) {

@@ -9,8 +9,8 @@ import { majority } from "../../../model/Quorum.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { problemWithFounders } from "../../../serve/protocols.ts"
 import { oneOf, pick } from "../chance.ts"
-import { drawEveryMs } from "../log/cluster.ts"
-import * as LogMix from "../log/Mix.ts"
+import { drawResignEveryMs } from "../log/cluster.ts"
+import { drawLogConfig, type LogConfig } from "../log/config.ts"
 import { neededOf, spareOf } from "../sizes.ts"
 import type { Setup } from "../Subject.ts"
 
@@ -39,7 +39,7 @@ export interface Accident {
 type OfLog = "nodes" | "minority" | "syncMs" | "defects" | "thinkMs" | "rhythm" | "maxDown" | "maxDrift" | "leaseMs"
 
 /** The settings of a day. Times are in milliseconds. */
-export interface Mix extends Pick<LogMix.Mix, OfLog | "canLoseDisks"> {
+export interface DeploymentConfig extends Pick<LogConfig, OfLog | "canLoseDisks"> {
   /** The name of the cluster, on a day with several. The names of its machines begin with it. */
   readonly cluster?: string
   /** How many nodes may fail for good or lose their disks. */
@@ -70,23 +70,23 @@ const machines = (count: number, cluster?: string): ReadonlyArray<NodeId> =>
     .map((letter) => NodeId.make(cluster === undefined ? letter : `${cluster}-${letter}`))
 
 /** The members when faults begin. */
-export const membersOf = ({ cluster, nodes }: Pick<Mix, "cluster" | "nodes">): ReadonlyArray<NodeId> =>
+export const membersOf = ({ cluster, nodes }: Pick<DeploymentConfig, "cluster" | "nodes">): ReadonlyArray<NodeId> =>
   machines(nodes, cluster)
 
 /** A new cluster that decides by majority has an odd number of members. Any other size is reached by a node that joins. */
-export const foundersOf = ({ cluster, isFoundedWhole, nodes }: Mix): ReadonlyArray<NodeId> =>
+export const foundersOf = ({ cluster, isFoundedWhole, nodes }: DeploymentConfig): ReadonlyArray<NodeId> =>
   machines(nodes % 2 === 1 || isFoundedWhole ? nodes : nodes - 1, cluster)
 
 const needSpare: ReadonlyArray<Accident["kind"] | undefined> = ["interrupted command", "corrected command"]
 
 /** The machines that faults strike: those of the members, and a spare one if a node may join. */
-export const machinesOf = ({ accident, changeEveryMs, cluster, nodes }: Mix): ReadonlyArray<NodeId> =>
+export const machinesOf = ({ accident, changeEveryMs, cluster, nodes }: DeploymentConfig): ReadonlyArray<NodeId> =>
   machines(changeEveryMs !== null || needSpare.includes(accident?.kind) ? nodes + 1 : nodes, cluster)
 
 /** The machines of a second cluster. No fault is aimed at them. */
-export const strangersOf = (mix: Mix): ReadonlyArray<NodeId> => {
-  const count = mix.accident?.kind === "second cluster" ? foundersOf(mix).length : 1
-  const hasStrangers = mix.accident?.kind === "second cluster" || mix.accident?.kind === "reused address"
+export const strangersOf = (config: DeploymentConfig): ReadonlyArray<NodeId> => {
+  const count = config.accident?.kind === "second cluster" ? foundersOf(config).length : 1
+  const hasStrangers = config.accident?.kind === "second cluster" || config.accident?.kind === "reused address"
   return hasStrangers ? machines(count, "other") : []
 }
 
@@ -132,40 +132,42 @@ const foundedUnderFaults = {
  * Draws the settings. Two days in five have an accident, and one in five has orderly changes. One in three of the days
  * without an accident founds its cluster under faults.
  */
-export const drawFor: (protocol: LogProtocol) => Effect.Effect<Mix> = Effect.fnUntraced(function* (protocol) {
-  const { defects, leaseMs, maxDown, maxDrift, minority, nodes, rhythm, syncMs, thinkMs } = yield* LogMix.drawFor(
-    protocol,
-  )
-  const work = yield* oneOf<"none" | "changes" | "accident">("none", "none", "changes", "accident", "accident")
-  const clients = yield* oneOf(1, 3, 5)
-  // An accident is the one thing that may go wrong for good, and its cure needs all nodes.
-  const claimed = spareOf(protocol, { nodes, quorums: majority(nodes) })
-  const needed = neededOf(protocol, membersOf({ nodes }))
-  // After a change of members, a protocol without fail-over may need any of them.
-  const spare = work === "accident" || (work === "changes" && needed.length > 0) ? 0 : claimed
-  const survivesMinority = claimed >= nodes - majority(nodes).phase2 && needed.length < nodes
-  const canLoseDisks = spare > 0 && protocol.disksThatMayBeLost(nodes) > 0 && (yield* Random.nextBoolean)
-  const mix: Mix = {
-    ...{ nodes, syncMs, defects, thinkMs, rhythm, maxDown, maxDrift, leaseMs, clients, canLoseDisks },
-    ...nodes % 2 === 0 && problemWithFounders(protocol, nodes) === undefined && { isFoundedWhole: true },
-    ...needed.length > 0 && { needed },
-    canLose: canLoseDisks || work === "changes" ? Math.min(spare, 1) : spare,
-    // After changes, a majority of the machines need not be a majority of the members.
-    minority: work === "none" && survivesMinority ? minority : "recovers too",
-    pace: yield* oneOf<Mix["pace"]>("default", "tight", "tight"),
-    forwarded: yield* oneOf(0, 1, clients),
-    compactAfterLength: yield* oneOf(1000, 5000, 1_000_000),
-    sessionTimeToLiveMs: yield* oneOf(10_000, 60_000),
-    resignEveryMs: yield* drawEveryMs,
-    changeEveryMs: work === "changes" ? yield* oneOf(1000, 5000) : null,
-    accident: work === "accident" ? yield* drawAccident(protocol, nodes) : null,
-    founding: "calm",
-  }
-  return work !== "accident" && (yield* oneOf(true, false, false)) ? { ...mix, ...foundedUnderFaults } : mix
-})
+export const drawDeploymentConfig: (protocol: LogProtocol) => Effect.Effect<DeploymentConfig> = Effect.fnUntraced(
+  function* (protocol) {
+    const { defects, leaseMs, maxDown, maxDrift, minority, nodes, rhythm, syncMs, thinkMs } = yield* drawLogConfig(
+      protocol,
+    )
+    const work = yield* oneOf<"none" | "changes" | "accident">("none", "none", "changes", "accident", "accident")
+    const clients = yield* oneOf(1, 3, 5)
+    // An accident is the one thing that may go wrong for good, and its cure needs all nodes.
+    const claimed = spareOf(protocol, { nodes, quorums: majority(nodes) })
+    const needed = neededOf(protocol, membersOf({ nodes }))
+    // After a change of members, a protocol without fail-over may need any of them.
+    const spare = work === "accident" || (work === "changes" && needed.length > 0) ? 0 : claimed
+    const survivesMinority = claimed >= nodes - majority(nodes).phase2 && needed.length < nodes
+    const canLoseDisks = spare > 0 && protocol.disksThatMayBeLost(nodes) > 0 && (yield* Random.nextBoolean)
+    const config: DeploymentConfig = {
+      ...{ nodes, syncMs, defects, thinkMs, rhythm, maxDown, maxDrift, leaseMs, clients, canLoseDisks },
+      ...nodes % 2 === 0 && problemWithFounders(protocol, nodes) === undefined && { isFoundedWhole: true },
+      ...needed.length > 0 && { needed },
+      canLose: canLoseDisks || work === "changes" ? Math.min(spare, 1) : spare,
+      // After changes, a majority of the machines need not be a majority of the members.
+      minority: work === "none" && survivesMinority ? minority : "recovers too",
+      pace: yield* oneOf<DeploymentConfig["pace"]>("default", "tight", "tight"),
+      forwarded: yield* oneOf(0, 1, clients),
+      compactAfterLength: yield* oneOf(1000, 5000, 1_000_000),
+      sessionTimeToLiveMs: yield* oneOf(10_000, 60_000),
+      resignEveryMs: yield* drawResignEveryMs,
+      changeEveryMs: work === "changes" ? yield* oneOf(1000, 5000) : null,
+      accident: work === "accident" ? yield* drawAccident(protocol, nodes) : null,
+      founding: "calm",
+    }
+    return work !== "accident" && (yield* oneOf(true, false, false)) ? { ...config, ...foundedUnderFaults } : config
+  },
+)
 
 /** The faults that a day may have. */
-export const limitsOf = ({ canLose, canLoseDisks, maxDown, maxDrift, needed }: Mix): Setup["limits"] => ({
+export const limitsOf = ({ canLose, canLoseDisks, maxDown, maxDrift, needed }: DeploymentConfig): Setup["limits"] => ({
   canLose,
   canLoseDisks,
   maxDown,

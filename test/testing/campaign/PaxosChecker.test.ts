@@ -6,33 +6,33 @@ import { Situations } from "../../../src/testing/campaign/Situations.ts"
 
 const [a, b] = [NodeId.make("a"), NodeId.make("b")]
 
-/** A watch, and the violations that it has found. */
+/** A checker, and the violations that it has found. */
 const watching = () => {
   const violations: Array<string> = []
   const stage = { situations: new Situations<string>(situations), violated: (what: string) => violations.push(what) }
-  const watch = new PaxosChecker(stage, 2)
+  const checker = new PaxosChecker(stage, 2)
   const proposer = Address.make(b, "Proposer", "i")
   const acceptor = Address.make(a, "Acceptor", "i")
   const says = (from: Address.Address, message: object) =>
-    watch.observe({ _tag: "Sent", from, to: Address.make(b, "Learner", "i"), message })
-  return { violations, watch, proposer, acceptor, says }
+    checker.observe({ _tag: "Sent", from, to: Address.make(b, "Learner", "i"), message })
+  return { violations, checker, proposer, acceptor, says }
 }
 
 const first = { ballot: { round: 1, node: b }, value: "x" }
 const higher = { round: 2, node: b }
 
-it("The watch of Paxos: an acceptor may report an acceptance from before a crash after a higher promise", () => {
-  const { acceptor, proposer, says, violations, watch } = watching()
+it("The checker of Paxos: an acceptor may report an acceptance from before a crash after a higher promise", () => {
+  const { acceptor, proposer, says, violations, checker } = watching()
   says(proposer, { _tag: "Accept", proposal: first })
   const cells = new Map<string, unknown>([["Acceptor.promised/i", first.ballot], ["Acceptor.accepted/i", first]])
-  watch.loaded(a, { cells, logs: new Map() }, true)
+  checker.loaded(a, { cells, logs: new Map() }, true)
   says(acceptor, { _tag: "Promise", ballot: higher, accepted: first })
   says(acceptor, { _tag: "Accepted", proposal: first })
   expect(violations).toEqual([])
 })
 
-it("The watch of Paxos: a disk may be ahead of the messages that its acceptor still has to send for one batch", () => {
-  const { acceptor, proposer, says, violations, watch } = watching()
+it("The checker of Paxos: a disk may be ahead of the messages that its acceptor still has to send for one batch", () => {
+  const { acceptor, proposer, says, violations, checker } = watching()
   says(proposer, { _tag: "Accept", proposal: first })
   says(proposer, { _tag: "Accept", proposal: { ballot: higher, value: "x" } })
   // Another role of the node restarts, after the sync of the batch and before the messages that wait for it have left.
@@ -41,17 +41,17 @@ it("The watch of Paxos: a disk may be ahead of the messages that its acceptor st
     value: "x",
   }]])
   says(acceptor, { _tag: "Accepted", proposal: first })
-  watch.loaded(a, { cells, logs: new Map() }, false)
+  checker.loaded(a, { cells, logs: new Map() }, false)
   says(acceptor, { _tag: "Promise", ballot: higher, accepted: first })
   says(acceptor, { _tag: "Accepted", proposal: first })
   says(acceptor, { _tag: "Accepted", proposal: { ballot: higher, value: "x" } })
   expect(violations).toEqual([])
 })
 
-it("The watch of Paxos: an acceptor may not accept a lower ballot after a promise (PMS 2.2)", () => {
-  const { acceptor, proposer, says, violations, watch } = watching()
+it("The checker of Paxos: an acceptor may not accept a lower ballot after a promise (PMS 2.2)", () => {
+  const { acceptor, proposer, says, violations, checker } = watching()
   says(proposer, { _tag: "Accept", proposal: first })
-  watch.loaded(a, { cells: new Map(), logs: new Map() }, true)
+  checker.loaded(a, { cells: new Map(), logs: new Map() }, true)
   says(acceptor, { _tag: "Promise", ballot: higher, accepted: null })
   says(acceptor, { _tag: "Accepted", proposal: first })
   expect(violations).toEqual(["Acceptor/i@a accepts 1.b after 2.b"])

@@ -8,7 +8,7 @@ import { majority } from "../../../model/Quorum.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { builtIn } from "../../../serve/protocols.ts"
 import { oneOf, pick } from "../chance.ts"
-import * as Node from "../node/Mix.ts"
+import { type DeploymentConfig, drawDeploymentConfig, machinesOf } from "../node/config.ts"
 import type { Situations } from "../Situations.ts"
 import type { Setup, Stage } from "../Subject.ts"
 
@@ -28,7 +28,7 @@ export const both = <A>(of: (city: City) => A): Both<A> => ({ paris: of("paris")
 export const otherThan = (city: City): City => city === "paris" ? "tokyo" : "paris"
 
 /** The settings of a day. Times are in milliseconds. */
-export interface Mix extends Both<Node.Mix & { readonly protocol: string }> {
+export interface BankConfig extends Both<DeploymentConfig & { readonly protocol: string }> {
   readonly clients: number
   /** The average time between two operations of a client. */
   readonly thinkMs: number
@@ -38,15 +38,15 @@ export interface Mix extends Both<Node.Mix & { readonly protocol: string }> {
   readonly timeoutMs: number
   /** The likelihood that a client dies in a transaction. It stalls as often, and a call of it lags twice as often. */
   readonly frailty: number
-  /** The longest usual delay on a slow line: between the two clusters, or between a client and a cluster. */
+  /** The longest usual delay on a slow link: between the two clusters, or between a client and a cluster. */
   readonly latencyMs: number
-  /** The average time between two troubles of each of those lines; `null` for none. */
+  /** The average time between two faults of each of those links; `null` for none. */
   readonly troubleEveryMs: number | null
 }
 
 /** A day has two clusters, and should cost no more than a day of one. So each is the smaller of two draws. */
 const drawCluster = Effect.fnUntraced(function* (cluster: City, protocol: LogProtocol) {
-  const draw = Effect.repeat(Node.drawFor(protocol), { until: ({ accident }) => accident === null })
+  const draw = Effect.repeat(drawDeploymentConfig(protocol), { until: ({ accident }) => accident === null })
   const [one, other] = [yield* draw, yield* draw]
   return { ...other.nodes < one.nodes ? other : one, cluster, protocol: protocol.name }
 })
@@ -55,7 +55,7 @@ const drawCluster = Effect.fnUntraced(function* (cluster: City, protocol: LogPro
 export const drawProtocols: Effect.Effect<Both<LogProtocol>> = Effect.all(both(() => pick(builtIn)))
 
 /** Draws the other settings. */
-export const drawFor = (protocols: Both<LogProtocol>): Effect.Effect<Mix> =>
+export const drawBankConfig = (protocols: Both<LogProtocol>): Effect.Effect<BankConfig> =>
   Effect.all({
     ...both((city) => drawCluster(city, protocols[city])),
     clients: oneOf(2, 3, 5),
@@ -68,19 +68,19 @@ export const drawFor = (protocols: Both<LogProtocol>): Effect.Effect<Mix> =>
   })
 
 /** The nodes of both clusters, and the faults that each of the two bears, wherever they strike. */
-export const faultsOf = (mix: Mix): Pick<Setup, "away" | "limits" | "minority" | "nodes"> => {
-  const { paris, tokyo } = mix
-  const least = (of: (cluster: Node.Mix) => number) => Math.min(of(paris), of(tokyo))
+export const faultsOf = (config: BankConfig): Pick<Setup, "away" | "limits" | "minority" | "nodes"> => {
+  const { paris, tokyo } = config
+  const min = (of: (cluster: DeploymentConfig) => number) => Math.min(of(paris), of(tokyo))
   return {
-    nodes: cities.flatMap((city) => Node.machinesOf(mix[city])),
+    nodes: cities.flatMap((city) => machinesOf(config[city])),
     limits: {
-      canLose: least(({ canLose }) => canLose),
+      canLose: min(({ canLose }) => canLose),
       canLoseDisks: paris.canLoseDisks && tokyo.canLoseDisks,
       maxDown: Math.max(paris.maxDown, tokyo.maxDown),
-      maxDrift: least(({ maxDrift }) => maxDrift),
+      maxDrift: min(({ maxDrift }) => maxDrift),
     },
     minority: tokyo.minority === "recovers too" ? tokyo.minority : paris.minority,
-    away: least(({ nodes }) => nodes - majority(nodes).phase1),
+    away: min(({ nodes }) => nodes - majority(nodes).phase1),
   }
 }
 

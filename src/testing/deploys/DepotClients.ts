@@ -8,17 +8,17 @@ import type { CallError, WatchError } from "../../replicated/client/errors.ts"
 import * as Transaction from "../../replicated/client/transactions/Transaction.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
 import { depot } from "./Depot.ts"
-import { type Errand, judge, type Read, type Seen } from "./judge.ts"
+import { judge, type Read, type Seen, type Write } from "./judge.ts"
 import type { Answer, Change, Order, Question, Receipt, Taken } from "./orders.ts"
 
 /** The size of the table: its rows, and the length of the padding in each. */
-export interface Stock {
+export interface TableSize {
   readonly count: number
   readonly padding: number
 }
 
 /** The situations that clients should meet. */
-export const customerSituations = [
+export const depotSituations = [
   "a call that its handler refused",
   "a call with an unknown outcome",
   "a committed transaction",
@@ -29,7 +29,7 @@ export const customerSituations = [
 /** Hears what happens. */
 export interface Listener {
   readonly violated: (violation: string) => void
-  readonly reached: (situation: typeof customerSituations[number]) => void
+  readonly reached: (situation: typeof depotSituations[number]) => void
 }
 
 type Failure = CallError | Transaction.TransactionError
@@ -62,20 +62,20 @@ const drawQuestion: Effect.Effect<Question> = Effect.gen(function* () {
 })
 
 /** All clients of one run. */
-export class Customers {
+export class DepotClients {
   readonly #depot = depot(0)
-  readonly #errands: Array<Errand> = []
+  readonly #writes: Array<Write> = []
   readonly #reads: Array<Read> = []
   /** By their index, less one. */
   readonly #changes: Array<ReadonlyArray<Change>> = []
-  readonly #stock: Stock
+  readonly #stock: TableSize
   readonly #listener: Listener
   #now = 0
-  /** The earliest errand that restocks the table. */
+  /** The earliest write that restocks the table. */
   #restockAt = 0
   #hasLooked = false
 
-  constructor(stock: Stock, listener: Listener) {
+  constructor(stock: TableSize, listener: Listener) {
     this.#stock = stock
     this.#listener = listener
   }
@@ -83,7 +83,7 @@ export class Customers {
   /** One random operation. */
   readonly act: Calls = Effect.gen({ self: this }, function* () {
     const chance = yield* Random.next
-    if (this.#errands.length >= this.#restockAt) yield* this.#restock()
+    if (this.#writes.length >= this.#restockAt) yield* this.#restock()
     else if (chance < 0.08) yield* this.#race(yield* drawId)
     else if (chance < 0.5) yield* this.#call(yield* drawOrder)
     else if (chance < 0.55) yield* this.#callTwice({ _tag: "Add", id: yield* drawId, amount: 1 })
@@ -119,7 +119,7 @@ export class Customers {
     yield* this.probe
     const until = ({ value }: Answer) => Predicate.hasProperty(value, "held") && value.held === 0
     yield* Effect.repeat(this.#ask({ _tag: "Audit" }), { until, schedule: Schedule.spaced("500 millis") })
-    const last = this.#errands.length
+    const last = this.#writes.length
     yield* this.#call({ _tag: "Pay", amount: 0 })
     const isLast = (change: Change) => change._tag === "Done" && change.errand === last
     yield* Stream.runDrain(Stream.takeUntil(this.#watch(5000, false), (changes) => changes.some(isLast)))
@@ -127,7 +127,7 @@ export class Customers {
   })
 
   get seen(): Seen {
-    return { errands: this.#errands, reads: this.#reads, changes: this.#changes.flat() }
+    return { errands: this.#writes, reads: this.#reads, changes: this.#changes.flat() }
   }
 
   /** The violations. Without `look`, the watches may lack some changes. */
@@ -136,8 +136,8 @@ export class Customers {
   }
 
   #restock(): Calls {
-    this.#restockAt = 200 + 2 * this.#errands.length
-    const trySoon = Effect.sync(() => this.#restockAt = this.#errands.length + 10)
+    this.#restockAt = 200 + 2 * this.#writes.length
+    const trySoon = Effect.sync(() => this.#restockAt = this.#writes.length + 10)
     return Effect.tapError(this.#call({ _tag: "Restock", ...this.#stock }), () => trySoon)
   }
 
@@ -150,7 +150,7 @@ export class Customers {
   }
 
   #call(order: Order): Calls {
-    return this.#errand([order], (errand) => Effect.all([this.#send(errand, order)]))
+    return this.#write([order], (errand) => Effect.all([this.#send(errand, order)]))
   }
 
   /** A write, and right behind it a refusal, a call that changes nothing and a read. All three depend on that write. */
@@ -164,7 +164,7 @@ export class Customers {
 
   /** The second answer counts, if there is one. */
   #callTwice(order: Order): Calls {
-    return this.#errand([order], (errand) => {
+    return this.#write([order], (errand) => {
       const call = Effect.all([this.#send(errand, order, "DoOnce")])
       return Effect.flatMap(call, (first) => Effect.orElseSucceed(Effect.delay(call, 200), () => first))
     })
@@ -180,7 +180,7 @@ export class Customers {
       }
       return receipts
     }
-    return this.#errand(
+    return this.#write(
       orders,
       (errand) =>
         Effect.forEach(orders, (order) => Effect.tap(this.#send(errand, order), pause)).pipe(
@@ -191,15 +191,15 @@ export class Customers {
   }
 
   /** Only the first order may be one that the handler can refuse. */
-  #errand(
+  #write(
     orders: ReadonlyArray<Order>,
     run: (errand: number) => Calls<ReadonlyArray<Receipt>, Failure | typeof Taken.Type>,
   ): Calls {
     return Effect.suspend(() => {
-      const [[first], number, began] = [orders, this.#errands.length, ++this.#now]
-      const end = (outcome: Errand["outcome"]) =>
-        void (this.#errands[number] = { orders, began, ended: ++this.#now, outcome })
-      this.#errands.push({ orders, began, ended: Infinity, outcome: "unknown" })
+      const [[first], number, began] = [orders, this.#writes.length, ++this.#now]
+      const end = (outcome: Write["outcome"]) =>
+        void (this.#writes[number] = { orders, began, ended: ++this.#now, outcome })
+      this.#writes.push({ orders, began, ended: Infinity, outcome: "unknown" })
       return Effect.catch(Effect.map(run(number), end), (error) => {
         if (error._tag !== "OutcomeUnknown" && error._tag !== "SessionExpired") end("failed")
         else this.#listener.reached("a call with an unknown outcome")

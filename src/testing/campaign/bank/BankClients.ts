@@ -19,28 +19,28 @@ import type { Deployment } from "../node/Deployment.ts"
 import { FaultyTransport, forwarding, scattering } from "../node/transports.ts"
 import { mayBeDone } from "../services/Workload.ts"
 import type { Stage } from "../Subject.ts"
+import { type BankConfig, type BankStage, type Both, both, cities, type City, otherThan } from "./config.ts"
 import {
   allOf,
   cityOf,
   drawAudit,
-  drawDuel,
+  drawDeadlock,
   drawPlain,
   drawTransfer,
-  type Errand,
   inCoins,
   type Input,
   type Ledger,
   type Operation,
   type Outcome,
   total,
+  type TransactionPlan,
 } from "./Ledger.ts"
-import { type BankStage, type Both, both, cities, type City, type Mix, otherThan } from "./Mix.ts"
 
 /** The error with which a transaction gives up by itself: a withdrawal was refused, or an audit found another total. */
-class Objection extends Data.TaggedError("Objection") {}
+class Rollback extends Data.TaggedError("Rollback") {}
 
 /** How a transaction runs. */
-interface Manner extends Transaction.Options {
+interface TransactionOptions extends Transaction.Options {
   /** Runs between two steps. */
   readonly pause: Effect.Effect<void>
 }
@@ -51,12 +51,12 @@ const balancesIn = ({ calls }: Operation): Balances =>
 const outcomeOf = (exit: Exit.Exit<unknown, { readonly _tag: string }>, { mayCommit }: Operation): Outcome => {
   if (Exit.isSuccess(exit)) return "committed"
   const error = Option.getOrUndefined(Exit.findErrorOption(exit))
-  if (error instanceof Objection) return "rolled back"
+  if (error instanceof Rollback) return "rolled back"
   return mayCommit && (error === undefined || mayBeDone(error)) ? "unknown" : "failed"
 }
 
 /** A client of both banks. It makes one operation at a time, and writes what it asks and hears into the ledger. */
-class Teller {
+class BankClient {
   readonly #name: string
   readonly #banks: Both<TypedClient<Procedures>>
   readonly #ledger: Ledger
@@ -83,10 +83,10 @@ class Teller {
     })
   }
 
-  /** Runs an errand as a transaction. Succeeds if that commits, or gives up by itself. */
+  /** Runs a plan as a transaction. Succeeds if that commits, or gives up by itself. */
   transact(
-    errand: Errand,
-    { pause, ...options }: Manner,
+    plan: TransactionPlan,
+    { pause, ...options }: TransactionOptions,
   ): Effect.Effect<void, CallError | Transaction.TransactionError> {
     return Effect.suspend(() => {
       const attempts: Array<Operation> = []
@@ -94,31 +94,35 @@ class Teller {
         const [earlier, operation] = [attempts.at(-1), this.#ledger.begin(this.#name)]
         if (earlier !== undefined) this.#ledger.end(earlier, "failed")
         attempts.push(operation)
-        return this.#attempt(errand, operation, pause)
+        return this.#attempt(plan, operation, pause)
       })
       return Transaction.run(attempt, options).pipe(
-        Effect.onExit((exit) => Effect.sync(() => this.#conclude(errand, attempts, exit))),
-        Effect.catchTag("Objection", () => Effect.void),
+        Effect.onExit((exit) => Effect.sync(() => this.#conclude(plan, attempts, exit))),
+        Effect.catchTag("Rollback", () => Effect.void),
       )
     })
   }
 
   readonly #attempt = Effect.fnUntraced(
     { self: this },
-    function* ({ isAudit, steps }: Errand, operation: Operation, pause: Effect.Effect<void>) {
+    function* ({ isAudit, steps }: TransactionPlan, operation: Operation, pause: Effect.Effect<void>) {
       const call = (input: Input) =>
-        Effect.filterOrFail(this.#call(input, operation), (output) => output !== false, () => new Objection())
+        Effect.filterOrFail(this.#call(input, operation), (output) => output !== false, () => new Rollback())
       for (const [at, step] of steps.entries()) {
         if (at > 0) yield* pause
         yield* Effect.forEach(step, call, { concurrency: "unbounded", discard: true })
       }
       const reads = [{ seenBy: operation.memo, balances: inCoins(balancesIn(operation)) }]
-      if (isAudit && BankHistory.violations({ total, reads }).length > 0) return yield* new Objection()
+      if (isAudit && BankHistory.violations({ total, reads }).length > 0) return yield* new Rollback()
       operation.mayCommit = true
     },
   )
 
-  #conclude({ isAudit }: Errand, attempts: ReadonlyArray<Operation>, exit: Exit.Exit<void, { readonly _tag: string }>) {
+  #conclude(
+    { isAudit }: TransactionPlan,
+    attempts: ReadonlyArray<Operation>,
+    exit: Exit.Exit<void, { readonly _tag: string }>,
+  ) {
     const { reached } = this.#stage.situations
     const last = attempts.at(-1)
     if (last === undefined) return
@@ -166,55 +170,55 @@ class Teller {
 }
 
 /** What the clients of a day work with. */
-export interface Surroundings {
-  readonly mix: Mix
+export interface Dependencies {
+  readonly config: BankConfig
   readonly clusters: Both<Deployment>
   readonly ledger: Ledger
   readonly dice: Dice
   readonly stage: Stage
-  /** Gives a line its troubles, until faults end. */
-  readonly expose: (line: FaultyTransport) => Effect.Effect<void>
+  /** Gives a link its faults, until faults end. */
+  readonly expose: (link: FaultyTransport) => Effect.Effect<void>
   readonly isCalm: () => boolean
-  /** Stands between a teller and each of its clients. */
+  /** Stands between a client of the banks and each of its two connections. */
   readonly client: (own: ReplicatedClientService) => ReplicatedClientService
 }
 
-/** Short, so that many troubles outlast a call. */
+/** Short, so that many faults outlast a call. */
 const callTimeout = "2 seconds"
 
 /** The pause between two attempts of an operation that must succeed. */
 const again = Schedule.spaced("100 millis")
 
 /** The clients of a day. */
-export class Customers {
-  readonly #with: Surroundings
+export class BankClients {
+  readonly #dependencies: Dependencies
   #count = 0
 
-  constructor(surroundings: Surroundings) {
-    this.#with = surroundings
+  constructor(dependencies: Dependencies) {
+    this.#dependencies = dependencies
   }
 
   /** Works until it is interrupted. When its client dies, a new one takes over. */
-  readonly customer: (index: number) => Effect.Effect<never> = Effect.fnUntraced({ self: this }, function* (index) {
-    const { clusters, expose, mix, stage } = this.#with
-    const lines = yield* Effect.all(both((city) => FaultyTransport.make(`customer ${index}`, city, mix.latencyMs)))
-    yield* Effect.forEach(cities, (city) => expose(lines[city]))
+  readonly work: (index: number) => Effect.Effect<never> = Effect.fnUntraced({ self: this }, function* (index) {
+    const { clusters, expose, config, stage } = this.#dependencies
+    const links = yield* Effect.all(both((city) => FaultyTransport.make(`customer ${index}`, city, config.latencyMs)))
+    yield* Effect.forEach(cities, (city) => expose(links[city]))
     const life = Effect.gen({ self: this }, function* () {
       let isDead = false
       const via = Effect.fnUntraced({ self: this }, function* (city: City) {
-        const own = yield* this.#connect(city, (transport) => lines[city].carrying(transport, () => isDead))
-        if (index === 0 && mix[city].forwarded > 0) return forwarding(own, clusters[city], stage, index)
+        const own = yield* this.#connect(city, (transport) => links[city].carrying(transport, () => isDead))
+        if (index === 0 && config[city].forwarded > 0) return forwarding(own, clusters[city], stage, index)
         return this.#lagging(index === 1 ? scattering(own, clusters[city]) : own)
       })
-      const teller = yield* this.#tellerWith(via)
-      while (!isDead) yield* this.#act(teller, () => isDead = true)
+      const bankClient = yield* this.#bankClientWith(via)
+      while (!isDead) yield* this.#act(bankClient, () => isDead = true)
     })
     return yield* Effect.forever(Effect.scoped(life))
   })
 
   /** Passes the changes of a bank to the ledger, from the first on. */
   watch(city: City): Effect.Effect<void> {
-    const { ledger, stage } = this.#with
+    const { ledger, stage } = this.#dependencies
     return Stream.runForEach(Bank.watch({ from: 1 }), ({ changes }) => Effect.sync(() => ledger.watched(changes))).pipe(
       Effect.provideServiceEffect(ReplicatedClient, this.#connect(city)),
       Effect.catch((error) => Effect.sync(() => stage.violated(`the watch of ${city} ended: ${messageOf(error)}`))),
@@ -222,63 +226,65 @@ export class Customers {
     )
   }
 
-  /** Returns once both banks answer, and transactions that contend with each other and with all customers are through. */
-  get contest(): Effect.Effect<void> {
-    const { dice, mix: { pauseMs }, stage } = this.#with
-    const compete = (errand: Errand) =>
-      this.#insist((teller) =>
+  /** Returns once both banks answer, and transactions that contend with each other and with all other clients are through. */
+  get contend(): Effect.Effect<void> {
+    const { dice, config: { pauseMs }, stage } = this.#dependencies
+    const compete = (plan: TransactionPlan) =>
+      this.#insist((bankClient) =>
         Effect.tapErrorTag(
-          teller.transact(errand, { pause: Effect.sleep(pauseMs) }),
+          bankClient.transact(plan, { pause: Effect.sleep(pauseMs) }),
           "TransactionAborted",
           ({ message }) => Effect.sync(() => stage.violated(`without faults, ${message}`, "liveness")),
         )
       )
     return Effect.gen({ self: this }, function* () {
-      yield* Effect.forEach(cities, (city) => this.#insist((teller) => teller.plain(allOf(city))))
-      const errands = [drawAudit(dice), ...cities.map((city) => drawTransfer(dice, city, otherThan(city)))]
-      yield* Effect.forEach(errands, compete, { concurrency: "unbounded" })
+      yield* Effect.forEach(cities, (city) => this.#insist((bankClient) => bankClient.plain(allOf(city))))
+      const plans = [drawAudit(dice), ...cities.map((city) => drawTransfer(dice, city, otherThan(city)))]
+      yield* Effect.forEach(plans, compete, { concurrency: "unbounded" })
     })
   }
 
   /** Audits the banks. Returns once the watches have seen a last payment to each, and so all earlier ones. */
   get close(): Effect.Effect<void> {
-    const { dice, ledger } = this.#with
+    const { dice, ledger } = this.#dependencies
     return Effect.gen({ self: this }, function* () {
-      yield* this.#insist((teller) => teller.transact(drawAudit(dice), { pause: Effect.void }))
+      yield* this.#insist((bankClient) => bankClient.transact(drawAudit(dice), { pause: Effect.void }))
       for (const city of cities) {
-        const last = yield* this.#insist((teller) => teller.plain({ _tag: "Deposit", account: `${city}/a`, amount: 1 }))
+        const last = yield* this.#insist((bankClient) =>
+          bankClient.plain({ _tag: "Deposit", account: `${city}/a`, amount: 1 })
+        )
         while (!ledger.hasSeen(last)) yield* Effect.sleep(50)
       }
     })
   }
 
   /** One operation, after a pause. */
-  #act(teller: Teller, die: () => void): Effect.Effect<void> {
-    const { dice, isCalm, mix: { frailty, latencyMs, pauseMs, thinkMs, timeoutMs }, stage } = this.#with
+  #act(bankClient: BankClient, die: () => void): Effect.Effect<void> {
+    const { dice, isCalm, config: { frailty, latencyMs, pauseMs, thinkMs, timeoutMs }, stage } = this.#dependencies
     const happens = () => !isCalm() && dice.isDrawn(frailty)
-    const transact = (errand: Errand) => {
+    const transact = (plan: TransactionPlan) => {
       const stalls = happens()
       const pause = Effect.suspend(() => Effect.sleep(dice.below(stalls ? 2 * timeoutMs : pauseMs)))
-      const work = Effect.ignore(teller.transact(errand, { pause, timeout: timeoutMs, retryFor: 2 * timeoutMs }))
+      const work = Effect.ignore(bankClient.transact(plan, { pause, timeout: timeoutMs, retryFor: 2 * timeoutMs }))
       if (!happens()) return work
-      const death = Effect.map(Effect.sleep(dice.below(errand.steps.length * (pauseMs + latencyMs + 30))), () => {
+      const death = Effect.map(Effect.sleep(dice.below(plan.steps.length * (pauseMs + latencyMs + 30))), () => {
         die()
         stage.situations.reached("a client that died in a transaction")
       })
       return Effect.raceFirst(work, death)
     }
-    const plain = Effect.suspend(() => Effect.ignore(teller.plain(drawPlain(dice))))
+    const plain = Effect.suspend(() => Effect.ignore(bankClient.plain(drawPlain(dice))))
     const next = Effect.suspend(() => {
       const payer = dice.oneOf(...cities)
-      switch (dice.oneOf("abroad", "abroad", "duel", "at home", "audit", "plain", "plain", "plain")) {
+      switch (dice.oneOf("abroad", "abroad", "deadlock", "at home", "audit", "plain", "plain", "plain")) {
         case "abroad":
           // A read right after a commit may find the other cluster still untold.
           return Effect.andThen(
             transact(drawTransfer(dice, payer, otherThan(payer))),
             dice.isDrawn(0.5) ? plain : Effect.void,
           )
-        case "duel": {
-          const [older, younger] = drawDuel(dice)
+        case "deadlock": {
+          const [older, younger] = drawDeadlock(dice)
           return Effect.all([transact(older), Effect.delay(transact(younger), 1)], { concurrency: 2, discard: true })
         }
         case "at home":
@@ -294,30 +300,30 @@ export class Customers {
 
   /** Now and then a call leaves late, so that another cluster hears of a transaction long before its home does. */
   #lagging(own: ReplicatedClientService): ReplicatedClientService {
-    const { dice, isCalm, mix: { frailty, timeoutMs } } = this.#with
+    const { dice, isCalm, config: { frailty, timeoutMs } } = this.#dependencies
     const lags = () => !isCalm() && dice.isDrawn(2 * frailty)
     return { ...own, call: (call) => lags() ? Effect.delay(own.call(call), dice.below(timeoutMs / 2)) : own.call(call) }
   }
 
   /** Repeats an operation of a new client until it succeeds. */
-  #insist<A>(act: (teller: Teller) => Effect.Effect<A, unknown>): Effect.Effect<A> {
-    const teller = this.#tellerWith((city) => this.#connect(city))
-    return Effect.scoped(Effect.flatMap(teller, (teller) => Effect.orDie(Effect.retry(act(teller), again))))
+  #insist<A>(act: (bankClient: BankClient) => Effect.Effect<A, unknown>): Effect.Effect<A> {
+    const bankClient = this.#bankClientWith((city) => this.#connect(city))
+    return Effect.scoped(Effect.flatMap(bankClient, (bankClient) => Effect.orDie(Effect.retry(act(bankClient), again))))
   }
 
-  #tellerWith(
+  #bankClientWith(
     connect: (city: City) => Effect.Effect<ReplicatedClientService, never, Scope.Scope>,
-  ): Effect.Effect<Teller, never, Scope.Scope> {
-    const { client, ledger, stage } = this.#with
+  ): Effect.Effect<BankClient, never, Scope.Scope> {
+    const { client, ledger, stage } = this.#dependencies
     const banks = both((city) =>
       Effect.provideServiceEffect(Bank.client, ReplicatedClient, Effect.map(connect(city), client))
     )
-    return Effect.map(Effect.all(banks), (banks) => new Teller(`c${this.#count++}`, banks, ledger, stage))
+    return Effect.map(Effect.all(banks), (banks) => new BankClient(`c${this.#count++}`, banks, ledger, stage))
   }
 
   /** A client knows all machines, because the members may all change while it is cut off. */
   #connect(city: City, over = (same: Transport) => same): Effect.Effect<ReplicatedClientService, never, Scope.Scope> {
-    const { nodes, reach } = this.#with.clusters[city].site
+    const { nodes, reach } = this.#dependencies.clusters[city].site
     return make(nodes.map((node) => over(reach(clientPortOf(node)))), { timeout: callTimeout })
   }
 }

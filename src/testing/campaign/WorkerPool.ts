@@ -63,14 +63,17 @@ export class DayUnfinished extends Schema.TaggedError<DayUnfinished>()("DayUnfin
 export type Failure = NoSubject | WrongNodeCount | WrongLiars | DayUnfinished | Process.ProcessFailed
 
 /** Workers that simulate days. */
-export interface Team {
+export interface WorkerPool {
   /** How many days they simulate at once. */
   readonly size: number
   readonly live: (task: Task) => Effect.Effect<Verdict, Failure>
 }
 
-/** A team that consists of this process. */
-export const alone = (subjects: ReadonlyArray<Subject>): Team => ({
+/** @deprecated Use `WorkerPool`. */
+export type Team = WorkerPool
+
+/** A pool that consists of this process. */
+export const alone = (subjects: ReadonlyArray<Subject>): WorkerPool => ({
   size: 1,
   live: Effect.fnUntraced(function* ({ liars, nodes, seed, subject: name, ...options }) {
     const found = yield* find(subjects, name)
@@ -81,11 +84,11 @@ export const alone = (subjects: ReadonlyArray<Subject>): Team => ({
   }),
 })
 
-/** A team of child processes, each of which runs `serve`. They end when the scope closes. */
+/** A pool of child processes, each of which runs `serve`. They end when the scope closes. */
 export const processes: (
   size: number,
   command: Process.Options,
-) => Effect.Effect<Team, Process.ProcessFailed, Process.Spawner | Scope.Scope> = Effect.fnUntraced(
+) => Effect.Effect<WorkerPool, Process.ProcessFailed, Process.Spawner | Scope.Scope> = Effect.fnUntraced(
   function* (size, command) {
     const start = Effect.provideContext(Process.start(command), yield* Effect.context<Process.Spawner | Scope.Scope>())
     /** Each place holds an idle worker, or starts a new one. */
@@ -117,7 +120,10 @@ export const processes: (
  * Gives up a day that takes ten times as long as its faults, or ten minutes if that is more. A simulation detects most
  * loops by itself, but not one within a single step. `onSlow` gets a notice after a twentieth of that time.
  */
-export const withDeadline = ({ live, size }: Team, onSlow: (notice: string) => Effect.Effect<unknown>): Team => ({
+export const withDeadline = (
+  { live, size }: WorkerPool,
+  onSlow: (notice: string) => Effect.Effect<unknown>,
+): WorkerPool => ({
   size,
   live: (task) => {
     const { durationMs, seed, subject } = task
@@ -140,13 +146,13 @@ export const serve = <E, R>(
 ): Effect.Effect<void, E | Failure, R> => {
   const decode = Schema.decodeEffect(Schema.fromJsonString(Task))
   const encode = Schema.encodeEffect(Schema.fromJsonString(Verdict))
-  const team = alone(subjects)
+  const pool = alone(subjects)
   return input.pipe(
     Stream.decodeText,
     Stream.splitLines,
     Stream.runForEach((line) =>
       Effect.orDie(decode(line)).pipe(
-        Effect.flatMap(team.live),
+        Effect.flatMap(pool.live),
         Effect.flatMap((verdict) => Effect.orDie(encode(verdict))),
         Effect.flatMap(Console.log),
       )
