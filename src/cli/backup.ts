@@ -294,7 +294,7 @@ export const sourcesOf = Effect.fnUntraced(function* ({ nodes }: ClusterAccess) 
 })
 
 /** The URL as it was given, perhaps with the user and the password for a proxy. */
-export const withSecrets = (address: string, nodes: string): string =>
+const withSecrets = (address: string, nodes: string): string =>
   nodes.split(",").map((url) => url.trim()).find((url) => withoutSecrets(url) === address) ?? address
 
 /** Copies the backup of one node, and checks it on the way. */

@@ -145,8 +145,8 @@ export const problemWithProtocols: Effect.Effect<string | undefined> = Effect.ge
 })
 
 /**
- * Warnings about the quorums of those protocols that this command line tests. They are no refusals, because an author may
- * want to see a tool find the violation. A deployed node refuses quorums that do not meet.
+ * Warnings about the quorums of those protocols that this command line tests. They are no refusals, because an author
+ * may want to see a tool find the violation. A deployed node refuses quorums that do not meet.
  */
 export const warningsAbout = (own: ReadonlyArray<Protocol>, args: ReadonlyArray<string>): ReadonlyArray<string> => {
   if (!isOneOf(args[0], "explore", "simulate", "compare")) return []

@@ -78,7 +78,7 @@ const ignoredBy = (world: StandardWorld, selection: Selection): ReadonlyArray<st
     .map((flag) => `--${flag}`)
 
 /** The worlds that the flags select. Each is named after its protocol too. */
-export const select = Effect.fnUntraced(function* (selection: Selection, offer: Offer) {
+const select = Effect.fnUntraced(function* (selection: Selection, offer: Offer) {
   const { protocol: name } = selection
   const selected: Array<Selected> = []
   for (const protocol of Option.isSome(name) ? [yield* protocolNamed(name.value)] : yield* ownProtocols) {

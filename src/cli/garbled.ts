@@ -19,7 +19,7 @@ const read = (pid: number, file: string): Uint8Array | undefined => {
 }
 
 /** Splits a file of /proc into its texts. Each is followed by a zero byte. */
-export const split = (commandLine: Uint8Array): ReadonlyArray<Uint8Array> => {
+const split = (commandLine: Uint8Array): ReadonlyArray<Uint8Array> => {
   const words: Array<Uint8Array> = []
   for (let from = 0; from < commandLine.length;) {
     const end = commandLine.indexOf(0, from)

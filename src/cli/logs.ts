@@ -30,8 +30,8 @@ export class NotDeployable extends Schema.TaggedError<NotDeployable>()("NotDeplo
 const isLog = (protocol: Protocol): protocol is LogProtocol => protocol.kind === "log"
 
 /**
- * The logs that a node of this program knows besides the built-in ones. A ready-made variant is left out if it clashes with
- * one of the program's own.
+ * The logs that a node of this program knows besides the built-in ones. A ready-made variant is left out if it clashes
+ * with one of the program's own.
  */
 export const Logs: Effect.Effect<ReadonlyArray<LogProtocol>> = Effect.gen(function* () {
   const { protocols = [] } = yield* Extensions

@@ -119,20 +119,12 @@ const readCopy: (directory: string, known: Protocols.Protocols) => Effect.Effect
 )
 
 /** Turns a backup into the state of a new cluster. */
-const stateOf: (backup: Backup, protocol: string, known: Protocols.Protocols) => Effect.Effect<InitialState> = Effect
-  .fnUntraced(
-    function* ({ kept, node }, protocol, known) {
-      const disk = yield* ViewsDisk.make(known, node)
-      const { dropped, state } = restored(kept.state)
-      return {
-        protocol,
-        writes: yield* Effect.orDie(disk.found({ ...kept, state }, protocol)),
-        snapshotEnd: state.snapshot.end,
-        logEnd: state.chosen,
-        dropped,
-      }
-    },
-  )
+const stateOf = Effect.fnUntraced(function* ({ kept, node }: Backup, protocol: string, known: Protocols.Protocols) {
+  const disk = yield* ViewsDisk.make(known, node)
+  const { dropped, state } = restored(kept.state)
+  const writes = yield* Effect.orDie(disk.found({ ...kept, state }, protocol))
+  return { protocol, writes, snapshotEnd: state.snapshot.end, logEnd: state.chosen, dropped } satisfies InitialState
+})
 
 /** The disk to create. */
 type Target = Pick<Options, "cluster" | "directory" | "node">

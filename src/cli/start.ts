@@ -102,8 +102,8 @@ const explainLoss = (lost: DisksLost, members: ReadonlyArray<Member>): DisksLost
  * Decides for each node whether its disk is new, existing or replaced. A node that lost its disk has forgotten what it
  * promised, and must not start as a new one. So disks are new only if all of them are missing.
  *
- * Until `isBegun` says that all disks have been made, no node has promised anything. So a node without a disk still counts
- * as new then.
+ * Until `isBegun` says that all disks have been made, no node has promised anything. So a node without a disk still
+ * counts as new then.
  */
 export const disksOf = (
   directory: string,
@@ -155,8 +155,8 @@ class OtherFlags extends Schema.TaggedError<OtherFlags>()("OtherFlags", {
 }
 
 /**
- * Records the flags of a cluster that has no disks yet. Later, it refuses flags that leave out the view service, or that
- * differ and would replace a disk or change a cluster with keys. Earlier versions have recorded nothing.
+ * Records the flags of a cluster that has no disks yet. Later, it refuses flags that leave out the view service, or
+ * that differ and would replace a disk or change a cluster with keys. Earlier versions have recorded nothing.
  */
 export const keepOrCheck = Effect.fnUntraced(
   function* (directory: string, given: Flags, hasDisks: ReadonlyArray<boolean>) {

@@ -14,7 +14,7 @@ import { maxAheadMs } from "../replicated/wire/signed.ts"
 import { lackOf } from "../replicated/wire/wording.ts"
 import { print } from "./output.ts"
 
-/** Warns of the two clocks that are furthest apart, if nodes that may lie cannot bear that. A slow answer causes none. */
+/** Warns if two clocks are too far apart for a cluster whose nodes may lie. A slow answer causes none. */
 export const warningOfClocks = (nodes: ReadonlyArray<NodeStatus>): string | undefined => {
   const clocks = nodes.flatMap(({ aheadMs, status }) =>
     aheadMs !== undefined && Result.isSuccess(status) ? [{ node: status.success.node, ...aheadMs }] : []

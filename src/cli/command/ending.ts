@@ -49,8 +49,8 @@ export const exitWith = (code: number): void => {
 }
 
 /**
- * Makes this process exit right after its last listener. Deno 2.9.6 would first take its runtime apart, while V8's other threads
- * still work. Now and then, that ends a command that has succeeded with a segmentation fault.
+ * Makes this process exit right after its last listener. Deno 2.9.6 would first take its runtime apart, while V8's
+ * other threads still work. Now and then, that ends a command that has succeeded with a segmentation fault.
  */
 export const skipTeardown = (): void => {
   if ("Deno" in globalThis) process.once("beforeExit", () => addEventListener("unload", () => process.exit()))

@@ -137,8 +137,8 @@ export const pathOf = ({ subcommands }: Command.Command.Any, words: ReadonlyArra
 const isHelp = (word: string): boolean => word === "--help" || word === "-h"
 
 /**
- * Moves a word such as `-v` behind `--` if it follows the key of `kv put` or `kv cas`, and there is no other value. `-h`
- * stays a flag, so that asking for help never overwrites a value.
+ * Moves a word such as `-v` behind `--` if it follows the key of `kv put` or `kv cas`, and there is no other value.
+ * `-h` stays a flag, so that asking for help never overwrites a value.
  */
 export const markValue = (words: ReadonlyArray<string>): ReadonlyArray<string> => {
   const [group, command, key, ...others] = textsOf(words)

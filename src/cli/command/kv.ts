@@ -7,7 +7,6 @@ import { Effect, Option } from "effect"
 import { Argument, CliError, Command, Flag } from "effect/cli"
 import type { Expectation } from "../../services/keyvalue/mod.ts"
 import * as Kv from "../kv.ts"
-import { readValue } from "../kv.ts"
 import { asClient, client } from "./asClient.ts"
 import { runCommand, usageError } from "./ending.ts"
 import { count, integer, text, withJson } from "./flags.ts"
@@ -28,7 +27,7 @@ const valueOf = Effect.fnUntraced(
       return yield* usageError(command, "Give a value or --file, not both")
     }
     if (Option.isSome(given)) return given.value
-    if (Option.isSome(file)) return yield* runCommand(readValue(file.value))
+    if (Option.isSome(file)) return yield* runCommand(Kv.readValue(file.value))
     return yield* new CliError.ShowHelp({
       commandPath: command.split(" "),
       errors: [new CliError.MissingArgument({ argument: "value, or --file FILE" })],

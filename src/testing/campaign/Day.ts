@@ -123,8 +123,8 @@ class Day implements Stage {
   }
 
   /**
-   * Heals a connected majority. Returns the nodes that must make progress from now on. Liars count among the nodes that may
-   * stay away, but they stay connected, and go on lying.
+   * Heals a connected majority. Returns the nodes that must make progress from now on. Liars count among the nodes that
+   * may stay away, but they stay connected, and go on lying.
    */
   #recover(
     { crash, nodes }: Nemesis.Target<unknown>,

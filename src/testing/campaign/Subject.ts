@@ -71,8 +71,8 @@ export interface Setup {
   /** After a restart of all nodes, every node has all acknowledged data within this time, in milliseconds. */
   readonly restoreMs: number
   /**
-   * Starts the cluster, its clients and its watchers. They end when the scope closes. They must not judge the `liars`, of
-   * which there are none by default.
+   * Starts the cluster, its clients and its watchers. They end when the scope closes. They must not judge the `liars`,
+   * of which there are none by default.
    */
   readonly start: (stage: Stage, liars?: ReadonlyArray<NodeId>) => Effect.Effect<Trial, unknown, Scope.Scope>
 }

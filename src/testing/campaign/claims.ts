@@ -1,6 +1,6 @@
 /**
- * The situations that the subjects of logs and services should reach, by the claims of their protocol. `sizes.ts` draws
- * sizes and faults by those claims.
+ * The situations that the subjects of logs and services should reach, by the claims of their protocol. It loads no
+ * simulation, so a program can list its subjects cheaply.
  *
  * @module
  */
@@ -18,7 +18,7 @@ export const logSituations = [
 ] as const
 
 /** The situations that a campaign of any service should reach on the client's side. */
-export const clientSituations = [
+const clientSituations = [
   "a call retried on another node",
   "a client that lost its connection to a node",
 ] as const

@@ -26,7 +26,7 @@ import { Cluster, type Nemesis } from "../simulation/mod.ts"
 import { between, calm, oneOf } from "./chance.ts"
 import { drawResignEveryMs, startHandovers } from "./log/cluster.ts"
 import { boundMs, drawLogConfig, electionTimeoutMs } from "./log/config.ts"
-import * as LogClients from "./log/LogClients.ts"
+import { LogClients, logClientSituations } from "./log/LogClients.ts"
 import { drawNodeCount } from "./sizes.ts"
 import type { Stage, Subject, Tampering } from "./Subject.ts"
 import { combineTargets, names, restarts, watchedCluster, type Watcher } from "./watchedCluster.ts"
@@ -154,6 +154,8 @@ const fromService: Effect.Effect<Views, unknown, Scope.Scope> = Effect.gen(funct
       const both = combineTargets([servers, service])
       return {
         ...both,
+        // `both.up` takes another number of steps, which would change the day of each seed.
+        up: Effect.zipWith(servers.up, service.up, (some, others) => [...some, ...others]),
         hinder: (fault) => {
           faults.add(fault)
           const ends = [both.hinder(fault), () => faults.delete(fault)]
@@ -173,7 +175,7 @@ const subject = (
   name,
   kind: "protocol",
   bears: ["crash", "omission", "timing"],
-  situations: [...situations, ...LogClients.situations],
+  situations: [...situations, ...logClientSituations],
   draw: Effect.map(drawConfig, (config) => {
     const { backups, defects, maxDown, maxDrift, missedPings, pace, pingMs: pingInterval, syncMs: syncTime } = config
     const members = names(config.servers)
@@ -190,7 +192,7 @@ const subject = (
         const layer = (id: NodeId) => views.layer({ ...options, id })
         const nodes = { nodes: members, layer, links: calm, syncTime, defects }
         const servers = yield* watchedCluster(nodes, successionChecker(stage), tampering)
-        const seen = new LogClients.LogClients(servers, config, stage)
+        const seen = new LogClients(servers, config, stage)
         for (const node of members) yield* Effect.forkScoped(seen.reader(node))
         const clients = yield* Effect.forEach(members, (node) => Effect.forkScoped(seen.client(node)))
         const handovers = yield* startHandovers(servers, config.resignEveryMs)

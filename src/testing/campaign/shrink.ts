@@ -35,8 +35,8 @@ export const isIdle = ({ fault }: Schedule.Strike): boolean =>
 export const endOf = (schedule: Schedule.Schedule): number => Schedule.moments(schedule).at(-1)?.atMs ?? 0
 
 /**
- * Shrinks a schedule. The strike that ends last may then be needed only because it makes the day long enough. If so, an idle
- * one takes its place, and its time is halved for as long as the day still fails.
+ * Shrinks a schedule. The strike that ends last may then be needed only because it makes the day long enough. If so, an
+ * idle one takes its place, and its time is halved for as long as the day still fails.
  */
 function* shrinkDay(schedule: Schedule.Schedule): Shrink.Search {
   const least = yield* Shrink.shrink(schedule)

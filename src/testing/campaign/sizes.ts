@@ -32,8 +32,8 @@ const ChooseNodeCount = Context.Reference<(drawn: number, problemWith: SizeCheck
 )
 
 /**
- * The number of nodes of a day: the fixed one, or else one of `usual`. Repeat a number to make it more likely. A subject
- * supports `--nodes` by calling this in its `draw`.
+ * The number of nodes of a day: the fixed one, or else one of `usual`. Repeat a number to make it more likely. A
+ * subject supports `--nodes` by calling this in its `draw`.
  */
 export const drawNodeCount = (
   usual: readonly [number, ...ReadonlyArray<number>],

@@ -1,6 +1,6 @@
 /**
- * Clients of a bank in two clusters. They transfer money and audit all accounts, in transactions. One of them keeps going
- * away in the middle of a transfer.
+ * Clients of a bank in two clusters. They transfer money and audit all accounts, in transactions. One of them keeps
+ * going away in the middle of a transfer.
  *
  * @module
  */

@@ -224,8 +224,8 @@ export interface Report {
   readonly elections: number
   readonly operations: Counts
   /**
-   * The time from the end of the last fault until every correct node was healthy and every client had an answer; `null` if that
-   * took too long.
+   * The time from the end of the last fault until every correct node was healthy and every client had an answer; `null`
+   * if that took too long.
    */
   readonly recoveredMs: number | null
   readonly holds: ReadonlyArray<string>

@@ -176,7 +176,7 @@ const lastKey = `${prefix}last`
 
 const expecting = (value: string | null): Expectation => value === null ? { exists: false } : { value }
 
-/** Runs an operation, and returns the output that the model expects. Adds what the answer says of a write to `reports`. */
+/** Runs an operation, and returns the output that the model expects. Adds what it hears of a write to `reports`. */
 const perform = (store: Store, input: Input, reports: Array<WriteReport>): Effect.Effect<Output, Failure> => {
   const key = input.name
   const written = <A>(value: string, output: A) => ({ revision }: { readonly revision: number }) => {

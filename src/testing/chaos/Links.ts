@@ -16,7 +16,8 @@ import { type Addresses, hostname } from "./Addresses.ts"
 /**
  * A fault of one direction:
  *
- * - `Cut`: nothing arrives. If data was sent meanwhile it is lost, and the connection breaks once the cut ends.
+ * - `Cut`: nothing arrives, not even the end of a stream or a new connection. If data was sent meanwhile it is lost,
+ *   and the connection breaks once the cut ends.
  * - `Clog`: all data waits until the fault ends, and then arrives at once.
  * - `Delay`: each piece of data arrives later, by a random time between `minMs` and `maxMs`, in its order.
  */

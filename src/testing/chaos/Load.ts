@@ -158,10 +158,10 @@ export const timeout: Duration.Input = "2 seconds"
  * The timeout for clients that know a single node. It is short, so that such a client soon asks again after its node
  * has lost the leadership.
  */
-export const shortTimeout: Duration.Input = "500 millis"
+const shortTimeout: Duration.Input = "500 millis"
 
 /** The longest pause of a client between two operations. */
-export const maxPauseMs = 20
+const maxPauseMs = 20
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Clients that run one operation after another until they are stopped.
@@ -176,8 +176,8 @@ type Workers = Pick<Load, "counts" | "progress" | "stop">
 const [minLifeMs, maxLifeMs] = [500, 10_000]
 
 /**
- * Starts `clients` clients that must make progress, and `further` ones that need not. `begin` connects a client anew, and
- * returns the operation that it repeats.
+ * Starts `clients` clients that must make progress, and `further` ones that need not. `begin` connects a client anew,
+ * and returns the operation that it repeats.
  */
 export const repeatOperations: (
   clients: number,

@@ -190,7 +190,7 @@ const storm = (
 const [stormMs, calmMs] = [60_000, 10_000]
 
 /** Draws storms of these kinds, with a calm after each. Only `faulty` nodes lose their disks. */
-export const storms = (
+const storms = (
   dice: Dice,
   possible: ReadonlyArray<Kind>,
   { faulty, nodes }: { readonly nodes: ReadonlyArray<NodeId>; readonly faulty: ReadonlyArray<NodeId> },
@@ -206,9 +206,9 @@ export const storms = (
 }
 
 /**
- * Draws a schedule of this length. All nodes may be down at once, but all come back. Only one of them ever loses its disk, and
- * only if the protocol claims to bear that. Two nodes that lack their disks at the same time cannot recover (multipaxos/README.md, "A lost disk").
- * On average, faults are at least `minApartMs` apart.
+ * Draws a schedule of this length. All nodes may be down at once, but all come back. Only one of them ever loses its
+ * disk, and only if the protocol claims to bear that. Two nodes that lack their disks at the same time cannot recover
+ * (multipaxos/README.md, "A lost disk"). On average, faults are at least `minApartMs` apart.
  */
 export const draw: (
   nodes: ReadonlyArray<NodeId>,

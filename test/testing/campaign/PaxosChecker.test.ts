@@ -1,7 +1,7 @@
 import { expect, it } from "vitest"
 import * as Address from "../../../src/model/Address.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
-import { PaxosChecker, situations } from "../../../src/testing/campaign/consensus/PaxosChecker.ts"
+import { PaxosChecker, paxosSituations } from "../../../src/testing/campaign/consensus/PaxosChecker.ts"
 import { Situations } from "../../../src/testing/campaign/Situations.ts"
 
 const [a, b] = [NodeId.make("a"), NodeId.make("b")]
@@ -9,7 +9,10 @@ const [a, b] = [NodeId.make("a"), NodeId.make("b")]
 /** A checker, and the violations that it has found. */
 const watching = () => {
   const violations: Array<string> = []
-  const stage = { situations: new Situations<string>(situations), violated: (what: string) => violations.push(what) }
+  const stage = {
+    situations: new Situations<string>(paxosSituations),
+    violated: (what: string) => violations.push(what),
+  }
   const checker = new PaxosChecker(stage, 2)
   const proposer = Address.make(b, "Proposer", "i")
   const acceptor = Address.make(a, "Acceptor", "i")

@@ -226,7 +226,7 @@ export class BankClients {
     )
   }
 
-  /** Returns once both banks answer, and transactions that contend with each other and with all other clients are through. */
+  /** Returns once both banks answer, and transactions that contend with each other and with the load are through. */
   get contend(): Effect.Effect<void> {
     const { dice, config: { pauseMs }, stage } = this.#dependencies
     const compete = (plan: TransactionPlan) =>

@@ -228,8 +228,9 @@ const deploy = Effect.fnUntraced(function* (config: BankConfig, protocols: Both<
 })
 
 /**
- * Waits until no cluster keeps anything of any transaction. A home must remember an abort until the attempt's deadline. That
- * lies further ahead if the service's time has stood still unknown to the client, but never by more than the day's length.
+ * Waits until no cluster keeps anything of any transaction. A home must remember an abort until the attempt's deadline.
+ * That lies further ahead if the service's time has stood still unknown to the client, but never by more than the day's
+ * length.
  */
 const awaitCleanup = (checkers: Both<TransactionChecker>, { violated }: Stage): Effect.Effect<void> =>
   Effect.gen(function* () {

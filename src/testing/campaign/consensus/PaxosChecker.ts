@@ -7,7 +7,6 @@
 import { Schema } from "effect"
 import * as Address from "../../../model/Address.ts"
 import * as Ballot from "../../../model/Ballot.ts"
-import { above, zero } from "../../../model/Ballot.ts"
 import { NodeId } from "../../../model/NodeId.ts"
 import type { Quorums } from "../../../model/Quorum.ts"
 import type { TraceEvent } from "../../../model/Trace.ts"
@@ -32,7 +31,7 @@ import type { Stage } from "../Subject.ts"
 import { names, valueIn, variantsOf, type Watcher } from "../watchedCluster.ts"
 
 /** The situations that a campaign of Paxos should reach. */
-export const situations = [
+export const paxosSituations = [
   "a proposer outbid by another",
   "a proposer that adopted an accepted value",
   "a value that was accepted but not chosen",
@@ -238,7 +237,7 @@ const speaksLike = (role: Role, model: Role): boolean =>
 /** Whether a learner decides once these acceptors have accepted a proposal. */
 const decides = (learner: Role, members: ReadonlyArray<NodeId>, acceptors: ReadonlyArray<NodeId>): boolean => {
   const self = Address.make(NodeId.make("a"), learner.name)
-  const message = Accepted({ proposal: { ballot: above(zero, self.node), value: null } })
+  const message = Accepted({ proposal: { ballot: Ballot.above(Ballot.zero, self.node), value: null } })
   const outputs: Array<Output> = []
   let state = learner.initial({ self, members })
   for (const acceptor of acceptors) {

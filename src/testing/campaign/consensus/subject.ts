@@ -15,8 +15,7 @@ import { sleepAbout } from "../chance.ts"
 import type { Stage, Subject, Tampering } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
 import { type Clients, currentInstances, ofRoles, type RolesConfig } from "./ofRoles.ts"
-import * as Paxos from "./PaxosChecker.ts"
-import { followsPaxos } from "./PaxosChecker.ts"
+import { followsPaxos, PaxosChecker, paxosSituations } from "./PaxosChecker.ts"
 
 /** The situations that a campaign of any consensus protocol should reach. */
 const situations = [
@@ -115,11 +114,11 @@ export const ofConsensus = (protocol: ConsensusProtocol, tampering?: Tampering):
   const isPaxos = followsPaxos(protocol, size, majority(size))
   return ofRoles(protocol, {
     layer: protocol.layer,
-    situations: [...isPaxos ? Paxos.situations : [], ...situations],
+    situations: [...isPaxos ? paxosSituations : [], ...situations],
     clients: (cluster, config, stage, liars) => new ConsensusClients(cluster, config, stage, liars.length > 0),
     checks: ({ canLoseDisks, nodes, quorums }, stage, liars) =>
       isPaxos && liars.length === 0 && !canLoseDisks && followsPaxos(protocol, nodes, quorums)
-        ? { watchers: [new Paxos.PaxosChecker(stage, quorums.phase2)], judged: { "the roles' messages and disks": 1 } }
+        ? { watchers: [new PaxosChecker(stage, quorums.phase2)], judged: { "the roles' messages and disks": 1 } }
         : { watchers: [], judged: { "the roles' messages and disks": 0 } },
   }, tampering)
 }

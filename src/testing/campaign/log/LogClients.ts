@@ -78,7 +78,7 @@ export const isDue = (
 // The clients and readers.
 
 /** The situations that a campaign of any replicated log should reach. */
-export const situations = [
+export const logClientSituations = [
   "a proposal with an unknown outcome",
   "a proposal refused because there was no leader",
   "a proposal refused because too many were waiting",
@@ -107,7 +107,7 @@ const followed = (log: ReplicatedLogService, from: Slot.Slot): ReturnType<Replic
     )
   )
 
-const outcomes: { readonly [Tag in string]?: (typeof situations)[number] } = {
+const outcomes: { readonly [Tag in string]?: (typeof logClientSituations)[number] } = {
   NoLeader: "a proposal refused because there was no leader",
   Overloaded: "a proposal refused because too many were waiting",
   ProposalTimeout: "a proposal with an unknown outcome",
@@ -190,8 +190,8 @@ export class LogClients implements LogHistory.LogHistory {
   }
 
   /**
-   * Proposes or reads at a node from time to time, over all its lives, without waiting for answers. Some requests come in
-   * bursts, which fill batches and windows, and overtake each other.
+   * Proposes or reads at a node from time to time, over all its lives, without waiting for answers. Some requests come
+   * in bursts, which fill batches and windows, and overtake each other.
    */
   client(node: NodeId): Effect.Effect<never> {
     const { rhythm, thinkMs } = this.#clientConfig

@@ -17,7 +17,7 @@ import type { Stage } from "../Subject.ts"
 import type { Watcher } from "../watchedCluster.ts"
 
 /** The situations that a campaign of such a protocol should reach. */
-export const situations = [
+export const signingSituations = [
   "a view that began with prepared certificates",
   "correct nodes that accepted different batches from a lying primary",
   "a slot decided under a lying primary",
@@ -147,7 +147,7 @@ export class Statements implements Watcher {
     return this.#members[view % this.#members.length]
   }
 
-  #reached(situation: typeof situations[number] | typeof logSituations[number]): void {
+  #reached(situation: typeof signingSituations[number] | typeof logSituations[number]): void {
     this.#stage.situations.reached(situation)
   }
 }

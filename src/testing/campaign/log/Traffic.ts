@@ -103,15 +103,14 @@ export interface Times {
 const ofLogs: Times = { calmMs: electionTimeoutMs, idleSeconds: 1 }
 
 /** Judges the traffic since its count began, and then that of the idle cluster. The load must have stopped. */
-export const checkCalm: (traffic: Traffic, nodes: number, stage: Stage, times?: Times) => Effect.Effect<void> = Effect
-  .fnUntraced(
-    function* (traffic, nodes, { violated }, { calmMs, idleSeconds } = ofLogs) {
-      yield* Effect.sleep(calmMs)
-      const ofData = traffic.excessOfData(nodes)
-      traffic.begin()
-      yield* Effect.sleep(idleSeconds * 1000)
-      for (const excess of [ofData, traffic.excessWhileIdle(nodes, idleSeconds)]) {
-        if (excess !== undefined) violated(excess, "liveness")
-      }
-    },
-  )
+export const checkCalm = Effect.fnUntraced(
+  function* (traffic: Traffic, nodes: number, { violated }: Stage, { calmMs, idleSeconds }: Times = ofLogs) {
+    yield* Effect.sleep(calmMs)
+    const ofData = traffic.excessOfData(nodes)
+    traffic.begin()
+    yield* Effect.sleep(idleSeconds * 1000)
+    for (const excess of [ofData, traffic.excessWhileIdle(nodes, idleSeconds)]) {
+      if (excess !== undefined) violated(excess, "liveness")
+    }
+  },
+)

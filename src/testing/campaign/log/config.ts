@@ -21,14 +21,14 @@ export const electionTimeoutMs = 1000
 export const boundMs: number = 10 * electionTimeoutMs
 
 /**
- * The same for a protocol with these claims. One that bears lies doubles its timeouts while nothing is decided, here up to
- * 16-fold. Each liar may then lead in turn, and do nothing for two such timeouts.
+ * The same for a protocol with these claims. One that bears lies doubles its timeouts while nothing is decided, here up
+ * to 16-fold. Each liar may then lead in turn, and do nothing for two such timeouts.
  */
 export const boundMsOf = (claims: Claims, nodes: number): number =>
   boundMs + (bearsLies(claims) ? claims.nodesThatMayFail(nodes) * 2 * 16 * electionTimeoutMs : 0)
 
 /** One to five nodes. Most bugs need three, and a miscounted quorum needs more. */
-export const usualNodeCounts = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5] as const
+const usualNodeCounts = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5] as const
 
 /** Room for one liar or for two, and now and then a node to spare. */
 const nodeCountsWithLiars = [4, 4, 4, 4, 4, 4, 5, 6, 7, 7] as const

@@ -88,7 +88,7 @@ export const quorumsOf = ({ engineOf }: LogProtocol, given: Quorums): Quorums =>
 export const votes: ReadonlySet<KnownMessage["_tag"]> = new Set(["Promise", "Vote", "DoViewChange"])
 
 /** The leadership of a round that has one leader. */
-export const ofRound = (round: number): Ballot.Ballot => ({ ...Ballot.zero, round })
+const ofRound = (round: number): Ballot.Ballot => ({ ...Ballot.zero, round })
 
 const decodeBallot = Schema.decodeUnknownSync(Ballot.Ballot)
 
@@ -310,12 +310,14 @@ const firstLost = (before: Replaceable["log"], after: Replaceable["log"]): numbe
 /**
  * Looks into the state of every replica:
  *
- * - a quorum holds each decided slot, at all times. A replica without a vote counts, and has caught up when it votes again;
+ * - a quorum holds each decided slot, at all times. A replica without a vote counts, and has caught up when it votes
+ *   again;
  * - when a leader decides a slot, that quorum holds an entry of the leader's round there or behind it. Otherwise an
  *   election could prefer another log (Ongaro and Ousterhout 2014, section 5.4.2);
  * - a new leader holds everything that was decided in earlier rounds;
  * - where a vote compares logs, a replica that holds a decided slot votes for no candidate that lacks it;
- * - the snapshot of an ordered log, and of no other, names its last round. No entry of an earlier round stays behind it;
+ * - the snapshot of an ordered log, and of no other, names its last round. No entry of an earlier round stays behind
+ *   it;
  * - a read index covers only decided slots.
  */
 export class Copies extends ReplicaWatcher {

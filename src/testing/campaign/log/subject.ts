@@ -24,10 +24,9 @@ import type { Judged } from "../Verdict.ts"
 import { names } from "../watchedCluster.ts"
 import { drawResignEveryMs, startCluster, startHandovers } from "./cluster.ts"
 import { boundMs, boundMsOf, canLose, drawLogConfig, electionTimeoutMs, type LogConfig } from "./config.ts"
-import * as LogClients from "./LogClients.ts"
-import { awaitReaders, checkHeldReaders, type Snapshots } from "./LogClients.ts"
+import { awaitReaders, checkHeldReaders, LogClients, logClientSituations, type Snapshots } from "./LogClients.ts"
 import { vocabularyOf } from "./replicaChecks.ts"
-import * as Statements from "./Statements.ts"
+import { signingSituations } from "./Statements.ts"
 import { checkCalm, Traffic } from "./Traffic.ts"
 
 /** Waits until all founders have their votes. If that takes too long, the day will report it at its end. */
@@ -96,7 +95,7 @@ const setupOf = (protocol: LogProtocol, config: DayConfig, tampering?: Tampering
       const stage = ignoringUndeclared(given)
       const traffic = new Traffic()
       const cluster = yield* startCluster(protocol, config, stage, tampering, traffic, { liars, clientConfig: config })
-      const logClients = new LogClients.LogClients(cluster, { ...config, reads: protocol.reads !== "none" }, stage)
+      const logClients = new LogClients(cluster, { ...config, reads: protocol.reads !== "none" }, stage)
       if (founds && !strikesFounders) yield* awaitFounding(correct, (node) => logClients.votes(node))
       for (const node of correct) yield* Effect.forkScoped(logClients.reader(node))
       const clients = yield* Effect.forEach(correct, (node) => Effect.forkScoped(logClients.client(node)))
@@ -161,8 +160,8 @@ export const ofLog = (protocol: LogProtocol, tampering?: Tampering): Subject => 
   takesLiars: true,
   situations: reachable(protocol, [
     ...logSituations,
-    ...LogClients.situations,
-    ...vocabularyOf(protocol).signs ? Statements.situations : [],
+    ...logClientSituations,
+    ...vocabularyOf(protocol).signs ? signingSituations : [],
   ]),
   draw: Effect.map(drawConfig(protocol), (config) => setupOf(protocol, config, tampering)),
 })

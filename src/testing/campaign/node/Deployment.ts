@@ -30,7 +30,6 @@ import { builtIn, including, type Protocols } from "../../../serve/protocols.ts"
 import { readyMade, type Services } from "../../../serve/services.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import * as Site from "../../cluster/Site.ts"
-import type { Failure, Options, Program } from "../../cluster/Site.ts"
 import { calm } from "../chance.ts"
 import { LogChecker } from "../log/Checker.ts"
 import { lease } from "../log/cluster.ts"
@@ -164,7 +163,10 @@ export interface Software {
   readonly tampering: Tampering | undefined
   readonly log: (log: ReplicatedLogService) => ReplicatedLogService
   /** The settings that name this cluster and others, and the way to those. */
-  readonly neighbours?: { readonly settings: Program["settings"]; readonly reach: NonNullable<Options["elsewhere"]> }
+  readonly neighbours?: {
+    readonly settings: Site.Program["settings"]
+    readonly reach: NonNullable<Site.Options["elsewhere"]>
+  }
 }
 
 /** The part of it that is the same on all days. */
@@ -217,10 +219,10 @@ const partsOf = (software: Software, { pace, sessionTimeToLiveMs }: DeploymentCo
 // The machines.
 
 /** Turns the usual program of a machine into the one that it runs. */
-export type Installation = (usual: Program) => Program
+export type Installation = (usual: Site.Program) => Site.Program
 
-/** The usual program. */
-export const usual: Installation = (same) => same
+/** Leaves the program as it is. */
+export const usualProgram: Installation = (same) => same
 
 /** What is known of the machines, before they start. */
 class Inventory {
@@ -241,7 +243,7 @@ class Inventory {
   }
 
   /** Founders keep their first settings, however stale. Once the cluster has changed, a new disk needs `join`. */
-  programOf(node: NodeId, isReplaced: boolean): Program | undefined {
+  programOf(node: NodeId, isReplaced: boolean): Site.Program | undefined {
     const { founders, members, number } = this.checker.latest
     const { lease: leased } = lease(this.#config)
     const joins = !founders.includes(node) || (isReplaced && number > 1)
@@ -296,74 +298,73 @@ export interface Deployment {
 }
 
 /** Starts the founders. A node that stops is a violation, unless a fault or an accident explains it. */
-export const make: (
+export const deploy = Effect.fnUntraced(function* (
   config: DeploymentConfig,
   software: Software,
   stage: Stage,
   initial: Installation,
-) => Effect.Effect<Deployment, never, Scope.Scope> = Effect
-  .fnUntraced(function* (config, software, stage, initial) {
-    const inventory = new Inventory(config, software, stage, initial)
-    const { installed, traffic, checker } = inventory
-    const expected = new Map<NodeId, { readonly words: string; readonly stopped: Deferred.Deferred<void> }>()
-    const strangers = strangersOf(config)
-    const listeners = new Set<HandshakeListener>()
-    const fork = yield* FiberSet.makeRuntime<never, void>()
-    const onFailure = (machine: NodeId, { error: { message }, hasDiskFailed }: Failure) =>
-      Effect.sync(() => {
-        const expectation = expected.get(machine)
-        if (expectation !== undefined && message.includes(expectation.words)) {
-          Deferred.doneUnsafe(expectation.stopped, Effect.void)
-        } else if (message.includes(plantedDefect)) fork(restart(machine))
-        // The nemesis restarts a node whose disk has failed.
-        else if (!hasDiskFailed && !strangers.includes(machine)) stage.violated(`${machine} stopped: ${message}`)
-      })
-    const { network = (same: NetworkService) => same } = software.tampering ?? {}
-    const tampering = { ...software.tampering, network: (own: NetworkService) => network(traffic.counted(own)) }
-    const site: Site.Site = yield* Site.make({
-      nodes: [...machinesOf(config), ...strangers],
-      links: calm,
-      syncTime: config.syncMs,
-      programOf: (machine, isReplaced) => inventory.programOf(machine, isReplaced),
-      onFailure,
-      elsewhere: (address) => software.neighbours?.reach(address),
-      onHandshake: (...handshake) => listeners.forEach((listener) => listener(...handshake)),
-    }, (options) => watchedCluster({ ...options, defects: config.defects }, checker, tampering))
+): Effect.fn.Return<Deployment, never, Scope.Scope> {
+  const inventory = new Inventory(config, software, stage, initial)
+  const { installed, traffic, checker } = inventory
+  const expected = new Map<NodeId, { readonly words: string; readonly stopped: Deferred.Deferred<void> }>()
+  const strangers = strangersOf(config)
+  const listeners = new Set<HandshakeListener>()
+  const fork = yield* FiberSet.makeRuntime<never, void>()
+  const onFailure = (machine: NodeId, { error: { message }, hasDiskFailed }: Site.Failure) =>
+    Effect.sync(() => {
+      const expectation = expected.get(machine)
+      if (expectation !== undefined && message.includes(expectation.words)) {
+        Deferred.doneUnsafe(expectation.stopped, Effect.void)
+      } else if (message.includes(plantedDefect)) fork(restart(machine))
+      // The nemesis restarts a node whose disk has failed.
+      else if (!hasDiskFailed && !strangers.includes(machine)) stage.violated(`${machine} stopped: ${message}`)
+    })
+  const { network = (same: NetworkService) => same } = software.tampering ?? {}
+  const tampering = { ...software.tampering, network: (own: NetworkService) => network(traffic.counted(own)) }
+  const site: Site.Site = yield* Site.make({
+    nodes: [...machinesOf(config), ...strangers],
+    links: calm,
+    syncTime: config.syncMs,
+    programOf: (machine, isReplaced) => inventory.programOf(machine, isReplaced),
+    onFailure,
+    elsewhere: (address) => software.neighbours?.reach(address),
+    onHandshake: (...handshake) => listeners.forEach((listener) => listener(...handshake)),
+  }, (options) => watchedCluster({ ...options, defects: config.defects }, checker, tampering))
 
-    // A fault may crash a machine again while it starts.
-    const restart = (machine: NodeId) => Effect.ignore(site.restart(machine))
-    const reboot = (machine: NodeId, before: Effect.Effect<void>) =>
-      Effect.uninterruptible(Effect.map(before, () => void fork(restart(machine))))
-    const uninstall = (machine: NodeId) => Effect.sync(() => void installed.delete(machine))
-    for (const machine of machinesOf(config)) yield* Effect.forkScoped(watchAlarms(site, machine, stage))
-    const members = () => View.namesOf(checker.latest.members)
-    return {
-      site: { ...site, nodes: machinesOf(config), restart },
-      checker,
-      traffic,
-      members,
-      route: () => ({
-        transports: members().map((node) => site.reach(Site.clientPortOf(node))),
-        transportTo: atClientPort(site.reach),
-      }),
-      start: (machine, installation = usual) =>
-        reboot(machine, Effect.sync(() => void installed.set(machine, installation))),
-      restartIfUp: (machine) =>
-        Effect.flatMap(site.up, (up) => up.includes(machine) ? reboot(machine, Effect.void) : Effect.void),
-      stop: (machine) => reboot(machine, Effect.andThen(uninstall(machine), site.crash(machine))),
-      wipe: (machine) => reboot(machine, Effect.andThen(uninstall(machine), site.loseDisk(machine))),
-      onHandshake: (listener) =>
-        Effect.asVoid(
-          Effect.acquireRelease(
-            Effect.sync(() => listeners.add(listener)),
-            () => Effect.sync(() => listeners.delete(listener)),
-          ),
+  // A fault may crash a machine again while it starts.
+  const restart = (machine: NodeId) => Effect.ignore(site.restart(machine))
+  const reboot = (machine: NodeId, before: Effect.Effect<void>) =>
+    Effect.uninterruptible(Effect.map(before, () => void fork(restart(machine))))
+  const uninstall = (machine: NodeId) => Effect.sync(() => void installed.delete(machine))
+  for (const machine of machinesOf(config)) yield* Effect.forkScoped(watchAlarms(site, machine, stage))
+  const members = () => View.namesOf(checker.latest.members)
+  return {
+    site: { ...site, nodes: machinesOf(config), restart },
+    checker,
+    traffic,
+    members,
+    route: () => ({
+      transports: members().map((node) => site.reach(Site.clientPortOf(node))),
+      transportTo: atClientPort(site.reach),
+    }),
+    start: (machine, installation = usualProgram) =>
+      reboot(machine, Effect.sync(() => void installed.set(machine, installation))),
+    restartIfUp: (machine) =>
+      Effect.flatMap(site.up, (up) => up.includes(machine) ? reboot(machine, Effect.void) : Effect.void),
+    stop: (machine) => reboot(machine, Effect.andThen(uninstall(machine), site.crash(machine))),
+    wipe: (machine) => reboot(machine, Effect.andThen(uninstall(machine), site.loseDisk(machine))),
+    onHandshake: (listener) =>
+      Effect.asVoid(
+        Effect.acquireRelease(
+          Effect.sync(() => listeners.add(listener)),
+          () => Effect.sync(() => listeners.delete(listener)),
         ),
-      expectStop: Effect.fnUntraced(function* (machine, words) {
-        const stopped = yield* Deferred.make<void>()
-        expected.set(machine, { words, stopped })
-        yield* Effect.addFinalizer(() => Effect.sync(() => expected.delete(machine)))
-        return Deferred.await(stopped)
-      }),
-    }
-  })
+      ),
+    expectStop: Effect.fnUntraced(function* (machine, words) {
+      const stopped = yield* Deferred.make<void>()
+      expected.set(machine, { words, stopped })
+      yield* Effect.addFinalizer(() => Effect.sync(() => expected.delete(machine)))
+      return Deferred.await(stopped)
+    }),
+  }
+})

@@ -120,8 +120,8 @@ export class Operator {
   }
 
   /**
-   * Runs a command until it is done or refused, or interrupts it at the stage that `isEnough` picks. It repeats a command
-   * that no node answers.
+   * Runs a command until it is done or refused, or interrupts it at the stage that `isEnough` picks. It repeats a
+   * command that no node answers.
    */
   command(change: Change, isEnough = (_: Progress) => false): Effect.Effect<void, ChangeRefused> {
     const note = ({ note }: Progress) => this.step(`running ${JSON.stringify(change)}: ${note}`, Effect.void)

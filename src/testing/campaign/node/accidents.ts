@@ -310,7 +310,7 @@ const expectingNoCalls = (replica: RunningReplica, machine: NodeId, { violated }
   },
 })
 
-/** Runs a node of the cluster that has these nodes on these machines. Its events stay out of the checks, the journal and the trace. */
+/** Runs a node of another cluster, with these nodes on these machines. No check, journal or trace sees its events. */
 const stranger =
   (machines: ReadonlyMap<NodeId, NodeId>, node: NodeId, stage: Stage, cluster?: string): Installation =>
   ({ node: machine, references, settings: { protocol } }) => {

@@ -15,7 +15,7 @@ import { neededOf, spareOf } from "../sizes.ts"
 import type { Setup } from "../Subject.ts"
 
 /** The kinds of accidents. */
-export const accidentKinds = [
+const accidentKinds = [
   "old copy of a stopped node",
   "old copy of a running node",
   "reused address",

@@ -19,8 +19,7 @@ import type { Situations } from "../Situations.ts"
 import type { Stage, Trial } from "../Subject.ts"
 import { happen, lastRelease } from "./accidents.ts"
 import { type DeploymentConfig, foundersOf, membersOf } from "./config.ts"
-import * as Deployment from "./Deployment.ts"
-import type { Software } from "./Deployment.ts"
+import { deploy, type Deployment, type Installation, type Software, usualProgram } from "./Deployment.ts"
 import { add, change, Operator, Recovery } from "./Operator.ts"
 import { mishapSituations } from "./situations.ts"
 
@@ -116,7 +115,7 @@ const found = Effect.fnUntraced(function* (operator: Operator) {
 })
 
 /** Brings the cluster to its size. */
-const grow = Effect.fnUntraced(function* (operator: Operator, initial: Deployment.Installation) {
+const grow = Effect.fnUntraced(function* (operator: Operator, initial: Installation) {
   const { deployment: { start }, config } = operator
   for (const node of membersOf(config).filter((node) => !foundersOf(config).includes(node))) {
     yield* Effect.andThen(start(node, initial), operator.insist(add(node)))
@@ -146,59 +145,56 @@ const work = (operator: Operator, software: Software): Effect.Effect<void> => {
 }
 
 /** Starts the nodes, their operator and their load. */
-export const start: (
+export const start = Effect.fnUntraced(function* (
   config: DeploymentConfig,
   software: Software,
   stage: Stage,
-  loadOf: (deployment: Deployment.Deployment) => Load,
-) => Effect.Effect<Omit<Trial, "verdict"> & { readonly deployment: Deployment.Deployment }, never, Scope.Scope> = Effect
-  .fnUntraced(
-    function* (config, software, stage, loadOf) {
-      const initial = config.accident?.kind === "last release" ? lastRelease(stage) : Deployment.usual
-      let faultLikelihood = config.mishaps ?? 0
-      const log: Software["log"] = (own) => software.log(withLogFaults(own, () => faultLikelihood, stage.situations))
-      const deployment = yield* Deployment.make(config, { ...software, log }, stage, initial)
-      const { members, site } = deployment
-      const operator = new Operator(deployment, config, stage)
-      const recovery = new Recovery(operator)
-      const founding = yield* Effect.forkScoped(found(operator))
-      const setUp = yield* Effect.cached(Effect.andThen(Fiber.join(founding), grow(operator, initial)))
-      if (config.founding === "calm") yield* setUp
-      const { callers, insist, look } = loadOf(deployment)
-      const calling = yield* Effect.forEach(callers, (caller) => Effect.forkScoped(caller))
-      const stopLoad = Fiber.interruptAll([...calling, ...yield* startHandovers(site, config.resignEveryMs)])
-      const working = yield* Effect.forkScoped(
-        Effect.catchDefect(
-          Effect.andThen(setUp, work(operator, software)),
-          (defect) => Effect.sync(() => stage.violated(`${defect}`)),
-        ),
-      )
-      // Calls and elections repair what a recovery has left undone. So a day with quiet periods ends in one.
-      const recover = yield* Effect.cached(Effect.gen(function* () {
-        faultLikelihood = 0
-        const isQuiet = config.rhythm.quietMs > 0
-        if (isQuiet) yield* stopLoad
-        const regained = deployment.checker.regained
-        yield* Effect.delay(recovery.begin(working), 1)
-        if (isQuiet && deployment.checker.regained > regained) {
-          operator.reached("a vote regained while no client called")
-        }
-      }))
-      const crash = (node: NodeId) =>
-        Effect.suspend(() => {
-          if (founding.pollUnsafe() === undefined) operator.reached("a crash before the cluster was founded")
-          return site.crash(node)
-        })
-      return {
-        deployment,
-        cluster: { ...site, crash },
-        insist: (node: NodeId) =>
-          Effect.suspend(() => {
-            recovery.healed.add(node)
-            return Effect.andThen(recover, insist)
-          }),
-        rest: Effect.andThen(stopLoad, recovery.checkTraffic),
-        settle: Effect.andThen(recovery.votes(members, "the restart of all nodes"), look),
-      }
-    },
+  loadOf: (deployment: Deployment) => Load,
+): Effect.fn.Return<Omit<Trial, "verdict"> & { readonly deployment: Deployment }, never, Scope.Scope> {
+  const initial = config.accident?.kind === "last release" ? lastRelease(stage) : usualProgram
+  let faultLikelihood = config.mishaps ?? 0
+  const log: Software["log"] = (own) => software.log(withLogFaults(own, () => faultLikelihood, stage.situations))
+  const deployment = yield* deploy(config, { ...software, log }, stage, initial)
+  const { members, site } = deployment
+  const operator = new Operator(deployment, config, stage)
+  const recovery = new Recovery(operator)
+  const founding = yield* Effect.forkScoped(found(operator))
+  const setUp = yield* Effect.cached(Effect.andThen(Fiber.join(founding), grow(operator, initial)))
+  if (config.founding === "calm") yield* setUp
+  const { callers, insist, look } = loadOf(deployment)
+  const calling = yield* Effect.forEach(callers, (caller) => Effect.forkScoped(caller))
+  const stopLoad = Fiber.interruptAll([...calling, ...yield* startHandovers(site, config.resignEveryMs)])
+  const working = yield* Effect.forkScoped(
+    Effect.catchDefect(
+      Effect.andThen(setUp, work(operator, software)),
+      (defect) => Effect.sync(() => stage.violated(`${defect}`)),
+    ),
   )
+  // Calls and elections repair what a recovery has left undone. So a day with quiet periods ends in one.
+  const recover = yield* Effect.cached(Effect.gen(function* () {
+    faultLikelihood = 0
+    const isQuiet = config.rhythm.quietMs > 0
+    if (isQuiet) yield* stopLoad
+    const regained = deployment.checker.regained
+    yield* Effect.delay(recovery.begin(working), 1)
+    if (isQuiet && deployment.checker.regained > regained) {
+      operator.reached("a vote regained while no client called")
+    }
+  }))
+  const crash = (node: NodeId) =>
+    Effect.suspend(() => {
+      if (founding.pollUnsafe() === undefined) operator.reached("a crash before the cluster was founded")
+      return site.crash(node)
+    })
+  return {
+    deployment,
+    cluster: { ...site, crash },
+    insist: (node: NodeId) =>
+      Effect.suspend(() => {
+        recovery.healed.add(node)
+        return Effect.andThen(recover, insist)
+      }),
+    rest: Effect.andThen(stopLoad, recovery.checkTraffic),
+    settle: Effect.andThen(recovery.votes(members, "the restart of all nodes"), look),
+  }
+})

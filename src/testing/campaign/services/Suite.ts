@@ -73,8 +73,8 @@ export interface Suite {
 }
 
 /**
- * A service brings those that it uses, and those that share an invariant with it. They are known by their names, and run in
- * the program's version.
+ * A service brings those that it uses, and those that share an invariant with it. They are known by their names, and
+ * run in the program's version.
  */
 export const suiteOf = (
   subject: ReplicatedService.Any,

@@ -24,8 +24,8 @@ export const Message = Schema.Struct({ sender: Schema.String, count: Schema.Int 
 export type Message = typeof Message.Type
 
 /** The state of a group: the process that began it, and all messages since. */
-export const State = Schema.Struct({ founder: Schema.String, messages: Schema.Array(Schema.String) })
-export type State = typeof State.Type
+const State = Schema.Struct({ founder: Schema.String, messages: Schema.Array(Schema.String) })
+type State = typeof State.Type
 
 /** One process. It is in each group at most once. */
 export interface ProcessHistory {
@@ -36,9 +36,9 @@ export interface ProcessHistory {
   readonly events: Array<Event<Message>>
 }
 
-export const textOf = ({ count, sender }: Message): string => `${sender}#${count}`
+const textOf = ({ count, sender }: Message): string => `${sender}#${count}`
 
-export const stateAfter = ({ founder, messages }: State, message: Message): State => ({
+const stateAfter = ({ founder, messages }: State, message: Message): State => ({
   founder,
   messages: [...messages, textOf(message)],
 })

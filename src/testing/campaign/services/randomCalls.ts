@@ -150,8 +150,8 @@ export class RandomCaller {
 const tagOf = (error: unknown): unknown => Predicate.hasProperty(error, "_tag") ? error._tag : error
 
 /**
- * Whether an answer is of the kind with which a full node refuses this call. A handler may fail in the same way. It always
- * runs `whenFull`, so that a defect there shows on any day.
+ * Whether an answer is of the kind with which a full node refuses this call. A handler may fail in the same way. It
+ * always runs `whenFull`, so that a defect there shows on any day.
  */
 export const mayBeRefusal = ({ procedures }: Compiled, call: Procedure, exit: messages.Exit): boolean => {
   const procedure = procedures.get(call.procedure)

@@ -27,7 +27,7 @@ import { LogChecker } from "../log/Checker.ts"
 import { drawResignEveryMs, startHandovers } from "../log/cluster.ts"
 import { boundMs, boundMsOf, drawLogConfig } from "../log/config.ts"
 import { vocabularyOf } from "../log/replicaChecks.ts"
-import * as Statements from "../log/Statements.ts"
+import { signingSituations, Statements } from "../log/Statements.ts"
 import { type DeploymentConfig, drawDeploymentConfig, limitsOf, machinesOf } from "../node/config.ts"
 import type { Base, Deployment } from "../node/Deployment.ts"
 import { recoveryMs } from "../node/Operator.ts"
@@ -183,7 +183,7 @@ const claimsAmongLiars = (
   bears: [...bears, "response", "arbitrary"],
   situations: [
     ...situations.filter((situation) => !unreachable.has(situation)),
-    ...vocabularyOf(protocol).signs ? Statements.situations : [],
+    ...vocabularyOf(protocol).signs ? signingSituations : [],
     wrongAnswer,
   ],
 })
@@ -225,7 +225,7 @@ const startSite = ({ liars, config, workload, protocol, suite, stage, tampering 
   }
   const watcher = combineWatchers(
     new LogChecker(stage, protocol),
-    ...vocabularyOf(protocol).signs ? [new Statements.Statements(stage, nodes, liars)] : [],
+    ...vocabularyOf(protocol).signs ? [new Statements(stage, nodes, liars)] : [],
   )
   return Site.make({
     ...{ nodes, links: calm, syncTime: config.syncMs },

@@ -17,7 +17,7 @@ import { LogHistory } from "../../checking/mod.ts"
 import { between, calm, oneOf } from "../chance.ts"
 import { lease } from "../log/cluster.ts"
 import { boundMs, drawLogConfig, electionTimeoutMs } from "../log/config.ts"
-import * as LogClients from "../log/LogClients.ts"
+import { LogClients, logClientSituations } from "../log/LogClients.ts"
 import { checkCalm, Traffic } from "../log/Traffic.ts"
 import { drawNodeCount } from "../sizes.ts"
 import type { Stage, Subject, Tampering, Trial } from "../Subject.ts"
@@ -47,7 +47,7 @@ const drawConfig = Effect.gen(function* () {
 })
 
 /** Proposes and reads at a node right behind a seal. The requests land in the seal's slot, in void slots and in the next view. */
-const burst = (clients: LogClients.LogClients, node: NodeId): Effect.Effect<void> =>
+const burst = (clients: LogClients, node: NodeId): Effect.Effect<void> =>
   Effect.forEach(
     [clients.propose(node), clients.propose(node), clients.readIndex(node)],
     (ask) => Effect.flatMap(oneOf(0, 1, 5, 15), (ms) => ms === 0 ? ask : Effect.delay(ask, ms)),
@@ -73,7 +73,7 @@ const start = Effect.fnUntraced(
       watcher,
       tampering,
     )
-    const clients = new LogClients.LogClients(cluster, config, stage)
+    const clients = new LogClients(cluster, config, stage)
     for (const node of nodes) yield* Effect.forkScoped(clients.reader(node))
     const operatorConfig = { ...config, protocols: protocols.map(({ name }) => name) }
     const bursts = Effect.forever(Effect.flatMap(Queue.take(sealing), (node) => Effect.forkChild(burst(clients, node))))
@@ -111,7 +111,7 @@ export const views = (tampering?: Tampering): Subject => ({
   name: "views",
   kind: "protocol",
   bears: ["crash", "omission", "timing"],
-  situations: [...situations, ...Operator.situations, ...LogClients.situations],
+  situations: [...situations, ...Operator.situations, ...logClientSituations],
   draw: Effect.map(drawConfig, (config) => ({
     mix: config,
     nodes: names(config.nodes),

@@ -17,7 +17,6 @@ import { ServerNetwork } from "../../../serve/network/ServerNetwork.ts"
 import { Dice } from "../../faults/Dice.ts"
 import { Forger, Liar, type Means, misanswering } from "../../faults/Liar.ts"
 import * as Orders from "./orders.ts"
-import type { Count } from "./orders.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The replica of a lying process. It changes one value in some results and changes, and signs them as it would the truth.
@@ -64,7 +63,7 @@ export const lyingConnect = (
   replica: ReplicaService,
   keys: Keys | undefined,
   orders: () => Orders.Orders,
-  count: Count,
+  count: Orders.Count,
 ): ReplicaService["connect"] => {
   const likelihood = () =>
     Math.max(0, ...orders().faults.map((fault) => fault._tag === "Misanswer" ? fault.likelihood : 0))
@@ -110,7 +109,7 @@ export const lyingNetwork = (
   network: NetworkService,
   means: Means,
   orders: () => Orders.Orders,
-  count: Count,
+  count: Orders.Count,
 ): NetworkService => {
   const liar = new Liar(means)
   const heard = new Set<NodeId>()

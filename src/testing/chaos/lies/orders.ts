@@ -1,6 +1,6 @@
 /**
- * What chaos and a lying process tell each other. Orders are in a file, so that a restarted process finds them. The process
- * prints how many lies it has told.
+ * What chaos and a lying process tell each other. Orders are in a file, so that a restarted process finds them. The
+ * process prints how many lies it has told.
  *
  * @module
  */

@@ -155,8 +155,8 @@ export const matchReads = (
 }
 
 /**
- * Pairs equal calls with their entries, one to one. An entry goes to the caller that heard its answer and stopped waiting
- * first, and otherwise to one that heard nothing. No other pairing leaves fewer over.
+ * Pairs equal calls with their entries, one to one. An entry goes to the caller that heard its answer and stopped
+ * waiting first, and otherwise to one that heard nothing. No other pairing leaves fewer over.
  */
 export const matchCalls = (
   calls: ReadonlyArray<ClientCall>,

@@ -1,5 +1,6 @@
 /**
- * What the state machines of a day have done: the batches that they applied, their answers, and the defects of services.
+ * What the state machines of a day have done: the batches that they applied, their answers, and the defects of
+ * services.
  *
  * @module
  */

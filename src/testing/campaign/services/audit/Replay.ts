@@ -1,5 +1,6 @@
 /**
- * A state machine without a cluster, which checks invariants after every call and commit, and compares itself with a second machine.
+ * A state machine without a cluster, which checks invariants after every call and commit, and compares itself with a
+ * second machine.
  *
  * @module
  */
