@@ -64,9 +64,8 @@ export interface Running {
  * A detached command first waits for a line on descriptor 3.
  */
 export const run = ({ detached }: { readonly detached: boolean }): Running => {
-  const script = `eval "$${garbledVariable}"; unset ${garbledVariable}; ${
-    outlives === "" ? "" : `trap "" HUP; `
-  }exec "$@"`
+  const trap = outlivesTerminal ? `trap "" HUP; ` : ""
+  const script = `eval "$${garbledVariable}"; unset ${garbledVariable}; ${trap}exec "$@"`
   const running = detached
     ? spawn("sh", ["-c", `(read line) <&3 || exit; exec 3<&-; ${script}`, "sh", ...command], {
       detached,
