@@ -1,5 +1,5 @@
 /**
- * The protocols and services that `synod simulate` can test.
+ * The protocols and services that `synod simulate` can test, and how its flags choose among them.
  *
  * @module
  */
@@ -24,10 +24,10 @@ import {
   primaryBackup,
   primaryBackupPaxos,
   type Subject,
-  Team,
   views,
+  WorkerPool,
 } from "../testing/campaign/mod.ts"
-import { Surroundings } from "../testing/campaign/services/Script.ts"
+import { ProgramUnderTest } from "../testing/campaign/services/Suite.ts"
 import { Extensions } from "./Extensions.ts"
 import { Protocols } from "./protocols.ts"
 
@@ -106,7 +106,7 @@ export const Choice: Effect.Effect<Choice> = Effect.gen(function* () {
   ]
   const surround = (subject: Subject): Subject => ({
     ...subject,
-    draw: Effect.provideService(subject.draw, Surroundings, { services, invariants, application }),
+    draw: Effect.provideService(subject.draw, ProgramUnderTest, { services, invariants, application }),
   })
   return { usual: distinct(usual).map(surround), all: distinct([...usual, ...others]).map(surround) }
 })
@@ -123,9 +123,6 @@ export const problemWithInvariants = ({ invariants = [], services }: Extensions)
     return `the invariant "${invariant.name}" is about the service "${lacking.name}": add that to the services of main`
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The subjects that the flags of `synod simulate` name.
 
 /** The name of one protocol, of one service, or both. Without either name, the usual subjects are meant. */
 export interface Names {
@@ -170,7 +167,7 @@ export const named = Effect.fnUntraced(function* (options: Names) {
   const find = (kind: Subject["kind"], name: string) => {
     const found = all.find((subject) => subject.kind === kind && subject.name === subjectName(name, all))
     return found === undefined
-      ? Team.find(usual.filter((subject) => subject.kind === kind), name)
+      ? WorkerPool.find(usual.filter((subject) => subject.kind === kind), name)
       : Effect.succeed(found)
   }
   const protocol = Option.isSome(options.protocol) ? yield* find("protocol", options.protocol.value) : undefined

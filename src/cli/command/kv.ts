@@ -7,10 +7,9 @@ import { Effect, Option } from "effect"
 import { Argument, CliError, Command, Flag } from "effect/cli"
 import type { Expectation } from "../../services/keyvalue/mod.ts"
 import * as Kv from "../kv.ts"
-import { readValue } from "../kv.ts"
 import { asClient, client } from "./asClient.ts"
 import { runCommand, usageError } from "./ending.ts"
-import { count, text, withJson } from "./flags.ts"
+import { count, integer, text, withJson } from "./flags.ts"
 
 const key = Argument.String("key").pipe(Argument.withDescription('The key. Put one that begins with "-" after --'))
 const value = {
@@ -28,7 +27,7 @@ const valueOf = Effect.fnUntraced(
       return yield* usageError(command, "Give a value or --file, not both")
     }
     if (Option.isSome(given)) return given.value
-    if (Option.isSome(file)) return yield* runCommand(readValue(file.value))
+    if (Option.isSome(file)) return yield* runCommand(Kv.readValue(file.value))
     return yield* new CliError.ShowHelp({
       commandPath: command.split(" "),
       errors: [new CliError.MissingArgument({ argument: "value, or --file FILE" })],
@@ -108,9 +107,7 @@ const watch = Command.make(
     ...client,
     key: key.pipe(Argument.filter((key) => key !== "", () => "at least one character"), Argument.optional),
     prefix,
-    from: Flag.Int("from").pipe(
-      Flag.withMetavar("REVISION"),
-      Flag.withDescription("Begin with the changes of this revision (default: with the next change)"),
+    from: integer("from", "REVISION", "Begin with the changes of this revision (default: with the next change)").pipe(
       Flag.optional,
     ),
   },

@@ -1,5 +1,5 @@
 /**
- * `synod serve` and `start`: nodes.
+ * `synod serve`, `start`, `keys` and `init`: the commands that set nodes up and run them.
  *
  * @module
  */
@@ -8,8 +8,9 @@ import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { flagOf } from "../../serve/settings/load.ts"
 import { type Setting, settings } from "../../serve/settings/settings.ts"
+import { maxFirstPort, maxStartNodes } from "../limits.ts"
 import { runCommand } from "./ending.ts"
-import { count, countOr, protocol, text, withOtherwise } from "./flags.ts"
+import { count, countOr, protocol, text, withDefaultText } from "./flags.ts"
 import * as Modules from "./modules.ts"
 
 export const serveCommand = Command.make(
@@ -17,7 +18,7 @@ export const serveCommand = Command.make(
   {
     given: Object.fromEntries(
       Object.entries<Setting<unknown>>(settings).map(([name, { metavar, otherwise, what }]) => {
-        const inWords = otherwise === "" ? what : withOtherwise(what, otherwise)
+        const inWords = otherwise === "" ? what : withDefaultText(what, otherwise)
         return [name, text(flagOf(name), metavar, inWords).pipe(Flag.optional)]
       }),
     ),
@@ -43,17 +44,22 @@ export const serveCommand = Command.make(
 export const startCommand = Command.make(
   "start",
   {
-    directory: text("directory", "PATH", withOtherwise("Where the nodes' disks are kept", ".synod")).pipe(
+    directory: text("directory", "PATH", withDefaultText("Where the nodes' disks are kept", ".synod")).pipe(
       Flag.filter((path) => path !== "", () => "a path"),
       Flag.withDefault(".synod"),
     ),
-    port: countOr(7100, "port", "PORT", "The first port for peers. The ports for clients begin 100 above it", 65_000),
-    // Letters name the nodes.
+    port: countOr(
+      7100,
+      "port",
+      "PORT",
+      "The first port for peers. The ports for clients begin 100 above it",
+      maxFirstPort,
+    ),
     nodes: count(
       "nodes",
       "COUNT",
-      withOtherwise("How many nodes: an odd number, if they decide by majority", "3, or 4 for pbft"),
-      25,
+      withDefaultText("How many nodes: an odd number, if they decide by majority", "3, or 4 for pbft"),
+      maxStartNodes,
     )
       .pipe(Flag.optional),
     protocol,
@@ -62,7 +68,7 @@ export const startCommand = Command.make(
       "ADDRESSES",
       'Where a view service for primary-backup runs, or "local" to start one of three nodes too',
     ).pipe(Flag.optional),
-    cluster: text("cluster", "NAME", withOtherwise("The cluster's name", "synod")).pipe(Flag.optional),
+    cluster: text("cluster", "NAME", withDefaultText("The cluster's name", "synod")).pipe(Flag.optional),
     clusters: text("clusters", settings.clusters.metavar, settings.clusters.what).pipe(Flag.optional),
   },
   (options) => runCommand(Effect.flatMap(Modules.start, ({ start }) => start(options))),
@@ -70,13 +76,10 @@ export const startCommand = Command.make(
   Command.withDescription("Starts a cluster on this machine, with one process per node, and shows the nodes' output"),
 )
 
-// ---------------------------------------------------------------------------------------------------------------------
-// `synod keys`: makes the keys of nodes that do not trust each other.
-
 export const keysCommand = Command.make(
   "keys",
   {
-    directory: text("directory", "PATH", withOtherwise("Where to write the files", "keys")).pipe(
+    directory: text("directory", "PATH", withDefaultText("Where to write the files", "keys")).pipe(
       Flag.filter((path) => path !== "", () => "a path"),
       Flag.withDefault("keys"),
     ),
@@ -95,9 +98,6 @@ export const keysCommand = Command.make(
     description: "The keys of four nodes, in the directory keys",
   }]),
 )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// `synod init`: writes a new project.
 
 export const initCommand = Command.make(
   "init",

@@ -6,8 +6,8 @@
 import { Effect } from "effect"
 import type { Job, JobState } from "../../services/stores/queue/operators.ts"
 import { Queues } from "../../services/stores/queue/service.ts"
-import { print } from "../output.ts"
-import { ageOf, fieldsOf, type Filter, startOf, type Store } from "./Store.ts"
+import { ageOf, fieldsOf, print, startOf } from "../output.ts"
+import type { Filter, Store } from "./Store.ts"
 
 const withQueue = <F extends Filter<JobState>>({ name, ...rest }: F) => ({
   ...rest,
@@ -50,5 +50,5 @@ export const store: Store<JobState> = {
     yield* (yield* Queues.client).Cancel({ queue, id })
     yield* print({ queue, id }, "the job is cancelled, and counts as failed")
   }),
-  purge: (doomed) => Effect.flatMap(Queues.client, ({ Purge }) => Purge(withQueue(doomed))),
+  purge: (filter) => Effect.flatMap(Queues.client, ({ Purge }) => Purge(withQueue(filter))),
 }

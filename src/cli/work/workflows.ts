@@ -7,8 +7,8 @@ import { Effect } from "effect"
 import { counted } from "../../internal/counted.ts"
 import type { Details, Named, Status, Summary } from "../../services/stores/workflow/operators.ts"
 import { Workflows } from "../../services/stores/workflow/service.ts"
-import { print } from "../output.ts"
-import { ageOf, fieldsOf, type Filter, startOf, type Store, tableOf } from "./Store.ts"
+import { ageOf, fieldsOf, print, startOf, tableOf } from "../output.ts"
+import type { Filter, Store } from "./Store.ts"
 
 const withWorkflow = <F extends Filter<Status>>({ name, ...rest }: F) => ({
   ...rest,
@@ -95,7 +95,7 @@ export const store: Store<Status> = {
           "To end it at once without them, add --force",
     )
   }),
-  purge: (doomed) => Effect.flatMap(Workflows.client, ({ Purge }) => Purge(withWorkflow(doomed))),
+  purge: (filter) => Effect.flatMap(Workflows.client, ({ Purge }) => Purge(withWorkflow(filter))),
 }
 
 /** Deletes the deferreds that were completed for executions which have not started. */

@@ -71,8 +71,8 @@ export interface Setup {
   /** After a restart of all nodes, every node has all acknowledged data within this time, in milliseconds. */
   readonly restoreMs: number
   /**
-   * Starts the cluster, its clients and its watchers. They end when the scope closes. They must not judge the `liars`, of
-   * which there are none by default.
+   * Starts the cluster, its clients and its watchers. They end when the scope closes. They must not judge the `liars`,
+   * of which there are none by default.
    */
   readonly start: (stage: Stage, liars?: ReadonlyArray<NodeId>) => Effect.Effect<Trial, unknown, Scope.Scope>
 }
@@ -117,10 +117,7 @@ export interface ClientOperations {
 /** @deprecated Use `ClientOperations`. */
 export type Told = ClientOperations
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Plants bugs between nodes and their world, to check that a campaign finds them.
-
-/** Wraps the network or the disk of each node. */
+/** Wraps the network or the disk of each node, to plant a bug that a campaign must find. */
 export interface Tampering {
   readonly network?: (network: NetworkService) => NetworkService
   readonly storage?: (storage: StorageService) => StorageService

@@ -1,5 +1,6 @@
 /**
- * The number of nodes and the quorums of a day, and the faults that they allow, by the claims of its protocol.
+ * The numbers of nodes and liars of a day, its quorums, and the faults that they allow. The seed draws them within the
+ * claims of the protocol, unless the user fixes them.
  *
  * @module
  */
@@ -9,13 +10,8 @@ import type { NodeId } from "../../model/NodeId.ts"
 import * as Quorum from "../../model/Quorum.ts"
 import { type Claims, formatSizes, nearestSize } from "../../protocols/Claims.ts"
 import { oneOf } from "./chance.ts"
+import { maxNodes } from "./limits.ts"
 import type { Minority, Subject } from "./Subject.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The number of nodes of a day. The seed draws it, unless the user fixes it.
-
-/** The most nodes that a day can have. */
-const maxNodes = 7
 
 /** The fewest nodes that a subject can run with, and why. */
 export interface Fewest {
@@ -25,23 +21,26 @@ export interface Fewest {
 }
 
 /** Says why a subject cannot run with this many nodes; `undefined` if it can. */
-type Objection = (nodes: number) => string | undefined
+type SizeCheck = (nodes: number) => string | undefined
 
 /** Replaces the number of nodes that a seed has drawn. */
-const Choose = Context.Reference<(drawn: number, objection: Objection) => number>("synod/campaign/NodeCount", {
-  defaultValue: () => (drawn) => drawn,
-})
+const ChooseNodeCount = Context.Reference<(drawn: number, problemWith: SizeCheck) => number>(
+  "synod/campaign/NodeCount",
+  {
+    defaultValue: () => (drawn) => drawn,
+  },
+)
 
 /**
- * The number of nodes of a day: the fixed one, or else one of `usual`. Repeat a number to make it more likely. A subject
- * supports `--nodes` by calling this in its `draw`.
+ * The number of nodes of a day: the fixed one, or else one of `usual`. Repeat a number to make it more likely. A
+ * subject supports `--nodes` by calling this in its `draw`.
  */
 export const drawNodeCount = (
   usual: readonly [number, ...ReadonlyArray<number>],
   fewest?: Fewest,
 ): Effect.Effect<number> =>
   Effect.zipWith(
-    Choose,
+    ChooseNodeCount,
     oneOf(...usual),
     (choose, drawn) =>
       choose(drawn, (nodes) =>
@@ -56,7 +55,7 @@ export const drawNodeCountWithin = (
   usual: readonly [number, ...ReadonlyArray<number>],
 ): Effect.Effect<number> =>
   Effect.zipWith(
-    Choose,
+    ChooseNodeCount,
     oneOf(...usual),
     (choose, drawn) =>
       choose(
@@ -81,19 +80,16 @@ export const withNodeCount: (subject: Subject, nodes: number) => Effect.Effect<S
   .fnUntraced(function* (subject, nodes) {
     const refuse = (problem: string) => new WrongNodeCount({ subject: subject.name, nodes, problem })
     if (!Number.isInteger(nodes) || nodes < 1 || nodes > maxNodes) return yield* refuse(`choose 1 to ${maxNodes}`)
-    const objections: Array<string | undefined> = []
-    const probe = Effect.provideService(subject.draw, Choose, (drawn, objection) => {
-      objections.push(objection(nodes))
+    const problems: Array<string | undefined> = []
+    const probe = Effect.provideService(subject.draw, ChooseNodeCount, (drawn, problemWith) => {
+      problems.push(problemWith(nodes))
       return drawn
     })
     yield* Random.withSeed(probe, subject.name)
-    if (objections.length === 0) return yield* refuse("it chooses its nodes itself; call drawNodeCount in its draw")
-    for (const objection of objections) if (objection !== undefined) return yield* refuse(objection)
-    return { ...subject, nodeCount: nodes, draw: Effect.provideService(subject.draw, Choose, () => nodes) }
+    if (problems.length === 0) return yield* refuse("it chooses its nodes itself; call drawNodeCount in its draw")
+    for (const problem of problems) if (problem !== undefined) return yield* refuse(problem)
+    return { ...subject, nodeCount: nodes, draw: Effect.provideService(subject.draw, ChooseNodeCount, () => nodes) }
   })
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The number of nodes and the quorums of a day, and the faults that they allow, by the claims of its protocol.
 
 /** The sizes of a day, and what happens to the minority after its last fault. */
 export interface Sizes {
@@ -126,9 +122,6 @@ export const spareOf = (claims: Claims, { nodes, quorums }: Pick<Sizes, "nodes" 
 /** The members that must always come back with their disks: those that may lead a protocol without fail-over. */
 export const neededOf = ({ failOver, firstLeader }: Claims, members: ReadonlyArray<NodeId>): ReadonlyArray<NodeId> =>
   failOver ? [] : members.filter((_, index) => typeof firstLeader !== "number" || index === firstLeader)
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Days with a fixed number of liars, whatever the subject tolerates.
 
 /** A subject cannot run with this number of liars. */
 export class WrongLiars extends Schema.TaggedError<WrongLiars>()("WrongLiars", {

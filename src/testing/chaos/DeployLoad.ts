@@ -1,14 +1,14 @@
 /**
- * Clients of the depot, whose nodes get other versions during the run.
+ * Restarts live nodes with other versions of the depot, while clients use it.
  *
  * @module
  */
 import { Effect, Fiber, Schedule, type Scope } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
-import { Customers } from "../deploys/Customers.ts"
+import { DepotClients } from "../deploys/DepotClients.ts"
 import { Rollouts } from "../deploys/Rollouts.ts"
 import { on, type Target } from "./LiveNemesis.ts"
-import { onlyCluster, outcomeOf, type Start, startWorkers, timeout } from "./Load.ts"
+import { holdsUnless, onlyCluster, outcomeOf, type Start, startWorkers, timeout } from "./Load.ts"
 
 /** Three slices, and two parts of a write set. */
 const stock = { count: 1100, padding: 500 }
@@ -22,25 +22,21 @@ const holds = [
 export const start: Start = Effect.fnUntraced(function* (options) {
   const { connect, limits, violated } = options
   const { all: urls, alone } = options.urlsOf(onlyCluster)
-  const customers = new Customers(stock, { violated, reached: () => {} })
+  const clients = new DepotClients(stock, { violated, reached: () => {} })
   const connected = Effect.provide(connect(urls, timeout), { local: true })
-  const following = yield* Effect.forkScoped(connected(customers.follow))
-  const act = Effect.map(Effect.exit(customers.act), (exit) => outcomeOf(exit, violated))
-  const look = Effect.timeout(Effect.retry(customers.look, Schedule.spaced("200 millis")), limits.mostMs)
+  const following = yield* Effect.forkScoped(connected(clients.follow))
+  const act = Effect.map(Effect.exit(clients.act), (exit) => outcomeOf(exit, violated))
+  const look = Effect.timeout(Effect.retry(clients.look, Schedule.spaced("200 millis")), limits.maxMs)
   return {
     ...yield* startWorkers(options, urls, alone, () => act),
-    seen: () => customers.seen,
+    seen: () => clients.seen,
     judge: Effect.gen(function* () {
       yield* Fiber.interrupt(following)
       outcomeOf(yield* Effect.exit(connected(look)), violated)
-      const violations = customers.verdict()
-      return { holds: violations.length === 0 ? holds : [], violations, undecided: [] }
+      return holdsUnless(clients.verdict(), ...holds)
     }),
   }
 })
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Restarts live nodes with other versions of the depot.
 
 /** The average time between two deploys, and between two faults. Processes need some seconds to start and to migrate. */
 export const everyMs = 8000
@@ -52,7 +48,7 @@ export const holdMs = 33_000
 export const commandOf = (version: number): ReadonlyArray<string> => ["chaos-depot", `${version}`]
 
 /** Deploys at work. */
-interface Deployer {
+export interface Deployer {
   /** How often each kind of deploy has begun. */
   readonly deploys: { readonly [kind: string]: number }
   /** Ends with a version that has every migration, on all nodes. */

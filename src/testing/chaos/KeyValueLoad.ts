@@ -1,5 +1,6 @@
 /**
- * Clients of the key-value store. They read, write, swap and delete a few keys, and move on to new keys later.
+ * Clients of the key-value store, and the checks of what they observed. They read, write, swap and delete a few keys,
+ * and move on to new keys later.
  *
  * @module
  */
@@ -9,38 +10,34 @@ import type { InvalidUrls } from "../../replicated/client/mod.ts"
 import { type Entry, type Expectation, KeyValue, watchKeys } from "../../services/keyvalue/mod.ts"
 import { format, History, Linearizability, Models, Recorder, RestartHistory, SessionHistory } from "../checking/mod.ts"
 import {
+  combineVerdicts,
   type Connect,
   type Failure,
+  holdsUnless,
   onlyCluster,
   outcomeOf,
   type Start,
   startWorkers,
   timeout,
-  together,
+  undecided,
   type Verdict,
 } from "./Load.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Checks the keys and revisions in the store's answers. The check of linearizability looks only at values.
-
 /** What an answer or a watch has said about one write. No two writes have the same value. */
-type Account = Pick<Entry, "value"> & Partial<Entry>
+type WriteReport = Pick<Entry, "value"> & Partial<Entry>
 
-/** Checks that all accounts of a write agree, as far as they overlap. */
-export const uncontradicted = (accounts: ReadonlyArray<Account>): Verdict => {
+/** Checks that all reports of a write agree on its key and revisions. Linearizability looks only at values. */
+export const uncontradicted = (reports: ReadonlyArray<WriteReport>): Verdict => {
   const said = new Map<string, unknown>()
-  const violations = accounts.flatMap(({ value, ...fields }) =>
+  const violations = reports.flatMap(({ value, ...fields }) =>
     Object.entries(fields).flatMap(([field, now]) => {
       const subject = `the ${field} of the write of "${value}"`
       if (!said.has(subject)) said.set(subject, now)
       return said.get(subject) === now ? [] : [`${subject} was reported as ${said.get(subject)} and as ${now}`]
     })
   )
-  return { holds: violations.length === 0 ? ["all answers about a write agree"] : [], violations, undecided: [] }
+  return holdsUnless(violations, "all answers about a write agree")
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Checks whether all nodes hold the same data.
 
 /** How long the last node may take to catch up. */
 const catchUpTimeout = "20 seconds"
@@ -84,12 +81,10 @@ export const agree = (
 
 /** The verdict on the result of `agree`. */
 export const sameData = (isSame: boolean): Verdict =>
-  isSame
-    ? { holds: ["all nodes hold the same data"], violations: [], undecided: [] }
-    : { holds: [], violations: ["the nodes hold different data, although nobody writes any more"], undecided: [] }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Checks what the clients of the key-value store observed.
+  holdsUnless(
+    isSame ? [] : ["the nodes hold different data, although nobody writes any more"],
+    "all nodes hold the same data",
+  )
 
 type Seen = History.History<Models.KeyValueInput, Models.KeyValueOutput>
 
@@ -116,14 +111,8 @@ const linearizable = (history: Seen): Verdict => {
   const verdict = Linearizability.check(Models.keyValue, history, {
     isOver: () => performance.now() - beganMs > searchMs,
   })
-  switch (verdict._tag) {
-    case "Linearizable":
-      return { holds: ["each key is linearizable"], violations: [], undecided: [] }
-    case "NotLinearizable":
-      return { holds: [], violations: [format(verdict)], undecided: [] }
-    case "Unknown":
-      return { holds: [], violations: [], undecided: [format(verdict)] }
-  }
+  if (verdict._tag === "Unknown") return undecided(format(verdict))
+  return holdsUnless(verdict._tag === "Linearizable" ? [] : [format(verdict)], "each key is linearizable")
 }
 
 /** The operations that write or delete a value. */
@@ -136,27 +125,18 @@ const writes = (history: Seen) =>
   })
 
 const durable = ({ found, history, unanswered }: Evidence): Verdict => {
-  const undecided = unanswered.length === 0 ? [] : [`no answer for ${unanswered.length} keys after the restart`]
-  const violations = RestartHistory.violations({
-    found,
-    writes: writes(history).filter(({ isDone, isUnknown, name }) => (isDone || isUnknown) && !unanswered.includes(name))
-      .map(
-        ({ endMs, invokedMs, isDone, name, value }) => ({
-          name,
-          value,
-          invokedMs,
-          acknowledgedMs: isDone ? endMs : null,
-        }),
-      ),
-  })
-  const holds = violations.length === 0 ? ["no acknowledged write was lost in the restart of all nodes"] : []
-  return { holds, violations, undecided }
+  const possible = writes(history)
+    .filter(({ isDone, isUnknown, name }) => (isDone || isUnknown) && !unanswered.includes(name))
+    .map(({ endMs, isDone, ...write }) => ({ ...write, acknowledgedMs: isDone ? endMs : null }))
+  const violations = RestartHistory.violations({ found, writes: possible })
+  return {
+    ...holdsUnless(violations, "no acknowledged write was lost in the restart of all nodes"),
+    undecided: unanswered.length === 0 ? [] : [`no answer for ${unanswered.length} keys after the restart`],
+  }
 }
 
 const once = ({ changes, history, watched }: Evidence): Verdict => {
-  if (Exit.isFailure(watched)) {
-    return { holds: [], violations: [], undecided: [`the watch ended early: ${Cause.pretty(watched.cause)}`] }
-  }
+  if (Exit.isFailure(watched)) return undecided(`the watch ended early: ${Cause.pretty(watched.cause)}`)
   const puts = writes(history).flatMap(({ value, ...write }) => value === null ? [] : [{ ...write, value }])
   const valuesOf = (is: (put: typeof puts[number]) => boolean) => new Set(puts.filter(is).map(({ value }) => value))
   const violations = SessionHistory.violations({
@@ -165,7 +145,7 @@ const once = ({ changes, history, watched }: Evidence): Verdict => {
     refused: valuesOf(({ isDone, isUnknown }) => !isDone && !isUnknown),
     effects: [{ seenBy: "a watch", commands: changes }],
   })
-  return { holds: violations.length === 0 ? ["every write took effect once"] : [], violations, undecided: [] }
+  return holdsUnless(violations, "every write took effect once")
 }
 
 /**
@@ -173,10 +153,10 @@ const once = ({ changes, history, watched }: Evidence): Verdict => {
  * once, and that all nodes hold the same data.
  */
 export const judge = (evidence: Evidence): Verdict =>
-  together([linearizable(evidence.history), durable(evidence), once(evidence), sameData(evidence.isSame)])
+  combineVerdicts([linearizable(evidence.history), durable(evidence), once(evidence), sameData(evidence.isSame)])
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Clients of the key-value store.
+// The clients.
 
 type Input = Models.KeyValueInput
 type Output = Models.KeyValueOutput
@@ -196,17 +176,17 @@ const lastKey = `${prefix}last`
 
 const expecting = (value: string | null): Expectation => value === null ? { exists: false } : { value }
 
-/** Runs an operation, and returns the output that the model expects. Adds what the answer says of a write to `accounts`. */
-const perform = (store: Store, input: Input, accounts: Array<Account>): Effect.Effect<Output, Failure> => {
+/** Runs an operation, and returns the output that the model expects. Adds what it hears of a write to `reports`. */
+const perform = (store: Store, input: Input, reports: Array<WriteReport>): Effect.Effect<Output, Failure> => {
   const key = input.name
   const written = <A>(value: string, output: A) => ({ revision }: { readonly revision: number }) => {
-    accounts.push({ key, value, modRevision: revision })
+    reports.push({ key, value, modRevision: revision })
     return output
   }
   switch (input._tag) {
     case "Get":
       return Effect.map(store.Get({ key }), (entry) => {
-        if (entry !== null) accounts.push(entry)
+        if (entry !== null) reports.push(entry)
         return entry?.value ?? null
       })
     case "Put":
@@ -236,6 +216,19 @@ const draw = Effect.fnUntraced(function* (name: string, value: string, expected:
   return input
 })
 
+/** Notes every write from the first one on, until the last key is written. */
+const watchWrites = (values: Array<string>, reports: Array<WriteReport>) =>
+  watchKeys({ prefix }, { from: 1 }).pipe(
+    Stream.takeUntil((change) => change._tag === "Put" && change.entry.key === lastKey),
+    Stream.runForEach((change) =>
+      Effect.sync(() => {
+        if (change._tag !== "Put" || change.entry.key === lastKey) return
+        values.push(change.entry.value)
+        reports.push(change.entry)
+      })
+    ),
+  )
+
 /** Starts the clients, and a watch of all changes. */
 export const start: Start = Effect.fnUntraced(function* (options) {
   const { connect, violated } = options
@@ -244,12 +237,12 @@ export const start: Start = Effect.fnUntraced(function* (options) {
   const nowMs = () => monotonicMs(clock)
   const recorder = new Recorder<Input, Output>()
   const lastSeen = new Map<string, string | null>()
-  const accounts: Array<Account> = []
+  const reports: Array<WriteReport> = []
   let drawn = 0
 
   const ask = Effect.fnUntraced(function* (process: string, store: Store, input: Input) {
     recorder.invoked(process, input, nowMs())
-    const exit = yield* Effect.exit(perform(store, input, accounts))
+    const exit = yield* Effect.exit(perform(store, input, reports))
     if (Exit.isSuccess(exit)) {
       recorder.returned(process, exit.value, nowMs())
       if (input._tag === "Get" && typeof exit.value !== "boolean") lastSeen.set(input.name, exit.value)
@@ -262,18 +255,7 @@ export const start: Start = Effect.fnUntraced(function* (options) {
   })
 
   const changes: Array<string> = []
-  const watching = yield* watchKeys({ prefix }, { from: 1 }).pipe(
-    Stream.takeUntil((change) => change._tag === "Put" && change.entry.key === lastKey),
-    Stream.runForEach((change) =>
-      Effect.sync(() => {
-        if (change._tag !== "Put" || change.entry.key === lastKey) return
-        changes.push(change.entry.value)
-        accounts.push(change.entry)
-      })
-    ),
-    Effect.provide(connect(urls, timeout)),
-    Effect.forkScoped,
-  )
+  const watching = yield* Effect.forkScoped(Effect.provide(watchWrites(changes, reports), connect(urls, timeout)))
   const workers = yield* startWorkers(options, urls, alone, (client) =>
     Effect.gen(function* () {
       const store = yield* KeyValue.client
@@ -283,37 +265,31 @@ export const start: Start = Effect.fnUntraced(function* (options) {
       return yield* ask(`client ${client}`, store, yield* draw(name, `${client}.${number}`, lastSeen.get(name) ?? null))
     }))
 
-  /** Reads every key once more and records it. `found` lacks the keys that got no answer. */
-  const readAll = Effect.gen(function* () {
-    const store = yield* KeyValue.client
+  /** Reads every key once more, and records that too. */
+  const readAll = Effect.fnUntraced(function* (store: Store) {
     const names = new Set(recorder.history.flatMap((event) => event._tag === "Invoked" ? [event.input.name] : []))
-    const found = new Map<string, string | null>()
+    const found = new Map<string, string>()
+    const unanswered: Array<string> = []
     for (const name of names) {
-      if ((yield* ask("reader", store, { _tag: "Get", name })) === "answered") {
-        found.set(name, lastSeen.get(name) ?? null)
-      }
+      const outcome = yield* ask("reader", store, { _tag: "Get", name })
+      const value = lastSeen.get(name)
+      if (outcome !== "answered") unanswered.push(name)
+      else if (typeof value === "string") found.set(name, value)
     }
-    return { names, found }
+    return { found, unanswered }
   })
 
   return {
     ...workers,
     seen: () => ({ history: recorder.history, changes }),
     judge: Effect.gen(function* () {
-      const { found, names } = yield* readAll
       const store = yield* KeyValue.client
+      const { found, unanswered } = yield* readAll(store)
       yield* Effect.ignore(store.Put({ key: lastKey, value: "" }))
       const watched = yield* Effect.exit(Effect.timeout(Fiber.join(watching), watchTimeout))
-      const unanswered = [...names].filter((name) => !found.has(name))
-      const verdict = judge({
-        history: recorder.history,
-        found: new Map([...found].flatMap(([name, value]) => value === null ? [] : [[name, value] as const])),
-        unanswered,
-        changes,
-        watched,
-        isSame: yield* agree(connect, correct, prefix),
-      })
-      return together([verdict, uncontradicted(accounts)])
+      const isSame = yield* agree(connect, correct, prefix)
+      const verdict = judge({ history: recorder.history, found, unanswered, changes, watched, isSame })
+      return combineVerdicts([verdict, uncontradicted(reports)])
     }).pipe(Effect.provide(connect(urls, timeout))),
   }
 })

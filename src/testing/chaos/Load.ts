@@ -35,7 +35,7 @@ interface Limits {
   /** The limit without the time in which the processor was overloaded. */
   readonly withinMs: number
   /** The limit with all time included. */
-  readonly mostMs: number
+  readonly maxMs: number
   /** A clock that advances only while the processor is overloaded. */
   readonly overloadedMs: () => number
 }
@@ -43,7 +43,7 @@ interface Limits {
 /** Checks again and again until nothing is lacking. Returns what is still lacking when the time is up. */
 export const waitUntil = <E, R>(
   lacking: Effect.Effect<ReadonlyArray<string>, E, R>,
-  { mostMs, overloadedMs, withinMs }: Limits,
+  { maxMs, overloadedMs, withinMs }: Limits,
 ): Effect.Effect<ReadonlyArray<string>, E, R> =>
   Effect.gen(function* () {
     const clock = yield* Clock.Clock
@@ -52,12 +52,12 @@ export const waitUntil = <E, R>(
       yield* Effect.sleep(interval)
       const lacks = yield* lacking
       const passedMs = monotonicMs(clock) - beganMs
-      if (lacks.length === 0 || passedMs > mostMs || passedMs - (overloadedMs() - loadedMs) > withinMs) return lacks
+      if (lacks.length === 0 || passedMs > maxMs || passedMs - (overloadedMs() - loadedMs) > withinMs) return lacks
     }
   })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// What clients do while the cluster is broken, and how to check the answers that they received.
+// Loads and their verdicts.
 
 /** Connects a client to the nodes at these addresses. `timeout` limits each call. */
 export type Connect = (
@@ -72,6 +72,16 @@ export interface Urls {
   readonly correct: ReadonlyArray<string>
   /** Those that a client may use without the others. None if it must compare their answers. */
   readonly alone: ReadonlyArray<string>
+}
+
+/** Receives the events of a run as they happen. */
+export interface RunReporter {
+  /** Something happened that is allowed. */
+  readonly happened: (line: string) => void
+  /** Something happened that must not. */
+  readonly violated: (violation: string) => void
+  /** A node became the leader in this ballot. */
+  readonly elected: (node: NodeId, ballot: string) => void
 }
 
 /** The options of a load. */
@@ -119,8 +129,18 @@ export interface Verdict {
   readonly undecided: ReadonlyArray<string>
 }
 
+/** The verdict on properties that these violations would break. */
+export const holdsUnless = (violations: ReadonlyArray<string>, ...properties: ReadonlyArray<string>): Verdict => ({
+  holds: violations.length === 0 ? properties : [],
+  violations,
+  undecided: [],
+})
+
+/** The verdict of a check that could not be finished. */
+export const undecided = (why: string): Verdict => ({ holds: [], violations: [], undecided: [why] })
+
 /** The verdict of several checks together. */
-export const together = (all: ReadonlyArray<Verdict>): Verdict => ({
+export const combineVerdicts = (all: ReadonlyArray<Verdict>): Verdict => ({
   holds: all.flatMap(({ holds }) => holds),
   violations: all.flatMap(({ violations }) => violations),
   undecided: all.flatMap(({ undecided }) => undecided),
@@ -138,10 +158,10 @@ export const timeout: Duration.Input = "2 seconds"
  * The timeout for clients that know a single node. It is short, so that such a client soon asks again after its node
  * has lost the leadership.
  */
-export const shortTimeout: Duration.Input = "500 millis"
+const shortTimeout: Duration.Input = "500 millis"
 
 /** The longest pause of a client between two operations. */
-export const maxPauseMs = 20
+const maxPauseMs = 20
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Clients that run one operation after another until they are stopped.
@@ -150,21 +170,16 @@ export const maxPauseMs = 20
 type Outcome = keyof Counts
 
 /** Running clients. */
-interface Workers {
-  readonly counts: () => Counts
-  /** The number of answers received by each client that knows all nodes. */
-  readonly progress: () => ReadonlyArray<number>
-  readonly stop: Effect.Effect<void>
-}
+type Workers = Pick<Load, "counts" | "progress" | "stop">
 
 /** How long a client lives before a new one replaces it, which has to find the leader again. */
-const [leastLifeMs, maxLifeMs] = [500, 10_000]
+const [minLifeMs, maxLifeMs] = [500, 10_000]
 
 /**
- * Starts `clients` clients that must make progress, and `further` ones that need not. `begin` connects a client anew, and
- * returns the operation that it repeats.
+ * Starts `clients` clients that must make progress, and `further` ones that need not. `begin` connects a client anew,
+ * and returns the operation that it repeats.
  */
-export const repeat: (
+export const repeatOperations: (
   clients: number,
   further: number,
   begin: (client: number) => Effect.Effect<Effect.Effect<Outcome>, never, Scope.Scope>,
@@ -177,7 +192,7 @@ export const repeat: (
 
     const life = Effect.fnUntraced(function* (client: number) {
       const operation = yield* begin(client)
-      const endMs = monotonicMs(clock) + (yield* Random.nextBetween(leastLifeMs, maxLifeMs))
+      const endMs = monotonicMs(clock) + (yield* Random.nextBetween(minLifeMs, maxLifeMs))
       while (!isStopped && monotonicMs(clock) < endMs) {
         const outcome = yield* operation
         counts[outcome]++
@@ -213,15 +228,12 @@ export const startWorkers = (
   alone: ReadonlyArray<string>,
   operation: (client: number) => Effect.Effect<Outcome, never, ReplicatedClient>,
 ): Effect.Effect<Workers, never, Scope.Scope> =>
-  repeat(clients, alone.length, (client) => {
+  repeatOperations(clients, alone.length, (client) => {
     const url = alone[client - clients]
     const layer = url === undefined ? connect(urls, timeout) : connect([url], shortTimeout)
     // The cluster's own addresses are always valid.
     return Effect.map(Effect.orDie(Layer.build(layer)), (context) => Effect.provideContext(operation(client), context))
   })
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Derives the outcome of an operation from its result.
 
 /** An error with a tag and a message. */
 export interface Failure {
@@ -250,17 +262,4 @@ export const outcomeOf = (exit: Exit.Exit<unknown, Failure>, violated: (violatio
       violated(`a client failed with ${failure?._tag}: ${failure?.message}`)
       return "refused"
   }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Receives the events of a run while the cluster is broken.
-
-/** Receives the events of a run as they happen. */
-export interface RunReporter {
-  /** Something happened that is allowed. */
-  readonly happened: (line: string) => void
-  /** Something happened that must not. */
-  readonly violated: (violation: string) => void
-  /** A node became the leader in this ballot. */
-  readonly elected: (node: NodeId, ballot: string) => void
 }

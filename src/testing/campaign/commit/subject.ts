@@ -7,11 +7,11 @@ import { Effect, Fiber, Layer, Predicate, Random, Schedule, Schema } from "effec
 import type { NodeId } from "../../../model/NodeId.ts"
 import { AtomicCommit, type Outcome, Resource, type Work } from "../../../protocols/AtomicCommit.ts"
 import type { Cluster } from "../../simulation/mod.ts"
-import { between, calm, oneOf } from "../chance.ts"
+import { between, calm, oneOf, sleepAbout } from "../chance.ts"
 import type { Situations } from "../Situations.ts"
 import { drawNodeCount } from "../sizes.ts"
 import type { Minority, Stage, Subject, Tampering } from "../Subject.ts"
-import { names, watchedCluster, type Watcher } from "../watchedCluster.ts"
+import { names, restarts, valueIn, watchedCluster, type Watcher } from "../watchedCluster.ts"
 import type { CommitProtocol } from "./protocols.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -90,14 +90,12 @@ export class Resources {
   }
 
   #get(id: string): Transaction {
-    const transaction = this.#transactions.get(id) ?? { among: [], states: new Map() }
-    this.#transactions.set(id, transaction)
-    return transaction
+    return valueIn(this.#transactions, id, () => ({ among: [], states: new Map() }))
   }
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The clients of a simulated commit protocol.
+// The clients.
 
 /** The situations that the clients of any commit protocol should reach. */
 const situations = [
@@ -148,8 +146,7 @@ class Clients {
         refuser === undefined ? "a transaction that a fault aborted" : "a transaction that a participant refused",
       )
     })
-    const think = Effect.flatMap(Random.nextBetween(0, 2 * thinkMs), Effect.sleep)
-    return Effect.forever(Effect.andThen(think, Effect.forkChild(Effect.ignore(transaction))))
+    return Effect.forever(Effect.andThen(sleepAbout(thinkMs), Effect.forkChild(Effect.ignore(transaction))))
   }
 
   /** Waits until a node is in doubt about no earlier transaction, and then commits one with the other healed nodes. */
@@ -202,7 +199,7 @@ class Clients {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Finds the records of transactions that nodes still keep.
+// The day.
 
 /** The cells on all disks that belong to one of these transactions, except the outcomes that initiators keep for callers. */
 export const leftovers = (
@@ -217,16 +214,10 @@ export const leftovers = (
       .map(([cell]) => `${cell} at ${node}`)
   )
 
-// ---------------------------------------------------------------------------------------------------------------------
-// A commit protocol as the subject of a campaign.
-
 const stepTimeout = 200
 
 /** Enough for two of a leader's longest waits in Paxos Commit, and for a few attempts at a new transaction. */
 const boundMs = 80 * stepTimeout
-
-/** Nodes keep running, however often their roles crash. */
-const restarts = { max: Infinity, within: "1 second" } as const
 
 const timedOut = "a participant that timed out in doubt"
 const restarted = "a node that restarted with prepared work"
@@ -240,7 +231,7 @@ const watcherOf = ({ situations: { reached } }: Stage, resources: Resources): Wa
   },
 })
 
-const drawMix = Effect.fnUntraced(function* ({ isFaultTolerant }: CommitProtocol) {
+const drawConfig = Effect.fnUntraced(function* ({ isFaultTolerant }: CommitProtocol) {
   const nodes = yield* drawNodeCount([3, 5])
   const most = isFaultTolerant ? Math.floor((nodes - 1) / 2) : 0
   const minority = isFaultTolerant ? yield* oneOf<Minority>("recovers too", "is down", "is cut off") : "recovers too"
@@ -263,11 +254,11 @@ export const ofCommit = (protocol: CommitProtocol, tampering?: Tampering): Subje
   kind: "protocol",
   bears: protocol.bears,
   situations: [...situations, timedOut, restarted],
-  draw: Effect.map(drawMix(protocol), (mix) => {
-    const { defects, faults, maxDown, maxDrift, minority } = mix
-    const members = names(mix.nodes)
+  draw: Effect.map(drawConfig(protocol), (config) => {
+    const { defects, faults, maxDown, maxDrift, minority } = config
+    const members = names(config.nodes)
     return {
-      mix,
+      mix: config,
       nodes: members,
       // A participant's vote is on its own disk only.
       limits: { canLose: faults, canLoseDisks: false, maxDown, maxDrift },
@@ -279,12 +270,12 @@ export const ofCommit = (protocol: CommitProtocol, tampering?: Tampering): Subje
         const layer = (id: NodeId) =>
           Layer.provide(
             protocol.layer({ id, members, faults, stepTimeout, restarts }),
-            resources.layer(id, mix.resourceMs),
+            resources.layer(id, config.resourceMs),
           )
-        const options = { nodes: members, layer, links: calm, syncTime: mix.syncMs, defects }
+        const options = { nodes: members, layer, links: calm, syncTime: config.syncMs, defects }
         const cluster = yield* watchedCluster(options, watcherOf(stage, resources), tampering)
         const clients = new Clients(cluster, resources, stage.situations.reached)
-        const load = yield* Effect.forkScoped(clients.load(mix.thinkMs))
+        const load = yield* Effect.forkScoped(clients.load(config.thinkMs))
         const collected = Effect.gen(function* () {
           const left = () => leftovers(cluster, clients.names)
           for (let ms = 0; ms < boundMs && left().length > 0; ms += stepTimeout) yield* Effect.sleep(stepTimeout)

@@ -11,14 +11,11 @@ import { Consensus } from "../../../protocols/Consensus.ts"
 import type { ConsensusProtocol } from "../../../protocols/consensus/ConsensusProtocol.ts"
 import { ConsensusHistory } from "../../checking/mod.ts"
 import type { Cluster } from "../../simulation/mod.ts"
-import * as Paxos from "../paxos/Checker.ts"
-import { followsPaxos } from "../paxos/Checker.ts"
+import { sleepAbout } from "../chance.ts"
 import type { Stage, Subject, Tampering } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
-import { type Clients, currentInstances, type Mix, ofRoles } from "./ofRoles.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The clients of a simulated consensus protocol, and everything that they observe.
+import { type Clients, currentInstances, ofRoles, type RolesConfig } from "./ofRoles.ts"
+import { followsPaxos, PaxosChecker, paxosSituations } from "./PaxosChecker.ts"
 
 /** The situations that a campaign of any consensus protocol should reach. */
 const situations = [
@@ -32,26 +29,26 @@ class ConsensusClients implements Clients, ConsensusHistory.ConsensusHistory {
   readonly learned: Array<ConsensusHistory.Learned> = []
   #count = 0
   readonly #on: Cluster.Cluster<Consensus, unknown>["on"]
-  readonly #mix: Pick<Mix, "instances" | "thinkMs" | "turnMs">
+  readonly #config: Pick<RolesConfig, "instances" | "thinkMs" | "turnMs">
   readonly #stage: Stage
   /** A liar may propose any value, so validity cannot be judged. */
   readonly #hasLiars: boolean
 
   constructor(
     { on }: Cluster.Cluster<Consensus, unknown>,
-    mix: Pick<Mix, "instances" | "thinkMs" | "turnMs">,
+    config: Pick<RolesConfig, "instances" | "thinkMs" | "turnMs">,
     stage: Stage,
     hasLiars = false,
   ) {
     this.#hasLiars = hasLiars
     this.#on = on
-    this.#mix = mix
+    this.#config = config
     this.#stage = stage
   }
 
   /** Proposes for all current instances at a node until it has learned their values. */
   insist(node: NodeId): Effect.Effect<void> {
-    return Effect.flatMap(currentInstances(this.#mix), (instances) => this.#settle(node, instances))
+    return Effect.flatMap(currentInstances(this.#config), (instances) => this.#settle(node, instances))
   }
 
   /** Proposes for all instances of the day at a node until it has learned their values. */
@@ -61,10 +58,12 @@ class ConsensusClients implements Clients, ConsensusHistory.ConsensusHistory {
 
   /** Proposes at a node from time to time, for a random current instance, over all the node's lives. */
   client(node: NodeId): Effect.Effect<never> {
-    const think = Effect.flatMap(Random.nextBetween(0, 2 * this.#mix.thinkMs), Effect.sleep)
-    const instance = Effect.flatMap(currentInstances(this.#mix), (instances) => Effect.orDie(Random.choice(instances)))
+    const instance = Effect.flatMap(
+      currentInstances(this.#config),
+      (instances) => Effect.orDie(Random.choice(instances)),
+    )
     const proposal = Effect.flatMap(instance, (instance) => this.#propose(node, instance))
-    return Effect.forever(Effect.andThen(think, Effect.forkChild(proposal)))
+    return Effect.forever(Effect.andThen(sleepAbout(this.#config.thinkMs), Effect.forkChild(proposal)))
   }
 
   verdict(): ReadonlyArray<string> {
@@ -106,9 +105,6 @@ class ConsensusClients implements Clients, ConsensusHistory.ConsensusHistory {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Any protocol for consensus as the subject of a campaign.
-
 /**
  * A protocol for consensus as a subject. It is judged by what its clients learn. If its roles follow Paxos, their
  * messages and disks are checked too. `tampering` can plant a bug.
@@ -118,11 +114,11 @@ export const ofConsensus = (protocol: ConsensusProtocol, tampering?: Tampering):
   const isPaxos = followsPaxos(protocol, size, majority(size))
   return ofRoles(protocol, {
     layer: protocol.layer,
-    situations: [...isPaxos ? Paxos.situations : [], ...situations],
-    clients: (cluster, mix, stage, liars) => new ConsensusClients(cluster, mix, stage, liars.length > 0),
+    situations: [...isPaxos ? paxosSituations : [], ...situations],
+    clients: (cluster, config, stage, liars) => new ConsensusClients(cluster, config, stage, liars.length > 0),
     checks: ({ canLoseDisks, nodes, quorums }, stage, liars) =>
       isPaxos && liars.length === 0 && !canLoseDisks && followsPaxos(protocol, nodes, quorums)
-        ? { watchers: [new Paxos.PaxosChecker(stage, quorums.phase2)], judged: { "the roles' messages and disks": 1 } }
+        ? { watchers: [new PaxosChecker(stage, quorums.phase2)], judged: { "the roles' messages and disks": 1 } }
         : { watchers: [], judged: { "the roles' messages and disks": 0 } },
   }, tampering)
 }

@@ -17,9 +17,9 @@ import {
 } from "../../../protocols/ReplicatedLog.ts"
 import type { LogHistory } from "../../checking/mod.ts"
 import type { Cluster } from "../../simulation/mod.ts"
-import { awaitBusy, between, oneOf, type Rhythm } from "../chance.ts"
+import { awaitBusy, between, type DutyCycle, oneOf, sleepAbout } from "../chance.ts"
 import type { Stage } from "../Subject.ts"
-import { boundMs, electionTimeoutMs } from "./Mix.ts"
+import { boundMs, electionTimeoutMs } from "./config.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The state that a reader of a simulated log computes, and its snapshots.
@@ -75,10 +75,10 @@ export const isDue = (
   byzantine === undefined ? end - last >= compactEvery : byzantine.isSnapshotDue(end, compactEvery * slotLength)
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The clients and readers of a simulated log, and everything that they observe.
+// The clients and readers.
 
 /** The situations that a campaign of any replicated log should reach. */
-export const situations = [
+export const logClientSituations = [
   "a proposal with an unknown outcome",
   "a proposal refused because there was no leader",
   "a proposal refused because too many were waiting",
@@ -87,10 +87,10 @@ export const situations = [
 ] as const
 
 /** How the clients and readers behave. */
-export interface Habits extends Snapshots {
+export interface ClientConfig extends Snapshots {
   /** The average time between two requests of a client, in milliseconds. */
   readonly thinkMs: number
-  readonly rhythm: Rhythm
+  readonly rhythm: DutyCycle
   /** Whether clients ask for read indexes. Default: true. */
   readonly reads?: boolean
 }
@@ -107,7 +107,7 @@ const followed = (log: ReplicatedLogService, from: Slot.Slot): ReturnType<Replic
     )
   )
 
-const outcomes: { readonly [Tag in string]?: (typeof situations)[number] } = {
+const outcomes: { readonly [Tag in string]?: (typeof logClientSituations)[number] } = {
   NoLeader: "a proposal refused because there was no leader",
   Overloaded: "a proposal refused because too many were waiting",
   ProposalTimeout: "a proposal with an unknown outcome",
@@ -127,12 +127,12 @@ export class LogClients implements LogHistory.LogHistory {
   readonly #latest = new Map<NodeId, LogHistory.Reading>()
   readonly #compacting = new Set<NodeId>()
   readonly #on: Cluster.Cluster<ReplicatedLog, unknown>["on"]
-  readonly #habits: Habits
+  readonly #clientConfig: ClientConfig
   readonly #stage: Stage
 
-  constructor({ on }: Cluster.Cluster<ReplicatedLog, unknown>, habits: Habits, stage: Stage) {
+  constructor({ on }: Cluster.Cluster<ReplicatedLog, unknown>, clientConfig: ClientConfig, stage: Stage) {
     this.#on = on
-    this.#habits = habits
+    this.#clientConfig = clientConfig
     this.#stage = stage
   }
 
@@ -160,7 +160,7 @@ export class LogClients implements LogHistory.LogHistory {
   /** Asks a node for a read index, which must cover every slot that was decided before. Returns whether it gave one. */
   readIndex(node: NodeId): Effect.Effect<boolean> {
     return Effect.suspend(() => {
-      if (this.#habits.reads === false) return Effect.succeed(true)
+      if (this.#clientConfig.reads === false) return Effect.succeed(true)
       const end = this.#end
       const read = this.#on(node)(Effect.flatMap(ReplicatedLog, ({ readIndex }) => readIndex))
       return Effect.match(read, {
@@ -190,21 +190,20 @@ export class LogClients implements LogHistory.LogHistory {
   }
 
   /**
-   * Proposes or reads at a node from time to time, over all its lives, without waiting for answers. Some requests come in
-   * bursts, which fill batches and windows, and overtake each other.
+   * Proposes or reads at a node from time to time, over all its lives, without waiting for answers. Some requests come
+   * in bursts, which fill batches and windows, and overtake each other.
    */
   client(node: NodeId): Effect.Effect<never> {
-    const { rhythm, thinkMs } = this.#habits
-    const pause = (meanMs: number) => Effect.flatMap(Random.nextBetween(0, 2 * meanMs), Effect.sleep)
+    const { rhythm, thinkMs } = this.#clientConfig
     const ask = Effect.flatMap(Random.nextBoolean, (reads) => reads ? this.readIndex(node) : this.propose(node))
     return Effect.forever(Effect.gen(function* () {
       const count = (yield* Random.next) < burstShare ? yield* between(2, maxBurst) : 1
       yield* awaitBusy(rhythm)
-      yield* pause(thinkMs * Math.sqrt(count))
+      yield* sleepAbout(thinkMs * Math.sqrt(count))
       const gapMs = count === 1 ? 0 : yield* oneOf(0, 3)
       for (let asked = 0; asked < count; asked++) {
         yield* Effect.forkChild(ask)
-        if (gapMs > 0) yield* pause(gapMs)
+        if (gapMs > 0) yield* sleepAbout(gapMs)
       }
     }))
   }
@@ -254,11 +253,11 @@ export class LogClients implements LogHistory.LogHistory {
           this.#receive(received, { slot, index, command: String(command) })
         }
         this.#compacting.delete(node)
-        if (!isDue(log, this.#habits, compacted, end)) return Effect.void
+        if (!isDue(log, this.#clientConfig, compacted, end)) return Effect.void
         this.#compacting.add(node)
         compacted = end
         const count = received.length
-        return log.compact({ end, parts: toParts({ count, digest: this.#digest(count) }, this.#habits) })
+        return log.compact({ end, parts: toParts({ count, digest: this.#digest(count) }, this.#clientConfig) })
       }
       const all = Stream.runForEach(follows ? followed(log, end) : log.decidedSlots(end), takeSlot)
       const again = ({ first }: Compacted) => {

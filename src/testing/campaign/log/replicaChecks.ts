@@ -1,5 +1,5 @@
 /**
- * The base of the checks on the replicas of a log. It picks their events out of a day, and gives them types.
+ * Checks the confirmations, copies and votes of a log's replicas. They find a mistake long before it loses data.
  *
  * @module
  */
@@ -27,20 +27,20 @@ import type { Internal as OfViewstamped } from "../../../protocols/viewstamped/v
 import type { Role } from "../../../role/Role.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import type { Stage } from "../Subject.ts"
-import { isEmpty, type Watcher } from "../watchedCluster.ts"
-import type { Mix } from "./Mix.ts"
+import { isEmpty, valueIn, variantsOf, type Watcher } from "../watchedCluster.ts"
+import type { LogConfig } from "./config.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // What the checks on replicas understand of a protocol. They find it out from its role, never from its name.
 
 /** The messages whose meaning the checks know. Any protocol may use them. */
-export type Said = OfMultiPaxos | OfRaft | OfViewstamped | Answer
+export type KnownMessage = OfMultiPaxos | OfRaft | OfViewstamped | Answer
 
 /** What the checks understand of a protocol. */
 interface Vocabulary {
   /** The tags of the known messages that it uses. A message of its own with such a tag may mean something else. */
   readonly tags: ReadonlySet<string>
-  readonly isKnown: (message: unknown) => message is Said
+  readonly isKnown: (message: unknown) => message is KnownMessage
   /** Whether a replica keeps its latest leadership as a ballot. If it keeps a round, each round has one leader. */
   readonly keepsBallots: boolean
   /** Whether it has the state and the disk of the common parts of logs. */
@@ -53,11 +53,8 @@ const optionsWith = (quorums: Quorums) => Effect.runSync(settle(quorums))
 
 const roleOf = ({ makeReplica }: LogProtocol): Role => makeReplica(optionsWith(majority(3)))
 
-const membersOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> =>
-  SchemaAST.isUnion(ast) ? ast.types.flatMap(membersOf) : [ast]
-
 const messagesOf = ({ receives, sends }: Role): ReadonlyArray<SchemaAST.AST> =>
-  [receives.ast, sends.ast].flatMap(membersOf)
+  [receives.ast, sends.ast].flatMap(variantsOf)
 
 const tagsOf = (message: SchemaAST.AST): ReadonlyArray<string> =>
   (SchemaAST.isObjects(message) ? message.propertySignatures : [])
@@ -74,7 +71,8 @@ export const vocabularyOf: (protocol: LogProtocol) => Vocabulary = memoize((prot
     tags,
     isCommon: "whole" in initial,
     signs: messagesOf(role).includes(PrePrepare.schema.ast),
-    isKnown: (message): message is Said => Predicate.hasProperty(message, "_tag") && tags.has(String(message._tag)),
+    isKnown: (message): message is KnownMessage =>
+      Predicate.hasProperty(message, "_tag") && tags.has(String(message._tag)),
     keepsBallots: typeof Reflect.get(initial, protocol.latest.slice(protocol.latest.indexOf(".") + 1, -1)) !== "number",
   }
 })
@@ -84,13 +82,13 @@ export const quorumsOf = ({ engineOf }: LogProtocol, given: Quorums): Quorums =>
   engineOf(optionsWith(given)).quorums ?? given
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The base of the checks on the replicas of a log.
+// The base of the checks. It picks the events of replicas out of a day, and gives them types.
 
 /** The messages by which a node supports a candidate. */
-export const votes: ReadonlySet<Said["_tag"]> = new Set(["Promise", "Vote", "DoViewChange"])
+export const votes: ReadonlySet<KnownMessage["_tag"]> = new Set(["Promise", "Vote", "DoViewChange"])
 
 /** The leadership of a round that has one leader. */
-export const ofRound = (round: number): Ballot.Ballot => ({ ...Ballot.zero, round })
+const ofRound = (round: number): Ballot.Ballot => ({ ...Ballot.zero, round })
 
 const decodeBallot = Schema.decodeUnknownSync(Ballot.Ballot)
 
@@ -115,13 +113,13 @@ export abstract class ReplicaWatcher implements Watcher {
   }
 
   /** A replica sends a message to another. */
-  protected sent(_from: NodeId, _to: NodeId, _message: Said): void {}
+  protected sent(_from: NodeId, _to: NodeId, _message: KnownMessage): void {}
 
   /** A client asks a replica, or a replica answers a client. */
-  protected served(_from: NodeId, _to: NodeId, _message: Said): void {}
+  protected served(_from: NodeId, _to: NodeId, _message: KnownMessage): void {}
 
   /** A replica receives a message from another. */
-  protected received(_from: NodeId, _to: NodeId, _message: Said): void {}
+  protected received(_from: NodeId, _to: NodeId, _message: KnownMessage): void {}
 
   protected emitted(_node: NodeId, _event: Event): void {}
 
@@ -162,7 +160,7 @@ export abstract class ReplicaWatcher implements Watcher {
   }
 
   /** The rank of the leadership in which the sender of a message takes part. */
-  protected ballotOf(message: Said): Ballot.Ballot | undefined {
+  protected ballotOf(message: KnownMessage): Ballot.Ballot | undefined {
     if ("ballot" in message) return this.rank(message.ballot)
     if ("promised" in message) return this.rank(message.promised)
     if ("term" in message) return ofRound(message.term)
@@ -186,12 +184,12 @@ export abstract class ReplicaWatcher implements Watcher {
 // decided something.
 
 /** The settings that confirmations depend on, and the true time in milliseconds. */
-interface Timing extends Pick<Mix, "quorums" | "leaseMs" | "maxDrift"> {
+interface Timing extends Pick<LogConfig, "quorums" | "leaseMs" | "maxDrift"> {
   readonly nowMs: () => number
 }
 
 /** The messages by which a node votes, for another node or for itself. */
-const electing: ReadonlySet<Said["_tag"]> = new Set([...votes, "Prepare", "RequestVote"])
+const electing: ReadonlySet<KnownMessage["_tag"]> = new Set([...votes, "Prepare", "RequestVote"])
 
 /** The confirmations of one leadership by one follower, in true time. */
 class Confirming {
@@ -224,7 +222,7 @@ export class Confirmations extends ReplicaWatcher {
     this.#timing = timing
   }
 
-  protected override served(from: NodeId, to: NodeId, message: Said): void {
+  protected override served(from: NodeId, to: NodeId, message: KnownMessage): void {
     if (message._tag === "ReadIndex") this.#readAtMs.set(`${from} ${message.request}`, this.#timing.nowMs())
     else if (message._tag === "ReadAt") {
       for (const request of message.requests) {
@@ -233,7 +231,7 @@ export class Confirmations extends ReplicaWatcher {
     }
   }
 
-  protected override sent(from: NodeId, _to: NodeId, message: Said): void {
+  protected override sent(from: NodeId, _to: NodeId, message: KnownMessage): void {
     const ballot = this.ballotOf(message)
     if (message._tag === "Confirmed") {
       const confirming = this.#confirmingOf(message.ballot, from)
@@ -245,7 +243,7 @@ export class Confirmations extends ReplicaWatcher {
     }
   }
 
-  protected override received(from: NodeId, to: NodeId, message: Said): void {
+  protected override received(from: NodeId, to: NodeId, message: KnownMessage): void {
     if (message._tag === "Confirmed") this.#confirmingOf(message.ballot, from).receivedAtMs = this.#timing.nowMs()
     if (message._tag !== "Confirm" || this.#timing.leaseMs === null) return
     const { askedAtMs } = this.#confirmingOf(message.ballot, to)
@@ -283,16 +281,12 @@ export class Confirmations extends ReplicaWatcher {
 
   #followersOf(ballot: Ballot.Ballot): Map<NodeId, Confirming> {
     const key = Ballot.format(this.rank(ballot))
-    const followers = this.#confirmings.get(key) ?? new Map<NodeId, Confirming>()
-    this.#confirmings.set(key, followers)
-    return followers
+    return valueIn(this.#confirmings, key, () => new Map<NodeId, Confirming>())
   }
 
   #confirmingOf(ballot: Ballot.Ballot, follower: NodeId): Confirming {
     const followers = this.#followersOf(ballot)
-    const confirming = followers.get(follower) ?? new Confirming()
-    followers.set(follower, confirming)
-    return confirming
+    return valueIn(followers, follower, () => new Confirming())
   }
 }
 
@@ -316,12 +310,14 @@ const firstLost = (before: Replaceable["log"], after: Replaceable["log"]): numbe
 /**
  * Looks into the state of every replica:
  *
- * - a quorum holds each decided slot, at all times. A replica without a vote counts, and has caught up when it votes again;
+ * - a quorum holds each decided slot, at all times. A replica without a vote counts, and has caught up when it votes
+ *   again;
  * - when a leader decides a slot, that quorum holds an entry of the leader's round there or behind it. Otherwise an
  *   election could prefer another log (Ongaro and Ousterhout 2014, section 5.4.2);
  * - a new leader holds everything that was decided in earlier rounds;
  * - where a vote compares logs, a replica that holds a decided slot votes for no candidate that lacks it;
- * - the snapshot of an ordered log, and of no other, names its last round. No entry of an earlier round stays behind it;
+ * - the snapshot of an ordered log, and of no other, names its last round. No entry of an earlier round stays behind
+ *   it;
  * - a read index covers only decided slots.
  */
 export class Copies extends ReplicaWatcher {
@@ -357,7 +353,7 @@ export class Copies extends ReplicaWatcher {
     }
   }
 
-  protected override sent(from: NodeId, to: NodeId, { _tag }: Said): void {
+  protected override sent(from: NodeId, to: NodeId, { _tag }: KnownMessage): void {
     if (_tag !== "Vote") return
     const [voter, candidate] = [this.#states.get(from), this.#states.get(to)]
     if (voter === undefined || candidate?.mode._tag !== "Candidate") return
@@ -370,7 +366,7 @@ export class Copies extends ReplicaWatcher {
     }
   }
 
-  protected override served(from: NodeId, _to: NodeId, message: Said): void {
+  protected override served(from: NodeId, _to: NodeId, message: KnownMessage): void {
     const { size } = this.#decisions
     if (message._tag !== "ReadAt" || message.slot <= size) return
     this.violatedOnce(`${from} gives the read index ${message.slot}, but only ${size} slots are decided`)
@@ -434,7 +430,7 @@ export class Copies extends ReplicaWatcher {
 // Checks how replicas vote, over all their lives and disks. A wrong vote elects a second leader only in a close election.
 
 /** The messages that count towards a quorum. */
-const counting: ReadonlySet<Said["_tag"]> = new Set([...votes, "Accepted", "Appended", "Confirmed"])
+const counting: ReadonlySet<KnownMessage["_tag"]> = new Set([...votes, "Accepted", "Appended", "Confirmed"])
 
 /** What a node has done with its vote. */
 class Voter {
@@ -470,7 +466,7 @@ export class Votes extends ReplicaWatcher {
     if (isFirst && hasRun && isEmpty(found)) voter.answers = new Map()
   }
 
-  protected override sent(from: NodeId, to: NodeId, message: Said): void {
+  protected override sent(from: NodeId, to: NodeId, message: KnownMessage): void {
     const { answers, supported } = this.#voterOf(to)
     if (answers !== undefined && !answers.has(from)) {
       if (message._tag === "Rejoined") {
@@ -532,8 +528,6 @@ export class Votes extends ReplicaWatcher {
   }
 
   #voterOf(node: NodeId): Voter {
-    const voter = this.#voters.get(node) ?? new Voter()
-    this.#voters.set(node, voter)
-    return voter
+    return valueIn(this.#voters, node, () => new Voter())
   }
 }

@@ -1,41 +1,33 @@
 /**
- * The protocols for a replicated log as subjects of a campaign.
+ * Any protocol for a replicated log as the subject of a campaign.
  *
  * @module
  */
-import { Clock, Effect, Fiber, Random, type Scope } from "effect"
+import { Clock, Effect, Fiber, Random } from "effect"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { majority } from "../../../model/Quorum.ts"
 import { bearsLies } from "../../../protocols/Claims.ts"
 import { Decided, Following, Leading } from "../../../protocols/log/events.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { settle } from "../../../protocols/log/settings.ts"
-import * as MultiPaxos from "../../../protocols/multipaxos/layer.ts"
-import * as Raft from "../../../protocols/raft/layer.ts"
-import { ReplicatedLog } from "../../../protocols/ReplicatedLog.ts"
-import * as Viewstamped from "../../../protocols/viewstamped/layer.ts"
 import { is } from "../../../role/Message.ts"
 import { LogHistory } from "../../checking/mod.ts"
 import * as Scenarios from "../../faults/Scenarios.ts"
 import { Events } from "../../simulation/Events.ts"
-import type { Cluster, Nemesis } from "../../simulation/mod.ts"
+import type { Nemesis } from "../../simulation/mod.ts"
 import { oneOf } from "../chance.ts"
-import { logSituations as situations, reachable } from "../claims.ts"
-import { lenient } from "../node/situations.ts"
+import { logSituations, reachable } from "../claims.ts"
+import { ignoringUndeclared } from "../node/situations.ts"
 import { drawNodeCountWithin, neededOf, spareOf } from "../sizes.ts"
 import type { Setup, Stage, Subject, Tampering } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
-import { names, Traffic } from "../watchedCluster.ts"
-import { checkCalm } from "./calming.ts"
-import { startCluster } from "./cluster.ts"
-import * as LogClients from "./LogClients.ts"
-import { awaitReaders, checkHeldReaders, type Snapshots } from "./LogClients.ts"
-import { boundMs, boundMsOf, canLose, drawFor, electionTimeoutMs, type Mix } from "./Mix.ts"
+import { names } from "../watchedCluster.ts"
+import { drawResignEveryMs, startCluster, startHandovers } from "./cluster.ts"
+import { boundMs, boundMsOf, canLose, drawLogConfig, electionTimeoutMs, type LogConfig } from "./config.ts"
+import { awaitReaders, checkHeldReaders, LogClients, logClientSituations, type Snapshots } from "./LogClients.ts"
 import { vocabularyOf } from "./replicaChecks.ts"
-import * as Statements from "./Statements.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Days on which the nodes found their cluster together.
+import { signingSituations } from "./Statements.ts"
+import { checkCalm, Traffic } from "./Traffic.ts"
 
 /** Waits until all founders have their votes. If that takes too long, the day will report it at its end. */
 const awaitFounding = (
@@ -61,35 +53,8 @@ const foundAgain = ({ loseDisk, nodes, restart }: Nemesis.Target<unknown>): Effe
     }
   })
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Asks nodes to hand over the leadership, as a stopping node does. Here the node keeps running.
-
-/** Draws the average time between two requests to a node, in milliseconds: frequent, occasional or rare. */
-export const drawEveryMs: Effect.Effect<number> = oneOf(1000, 10_000, 1_000_000)
-
-/** Asks a node to hand over again and again, over all its lives. A node that does not lead ignores the request. */
-const operate = (
-  { on }: Cluster.Cluster<ReplicatedLog, unknown>,
-  node: NodeId,
-  everyMs: number,
-): Effect.Effect<never> => {
-  const wait = Effect.flatMap(Random.nextBetween(0, 2 * everyMs), Effect.sleep)
-  const handOver = on(node)(Effect.flatMap(ReplicatedLog, ({ resign }) => resign))
-  return Effect.forever(Effect.andThen(wait, Effect.ignore(handOver)))
-}
-
-/** Starts an operator for each node. Each runs until its fiber is interrupted or the scope closes. */
-export const startOperator = (
-  cluster: Cluster.Cluster<ReplicatedLog, unknown>,
-  everyMs: number,
-): Effect.Effect<ReadonlyArray<Fiber.Fiber<never>>, never, Scope.Scope> =>
-  Effect.forEach(cluster.nodes, (node) => Effect.forkScoped(operate(cluster, node, everyMs)))
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A day of a replicated log with given settings: its cluster, its clients and its verdict.
-
-/** The settings of the log, and those of its readers and its operator. */
-interface Settings extends Mix, Snapshots {
+/** The settings of the log, and those of its readers and its handovers. */
+interface DayConfig extends LogConfig, Snapshots {
   readonly resignEveryMs: number
   /** Whether the nodes found their cluster together. */
   readonly founds: boolean
@@ -108,40 +73,40 @@ const withAnyCommands = ({ acknowledged, readings, refused }: LogHistory.LogHist
 })
 
 /** The day with these settings. `tampering` can plant a bug. */
-const setupOf = (protocol: LogProtocol, mix: Settings, tampering?: Tampering): Setup => {
-  const { founds, maxDown, maxDrift, minority, nodes } = mix
-  const canLoseDisks = mix.canLoseDisks && protocol.disksThatMayBeLost(nodes) > 0
+const setupOf = (protocol: LogProtocol, config: DayConfig, tampering?: Tampering): Setup => {
+  const { founds, maxDown, maxDrift, minority, nodes } = config
+  const canLoseDisks = config.canLoseDisks && protocol.disksThatMayBeLost(nodes) > 0
   // One of two members may lose its disk, but the other cannot go on without it.
-  const spare = canLose(protocol, mix)
+  const spare = canLose(protocol, config)
   const usual = { canLose: canLoseDisks ? 1 : spare, canLoseForEver: spare > 0, canLoseDisks }
   // Founders need each other. So faults may strike before they have their votes only if every node comes back whole.
   const strikesFounders = founds && minority === "recovers too" && !canLoseDisks
   const losses = strikesFounders ? { ...usual, canLose: 0 } : usual
   return {
-    mix,
+    mix: config,
     nodes: names(nodes),
     limits: { ...losses, maxDown, maxDrift, needed: neededOf(protocol, names(nodes)) },
     minority,
-    away: spareOf(protocol, mix),
+    away: spareOf(protocol, config),
     boundMs: boundMsOf(protocol, nodes),
     restoreMs: boundMs,
     start: Effect.fnUntraced(function* (given, liars = []) {
       const correct = names(nodes).filter((node) => !liars.includes(node))
-      const stage = lenient(given)
+      const stage = ignoringUndeclared(given)
       const traffic = new Traffic()
-      const cluster = yield* startCluster(protocol, mix, stage, tampering, traffic, { liars, habits: mix })
-      const logClients = new LogClients.LogClients(cluster, { ...mix, reads: protocol.reads !== "none" }, stage)
+      const cluster = yield* startCluster(protocol, config, stage, tampering, traffic, { liars, clientConfig: config })
+      const logClients = new LogClients(cluster, { ...config, reads: protocol.reads !== "none" }, stage)
       if (founds && !strikesFounders) yield* awaitFounding(correct, (node) => logClients.votes(node))
       for (const node of correct) yield* Effect.forkScoped(logClients.reader(node))
       const clients = yield* Effect.forEach(correct, (node) => Effect.forkScoped(logClients.client(node)))
-      const operators = yield* startOperator(cluster, mix.resignEveryMs)
+      const handovers = yield* startHandovers(cluster, config.resignEveryMs)
       return {
         cluster,
         faultsEnded: () => traffic.begin(),
         insist: (node) => logClients.insist(node),
         votes: (node) => logClients.votes(node),
         rest: Effect.andThen(
-          Fiber.interruptAll([...clients, ...operators]),
+          Fiber.interruptAll([...clients, ...handovers]),
           liars.length > 0 ? Effect.void : checkCalm(traffic, nodes, stage),
         ),
         ...liars.length > 0 && { judged: () => amongLiars },
@@ -156,28 +121,28 @@ const setupOf = (protocol: LogProtocol, mix: Settings, tampering?: Tampering): S
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The protocols for a replicated log as subjects of a campaign.
+// Subjects whose days are drawn from a seed.
 
 /** Whether replicas can wait for their vote on an empty disk. Such replicas keep the field `whole` on disk. */
-const canWaitForVote = (protocol: LogProtocol, { nodes, quorums }: Mix): Effect.Effect<boolean> =>
+const canWaitForVote = (protocol: LogProtocol, { nodes, quorums }: LogConfig): Effect.Effect<boolean> =>
   Effect.map(
     Effect.orDie(settle(quorums)),
     (options) => protocol.disksThatMayBeLost(nodes) > 0 && protocol.makeReplica(options).durable.includes("whole"),
   )
 
-const drawMix = Effect.fnUntraced(function* (protocol: LogProtocol) {
-  const drawn = yield* drawFor(protocol)
-  const habits = yield* Effect.all({
+const drawConfig = Effect.fnUntraced(function* (protocol: LogProtocol) {
+  const drawn = yield* drawLogConfig(protocol)
+  const clientConfig = yield* Effect.all({
     compactEvery: oneOf(2, 5, 20, 1_000_000),
     partLength: oneOf(200, 2000),
-    resignEveryMs: drawEveryMs,
+    resignEveryMs: drawResignEveryMs,
   })
   // With one slot per message, a fault can come between any two slots. A long log would take too long to send that way.
-  const isOneByOne = habits.compactEvery < 1_000_000 && (yield* Random.nextBoolean)
+  const isOneByOne = clientConfig.compactEvery < 1_000_000 && (yield* Random.nextBoolean)
   const canWaitForOthers = Math.min(drawn.quorums.phase1, drawn.quorums.phase2) > 1
   return {
     ...drawn,
-    ...habits,
+    ...clientConfig,
     pace: isOneByOne ? { ...drawn.pace, maxTransfer: 1 } : drawn.pace,
     founds: canWaitForOthers && (yield* Random.nextBoolean) && (yield* canWaitForVote(protocol, drawn)),
     // Most mistakes in a recovery show only if a disk is lost while other nodes fail too.
@@ -185,15 +150,6 @@ const drawMix = Effect.fnUntraced(function* (protocol: LogProtocol) {
     maxDown: yield* oneOf(drawn.maxDown, drawn.nodes),
   }
 })
-
-/** Multi-Paxos as a subject. `tampering` can plant a bug. */
-export const multiPaxos = (tampering?: Tampering): Subject => ofLog(MultiPaxos.multiPaxos, tampering)
-
-/** Raft as a subject. `tampering` can plant a bug. */
-export const raft = (tampering?: Tampering): Subject => ofLog(Raft.raft, tampering)
-
-/** Viewstamped Replication as a subject. `tampering` can plant a bug. */
-export const viewstamped = (tampering?: Tampering): Subject => ofLog(Viewstamped.viewstamped, tampering)
 
 /** Any protocol for a log as a subject. `tampering` can plant a bug. */
 export const ofLog = (protocol: LogProtocol, tampering?: Tampering): Subject => ({
@@ -203,11 +159,11 @@ export const ofLog = (protocol: LogProtocol, tampering?: Tampering): Subject => 
   bears: protocol.bears,
   takesLiars: true,
   situations: reachable(protocol, [
-    ...situations,
-    ...LogClients.situations,
-    ...vocabularyOf(protocol).signs ? Statements.situations : [],
+    ...logSituations,
+    ...logClientSituations,
+    ...vocabularyOf(protocol).signs ? signingSituations : [],
   ]),
-  draw: Effect.map(drawMix(protocol), (mix) => setupOf(protocol, mix, tampering)),
+  draw: Effect.map(drawConfig(protocol), (config) => setupOf(protocol, config, tampering)),
 })
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -221,7 +177,7 @@ const views = [undefined, "decisions in two views or more", "decisions in three 
 const twinsSituations = [...decisions, ...views.filter((view) => view !== undefined)]
 
 /** A light load, so that the partitions alone decide what happens. */
-const mixOf = (nodes: number): Settings => ({
+const twinsConfig = (nodes: number): DayConfig => ({
   ...{ nodes, quorums: majority(nodes), minority: "recovers too" },
   pace: { window: 3, maxBatch: 10, maxPending: 10, maxTransfer: 10, maxMessageLength: 2 ** 21, maxParts: 8, keep: 0 },
   ...{ syncMs: 1, defects: 0, thinkMs: 300, rhythm: { busyMs: 1000, quietMs: 0 } },
@@ -233,7 +189,7 @@ const mixOf = (nodes: number): Settings => ({
 const watchProgress = Effect.fnUntraced(function* ({ situations }: Stage, correct: ReadonlyArray<NodeId>) {
   const [clock, listen] = [yield* Clock.Clock, yield* Events]
   const viewOf = new Map<NodeId, number>()
-  const fruitful = new Set<number | undefined>()
+  const decidedViews = new Set<number | undefined>()
   let end = 0
   listen?.((traced) => {
     if (traced._tag !== "Emitted" || !correct.includes(traced.self.node)) return
@@ -244,8 +200,8 @@ const watchProgress = Effect.fnUntraced(function* ({ situations }: Stage, correc
     const decision = decisions[Scenarios.roundAt(clock.currentTimeMillisUnsafe())]
     if (decision === undefined) return
     situations.reached(decision)
-    const view = fruitful.has(viewOf.get(node)) ? undefined : views[fruitful.size]
-    fruitful.add(viewOf.get(node))
+    const view = decidedViews.has(viewOf.get(node)) ? undefined : views[decidedViews.size]
+    decidedViews.add(viewOf.get(node))
     if (view !== undefined) situations.reached(view)
   })
 })
@@ -260,7 +216,7 @@ export const ofTwins = (protocol: LogProtocol): Subject => ({
     schedule: (number) => Scenarios.schedule(nodes, twins, number),
   }),
   draw: Effect.map(drawNodeCountWithin(protocol, [4]), (nodes) => {
-    const setup = setupOf(protocol, mixOf(nodes))
+    const setup = setupOf(protocol, twinsConfig(nodes))
     return {
       ...setup,
       start: (stage, liars = []) =>

@@ -1,5 +1,5 @@
 /**
- * The machines of a day as their operator has them: what is installed on each, and how to start and stop it.
+ * The machines of a day: what runs on each, how to start and stop it, and the checks on what it does.
  *
  * @module
  */
@@ -30,15 +30,15 @@ import { builtIn, including, type Protocols } from "../../../serve/protocols.ts"
 import { readyMade, type Services } from "../../../serve/services.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import * as Site from "../../cluster/Site.ts"
-import type { Failure, Options, Program } from "../../cluster/Site.ts"
 import { calm } from "../chance.ts"
-import * as Log from "../log/Checker.ts"
+import { LogChecker } from "../log/Checker.ts"
 import { lease } from "../log/cluster.ts"
+import { Traffic } from "../log/Traffic.ts"
 import type { Route } from "../services/Workload.ts"
 import type { Stage, Tampering } from "../Subject.ts"
-import * as Views from "../views/Checker.ts"
-import { isEmpty, Traffic, watchedCluster, type Watcher } from "../watchedCluster.ts"
-import { foundersOf, machinesOf, type Mix, strangersOf } from "./Mix.ts"
+import { ViewChecker } from "../views/Checker.ts"
+import { isEmpty, plantedDefect, watchedCluster, type Watcher } from "../watchedCluster.ts"
+import { type DeploymentConfig, foundersOf, machinesOf, strangersOf } from "./config.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Watches deployed nodes: their views, and in view 1 also the rules of their protocol.
@@ -54,7 +54,7 @@ const withoutViews = (event: TraceEvent): TraceEvent | undefined => {
   return message.inView === 1 ? { ...event, message: message.message } : undefined
 }
 
-/** Passes the events of nodes on to the watches of views and of logs. */
+/** Passes the events of nodes on to the checkers of views and of logs. */
 class NodeChecker implements Watcher {
   /** The nodes that run on an old copy of their disks. Their events contradict their past, and reach nobody. */
   readonly excused = new Set<NodeId>()
@@ -65,7 +65,7 @@ class NodeChecker implements Watcher {
   /** The nodes that have had a vote, and those of them that have lost their disks since. */
   readonly #voters = new Set<NodeId>()
   readonly #lost = new Set<NodeId>()
-  readonly #views: Views.ViewChecker
+  readonly #views: ViewChecker
   readonly #log: Watcher
   readonly #others: ReadonlyArray<Watcher>
 
@@ -80,8 +80,8 @@ class NodeChecker implements Watcher {
     const [role] = host.latest.split(".")
     this.#stage = stage
     this.#first = first
-    this.#views = new Views.ViewChecker(stage, first)
-    this.#log = new Log.LogChecker(stage, { ...protocol, latest: protocol.latest.replace(/^[^.]+/, `${role}`) })
+    this.#views = new ViewChecker(stage, first)
+    this.#log = new LogChecker(stage, { ...protocol, latest: protocol.latest.replace(/^[^.]+/, `${role}`) })
     this.#others = [this.#views, ...others]
   }
 
@@ -125,9 +125,9 @@ class NodeChecker implements Watcher {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// A service that only the operator calls, to probe the cluster and to load it. It leaves the subject's state alone.
+// What the nodes run: the deployed node, varied by the settings of the day and by planted bugs.
 
-/** Counts its writes, and holds one text. */
+/** A service that only the operator calls, to probe the cluster and to load it. It leaves the subject's state alone. */
 export const Probe = ReplicatedService.make("OperatorProbe", {
   rpcs: RpcGroup.make(
     Rpc.make("Write"),
@@ -149,9 +149,6 @@ export const Probe = ReplicatedService.make("OperatorProbe", {
   },
 })
 
-// ---------------------------------------------------------------------------------------------------------------------
-// What the nodes of a day run: the deployed node, varied by the day's mix and by planted bugs.
-
 /** What a subject runs on its nodes. */
 export interface Software {
   /** Each takes the place of a ready-made service of its name. */
@@ -166,7 +163,10 @@ export interface Software {
   readonly tampering: Tampering | undefined
   readonly log: (log: ReplicatedLogService) => ReplicatedLogService
   /** The settings that name this cluster and others, and the way to those. */
-  readonly neighbours?: { readonly settings: Program["settings"]; readonly reach: NonNullable<Options["elsewhere"]> }
+  readonly neighbours?: {
+    readonly settings: Site.Program["settings"]
+    readonly reach: NonNullable<Site.Options["elsewhere"]>
+  }
 }
 
 /** The part of it that is the same on all days. */
@@ -206,7 +206,7 @@ const timersOf = ({ within }: Software): Layer.Layer<never> =>
   within === undefined ? Layer.empty : Layer.effect(Timers, Effect.map(Timers, (timers) => ({ ...timers, within })))
 
 /** The parts of each node. */
-const partsOf = (software: Software, { pace, sessionTimeToLiveMs }: Mix): ServeParts => ({
+const partsOf = (software: Software, { pace, sessionTimeToLiveMs }: DeploymentConfig): ServeParts => ({
   protocols: () => pace === "tight" ? allTightened(protocolsOf(software)) : protocolsOf(software),
   replica: (options) =>
     Layer.provide(
@@ -216,46 +216,46 @@ const partsOf = (software: Software, { pace, sessionTimeToLiveMs }: Mix): ServeP
 })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The machines of a day as their operator has them: what is installed on each, and how to start and stop it.
+// The machines.
 
 /** Turns the usual program of a machine into the one that it runs. */
-export type Installation = (usual: Program) => Program
+export type Installation = (usual: Site.Program) => Site.Program
 
-/** The usual program. */
-export const usual: Installation = (same) => same
+/** Leaves the program as it is. */
+export const usualProgram: Installation = (same) => same
 
 /** What is known of the machines, before they start. */
 class Inventory {
   readonly installed: Map<NodeId, Installation>
   readonly traffic = new Traffic()
-  readonly watch: NodeChecker
-  readonly #mix: Mix
+  readonly checker: NodeChecker
+  readonly #config: DeploymentConfig
   readonly #software: Software
 
-  constructor(mix: Mix, software: Software, stage: Stage, initial: Installation) {
+  constructor(config: DeploymentConfig, software: Software, stage: Stage, initial: Installation) {
     const { protocol } = software
-    const founders = foundersOf(mix)
+    const founders = foundersOf(config)
     const first = View.first(founders.map((node) => ({ node, address: Site.addressOf(node) })), protocol.name)
     this.installed = new Map(founders.map((node) => [node, initial]))
-    this.watch = new NodeChecker(stage, first, protocol, protocolsOf(software)[0], [this.traffic])
-    this.#mix = mix
+    this.checker = new NodeChecker(stage, first, protocol, protocolsOf(software)[0], [this.traffic])
+    this.#config = config
     this.#software = software
   }
 
   /** Founders keep their first settings, however stale. Once the cluster has changed, a new disk needs `join`. */
-  programOf(node: NodeId, isReplaced: boolean): Program | undefined {
-    const { founders, members, number } = this.watch.latest
-    const { lease: leased } = lease(this.#mix)
+  programOf(node: NodeId, isReplaced: boolean): Site.Program | undefined {
+    const { founders, members, number } = this.checker.latest
+    const { lease: leased } = lease(this.#config)
     const joins = !founders.includes(node) || (isReplaced && number > 1)
     const settings = {
       ...joins ? { join: View.namesOf(members).map(Site.clientPortOf).join() } : { members: Site.membersOf(founders) },
-      ...leased && { lease: `${this.#mix.leaseMs} millis`, leaseClockDrift: leased.maxClockDrift },
+      ...leased && { lease: `${this.#config.leaseMs} millis`, leaseClockDrift: leased.maxClockDrift },
       protocol: this.#software.protocol.name,
-      snapshotBytes: this.#mix.compactAfterLength,
+      snapshotBytes: this.#config.compactAfterLength,
       ...this.#software.neighbours?.settings,
     }
     const software = { ...this.#software, services: this.#software.servicesAt?.(node) ?? this.#software.services }
-    const references = Context.make(ServeParts, partsOf(software, this.#mix)).pipe(
+    const references = Context.make(ServeParts, partsOf(software, this.#config)).pipe(
       Context.add(Machine, this.#software.machine),
       // The tables of a day are tiny. On days with many snapshots, they still move into the store.
       Context.add(HeapShare, 0.05),
@@ -277,7 +277,7 @@ const watchAlarms = Effect.fnUntraced(function* ({ statusOf }: Site.Site, machin
 /** Running machines. */
 export interface Deployment {
   readonly site: Site.Site
-  readonly watch: NodeChecker
+  readonly checker: NodeChecker
   readonly traffic: Traffic
   /** The members of the latest view. */
   readonly members: () => ReadonlyArray<NodeId>
@@ -298,74 +298,73 @@ export interface Deployment {
 }
 
 /** Starts the founders. A node that stops is a violation, unless a fault or an accident explains it. */
-export const make: (
-  mix: Mix,
+export const deploy = Effect.fnUntraced(function* (
+  config: DeploymentConfig,
   software: Software,
   stage: Stage,
   initial: Installation,
-) => Effect.Effect<Deployment, never, Scope.Scope> = Effect
-  .fnUntraced(function* (mix, software, stage, initial) {
-    const inventory = new Inventory(mix, software, stage, initial)
-    const { installed, traffic, watch } = inventory
-    const expected = new Map<NodeId, { readonly words: string; readonly stopped: Deferred.Deferred<void> }>()
-    const strangers = strangersOf(mix)
-    const listeners = new Set<HandshakeListener>()
-    const fork = yield* FiberSet.makeRuntime<never, void>()
-    const onFailure = (machine: NodeId, { error: { message }, hasDiskFailed }: Failure) =>
-      Effect.sync(() => {
-        const expectation = expected.get(machine)
-        if (expectation !== undefined && message.includes(expectation.words)) {
-          Deferred.doneUnsafe(expectation.stopped, Effect.void)
-        } else if (message.includes("a planted defect")) fork(restart(machine))
-        // The nemesis restarts a node whose disk has failed.
-        else if (!hasDiskFailed && !strangers.includes(machine)) stage.violated(`${machine} stopped: ${message}`)
-      })
-    const { network = (same: NetworkService) => same } = software.tampering ?? {}
-    const tampering = { ...software.tampering, network: (own: NetworkService) => network(traffic.counted(own)) }
-    const site: Site.Site = yield* Site.make({
-      nodes: [...machinesOf(mix), ...strangers],
-      links: calm,
-      syncTime: mix.syncMs,
-      programOf: (machine, isReplaced) => inventory.programOf(machine, isReplaced),
-      onFailure,
-      elsewhere: (address) => software.neighbours?.reach(address),
-      onHandshake: (...handshake) => listeners.forEach((listener) => listener(...handshake)),
-    }, (options) => watchedCluster({ ...options, defects: mix.defects }, watch, tampering))
+): Effect.fn.Return<Deployment, never, Scope.Scope> {
+  const inventory = new Inventory(config, software, stage, initial)
+  const { installed, traffic, checker } = inventory
+  const expected = new Map<NodeId, { readonly words: string; readonly stopped: Deferred.Deferred<void> }>()
+  const strangers = strangersOf(config)
+  const listeners = new Set<HandshakeListener>()
+  const fork = yield* FiberSet.makeRuntime<never, void>()
+  const onFailure = (machine: NodeId, { error: { message }, hasDiskFailed }: Site.Failure) =>
+    Effect.sync(() => {
+      const expectation = expected.get(machine)
+      if (expectation !== undefined && message.includes(expectation.words)) {
+        Deferred.doneUnsafe(expectation.stopped, Effect.void)
+      } else if (message.includes(plantedDefect)) fork(restart(machine))
+      // The nemesis restarts a node whose disk has failed.
+      else if (!hasDiskFailed && !strangers.includes(machine)) stage.violated(`${machine} stopped: ${message}`)
+    })
+  const { network = (same: NetworkService) => same } = software.tampering ?? {}
+  const tampering = { ...software.tampering, network: (own: NetworkService) => network(traffic.counted(own)) }
+  const site: Site.Site = yield* Site.make({
+    nodes: [...machinesOf(config), ...strangers],
+    links: calm,
+    syncTime: config.syncMs,
+    programOf: (machine, isReplaced) => inventory.programOf(machine, isReplaced),
+    onFailure,
+    elsewhere: (address) => software.neighbours?.reach(address),
+    onHandshake: (...handshake) => listeners.forEach((listener) => listener(...handshake)),
+  }, (options) => watchedCluster({ ...options, defects: config.defects }, checker, tampering))
 
-    // A fault may crash a machine again while it starts.
-    const restart = (machine: NodeId) => Effect.ignore(site.restart(machine))
-    const reboot = (machine: NodeId, before: Effect.Effect<void>) =>
-      Effect.uninterruptible(Effect.map(before, () => void fork(restart(machine))))
-    const uninstall = (machine: NodeId) => Effect.sync(() => void installed.delete(machine))
-    for (const machine of machinesOf(mix)) yield* Effect.forkScoped(watchAlarms(site, machine, stage))
-    const members = () => View.namesOf(watch.latest.members)
-    return {
-      site: { ...site, nodes: machinesOf(mix), restart },
-      watch,
-      traffic,
-      members,
-      route: () => ({
-        transports: members().map((node) => site.reach(Site.clientPortOf(node))),
-        transportTo: atClientPort(site.reach),
-      }),
-      start: (machine, installation = usual) =>
-        reboot(machine, Effect.sync(() => void installed.set(machine, installation))),
-      restartIfUp: (machine) =>
-        Effect.flatMap(site.up, (up) => up.includes(machine) ? reboot(machine, Effect.void) : Effect.void),
-      stop: (machine) => reboot(machine, Effect.andThen(uninstall(machine), site.crash(machine))),
-      wipe: (machine) => reboot(machine, Effect.andThen(uninstall(machine), site.loseDisk(machine))),
-      onHandshake: (listener) =>
-        Effect.asVoid(
-          Effect.acquireRelease(
-            Effect.sync(() => listeners.add(listener)),
-            () => Effect.sync(() => listeners.delete(listener)),
-          ),
+  // A fault may crash a machine again while it starts.
+  const restart = (machine: NodeId) => Effect.ignore(site.restart(machine))
+  const reboot = (machine: NodeId, before: Effect.Effect<void>) =>
+    Effect.uninterruptible(Effect.map(before, () => void fork(restart(machine))))
+  const uninstall = (machine: NodeId) => Effect.sync(() => void installed.delete(machine))
+  for (const machine of machinesOf(config)) yield* Effect.forkScoped(watchAlarms(site, machine, stage))
+  const members = () => View.namesOf(checker.latest.members)
+  return {
+    site: { ...site, nodes: machinesOf(config), restart },
+    checker,
+    traffic,
+    members,
+    route: () => ({
+      transports: members().map((node) => site.reach(Site.clientPortOf(node))),
+      transportTo: atClientPort(site.reach),
+    }),
+    start: (machine, installation = usualProgram) =>
+      reboot(machine, Effect.sync(() => void installed.set(machine, installation))),
+    restartIfUp: (machine) =>
+      Effect.flatMap(site.up, (up) => up.includes(machine) ? reboot(machine, Effect.void) : Effect.void),
+    stop: (machine) => reboot(machine, Effect.andThen(uninstall(machine), site.crash(machine))),
+    wipe: (machine) => reboot(machine, Effect.andThen(uninstall(machine), site.loseDisk(machine))),
+    onHandshake: (listener) =>
+      Effect.asVoid(
+        Effect.acquireRelease(
+          Effect.sync(() => listeners.add(listener)),
+          () => Effect.sync(() => listeners.delete(listener)),
         ),
-      expectStop: Effect.fnUntraced(function* (machine, words) {
-        const stopped = yield* Deferred.make<void>()
-        expected.set(machine, { words, stopped })
-        yield* Effect.addFinalizer(() => Effect.sync(() => expected.delete(machine)))
-        return Deferred.await(stopped)
-      }),
-    }
-  })
+      ),
+    expectStop: Effect.fnUntraced(function* (machine, words) {
+      const stopped = yield* Deferred.make<void>()
+      expected.set(machine, { words, stopped })
+      yield* Effect.addFinalizer(() => Effect.sync(() => expected.delete(machine)))
+      return Deferred.await(stopped)
+    }),
+  }
+})

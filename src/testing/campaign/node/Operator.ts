@@ -1,9 +1,10 @@
 /**
- * The operator of a day. It changes the cluster by the commands of the manual, and does what their answers say.
+ * The operator of a day. It changes the cluster by the commands of the manual, and does what their answers say. After
+ * the last fault, it checks that the cluster recovers.
  *
  * @module
  */
-import { Deferred, Effect, Fiber, Option, Random, Schedule, Stream } from "effect"
+import { Deferred, Effect, Fiber, Option, Schedule, Stream } from "effect"
 import type { Membership } from "../../../model/Membership.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { Change, ChangeRefused, Progress } from "../../../model/Reconfiguration.ts"
@@ -15,12 +16,12 @@ import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts
 import type { Status } from "../../../replicated/wire/messages.ts"
 import { needsViewService } from "../../../serve/protocols.ts"
 import { addressOf, membershipOn } from "../../cluster/Site.ts"
-import { pick } from "../chance.ts"
-import { checkCalm } from "../log/calming.ts"
-import { boundMs } from "../log/Mix.ts"
+import { pick, sleepAbout } from "../chance.ts"
+import { boundMs } from "../log/config.ts"
+import { checkCalm } from "../log/Traffic.ts"
 import type { Stage } from "../Subject.ts"
+import { type DeploymentConfig, machinesOf } from "./config.ts"
 import { type Deployment, Probe, protocolsOf, type Software } from "./Deployment.ts"
-import { machinesOf, type Mix } from "./Mix.ts"
 import type { NodeSituation } from "./situations.ts"
 
 /** The time between two attempts, and between two looks at the cluster. */
@@ -35,22 +36,22 @@ export const replace = (old: NodeId, node: NodeId): Change => ({ _tag: "Replace"
 /** The tools of an operator. */
 export class Operator {
   readonly deployment: Deployment
-  readonly mix: Mix
+  readonly config: DeploymentConfig
   readonly stage: Stage
   /** Done once faults have ended. The operator then finishes its work without pauses. */
   readonly faultsEnded: Deferred.Deferred<void> = Deferred.makeUnsafe()
   /** What the operator is doing, for the report of a day on which it never finishes. */
   doing = "nothing"
 
-  constructor(deployment: Deployment, mix: Mix, stage: Stage) {
+  constructor(deployment: Deployment, config: DeploymentConfig, stage: Stage) {
     this.deployment = deployment
-    this.mix = mix
+    this.config = config
     this.stage = stage
   }
 
   /** The machine of the cluster that runs no member, if there is one. */
   get spare(): NodeId | undefined {
-    return machinesOf(this.mix).find((machine) => !View.lists(this.deployment.watch.latest, machine))
+    return machinesOf(this.config).find((machine) => !View.lists(this.deployment.checker.latest, machine))
   }
 
   reached(situation: NodeSituation): void {
@@ -59,10 +60,7 @@ export class Operator {
 
   /** Waits for about this long, unless faults have ended. */
   pause(ms: number): Effect.Effect<void> {
-    return Effect.raceFirst(
-      Effect.flatMap(Random.nextBetween(0, 2 * ms), Effect.sleep),
-      Deferred.await(this.faultsEnded),
-    )
+    return Effect.raceFirst(sleepAbout(ms), Deferred.await(this.faultsEnded))
   }
 
   /** Waits until something holds. `what` completes the sentence "The operator waits for …". */
@@ -122,8 +120,8 @@ export class Operator {
   }
 
   /**
-   * Runs a command until it is done or refused, or interrupts it at the stage that `isEnough` picks. It repeats a command
-   * that no node answers.
+   * Runs a command until it is done or refused, or interrupts it at the stage that `isEnough` picks. It repeats a
+   * command that no node answers.
    */
   command(change: Change, isEnough = (_: Progress) => false): Effect.Effect<void, ChangeRefused> {
     const note = ({ note }: Progress) => this.step(`running ${JSON.stringify(change)}: ${note}`, Effect.void)
@@ -152,22 +150,19 @@ export class Operator {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Orderly changes of the members and the protocol, one after the other.
-
 /** Starts a node on an idle machine, and brings it into the cluster. */
 export const join = (operator: Operator, node: NodeId, change: Change = add(node)): Effect.Effect<void> =>
   Effect.andThen(operator.deployment.start(node), operator.insist(change))
 
 /** Makes one change that the cluster can bear, by the claims of its first protocol. The others bear as much. */
 export const change = Effect.fnUntraced(function* (operator: Operator, software: Software) {
-  const { deployment, mix, spare } = operator
+  const { deployment, config, spare } = operator
   const { nodesThatMayFail, sizes } = software.protocol
   const known = protocolsOf(software)
   const protocols = known.map(({ name }) => name).filter((name) => !needsViewService(known, name))
   const members = deployment.members()
   const [old, protocol] = [yield* pick(members), yield* pick(protocols)]
-  const canShrink = members.length > sizes.least && nodesThatMayFail(members.length - 1) >= mix.canLose
+  const canShrink = members.length > sizes.least && nodesThatMayFail(members.length - 1) >= config.canLose
   yield* yield* pick([
     operator.insist({ _tag: "Protocol", protocol }),
     ...canShrink ? [operator.remove(old)] : [],
@@ -228,7 +223,7 @@ export class Recovery {
 
   /** Checks the bytes that the recovery has cost, and those of an idle cluster. Call it once the load has stopped. */
   get checkTraffic(): Effect.Effect<void> {
-    const { deployment: { traffic }, mix, stage } = this.#operator
-    return checkCalm(traffic, machinesOf(mix).length, stage, { calmMs: 1000, idleSeconds: 2 })
+    const { deployment: { traffic }, config, stage } = this.#operator
+    return checkCalm(traffic, machinesOf(config).length, stage, { calmMs: 1000, idleSeconds: 2 })
   }
 }

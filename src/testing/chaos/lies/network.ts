@@ -17,7 +17,6 @@ import { ServerNetwork } from "../../../serve/network/ServerNetwork.ts"
 import { Dice } from "../../faults/Dice.ts"
 import { Forger, Liar, type Means, misanswering } from "../../faults/Liar.ts"
 import * as Orders from "./orders.ts"
-import type { Count } from "./orders.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The replica of a lying process. It changes one value in some results and changes, and signs them as it would the truth.
@@ -64,7 +63,7 @@ export const lyingConnect = (
   replica: ReplicaService,
   keys: Keys | undefined,
   orders: () => Orders.Orders,
-  count: Count,
+  count: Orders.Count,
 ): ReplicaService["connect"] => {
   const likelihood = () =>
     Math.max(0, ...orders().faults.map((fault) => fault._tag === "Misanswer" ? fault.likelihood : 0))
@@ -76,7 +75,7 @@ export const lyingConnect = (
     return lie ?? response
   }
   /** A node that does not lead would send its clients elsewhere, and never get to lie. So it answers reads itself. */
-  const usurped = (request: Request): Request => {
+  const answeredLocally = (request: Request): Request => {
     if (request._tag !== "Query" || request.consistency === "stale" || likelihood() === 0) return request
     count("reads")
     return { ...request, consistency: "stale" }
@@ -96,21 +95,21 @@ export const lyingConnect = (
       close: () => connection.close(),
       request: (request) => {
         signer?.asked(request)
-        connection.request(usurped(request))
+        connection.request(answeredLocally(request))
       },
     }
   }
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The network of a lying process. It tells the lies of a simulated liar to real peers.
+// Its network, which tells the lies of a simulated liar to real peers.
 
 /** The same network, with the lies that `orders` names at each moment. A node tells itself the truth. */
 export const lyingNetwork = (
   network: NetworkService,
   means: Means,
   orders: () => Orders.Orders,
-  count: Count,
+  count: Orders.Count,
 ): NetworkService => {
   const liar = new Liar(means)
   const heard = new Set<NodeId>()
@@ -140,9 +139,6 @@ export const lyingNetwork = (
     },
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The ports of a lying process.
 
 /** How often the process reads its orders, and reports its lies. */
 const interval = "50 millis"

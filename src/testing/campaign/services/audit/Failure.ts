@@ -1,5 +1,5 @@
 /**
- * What a replay has found, and the steps that led to it.
+ * What a replay has found, the calls and transactions that led to it, and both in words.
  *
  * @module
  */
@@ -9,7 +9,6 @@ import type { Procedure } from "../../../../replicated/client/calls.ts"
 import type { Batch, Call } from "../../../../replicated/machine/Batch.ts"
 import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
 import type * as messages from "../../../../replicated/wire/messages.ts"
-import type { Exit as WireExit } from "../../../../replicated/wire/messages.ts"
 import * as Wire from "../../../../replicated/wire/transactions.ts"
 import type { SchemaCodec } from "../../../../runtime/SchemaCodec.ts"
 import { words } from "../../../../trace/words.ts"
@@ -30,13 +29,13 @@ export interface Ran {
   readonly call: Call
   /** With the seed, it decides the call's random numbers. */
   readonly ordinal: number
-  readonly exit: WireExit
+  readonly exit: messages.Exit
 }
 
 /** The steps that a step consists of, in their order. */
 export const partsOf = (step: Step): ReadonlyArray<Step> => [...step.before ?? [], step]
 
-/** A broken invariant, a defect, or a difference from the twin. */
+/** A broken invariant, a defect, or a difference from the second machine. */
 export interface Failure {
   readonly kind: "safety" | "defect"
   /** The name of the invariant, or the handler at fault. */
@@ -46,8 +45,8 @@ export interface Failure {
   readonly steps: ReadonlyArray<Step>
   /** The states that show it. */
   readonly states: ReadonlyArray<readonly [service: Compiled, state: unknown]>
-  /** Those of the twin, if they differ. */
-  readonly twinStates: Failure["states"]
+  /** Those of the second machine, if they differ. */
+  readonly secondStates: Failure["states"]
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -73,7 +72,7 @@ export const callInWords = ({ payload, procedure, service }: Procedure): string 
   `${service}.${procedure}${payload === null ? "" : ` ${short(words(payload))}`}`
 
 /** Such as `fails with Poor {balance 1}`. */
-export const exitInWords = (exit: WireExit): string => {
+export const exitInWords = (exit: messages.Exit): string => {
   if (exit._tag === "Success") return exit.value === null ? "ok" : short(words(exit.value))
   return exit._tag === "Failure" ? `fails with ${short(words(exit.error))}` : `dies: ${exit.defect}`
 }
@@ -106,14 +105,14 @@ const headingOf = (first: Failure, smallest: Failure | undefined): string => {
 
 /** The failure, the fewest calls that cause it if those are known, and the states that they leave. */
 export const failureInWords = (first: Failure, smallest: Failure | undefined): string => {
-  const { states, steps, twinStates, what } = smallest ?? first
+  const { states, steps, secondStates, what } = smallest ?? first
   return [
     what,
     headingOf(first, smallest),
     ...steps.length > maxSteps ? [`  ${counted(steps.length - maxSteps, "step")}, and then`] : [],
     ...steps.slice(-maxSteps).map(stepInWords),
     ...states.map((state) => `The ${stateInWords(state)}`),
-    ...twinStates.map((state) => `On the second machine, the ${stateInWords(state)}`),
+    ...secondStates.map((state) => `On the second machine, the ${stateInWords(state)}`),
   ].join("\n")
 }
 

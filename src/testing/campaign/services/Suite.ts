@@ -14,9 +14,7 @@ import type * as ReplicatedService from "../../../replicated/ReplicatedService.t
 import { readyMade, type Services } from "../../../serve/services.ts"
 import type { MakeWorkload } from "./Workload.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Takes random calls past middleware, which would deny them all. Each call names what the middleware shall provide.
-
+/** Middleware would deny all random calls, so they bypass it. This header holds what the middleware would provide. */
 const header = "synod-provided"
 const decode = Schema.decodeUnknownSync(Schema.fromJsonString(Values))
 
@@ -45,11 +43,8 @@ const bypassed = (service: ReplicatedService.Any): ReplicatedService.Any => {
 export const providing = (call: Procedure, values: Values | undefined): Procedure =>
   values === undefined ? call : { ...call, headers: { [header]: JSON.stringify(values) } }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// What the subject of a service tests: that service, those that belong with it, and their invariants.
-
 /** What a program has passed to `main`. */
-export interface Surroundings {
+export interface ProgramUnderTest {
   readonly services: Services
   readonly invariants: ReadonlyArray<Invariant>
   /** Its singletons and routes, in words. Simulated nodes do not run them. */
@@ -57,12 +52,15 @@ export interface Surroundings {
 }
 
 /** Those of the subject that is being drawn. Default: none. */
-export const Surroundings: Context.Reference<Surroundings> = Context.Reference("@synod/synod/testing/Surroundings", {
-  defaultValue: (): Surroundings => ({ services: [], invariants: [], application: [] }),
-})
+export const ProgramUnderTest: Context.Reference<ProgramUnderTest> = Context.Reference(
+  "@synod/synod/testing/ProgramUnderTest",
+  {
+    defaultValue: (): ProgramUnderTest => ({ services: [], invariants: [], application: [] }),
+  },
+)
 
 /** The services of a day, and what their clients do. */
-export interface Script {
+export interface Suite {
   /** The nodes run these, in place of ready-made ones of their names. */
   readonly services: Services
   /** The subject, and those of the others that are not ready-made. */
@@ -75,14 +73,14 @@ export interface Script {
 }
 
 /**
- * A service brings those that it uses, and those that share an invariant with it. They are known by their names, and run in
- * the program's version.
+ * A service brings those that it uses, and those that share an invariant with it. They are known by their names, and
+ * run in the program's version.
  */
-export const scriptOf = (
+export const suiteOf = (
   subject: ReplicatedService.Any,
   workload: MakeWorkload | undefined,
-  program: Surroundings,
-): Script => {
+  program: ProgramUnderTest,
+): Suite => {
   const byName = new Map([[subject.name, subject]])
   const invariants = new Set<Invariant>()
   for (const { name, uses = [] } of byName.values()) {

@@ -1,19 +1,30 @@
 /**
- * Clients of a bank in two clusters. They transfer money and audit all accounts, in transactions. One of them keeps going
- * away in the middle of a transfer.
+ * Clients of a bank in two clusters. They transfer money and audit all accounts, in transactions. One of them keeps
+ * going away in the middle of a transfer.
  *
  * @module
  */
 import { Cause, Context, Effect, Exit, Layer, Random } from "effect"
-import { counted } from "../../../internal/counted.ts"
-import { OutcomeUnknown, Unavailable } from "../../../replicated/client/errors.ts"
-import * as Transaction from "../../../replicated/client/transactions/Transaction.ts"
-import { ReplicatedClient, type ReplicatedClientService } from "../../../replicated/mod.ts"
-import { type Entry, KeyValue } from "../../../services/keyvalue/mod.ts"
-import { BankHistory, type Models } from "../../checking/mod.ts"
-import { Dice } from "../../faults/Dice.ts"
-import { agree, sameData } from "../KeyValueLoad.ts"
-import { type Options, outcomeOf, repeat, type Start, timeout, together, type Verdict, waitUntil } from "../Load.ts"
+import { counted } from "../../internal/counted.ts"
+import { OutcomeUnknown, Unavailable } from "../../replicated/client/errors.ts"
+import * as Transaction from "../../replicated/client/transactions/Transaction.ts"
+import { ReplicatedClient, type ReplicatedClientService } from "../../replicated/mod.ts"
+import { type Entry, KeyValue } from "../../services/keyvalue/mod.ts"
+import { BankHistory, type Models } from "../checking/mod.ts"
+import { Dice } from "../faults/Dice.ts"
+import { agree, sameData } from "./KeyValueLoad.ts"
+import {
+  combineVerdicts,
+  holdsUnless,
+  type Options,
+  outcomeOf,
+  repeatOperations,
+  type Start,
+  timeout,
+  undecided,
+  type Verdict,
+  waitUntil,
+} from "./Load.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // A bank in the key-value stores of two clusters, so that its nodes need no service of their own. The stores hold the
@@ -68,14 +79,14 @@ const change = Effect.fnUntraced(function* (stores: Stores, transfer: Transfer, 
 })
 
 /** Makes a transfer; run it in a transaction. It finds an overdraft last, so that a rollback has everything to undo. */
-const move = (stores: Stores, transfer: Transfer) =>
+const makeTransfer = (stores: Stores, transfer: Transfer) =>
   Effect.andThen(
     change(stores, transfer, transfer.to, transfer.amount),
     change(stores, transfer, transfer.from, -transfer.amount),
   )
 
 /** The values under a prefix in these branches, by the rest of their keys. */
-const under = Effect.fnUntraced(function* (stores: Stores, order: ReadonlyArray<Branch>, prefix: string) {
+const readPrefix = Effect.fnUntraced(function* (stores: Stores, order: ReadonlyArray<Branch>, prefix: string) {
   const found = new Map<string, string>()
   for (const branch of order) {
     let from: string | null = prefix
@@ -90,24 +101,23 @@ const under = Effect.fnUntraced(function* (stores: Stores, order: ReadonlyArray<
 })
 
 /** Reads all balances, from one branch after the other. */
-const balances = (stores: Stores, order: ReadonlyArray<Branch> = branches) =>
+const readBalances = (stores: Stores, order: ReadonlyArray<Branch> = branches) =>
   Effect.map(
-    under(stores, order, ofBalances),
+    readPrefix(stores, order, ofBalances),
     (found): Models.Balances =>
       Object.fromEntries(accounts.map(({ name }) => [name, Number(found.get(name) ?? openingBalance)])),
   )
 
 /** Reads the names of all receipts. */
-const receipts = (stores: Stores) =>
-  Effect.map(under(stores, branches, ofReceipts), (found): ReadonlySet<string> => new Set(found.keys()))
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Lets a client go away in the middle of a transaction, as if its process had been killed. An interruption would not do,
-// because the client would roll back.
+const readReceipts = (stores: Stores) =>
+  Effect.map(readPrefix(stores, branches, ofReceipts), (found): ReadonlySet<string> => new Set(found.keys()))
 
 const problem = "the client has gone away"
 
-/** Lets so many calls through, to all clusters together. The answer to the last one is lost. */
+/**
+ * Lets a client go away in a transaction, as if its process had been killed. After an interruption it would roll back.
+ * So many calls get through, to all clusters together. The answer to the last one is lost.
+ */
 class Departure {
   #callsLeft: number
 
@@ -146,7 +156,7 @@ export interface Ordered extends Transfer {
 }
 
 /** What the stores hold in the end. */
-interface Books {
+interface FinalState {
   readonly balances: Models.Balances
   readonly receipts: ReadonlySet<string>
 }
@@ -159,18 +169,10 @@ export interface Evidence {
   /** The transactions that the clusters still list, or why they do not answer. */
   readonly open: ReadonlyArray<string>
   /** The books after the restart of all nodes, or why they could not be read. */
-  readonly books: Books | string
+  readonly books: FinalState | string
 }
 
 const total = accounts.length * openingBalance
-
-const holdsUnless = (violations: ReadonlyArray<string>, property: string): Verdict => ({
-  holds: violations.length === 0 ? [property] : [],
-  violations,
-  undecided: [],
-})
-
-const undecided = (why: string): Verdict => ({ holds: [], violations: [], undecided: [why] })
 
 const addsUp = (reads: Evidence["audits"], what: string): Verdict =>
   holdsUnless(BankHistory.violations({ total, reads }), `the total is ${total} and no balance is negative in ${what}`)
@@ -179,10 +181,10 @@ const describe = ({ amount, from, id, to }: Transfer): string =>
   `transfer ${id} of ${amount} from ${from.name} to ${to.name}`
 
 /** The accounts of a transfer that have its receipt. */
-const booked = (transfer: Transfer, { receipts }: Books) =>
+const booked = (transfer: Transfer, { receipts }: FinalState) =>
   [transfer.from, transfer.to].filter((account) => receipts.has(receiptOf(transfer, account)))
 
-const atomic = (transfers: ReadonlyArray<Ordered>, books: Books): Verdict => {
+const atomic = (transfers: ReadonlyArray<Ordered>, books: FinalState): Verdict => {
   const violations = transfers.flatMap((transfer) => {
     const [one, other] = booked(transfer, books)
     if (one === undefined) return transfer.told === "committed" ? [`lost: ${describe(transfer)} was acknowledged`] : []
@@ -198,7 +200,7 @@ const atomic = (transfers: ReadonlyArray<Ordered>, books: Books): Verdict => {
 }
 
 /** A lost update or a transfer that ran twice may keep the total, but not every balance. */
-const exact = (transfers: ReadonlyArray<Ordered>, books: Books): Verdict => {
+const exact = (transfers: ReadonlyArray<Ordered>, books: FinalState): Verdict => {
   const whole = transfers.filter((transfer) => booked(transfer, books).length === 2)
   const violations = accounts.flatMap(({ name }) => {
     const expected = whole.reduce(
@@ -223,7 +225,7 @@ const closed = ({ open, transfers }: Evidence): Verdict =>
 export const judge = (evidence: Evidence): Verdict => {
   const { audits, books, transfers } = evidence
   const isAcross = ({ from, to, told }: Ordered) => told === "committed" && from.branch !== to.branch
-  return together([
+  return combineVerdicts([
     audits.length === 0 ? undecided("no audit committed") : addsUp(audits, counted(audits.length, "audit")),
     ...typeof books === "string" ? [undecided(`the final state could not be read: ${books}`)] : [
       addsUp([{ seenBy: "the last read", balances: books.balances }], "the final state"),
@@ -236,7 +238,7 @@ export const judge = (evidence: Evidence): Verdict => {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Clients of a bank in two clusters.
+// The clients.
 
 type Clients = { readonly [branch in Branch]: ReplicatedClientService }
 
@@ -245,13 +247,13 @@ const auditLikelihood = 0.1
 /** The largest transfer. Some then overdraw an account. */
 const maxAmount = 60
 
-const patient: Transaction.Options = { timeout: "2 seconds", retryFor: "2 seconds" }
+const usualOptions: Transaction.Options = { timeout: "2 seconds", retryFor: "2 seconds" }
 
 /** The locks of a client that goes away stay until its timeout, and every audit waits for them. */
-const hasty: Transaction.Options = { timeout: "1 second", retryFor: 0 }
+const departingOptions: Transaction.Options = { timeout: "1 second", retryFor: 0 }
 
 /** The shortest and the longest time between two departures. */
-const [leastStayMs, maxStayMs] = [1000, 5000]
+const [minStayMs, maxStayMs] = [1000, 5000]
 
 const clientsOf = ({ connect, urlsOf }: Options) => {
   const of = (branch: Branch) =>
@@ -283,7 +285,10 @@ export const start: Start = Effect.fnUntraced(function* (options) {
     const [from, to] = dice.shuffled(accounts)
     if (from === undefined || to === undefined) return yield* Effect.die(new Error("a bank has at least two accounts"))
     const order = { id: ++drawn, from, to, amount: 1 + dice.below(maxAmount) }
-    const exit = yield* Transaction.run(move(stores, order), departure === undefined ? patient : hasty).pipe(
+    const exit = yield* Transaction.run(
+      makeTransfer(stores, order),
+      departure === undefined ? usualOptions : departingOptions,
+    ).pipe(
       Effect.as("committed" as const),
       Effect.catchTag("Overdrawn", () => Effect.succeed("failed" as const)),
       Effect.exit,
@@ -295,18 +300,18 @@ export const start: Start = Effect.fnUntraced(function* (options) {
   })
 
   const audit = Effect.fnUntraced(function* (stores: Stores, seenBy: string) {
-    const exit = yield* Effect.exit(Transaction.run(balances(stores, dice.shuffled(branches)), patient))
+    const exit = yield* Effect.exit(Transaction.run(readBalances(stores, dice.shuffled(branches)), usualOptions))
     if (Exit.isSuccess(exit)) audits.push({ seenBy: `audit ${audits.length + 1} of ${seenBy}`, balances: exit.value })
     return outcomeOf(exit, violated)
   })
 
   const goAway = Effect.fnUntraced(function* ({ paris, tokyo }: Clients) {
-    yield* Effect.sleep(dice.spread(leastStayMs, maxStayMs))
+    yield* Effect.sleep(dice.spread(minStayMs, maxStayMs))
     const departure = new Departure(1 + dice.below(callsOfTransfer))
     return yield* transfer(yield* storesOf({ paris: departure.of(paris), tokyo: departure.of(tokyo) }), departure)
   })
 
-  const workers = yield* repeat(
+  const workers = yield* repeatOperations(
     options.clients,
     1,
     Effect.fnUntraced(function* (client) {
@@ -326,7 +331,7 @@ export const start: Start = Effect.fnUntraced(function* (options) {
       const stores = yield* storesOf(clients)
       const listed = Effect.forEach(branches, (branch) => openIn(clients, branch))
       const open = yield* waitUntil(Effect.map(listed, (all) => all.flat()), limits)
-      const read = Effect.all({ balances: balances(stores), receipts: receipts(stores) })
+      const read = Effect.all({ balances: readBalances(stores), receipts: readReceipts(stores) })
       const books = yield* Effect.catchCause(
         Effect.retry(read, { times: 2 }),
         (cause) => Effect.succeed(Cause.pretty(cause)),
@@ -335,7 +340,7 @@ export const start: Start = Effect.fnUntraced(function* (options) {
         branches,
         (branch) => agree(connect, urlsOf(branch).correct, prefix),
       )
-      return together([judge({ transfers, audits, open, books }), sameData(agreed.every((isSame) => isSame))])
+      return combineVerdicts([judge({ transfers, audits, open, books }), sameData(agreed.every((isSame) => isSame))])
     })),
   }
 })

@@ -4,10 +4,9 @@
  *
  * @module
  */
-import { Schema, SchemaAST } from "effect"
+import { Schema } from "effect"
 import * as Address from "../../../model/Address.ts"
 import * as Ballot from "../../../model/Ballot.ts"
-import { above, zero } from "../../../model/Ballot.ts"
 import { NodeId } from "../../../model/NodeId.ts"
 import type { Quorums } from "../../../model/Quorum.ts"
 import type { TraceEvent } from "../../../model/Trace.ts"
@@ -29,17 +28,17 @@ import { runStep } from "../../../role/runStep.ts"
 import type { Output } from "../../../role/Step.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import type { Stage } from "../Subject.ts"
-import { names, type Watcher } from "../watchedCluster.ts"
+import { names, valueIn, variantsOf, type Watcher } from "../watchedCluster.ts"
 
 /** The situations that a campaign of Paxos should reach. */
-export const situations = [
+export const paxosSituations = [
   "a proposer outbid by another",
   "a proposer that adopted an accepted value",
   "a value that was accepted but not chosen",
 ] as const
 
 /** What a node has claimed to others about one instance, over all its lives. */
-class Claims {
+class Commitments {
   /** The lowest ballot that its acceptor may still accept. */
   promised = Ballot.zero
   /** The highest ballot in which its acceptor has accepted. */
@@ -57,7 +56,7 @@ class Claims {
 
 /** Everything known about one instance. */
 class Instance {
-  readonly claims = new Map<NodeId, Claims>()
+  readonly commitments = new Map<NodeId, Commitments>()
   /** The value proposed in each ballot. */
   readonly proposals = new Map<string, Schema.Json>()
   acceptances: Acceptances = {}
@@ -65,12 +64,6 @@ class Instance {
 
 const decodeBallot = Schema.decodeUnknownSync(Ballot.Ballot)
 const decodeAccepted = Schema.decodeUnknownSync(Schema.NullOr(Proposal))
-
-const valueIn = <K, V>(map: Map<K, V>, key: K, make: () => V): V => {
-  const value = map.get(key) ?? make()
-  map.set(key, value)
-  return value
-}
 
 /** Checks the invariants of Paxos at every event. */
 export class PaxosChecker implements Watcher {
@@ -104,7 +97,7 @@ export class PaxosChecker implements Watcher {
   loaded(node: NodeId, { cells }: Contents, isFirst: boolean): void {
     for (const [name, instance] of this.#instances) {
       // The node may have stored more than it has claimed, if it crashed before it could send it.
-      const claims = valueIn(instance.claims, node, () => new Claims())
+      const commitments = valueIn(instance.commitments, node, () => new Commitments())
       const cell = <A>(part: string, decode: (stored: unknown) => A, none: A): A => {
         const stored = cells.get(`${part}/${name}`)
         return stored === undefined ? none : decode(stored)
@@ -116,11 +109,15 @@ export class PaxosChecker implements Watcher {
         const missing = (what: string) => this.#stage.violated(`${what} of ${name} is not on the disk of ${node}`)
         const promised = cell("Acceptor.promised", decodeBallot, Ballot.zero)
         const round = cell("Proposer.round", Number, 0)
-        if (Ballot.isLessThan(promised, claims.promised)) missing(`the promise ${Ballot.format(claims.promised)}`)
-        if (Ballot.isLessThan(accepted, claims.accepted)) missing(`the acceptance ${Ballot.format(claims.accepted)}`)
-        if (round < claims.prepared.round) missing(`the round ${claims.prepared.round}`)
+        if (Ballot.isLessThan(promised, commitments.promised)) {
+          missing(`the promise ${Ballot.format(commitments.promised)}`)
+        }
+        if (Ballot.isLessThan(accepted, commitments.accepted)) {
+          missing(`the acceptance ${Ballot.format(commitments.accepted)}`)
+        }
+        if (round < commitments.prepared.round) missing(`the round ${commitments.prepared.round}`)
       }
-      claims.accepts(accepted)
+      commitments.accepts(accepted)
     }
   }
 
@@ -141,19 +138,21 @@ export class PaxosChecker implements Watcher {
   }
 
   #promises(from: Address.Address, ballot: Ballot.Ballot): void {
-    const claims = this.#claimsOf(from)
-    if (Ballot.isLessThan(ballot, claims.promised)) this.#goesBack(from, "promises", ballot, claims.promised)
-    claims.promised = Ballot.max(claims.promised, ballot)
+    const commitments = this.#commitmentsOf(from)
+    if (Ballot.isLessThan(ballot, commitments.promised)) this.#goesBack(from, "promises", ballot, commitments.promised)
+    commitments.promised = Ballot.max(commitments.promised, ballot)
   }
 
   #accepts(from: Address.Address, proposal: Proposal): void {
     const { ballot } = proposal
-    const claims = this.#claimsOf(from)
+    const commitments = this.#commitmentsOf(from)
     // It may repeat an acceptance from before its promise.
-    const isNew = !claims.acceptedIn.has(Ballot.format(ballot))
-    if (isNew && Ballot.isLessThan(ballot, claims.promised)) this.#goesBack(from, "accepts", ballot, claims.promised)
-    claims.accepts(ballot)
-    claims.promised = Ballot.max(claims.promised, ballot)
+    const isNew = !commitments.acceptedIn.has(Ballot.format(ballot))
+    if (isNew && Ballot.isLessThan(ballot, commitments.promised)) {
+      this.#goesBack(from, "accepts", ballot, commitments.promised)
+    }
+    commitments.accepts(ballot)
+    commitments.promised = Ballot.max(commitments.promised, ballot)
     const instance = this.#instanceOf(from)
     const before = instance.acceptances
     instance.acceptances = record(before, from.node, proposal)
@@ -169,13 +168,13 @@ export class PaxosChecker implements Watcher {
 
   #prepares(from: Address.Address, ballot: Ballot.Ballot): void {
     const { round } = ballot
-    const claims = this.#claimsOf(from)
+    const commitments = this.#commitmentsOf(from)
     const life = this.#lifeOf(from.node)
-    const { prepared } = claims
+    const { prepared } = commitments
     // It sends the same ballot to each acceptor, but only within one life.
     const isNew = round > prepared.round || round === prepared.round && life === prepared.life
     if (!isNew || ballot.node !== from.node) this.#goesBack(from, "prepares", ballot, { ...prepared, node: from.node })
-    claims.prepared = { round, life }
+    commitments.prepared = { round, life }
   }
 
   #proposes(from: Address.Address, { ballot, value }: Proposal): void {
@@ -219,8 +218,8 @@ export class PaxosChecker implements Watcher {
     return valueIn(this.#instances, instance, () => new Instance())
   }
 
-  #claimsOf(address: Address.Address): Claims {
-    return valueIn(this.#instanceOf(address).claims, address.node, () => new Claims())
+  #commitmentsOf(address: Address.Address): Commitments {
+    return valueIn(this.#instanceOf(address).commitments, address.node, () => new Commitments())
   }
 }
 
@@ -228,20 +227,17 @@ export class PaxosChecker implements Watcher {
 // Finds out from its roles whether a protocol may be held to the rules of Paxos. Its name says nothing, and neither do
 // the tags of its messages: a correct variant may use them in another way.
 
-const membersOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> =>
-  SchemaAST.isUnion(ast) ? ast.types.flatMap(membersOf) : [ast]
-
 /** Whether a role has the name and the fields of another, and sends and emits only messages that the other does. */
 const speaksLike = (role: Role, model: Role): boolean =>
   role.name === model.name && Object.keys(model.fields).every((field) => field in role.fields) &&
   (["sends", "emits"] as const).every((part) =>
-    membersOf(role[part].ast).every((message) => membersOf(model[part].ast).includes(message))
+    variantsOf(role[part].ast).every((message) => variantsOf(model[part].ast).includes(message))
   )
 
 /** Whether a learner decides once these acceptors have accepted a proposal. */
 const decides = (learner: Role, members: ReadonlyArray<NodeId>, acceptors: ReadonlyArray<NodeId>): boolean => {
   const self = Address.make(NodeId.make("a"), learner.name)
-  const message = Accepted({ proposal: { ballot: above(zero, self.node), value: null } })
+  const message = Accepted({ proposal: { ballot: Ballot.above(Ballot.zero, self.node), value: null } })
   const outputs: Array<Output> = []
   let state = learner.initial({ self, members })
   for (const acceptor of acceptors) {
