@@ -10,7 +10,7 @@ import { parseArgs } from "node:util"
 import * as NodeRuntime from "@effect/platform-node-shared/NodeRuntime"
 import { Console, Effect } from "effect"
 import { leaveAsyncContext } from "../src/runtime/AsyncContext.ts"
-import { describe, machine } from "../src/testing/compare/report/Machine.ts"
+import { currentMachine, formatMachine } from "../src/testing/compare/report/Report.ts"
 import { suiteText } from "../src/testing/compare/report/terminal.ts"
 import { Effort } from "./harness/Effort.ts"
 import { runSuite } from "./harness/Suite.ts"
@@ -21,7 +21,7 @@ const { values: { quick } } = parseArgs({ options: { quick: { type: "boolean", d
 
 leaveAsyncContext()
 Effect.gen(function* () {
-  yield* Console.log(describe(yield* machine))
+  yield* Console.log(formatMachine(yield* currentMachine))
   const result = yield* runSuite(commitLatency).pipe(
     Effect.provideService(Effort, quick ? "quick" : "full"),
     Effect.provideService(TemporaryParent, process.cwd()),

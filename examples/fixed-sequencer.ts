@@ -7,14 +7,14 @@
  */
 import { main } from "@synod/synod/cli"
 import { OrderedLog } from "@synod/synod/protocols"
-import { Role, type Situation } from "@synod/synod/role"
+import { Role, type StepContext } from "@synod/synod/role"
 
 type State = OrderedLog.State
 
 /** This is the whole election: the first member leads. Its round tells current answers from those before a restart. */
-const stand = (state: State, situation: Situation, rules: OrderedLog.Rules<State>) =>
-  situation.self.node === situation.members[0]
-    ? OrderedLog.lead({ ...state, round: state.round + 1 }, situation, rules)
+const stand = (state: State, context: StepContext, rules: OrderedLog.Rules<State>) =>
+  context.self.node === context.members[0]
+    ? OrderedLog.lead({ ...state, round: state.round + 1 }, context, rules)
     : Role.ignore(state)
 
 /** The protocol as a value. `sequencer.layer` runs a node of it under any service. */

@@ -1,6 +1,6 @@
 /**
  * A courier carries a notary's word to a reader, and may change it on the way. The explorer shows that a reader who checks the
- * signature is never fooled. Run it with `deno run examples/signing.ts`; docs/signing.md explains it.
+ * signature is never fooled. Run it with `deno run examples/signing.ts`; docs/byzantine.md#roles-that-sign explains it.
  *
  * @module
  */

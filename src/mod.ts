@@ -11,12 +11,12 @@ export * as Table from "./model/Table.ts"
 export type { TaggedErrorClass } from "./internal/TaggedError.ts"
 export { NonTransactional, TimeLimit } from "./replicated/machine/annotations.ts"
 export * as Migration from "./replicated/machine/deploy/Migration.ts"
-export { ReadOnly } from "./replicated/machine/ReadOnly.ts"
+export { ReadOnly } from "./replicated/machine/annotations.ts"
 
 // Calling services
 export { type Options as ClientOptions, ReplicatedClient } from "./replicated/client/ReplicatedClient.ts"
 export * as WebSocketClient from "./replicated/client/portable.ts"
-export type { CallOptions, ReadOptions } from "./replicated/client/Calling.ts"
+export type { CallOptions, ReadOptions } from "./replicated/client/TypedClient.ts"
 export type {
   Changes,
   LiveClient,

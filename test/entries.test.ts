@@ -57,7 +57,7 @@ it("every function for protocols that an author's page names is exported", () =>
   const named = namedIn([
     "CONTRIBUTING.md",
     "docs/{first-protocol,protocols}.md",
-    "src/{protocols/log,variants/*}/README.md",
+    "src/{protocols/log,variants}/README.md",
   ])
     .filter(({ name }) => functions.has(name))
   expect(named.length).toBeGreaterThan(10)

@@ -67,6 +67,6 @@ it.for(["deno.json", "tsconfig.build.json"])("naming those packages loads none o
 })
 
 it("Effect's stores load only the claims and the situations of their simulated days", () => {
-  const files = ["Situations.ts", "claims.ts", "node/situations.ts"].map((file) => `src/testing/campaign/${file}`)
+  const files = ["Situations.ts", "claims.ts"].map((file) => `src/testing/campaign/${file}`)
   expect(loadedBy("src/effect/mod.ts")(/^src\/(testing|cli)\//)).toEqual(files)
 })

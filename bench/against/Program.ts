@@ -5,7 +5,7 @@
  */
 import { dirname } from "node:path"
 import { Effect } from "effect"
-import { type Options, output, type ProcessFailed, type Spawner } from "../../src/internal/process/Process.ts"
+import { type Options, output, type ProcessFailed, type Spawner } from "../../src/internal/Process.ts"
 
 /** The command that runs `synod` with these arguments. */
 export type Program = (...args: ReadonlyArray<string>) => Options

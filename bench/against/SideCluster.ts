@@ -15,7 +15,7 @@ import {
   Schema,
   type Scope,
 } from "effect"
-import { output, type Process, ProcessFailed, type Spawner, start } from "../../src/internal/process/Process.ts"
+import { output, type Process, ProcessFailed, type Spawner, start } from "../../src/internal/Process.ts"
 import type { NodeId } from "../../src/model/NodeId.ts"
 import { defaultName } from "../../src/serve/protocols.ts"
 import { membersOf } from "../../src/testing/compare/cluster.ts"

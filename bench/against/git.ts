@@ -5,7 +5,7 @@
  */
 import { dirname } from "node:path"
 import { Effect, FileSystem, type PlatformError, Schema } from "effect"
-import { output, type ProcessFailed, type Spawner } from "../../src/internal/process/Process.ts"
+import { output, type ProcessFailed, type Spawner } from "../../src/internal/Process.ts"
 
 /** The argument names no commit. */
 export class NoCommit extends Schema.TaggedError<NoCommit>()("NoCommit", { given: Schema.String }) {

@@ -4,7 +4,7 @@
  * @module
  */
 import { Clock, Effect, type FileSystem, Path, type PlatformError, Schema, type Scope } from "effect"
-import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
+import type { ProcessFailed, Spawner } from "../../src/internal/Process.ts"
 import { platform } from "../harness/platform.ts"
 import { progress } from "../harness/Progress.ts"
 import type { Suite } from "../harness/Suite.ts"

@@ -4,13 +4,13 @@
  * @module
  */
 import { Array, Clock, Effect, Layer, Option, Order, Predicate, References } from "effect"
-import type { CommitProtocol } from "../../src/testing/campaign/commit/protocols.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
 import { Recorder } from "../../src/model/Trace.ts"
 import { Link, Network } from "../../src/network/mod.ts"
 import { AtomicCommit, Resource } from "../../src/protocols/mod.ts"
-import { Cluster, Simulation } from "../../src/testing/simulation/mod.ts"
 import { Storage } from "../../src/storage/mod.ts"
+import type { CommitProtocol } from "../../src/testing/campaign/commitProtocols.ts"
+import { Cluster, Simulation } from "../../src/testing/simulation/mod.ts"
 
 /** The cost until the last participant receives the outcome, and the totals with everything that follows. */
 export interface Cost {

@@ -4,9 +4,9 @@
  * @module
  */
 import { Clock, Effect, Path, type Scope } from "effect"
-import { Plan, type Subject, Team, Verdict } from "../../src/testing/campaign/mod.ts"
-import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
 import { workerName } from "../../src/cli/self.ts"
+import type { ProcessFailed, Spawner } from "../../src/internal/Process.ts"
+import { Plan, type Subject, Verdict, WorkerPool } from "../../src/testing/campaign/mod.ts"
 
 /** The simulated days of a subject, and the time that they took. */
 export interface Days {
@@ -29,22 +29,22 @@ const seedsOf = Effect.fnUntraced(function* (subject: Subject, count: number) {
 })
 
 /** As many workers as there are cores. */
-export const cores: Effect.Effect<Team.Team, ProcessFailed, Path.Path | Spawner | Scope.Scope> = Effect.gen(
+export const cores: Effect.Effect<WorkerPool.WorkerPool, ProcessFailed, Path.Path | Spawner | Scope.Scope> = Effect.gen(
   function* () {
     const { fromFileUrl } = yield* Path.Path
     const main = yield* Effect.orDie(fromFileUrl(new URL("../../src/cli/main.ts", import.meta.url)))
     const args = ["run", "-A", main, workerName]
-    return yield* Team.processes(navigator.hardwareConcurrency, { command: Deno.execPath(), args })
+    return yield* WorkerPool.processes(navigator.hardwareConcurrency, { command: Deno.execPath(), args })
   },
 )
 
 /** Simulates days with five nodes and 60 seconds of faults. Fails if a day finds a violation. */
-export const measureDays = Effect.fnUntraced(function* (team: Team.Team, subject: Subject, count: number) {
+export const measureDays = Effect.fnUntraced(function* (pool: WorkerPool.WorkerPool, subject: Subject, count: number) {
   const { name } = subject
   const seeds = yield* seedsOf(subject, count)
   const began = yield* Clock.monotonicTimeNanos
-  const verdicts = yield* Effect.forEach(seeds, (seed) => team.live({ subject: name, seed, durationMs }), {
-    concurrency: team.size,
+  const verdicts = yield* Effect.forEach(seeds, (seed) => pool.live({ subject: name, seed, durationMs }), {
+    concurrency: pool.size,
   })
   const seconds = Number((yield* Clock.monotonicTimeNanos) - began) / 1e9
   const failed = verdicts.find((verdict) => !Verdict.isPassed(verdict))

@@ -4,8 +4,8 @@
  * @module
  */
 import { Effect } from "effect"
-import type { InvalidModel } from "../../src/testing/explore/InvalidModel.ts"
 import * as Explore from "../../src/testing/explore/Explore.ts"
+import type { InvalidModel } from "../../src/testing/explore/Layout.ts"
 import type { Model } from "../../src/testing/explore/Model.ts"
 import type { Report } from "../../src/testing/explore/Report.ts"
 import { duel } from "../../src/testing/worlds/paxos.ts"

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect } from "effect"
-import { standard } from "../../src/replicated/machine/Limits.ts"
+import { standard } from "../../src/replicated/machine/limits.ts"
 import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
 import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { measure, measureEffect } from "../harness/measure.ts"

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, FileSystem, Option, type PlatformError, Schema, type Scope } from "effect"
-import { output, ProcessFailed, type Spawner, start } from "../../src/internal/process/Process.ts"
+import { output, ProcessFailed, type Spawner, start } from "../../src/internal/Process.ts"
 import type { NodeId } from "../../src/model/NodeId.ts"
 import { membersOf } from "../../src/testing/compare/cluster.ts"
 import { temporaryDirectory } from "../harness/temporaryDirectory.ts"

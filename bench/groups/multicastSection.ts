@@ -4,7 +4,7 @@
  * @module
  */
 import { Array as Arr, Deferred, Effect, Fiber, Schema, Stream } from "effect"
-import type { Spawner } from "../../src/internal/process/Process.ts"
+import type { Spawner } from "../../src/internal/Process.ts"
 import { ProcessGroup } from "../../src/mod.ts"
 import * as Latency from "../../src/testing/compare/report/Latency.ts"
 import type { Section } from "../../src/testing/compare/report/Report.ts"

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, Fiber, type FileSystem, Number as Num, Schedule, Schema } from "effect"
-import type { Process, Spawner } from "../../src/internal/process/Process.ts"
+import type { Process, Spawner } from "../../src/internal/Process.ts"
 import { mean } from "../../src/testing/compare/report/Report.ts"
 import { progress } from "../harness/Progress.ts"
 import { fill, keyBytes, type Mix, mixes, type Order, Outcome, Refusal, shape } from "../live/Load.ts"

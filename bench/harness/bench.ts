@@ -5,8 +5,12 @@
  */
 import { Console, DateTime, Effect, FileSystem, Path, type PlatformError, Schema } from "effect"
 import { html, withCode } from "../../src/testing/compare/report/html.ts"
-import { machine } from "../../src/testing/compare/report/Machine.ts"
-import { type BenchReport, BenchReportJson, formatVersion } from "../../src/testing/compare/report/Report.ts"
+import {
+  type BenchReport,
+  BenchReportJson,
+  currentMachine,
+  formatVersion,
+} from "../../src/testing/compare/report/Report.ts"
 import { headText, suiteText } from "../../src/testing/compare/report/terminal.ts"
 import { Effort } from "./Effort.ts"
 import { progress } from "./Progress.ts"
@@ -71,7 +75,7 @@ export const bench: (options: BenchOptions) => Effect.Effect<
     startedAt: yield* DateTime.now,
     quick: options.effort === "quick",
     ...options.protocol === undefined ? {} : { protocol: options.protocol },
-    machine: yield* machine,
+    machine: yield* currentMachine,
     suites: [],
   }
   yield* save(report, options)

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect } from "effect"
-import { output, ProcessFailed, type Spawner } from "../../src/internal/process/Process.ts"
+import { output, ProcessFailed, type Spawner } from "../../src/internal/Process.ts"
 
 /** The first version number that a command prints when it is given this flag. */
 export const versionOf = (command: string, flag: string): Effect.Effect<string, ProcessFailed, Spawner> =>

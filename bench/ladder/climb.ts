@@ -4,7 +4,7 @@
  * @module
  */
 import { Array as Arr, Effect, type FileSystem, type Scope } from "effect"
-import type { Spawner } from "../../src/internal/process/Process.ts"
+import type { Spawner } from "../../src/internal/Process.ts"
 import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"

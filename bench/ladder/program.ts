@@ -5,8 +5,8 @@
  */
 import * as NodeRuntime from "@effect/platform-node-shared/NodeRuntime"
 import { Effect, Logger, References, Scheduler, type Scope } from "effect"
-import type { Options } from "../../src/internal/process/Process.ts"
-import { scheduler } from "../../src/network/websocket/Connection.ts"
+import type { Options } from "../../src/internal/Process.ts"
+import { scheduler } from "../../src/network/websocket/Pacer.ts"
 import { leaveAsyncContext } from "../../src/runtime/AsyncContext.ts"
 
 /** The command for a main module in this folder. */

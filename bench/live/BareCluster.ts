@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, type FileSystem, type PlatformError, Schema, type Scope } from "effect"
-import { type ProcessFailed, type Spawner, start } from "../../src/internal/process/Process.ts"
+import { type ProcessFailed, type Spawner, start } from "../../src/internal/Process.ts"
 import { membersOf } from "../../src/testing/compare/cluster.ts"
 import { temporaryDirectory } from "../harness/temporaryDirectory.ts"
 import { Bare } from "./Bare.ts"

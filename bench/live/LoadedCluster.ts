@@ -4,13 +4,7 @@
  * @module
  */
 import { Effect, type Scope } from "effect"
-import {
-  type Options,
-  type Process,
-  type ProcessFailed,
-  type Spawner,
-  start,
-} from "../../src/internal/process/Process.ts"
+import { type Options, type Process, type ProcessFailed, type Spawner, start } from "../../src/internal/Process.ts"
 import type { NodeId } from "../../src/model/NodeId.ts"
 import { median } from "../../src/testing/compare/report/Report.ts"
 import { type Order, Outcome, rateOf, Ready } from "./Load.ts"

@@ -4,7 +4,7 @@
  * @module
  */
 import { Deferred, Duration, Effect, Schema, type Scope } from "effect"
-import type { Process, ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
+import type { Process, ProcessFailed, Spawner } from "../../src/internal/Process.ts"
 import type { NodeId } from "../../src/model/NodeId.ts"
 import type { Site } from "./LoadedCluster.ts"
 import { firstFound, leaderAmong, type Standing } from "./standing.ts"

@@ -5,9 +5,9 @@
  */
 import { Effect, type FileSystem, Path, type PlatformError, type Scope } from "effect"
 import * as Keys from "../../src/cli/keys.ts"
-import { type Process, type ProcessFailed, type Spawner, start } from "../../src/internal/process/Process.ts"
+import { type Process, type ProcessFailed, type Spawner, start } from "../../src/internal/Process.ts"
 import type { NodeId } from "../../src/model/NodeId.ts"
-import { bearsLies, nearestSize } from "../../src/protocols/Claims.ts"
+import { nearestSize, toleratesByzantine } from "../../src/protocols/Claims.ts"
 import { privateNameOf, publicName } from "../../src/serve/settings/keyFiles.ts"
 import { variableOf } from "../../src/serve/settings/load.ts"
 import { membersOf } from "../../src/testing/compare/cluster.ts"
@@ -63,7 +63,7 @@ export const place: (
     const flags = heapMebibytes === undefined ? [] : [`--v8-flags=--max-old-space-size=${heapMebibytes}`]
     const members = membersOf(nearestSize(protocol, size))
     const data = yield* temporaryDirectory
-    const keys = bearsLies(protocol) ? `${data}/${publicName}` : undefined
+    const keys = toleratesByzantine(protocol) ? `${data}/${publicName}` : undefined
     if (keys !== undefined) yield* Effect.orDie(Effect.provide(Keys.write(data, members), Path.layer))
     const ports = yield* freePorts(2 * members.length)
     const clientPorts = ports.slice(members.length)

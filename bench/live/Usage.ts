@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect } from "effect"
-import { output, type ProcessFailed, type Spawner } from "../../src/internal/process/Process.ts"
+import { output, type ProcessFailed, type Spawner } from "../../src/internal/Process.ts"
 
 /** The processor time of a process since its start, its present memory, and its peak. */
 export interface Usage {

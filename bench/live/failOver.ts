@@ -4,11 +4,11 @@
  * @module
  */
 import { Effect, type FileSystem, Schema } from "effect"
+import type { Process, Spawner } from "../../src/internal/Process.ts"
 import type { NodeId } from "../../src/model/NodeId.ts"
 import * as WebSocketClient from "../../src/replicated/client/mod.ts"
-import type { Process, Spawner } from "../../src/internal/process/Process.ts"
-import type { ReplicatedLog } from "../protocols.ts"
 import { progress } from "../harness/Progress.ts"
+import type { ReplicatedLog } from "../protocols.ts"
 import { leader, statuses, waitFor } from "./standing.ts"
 import { place } from "./SynodCluster.ts"
 import { startWriters, type Writers } from "./Writers.ts"

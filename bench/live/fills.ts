@@ -4,11 +4,11 @@
  * @module
  */
 import { Array, Effect, type FileSystem } from "effect"
-import type { Spawner } from "../../src/internal/process/Process.ts"
+import type { Spawner } from "../../src/internal/Process.ts"
 import * as WebSocketClient from "../../src/replicated/client/mod.ts"
 import type { Status } from "../../src/replicated/wire/messages.ts"
-import { numbered } from "../harness/numbered.ts"
 import { KeyValue } from "../../src/services/keyvalue/mod.ts"
+import { numbered } from "../harness/numbered.ts"
 import { progress } from "../harness/Progress.ts"
 import { startNodes } from "./Nodes.ts"
 import { leader, statuses } from "./standing.ts"

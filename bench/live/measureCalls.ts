@@ -4,11 +4,11 @@
  * @module
  */
 import { Array as Arr, Effect } from "effect"
+import type { ProcessFailed, Spawner } from "../../src/internal/Process.ts"
 import { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"
 import { concurrencies, type Mix, timed } from "./Load.ts"
 import { type LoadedCluster, measureRound, medianOf, order, type Round } from "./LoadedCluster.ts"
-import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
 
 /** The duration of each load, for the warm-up and in every round. */
 export interface Rounds {

@@ -4,8 +4,8 @@
  * @module
  */
 import { Effect, type FileSystem, type PlatformError } from "effect"
-import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
-import { bearsLies } from "../../src/protocols/Claims.ts"
+import type { ProcessFailed, Spawner } from "../../src/internal/Process.ts"
+import { toleratesByzantine } from "../../src/protocols/Claims.ts"
 import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { allLogs, ChosenLogs, logs as usual } from "../protocols.ts"
 import { sectionsOf } from "./callTables.ts"
@@ -26,7 +26,7 @@ export const putSections: Effect.Effect<
   Spawner | FileSystem.FileSystem
 > = Effect.gen(function* () {
   const chosen = yield* ChosenLogs
-  const logs = chosen === usual ? [...usual, ...allLogs.filter(({ protocol }) => bearsLies(protocol))] : chosen
+  const logs = chosen === usual ? [...usual, ...allLogs.filter(({ protocol }) => toleratesByzantine(protocol))] : chosen
   const clusters = yield* Effect.all(Object.fromEntries(logs.map((log) => [log.name, startSynod({ log })])))
   const measured = yield* measureCalls(clusters, mixes.puts, efforts)
   return sectionsOf(

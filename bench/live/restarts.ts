@@ -4,7 +4,7 @@
  * @module
  */
 import { Array, Effect, type FileSystem } from "effect"
-import type { Spawner } from "../../src/internal/process/Process.ts"
+import type { Spawner } from "../../src/internal/Process.ts"
 import * as WebSocketClient from "../../src/replicated/client/mod.ts"
 import type { Status } from "../../src/replicated/wire/messages.ts"
 import { progress } from "../harness/Progress.ts"

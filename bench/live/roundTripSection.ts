@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, type FileSystem, type PlatformError } from "effect"
-import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
+import type { ProcessFailed, Spawner } from "../../src/internal/Process.ts"
 import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"

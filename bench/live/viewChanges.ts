@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, type FileSystem, Result } from "effect"
-import type { Process, Spawner } from "../../src/internal/process/Process.ts"
+import type { Process, Spawner } from "../../src/internal/Process.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
 import type { Change } from "../../src/model/Reconfiguration.ts"
 import * as WebSocketClient from "../../src/replicated/client/mod.ts"

@@ -4,8 +4,12 @@
  * @module
  */
 import { Array as Arr, Effect, Equal, Struct } from "effect"
-import { describe } from "../../src/testing/compare/report/Machine.ts"
-import type { BenchReport, Machine, SuiteResult } from "../../src/testing/compare/report/Report.ts"
+import {
+  type BenchReport,
+  formatMachine,
+  type Machine,
+  type SuiteResult,
+} from "../../src/testing/compare/report/Report.ts"
 import { commandOf, PageRefused } from "./PageRefused.ts"
 
 /** The results of a suite that did not fail. */
@@ -67,7 +71,8 @@ export const lastOf: (
   const other = all.find(({ run }) => !Equal.equals(run.machine, first.run.machine))
   if (other !== undefined) {
     return yield* new PageRefused({
-      problem: `${first.file} (${describe(first.run.machine)}) and ${other.file} (${describe(other.run.machine)}) ` +
+      problem:
+        `${first.file} (${formatMachine(first.run.machine)}) and ${other.file} (${formatMachine(other.run.machine)}) ` +
         "are from different machines or runtimes",
       cure: "measure every suite on one of them, and name all of the files",
     })

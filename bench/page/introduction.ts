@@ -3,8 +3,7 @@
  *
  * @module
  */
-import { describe } from "../../src/testing/compare/report/Machine.ts"
-import type { Machine } from "../../src/testing/compare/report/Report.ts"
+import { formatMachine, type Machine } from "../../src/testing/compare/report/Report.ts"
 import { tableText } from "../../src/testing/compare/report/terminal.ts"
 import type { Suite } from "../harness/Suite.ts"
 import { commandOf } from "./PageRefused.ts"
@@ -24,7 +23,7 @@ export const headlinesIntroduction = (machine: Machine): string =>
 their figures. For your own protocol or your own regions, use [\`synod compare\`](ready-made-protocols.md#comparing-protocols).
 
 Figures in simulated time are the same on every machine. All others were measured on this one:
-${describe(machine)}.
+${formatMachine(machine)}.
 It is noisy, so compare the figures of one suite with each other.`
 
 /** Everything before the first suite of the bench's own page. */
@@ -54,7 +53,7 @@ tables, rows and columns; [\`bench/recorded\`](recorded) has all of them. To ren
 their ratios for puts, processor time, memory and start-up, and says whether each differs by more than the noise. It needs git and Linux.
 
 **The machine.** Figures in virtual or simulated time are the same on every machine. All others were measured on this one:
-${describe(machine)}.
+${formatMachine(machine)}.
 
 **Noise.** Compare figures of one run with each other rather than with figures of another run. Raft and Viewstamped Replication run the same
 code under a steady leader, so the difference between their rates shows the noise. So do the rows of one client among the transfers,

@@ -5,7 +5,7 @@
  */
 import { resolve } from "node:path"
 import { Effect, Schedule } from "effect"
-import { output, ProcessFailed, start } from "../../src/internal/process/Process.ts"
+import { output, ProcessFailed, start } from "../../src/internal/Process.ts"
 import { temporaryDirectory } from "../harness/temporaryDirectory.ts"
 import { freePorts, hostname } from "../live/ports.ts"
 import { place } from "../live/SynodCluster.ts"

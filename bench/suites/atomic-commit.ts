@@ -4,14 +4,14 @@
  * @module
  */
 import { Effect } from "effect"
+import { multiPaxos } from "../../src/protocols/multipaxos/mod.ts"
 import {
   type CommitProtocol,
   paxos,
   threePhase,
   twoPhase,
   twoPhaseOn,
-} from "../../src/testing/campaign/commit/protocols.ts"
-import { multiPaxos } from "../../src/protocols/multipaxos/mod.ts"
+} from "../../src/testing/campaign/commitProtocols.ts"
 import { type Cost, costOf } from "../atomic-commit/cost.ts"
 import type { Suite } from "../harness/Suite.ts"
 

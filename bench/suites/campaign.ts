@@ -39,9 +39,9 @@ export const campaign: Suite = {
   run: Effect.gen(function* () {
     const count = counts[yield* Effort]
     const subjects = yield* chosenSubjects
-    const team = yield* cores
+    const pool = yield* cores
     const measure = (subject: typeof subjects[number]) =>
-      Effect.andThen(progress(subject.name), measureDays(team, subject, count))
+      Effect.andThen(progress(subject.name), measureDays(pool, subject, count))
     const rows = (yield* Effect.forEach(subjects, measure)).map(rowOf)
     return {
       sections: [{
@@ -49,7 +49,7 @@ export const campaign: Suite = {
         measured:
           `Real time of ${count} days per subject. A day has five nodes, 60 simulated seconds of faults, a recovery, and a ` +
           `restart of all nodes. Its seed decides the faults, the sizes and the load, and every event is checked. ` +
-          `${team.size} processes share the work, one per core.`,
+          `${pool.size} processes share the work, one per core.`,
         table: {
           columns: [
             { title: "subject" },

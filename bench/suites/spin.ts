@@ -4,7 +4,7 @@
  * @module
  */
 import { Duration, Effect } from "effect"
-import { output, ProcessFailed } from "../../src/internal/process/Process.ts"
+import { output, ProcessFailed } from "../../src/internal/Process.ts"
 import type { SuiteReport } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
 import { platform } from "../harness/platform.ts"

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import { start } from "../../src/internal/process/Process.ts"
+import { start } from "../../src/internal/Process.ts"
 import { median, type Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
 import { platform } from "../harness/platform.ts"

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, type FileSystem, type Scope } from "effect"
-import { type Process, type ProcessFailed, type Spawner, start } from "../../src/internal/process/Process.ts"
+import { type Process, type ProcessFailed, type Spawner, start } from "../../src/internal/Process.ts"
 import { place } from "../live/SynodCluster.ts"
 import { startPostgres } from "../stores/servers.ts"
 import type { Both } from "./Banks.ts"

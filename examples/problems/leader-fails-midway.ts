@@ -68,13 +68,13 @@ const heedless: typeof Paxos.makeProposer = (...options) => {
   const proposer = Paxos.makeProposer(...options)
   return {
     ...proposer,
-    handle: (state, stimulus, situation) =>
+    handle: (state, stimulus, context) =>
       proposer.handle(
         state,
         stimulus._tag === "Message" && stimulus.message._tag === "Promise"
           ? { ...stimulus, message: Paxos.Promise({ ...stimulus.message, accepted: null }) }
           : stimulus,
-        situation,
+        context,
       ),
   }
 }

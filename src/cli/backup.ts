@@ -321,7 +321,7 @@ const copy = (target: string, { status, url }: Source, options: DownloadOptions)
 
 const warnOfDifferences = (status: Status) =>
   differencesOf(status) === 0 ? Effect.void : printError(
-    `node ${status.node} differs from another replica, and the backup holds its snapshot: see docs/divergence.md`,
+    `node ${status.node} differs from another replica, and the backup holds its snapshot: see docs/monitoring.md#replicas-differ`,
   )
 
 const cure = "Try again when synod status shows a leader. If it never does, copy a stopped node (docs/backup.md)"

@@ -5,7 +5,7 @@
  */
 import { Console, Effect, FileSystem, Option, Random, Schema } from "effect"
 import { counted } from "../internal/counted.ts"
-import { bearsLies, maxLiars } from "../protocols/Claims.ts"
+import { maxLiars, toleratesByzantine } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { builtIn } from "../serve/protocols.ts"
 import { publicName, readPublic } from "../serve/settings/keyFiles.ts"
@@ -75,7 +75,7 @@ const sized = Effect.fnUntraced(function* ({ liars, nodes, protocol, viewService
   return {
     protocol,
     viewService,
-    nodes: bearsLies(yield* logNamed(protocol)) ? Option.orElse(nodes, () => enough) : nodes,
+    nodes: toleratesByzantine(yield* logNamed(protocol)) ? Option.orElse(nodes, () => enough) : nodes,
   }
 })
 
@@ -86,18 +86,18 @@ const problemWith = ({ changeEvery, service }: Options, protocol: LogProtocol, n
     return `${name} does not claim to bear crashes, and chaos kills nodes: simulate it instead`
   }
   if (liars >= nodes) return `--liars: no correct node is left among ${nodes}; choose fewer liars`
-  if (service === "bank" && bearsLies(protocol)) {
+  if (service === "bank" && toleratesByzantine(protocol)) {
     return `--service bank needs transactions, which ${name} does not offer; choose another service or protocol`
   }
   if (service === "bank" && liars > 0) return "--liars: transactions trust every node; choose another service than bank"
-  if (service === "deploys" && bearsLies(protocol)) {
+  if (service === "deploys" && toleratesByzantine(protocol)) {
     return `--service deploys changes handlers, which every replica of ${name} runs; choose another service or protocol`
   }
   if (service === "deploys" && liars > 0) {
     return "--liars: a deploy trusts every node; choose another service than deploys"
   }
   if (Option.isNone(changeEvery)) return undefined
-  if (bearsLies(protocol)) {
+  if (toleratesByzantine(protocol)) {
     return `--change-every: a cluster of ${name} keeps its members and its protocol; remove the flag`
   }
   if (liars > 0) return "--change-every: a change trusts every node; remove this flag or --liars"
@@ -118,7 +118,7 @@ export const chaos = Effect.fnUntraced(function* (options: Options) {
   const { keepData, seconds, seed: given, service } = options
   const { nodes, protocol: claims } = yield* clusterOf(yield* sized(options))
   const protocol = claims.name
-  const liars = Option.getOrElse(options.liars, () => bearsLies(claims) ? maxLiars(nodes) : 0)
+  const liars = Option.getOrElse(options.liars, () => toleratesByzantine(claims) ? maxLiars(nodes) : 0)
   const problem = problemWith(options, claims, nodes, liars)
   if (problem !== undefined) return yield* new NotDeployable({ problem })
   const console = yield* Console.Console
@@ -149,7 +149,7 @@ export const chaos = Effect.fnUntraced(function* (options: Options) {
     protocol,
     claims,
     liars,
-    keys: bearsLies(claims) ? yield* keysIn(`${directory}/keys`, nodes) : undefined,
+    keys: toleratesByzantine(claims) ? yield* keysIn(`${directory}/keys`, nodes) : undefined,
     port: Option.getOrUndefined(options.port),
     viewService: Option.getOrUndefined(options.viewService),
     directory,

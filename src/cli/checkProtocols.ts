@@ -13,7 +13,8 @@ import { Learn, Propose } from "../protocols/consensus/messages.ts"
 import { settle } from "../protocols/log/settings.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import { Change } from "../protocols/register/messages.ts"
-import { patience, receiverOf } from "../protocols/Roles.ts"
+import { receiverOf } from "../protocols/Roles.ts"
+import { defaultTimeouts } from "../protocols/Timeouts.ts"
 import type { Role } from "../role/Role.ts"
 import { disjointQuorums, impossibleQuorums, miscountedQuorums } from "../serve/protocols.ts"
 import { Extensions } from "./Extensions.ts"
@@ -95,7 +96,7 @@ function* ofRoles(protocol: Protocol): Generator<string> {
     }
     return
   }
-  const roles = protocol.makeRoles?.({ size, quorums, patience })
+  const roles = protocol.makeRoles?.({ size, quorums, patience: defaultTimeouts })
   if (!Array.isArray(roles) || !roles.every(isRole)) return yield "makeRoles must return a list of roles from Role.make"
   for (const role of roles) yield* ofRole(role, size)
   const requests = protocol.kind === "consensus"

@@ -7,7 +7,7 @@ import { basename, join, relative, resolve } from "node:path"
 import { fileURLToPath } from "node:url"
 import { Console, Effect, FileSystem, Schema } from "effect"
 import { problemOf } from "../internal/files.ts"
-import * as Process from "../internal/process/Process.ts"
+import * as Process from "../internal/Process.ts"
 import { release } from "../serve/version.ts"
 import { escape } from "./output.ts"
 

@@ -6,7 +6,7 @@
 import { Effect, Schema } from "effect"
 import { multiPaxos } from "../protocols/multipaxos/layer.ts"
 import { paxos } from "../protocols/paxos/layer.ts"
-import { pbft } from "../protocols/pbft/pbftProtocol.ts"
+import { pbft } from "../protocols/pbft/layer.ts"
 import { primaryBackup } from "../protocols/primary-backup/primaryBackupProtocol.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import { raft } from "../protocols/raft/layer.ts"

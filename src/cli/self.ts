@@ -8,8 +8,8 @@ import { basename, dirname } from "node:path"
 import process from "node:process"
 import { pathToFileURL } from "node:url"
 import { Effect, Schema } from "effect"
-import * as Process from "../internal/process/Process.ts"
-import { argumentsFor } from "../internal/process/program.ts"
+import * as Process from "../internal/Process.ts"
+import { argumentsFor } from "../internal/program.ts"
 
 /** The path of the main module, which may be a link to it. */
 export const program = (): string => process.argv[1] ?? ""

@@ -23,9 +23,9 @@ import {
 import { ChildProcess } from "effect/process"
 import { counted } from "../internal/counted.ts"
 import { makeDataDirectory, NotWritten, problemOf, write } from "../internal/files.ts"
-import { supervise } from "../internal/process/supervise.ts"
+import { supervise } from "../internal/supervise.ts"
 import { NodeId } from "../model/NodeId.ts"
-import { bearsLies, maxLiars } from "../protocols/Claims.ts"
+import { maxLiars, toleratesByzantine } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { builtIn } from "../serve/protocols.ts"
 import { privateNameOf, publicName } from "../serve/settings/keyFiles.ts"
@@ -113,7 +113,7 @@ export const disksOf = (
 ): Result.Result<ReadonlyMap<NodeId, Settings["disk"]>, DisksLost> => {
   const gone = [...isThere.keys()].filter((node) => isThere.get(node) === false)
   const areNew = !isBegun || gone.length === isThere.size
-  const mayLie = bearsLies(protocol)
+  const mayLie = toleratesByzantine(protocol)
   // A node that has forgotten its votes does no worse than a liar.
   const most = Math.max(protocol.disksThatMayBeLost(isThere.size), mayLie ? maxLiars(isThere.size) : 0)
   if (!areNew && gone.length > most) {
@@ -318,7 +318,7 @@ const openDirectory = Effect.fnUntraced(function* ({ directory, flags, members, 
     Effect.mapError((lost) => explainLoss(lost, members)),
   )
   if (flags !== undefined) yield* keepOrCheck(directory, flags, [...isThere.values()])
-  const credentialsOf = bearsLies(protocol)
+  const credentialsOf = toleratesByzantine(protocol)
     ? yield* keysIn(directory, members, isNew)
     : yield* Effect.mapError(secretIn(directory), notWritten)
   return { credentialsOf, disks }
@@ -364,7 +364,7 @@ export const start = Effect.fnUntraced(function* ({ cluster, clusters, directory
   ], prepare)
   yield* Console.log(`Starting ${counted(members.length, "node")}. Press Ctrl-C to stop. Clients can connect to:`)
   for (const { clientPort, host, id } of members) yield* Console.log(`  ${id}  http://${host}:${clientPort}`)
-  if (bearsLies(protocol)) {
+  if (toleratesByzantine(protocol)) {
     yield* Console.log(`Clients need the nodes' public keys: export SYNOD_KEYS=${resolve(directory, publicName)}`)
   }
   if (local) {

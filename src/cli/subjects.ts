@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, Option, Schema } from "effect"
-import { bearsLies } from "../protocols/Claims.ts"
+import { toleratesByzantine } from "../protocols/Claims.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import { builtIn as inEveryNode } from "../serve/protocols.ts"
 import { builtIn } from "../serve/services.ts"
@@ -51,7 +51,7 @@ export const nameOn = (service: string, protocol: string): string =>
 const onEach = (service: Subject, protocols: ReadonlyArray<Protocol>): ReadonlyArray<Subject> =>
   protocols.flatMap((protocol) =>
     service.takesProtocol === true && protocol.kind === "log" && protocol.reads !== "none" && protocol !== usual &&
-      !(service.needsWriteSets === true && bearsLies(protocol))
+      !(service.needsWriteSets === true && toleratesByzantine(protocol))
       ? [onProtocol(service, protocol)]
       : []
   )
@@ -154,7 +154,7 @@ const serviceOn = Effect.fnUntraced(function* (service: Subject, protocol: Subje
   if (service.protocol !== undefined) {
     return yield* refuse(`it runs on ${service.protocol.name}; name the service alone`)
   }
-  if (service.needsWriteSets === true && bearsLies(value)) {
+  if (service.needsWriteSets === true && toleratesByzantine(value)) {
     return yield* refuse("there every replica runs the handlers, so their results must not change with a deploy")
   }
   const found = all.find(({ name }) => name === nameOn(service.name, value.name))

@@ -85,7 +85,7 @@ export const namesOfLog: ReadonlyArray<string> = Object.keys(usualOfLog({}))
 export const namesOfRegister: ReadonlyArray<string> = Object.keys(usualOfRegister)
 
 /** Whether a protocol stays safe while members lie. Its members are then fixed, because views trust every member. */
-export const bearsLies = ({ bears = usual.bears }: Partial<Pick<Claims, "bears">>): boolean =>
+export const toleratesByzantine = ({ bears = usual.bears }: Partial<Pick<Claims, "bears">>): boolean =>
   bears.includes("arbitrary")
 
 /** How many of this many members may lie: fewer than a third. */

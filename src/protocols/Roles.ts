@@ -119,6 +119,3 @@ export const start: (
     return { roles, node: yield* Node.make({ ...ofNode, roles }) }
   },
 )
-
-export { type Timeouts as Patience } from "./Timeouts.ts" // FORWARD
-export { defaultTimeouts as patience } from "./Timeouts.ts" // FORWARD

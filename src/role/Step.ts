@@ -86,4 +86,3 @@ export type Program<State, M = never, Name = never, E = never> = Generator<
 
 /** A handler's program with any messages, timers and events. */
 export type AnyProgram<State> = Program<State, unknown, unknown, unknown>
-export { type StepContext as Situation } from "./Step.ts" // FORWARD

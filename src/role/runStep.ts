@@ -170,7 +170,3 @@ export const release = (outputs: ReadonlyArray<Output>): Command<void, never> =>
   new OnStep((step) => {
     for (const output of outputs) step.outputs.push(output)
   })
-
-export { complete } from "./complete.ts" // FORWARD
-export { forbidden } from "./complete.ts" // FORWARD
-export { sealed } from "./complete.ts" // FORWARD

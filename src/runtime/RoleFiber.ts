@@ -81,7 +81,7 @@ type Stepper = (state: object, stimulus: Stimulus, step: Redoable) => object
  */
 const guarded = (role: Role, onCopy: (defect: RoleDefect) => void): Stepper => {
   const copier = <A>(schema: Schema.Codec<A, unknown>) => {
-    let codec: SchemaCodec.JsonEdge<A> | undefined
+    let codec: SchemaCodec.JsonCodec<A> | undefined
     return (value: A) => SchemaCodec.copy(codec ??= SchemaCodec.make(schema, { disableChecks: true }), value)
   }
   const [copyState, copyMessage] = [copier(role.state), copier(role.receives)]

@@ -20,12 +20,12 @@ export interface SchemaCodec<A> {
 }
 
 /** A codec that really encodes: its output is JSON. */
-export interface JsonEdge<A> extends SchemaCodec<A> {
+export interface JsonCodec<A> extends SchemaCodec<A> {
   readonly encode: (value: A) => Schema.Json
 }
 
 /** Makes the codec of a Schema. Only values that are not plain, and errors, need Effect's own. */
-export const make = <A>(schema: Schema.Codec<A, unknown>, options?: SchemaAST.ParseOptions): JsonEdge<A> => {
+export const make = <A>(schema: Schema.Codec<A, unknown>, options?: SchemaAST.ParseOptions): JsonCodec<A> => {
   const json = Schema.toCodecJson(schema)
   const [encode, decode] = [Schema.encodeSync(json, options), Schema.decodeUnknownExit(json, options)]
   const [is, plain] = [Schema.is(schema), new Copier<A>(schema.ast, options)]
@@ -44,7 +44,7 @@ export const make = <A>(schema: Schema.Codec<A, unknown>, options?: SchemaAST.Pa
 }
 
 /** Copies a value by encoding and decoding it. The copy shares nothing with the original. */
-export const copy = <A>({ decode, encode }: JsonEdge<A>, value: A): A => {
+export const copy = <A>({ decode, encode }: JsonCodec<A>, value: A): A => {
   const copied = decode(structuredClone(encode(value)))
   if (Exit.isFailure(copied)) throw Cause.squash(copied.cause)
   return copied.value

@@ -4,11 +4,11 @@
  * @module
  */
 import { Cause, Clock, Effect, Metric, Schema } from "effect"
+import { InvariantViolation } from "../internal/invariant.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import * as Address from "../model/Address.ts"
 import { NodeId } from "../model/NodeId.ts"
 import { Recorder } from "../model/Trace.ts"
-import { InvariantViolation } from "../internal/invariant.ts"
 import type { Role } from "../role/Role.ts"
 import { RoleDefect } from "../role/runStep.ts"
 import type { Contents, StorageError } from "../storage/Storage.ts"

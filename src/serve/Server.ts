@@ -8,7 +8,7 @@ import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { Cause, Context, Effect, Exit, Layer, Option, Predicate, Scheduler, Schema, Scope, Stream } from "effect"
 import { messageOf } from "../internal/messageOf.ts"
 import { unknownOptionIn } from "../internal/options.ts"
-import { bearsLies } from "../protocols/Claims.ts"
+import { toleratesByzantine } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { ReplicatedLog } from "../protocols/ReplicatedLog.ts"
 import { Replica, ReplicatedClient, type ReplicatedService } from "../replicated/mod.ts"
@@ -172,7 +172,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const own = settings.serves === "views" ? { services: [ViewService] } : options
   const services = Services.including(own.services ?? [])
   yield* checkServices({ id: settings.node, services })
-  const byzantine = ownProtocols.find((protocol) => protocol.name === settings.protocol && bearsLies(protocol))
+  const byzantine = ownProtocols.find((protocol) => protocol.name === settings.protocol && toleratesByzantine(protocol))
   const ofKeys = (["privateKey", "publicKeys", "allowedClients"] as const).find((name) => Option.isSome(settings[name]))
   if (byzantine === undefined && ofKeys !== undefined) {
     const fault = options.settings.protocol === undefined

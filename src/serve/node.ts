@@ -22,11 +22,11 @@ import {
   runSingletons,
 } from "./Application.ts"
 import * as Clusters from "./clusters.ts"
+import { HeapShare, maxDiskBytes, MaxMemoryBytes } from "./limits.ts"
 import * as Log from "./log.ts"
 import { AddressBook } from "./membership/AddressBook.ts"
 import { awaitInvitation, type Reach, withinCluster } from "./membership/lookUp.ts"
 import { Members, type MembersService } from "./membership/Members.ts"
-import { HeapShare, maxDiskBytes, MostBytes } from "./memory.ts"
 import type { Ports } from "./network/contract.ts"
 import { OwnRoutes } from "./network/routes.ts"
 import { reconnectMs, ServerNetwork } from "./network/ServerNetwork.ts"
@@ -102,7 +102,7 @@ const replicaOf = (
       id: settings.node,
       services,
       compactAfterLength: settings.snapshotBytes,
-      mostBytes: yield* MostBytes,
+      mostBytes: yield* MaxMemoryBytes,
       others: Effect.flatMap(peers, (peers) =>
         Effect.flatMap(status, ({ decided }) => members.notePeers(peers, decided))),
       host: members.host,

@@ -8,7 +8,7 @@ import type { NonEmptyReadonlyArray } from "effect/Array"
 import { memoize } from "effect/Function"
 import { NodeId } from "../model/NodeId.ts"
 import { majority, type Quorums, type Sets } from "../model/Quorum.ts"
-import { bearsLies, nearestSize, problemWithSize } from "../protocols/Claims.ts"
+import { nearestSize, problemWithSize, toleratesByzantine } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { settle } from "../protocols/log/settings.ts"
 import { multiPaxos } from "../protocols/multipaxos/layer.ts"
@@ -39,7 +39,7 @@ interface Cluster {
 const rulesOf = (protocol: Protocol, size: number): Partial<Sets> & { readonly quorums?: Quorums } =>
   protocol.kind !== "log"
     ? protocol.setsOf?.(majority(size)) ?? {}
-    : bearsLies(protocol)
+    : toleratesByzantine(protocol)
     ? {}
     : protocol.engineOf(Effect.runSync(settle(majority(size))))
 
@@ -154,11 +154,13 @@ export const including: (own: ReadonlyArray<Protocols[number]>) => Effect.Effect
     const other = given.find((protocol): boolean => !("engineOf" in protocol))
     if (other !== undefined) return yield* new ProtocolsClash({ problem: keepsNoLog(other) })
     const names = [...builtIn, ...given].map(({ name }) => name)
-    const twice = given.find((one) => bearsLies(one) && names.indexOf(one.name) !== names.lastIndexOf(one.name))
+    const twice = given.find((one) =>
+      toleratesByzantine(one) && names.indexOf(one.name) !== names.lastIndexOf(one.name)
+    )
     if (twice !== undefined) {
       return yield* new ProtocolsClash({ problem: `two are named "${twice.name}"; give each a name of its own` })
     }
-    const own = given.filter((protocol) => !bearsLies(protocol))
+    const own = given.filter((protocol) => !toleratesByzantine(protocol))
     // Codecs are cached by the identity of this list.
     if (own.length === 0) return builtIn
     const all: Protocols = [...builtIn, ...own, ...own.flatMap(({ withViewService }) => withViewService ?? [])]
@@ -200,7 +202,7 @@ export const keepsNoLog = ({ kind, name }: Protocol): string =>
 export const problemWithDeploying = (protocol: LogProtocol): string | undefined =>
   protocol.reads === "none"
     ? `${protocol.name} claims no linearizable reads, and services need them: choose another protocol`
-    : builtIn.includes(protocol) || bearsLies(protocol)
+    : builtIn.includes(protocol) || toleratesByzantine(protocol)
     ? undefined
     : disjointQuorums(protocol)
 

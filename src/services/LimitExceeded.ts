@@ -42,5 +42,3 @@ export const noRoom = ({ keptBytes, mostBytes, node, ...full }: Fullness): Limit
     most: mostBytes,
     cure: lackOf(full).cure,
   })
-
-export { timeToLive } from "./limits.ts" // FORWARD

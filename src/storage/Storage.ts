@@ -150,7 +150,7 @@ export interface BehavingDisk {
 }
 
 /** Makes an empty disk with this behaviour. */
-export const diskThat = ({ settle, wait }: Behaviour): BehavingDisk => {
+export const makeDiskWith = ({ settle, wait }: Behaviour): BehavingDisk => {
   const stored = new DurableContents()
   const waiting: Array<Write> = []
   /** How many writes no longer wait, because they are durable or a crash has lost them. */
@@ -190,6 +190,6 @@ export const diskThat = ({ settle, wait }: Behaviour): BehavingDisk => {
 /** Makes an empty disk. Each sync takes `syncTime` (default: no time). */
 export const makeDisk = (options?: { readonly syncTime?: Duration.Input }): MemoryDisk => {
   const wait = options?.syncTime === undefined ? Effect.void : Effect.sleep(options.syncTime)
-  const { crash, storage } = diskThat({ wait, settle: (writes) => ({ durable: writes, told: Effect.void }) })
+  const { crash, storage } = makeDiskWith({ wait, settle: (writes) => ({ durable: writes, told: Effect.void }) })
   return { storage, crash: Effect.sync(crash) }
 }

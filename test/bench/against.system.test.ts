@@ -6,8 +6,8 @@ import { against } from "../../bench/against/suite.ts"
 import { platform } from "../../bench/harness/platform.ts"
 import { Progress } from "../../bench/harness/Progress.ts"
 import { TemporaryParent } from "../../bench/harness/temporaryDirectory.ts"
-import { output } from "../../src/internal/process/Process.ts"
-import { signal } from "../../src/internal/process/program.ts"
+import { output } from "../../src/internal/Process.ts"
+import { signal } from "../../src/internal/program.ts"
 import { BenchReportJson } from "../../src/testing/compare/report/Report.ts"
 
 const newFolder = Effect.flatMap(FileSystem.FileSystem, (files) => files.makeTempDirectoryScoped())

@@ -1,7 +1,7 @@
 /** Bugs between nodes and their environment, for a campaign to find. */
 import { Console, Effect } from "effect"
 import type { Schedule } from "../../src/testing/faults/mod.ts"
-import { Day, Finding, Plan, shrink, type Subject, Team, type Verdict } from "../../src/testing/campaign/mod.ts"
+import { Day, Finding, Plan, shrink, type Subject, type Verdict, WorkerPool } from "../../src/testing/campaign/mod.ts"
 import { offer } from "../../src/testing/pictures/mod.ts"
 import { Trace } from "../../src/trace/mod.ts"
 import { counted } from "../../src/internal/counted.ts"
@@ -71,10 +71,10 @@ const focused = (violation: RegExp, { violations, ...verdict }: Verdict.Verdict)
 /** The smallest schedule that still shows the bug, as far as shrinking got, and the events up to the violation. */
 const shortest = Effect.fnUntraced(
   function* (name: string, wrong: Subject, failed: Verdict.Verdict, violation: RegExp) {
-    const { size, live } = Team.alone([wrong])
+    const { size, live } = WorkerPool.alone([wrong])
     const focus = (verdict: Verdict.Verdict) => focused(violation, verdict)
-    const team = { size, live: (task: Team.Task) => Effect.map(live(task), focus) }
-    const { verdict } = yield* shrink(focus(failed), durationMs, team, { maxTrials })
+    const pool = { size, live: (task: WorkerPool.Task) => Effect.map(live(task), focus) }
+    const { verdict } = yield* shrink(focus(failed), durationMs, pool, { maxTrials })
     const { schedule, seed, violations: [first] } = verdict
     const plan = yield* Plan.plan(wrong, seed, { durationMs, schedule })
     const { trace } = yield* Day.live(plan, { record: true })

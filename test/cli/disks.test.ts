@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest"
 import { Result } from "effect"
 import { disksOf } from "../../src/cli/start.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
-import { pbft } from "../../src/protocols/pbft/pbftProtocol.ts"
+import { pbft } from "../../src/protocols/pbft/layer.ts"
 
 const kindsOf = (...there: ReadonlyArray<boolean>) => kindsIn(true, there)
 

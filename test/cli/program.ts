@@ -6,7 +6,7 @@ import { constants, tmpdir } from "node:os"
 import process from "node:process"
 import type { Readable, Writable } from "node:stream"
 import { afterAll, beforeAll, beforeEach, onTestFailed, onTestFinished } from "vitest"
-import { argumentsFor, signalChild } from "../../src/internal/process/program.ts"
+import { argumentsFor, signalChild } from "../../src/internal/program.ts"
 
 /** The main module of the program. */
 export const synodItself = new URL("../../src/cli/main.ts", import.meta.url).pathname

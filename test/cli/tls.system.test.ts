@@ -1,5 +1,5 @@
 /**
- * The steps of docs/tls.md on a live cluster: they turn TLS on and replace certificates node by node, without an
+ * The steps of docs/security.md#tls on a live cluster: they turn TLS on and replace certificates node by node, without an
  * outage.
  */
 import http, { type RequestOptions } from "node:http"

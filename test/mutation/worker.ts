@@ -3,7 +3,7 @@ import process from "node:process"
 import { createInterface } from "node:readline"
 import { Effect, Schema } from "effect"
 import { live } from "../../src/testing/campaign/Day.ts"
-import { multiPaxos, raft, Team, Verdict, views, viewstamped } from "../../src/testing/campaign/mod.ts"
+import { multiPaxos, raft, Verdict, views, viewstamped, WorkerPool } from "../../src/testing/campaign/mod.ts"
 import { plan } from "../../src/testing/campaign/Plan.ts"
 import { type Answer, type Day, Task } from "./messages.ts"
 import { none, turnOn } from "./probe.ts"
@@ -13,7 +13,7 @@ const decode = Schema.decodeSync(Schema.fromJsonString(Task))
 const whileLoading = [...turnOn(none).changes.keys()]
 
 const simulate = Effect.fnUntraced(function* ({ seed, subject }: Day) {
-  return yield* live(yield* plan(yield* Team.find(subjects, subject), seed), { endsAtViolation: true })
+  return yield* live(yield* plan(yield* WorkerPool.find(subjects, subject), seed), { endsAtViolation: true })
 })
 
 for await (const line of createInterface({ input: process.stdin })) {

@@ -2,7 +2,7 @@
 import { join } from "node:path"
 import process from "node:process"
 import { Data, Effect, Pool, type Scope } from "effect"
-import * as Process from "../../src/internal/process/Process.ts"
+import * as Process from "../../src/internal/Process.ts"
 import { Answer, type Task } from "./messages.ts"
 import { hungCode, none } from "./probe.ts"
 

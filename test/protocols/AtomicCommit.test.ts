@@ -7,6 +7,7 @@ import { AtomicCommit, ReplicatedLog, Resource } from "../../src/protocols/mod.t
 import { raft } from "../../src/protocols/raft/mod.ts"
 import { ReplicatedDisk } from "../../src/protocols/two-phase-commit/replicatedLayer.ts"
 import { makeDisk, Storage, type StorageService } from "../../src/storage/mod.ts"
+import { ofCommit, workOf } from "../../src/testing/campaign/commit.ts"
 import {
   all,
   type CommitProtocol,
@@ -14,8 +15,7 @@ import {
   threePhase,
   twoPhase,
   twoPhaseOn,
-} from "../../src/testing/campaign/commit/protocols.ts"
-import { ofCommit, workOf } from "../../src/testing/campaign/commit/subject.ts"
+} from "../../src/testing/campaign/commitProtocols.ts"
 import { meet, node, run } from "../network/websocket/nodes.ts"
 import { complaintsOf } from "../support/days.ts"
 import { losing } from "../support/tampering.ts"

@@ -1,15 +1,23 @@
 /** A state machine for tests. They apply batches by hand, and it records changes and defects. */
 import { Effect, type Schema } from "effect"
-import { type Batch, Call, Close, type Entry, KeepAlive, Open } from "../../src/replicated/machine/Batch.ts"
-import { toCommands, toPart, toWriteSet } from "../../src/replicated/machine/chain/Chain.ts"
+import {
+  type Answer,
+  type Batch,
+  Call,
+  Close,
+  type Entry,
+  KeepAlive,
+  Open,
+} from "../../src/replicated/machine/Batch.ts"
+import { toCommands, toPart, toWriteSet } from "../../src/replicated/machine/Chain.ts"
 import type { Changes } from "../../src/replicated/machine/Changes.ts"
 import * as ClusterVersion from "../../src/replicated/machine/ClusterVersion.ts"
 import type { Evaluation } from "../../src/replicated/machine/Evaluator.ts"
 import type { LeaderEvaluator } from "../../src/replicated/machine/LeaderEvaluator.ts"
 import { compile } from "../../src/replicated/machine/Procedure.ts"
 import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
-import { finish } from "../../src/replicated/machine/snapshot/json.ts"
-import { type Answer, StateMachine } from "../../src/replicated/machine/StateMachine.ts"
+import { finish } from "../../src/replicated/machine/snapshot/Work.ts"
+import { StateMachine } from "../../src/replicated/machine/StateMachine.ts"
 import type * as ReplicatedService from "../../src/replicated/ReplicatedService.ts"
 import type * as messages from "../../src/replicated/wire/messages.ts"
 

@@ -2,10 +2,10 @@
 import { Effect, Random, type Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { type Migration, ReadOnly, ReplicatedService } from "@synod/synod"
-import { inspect } from "../../src/replicated/machine/deploy/preflight.ts"
+import { inspect } from "../../src/replicated/machine/deploy/inspect.ts"
 import { storedStateOf } from "../../src/replicated/machine/deploy/Upkeep.ts"
 import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
-import { finish } from "../../src/replicated/machine/snapshot/json.ts"
+import { finish } from "../../src/replicated/machine/snapshot/Work.ts"
 import { toJson } from "../../src/replicated/machine/stored/Stored.ts"
 import { Bench, exitOf } from "./Bench.ts"
 

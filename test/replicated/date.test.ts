@@ -12,7 +12,7 @@ import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
 import * as ReplicatedService from "../../src/replicated/ReplicatedService.ts"
 import { TestCluster } from "../../src/testing/cluster/TestCluster.ts"
 import { batch, Bench, exitOf } from "./Bench.ts"
-import { patronOn, self, world } from "./fixture.ts"
+import { scriptedOn, self, world } from "./fixture.ts"
 import { valueOf } from "./ScriptedClient.ts"
 
 const Job = Schema.Struct({
@@ -141,15 +141,15 @@ describe("A leader", () => {
     const settable: Clock.Clock = Object.create(clock, {
       currentTimeMillisUnsafe: { value: () => clock.currentTimeMillisUnsafe() + wall.offMs },
     })
-    const patron = yield* patronOn({ ...log, propose }, { services: [Planner] }).pipe(
+    const scripted = yield* scriptedOn({ ...log, propose }, { services: [Planner] }).pipe(
       Effect.provideService(Clock.Clock, settable),
     )
-    const session = yield* patron.open
+    const session = yield* scripted.open
     const startsAtMs = clock.currentTimeMillisUnsafe() + hourMs
-    yield* patron.call(session, 0, "Planner.Plan", { name: "a", startsAtMs })
-    yield* patron.close(session)
-    const watch = patron.watch("Planner", null)
-    return { commands, patron, wall, hasStarted: () => patron.changes(watch).length > 0 }
+    yield* scripted.call(session, 0, "Planner.Plan", { name: "a", startsAtMs })
+    yield* scripted.close(session)
+    const watch = scripted.watch("Planner", null)
+    return { commands, scripted, wall, hasStarted: () => scripted.changes(watch).length > 0 }
   })
 
   world("writes nothing until a date has come, and no date while its clocks agree", (log) =>
@@ -173,11 +173,11 @@ describe("A leader", () => {
 
   world("follows a wall clock that was set back, in reads and for rows", (log) =>
     Effect.gen(function* () {
-      const { hasStarted, patron, wall } = yield* start(log)
+      const { hasStarted, scripted, wall } = yield* start(log)
       yield* Effect.sleep(hourMs / 2)
       wall.offMs = -hourMs / 4
       const dateMs = (yield* Clock.currentTimeMillis) + wall.offMs
-      expect(valueOf(yield* patron.query("Planner.Look"))).toMatchObject({ dateMs })
+      expect(valueOf(yield* scripted.query("Planner.Look"))).toMatchObject({ dateMs })
       yield* Effect.sleep(hourMs * 3 / 4 - 10)
       expect(hasStarted()).toBe(false)
       yield* Effect.sleep(20)

@@ -4,7 +4,7 @@ import { Deferred, Effect, type Scope, Stream } from "effect"
 import { NodeId } from "../../src/model/NodeId.ts"
 import * as memory from "../../src/protocols/log/client/memory.ts"
 import { ReplicatedLog, type ReplicatedLogService } from "../../src/protocols/ReplicatedLog.ts"
-import { toPart, toWriteSet } from "../../src/replicated/machine/chain/Chain.ts"
+import { toPart, toWriteSet } from "../../src/replicated/machine/Chain.ts"
 import type { Options } from "../../src/replicated/replica/options.ts"
 import { makeReplica } from "../../src/replicated/replica/Replica.ts"
 import { live } from "../support/seeds.ts"
@@ -20,7 +20,7 @@ export const replicaOn = (log: ReplicatedLogService, options: Partial<Options> =
   Effect.provideService(makeReplica({ id: self, services: [Counter, Leases, Misfit], ...options }), ReplicatedLog, log)
 
 /** A client of such a replica. */
-export const patronOn = (log: ReplicatedLogService, options?: Partial<Options>) =>
+export const scriptedOn = (log: ReplicatedLogService, options?: Partial<Options>) =>
   Effect.map(replicaOn(log, options), (replica) => new ScriptedClient(replica))
 
 /** The log as seen by a replica that learns of decisions only once the gate opens. */

@@ -7,7 +7,7 @@ import { NodeId } from "../../src/model/NodeId.ts"
 import { Slot } from "../../src/model/Slot.ts"
 import * as MemoryLog from "../../src/protocols/log/client/memory.ts"
 import { spillingDuring } from "../../src/replicated/replica/RowKeeper.ts"
-import { MemoryEngine } from "../../src/storage/rows/MemoryEngine.ts"
+import { MemoryEngine } from "../../src/storage/rows/Engine.ts"
 import { Stores } from "../../src/storage/rows/Store.ts"
 
 /** Proposes a command every second, during and after some work. Returns the numbers of those that are then read from the disk. */

@@ -14,7 +14,7 @@ import * as Members from "../../src/replicated/client/Members.ts"
 import type { Listener, Transport } from "../../src/replicated/client/Transport.ts"
 import type { Request } from "../../src/replicated/wire/messages.ts"
 import { capture } from "../../src/serve/backup/route.ts"
-import { MostBytes } from "../../src/serve/memory.ts"
+import { MaxMemoryBytes } from "../../src/serve/limits.ts"
 import { builtIn } from "../../src/serve/protocols.ts"
 import type { Program } from "../../src/testing/cluster/Site.ts"
 import { applyAll, set } from "../storage/model.ts"
@@ -140,7 +140,7 @@ describe("a node", () => {
   })
 
   test("that is full still admits decisions", function* () {
-    const { has, list, put, putBoth } = yield* start(known({ references: Context.make(MostBytes, 200_000) }))
+    const { has, list, put, putBoth } = yield* start(known({ references: Context.make(MaxMemoryBytes, 200_000) }))
     const fill = (host: string) => {
       let count = 0
       return messageOf(Effect.forever(Effect.suspend(() => put(host, `${count++}`, "x".repeat(50_000)))))

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Context, Effect } from "effect"
 import { Members } from "@synod/synod"
-import { MostBytes } from "../../src/serve/memory.ts"
+import { MaxMemoryBytes } from "../../src/serve/limits.ts"
 import * as Site from "../../src/testing/cluster/Site.ts"
 import { clustersSeen, founder, id, ids, joiner, machines, simulate } from "./simulated.ts"
 
@@ -69,7 +69,7 @@ describe("A cluster", () => {
 
   it.effect("takes writes again once the node that was too small is removed", () =>
     simulate(Effect.gen(function* () {
-      const small = founder("c", "abc", { references: Context.make(MostBytes, 5000) })
+      const small = founder("c", "abc", { references: Context.make(MaxMemoryBytes, 5000) })
       const { on, put } = yield* machines({ ...three(), c: small })
       yield* Effect.sleep("3 seconds")
       yield* put("a", "large", "x".repeat(10_000))

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import process from "node:process"
 import { onTestFinished, vi } from "vitest"
-import { maxBytes, maxBytesIn } from "../../src/serve/memory.ts"
+import { maxBytesIn, maxMemoryBytes } from "../../src/serve/limits.ts"
 
 const mebibyte = 2 ** 20
 
@@ -25,18 +25,18 @@ describe("The memory for data", () => {
   })
 
   it("is known for this process", () => {
-    expect(maxBytes()).toBeGreaterThan(0)
-    expect(maxBytes()).toBeLessThan(Infinity)
+    expect(maxMemoryBytes()).toBeGreaterThan(0)
+    expect(maxMemoryBytes()).toBeLessThan(Infinity)
   })
 
   it("follows the limit of a container, and the heap's on a system that reports no limit", () => {
     const limit = vi.spyOn(process, "constrainedMemory")
     onTestFinished(() => limit.mockRestore())
     limit.mockReturnValue(Number.MAX_SAFE_INTEGER)
-    const unlimited = maxBytes()
+    const unlimited = maxMemoryBytes()
     limit.mockReturnValue(292 * mebibyte)
-    expect(maxBytes()).toBe(25 * mebibyte)
+    expect(maxMemoryBytes()).toBe(25 * mebibyte)
     limit.mockReturnValue(0)
-    expect(maxBytes()).toBe(unlimited)
+    expect(maxMemoryBytes()).toBe(unlimited)
   })
 })

@@ -13,11 +13,11 @@ import { founder, machines, simulate } from "./simulated.ts"
 
 /** Raft with an invariant that the word "green" violates. */
 const pickyRaft = (onViolation = () => {}) => {
-  const picky = meddling(makeReplica)((handle, state, stimulus, situation) => {
+  const picky = meddling(makeReplica)((handle, state, stimulus, context) => {
     const isGreen = JSON.stringify(stimulus).includes("green")
     if (isGreen) onViolation()
     invariant(!isGreen, "a colour was proposed")
-    return handle(state, stimulus, situation)
+    return handle(state, stimulus, context)
   })
   return LogProtocol.make({ ...typed, name: "picky", makeReplica: picky })
 }

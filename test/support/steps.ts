@@ -22,8 +22,8 @@ export const step = <State extends object, Receives extends Message.Any>(
   stimulus: Role.Stimulus<Receives>,
 ): Stepped<State> => {
   const outputs: Array<Output> = []
-  const situation = { self: at(role.name), members, from: sender, outputs, randomInt: (bound: number) => bound - 1 }
-  return { state: runStep(role, state, stimulus, situation), outputs }
+  const context = { self: at(role.name), members, from: sender, outputs, randomInt: (bound: number) => bound - 1 }
+  return { state: runStep(role, state, stimulus, context), outputs }
 }
 
 export const start = <State extends object>(role: Role.Role<State>): State =>

@@ -25,7 +25,7 @@ const room = (
 export const rooms: ReadonlyArray<Room> = [
   room("pure helpers", [], {
     files:
-      /^src\/internal\/(rows\/|(bindMetric|counted|InFlight|invariant|lazy|memoize|messageOf|options|redacted|TaggedError)\.ts$)/,
+      /^src\/internal\/(bindMetric|counted|InFlight|invariant|lazy|memoize|messageOf|options|redacted|Rows|TaggedError)\.ts$/,
     pure: true,
   }),
   room("modules of Node", [], { files: /^src\/internal\/builtin\.ts$/ }),
@@ -42,14 +42,14 @@ export const rooms: ReadonlyArray<Room> = [
   room("protocol layers", protocols, {
     files: /^src\/protocols\/(.+\/)?(layer|\w+Layer|\w*Protocol|mod|Changeable|make|variant)\.ts$/,
   }),
-  // With the claims and timeouts of protocols, which roles and interfaces both need.
+  // With the claims, limits and timeouts of protocols, which roles and interfaces both need.
   room("detector role", ["role", "model"], {
-    files: /^src\/protocols\/(Claims|DetectorRole|Patience)\.ts$/,
+    files: /^src\/protocols\/(Claims|DetectorRole|limits|Timeouts)\.ts$/,
     pure: true,
   }),
   // Includes what every node does for the clients of a log.
   room("protocol interfaces", ["detector role", ...contracts], {
-    files: /^src\/protocols\/((log\/client\/)?[^/]+|consensus\/Pending)\.ts$/,
+    files: /^src\/protocols\/(log\/client\/)?[^/]+\.ts$/,
     pure: true,
   }),
   room("protocols", ["detector role", "role", "model"], { pure: true }),
@@ -88,7 +88,8 @@ export const rooms: ReadonlyArray<Room> = [
     "model",
   ], { pure: true }),
   room("testing/simulation", ["testing/faults", "trace", ...contracts, "modules of Node"]),
-  room("testing/conformance", ["testing/simulation", "testing/checking", ...protocols]),
+  room("testing/loopback", ["network", "model"], { files: /^src\/testing\/loopback\.ts$/ }),
+  room("testing/conformance", ["testing/loopback", "testing/simulation", "testing/checking", ...protocols]),
   room("testing/cluster", ["testing/simulation", "serve", ...services, ...protocols, "internal"]),
   room("testing/bank", [...services, "model"]),
   room("testing/deploys", [...services, "model"]),
@@ -111,7 +112,7 @@ export const rooms: ReadonlyArray<Room> = [
     "internal/time",
     "internal",
   ]),
-  room("testing/compare", ["testing/simulation", ...protocols, "internal"]),
+  room("testing/compare", ["testing/loopback", "testing/simulation", ...protocols, "internal"]),
   room("testing", [
     "testing/compare",
     ...tools("checking", "faults", "explore", "pictures", "worlds", "simulation", "conformance", "cluster", "campaign"),

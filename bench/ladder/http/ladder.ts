@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect } from "effect"
-import { start } from "../../../src/internal/process/Process.ts"
+import { start } from "../../../src/internal/Process.ts"
 import * as WebSocketClient from "../../../src/replicated/client/WebSocketClient.ts"
 import { at } from "../../../src/testing/compare/at.ts"
 import { Ready } from "../../live/Load.ts"

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, Schedule } from "effect"
-import { output } from "../../../src/internal/process/Process.ts"
+import { output } from "../../../src/internal/Process.ts"
 import type { Section } from "../../../src/testing/compare/report/Report.ts"
 import { Effort } from "../../harness/Effort.ts"
 import { type Place, place } from "../../live/SynodCluster.ts"

@@ -5,7 +5,8 @@
  */
 import { Duration, Effect, Option, Schema } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { exceeding, timeToLive } from "../../services/LimitExceeded.ts"
+import { exceeding } from "../../services/LimitExceeded.ts"
+import { timeToLive } from "../../services/limits.ts"
 import { asClient, client, clientToken } from "./asClient.ts"
 import { exitWith } from "./ending.ts"
 import { boolean, countOr, duration, text, withJson } from "./flags.ts"

@@ -9,7 +9,7 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import { constants } from "node:os"
 import process from "node:process"
-import { signal } from "../../internal/process/program.ts"
+import { signal } from "../../internal/program.ts"
 import { garbledVariable } from "../garbled.ts"
 
 const [maxSilenceMs = "", outlives = "", ...command] = process.argv.slice(2)

@@ -9,7 +9,7 @@
 import { constants } from "node:os"
 import process from "node:process"
 import { isatty } from "node:tty"
-import { signal } from "../../internal/process/program.ts"
+import { signal } from "../../internal/program.ts"
 import { clear, mustEnd, outlivesTerminal, run } from "./guarding.ts"
 import { block, joinGroup, openTerminal, ownGroup, uptimeMs } from "./libc.ts"
 

@@ -8,7 +8,7 @@ import { constants } from "node:os"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
 import { Console, Effect } from "effect"
-import { argumentsFor, signal, signalChild } from "../../internal/process/program.ts"
+import { argumentsFor, signal, signalChild } from "../../internal/program.ts"
 import { garbledExports, garbledVariable } from "../garbled.ts"
 import { outlivesTerminal } from "../self.ts"
 

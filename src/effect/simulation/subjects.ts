@@ -5,9 +5,8 @@
  */
 import { Effect } from "effect"
 import { lazy } from "../../internal/lazy.ts"
-import { serviceClaims } from "../../testing/campaign/claims.ts"
+import { logFaultSituations, nodeSituations, serviceClaims } from "../../testing/campaign/claims.ts"
 import type { Subject } from "../../testing/campaign/mod.ts"
-import { mishapSituations, nodeSituations } from "../../testing/campaign/node/situations.ts"
 import { ofShards, ofWorkflows } from "./situations.ts"
 
 const Shards = lazy<typeof import("./shards.ts")>(() => import("./shards.ts" satisfies string))
@@ -17,12 +16,12 @@ const Workflows = lazy<typeof import("./workflows.ts")>(() => import("./workflow
 export const subjects: ReadonlyArray<Subject> = [
   {
     name: "effect-shards",
-    ...serviceClaims([...nodeSituations, ...mishapSituations, ...ofShards]),
+    ...serviceClaims([...nodeSituations, ...logFaultSituations, ...ofShards]),
     draw: Effect.flatMap(Shards, ({ shards }) => shards().draw),
   },
   {
     name: "effect-workflows",
-    ...serviceClaims([...nodeSituations, ...mishapSituations, ...ofWorkflows]),
+    ...serviceClaims([...nodeSituations, ...logFaultSituations, ...ofWorkflows]),
     draw: Effect.flatMap(Workflows, ({ workflows }) => workflows().draw),
   },
 ]

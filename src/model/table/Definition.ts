@@ -4,7 +4,7 @@
  * @module
  */
 import { Formatter, Schema, type SchemaAST } from "effect"
-import { ofText } from "../digest/hash.ts"
+import { ofText } from "../hash.ts"
 import { checked, isSame, Key } from "./Key.ts"
 import { type Header, type IndexKeys, noKeys, Row } from "./Rows.ts"
 

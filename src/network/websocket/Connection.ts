@@ -236,5 +236,3 @@ export class Connection implements Channel {
     Deferred.doneUnsafe(this.end, Effect.fail(closed))
   }
 }
-
-export { scheduler } from "./Pacer.ts" // FORWARD

@@ -74,7 +74,7 @@ const receive = (
   Effect.suspend(() => {
     const countFrames = bindMetric(metrics.frames(peer, "in"), context)
     const countBytes = bindMetric(metrics.bytes(peer, "in"), context)
-    const isWithinRate = ThrottledWarnings.limiter(settings.framesPerSecond, () => monotonicMs(clock))
+    const isWithinRate = ThrottledWarnings.rateLimiter(settings.framesPerSecond, () => monotonicMs(clock))
     const problem = `more than ${settings.framesPerSecond} frames within a second`
     const heartbeat = Heartbeat.start(timers, settings.heartbeatMs, {
       // The connecting side pings, so this side hears from it without asking.

@@ -34,7 +34,7 @@ export const make: Effect.Effect<Warn> = Effect.map(
 )
 
 /** Makes a function to call at each event. It returns false if there were more than `maxPerSecond` within a second. */
-export const limiter = (maxPerSecond: number, nowMs: () => number): () => boolean => {
+export const rateLimiter = (maxPerSecond: number, nowMs: () => number): () => boolean => {
   let count = 0
   let sinceMs = nowMs()
   return () => {

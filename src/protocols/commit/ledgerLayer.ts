@@ -5,7 +5,7 @@
  */
 import { Effect, Predicate, Schema, SubscriptionRef } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
-import type { Retirement } from "../../runtime/Retirement.ts"
+import type { Retirement } from "../../runtime/Node.ts"
 import { type Contents, Storage, StorageError, type StorageService } from "../../storage/Storage.ts"
 import { Ended, hasEnded, isNewer, noneEnded, numberOf, transactionOf } from "./collecting.ts"
 import type { Part } from "./messages.ts"

@@ -156,5 +156,3 @@ export const makeDetector = <Memory>(
     },
   })
 }
-
-export { Suspecting } from "../DetectorRole.ts" // FORWARD

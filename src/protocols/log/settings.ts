@@ -177,5 +177,3 @@ export const settle = (
   for (const problem of problems(options)) return Effect.fail(new InvalidPace({ problem }))
   return Effect.succeed(options)
 }
-
-export { type Tuning as Pace } from "./settings.ts" // FORWARD

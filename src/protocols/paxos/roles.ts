@@ -328,5 +328,3 @@ export const makeRoles = (
   makeProposer(quorums, { backoff, timeout }),
   makeLearner(quorums, poll),
 ]
-
-export { defaultTimeouts as patience } from "../Timeouts.ts" // FORWARD

@@ -145,7 +145,7 @@ const dissentOf = ({ end, quorum }: Outvoted): Dissent => ({
   quorum,
   warning: `its snapshot up to slot ${end} differs from the one that ${quorum.join(", ")} have signed. Unless an ` +
     "upgrade is under way, its data is wrong: move its directory away, and start it on an empty one with " +
-    "--disk replaced (docs/divergence.md)",
+    "--disk replaced (docs/byzantine.md#when-replicas-differ)",
 })
 
 /** Starts a node of this protocol and returns its side of the log. The node stops with the scope. */

@@ -105,6 +105,3 @@ export const layer = (options: Options): Layer.Layer<ReplicatedLog, Refused, Net
 /** A server that decides the views with the other members, by Paxos. The first of `members` founds the group. */
 export const layerPaxos = (options: PaxosOptions): Layer.Layer<ReplicatedLog, Refused, Network | Storage> =>
   layerOf(makeMember, options)
-
-export { ViewSource } from "./viewSourceLayer.ts" // FORWARD
-export { relay } from "./viewSourceLayer.ts" // FORWARD

@@ -51,4 +51,3 @@ export const nextView = (view: View, ping: Ping, roster: Roster, wanted: number)
     ? undefined
     : { number: view.number + 1, primary: ping.server, backups: next.map(({ server }) => server) }
 }
-export { maxMissedPings } from "../limits.ts" // FORWARD

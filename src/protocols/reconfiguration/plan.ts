@@ -269,7 +269,7 @@ const relocate = (survey: Survey, { address, node }: View.Contact): Plan => {
   if (!isThere && isMember(survey.view, node) && needsAll) {
     return refuse(
       `a cluster of ${list(members)} cannot serve while ${node} moves. Replace ${node} with a new node, ` +
-        "or stop it and change its address in the settings (docs/replacing-a-node.md)",
+        "or stop it and change its address in the settings (docs/members.md#another-address)",
     )
   }
   const moved = <A extends View.Contact>(one: A): A => one.node === node ? { ...one, address } : one

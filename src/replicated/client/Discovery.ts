@@ -51,7 +51,7 @@ export class Discovery implements LinkUser {
     this.routes = routes
     this.transportTo = transportTo
     this.linkOf = linkOf
-    for (const link of links) link.tell(this)
+    for (const link of links) link.addUser(this)
   }
 
   /** Adds links to the new nodes of a view, and drops those to addresses that the cluster has left. */
@@ -117,7 +117,7 @@ export class Discovery implements LinkUser {
     let link = this.links.find(({ address }) => address === transport.address)
     if (link === undefined) {
       link = this.linkOf(transport)
-      link.tell(this)
+      link.addUser(this)
       this.links.push(link)
       this.discovered.add(link)
     }
@@ -159,7 +159,7 @@ export const askOnce = (
           : finish(Effect.fail(new Unavailable({ problem: problem.message }))),
       take: (_link, _pending, response) => finish(Effect.succeed(response)),
     }
-    const ignore = link.tell(user)
+    const ignore = link.addUser(user)
     deadlines.start(expiring)
     if (link.isOpen) link.ask(pending, user)
     else link.open()

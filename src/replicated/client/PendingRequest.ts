@@ -105,8 +105,6 @@ export abstract class CallerRequest<A, E> extends PendingRequest implements Queu
   }
 }
 
-export { InternalRequest as Question } // FORWARD
-
 // ---------------------------------------------------------------------------------------------------------------------
 // Limits how many requests a client has under way. The others wait for their turn, in order.
 

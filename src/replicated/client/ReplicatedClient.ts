@@ -204,7 +204,7 @@ const nodesOf = (
   const discovery = transportTo && new Discovery(links, routes, transportTo, (transport) => {
     const link = new Link(guard.guarded(transport), after)
     for (const route of routes) route.listen(link)
-    link.tell(outage)
+    link.addUser(outage)
     return link
   })
   const status: Nodes["status"] = (ask) => {
@@ -237,7 +237,7 @@ class Outage implements LinkUser {
   constructor(links: ReadonlyArray<Link>, tell: (problem: string | undefined) => void) {
     this.links = links
     this.tell = tell
-    for (const link of links) link.tell(this)
+    for (const link of links) link.addUser(this)
   }
 
   opened(): void {

@@ -70,8 +70,8 @@ export class Route implements LinkUser {
 
   /** Listens to one of the links. Call it for each that is added later. */
   listen(link: Link): void {
-    link.tell(this)
-    if (this.leaderSearch !== undefined) link.tell(this.leaderSearch)
+    link.addUser(this)
+    if (this.leaderSearch !== undefined) link.addUser(this.leaderSearch)
   }
 
   /** Handles a new view. If the current node is not a member of it, the route moves to the likely leader at once. */
@@ -297,8 +297,6 @@ export class Route implements LinkUser {
   }
 }
 
-export type { LinkUser as Asker } // FORWARD
-
 /**
  * From 10 ms to 200 ms, each varied by up to a fifth, so that clients which lost the same node do not all return at
  * once.
@@ -448,7 +446,7 @@ export class Link {
   }
 
   /** Reports the state of the link to a user, until the returned function is called. */
-  tell(user: LinkUser): () => void {
+  addUser(user: LinkUser): () => void {
     this.users.add(user)
     return () => this.users.delete(user)
   }

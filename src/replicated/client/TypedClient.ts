@@ -11,9 +11,16 @@ import type * as RpcGroup from "effect/rpc/RpcGroup"
 import type { Request, RequestId } from "effect/rpc/RpcMessage"
 import { messageOf } from "../../internal/messageOf.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
-import { attributesOf, defectSchemaOf, isTraced, NonTransactional, parseOptionsOf } from "../machine/annotations.ts"
+import {
+  attributesOf,
+  defectSchemaOf,
+  isTraced,
+  NonTransactional,
+  parseOptionsOf,
+  propsOf,
+  ReadOnly,
+} from "../machine/annotations.ts"
 import * as Middleware from "../machine/Middleware.ts"
-import { ReadOnly } from "../machine/ReadOnly.ts"
 import type { Caller } from "../wire/calls.ts"
 import type * as messages from "../wire/messages.ts"
 import { concern, type Position, type Topics } from "../wire/watches.ts"
@@ -276,13 +283,13 @@ const detailOf = (error: unknown): string =>
 
 /** Compiles a procedure. */
 const makeStub = (service: string, rpc: Rpc.Any): Stub => {
-  const { _tag: procedure, annotations, payloadSchema, successSchema } = Middleware.propsOf(rpc)
+  const { _tag: procedure, annotations, payloadSchema, successSchema } = propsOf(rpc)
   const codec = (schema: Schema.Top) => SchemaCodec.make(schema as Schema.Codec<unknown, unknown>, parseOptionsOf(rpc))
   const [payloads, successes, errors] = [codec(payloadSchema), codec(successSchema), codec(Middleware.errorOf(rpc))]
   const defectSchema = defectSchemaOf(rpc)
   const defects = defectSchema && codec(defectSchema)
   const isTransactional = !Context.get(annotations, NonTransactional)
-  const prepareIn = makePrepare(service, Middleware.propsOf(rpc))
+  const prepareIn = makePrepare(service, propsOf(rpc))
   const checked = <A>(use: (payload: unknown) => A) => (payload: unknown): A => {
     try {
       return use(payload)

@@ -9,7 +9,7 @@ import * as Message from "../../role/Message.ts"
 import type { Answered, Invalid, NoSession, Opened, Unavailable, Unknown } from "../wire/messages.ts"
 import { Ticket } from "../wire/transactions.ts"
 import { Key } from "./IdempotencyCache.ts"
-import { Limits } from "./Limits.ts"
+import { Limits } from "./limits.ts"
 import * as Provided from "./Provided.ts"
 import { Lock } from "./transactions/locks.ts"
 

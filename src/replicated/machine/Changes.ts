@@ -9,7 +9,7 @@ import { Exit, Predicate, Schema } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { include, type Position, type Topics } from "../wire/watches.ts"
-import { type Limits, maxEpochs } from "./Limits.ts"
+import { type Limits, maxEpochs } from "./limits.ts"
 import type { Compiled, OnDefect } from "./Procedure.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -193,7 +193,7 @@ export interface Indexed extends Position {
 }
 
 /** A topic of a change, linked to its previous change. */
-export interface Link {
+export interface TopicLink {
   readonly topic: string
   /** The position of the change among those of its call. */
   readonly place: number
@@ -204,13 +204,13 @@ export interface Link {
 interface Retained {
   readonly changes: Changes
   /** The topics of all changes; `undefined` if some are unknown. In that case the changes concern every watch. */
-  readonly links: ReadonlyArray<Link> | undefined
+  readonly links: ReadonlyArray<TopicLink> | undefined
   /** As counted by `JsonLength`. */
   readonly length: number
 }
 
 /** The usual call, with one change about one topic. Each outlives many collections, so it is one object and not six. */
-class Single implements Retained, Link {
+class Single implements Retained, TopicLink {
   readonly length: number
   readonly topic: string
   readonly place = 0
@@ -228,7 +228,7 @@ class Single implements Retained, Link {
     return [this.change]
   }
 
-  get links(): ReadonlyArray<Link> {
+  get links(): ReadonlyArray<TopicLink> {
     return [this]
   }
 }
@@ -281,7 +281,7 @@ export class ChangeHistory {
   }
 
   /** The topics of the changes at an index; `undefined` if unknown. */
-  topicsAt(index: number): ReadonlyArray<Link> | undefined {
+  topicsAt(index: number): ReadonlyArray<TopicLink> | undefined {
     this.catchUp()
     return this.retained[this.head + index - this.start]?.links
   }
@@ -345,9 +345,9 @@ export class ChangeHistory {
   }
 
   /** Links each topic of the next changes to its previous change. */
-  private link(topics: TopicsOfChanges, topicsLength: number): ReadonlyArray<Link> {
+  private link(topics: TopicsOfChanges, topicsLength: number): ReadonlyArray<TopicLink> {
     const { latest, next } = this
-    const links: Array<Link> = []
+    const links: Array<TopicLink> = []
     topics.forEach((about, place) => {
       for (const topic of about) links.push({ topic, place, before: latest.replace(topic, next, topicsLength) })
     })

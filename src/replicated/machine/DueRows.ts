@@ -9,7 +9,7 @@ import { partAt, tablesIn } from "../../model/storable/Storable.ts"
 import type { DueIndex } from "../../model/table/Definition.ts"
 import { Cursor, type Key, spanOf } from "../../model/table/Key.ts"
 import { TableValue } from "../../model/table/value.ts"
-import { skippedMs } from "./Limits.ts"
+import { skippedMs } from "./limits.ts"
 import type { Any, Body, Call, DueHandler, DueOutcome } from "./Service.ts"
 import { timeOf, type Timestamp } from "./Timestamp.ts"
 

@@ -8,7 +8,7 @@ import type { Key } from "../../model/table/Key.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { type DueRow, DueRows, Skipped } from "./DueRows.ts"
 import { describeDefect } from "./EntryContext.ts"
-import { maxRunsPerDeadline, rowsPerBatch } from "./Limits.ts"
+import { maxDueRowsPerBatch, maxRunsPerDeadline } from "./limits.ts"
 import type { Compiled, OnDefect } from "./Procedure.ts"
 import type { Body, Call, DueOutcome } from "./Service.ts"
 import type { Handled, OnCopy, State } from "./State.ts"
@@ -155,7 +155,7 @@ export class DueWork<Frame> {
   /** Runs all overdue deadlines, and handles as many due rows as the batch may. */
   runOverdue(timestamp: Timestamp, next: NextFrame<Frame>): void {
     this.runDeadlines(timestamp.nowMs, next)
-    while (this.runsRows && this.handledRows < rowsPerBatch) {
+    while (this.runsRows && this.handledRows < maxDueRowsPerBatch) {
       const row = this.rows.firstAt(timestamp)
       if (row === undefined) return
       this.handledRows++
@@ -238,5 +238,3 @@ export class DueWork<Frame> {
     return exit.value
   }
 }
-
-export { rowsPerBatch } from "./Limits.ts" // FORWARD

@@ -4,10 +4,10 @@
  * @module
  */
 import { Clock, ConfigProvider, Context, Duration, Effect, Exit, Formatter, Metric, Random } from "effect"
-import { complete, forbidden, sealed } from "../../role/runStep.ts"
+import { complete, forbidden, sealed } from "../../role/complete.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { digestOf } from "./IdempotencyCache.ts"
-import { maxRetries } from "./Limits.ts"
+import { maxRetries } from "./limits.ts"
 import { Dispatch } from "./Local.ts"
 import { programOf } from "./programOf.ts"
 import type { Body } from "./Service.ts"

@@ -27,7 +27,7 @@ import type { InnerCalls } from "./InnerCalls.ts"
 import { MachineState } from "./MachineState.ts"
 import type { Obstacle } from "./Obstacle.ts"
 import type { ServiceInstance, ServiceResult } from "./ServiceInstance.ts"
-import { type Kept, measure, measureWithin, ownerOf } from "./Sessions.ts"
+import { type KeptAnswer, measure, measureWithin, ownerOf } from "./Sessions.ts"
 import type { State } from "./State.ts"
 import { type Late, Scheduler } from "./transactions/Scheduler.ts"
 import type { SpeculativeRun } from "./transactions/SpeculativeRun.ts"
@@ -250,7 +250,7 @@ export abstract class Evaluator extends MachineState {
     return this.keepAnswer(session, kept)
   }
 
-  private keepAnswer(session: string, kept: Kept | Answer): Answer {
+  private keepAnswer(session: string, kept: KeptAnswer | Answer): Answer {
     if ("_tag" in kept) return kept
     const { exit, length, owner, request } = kept
     const write = { _tag: "Kept", session, request, exit, length } as const
@@ -259,7 +259,7 @@ export abstract class Evaluator extends MachineState {
   }
 
   /** Runs a call, unless a lock is in its way. An answer in place of an exit is not kept. */
-  protected schedule(entry: Call, seed: number): Kept | Answer {
+  protected schedule(entry: Call, seed: number): KeptAnswer | Answer {
     if (entry.service === TransactionWire.service) return this.carryOut(entry)
     const service = this.transactions.locks.isEmpty ? undefined : this.services.get(entry.service)
     const isFree = entry.transaction === undefined && (service === undefined || !this.mayMeetLocks(service))
@@ -268,7 +268,7 @@ export abstract class Evaluator extends MachineState {
       : this.scheduler.call(entry, (speculation) => this.execute(entry, seed, speculation))
   }
 
-  private carryOut({ payload, request }: Call): Kept | Answer {
+  private carryOut({ payload, request }: Call): KeptAnswer | Answer {
     const order = TransactionWire.order().decode(payload)
     if (Exit.isFailure(order)) return this.unsupported("an order about transactions is unknown here")
     const found = this.transactions.carryOut(order.value)
@@ -276,7 +276,7 @@ export abstract class Evaluator extends MachineState {
   }
 
   /** Decodes a call, and passes it to its service. */
-  protected execute(entry: Call, seed: number, speculation?: SpeculativeRun): Kept | Answer {
+  protected execute(entry: Call, seed: number, speculation?: SpeculativeRun): KeptAnswer | Answer {
     const { payload, procedure: name, request } = entry
     const found = this.find(entry.service, name)
     if (typeof found === "string") return this.unsupported(found)

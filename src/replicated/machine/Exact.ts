@@ -7,13 +7,13 @@
 import { Exit, Schema, SchemaAST } from "effect"
 import { isAnyJson } from "../../model/storable/collections.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
-import { partsOf } from "./parts.ts"
+import { partsOf } from "./schemaParts.ts"
 
 /** A codec whose `decode` also fails if the JSON has a property that the encoded Schema does not name. */
 export const make = <A>(
   schema: Schema.Codec<A, unknown>,
   options?: SchemaAST.ParseOptions,
-): SchemaCodec.JsonEdge<A> => {
+): SchemaCodec.JsonCodec<A> => {
   const lenient = SchemaCodec.make(schema, options)
   const encoded = Schema.toEncoded(Schema.toCodecJson(schema))
   const names = namesOf(encoded.ast)

@@ -7,7 +7,7 @@
 import type { Context } from "effect"
 import type { Changes } from "./Changes.ts"
 import type { EntryContext } from "./EntryContext.ts"
-import type { Limits } from "./Limits.ts"
+import type { Limits } from "./limits.ts"
 import type { Dispatch } from "./Local.ts"
 import type { Call } from "./Service.ts"
 

@@ -11,7 +11,7 @@ import { compare } from "../../model/table/Key.ts"
 import * as Tree from "../../model/table/tree.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { Exit } from "../wire/calls.ts"
-import { guestShare, type Limits, maxForgottenPerBatch, rememberedKeyLength, rememberedMs } from "./Limits.ts"
+import { guestShare, type Limits, maxForgottenPerBatch, rememberedKeyLength, rememberedMs } from "./limits.ts"
 import type { Work } from "./snapshot/Work.ts"
 
 const minuteMs = 60_000
@@ -154,5 +154,3 @@ export class IdempotencyCache {
     else this.byGuest.set(guest, own)
   }
 }
-
-export { maxKeyLength } from "./Limits.ts" // FORWARD

@@ -4,9 +4,9 @@
  * @module
  */
 import { Schema } from "effect"
-import { chain, ofNumber } from "../../model/digest/hash.ts"
+import { chain, ofNumber } from "../../model/hash.ts"
 import type { Head } from "./Batch.ts"
-import { maxAncestors } from "./Limits.ts"
+import { maxAncestors } from "./limits.ts"
 
 /** Only a cluster that has an id has one. */
 export const LogDigest = Schema.Struct({

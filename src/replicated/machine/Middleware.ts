@@ -60,5 +60,3 @@ export const watchOf = (service: Guarded): Rpc.AnyWithProps =>
       rpc.middleware(middleware),
     watch,
   )
-
-export { propsOf } from "./annotations.ts" // FORWARD

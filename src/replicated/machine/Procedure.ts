@@ -20,8 +20,8 @@ import { Migrations } from "./deploy/Migrations.ts"
 import { type DueTable, dueTablesOf } from "./DueRows.ts"
 import * as Exact from "./Exact.ts"
 import { errorOf, watchOf } from "./Middleware.ts"
-import { partsOf } from "./parts.ts"
 import { Provided } from "./Provided.ts"
+import { partsOf } from "./schemaParts.ts"
 import type { Any, Call, Deadlines, Fullness, Gauges, Outcome, Program } from "./Service.ts"
 import { Layout } from "./transactions/Layout.ts"
 
@@ -60,10 +60,10 @@ export interface Procedure {
   readonly fullName: string
   readonly isReadOnly: boolean
   readonly timeLimitMs: number
-  readonly payload: SchemaCodec.JsonEdge<unknown>
-  readonly success: SchemaCodec.JsonEdge<unknown>
+  readonly payload: SchemaCodec.JsonCodec<unknown>
+  readonly success: SchemaCodec.JsonCodec<unknown>
   /** Includes the errors of its middleware. */
-  readonly error: SchemaCodec.JsonEdge<unknown>
+  readonly error: SchemaCodec.JsonCodec<unknown>
   /** Encodes a defect, if the procedure has a Schema for that, and the defect matches it. */
   readonly defect: (defect: unknown) => { readonly value: Schema.Json } | undefined
   readonly handle: Handle
@@ -80,8 +80,8 @@ export interface Compiled {
   readonly uses: ReadonlyMap<string, ReadonlyArray<string>>
   readonly provided: Provided
   /** The errors of the middleware that guards its watches. */
-  readonly watchError: SchemaCodec.JsonEdge<unknown>
-  readonly state: SchemaCodec.JsonEdge<unknown>
+  readonly watchError: SchemaCodec.JsonCodec<unknown>
+  readonly state: SchemaCodec.JsonCodec<unknown>
   /** Convert the state to its stored form, and back. */
   readonly codecs: () => Codecs
   readonly migrations: Migrations
@@ -93,7 +93,7 @@ export interface Compiled {
   readonly layout: () => Layout
   readonly stamp: { readonly rows: unknown; readonly change: (change: unknown, index: number) => unknown } | undefined
   readonly initial: unknown
-  readonly change: SchemaCodec.JsonEdge<unknown>
+  readonly change: SchemaCodec.JsonCodec<unknown>
   readonly topics: ((change: unknown) => ReadonlyArray<string>) | undefined
   readonly gauges: Gauges<unknown>
   /** What runs without a call; `undefined` if nothing does. */
@@ -111,14 +111,14 @@ export type OnDefect = (where: string, defect: unknown) => void
 
 type Refuse = (problem: string) => Error
 
-type MakeCodec = (schema: Schema.Codec<unknown, unknown>) => SchemaCodec.JsonEdge<unknown>
+type MakeCodec = (schema: Schema.Codec<unknown, unknown>) => SchemaCodec.JsonCodec<unknown>
 
 const codecOf = (
   schema: Schema.Codec<unknown, unknown>,
   what: string,
   refuse: Refuse,
   make: MakeCodec = SchemaCodec.make,
-): SchemaCodec.JsonEdge<unknown> => {
+): SchemaCodec.JsonCodec<unknown> => {
   if (isUnchecked(schema)) {
     throw refuse(
       `${what} contains Schema.Any, which also accepts values without JSON; use Schema.Unknown`,
@@ -134,7 +134,7 @@ const codecOf = (
 const unshared = (
   schema: Schema.Codec<unknown, unknown>,
   options?: SchemaAST.ParseOptions,
-): SchemaCodec.JsonEdge<unknown> => {
+): SchemaCodec.JsonCodec<unknown> => {
   // No other option may loosen the checks, or change how old entries are read.
   const codec = Exact.make(schema, options?.errors && { errors: options.errors })
   const isShared = partsOf(Schema.toCodecJson(schema).ast).some(isAnyJson)

@@ -9,7 +9,7 @@ import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import { messageOf } from "../../internal/messageOf.ts"
 import { CheckedJson } from "../../model/Json.ts"
 import type * as SchemaCodec from "../../runtime/SchemaCodec.ts"
-import { reachableFrom } from "./parts.ts"
+import { reachableFrom } from "./schemaParts.ts"
 
 /**
  * The Schema of each service that the middleware of these procedures provides, by the service's key. Further keys are for
@@ -37,12 +37,12 @@ const hasSecret = (schema: AnySchema): boolean =>
 
 /** Converts the provided services of one service. */
 export class Provided {
-  private readonly codecs = new Map<string, SchemaCodec.JsonEdge<unknown>>()
+  private readonly codecs = new Map<string, SchemaCodec.JsonCodec<unknown>>()
 
   /** Throws what `refuse` makes if a Schema is not fit for the log. */
   constructor(
     schemas: object,
-    codecOf: (schema: AnySchema, what: string) => SchemaCodec.JsonEdge<unknown>,
+    codecOf: (schema: AnySchema, what: string) => SchemaCodec.JsonCodec<unknown>,
     refuse: (problem: string) => Error,
   ) {
     for (const [key, schema] of Object.entries(schemas)) {

@@ -9,7 +9,7 @@ import { InFlight } from "../../internal/InFlight.ts"
 import { violated } from "../../internal/invariant.ts"
 import { Exit } from "../wire/calls.ts"
 import type { Call } from "./Batch.ts"
-import { guestSessionLength, guestShare, type Limits } from "./Limits.ts"
+import { guestSessionLength, guestShare, type Limits } from "./limits.ts"
 
 interface Address {
   length: number
@@ -74,7 +74,7 @@ class GuestSessions {
 }
 
 /** The answer to a request, kept in a session. */
-export interface Kept {
+export interface KeptAnswer {
   readonly request: number
   readonly exit: Exit
   /** Names the procedure and the caller, if middleware has let the call in. Nobody else gets the answer. */
@@ -91,7 +91,7 @@ interface Session {
   /** The length of its kept answers, in UTF-16 units. */
   length: number
   /** By request, in the order of the log. */
-  readonly answers: InFlight<number, Kept>
+  readonly answers: InFlight<number, KeptAnswer>
 }
 
 type KeptImage = readonly [request: number, exit: Exit, owner?: string]
@@ -117,7 +117,7 @@ const imageOf = (request: number, exit: Exit, owner: string | undefined): KeptIm
 }
 
 /** Measures an answer. */
-export const measure = (request: number, exit: Exit, owner?: string): Kept => ({
+export const measure = (request: number, exit: Exit, owner?: string): KeptAnswer => ({
   request,
   exit,
   owner,
@@ -127,7 +127,7 @@ export const measure = (request: number, exit: Exit, owner?: string): Kept => ({
 /**
  * Measures an answer. Throws if a single answer is longer than all answers together may be, unless it reports a defect.
  */
-export const measureWithin = (request: number, exit: Exit, { answersLength }: Limits, owner?: string): Kept => {
+export const measureWithin = (request: number, exit: Exit, { answersLength }: Limits, owner?: string): KeptAnswer => {
   const kept = measure(request, exit, owner)
   if (kept.length <= answersLength || exit._tag === "Died") return kept
   throw new Error(`its answer is ${kept.length} characters of JSON; at most ${answersLength} can be kept`)
@@ -234,7 +234,7 @@ export class Sessions {
   }
 
   /** Keeps the answer to a new request. */
-  keep(id: string, kept: Kept): void {
+  keep(id: string, kept: KeptAnswer): void {
     const session = this.open.get(id)
     if (session === undefined) return
     session.answers.set(kept.request, kept)

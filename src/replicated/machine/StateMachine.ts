@@ -9,7 +9,7 @@ import type { Stored } from "../../model/table/Rows.ts"
 import type * as messages from "../wire/messages.ts"
 import type { ServiceDigest } from "../wire/Status.ts"
 import type { Batch, Head, IndexName } from "./Batch.ts"
-import * as Chain from "./chain/Chain.ts"
+import * as Chain from "./Chain.ts"
 import { ChangeHistory, noTopics } from "./Changes.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { CommandEvaluator, DecodedState } from "./commands/CommandEvaluator.ts"
@@ -350,11 +350,3 @@ export class StateMachine extends MachineState {
     }
   }
 }
-
-export { type Answer } from "./Batch.ts" // FORWARD
-
-export { type Located } from "./MachineState.ts" // FORWARD
-
-export { StateMachineImage } from "./snapshot/Image.ts" // FORWARD
-
-export { UnsupportedEntry } from "./UnsupportedEntry.ts" // FORWARD

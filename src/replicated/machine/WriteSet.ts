@@ -9,7 +9,7 @@ import { Exit } from "../wire/calls.ts"
 import { Head } from "./Batch.ts"
 import { Due } from "./DueWork.ts"
 import { Key } from "./IdempotencyCache.ts"
-import { Limits } from "./Limits.ts"
+import { Limits } from "./limits.ts"
 import { Patch } from "./stored/Patch.ts"
 import { TransactionWrite } from "./transactions/Transactions.ts"
 

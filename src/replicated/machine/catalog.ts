@@ -16,11 +16,11 @@ import {
 } from "effect"
 import { memoize } from "effect/Function"
 import { messageOf } from "../../internal/messageOf.ts"
-import { ofText } from "../../model/digest/hash.ts"
+import { ofText } from "../../model/hash.ts"
 import type { Catalog, ServiceVersion } from "../wire/Status.ts"
 import { propsOf, ReadOnly } from "./annotations.ts"
 import { uniqueIndexesIn } from "./commands/UniqueIndexes.ts"
-import { schemaOf } from "./parts.ts"
+import { schemaOf } from "./schemaParts.ts"
 import type * as Service from "./Service.ts"
 
 /** Replicas refuse properties that their Schemas do not name; see `Exact.ts`. */

@@ -5,7 +5,7 @@
  * @module
  */
 import { crc32 } from "../../internal/hashes.ts"
-import * as Hash from "../../model/digest/hash.ts"
+import * as Hash from "../../model/hash.ts"
 import { isObject, type Properties } from "../../model/storable/freeze.ts"
 
 /** From this length on, a call into the runtime is faster than a loop. */

@@ -172,7 +172,7 @@ export interface TelemetrySink {
 }
 
 /** Makes the sink of a node with these services. */
-export const makeOutlet = (origin: string, services: Context.Context<never>): TelemetrySink => {
+export const makeTelemetrySink = (origin: string, services: Context.Context<never>): TelemetrySink => {
   // A fiber that yields would be overtaken by the next one.
   const runFork = Effect.runForkWith(Context.add(services, Scheduler.PreventSchedulerYield, true))
   const guarded = Effect.catchCause((cause) => Effect.logWarning("a handler's log, span or metric is lost", cause))

@@ -11,13 +11,13 @@ import * as JsonLength from "../../model/JsonLength.ts"
 import * as Slot from "../../model/Slot.ts"
 import { type DecidedSlot, ForeignCommand, type NodeFailed, type Snapshot } from "../../protocols/ReplicatedLog.ts"
 import type { Batch } from "../machine/Batch.ts"
-import { type LoggedPart, toPart, toWriteSet } from "../machine/chain/Chain.ts"
+import { type LoggedPart, toPart, toWriteSet } from "../machine/Chain.ts"
 import { toBatch } from "../machine/commands/packing.ts"
 import * as Results from "../machine/commands/results.ts"
 import type { Evaluation } from "../machine/Evaluator.ts"
 import * as Image from "../machine/snapshot/Image.ts"
-import { costOfRow, type Work } from "../machine/snapshot/json.ts"
-import { UnsupportedEntry } from "../machine/StateMachine.ts"
+import { costOfRow, type Work } from "../machine/snapshot/Work.ts"
+import { UnsupportedEntry } from "../machine/UnsupportedEntry.ts"
 import type { WriteSet } from "../machine/WriteSet.ts"
 import type { Compactor } from "./Compactor.ts"
 import { type Core, inSlices } from "./core.ts"
@@ -85,7 +85,7 @@ const warnIfTooLong = ({ parts }: Snapshot, { own: { mostBytes } }: MemoryBudget
     `the snapshot has about ${mebibytes(bytes)} of data, and this node has room for ${
       mebibytes(mostBytes)
     }. It may run out ` +
-      "of memory now: raise --max-old-space-size (docs/capacity.md)",
+      "of memory now: raise --max-old-space-size (docs/limits.md#memory)",
   )
 }
 

@@ -225,9 +225,9 @@ export class ClientConnection implements Connection {
     keys: ReadonlyArray<Key> | undefined,
   ): messages.Response | undefined {
     const full = this.with.full()
-    const { nowMs, remembered, sessions } = this.with.machine
+    const { nowMs, idempotencyCache, sessions } = this.with.machine
     if (full === undefined || sessions.knows(call.session, call.request)) return undefined
-    if (keys?.some((key) => remembered.knows(key, nowMs))) return undefined
+    if (keys?.some((key) => idempotencyCache.knows(key, nowMs))) return undefined
     const refusal = refusalOfGrowth(accepted, full)
     return refusal && responseTo(call, refusal)
   }

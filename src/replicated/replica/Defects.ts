@@ -5,8 +5,8 @@
  */
 import { Clock, Effect, FiberSet, Formatter, Metric, type Scope } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
-import { rowsPerBatch } from "../machine/DueWork.ts"
 import type { Evaluator } from "../machine/Evaluator.ts"
+import { maxDueRowsPerBatch } from "../machine/limits.ts"
 
 const counted = (where: string): Metric.Counter<number> =>
   Metric.counter("synod_service_defects_total", {
@@ -78,7 +78,7 @@ export class Backlogs {
   /** Call it after each batch that this node has evaluated. Warns once per backlog. */
   observe({ active, nowMs }: Evaluator): void {
     for (const { dueWork: { handledRows }, service: { name } } of active.services) {
-      if (handledRows < rowsPerBatch) this.warnAtMs.delete(name)
+      if (handledRows < maxDueRowsPerBatch) this.warnAtMs.delete(name)
       else this.continues(name, nowMs)
     }
   }

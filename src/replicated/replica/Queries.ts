@@ -135,7 +135,7 @@ export class Queries {
       momentOf(located.service),
       speculation,
     )
-    const locks = speculation && machine.transactions.locksToAwait(speculation.finish().footprint, awaited)
+    const locks = speculation && machine.transactions.locksToAwait(speculation.finish().lockSet, awaited)
     return { exit, hasToldTime: machine.hasToldTime, obstacle: machine.obstacle, locks }
   }
 

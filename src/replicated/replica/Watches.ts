@@ -4,7 +4,7 @@
  * @module
  */
 import type { Timers } from "../../internal/time/Timers.ts"
-import type { ChangeHistory, Changes, Indexed, Link } from "../machine/Changes.ts"
+import type { ChangeHistory, Changes, Indexed, TopicLink } from "../machine/Changes.ts"
 import { Changed, ChangesCompacted, type Response, Unavailable, Watching } from "../wire/messages.ts"
 import { include, type Position, type Topics } from "../wire/watches.ts"
 
@@ -183,7 +183,7 @@ class WatcherGroup {
   }
 
   /** Pairs each watch with the changes of a call that concern it. Changes whose topics are unknown concern every watch. */
-  *concernedBy(changes: Changes, topics: ReadonlyArray<Link> | undefined): Generator<readonly [Watcher, Changes]> {
+  *concernedBy(changes: Changes, topics: ReadonlyArray<TopicLink> | undefined): Generator<readonly [Watcher, Changes]> {
     const watches = topics === undefined ? this.watches : this.ofAll
     for (const watch of watches) yield [watch, changes]
     if (topics === undefined || this.watches.size === this.ofAll.size) return

@@ -180,16 +180,16 @@ export class Identification {
   /** What a new batch should propose; `undefined` if the log has this cluster's id, or cannot get one yet. */
   get founding(): Founding | undefined {
     const { host, machine } = this
-    if (host === undefined || machine.history?.source === host.source()) return undefined
+    if (host === undefined || machine.logDigest?.source === host.source()) return undefined
     const id = host.proposedId()
     return id === undefined ? undefined : { id, source: host.source() }
   }
 
   /** Call it after the state machine has changed. The log of a restored cluster begins with the id of another one. */
   observe(): void {
-    const { host, machine: { history } } = this
-    if (host === undefined || history === undefined || history.source !== host.source()) return
-    if (host.identity().id === null) host.identified({ id: history.id, ancestors: history.ancestors })
+    const { host, machine: { logDigest } } = this
+    if (host === undefined || logDigest === undefined || logDigest.source !== host.source()) return
+    if (host.identity().id === null) host.identified({ id: logDigest.id, ancestors: logDigest.ancestors })
     for (const wake of this.waiters) wake()
     this.waiters.clear()
   }

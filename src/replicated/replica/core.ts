@@ -25,9 +25,9 @@ import { isChangeInPlace } from "../../model/storable/freeze.ts"
 import { type NodeFailed, ReplicatedLog, type ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import type { Compiled } from "../machine/Procedure.ts"
 import type { OnChanges } from "../machine/ServiceInstance.ts"
-import { advance, type Work } from "../machine/snapshot/json.ts"
+import { advance, type Work } from "../machine/snapshot/Work.ts"
 import { StateMachine } from "../machine/StateMachine.ts"
-import { makeOutlet } from "../machine/telemetry.ts"
+import { makeTelemetrySink } from "../machine/telemetry.ts"
 import * as Defects from "./Defects.ts"
 import { MemoryBudget } from "./MemoryBudget.ts"
 import type { Options } from "./options.ts"
@@ -110,7 +110,7 @@ export const makeCore: (
       fork(Effect.logWarning(`service "${service}" is slow: ${advice}`))
     const origin = Math.abs(seed()).toString(36)
     const onChanges: OnChanges = (...change) => watches.changed(...change)
-    const machine = new Machine(services, onDefect, onChanges, onCopy, onSlowState, makeOutlet(origin, context))
+    const machine = new Machine(services, onDefect, onChanges, onCopy, onSlowState, makeTelemetrySink(origin, context))
     return {
       ...{ self, origin, log, machine, watches, budget, backlogs, onDefect, compactAfterLength, results },
       ...{ hostClock, timers, after: timers.after, nowMs, seed, draw, runFork, fork, forkSoon, broken },

@@ -167,11 +167,11 @@ export class Checkpoints {
   }
 
   private get present(): Checkpoint {
-    const { history } = this.machine
+    const { logDigest } = this.machine
     return {
       from: this.from,
       end: this.end,
-      log: history === undefined ? null : { since: history.since, digest: history.digest },
+      log: logDigest === undefined ? null : { since: logDigest.since, digest: logDigest.digest },
       services: this.machine.digests(),
     }
   }
@@ -202,7 +202,7 @@ export const warningOf = (divergence: Divergence): string =>
   `${divergence.nodes.join(" and ")} differ ${where(divergence)}. ${
     causeOf(divergence.service)
   }. A node that differs from ` +
-  "a majority stops by itself; otherwise see docs/divergence.md"
+  "a majority stops by itself; otherwise see docs/monitoring.md#replicas-differ"
 
 /** This replica differs from a majority: in a service, or in its log (`null`). The cause lies in the slots from `from` up to `end`. */
 export class Diverged extends Schema.TaggedError<Diverged>()("Diverged", {
@@ -216,6 +216,6 @@ export class Diverged extends Schema.TaggedError<Diverged>()("Diverged", {
     return `${this.node} differs from the majority (${this.majority.join(", ")}) ${where(this)}. ${
       causeOf(this.service)
     }. ` +
-      `Then move its directory away, and start ${this.node} on an empty one with --disk replaced (docs/divergence.md)`
+      `Then move its directory away, and start ${this.node} on an empty one with --disk replaced (docs/monitoring.md#replicas-differ)`
   }
 }

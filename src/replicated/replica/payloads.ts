@@ -7,10 +7,12 @@
 import { Cause, Exit, Predicate, PrimaryKey, Schema } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import { CheckedJson } from "../../model/Json.ts"
-import { digestOf, type Key, maxKeyLength } from "../machine/IdempotencyCache.ts"
+import { digestOf, type Key } from "../machine/IdempotencyCache.ts"
+import { maxIdempotencyKeyLength } from "../machine/limits.ts"
+import type { Located } from "../machine/MachineState.ts"
 import type * as Provided from "../machine/Provided.ts"
 import { type Fullness, unavailable } from "../machine/Service.ts"
-import type { Located, StateMachine } from "../machine/StateMachine.ts"
+import type { StateMachine } from "../machine/StateMachine.ts"
 import { isWithin, maxDepth } from "../wire/limits.ts"
 import * as messages from "../wire/messages.ts"
 import { lackOf } from "../wire/wording.ts"
@@ -98,8 +100,8 @@ export const keysOf = (
   caller: Provided.Values | undefined,
 ): ReadonlyArray<Key> | string | undefined => {
   if (idempotencyKey === undefined && !hasPrimaryKey(payload)) return undefined
-  if (idempotencyKey !== undefined && (idempotencyKey === "" || idempotencyKey.length > maxKeyLength)) {
-    return `an idempotency key has 1 to ${maxKeyLength} characters; use a UUID, for example`
+  if (idempotencyKey !== undefined && (idempotencyKey === "" || idempotencyKey.length > maxIdempotencyKeyLength)) {
+    return `an idempotency key has 1 to ${maxIdempotencyKeyLength} characters; use a UUID, for example`
   }
   const named = (...key: ReadonlyArray<string>) => ({
     name: digestOf([service, procedure, caller ?? {}, ...key]),

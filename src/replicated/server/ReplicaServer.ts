@@ -155,7 +155,7 @@ class ClientSocket {
    */
   readonly serve: Effect.Effect<never, Closed> = Effect.suspend(() => {
     const { connection, with: { clock, replica, settings: { frameBytes, framesPerSecond, node }, timers } } = this
-    const isWithinRate = ThrottledWarnings.limiter(framesPerSecond, () => monotonicMs(clock))
+    const isWithinRate = ThrottledWarnings.rateLimiter(framesPerSecond, () => monotonicMs(clock))
     const heartbeat = Heartbeat.start(timers, heartbeatMs, {
       beat: () => connection.ping(),
       silence: () => this.close("Silent", "nothing was heard for three heartbeats"),

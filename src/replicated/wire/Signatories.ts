@@ -4,7 +4,7 @@
  * @module
  */
 import { Option, Predicate, Redacted, Schema } from "effect"
-import { ofText } from "../../model/digest/hash.ts"
+import { ofText } from "../../model/hash.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { minSignatories } from "./limits.ts"
 

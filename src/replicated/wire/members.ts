@@ -13,7 +13,7 @@ export const service = "Synod.Members"
 /** The procedures: `List` returns a roster, and `Advance` takes a change and returns its progress or a refusal. */
 export type Procedure = "List" | "Advance"
 
-export const roster: SchemaCodec.JsonEdge<Roster> = SchemaCodec.make(Roster)
-export const change: SchemaCodec.JsonEdge<Change> = SchemaCodec.make(Change)
-export const progress: SchemaCodec.JsonEdge<Progress> = SchemaCodec.make(Progress)
-export const refusal: SchemaCodec.JsonEdge<ChangeRefused> = SchemaCodec.make(ChangeRefused)
+export const roster: SchemaCodec.JsonCodec<Roster> = SchemaCodec.make(Roster)
+export const change: SchemaCodec.JsonCodec<Change> = SchemaCodec.make(Change)
+export const progress: SchemaCodec.JsonCodec<Progress> = SchemaCodec.make(Progress)
+export const refusal: SchemaCodec.JsonCodec<ChangeRefused> = SchemaCodec.make(ChangeRefused)

@@ -77,5 +77,3 @@ export const statements = {
 
 /** The text of no responses: the bundle is spent, and its requests may have taken effect. */
 export const noResponses = "[]"
-
-export { maxAheadMs } from "./limits.ts" // FORWARD

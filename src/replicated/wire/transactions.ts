@@ -131,21 +131,21 @@ export interface End {
   readonly outcome: "committed" | "aborted"
 }
 
-const codec = <A>(schema: () => Schema.Codec<A, unknown>): () => SchemaCodec.JsonEdge<A> =>
+const codec = <A>(schema: () => Schema.Codec<A, unknown>): () => SchemaCodec.JsonCodec<A> =>
   once(() => SchemaCodec.make(schema()))
 
-export const call: () => SchemaCodec.JsonEdge<Call> = codec(() =>
+export const call: () => SchemaCodec.JsonCodec<Call> = codec(() =>
   Schema.Struct({ to: Name, ticket: Ticket, service: Schema.String, procedure: Schema.String, payload: CheckedJson })
 )
-export const order: () => SchemaCodec.JsonEdge<Order> = codec(() => Order)
-export const addressed: () => SchemaCodec.JsonEdge<Addressed> = codec(() => Schema.Struct({ to: Name, order: Order }))
-export const receipt: () => SchemaCodec.JsonEdge<Receipt> = codec(() =>
+export const order: () => SchemaCodec.JsonCodec<Order> = codec(() => Order)
+export const addressed: () => SchemaCodec.JsonCodec<Addressed> = codec(() => Schema.Struct({ to: Name, order: Order }))
+export const receipt: () => SchemaCodec.JsonCodec<Receipt> = codec(() =>
   Schema.Struct({ found: Schema.Array(Schema.Literals(["open", "committed", "aborted"])), nowMs: Schema.Natural })
 )
-export const identified: () => SchemaCodec.JsonEdge<Identified> = codec(() =>
+export const identified: () => SchemaCodec.JsonCodec<Identified> = codec(() =>
   Schema.Struct({ cluster: Cluster, nowMs: Schema.Natural, prefix: Name })
 )
-export const list: () => SchemaCodec.JsonEdge<ReadonlyArray<Listed>> = codec(() => Schema.Array(Listed))
-export const end: () => SchemaCodec.JsonEdge<End> = codec(() =>
+export const list: () => SchemaCodec.JsonCodec<ReadonlyArray<Listed>> = codec(() => Schema.Array(Listed))
+export const end: () => SchemaCodec.JsonCodec<End> = codec(() =>
   Schema.Struct({ name: Name, outcome: Schema.Literals(["committed", "aborted"]) })
 )

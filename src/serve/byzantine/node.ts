@@ -14,25 +14,25 @@ import * as View from "../../model/View.ts"
 import type { Admission } from "../../network/websocket/mod.ts"
 import type { LogProtocol } from "../../protocols/log/LogProtocol.ts"
 import type { CommandCheck } from "../../protocols/ReplicatedLog.ts"
-import { Question } from "../../replicated/client/PendingRequest.ts"
+import { InternalRequest } from "../../replicated/client/PendingRequest.ts"
 import * as QuorumClient from "../../replicated/client/quorum/QuorumClient.ts"
-import { type Asker, Link } from "../../replicated/client/Route.ts"
+import { Link, type LinkUser } from "../../replicated/client/Route.ts"
 import * as Transport from "../../replicated/client/Transport.ts"
-import { isTraced } from "../../replicated/machine/annotations.ts"
-import { propsOf, watchOf } from "../../replicated/machine/Middleware.ts"
+import { isTraced, propsOf } from "../../replicated/machine/annotations.ts"
+import { watchOf } from "../../replicated/machine/Middleware.ts"
 import type * as Service from "../../replicated/machine/Service.ts"
 import { Replica, ReplicatedClient } from "../../replicated/mod.ts"
 import { trustsOneNode } from "../../replicated/replica/byzantine/Bundles.ts"
-import * as ByzantineReplica from "../../replicated/replica/byzantine/make.ts"
+import * as ByzantineReplica from "../../replicated/replica/byzantine/ByzantineReplica.ts"
 import type { Signatories } from "../../replicated/wire/Signatories.ts"
 import { SqliteDisk } from "../../storage/sqlite/serve.ts"
 import { makeDeferredClient, makeRouter } from "../Application.ts"
+import { MaxMemoryBytes } from "../limits.ts"
 import { AddressBook } from "../membership/AddressBook.ts"
 import { Refusals } from "../membership/admission.ts"
 import type { Reach } from "../membership/lookUp.ts"
 import { checkDisk, NodeIdentity, type NodeIdentityService } from "../membership/Members.ts"
 import * as MembershipRecord from "../membership/MembershipRecord.ts"
-import { MostBytes } from "../memory.ts"
 import type { OwnKeys, Ports } from "../network/contract.ts"
 import { OwnRoutes } from "../network/routes.ts"
 import { ServerNetwork } from "../network/ServerNetwork.ts"
@@ -114,16 +114,16 @@ const ignore = () => {}
 /** Sends the latest relay to one node, and connects for that if necessary. */
 class RelaySender {
   readonly link: Link
-  private latest: Question | undefined
-  private readonly asker: Asker
+  private latest: InternalRequest | undefined
+  private readonly asker: LinkUser
 
   constructor(link: Link) {
     this.link = link
     this.asker = { opened: () => this.flush(), slow: ignore, silent: ignore, lost: ignore, take: ignore, retry: ignore }
-    link.tell(this.asker)
+    link.addUser(this.asker)
   }
 
-  send(question: Question): void {
+  send(question: InternalRequest): void {
     this.latest?.end()
     this.latest = question
     if (this.link.isOpen) this.flush()
@@ -142,7 +142,7 @@ const makeRelays: (
   const { after } = yield* Timers
   const senders = new Map(Array.from(transports, ([node, to]) => [node, new RelaySender(new Link(to, after))]))
   yield* Effect.addFinalizer(() => Effect.sync(() => senders.forEach(({ link }) => link.close())))
-  return (to, relay) => senders.get(to)?.send(new Question((id) => ({ ...relay, id }), ignore))
+  return (to, relay) => senders.get(to)?.send(new InternalRequest((id) => ({ ...relay, id }), ignore))
 })
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -261,9 +261,9 @@ const replicaOf = (
         keys,
         quota: settings.quota,
         compactAfterLength: settings.snapshotBytes,
-        patienceMs: 2 * Duration.toMillis(settings.electionTimeoutMax),
+        primaryTimeoutMs: 2 * Duration.toMillis(settings.electionTimeoutMax),
         relay: yield* makeRelays(othersOf(settings, reach)),
-        mostBytes: yield* MostBytes,
+        mostBytes: yield* MaxMemoryBytes,
         diskBytes: Effect.orElseSucceed(sizeBytes, () => 0),
         diskFormat: (yield* ServerDisk).format,
         results: yield* (yield* ServerDisk).results(settings),

@@ -15,7 +15,7 @@ import * as View from "../../model/View.ts"
 import type { Admission } from "../../network/websocket/mod.ts"
 import * as ViewsDisk from "../../protocols/reconfiguration/diskLayer.ts"
 import * as ClusterVersion from "../../replicated/machine/ClusterVersion.ts"
-import type { Host } from "../../replicated/replica/Host.ts"
+import type { Host } from "../../replicated/replica/cluster.ts"
 import type { Status } from "../../replicated/wire/messages.ts"
 import { SqliteDisk, type SqliteDiskService } from "../../storage/sqlite/mod.ts"
 import { type Protocols, settingsFor } from "../protocols.ts"
@@ -263,7 +263,7 @@ export const checkDisk = Effect.fnUntraced(
       const problem =
         `${violation.problem}. Keep the directory for a bug report, and start ${node} on an empty one with ` +
         `--disk replaced. If most nodes have stopped, start them with another version than ${violation.version} ` +
-        "(docs/divergence.md)"
+        "(docs/monitoring.md#a-violated-invariant)"
       return yield* new MembershipRecord.DiskRetired({ problem })
     }
     if (isRestored && members.length === 0 && (yield* disk.isReplaced)) {

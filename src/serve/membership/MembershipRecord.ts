@@ -4,7 +4,7 @@
  * @module
  */
 import { Deferred, Effect, Schema, Semaphore } from "effect"
-import { ofText } from "../../model/digest/hash.ts"
+import { ofText } from "../../model/hash.ts"
 import type { Membership } from "../../model/Membership.ts"
 import * as Starts from "../../model/Starts.ts"
 import type { SqliteDiskService } from "../../storage/sqlite/mod.ts"

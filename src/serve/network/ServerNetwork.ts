@@ -16,12 +16,12 @@ import type { Transport } from "../../replicated/client/Transport.ts"
 import { Replica, ReplicatedClient } from "../../replicated/mod.ts"
 import * as Server from "../../replicated/server/mod.ts"
 import * as Http from "../../services/http/mod.ts"
-import { directRoutes } from "../../services/http/procedures/routes.ts"
+import { directRoutes } from "../../services/http/procedures.ts"
 import { path as backupPath, snapshotPath } from "../backup/format.ts"
 import * as Backup from "../backup/route.ts"
+import { minClients, reservedFiles } from "../limits.ts"
 import type { AddressBook } from "../membership/AddressBook.ts"
 import { NodeIdentity } from "../membership/Members.ts"
-import { minClients, reservedFiles } from "../memory.ts"
 import { builtIn, NodeServices } from "../services.ts"
 import type { Member } from "../settings/Member.ts"
 import type { OtherCluster } from "../settings/otherClusters.ts"
@@ -140,7 +140,7 @@ const optionsOf = Effect.fnUntraced(function* (settings: Settings) {
     node,
     listen: { hostname: listen, port: 0 },
     origins: Option.match(allowOrigin, { onNone: () => [], onSome: (origins) => origins.split(",") }),
-    limits: { connections: yield* roomForClients(Server.mostConnections) },
+    limits: { connections: yield* roomForClients(Server.maxConnections) },
     ...Option.isSome(token) ? { token: token.value } : {},
     ...Option.isSome(operatorToken) ? { operatorToken: operatorToken.value } : {},
     operatorPaths: [backupPath, snapshotPath, "/v1/members/"],

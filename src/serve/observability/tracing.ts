@@ -9,7 +9,7 @@ import { makeDataDirectory, problemOf } from "../../internal/files.ts"
 import { Recorder } from "../../model/Trace.ts"
 import * as Lines from "../../trace/lines.ts"
 import { Notes } from "../../trace/Notes.ts"
-import { maxTraceBytes } from "../memory.ts"
+import { maxTraceBytes } from "../limits.ts"
 import { InvalidSetting } from "../settings/load.ts"
 import type { Settings } from "../settings/settings.ts"
 

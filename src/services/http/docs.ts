@@ -22,7 +22,7 @@ import { prepare } from "./description.ts"
 import { Compacted, Ended } from "./events.ts"
 import { compileHttp, type Endpoint, type Failure, type HttpService, noContent, root } from "./HttpService.ts"
 import { ofCalls, ofCluster } from "./problems.ts"
-import { watchHeaders, watchQuery } from "./procedures/routes.ts"
+import { watchHeaders, watchQuery } from "./procedures.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Describes the routes of a service for OpenAPI.

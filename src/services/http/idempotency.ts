@@ -9,7 +9,7 @@ import { HttpServerRequest } from "effect/http/HttpServerRequest"
 import type { Procedure } from "../../replicated/client/calls.ts"
 import { Unavailable } from "../../replicated/client/errors.ts"
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
-import { maxKeyLength } from "../../replicated/machine/IdempotencyCache.ts"
+import { maxIdempotencyKeyLength } from "../../replicated/machine/limits.ts"
 import type { ReplicaService } from "../../replicated/wire/Connection.ts"
 import type { HeaderFields } from "../../replicated/wire/http.ts"
 
@@ -19,10 +19,10 @@ const keyOf = (headers: HeaderFields): string | undefined => headers["idempotenc
 /** The problem with a request's key, and its cure, if it has a wrong one. */
 export const problemWithKey = (headers: HeaderFields): string | undefined => {
   const key = keyOf(headers)
-  const isRight = key === undefined || (key.length > 0 && key.length <= maxKeyLength)
+  const isRight = key === undefined || (key.length > 0 && key.length <= maxIdempotencyKeyLength)
   return isRight
     ? undefined
-    : `the header Idempotency-Key takes 1 to ${maxKeyLength} characters: use a UUID, for example`
+    : `the header Idempotency-Key takes 1 to ${maxIdempotencyKeyLength} characters: use a UUID, for example`
 }
 
 /** What a replica knows of the versions in its cluster. */
@@ -64,5 +64,5 @@ export const parameter = {
   in: "header",
   required: false,
   description: "Requests with the same key take effect once within an hour, and get the same answer.",
-  schema: { type: "string", minLength: 1, maxLength: maxKeyLength },
+  schema: { type: "string", minLength: 1, maxLength: maxIdempotencyKeyLength },
 }

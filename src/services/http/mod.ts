@@ -18,7 +18,7 @@ import * as Docs from "./docs.ts"
 import { handlers } from "./handlers.ts"
 import { Access } from "./HttpService.ts"
 import { keyedOnceUpgraded, type Versions } from "./idempotency.ts"
-import * as Procedures from "./procedures/routes.ts"
+import * as Procedures from "./procedures.ts"
 import * as Refusals from "./refusals.ts"
 
 export type { Versions } from "./idempotency.ts"

@@ -9,7 +9,7 @@
 import { Duration, Effect, Formatter, Iterable, Option, Schema, SchemaTransformation } from "effect"
 import * as Table from "../../model/Table.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
-import { isWithin, maxDepth } from "../../replicated/wire/Depth.ts"
+import { isWithin, maxDepth } from "../../replicated/wire/limits.ts"
 import { foreverMs, maxAnswerLength, maxRowsPerCall, minLeaseMs, minReserveBytes } from "../limits.ts"
 
 /**

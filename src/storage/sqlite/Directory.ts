@@ -36,8 +36,8 @@ import {
   withFile,
 } from "./files.ts"
 import * as Format from "./format.ts"
-import { type Meta, Records } from "./journal/Records.ts"
 import { convert, Database } from "./older.ts"
+import { type Meta, Records } from "./Records.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Only one process uses a directory at a time.

@@ -164,7 +164,7 @@ export const explain = (cause: unknown, files?: Files, whatIfDamaged: string = c
   return { isDamage: false, problem: `${problem}; ${cureOf(problem)}` }
 }
 
-/** Why the directory is refused. docs/disks.md says what to do about each reason. */
+/** Why the directory is refused. docs/monitoring.md#disk-errors says what to do about each reason. */
 export const Reason = Schema.Literals(["InUse", "Empty", "NotEmpty", "NotOurs", "TooNew", "Damaged", "Unusable"])
 export type Reason = typeof Reason.Type
 

@@ -11,7 +11,7 @@ import type { Write } from "../Storage.ts"
 import { Damage } from "./failures.ts"
 import { type Files, sizeOf } from "./files.ts"
 import * as Format from "./format.ts"
-import { Meta, Records } from "./journal/Records.ts"
+import { Meta, Records } from "./Records.ts"
 
 type Row = { readonly [column: string]: SQLOutputValue }
 

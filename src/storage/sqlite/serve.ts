@@ -13,7 +13,7 @@ import { type Contents, StorageError, type StorageService, type Write } from "..
 import { type Directory, open, type Options } from "./Directory.ts"
 import { cureOfDamageWhileRunning, DirectoryRefused, explain, Missing } from "./failures.ts"
 import { bytesIn, ownerOnly } from "./files.ts"
-import type { Guard, MetaChange } from "./journal/Records.ts"
+import type { Guard, MetaChange } from "./Records.ts"
 
 /** What the program and the operator of a node can do with its disk, beyond the contract of Storage. */
 export interface SqliteDiskService {

@@ -4,7 +4,7 @@
  * @module
  */
 import { Console, Effect, Exit, Queue, Schema, type Scope, Stream } from "effect"
-import * as Process from "../../internal/process/Process.ts"
+import * as Process from "../../internal/Process.ts"
 import { Schedule } from "../faults/Schedule.ts"
 import { live } from "./Day.ts"
 import { plan } from "./Plan.ts"

@@ -10,7 +10,7 @@ import type { NodeId } from "../../model/NodeId.ts"
 import type { Rows } from "../../model/table/Rows.ts"
 import type { LogProtocol } from "../../protocols/log/LogProtocol.ts"
 import { CommandTooLong } from "../../protocols/ReplicatedLog.ts"
-import { type Link, type Part, toPart } from "../../replicated/machine/chain/Chain.ts"
+import { type Link, type Part, toPart } from "../../replicated/machine/Chain.ts"
 import type { LeaderEvaluator, Policy } from "../../replicated/machine/LeaderEvaluator.ts"
 import { StateMachine } from "../../replicated/machine/StateMachine.ts"
 import { isFields, isRows } from "../../replicated/machine/stored/Stored.ts"
@@ -19,10 +19,9 @@ import { DepotClients, depotSituations, type TableSize } from "../deploys/DepotC
 import { generationOf, perGeneration } from "../deploys/orders.ts"
 import { Rollouts, rolloutSituations } from "../deploys/Rollouts.ts"
 import { between, oneOf } from "./chance.ts"
-import { serviceClaims } from "./claims.ts"
+import { ignoringUndeclared, logFaultSituations, serviceClaims } from "./claims.ts"
 import { type DeploymentConfig, drawDeploymentConfig, foundersOf, machinesOf } from "./node/config.ts"
 import type { Deployment, Software } from "./node/Deployment.ts"
-import { ignoringUndeclared, mishapSituations } from "./node/situations.ts"
 import * as Node from "./node/trial.ts"
 import { defectInWords } from "./services/audit/Journal.ts"
 import { loadOn, setupOf, UnderlyingProtocol } from "./services/subject.ts"
@@ -262,7 +261,7 @@ export const deploys = (bug: Bug = {}): Subject => ({
   name: "deploys",
   takesProtocol: true,
   needsWriteSets: true,
-  ...serviceClaims([...rolloutSituations, ...machineSituations, ...mishapSituations, ...depotSituations]),
+  ...serviceClaims([...rolloutSituations, ...machineSituations, ...logFaultSituations, ...depotSituations]),
   draw: Effect.gen(function* () {
     const protocol = yield* UnderlyingProtocol
     const config = yield* drawConfig(protocol)

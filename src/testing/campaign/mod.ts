@@ -5,8 +5,8 @@
  */
 export { bank } from "./bank/subject.ts"
 export * as Campaign from "./Campaign.ts"
-export * as CommitProtocols from "./commit/protocols.ts"
-export { ofCommit } from "./commit/subject.ts"
+export * as CommitProtocols from "./commitProtocols.ts"
+export { ofCommit } from "./commit.ts"
 export { ofConsensus } from "./consensus/subject.ts"
 export * as Coverage from "./Coverage.ts"
 export * as Day from "./Day.ts"

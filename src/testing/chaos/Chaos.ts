@@ -10,7 +10,7 @@ import { counted } from "../../internal/counted.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { withoutTwin } from "../../model/twin.ts"
-import { bearsLies, type Claims, maxLiars } from "../../protocols/Claims.ts"
+import { type Claims, maxLiars, toleratesByzantine } from "../../protocols/Claims.ts"
 import * as WebSocketClient from "../../replicated/client/mod.ts"
 import { ReplicatedClient, type ReplicatedClientService } from "../../replicated/mod.ts"
 import type { PublicKeys } from "../../replicated/wire/Signatories.ts"
@@ -381,7 +381,7 @@ export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effe
   writeFileSync(`${directory}/schedule.json`, JSON.stringify(schedule, undefined, 2))
   yield* check(schedule)
   const liars = liarsOf(schedule)
-  const tolerated = bearsLies(claims) ? maxLiars(nodes) : 0
+  const tolerated = toleratesByzantine(claims) ? maxLiars(nodes) : 0
 
   const depot = service === "deploys" ? { command: DeployLoad.commandOf(0) } : undefined
   const live = yield* startNodes({ ...options, ...depot }, clusters, liars, reporter)

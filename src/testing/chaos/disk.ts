@@ -14,7 +14,7 @@ import {
   segmentsIn,
   sizeOf,
 } from "../../storage/sqlite/files.ts"
-import { allIn } from "../../storage/sqlite/journal/Segments.ts"
+import { decodeFrames } from "../../storage/sqlite/Segments.ts"
 
 /** A sector of a disk. */
 const pageBytes = 512
@@ -30,7 +30,7 @@ const latestIn = (directory: string): readonly [path: string, bytes: Uint8Array]
   const files = filesOf(directory)
   for (const segment of segmentsIn(files).toReversed()) {
     const bytes = readFileSync(segmentOf(files, segment))
-    const used = allIn(segment, bytes).reduce((sum, frame) => sum + frame.bytes.length, 0)
+    const used = decodeFrames(segment, bytes).reduce((sum, frame) => sum + frame.bytes.length, 0)
     if (used > 0) return [segmentOf(files, segment), bytes.subarray(0, used)]
   }
   const { database, writeAheadLog } = files

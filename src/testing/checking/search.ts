@@ -9,7 +9,7 @@
  */
 import { MutableHashMap, Option } from "effect"
 import { violated } from "../../internal/invariant.ts"
-import { at, Rows } from "../../internal/rows/Rows.ts"
+import { at, Rows } from "../../internal/Rows.ts"
 import type { Meter, Spent } from "./Budget.ts"
 import { type History, type Operation, operations } from "./History.ts"
 import type { Model } from "./Model.ts"

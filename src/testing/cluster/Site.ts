@@ -24,16 +24,16 @@ import { withoutTwin } from "../../model/twin.ts"
 import { Network } from "../../network/mod.ts"
 import * as Heartbeat from "../../network/websocket/Heartbeat.ts"
 import type { Admission } from "../../network/websocket/settings.ts"
-import { bearsLies } from "../../protocols/Claims.ts"
+import { toleratesByzantine } from "../../protocols/Claims.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import type { Transport } from "../../replicated/client/Transport.ts"
 import { Replica, ReplicatedClient } from "../../replicated/mod.ts"
 import { AskStatus, type Request, type Status } from "../../replicated/wire/messages.ts"
 import { ByzantineModule } from "../../serve/byzantine/module.ts"
 import * as ByzantineNode from "../../serve/byzantine/node.ts"
+import { MaxMemoryBytes } from "../../serve/limits.ts"
 import type { Reach } from "../../serve/membership/lookUp.ts"
 import { NodeIdentity } from "../../serve/membership/Members.ts"
-import { MostBytes } from "../../serve/memory.ts"
 import { Server, ServerDisk, ServerNetwork } from "../../serve/mod.ts"
 import { OwnRoutes } from "../../serve/network/routes.ts"
 import type { ServerDiskService } from "../../serve/ServerDisk.ts"
@@ -224,14 +224,15 @@ const serve = Effect.fnUntraced(
         reachOther: () => Effect.succeed(reach),
         checkFree: () => Effect.void,
       })
-    const isByzantine = options.protocols?.some((one) => one.name === settings.protocol && bearsLies(one)) === true
+    const isByzantine =
+      options.protocols?.some((one) => one.name === settings.protocol && toleratesByzantine(one)) === true
     const credentials = isByzantine ? { privateKey: "unused" } : { secret: "unused" }
     const all = { ...settings, ...credentials, node, directory: "unused", disk: kind }
     const keysOf = ({ members }: Settings) => SimulatedKeys.ofNode(node, members.map(({ id }) => id))
     const surroundings = Context.make(ServerDisk, disk).pipe(
       Context.add(ServerNetwork, { portsOf, keysOf }),
       Context.add(ByzantineModule, Effect.succeed(ByzantineNode)),
-      Context.add(MostBytes, maxBytes),
+      Context.add(MaxMemoryBytes, maxBytes),
       Context.merge(references),
     )
     yield* Effect.provideContext(Layer.build(Server.layer({ ...options, settings: all, onFailure })), surroundings)

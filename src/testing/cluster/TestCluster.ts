@@ -7,7 +7,7 @@ import { Clock, Context, Effect, Layer, Random, References, Schedule, Scheduler 
 import { unknownOptionIn } from "../../internal/options.ts"
 import { Entropy } from "../../model/Entropy.ts"
 import { NodeId } from "../../model/NodeId.ts"
-import { bearsLies } from "../../protocols/Claims.ts"
+import { toleratesByzantine } from "../../protocols/Claims.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { make as makeClient, ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { Transport } from "../../replicated/client/Transport.ts"
@@ -262,7 +262,7 @@ const answer = Effect.fnUntraced(function* (request: Request) {
 })
 
 const isByzantine = ({ protocol = defaultName, protocols }: OneCluster): boolean =>
-  protocols?.some((one) => one.name === protocol && bearsLies(one)) === true
+  protocols?.some((one) => one.name === protocol && toleratesByzantine(one)) === true
 
 const startCluster = Effect.fnUntraced(function* (
   cluster: string,

@@ -4,7 +4,7 @@
  * @module
  */
 import type { Batch } from "../../replicated/machine/Batch.ts"
-import { idOf } from "../../replicated/machine/chain/Chain.ts"
+import { idOf } from "../../replicated/machine/Chain.ts"
 import type { Evaluation } from "../../replicated/machine/Evaluator.ts"
 import type { LeaderEvaluator, Policy } from "../../replicated/machine/LeaderEvaluator.ts"
 import type { StateMachine } from "../../replicated/machine/StateMachine.ts"

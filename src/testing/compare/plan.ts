@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import { bearsLies } from "../../protocols/Claims.ts"
+import { toleratesByzantine } from "../../protocols/Claims.ts"
 import type { Protocol } from "../../protocols/Protocol.ts"
 import { at } from "./at.ts"
 import { maxNodes } from "./limits.ts"
@@ -42,7 +42,7 @@ export class InvalidComparison extends Schema.TaggedError<InvalidComparison>()("
  * fault.
  */
 export const sizeOf = (protocol: Protocol, nodes: number): number =>
-  bearsLies(protocol) ? Math.max(nodes, protocol.sizes.least) : nodes
+  toleratesByzantine(protocol) ? Math.max(nodes, protocol.sizes.least) : nodes
 
 /** The networks of a comparison. */
 export interface Plan {

@@ -9,9 +9,9 @@ import { type Duration, Effect, Exit, Option, Random, Schedule, Scope } from "ef
 import { NodeId } from "../../model/NodeId.ts"
 import { majority, type Quorums } from "../../model/Quorum.ts"
 import { Network, type NetworkService } from "../../network/Network.ts"
-import { bearsLies, type Claims, type LogClaims, nearestSize } from "../../protocols/Claims.ts"
+import { type Claims, type LogClaims, nearestSize, toleratesByzantine } from "../../protocols/Claims.ts"
 import type { LogProtocol } from "../../protocols/log/LogProtocol.ts"
-import { type Pace, settle } from "../../protocols/log/settings.ts"
+import { settle, type Tuning } from "../../protocols/log/settings.ts"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import type { Options } from "../../protocols/Roles.ts"
 import { makeDisk, Storage } from "../../storage/mod.ts"
@@ -126,7 +126,7 @@ export interface Member {
   /** Majorities. They are stated only for an even number of members, which a node would otherwise refuse. */
   readonly quorums?: Quorums
   /** Short timeouts and small messages. */
-  readonly pace: Pace
+  readonly pace: Tuning
   /** How long a proposal or a read may wait before it fails. */
   readonly timeout: Duration.Input
   /** Whether the node has lost a disk. */
@@ -195,7 +195,7 @@ export const startLog = Effect.fnUntraced(
     const members = membersOf(size)
     const quorums = majority(size)
     const common = { ...logSettings, members, ...size % 2 === 0 && { quorums } }
-    const rules = bearsLies(subject) ? undefined : subject.engineOf?.(yield* settle(quorums))
+    const rules = toleratesByzantine(subject) ? undefined : subject.engineOf?.(yield* settle(quorums))
     const choosesAlone = ({ id }: LogNode) => rules?.chooses?.([id], members) ?? rules?.quorums?.phase2 === 1
     const nodes = yield* Effect.forEach(
       members,

@@ -10,8 +10,8 @@
  */
 import { Clock, Console, Duration, Effect, type Scope } from "effect"
 import { type Counts, exploration } from "./exploration.ts"
-import { InvalidModel } from "./InvalidModel.ts"
 import * as Layout from "./Layout.ts"
+import { InvalidModel } from "./Layout.ts"
 import { defaultMaxBytes, defaultMaxStates } from "./limits.ts"
 import type { Model } from "./Model.ts"
 import { formatProgress, type Progress, type Report } from "./Report.ts"

@@ -8,8 +8,26 @@ import * as Address from "../../model/Address.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import type { Role } from "../../role/Role.ts"
 import { encoder, rename, type Renaming, text } from "./Canonical.ts"
-import { InvalidModel } from "./InvalidModel.ts"
 import { type Action, type Client, type Crashes, environment, type Model, type World } from "./Model.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The error for a model that cannot be explored.
+
+/**
+ * The model is inconsistent, or asks for something that the explorer cannot enumerate. `problem` says how to fix it.
+ */
+export class InvalidModel extends Schema.TaggedError<InvalidModel>()("InvalidModel", {
+  model: Schema.String,
+  problem: Schema.String,
+}) {
+  /** The model's name and its problem. */
+  override get message(): string {
+    return `model "${this.model}": ${this.problem}`
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Validates a model, and gives each role of each node its place in a global state.
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Finds mistakes in a model.

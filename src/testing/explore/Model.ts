@@ -13,7 +13,7 @@
 import { NodeId } from "../../model/NodeId.ts"
 import type * as Message from "../../role/Message.ts"
 import type * as Role from "../../role/Role.ts"
-import type { AnyProgram, Situation } from "../../role/Step.ts"
+import type { AnyProgram, StepContext } from "../../role/Step.ts"
 import * as Trace from "../../trace/Trace.ts"
 import type { Envelope, Event } from "./Event.ts"
 import { always, eventually, leadsTo, type Makers, type Property, sometimes, type View } from "./Property.ts"
@@ -88,7 +88,7 @@ export const client = <State extends object, Receives extends Message.Any>(
 /** When an action can happen, and whether it has to. */
 export interface ActionOptions<State> {
   /** The guard: whether the action is possible. It may look at the whole world through `view`. Default: always. */
-  when?(state: State, situation: Situation, view: View): boolean
+  when?(state: State, situation: StepContext, view: View): boolean
   /** Whether it never has to happen, like a fault. No fairness applies to it then. Default: false. */
   readonly optional?: boolean
 }
@@ -100,17 +100,17 @@ export interface Action extends ActionOptions<object> {
   /** The role that takes the step; found by its name. */
   readonly role: Role.Role
   /** Runs the step, as a handler does. */
-  run(state: object, situation: Situation): AnyProgram<object>
+  run(state: object, situation: StepContext): AnyProgram<object>
 }
 
 /** Makes a spontaneous action for every node that has this role. `run` is written like a handler. */
 export const action = <State extends object, Receives extends Message.Any, const Next extends State>(
   name: string,
   role: Role.Role<State, Receives>,
-  run: (state: State, situation: Situation) => AnyProgram<Next>,
+  run: (state: State, situation: StepContext) => AnyProgram<Next>,
   options: ActionOptions<State> = {},
 ): Action => {
-  const erased: { run(state: State, situation: Situation): AnyProgram<State> } = { run }
+  const erased: { run(state: State, situation: StepContext): AnyProgram<State> } = { run }
   return { ...options, name, role, run: erased.run }
 }
 

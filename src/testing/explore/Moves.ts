@@ -5,7 +5,7 @@
  * @module
  */
 import { invariant } from "../../internal/invariant.ts"
-import { at } from "../../internal/rows/Rows.ts"
+import { at } from "../../internal/Rows.ts"
 import * as Address from "../../model/Address.ts"
 import { type Actor, crashable } from "./Layout.ts"
 import { type Client, environment } from "./Model.ts"

@@ -4,7 +4,7 @@
  * @module
  */
 import type { Schema, SchemaAST } from "effect"
-import { Rows } from "../../internal/rows/Rows.ts"
+import { Rows } from "../../internal/Rows.ts"
 import * as Address from "../../model/Address.ts"
 import { freeze, isSolid as isSolidThrough } from "../../model/storable/freeze.ts"
 import * as Storable from "../../model/storable/Storable.ts"

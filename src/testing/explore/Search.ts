@@ -4,7 +4,7 @@
  * @module
  */
 import { CachedPredicate } from "./CachedPredicate.ts"
-import { InvalidModel } from "./InvalidModel.ts"
+import { InvalidModel } from "./Layout.ts"
 import type { Model } from "./Model.ts"
 import type { Property } from "./Property.ts"
 import type { Report } from "./Report.ts"

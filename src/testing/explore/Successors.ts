@@ -4,7 +4,7 @@
  * @module
  */
 import { Formatter } from "effect"
-import { at } from "../../internal/rows/Rows.ts"
+import { at } from "../../internal/Rows.ts"
 import { CachedPredicate } from "./CachedPredicate.ts"
 import { type Actor, crashable } from "./Layout.ts"
 import { type Choice, Choices, crashRank, Draft, type Move, Moves, type SendList } from "./Moves.ts"

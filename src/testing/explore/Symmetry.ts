@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { at, withRoom } from "../../internal/rows/Rows.ts"
+import { at, withRoom } from "../../internal/Rows.ts"
 import * as Address from "../../model/Address.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { permutations, rename, type Renaming } from "./Canonical.ts"

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { at, Rows, withRoom } from "../../internal/rows/Rows.ts"
+import { at, Rows, withRoom } from "../../internal/Rows.ts"
 import type { Orders } from "./Canonical.ts"
 import type { Layout } from "./Layout.ts"
 import type { Crashes, Firings, History } from "./Model.ts"

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { at } from "../../internal/rows/Rows.ts"
+import { at } from "../../internal/Rows.ts"
 import * as Address from "../../model/Address.ts"
 import { textOf } from "../../trace/json.ts"
 import { partAt } from "../../trace/page/picture.ts"

@@ -7,7 +7,7 @@
  * @module
  */
 import { Formatter } from "effect"
-import { at, withRoom } from "../../internal/rows/Rows.ts"
+import { at, withRoom } from "../../internal/Rows.ts"
 import * as Address from "../../model/Address.ts"
 import { CachedPredicate } from "./CachedPredicate.ts"
 import { normalise, text } from "./Canonical.ts"

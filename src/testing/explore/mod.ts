@@ -6,7 +6,7 @@
 export type * from "./Counterexample.ts"
 export { draw } from "./draw.ts"
 export * as Explore from "./Explore.ts"
-export * from "./InvalidModel.ts"
+export { InvalidModel } from "./Layout.ts"
 export * as Model from "./Model.ts"
 export {
   emittedIn,

@@ -15,7 +15,7 @@ import type { Dice } from "./Dice.ts"
 import type { Fault } from "./Fault.ts"
 
 /** Who forges, and among whom. */
-export interface Means {
+export interface LiarOptions {
   readonly nodes: ReadonlyArray<NodeId>
   /** The keys of the lying node, if it has any. It cannot sign for another node. */
   readonly keys: Keys | undefined
@@ -42,10 +42,10 @@ const fieldsOf = (value: object): ReadonlyArray<readonly [string, unknown]> =>
  * It serves one node, whose messages must be plain JSON.
  */
 export class Forger {
-  readonly #options: Means
+  readonly #options: LiarOptions
   readonly #earlier = new Map<string, Array<unknown>>()
 
-  constructor(options: Means) {
+  constructor(options: LiarOptions) {
     this.#options = options
   }
 
@@ -130,7 +130,7 @@ export class Forger {
 }
 
 /** A lie in the messages of a node. */
-export type Falsehood = Extract<Fault, { readonly _tag: "Misreport" | "Equivocate" | "Resend" | "Misanswer" }>
+export type MessageLie = Extract<Fault, { readonly _tag: "Misreport" | "Equivocate" | "Resend" | "Misanswer" }>
 
 /** A message in its encoded form, and its two ends. */
 export interface Datagram {
@@ -145,7 +145,7 @@ const maxEarlierMessages = 4
 /** Stands between a node and its network, and lies in its name. */
 export class Liar {
   /** The lies that it tells now. */
-  lies: ReadonlyArray<Falsehood> = []
+  lies: ReadonlyArray<MessageLie> = []
   readonly #dice: Dice
   readonly #forger: Forger
   /** What each message has become. A broadcast is one object for all receivers, so they all get the same. */
@@ -153,7 +153,7 @@ export class Liar {
   /** Earlier messages, its own and those of others, by kind. Rare kinds stay longest. */
   readonly #earlier = new Map<unknown, Array<Datagram>>()
 
-  constructor(options: Means) {
+  constructor(options: LiarOptions) {
     this.#dice = options.dice
     this.#forger = new Forger(options)
   }
@@ -202,7 +202,7 @@ export class Liar {
     }))
   }
 
-  #tells(tag: Falsehood["_tag"]): boolean {
+  #tells(tag: MessageLie["_tag"]): boolean {
     return this.lies.some((lie) => lie._tag === tag && this.#dice.isDrawn(lie.likelihood))
   }
 }

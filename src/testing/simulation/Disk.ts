@@ -4,12 +4,12 @@
  * @module
  */
 import { Duration, Effect, Number, type Random } from "effect"
-import { MemoryEngine } from "../../storage/rows/MemoryEngine.ts"
+import { MemoryEngine } from "../../storage/rows/Engine.ts"
 import { Stores } from "../../storage/rows/Store.ts"
 import {
   type BehavingDisk,
   type Contents,
-  diskThat,
+  makeDiskWith,
   type Settled,
   StorageError,
   type StorageService,
@@ -238,7 +238,7 @@ export class Disk {
   /** Makes a medium that holds these writes. No fault touches them. */
   #make(initial: ReadonlyArray<Write> = []): BehavingDisk {
     let isInstalled = false
-    const medium = diskThat({
+    const medium = makeDiskWith({
       wait: Effect.suspend(() => isInstalled ? this.#wait : Effect.void),
       settle: (writes) => isInstalled ? this.#settle(writes) : { durable: initial, told: Effect.void },
     })

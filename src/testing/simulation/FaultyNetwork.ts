@@ -19,7 +19,7 @@ import {
 } from "../../network/Network.ts"
 import { Dice } from "../faults/Dice.ts"
 import { type Fault, isLie } from "../faults/Fault.ts"
-import { type Falsehood, Liar } from "../faults/Liar.ts"
+import { Liar, type MessageLie } from "../faults/Liar.ts"
 import { ActiveSet } from "./ActiveSet.ts"
 import { Events, type Listen, notSimulated } from "./Events.ts"
 import { kindOf } from "./TriggeredFault.ts"
@@ -225,7 +225,7 @@ export class Twins {
 /** An in-memory network that faults can disturb. */
 export interface FaultyNetwork extends MemoryNetworkService {
   /** Begins a fault. Returns a function that ends it. */
-  readonly hinder: (fault: LinkFault | Replay | Falsehood | Twin) => () => void
+  readonly hinder: (fault: LinkFault | Replay | MessageLie | Twin) => () => void
   /** The liar of a node that has lied, for its answers to clients, which do not go over this network. */
   readonly liar: (node: NodeId) => Liar | undefined
   /** The network as the twin of a node sees it. The twin reaches others while a `Twin` fault lasts. */
@@ -320,7 +320,7 @@ export const makeFaultyNetwork: (
   const lose = (envelope: Envelope, why: string) => recorder?.({ _tag: "Lost", ...envelope, why })
   const links: FaultyLinks = new FaultyLinks({ nodes, twins, dice, listen, send: network.send, lose })
   const liars = new Map<NodeId, Liar>()
-  const lies = new ActiveSet<Falsehood>((all) => {
+  const lies = new ActiveSet<MessageLie>((all) => {
     for (const { node } of all) {
       if (!liars.has(node)) liars.set(node, new Liar({ nodes, keys: keyring(node), dice }))
     }

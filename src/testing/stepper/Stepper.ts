@@ -4,8 +4,8 @@
  * @module
  */
 import { Console, Effect, Schema, type Scope, Semaphore } from "effect"
-import { InvalidModel } from "../explore/InvalidModel.ts"
 import * as Layout from "../explore/Layout.ts"
+import { InvalidModel } from "../explore/Layout.ts"
 import type { History, Model } from "../explore/Model.ts"
 import { look, type PositionState, search, type ServedModel, type Work } from "./answers.ts"
 import { type PageState, Position } from "./api.ts"

@@ -7,7 +7,7 @@ import { crc32 } from "../../internal/hashes.ts"
 import { violated } from "../../internal/invariant.ts"
 import { textOf } from "../../trace/json.ts"
 import type { MessageSnapshot, Snapshot, Transition } from "../explore/Counterexample.ts"
-import { InvalidModel } from "../explore/InvalidModel.ts"
+import { InvalidModel } from "../explore/Layout.ts"
 import { snapshotOf } from "../explore/Tracer.ts"
 import { causeOf, choiceOf, receivedIn, type Step, type Walker } from "../explore/Walker.ts"
 

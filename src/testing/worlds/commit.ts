@@ -6,14 +6,15 @@
 import { NodeId } from "../../model/NodeId.ts"
 import { BeginCommit, Vote } from "../../protocols/commit/messages.ts"
 import type { State } from "../../protocols/commit/participating.ts"
-import { makeAcceptor } from "../../protocols/paxos-commit/Acceptor.ts"
-import { makeLeader } from "../../protocols/paxos-commit/Leader.ts"
-import { makeParticipant as makePaxosParticipant } from "../../protocols/paxos-commit/Participant.ts"
+import {
+  makeAcceptor,
+  makeLeader,
+  makeParticipant as makePaxosParticipant,
+} from "../../protocols/paxos-commit/roles.ts"
 import { makeSite } from "../../protocols/three-phase-commit/Site.ts"
-import { makeCoordinator } from "../../protocols/two-phase-commit/Coordinator.ts"
-import { makeParticipant } from "../../protocols/two-phase-commit/Participant.ts"
+import { makeCoordinator, makeParticipant } from "../../protocols/two-phase-commit/roles.ts"
 import * as Role from "../../role/Role.ts"
-import type { AnyProgram, Situation } from "../../role/Step.ts"
+import type { AnyProgram, StepContext } from "../../role/Step.ts"
 import * as Model from "../explore/Model.ts"
 import { always, leadsTo, type Property, sometimes } from "../explore/Property.ts"
 
@@ -86,8 +87,8 @@ const liveness = (role: Participant, node: string): Property =>
     ({ down, state }) => down(node) || state(role, node).status !== "prepared",
   )
 
-const voting = (role: Participant, vote: Vote["vote"]) => (state: State, situation: Situation): AnyProgram<State> =>
-  role.handle(state, { _tag: "Message", message: Vote({ vote }) }, situation) ?? Role.ignore(state)
+const voting = (role: Participant, vote: Vote["vote"]) => (state: State, context: StepContext): AnyProgram<State> =>
+  role.handle(state, { _tag: "Message", message: Vote({ vote }) }, context) ?? Role.ignore(state)
 
 /** A resource votes at any time. After a restart, it may vote no without a request. */
 const votes = (role: Participant): ReadonlyArray<Model.Action> => [
@@ -98,9 +99,9 @@ const votes = (role: Participant): ReadonlyArray<Model.Action> => [
 /** A participant whose resource says yes within the step that asks it. */
 const votingYes = (role: Participant): Participant => ({
   ...role,
-  *handle(before, stimulus, situation) {
-    const state = yield* role.handle(before, stimulus, situation) ?? Role.ignore(before)
-    return state.asked === null ? state : yield* voting(role, "yes")(state, situation)
+  *handle(before, stimulus, context) {
+    const state = yield* role.handle(before, stimulus, context) ?? Role.ignore(before)
+    return state.asked === null ? state : yield* voting(role, "yes")(state, context)
   },
 })
 

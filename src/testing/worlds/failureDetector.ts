@@ -5,14 +5,14 @@
  */
 import { Schema } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
-import { timeout } from "../../protocols/failure-detector/Criterion.ts"
+import { Suspecting } from "../../protocols/DetectorRole.ts"
 import {
   type Alive,
   type AreYouAlive,
   type DetectorOptions,
   type DetectorState,
   makeDetector,
-  Suspecting,
+  timeout,
 } from "../../protocols/failure-detector/Detector.ts"
 import type { Role } from "../../role/Role.ts"
 import * as Model from "../explore/Model.ts"

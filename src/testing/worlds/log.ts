@@ -13,12 +13,12 @@ import { entryAt } from "../../protocols/log/Entry.ts"
 import * as Image from "../../protocols/log/Image.ts"
 import { agree, decidedIsHeld, type Decisions, valid } from "../../protocols/log/invariants.ts"
 import { Compact, PreVoted, Propose, ReadIndex, Resign } from "../../protocols/log/messages.ts"
-import type { ReplicaOptions } from "../../protocols/log/ReplicaOptions.ts"
+import type { ReplicaOptions } from "../../protocols/log/settings.ts"
 import { type LogState, PreCandidate } from "../../protocols/log/state.ts"
 import { cancelTimer, setTimer } from "../../role/Command.ts"
 import type * as Message from "../../role/Message.ts"
 import { ignore, type Role, type Stimulus } from "../../role/Role.ts"
-import type { Situation } from "../../role/Step.ts"
+import type { StepContext } from "../../role/Step.ts"
 import * as Model from "../explore/Model.ts"
 import { always, type Property, sometimes } from "../explore/Property.ts"
 import {
@@ -42,14 +42,14 @@ export const wipeable = <State extends object, Receives extends Message.Any>(
 ): Role<State, Receives> => ({
   ...role,
   timers: [...role.timers, "Wipe"],
-  *handle(state, stimulus, situation) {
+  *handle(state, stimulus, context) {
     if (stimulus._tag === "Start") yield* setTimer("Wipe", 0)
     if (stimulus._tag !== "Timer" || stimulus.name !== "Wipe") {
-      return yield* role.handle(state, stimulus, situation) ?? ignore(state)
+      return yield* role.handle(state, stimulus, context) ?? ignore(state)
     }
     for (const timer of role.timers) yield* cancelTimer(timer)
-    const empty = afresh.initial(situation)
-    return yield* afresh.handle(empty, { _tag: "Start" }, situation) ?? ignore(empty)
+    const empty = afresh.initial(context)
+    return yield* afresh.handle(empty, { _tag: "Start" }, context) ?? ignore(empty)
   },
 })
 
@@ -127,11 +127,11 @@ export const skippingPreVotes = <State extends Replaceable, Own extends Message.
   replica: Role<State, Common | Own>,
 ): Role<State, Common | Own> => ({
   ...replica,
-  handle(state, stimulus, situation) {
+  handle(state, stimulus, context) {
     const stands = stimulus._tag === "Timer" && stimulus.name === "Election" && state.mode._tag !== "Rejoining"
-    if (!stands) return replica.handle(state, stimulus, situation)
-    const mode = PreCandidate({ nonce: 0, agreed: situation.members })
-    return replica.handle({ ...state, mode }, { _tag: "Message", message: PreVoted({ nonce: 0 }) }, situation)
+    if (!stands) return replica.handle(state, stimulus, context)
+    const mode = PreCandidate({ nonce: 0, agreed: context.members })
+    return replica.handle({ ...state, mode }, { _tag: "Message", message: PreVoted({ nonce: 0 }) }, context)
   },
 })
 
@@ -144,7 +144,7 @@ export const confined = <State extends Replaceable, Own extends Message.Any>(
   mayStand: (state: State) => boolean,
   isLost: (message: Common | Own) => boolean,
 ): Role<State, Common | Own> => {
-  const happens = (state: State, stimulus: Stimulus<Common | Own>, { from }: Situation): boolean => {
+  const happens = (state: State, stimulus: Stimulus<Common | Own>, { from }: StepContext): boolean => {
     if (stimulus._tag === "Message") {
       return isAsked(stimulus.message) ? from.node === Model.environment : !isLost(stimulus.message)
     }
@@ -152,8 +152,8 @@ export const confined = <State extends Replaceable, Own extends Message.Any>(
   }
   return {
     ...replica,
-    handle: (state, stimulus, situation) =>
-      happens(state, stimulus, situation) ? replica.handle(state, stimulus, situation) : undefined,
+    handle: (state, stimulus, context) =>
+      happens(state, stimulus, context) ? replica.handle(state, stimulus, context) : undefined,
   }
 }
 
@@ -343,11 +343,11 @@ export const compaction = <State extends Replaceable, Own extends Message.Any>(
   role: Role<State, Common | Own>,
   compacts: Compactions["compacts"],
 ): Model.Action =>
-  Model.action("Compact", role, (state: State, situation) => {
+  Model.action("Compact", role, (state: State, context) => {
     const end = Slot.advance(state.snapshot.end)
-    if (end > Math.min(state.chosen, compacts[situation.self.node] ?? 0)) return ignore(state)
+    if (end > Math.min(state.chosen, compacts[context.self.node] ?? 0)) return ignore(state)
     const message = Compact({ end, parts: nextParts(state) })
-    return role.handle(state, { _tag: "Message", message }, situation) ?? ignore(state)
+    return role.handle(state, { _tag: "Message", message }, context) ?? ignore(state)
   })
 
 /**

@@ -5,7 +5,6 @@
  */
 import { Schema } from "effect"
 import { majority, type Quorums } from "../../model/Quorum.ts"
-import { Acceptor } from "../../protocols/paxos/Acceptor.ts"
 import {
   type Acceptances,
   agree,
@@ -15,10 +14,9 @@ import {
   record,
   valid,
 } from "../../protocols/paxos/invariants.ts"
-import { makeLearner } from "../../protocols/paxos/Learner.ts"
 import { Propose } from "../../protocols/paxos/messages.ts"
-import { makeProposer } from "../../protocols/paxos/Proposer.ts"
-import { patience } from "../../protocols/paxos/roles.ts"
+import { Acceptor, makeLearner, makeProposer } from "../../protocols/paxos/roles.ts"
+import { defaultTimeouts } from "../../protocols/Timeouts.ts"
 import * as Model from "../explore/Model.ts"
 import { always, eventually, type Property, sometimes } from "../explore/Property.ts"
 
@@ -75,7 +73,7 @@ export const duel = (name: string, {
   quorums = majority(acceptors),
   retries = 0,
 }: World = {}): Model.Model<Acceptances> => {
-  const role = proposer(quorums, patience)
+  const role = proposer(quorums, defaultTimeouts)
   return Model.make({
     name,
     nodes: {
@@ -99,7 +97,7 @@ export const overheard = (
   model: Model.Model<Acceptances>,
   quorums: Quorums = majority(3),
 ): Model.Model<Acceptances> => {
-  const learner = makeLearner(quorums, patience.poll)
+  const learner = makeLearner(quorums, defaultTimeouts.poll)
   const learned = always<Acceptances>("a learner decides only a chosen value", (view) => {
     const { mode } = view.state(learner, "l")
     return mode._tag === "Learning" || chosen(view.history, atLeast(quorums.phase2)).includes(mode.value)
@@ -113,8 +111,8 @@ export const overheard = (
  */
 export const progress = (name: string, acceptors = 3): Model.Model<undefined> => {
   const quorums = majority(acceptors)
-  const proposer = makeProposer(quorums, patience)
-  const learner = makeLearner(quorums, patience.poll)
+  const proposer = makeProposer(quorums, defaultTimeouts)
+  const learner = makeLearner(quorums, defaultTimeouts.poll)
   return Model.make({
     name,
     nodes: { p: [proposer, learner], ...Model.everywhere(names("a", acceptors), Acceptor) },

@@ -127,27 +127,27 @@ const suspectingViewService = (first: View, servers: ReadonlyArray<ServerId>, ch
 /** A server that starts in the first view. Clients reach it only while it is primary, which keeps the world small. */
 const staged = (server: Server, view: View, lost: ReadonlyArray<string>): Server => ({
   ...server,
-  *handle(state, stimulus, situation) {
+  *handle(state, stimulus, context) {
     if (stimulus._tag === "Message") {
       const { _tag } = stimulus.message._tag === "Paxos" ? stimulus.message.message : stimulus.message
       const isRequest = _tag === "Propose" || _tag === "ReadIndex"
-      const isServed = state.mode._tag === "Leader" && situation.from.node === Model.environment
-      const isLost = lost.includes(_tag) || lost.includes(`${_tag} to ${situation.self.node}`)
+      const isServed = state.mode._tag === "Leader" && context.from.node === Model.environment
+      const isLost = lost.includes(_tag) || lost.includes(`${_tag} to ${context.self.node}`)
       if (isRequest ? !isServed : isLost) return state
     }
-    const next = yield* server.handle(state, stimulus, situation) ?? Role.ignore(state)
+    const next = yield* server.handle(state, stimulus, context) ?? Role.ignore(state)
     if (state.disk > 0) return next
-    const message = situation.self.node === "a" ? NewView({ view }) : StartView({ view, start: Slot.make(0) })
-    return yield* server.handle(next, { _tag: "Message", message }, situation) ?? Role.ignore(next)
+    const message = context.self.node === "a" ? NewView({ view }) : StartView({ view, start: Slot.make(0) })
+    return yield* server.handle(next, { _tag: "Message", message }, context) ?? Role.ignore(next)
   },
 })
 
 /** The mistake of a primary that answers a read without asking its backups. */
 export const readsAlone = (server: Server): Server => ({
   ...server,
-  *handle(state, stimulus, situation) {
+  *handle(state, stimulus, context) {
     if (stimulus._tag !== "Message" || stimulus.message._tag !== "ReadIndex") {
-      return yield* server.handle(state, stimulus, situation) ?? Role.ignore(state)
+      return yield* server.handle(state, stimulus, context) ?? Role.ignore(state)
     }
     yield* send(client, ReadAt({ slot: state.chosen, requests: [stimulus.message.request] }))
     return state
@@ -187,20 +187,20 @@ export const failOver = (name: string, world: World = {}): Model.Model<History> 
   const member = makeMember(options)
   const role = staged(mistake(suspects === undefined ? makeServer(options) : member), first, lost)
 
-  const suspect = Model.action("takes a member for dead", member, function* (state, situation) {
-    const dead = suspects?.[situation.self.node]
+  const suspect = Model.action("takes a member for dead", member, function* (state, context) {
+    const dead = suspects?.[context.self.node]
     if (dead === undefined || state.decree.proposer.round > 0 || state.disk > 1 || state.view.number > changes) {
       return state
     }
     const roster = Roster.presume(servers.filter(({ node }) => node !== dead))
-    const ping = { _tag: "Message", message: pingOf(state, situation) } as const
+    const ping = { _tag: "Message", message: pingOf(state, context) } as const
     return {
-      ...yield* member.handle({ ...state, roster }, ping, situation) ?? Role.ignore(state),
+      ...yield* member.handle({ ...state, roster }, ping, context) ?? Role.ignore(state),
       roster: state.roster,
     }
   })
-  const wipe = Model.action("loses its disk", role, function* (state, situation) {
-    return situation.self.node === wiped && state.disk === 1 ? { ...role.initial(situation), disk: 2 } : state
+  const wipe = Model.action("loses its disk", role, function* (state, context) {
+    return context.self.node === wiped && state.disk === 1 ? { ...role.initial(context), disk: 2 } : state
   })
   const replaced = wiped === undefined ? [] : [{ ...onFirstDisk(wiped), disk: 2 }]
   const service = { [viewService.node]: [suspectingViewService(first, [...servers, ...replaced], changes)] }

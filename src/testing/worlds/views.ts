@@ -11,15 +11,14 @@ import * as View from "../../model/View.ts"
 import { Decided } from "../../protocols/log/events.ts"
 import { agree, type Decisions, record } from "../../protocols/log/invariants.ts"
 import { Propose } from "../../protocols/log/messages.ts"
-import { Entered } from "../../protocols/reconfiguration/messages.ts"
 import { makeReplica } from "../../protocols/reconfiguration/Replica.ts"
 import * as Seal from "../../protocols/reconfiguration/seal.ts"
 import type { Cluster, Protocol } from "../../protocols/reconfiguration/Setup.ts"
-import type { State } from "../../protocols/reconfiguration/state.ts"
+import { Entered, type State } from "../../protocols/reconfiguration/state.ts"
 import { cancelTimer, setTimer } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
-import { nested, release } from "../../role/nested.ts"
 import { ignore, type Role } from "../../role/Role.ts"
+import { nested, release } from "../../role/runStep.ts"
 import * as Model from "../explore/Model.ts"
 import { always, eventually, sometimes } from "../explore/Property.ts"
 import { type Replaceable, skippingPreVotes, small } from "./log.ts"
@@ -107,13 +106,13 @@ const replicaOf = (node: string, cluster: Cluster, world: World): Role<State> =>
     ...replica,
     timers: [...replica.timers, "Wipe"],
     initial: (start) => ({ ...replica.initial(start), pending: Log.fromIterable(pending) }),
-    *handle(state, stimulus, situation) {
+    *handle(state, stimulus, context) {
       if (stimulus._tag === "Start" && node === wiped) yield* setTimer("Wipe", 0)
       if (stimulus._tag === "Timer" && stimulus.name === "Wipe") {
         for (const timer of replica.timers) yield* cancelTimer(timer)
-        return yield* afresh.handle(afresh.initial(situation), { _tag: "Start" }, situation) ?? ignore(state)
+        return yield* afresh.handle(afresh.initial(context), { _tag: "Start" }, context) ?? ignore(state)
       }
-      const { outputs, state: next } = yield* nested(replica, state, stimulus, situation)
+      const { outputs, state: next } = yield* nested(replica, state, stimulus, context)
       yield* release(outputs.filter((output) => !("message" in output && lost.includes(output.message._tag))))
       const mayStand = stands[node] === (next.current?.number ?? 1) && next.mode._tag === "Follower"
       if (!mayStand) yield* cancelTimer("Election")

@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { platform } from "../../../bench/harness/platform.ts"
-import { start } from "../../../src/internal/process/Process.ts"
+import { start } from "../../../src/internal/Process.ts"
 
 it.effect("a process that has ended is reported with its last error line, even if its output closed first", () =>
   Effect.gen(function* () {

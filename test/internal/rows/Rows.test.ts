@@ -1,5 +1,5 @@
 import { expect, it } from "vitest"
-import { type Hash, murmur, Rows } from "../../../src/internal/rows/Rows.ts"
+import { type Hash, murmur, Rows } from "../../../src/internal/Rows.ts"
 
 /** All rows of up to three integers from -2 to 7, in a seeded random order. */
 const rows = (): ReadonlyArray<ReadonlyArray<number>> => {

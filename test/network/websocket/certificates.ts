@@ -108,7 +108,7 @@ const authorityIn = async (directory: string): Promise<Identity> => {
   } catch (error) {
     return refuse(
       `${certificate} exists, and cannot sign: ${messageOf(error)}. Put its key into authority.key, ` +
-        "or name another directory and change the authority (docs/tls.md)",
+        "or name another directory and change the authority (docs/security.md#change-the-authority)",
     )
   }
 }

@@ -6,8 +6,8 @@ import { Recorder } from "../../../src/model/Trace.ts"
 import { type Envelope, Link, Network } from "../../../src/network/mod.ts"
 import type { Options } from "../../../src/protocols/commit/mod.ts"
 import { AtomicCommit, Resource, type ResourceService, type Work } from "../../../src/protocols/mod.ts"
-import type { CommitProtocol } from "../../../src/testing/campaign/commit/protocols.ts"
-import { Resources, workOf } from "../../../src/testing/campaign/commit/subject.ts"
+import { Resources, workOf } from "../../../src/testing/campaign/commit.ts"
+import type { CommitProtocol } from "../../../src/testing/campaign/commitProtocols.ts"
 import { Cluster } from "../../../src/testing/simulation/mod.ts"
 
 export const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]

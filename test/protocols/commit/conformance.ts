@@ -1,8 +1,8 @@
 /** What every `AtomicCommit` must do. */
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, type Scope } from "effect"
-import type { CommitProtocol } from "../../../src/testing/campaign/commit/protocols.ts"
-import { workOf } from "../../../src/testing/campaign/commit/subject.ts"
+import { workOf } from "../../../src/testing/campaign/commit.ts"
+import type { CommitProtocol } from "../../../src/testing/campaign/commitProtocols.ts"
 import { live } from "../../support/seeds.ts"
 import { a, b, c, delayMs, everywhere, members, participants, settle, start, x, y, z } from "./cluster.ts"
 

@@ -1,8 +1,8 @@
 /** How every `AtomicCommit` deletes its records, and stays safe without them. */
 import { describe, expect } from "@effect/vitest"
 import { Effect } from "effect"
-import type { CommitProtocol } from "../../../src/testing/campaign/commit/protocols.ts"
-import { leftovers, workOf } from "../../../src/testing/campaign/commit/subject.ts"
+import { leftovers, workOf } from "../../../src/testing/campaign/commit.ts"
+import type { CommitProtocol } from "../../../src/testing/campaign/commitProtocols.ts"
 import { a, delayMs, everywhere, members, participants, settle, start, x, y, z } from "./cluster.ts"
 import { simulated } from "./conformance.ts"
 

@@ -2,8 +2,8 @@
 import { describe, expect } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { Storage, type StorageService, type Write } from "../../../src/storage/mod.ts"
-import { type CommitProtocol, twoPhase } from "../../../src/testing/campaign/commit/protocols.ts"
-import { leftovers } from "../../../src/testing/campaign/commit/subject.ts"
+import { leftovers } from "../../../src/testing/campaign/commit.ts"
+import { type CommitProtocol, twoPhase } from "../../../src/testing/campaign/commitProtocols.ts"
 import { a, everywhere, members, notebook, settle, start, x, y } from "./cluster.ts"
 import { simulated } from "./conformance.ts"
 

@@ -5,7 +5,7 @@ import { Slot } from "../../../src/model/mod.ts"
 import { multiPaxos } from "../../../src/protocols/multipaxos/mod.ts"
 import { raft } from "../../../src/protocols/raft/mod.ts"
 import { viewstamped } from "../../../src/protocols/viewstamped/mod.ts"
-import { diskThat } from "../../../src/storage/Storage.ts"
+import { makeDiskWith } from "../../../src/storage/Storage.ts"
 import { simulate } from "../../support/simulate.ts"
 import { elected, id, Machine, machines, startAll } from "./machines.ts"
 
@@ -20,7 +20,7 @@ for (const protocol of [multiPaxos, raft, viewstamped]) {
   const stored = Effect.fnUntraced(function* (mostSyncs: number) {
     let written: Array<number> | undefined = undefined
     let hangs = true
-    const { crash, storage } = diskThat({
+    const { crash, storage } = makeDiskWith({
       wait: Effect.suspend(() => hangs && written?.length === mostSyncs ? Effect.never : Effect.void),
       settle: (writes) => {
         const parts = writes.flatMap((one) => one._tag === "ChangeLog" && one.log.includes(".parts") ? one.writes : [])

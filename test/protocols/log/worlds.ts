@@ -3,7 +3,7 @@ import { Log } from "../../../src/model/mod.ts"
 import type { LogState } from "../../../src/protocols/log/mod.ts"
 import type { Message } from "../../../src/role/mod.ts"
 import type { Reach, Replaceable } from "../../../src/testing/worlds/log.ts"
-import type { Readings } from "../../../src/testing/worlds/logReads.ts"
+import type { Readings } from "../../../src/testing/worlds/logProperties.ts"
 
 /** The nodes that lead one after the other if a world does not say who may stand, and the node that never leads. */
 export interface Cast {

@@ -11,7 +11,7 @@ import {
   type ReplicatedLogService,
 } from "../../../src/protocols/ReplicatedLog.ts"
 import { ReplicatedClient, type ReplicatedService, type Transport } from "../../../src/replicated/mod.ts"
-import * as Replica from "../../../src/replicated/replica/byzantine/make.ts"
+import * as Replica from "../../../src/replicated/replica/byzantine/ByzantineReplica.ts"
 import { codec, type Proposal } from "../../../src/replicated/replica/byzantine/Proposal.ts"
 import type { Request, Response } from "../../../src/replicated/wire/messages.ts"
 import { type Bundle, statements } from "../../../src/replicated/wire/signed.ts"
@@ -166,7 +166,7 @@ const start = Effect.fnUntraced(function* ({ own, services = [] }: Options) {
       services: [KeyValue, LockServer, Election, Counter, Misfit, ...services],
       keys: yield* Keys.ofNode(node, nodes),
       quota: 1_000_000,
-      patienceMs: 2000,
+      primaryTimeoutMs: 2000,
       relay: (to, relay) => cluster.replicas.get(to)?.connect(() => {}).request({ ...relay, id: 1 }),
       ...own?.(node),
     }).pipe(Effect.provideService(ReplicatedLog, cluster.logOf(node)))

@@ -7,7 +7,7 @@ import type { ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.
 import { type CallError, ReplicatedService, type WatchError } from "../../../src/replicated/mod.ts"
 import { Call } from "../../../src/replicated/wire/messages.ts"
 import { loggedTo } from "../../support/loggedTo.ts"
-import { patronOn, replicaOn, world } from "../fixture.ts"
+import { replicaOn, scriptedOn, world } from "../fixture.ts"
 import type { ScriptedClient } from "../ScriptedClient.ts"
 import { as, Auth, byPassword, Caller, clientOn, definition, Denied, Till, TooLittle } from "./till.ts"
 
@@ -19,8 +19,8 @@ const tillOn = (log: ReplicatedLogService, middleware?: typeof Auth.Service) =>
     (context) => Effect.provide(Till.client, context),
   )
 
-const pay = (patron: ScriptedClient, session: string, more: Partial<Call>) =>
-  patron.ask((id) =>
+const pay = (scripted: ScriptedClient, session: string, more: Partial<Call>) =>
+  scripted.ask((id) =>
     Call({ id, session, request: 0, settled: 0, service: "Till", procedure: "Pay", payload: { amount: 1 }, ...more })
   )
 
@@ -138,24 +138,24 @@ describe("middleware", () => {
     "gives a kept answer only to its caller, and does not deny what may have been done",
     (log) =>
       Effect.gen(function* () {
-        const patron = yield* patronOn(log, { services: [Till] })
-        const session = yield* patron.open
+        const scripted = yield* scriptedOn(log, { services: [Till] })
+        const session = yield* scripted.open
         const paid = { exit: { _tag: "Success", value: "ann paid 1" } }
-        expect(yield* pay(patron, session, { isFirst: true })).toMatchObject({ exit: { isDenial: true } })
-        expect(yield* pay(patron, session, as("ann"))).toMatchObject(paid)
-        expect(yield* pay(patron, session, as("ann"))).toMatchObject(paid)
+        expect(yield* pay(scripted, session, { isFirst: true })).toMatchObject({ exit: { isDenial: true } })
+        expect(yield* pay(scripted, session, as("ann"))).toMatchObject(paid)
+        expect(yield* pay(scripted, session, as("ann"))).toMatchObject(paid)
         const unknown = { _tag: "Unavailable", isFinal: true }
-        expect(yield* pay(patron, session, as("bob"))).toMatchObject(unknown)
-        expect(yield* pay(patron, session, { isFirst: false })).toMatchObject(unknown)
+        expect(yield* pay(scripted, session, as("bob"))).toMatchObject(unknown)
+        expect(yield* pay(scripted, session, { isFirst: false })).toMatchObject(unknown)
       }),
   )
 
   world("alone says who calls, whatever a client adds to its request", (log) =>
     Effect.gen(function* () {
-      const patron = yield* patronOn(log, { services: [Till] })
-      const [session, claim] = [yield* patron.open, { isFirst: true, provided: { Caller: "root" } }]
-      expect(yield* pay(patron, session, claim)).toMatchObject({ exit: { isDenial: true } })
-      expect(yield* pay(patron, session, { ...claim, ...as("ann") })).toMatchObject({ exit: { value: "ann paid 1" } })
+      const scripted = yield* scriptedOn(log, { services: [Till] })
+      const [session, claim] = [yield* scripted.open, { isFirst: true, provided: { Caller: "root" } }]
+      expect(yield* pay(scripted, session, claim)).toMatchObject({ exit: { isDenial: true } })
+      expect(yield* pay(scripted, session, { ...claim, ...as("ann") })).toMatchObject({ exit: { value: "ann paid 1" } })
     }))
 
   world("gets no overlong headers", (log) =>
@@ -314,8 +314,8 @@ world("a procedure that middleware would take for a watch is refused", (log) =>
 
 world("a guest who names an unknown procedure does not learn the others", (log) =>
   Effect.gen(function* () {
-    const patron = yield* patronOn(log, { services: [{ ...Till, open: true }] })
-    expect(yield* pay(patron, "none", { procedure: "x", guest: "an address" })).toMatchObject({
+    const scripted = yield* scriptedOn(log, { services: [{ ...Till, open: true }] })
+    expect(yield* pay(scripted, "none", { procedure: "x", guest: "an address" })).toMatchObject({
       problem: `service "Till" has no procedure "x"; check its name`,
     })
   }))

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest"
 import * as JsonLength from "../../../src/model/JsonLength.ts"
 import { Call, Configure, KeepAlive, Open } from "../../../src/replicated/machine/Batch.ts"
-import { standard } from "../../../src/replicated/machine/Limits.ts"
+import { standard } from "../../../src/replicated/machine/limits.ts"
 import * as Image from "../../../src/replicated/machine/snapshot/Image.ts"
 import { UnsupportedEntry } from "../../../src/replicated/machine/UnsupportedEntry.ts"
 import { batch, Bench, exitOf, success } from "../Bench.ts"

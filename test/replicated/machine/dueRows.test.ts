@@ -6,7 +6,7 @@ import * as Image from "../../../src/replicated/machine/snapshot/Image.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
 import { KeyValue } from "../../../src/services/keyvalue/mod.ts"
 import { Bench } from "../Bench.ts"
-import { patronOn, world } from "../fixture.ts"
+import { scriptedOn, world } from "../fixture.ts"
 
 const Alarm = Schema.Struct({ name: Schema.String, atMs: Schema.NullOr(Schema.Int) })
 const Alarms = Table.schema(Alarm, { key: ({ name }) => name, due: ({ atMs }) => atMs })
@@ -129,11 +129,11 @@ world(
   "Due rows: the leader adds entries until all are handled, although nobody calls",
   (log) =>
     Effect.gen(function* () {
-      const patron = yield* patronOn(log, { services: [House] })
-      const session = yield* patron.open
-      yield* patron.call(session, 0, "House.Set", { alarms: many(3000, 0) })
+      const scripted = yield* scriptedOn(log, { services: [House] })
+      const session = yield* scripted.open
+      yield* scripted.call(session, 0, "House.Set", { alarms: many(3000, 0) })
       yield* Effect.sleep("200 millis")
-      expect(yield* patron.call(session, 1, "House.Count")).toMatchObject({ exit: { value: 0 } })
+      expect(yield* scripted.call(session, 1, "House.Count")).toMatchObject({ exit: { value: 0 } })
     }),
 )
 

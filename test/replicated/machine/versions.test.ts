@@ -7,7 +7,7 @@ import { Call } from "../../../src/replicated/machine/Batch.ts"
 import { UnsupportedEntry } from "../../../src/replicated/machine/UnsupportedEntry.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
 import { Bench, success } from "../Bench.ts"
-import { patronOn, world } from "../fixture.ts"
+import { scriptedOn, world } from "../fixture.ts"
 
 const Seat = Schema.Struct({ row: Schema.Int, number: Schema.Int })
 const Old = ReplicatedService.make("Theatre", {
@@ -113,10 +113,10 @@ describe("StateMachine: a state whose Schema also decodes an older form", () => 
 describe("Replica: a client with a newer version of a service", () => {
   world("is refused with the name of the field that the replica does not know", (log) =>
     Effect.gen(function* () {
-      const patron = yield* patronOn(log, { services: [Old] })
-      const session = yield* patron.open
+      const scripted = yield* scriptedOn(log, { services: [Old] })
+      const session = yield* scripted.open
       for (const [procedure, payload, what] of newer) {
-        expect(yield* patron.call(session, 0, `Theatre.${procedure}`, payload)).toMatchObject({
+        expect(yield* scripted.call(session, 0, `Theatre.${procedure}`, payload)).toMatchObject({
           _tag: "Invalid",
           problem: expect.stringMatching(new RegExp(`payload does not match its Schema: .*${what}`, "s")),
         })

@@ -11,7 +11,7 @@ import {
   type ProposeError,
   type ReplicatedLogService,
 } from "../../../src/protocols/ReplicatedLog.ts"
-import { other, patronOn, world, writeSetsIn } from "../fixture.ts"
+import { other, scriptedOn, world, writeSetsIn } from "../fixture.ts"
 import { type ScriptedClient, valueOf } from "../ScriptedClient.ts"
 import { Counter } from "../services.ts"
 
@@ -30,7 +30,7 @@ const heldBack = Effect.fnUntraced(function* (log: ReplicatedLogService) {
     })
     return Deferred.await(failure)
   }
-  const client = yield* patronOn({ ...log, propose })
+  const client = yield* scriptedOn({ ...log, propose })
   const session = yield* client.open
   const add = (request: number, by: number) => client.call(session, request, "Counter.Add", { by })
   const begin = Effect.fnUntraced(function* (...amounts: ReadonlyArray<number>) {
@@ -69,7 +69,7 @@ describe("A batch under way", () => {
       const { begin, held, client } = yield* heldBack(log)
       yield* begin(1, 10)
       for (const at of [0, 0, 1, 0, 1]) yield* held[at]!.pass
-      expect([yield* count(client), yield* count(yield* patronOn(log, { id: other }))]).toEqual([11, 11])
+      expect([yield* count(client), yield* count(yield* scriptedOn(log, { id: other }))]).toEqual([11, 11])
     }))
 
   world("takes all later ones with it if the log refuses it", (log) =>
@@ -117,10 +117,10 @@ world(
           ? Effect.fail(new CommandTooLong({ length, maxLength: 130 }))
           : Effect.delay(log.propose(command), 10)
       }
-      const client = yield* patronOn({ ...log, propose }, { compactAfterLength: 1 })
+      const client = yield* scriptedOn({ ...log, propose }, { compactAfterLength: 1 })
       const call = yield* Effect.forkChild(client.call(yield* client.open, 0, "Counter.Add", { by: 3 }))
       yield* Effect.sleep(25)
-      const follower = yield* patronOn(log, { id: other })
+      const follower = yield* scriptedOn(log, { id: other })
       expect([yield* count(follower), valueOf(yield* Fiber.join(call)), yield* count(follower)]).toEqual([0, 3, 3])
     }),
 )
@@ -156,7 +156,7 @@ describe("A handler that takes long", () => {
       let losses = 1
       const propose: ReplicatedLogService["propose"] = (command) =>
         String(command).includes("Slow") && losses-- > 0 ? Effect.never : log.propose(command)
-      const client = yield* timed(patronOn({ ...log, propose }, { services: [Slow] }))
+      const client = yield* timed(scriptedOn({ ...log, propose }, { services: [Slow] }))
       const answer = Effect.timeout(client.call(yield* client.open, 0, "Slow.Take", { ms: 1000 }), "2 seconds")
       expect(valueOf(yield* answer)).toBe(1)
     }))
@@ -167,8 +167,8 @@ describe("A handler that takes long", () => {
       const late: ReplicatedLogService["propose"] = (command) =>
         Effect.delay(log.propose(command), String(command).includes("Slow") ? 1000 : 0)
       const [holder, successor] = [
-        yield* timed(patronOn({ ...log, propose: late }, { services })),
-        yield* patronOn(log, { services }),
+        yield* timed(scriptedOn({ ...log, propose: late }, { services })),
+        yield* scriptedOn(log, { services }),
       ]
       const session = yield* holder.open
       const long = yield* Effect.forkChild(holder.call(session, 0, "Slow.Take", { ms: 1000 }))
@@ -193,7 +193,7 @@ world("A change in place that cannot be stored is not acknowledged", (log) =>
         },
       },
     })
-    const client = yield* patronOn(log, { services: [Bytes] })
+    const client = yield* scriptedOn(log, { services: [Bytes] })
     const session = yield* client.open
     expect(yield* Effect.forEach([10, 3, 1], (by, request) => client.call(session, request, "Bytes.Add", { by })))
       .toMatchObject([

@@ -5,7 +5,7 @@ import { Rpc, RpcGroup } from "effect/rpc"
 import { ReadOnly, ReplicatedService } from "@synod/synod"
 import { Timers } from "../../../src/internal/time/Timers.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
-import { patronOn, world } from "../fixture.ts"
+import { scriptedOn, world } from "../fixture.ts"
 import { valueOf } from "../ScriptedClient.ts"
 
 /** Sends 40 reads. Each moves the replica's clock by 10 ms. Returns before any timer has fired. */
@@ -22,7 +22,7 @@ const crowd = Effect.fnUntraced(function* (log: ReplicatedLogService) {
       },
     },
   })
-  const client = yield* patronOn(log, { services: [Slow] }).pipe(
+  const client = yield* scriptedOn(log, { services: [Slow] }).pipe(
     Effect.updateService(Timers, (timers): Timers => ({
       ...timers,
       within: (_, run) => Option.some(run()),

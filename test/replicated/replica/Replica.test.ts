@@ -12,9 +12,9 @@ import {
 } from "../../../src/protocols/ReplicatedLog.ts"
 import { Batch } from "../../../src/replicated/machine/Batch.ts"
 import { toBatch } from "../../../src/replicated/machine/commands/packing.ts"
-import { standard } from "../../../src/replicated/machine/Limits.ts"
+import { standard } from "../../../src/replicated/machine/limits.ts"
 import * as messages from "../../../src/replicated/wire/messages.ts"
-import { gated, other, patronOn, replicaOn, self, world, writeSetsIn } from "../fixture.ts"
+import { gated, other, replicaOn, scriptedOn, self, world, writeSetsIn } from "../fixture.ts"
 import { ScriptedClient, valueOf } from "../ScriptedClient.ts"
 import { Forest } from "../services.ts"
 
@@ -46,7 +46,7 @@ describe("Replica: a client that waits for a leader", () => {
     (log) =>
       Effect.gen(function* () {
         const changes = yield* Queue.unbounded<Option.Option<NodeId>>()
-        const client = yield* patronOn({ ...log, leaderChanges: Stream.fromQueue(changes) })
+        const client = yield* scriptedOn({ ...log, leaderChanges: Stream.fromQueue(changes) })
         const first = yield* Effect.forkChild(client.awaitLeader(null))
         const unlikeSelf = yield* Effect.forkChild(client.awaitLeader(self))
         yield* Queue.offer(changes, Option.none())
@@ -66,7 +66,7 @@ describe("Replica: a client that waits for a leader", () => {
   world("hears that the replica has stopped", (log) =>
     Effect.gen(function* () {
       const scope = yield* Scope.make()
-      const client = yield* Scope.provide(patronOn(log), scope)
+      const client = yield* Scope.provide(scriptedOn(log), scope)
       const fiber = yield* Effect.forkChild(client.awaitLeader(self))
       yield* Effect.sleep(1)
       yield* Scope.close(scope, Exit.void)
@@ -98,7 +98,7 @@ describe("Replica: a linearizable query on a replica that lags", () => {
       Effect.gen(function* () {
         yield* Effect.ignore(log.propose(batchOf({})))
         const gate = yield* Deferred.make<void>()
-        const client = yield* patronOn(gated(log, gate))
+        const client = yield* scriptedOn(gated(log, gate))
         const [elapsed, refused] = yield* Effect.timed(client.query("Counter.Get"))
         expect(refused).toMatchObject({ _tag: "Unavailable", why: expect.stringMatching(/this replica lags/) })
         expect(Duration.toMillis(elapsed)).toBe(1000)
@@ -117,7 +117,7 @@ describe("Replica: calls", () => {
     "calls are answered once they are applied, whether they succeed, fail or die",
     (log) =>
       Effect.gen(function* () {
-        const client = yield* patronOn(log)
+        const client = yield* scriptedOn(log)
         const session = yield* client.open
         expect(valueOf(yield* client.call(session, 0, "Counter.Add", { by: 3 }))).toBe(3)
         expect(yield* client.call(session, 1, "Counter.Add", { by: -4 })).toMatchObject({
@@ -134,7 +134,7 @@ describe("Replica: calls", () => {
 
   world("calls from one turn of the event loop enter the log together", (log) =>
     Effect.gen(function* () {
-      const client = yield* patronOn(log)
+      const client = yield* scriptedOn(log)
       const session = yield* client.open
       const requests = Array.from({ length: 1000 }, (_, request) => request)
       const answers = yield* Effect.forEach(
@@ -152,7 +152,7 @@ describe("Replica: calls", () => {
     "invalid calls are refused with their fault, and nothing is proposed",
     (log) =>
       Effect.gen(function* () {
-        const client = yield* patronOn(log, { maxPayloadLength: 100 })
+        const client = yield* scriptedOn(log, { maxPayloadLength: 100 })
         const { decided } = yield* log.status
         const cases: ReadonlyArray<readonly [name: string, payload: Schema.Json, problem: RegExp]> = [
           ["Clock.Get", null, /no service "Clock"; there are Counter, Leases, Misfit/],
@@ -185,7 +185,7 @@ describe("Replica: calls", () => {
             (child) => ({ child }),
             { child: null },
           )
-        const client = yield* patronOn(log, { services: [Forest] })
+        const client = yield* scriptedOn(log, { services: [Forest] })
         const session = yield* client.open
         expect(valueOf(yield* client.call(session, 0, "Forest.Plant", { tree: tree(100) }))).toBe(true)
         const refused = { _tag: "Invalid", problem: expect.stringMatching(/nests deeper than 128 levels/) }
@@ -199,7 +199,7 @@ describe("Replica: calls", () => {
   world("repeated calls take effect once, whether they arrive together or later", (log) =>
     Effect.gen(function* () {
       // Every proposal enters the log twice, as on a network that duplicates messages.
-      const client = yield* patronOn({
+      const client = yield* scriptedOn({
         ...log,
         propose: (command) => Effect.andThen(log.propose(command), log.propose(command)),
       })
@@ -217,7 +217,7 @@ describe("Replica: calls", () => {
     (log) =>
       Effect.gen(function* () {
         let leader = Option.some(other)
-        const client = yield* patronOn({ ...log, leader: Effect.sync(() => leader) })
+        const client = yield* scriptedOn({ ...log, leader: Effect.sync(() => leader) })
         expect(yield* client.call("s", 0, "Counter.Add", { by: 1 })).toMatchObject({ _tag: "NotLeader", leader: "b" })
         leader = Option.none()
         expect(yield* client.call("s", 0, "Counter.Add", { by: 1 })).toMatchObject({ _tag: "NotLeader", leader: null })
@@ -237,14 +237,14 @@ describe("Replica: calls", () => {
   ) {
     world(`a call whose proposal fails with ${error._tag} is answered ${tag}`, (log) =>
       Effect.gen(function* () {
-        const client = yield* patronOn({ ...log, propose: () => Effect.fail(error) })
+        const client = yield* scriptedOn({ ...log, propose: () => Effect.fail(error) })
         expect(yield* client.call("s", 0, "Counter.Add", { by: 1 })).toMatchObject({ _tag: tag })
       }))
   }
 
   world("calls see the clock and the limits of the leader", (log) =>
     Effect.gen(function* () {
-      const client = yield* patronOn(log, { limits: { sessionTimeToLiveMs: 5000 } })
+      const client = yield* scriptedOn(log, { limits: { sessionTimeToLiveMs: 5000 } })
       yield* Effect.sleep(1234)
       const first = yield* client.open
       const opened = client.heard.find(({ _tag }) => _tag === "Opened")
@@ -261,7 +261,7 @@ describe("Replica: calls", () => {
 describe("Replica: time", () => {
   world("time passes while nobody calls: deadlines run, and sessions expire", (log) =>
     Effect.gen(function* () {
-      const client = yield* patronOn(log)
+      const client = yield* scriptedOn(log)
       const session = yield* client.open
       const watch = client.watch("Leases", 1)
       yield* client.call(session, 0, "Leases.Put", { key: "a", value: "", forMs: 3000 })
@@ -278,7 +278,7 @@ describe("Replica: time", () => {
 
   world("a follower does not move the time", (log) =>
     Effect.gen(function* () {
-      const client = yield* patronOn(log)
+      const client = yield* scriptedOn(log)
       const session = yield* client.open
       yield* client.call(session, 0, "Leases.Put", { key: "a", value: "", forMs: 3000 })
       let proposed = 0
@@ -297,7 +297,7 @@ describe("Replica: time", () => {
         const nowMs = 1000
         yield* Effect.ignore(log.propose(batchOf({ nowMs })))
         const gate = yield* Deferred.make<void>()
-        const client = yield* patronOn(gated(log, gate), { rules: 2 })
+        const client = yield* scriptedOn(gated(log, gate), { rules: 2 })
         const session = yield* Effect.forkChild(client.open)
         yield* Effect.sleep(1)
         expect((yield* batches(log)).map((batch) => batch.nowMs)).toEqual([nowMs, 3_600_000])
@@ -313,7 +313,7 @@ describe("Replica: time", () => {
       Effect.gen(function* () {
         yield* Effect.ignore(log.propose(batchOf({})))
         const gate = yield* Deferred.make<void>()
-        const client = yield* patronOn(gated(log, gate), { rules: 2 })
+        const client = yield* scriptedOn(gated(log, gate), { rules: 2 })
         const requests = [0, 1, 2]
         const calls = yield* Effect.forEach(requests, (request) =>
           Effect.tap(
@@ -336,7 +336,7 @@ describe("Replica: time", () => {
         ...log,
         propose: (command) => isLossy ? Effect.fail(new ProposalTimeout()) : log.propose(command),
       }
-      const client = yield* patronOn(lossy)
+      const client = yield* scriptedOn(lossy)
       const session = yield* client.open
       yield* client.call(session, 0, "Leases.Put", { key: "a", value: "", forMs: 3000 })
       isLossy = true
@@ -353,7 +353,7 @@ describe("Replica: queries", () => {
     "a query at any replica sees all earlier answers, and waits until they are applied there (Ongaro 6.4)",
     (log) =>
       Effect.gen(function* () {
-        const client = yield* patronOn(log)
+        const client = yield* scriptedOn(log)
         const session = yield* client.open
         yield* client.call(session, 0, "Counter.Add", { by: 3 })
         const gate = yield* Deferred.make<void>()
@@ -382,7 +382,7 @@ describe("Replica: queries", () => {
             return Effect.delay(log.readIndex, 10)
           }),
         }
-        const client = yield* patronOn(counted)
+        const client = yield* scriptedOn(counted)
         const fifty = Effect.all(Array.from({ length: 50 }, () => client.query("Counter.Get")), {
           concurrency: "unbounded",
         })
@@ -399,7 +399,7 @@ describe("Replica: queries", () => {
 
   world("a query that nobody confirms is refused with the reason", (log) =>
     Effect.gen(function* () {
-      const client = yield* patronOn({ ...log, readIndex: Effect.fail(new NotConfirmed()) })
+      const client = yield* scriptedOn({ ...log, readIndex: Effect.fail(new NotConfirmed()) })
       expect(yield* client.query("Counter.Get")).toMatchObject({ _tag: "Unavailable", why: new NotConfirmed().message })
       expect(yield* client.query("Counter.Get", null, "stale")).toMatchObject({ _tag: "Answered" })
     }))
@@ -407,7 +407,7 @@ describe("Replica: queries", () => {
   world("a stale query is answered at once, with a bound on its age", (log) =>
     Effect.gen(function* () {
       const delayMs = 10
-      const client = yield* patronOn({ ...log, readIndex: Effect.delay(log.readIndex, delayMs) })
+      const client = yield* scriptedOn({ ...log, readIndex: Effect.delay(log.readIndex, delayMs) })
       yield* client.query("Counter.Get")
       yield* Effect.sleep(500)
       const ask = Effect.map(client.query("Counter.Get", null, "stale"), (answer) =>

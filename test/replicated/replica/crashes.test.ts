@@ -3,8 +3,8 @@ import { describe, expect } from "@effect/vitest"
 import { Clock, Effect, Option, Queue, Stream } from "effect"
 import type { NodeId } from "../../../src/model/NodeId.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
-import { standard } from "../../../src/replicated/machine/Limits.ts"
-import { patronOn, self, world } from "../fixture.ts"
+import { standard } from "../../../src/replicated/machine/limits.ts"
+import { scriptedOn, self, world } from "../fixture.ts"
 import { type ScriptedClient, valueOf } from "../ScriptedClient.ts"
 
 const secondMs = 1000
@@ -22,7 +22,7 @@ const live = <E>(
   isDone: (client: ScriptedClient) => Effect.Effect<boolean, E>,
 ) =>
   Effect.scoped(Effect.gen(function* () {
-    const client = yield* patronOn(log)
+    const client = yield* scriptedOn(log)
     const beganMs = yield* Clock.currentTimeMillis
     const ranMs = Effect.map(Clock.currentTimeMillis, (nowMs) => nowMs - beganMs)
     const stepMs = forMs / 20
@@ -57,7 +57,7 @@ const grant = (log: ReplicatedLogService, forMs: number) =>
   Effect.scoped(Effect.gen(function* () {
     // The simulated world starts at time 0, which means "no time" in the log.
     yield* Effect.sleep(hourMs)
-    const client = yield* patronOn(log)
+    const client = yield* scriptedOn(log)
     const session = yield* client.open
     yield* client.call(session, 0, "Leases.Put", { key: "a", value: "", forMs })
     yield* client.close(session)
@@ -92,7 +92,7 @@ describe("Leases across crashes", () => {
   world("a lease lasts no longer if a follower takes over from the leader", (log) =>
     Effect.gen(function* () {
       const leaders = yield* Queue.unbounded<Option.Option<NodeId>>()
-      const follower = yield* patronOn({ ...log, leaderChanges: Stream.fromQueue(leaders) })
+      const follower = yield* scriptedOn({ ...log, leaderChanges: Stream.fromQueue(leaders) })
       yield* grant(log, 8 * secondMs)
       yield* Effect.sleep(7 * secondMs)
       yield* Queue.offer(leaders, Option.some(self))
@@ -106,7 +106,7 @@ describe("Leases across crashes", () => {
     "a lease costs an idle cluster at most one entry per minute, and nothing once it is over",
     (log) =>
       Effect.gen(function* () {
-        const client = yield* patronOn(log)
+        const client = yield* scriptedOn(log)
         const session = yield* client.open
         yield* client.call(session, 0, "Leases.Put", { key: "a", value: "", forMs: 2 * dayMs })
         yield* client.close(session)
@@ -127,7 +127,7 @@ describe("Sessions across crashes", () => {
   world("a session expires even if no node runs for as long as its time to live", (log) =>
     Effect.gen(function* () {
       yield* Effect.sleep(hourMs)
-      yield* Effect.scoped(Effect.flatMap(patronOn(log), ({ open }) => open))
+      yield* Effect.scoped(Effect.flatMap(scriptedOn(log), ({ open }) => open))
       const [everyMs, mostMs] = [standard.sessionTimeToLiveMs / 2, 2 * standard.sessionTimeToLiveMs]
       const ranMs = yield* runUntil(log, everyMs, mostMs, (client) =>
         // A query is answered once the log has been applied.

@@ -24,7 +24,7 @@ import process from "node:process"
 import { ReplicatedLog, type ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
 import { ReadOnly, Replica, ReplicatedClient, ReplicatedService } from "../../../src/replicated/mod.ts"
 import { Bench, exitOf } from "../Bench.ts"
-import { other, patronOn, self, world } from "../fixture.ts"
+import { other, scriptedOn, self, world } from "../fixture.ts"
 import { valueOf } from "../ScriptedClient.ts"
 
 /** A service that does this work in a call and in a read. */
@@ -42,7 +42,7 @@ const doing = (work: Effect.Effect<unknown>) => {
 /** Calls the work once at the leader, and waits until a follower has applied it too. */
 const callOnTwo = Effect.fnUntraced(function* (log: ReplicatedLogService, work: Effect.Effect<unknown>) {
   const services = [doing(work)]
-  const [leader, follower] = [yield* patronOn(log, { services }), yield* patronOn(log, { id: other, services })]
+  const [leader, follower] = [yield* scriptedOn(log, { services }), yield* scriptedOn(log, { id: other, services })]
   const answer = yield* leader.call(yield* leader.open, 0, "S.Do")
   yield* Effect.sleep(10)
   return { answer, follower }
@@ -189,13 +189,13 @@ describe("the clock in a read", () => {
     (log) =>
       Effect.gen(function* () {
         const services = [doing(Clock.currentTimeMillis)]
-        const leader = yield* patronOn(log, { services })
+        const leader = yield* scriptedOn(log, { services })
         yield* leader.close(yield* leader.open)
         yield* Effect.sleep("1 hour")
         const nowMs = Math.floor(yield* Clock.currentTimeMillis)
         expect(valueOf(yield* leader.query("S.Look"))).toBe(nowMs)
         yield* Effect.sleep(1)
-        const restarted = yield* patronOn(log, { id: other, services })
+        const restarted = yield* scriptedOn(log, { id: other, services })
         yield* Effect.sleep(1)
         expect(valueOf(yield* restarted.query("S.Look", null, "stale"))).toBeGreaterThanOrEqual(nowMs)
       }),
@@ -205,7 +205,10 @@ describe("the clock in a read", () => {
     Effect.gen(function* () {
       const { follower } = yield* callOnTwo(log, Clock.currentTimeMillis)
       expect(yield* follower.query("S.Look")).toMatchObject({ _tag: "NotLeader", leader: self })
-      const traced = yield* patronOn(log, { id: other, services: [doing(Effect.withSpan(Effect.logTrace("a"), "b"))] })
+      const traced = yield* scriptedOn(log, {
+        id: other,
+        services: [doing(Effect.withSpan(Effect.logTrace("a"), "b"))],
+      })
       expect(valueOf(yield* traced.query("S.Look"))).toBe(null)
     }))
 })
@@ -231,7 +234,7 @@ describe("a deadline", () => {
     (log) =>
       Effect.gen(function* () {
         const slow: ReplicatedLogService = { ...log, propose: (command) => Effect.delay(log.propose(command), 300) }
-        const client = yield* patronOn(slow, { services: [Seat] })
+        const client = yield* scriptedOn(slow, { services: [Seat] })
         const untilMs = Number(valueOf(yield* client.call(yield* client.open, 0, "Seat.Hold")))
         yield* Effect.sleep(untilMs + 10 - (yield* Clock.currentTimeMillis))
         expect(valueOf(yield* client.query("Seat.Look", null, "stale"))).toEqual([true, untilMs - 1])

@@ -5,7 +5,7 @@ import { ReplicatedClient } from "../../../src/replicated/client/ReplicatedClien
 import * as ClusterVersion from "../../../src/replicated/machine/ClusterVersion.ts"
 import type { Options } from "../../../src/replicated/replica/options.ts"
 import { KeyValue } from "../../../src/services/keyvalue/mod.ts"
-import { other, patronOn, replicaOn, self, world } from "../fixture.ts"
+import { other, replicaOn, scriptedOn, self, world } from "../fixture.ts"
 
 const mostBytes = 100_000
 const value = "x".repeat(10_000)
@@ -98,10 +98,10 @@ describe("Replica: a full node", () => {
     "does not claim that a call had no effect, unless the client says that this is its first attempt",
     (log) =>
       Effect.gen(function* () {
-        const patron = yield* patronOn(log, { mostBytes: 1000, services: [KeyValue] })
-        const session = yield* patron.open
+        const scripted = yield* scriptedOn(log, { mostBytes: 1000, services: [KeyValue] })
+        const session = yield* scripted.open
         const put = (request: number) =>
-          patron.call(session, request, "KeyValue.Put", { key: `${request}`, value: "x".repeat(1000) })
+          scripted.call(session, request, "KeyValue.Put", { key: `${request}`, value: "x".repeat(1000) })
         const first = yield* put(0)
         expect(first).toMatchObject({ _tag: "Answered" })
         yield* Effect.sleep(1)

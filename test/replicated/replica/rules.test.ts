@@ -6,7 +6,7 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as ClusterVersion from "../../../src/replicated/machine/ClusterVersion.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
 import { Call } from "../../../src/replicated/wire/messages.ts"
-import { other, patronOn, world } from "../fixture.ts"
+import { other, scriptedOn, world } from "../fixture.ts"
 import { as, Till } from "../gate/till.ts"
 
 /** Its balance must not be negative, but the first rules do not check that. */
@@ -27,7 +27,7 @@ world(
     Effect.gen(function* () {
       let rules = ClusterVersion.first
       const others = Effect.sync(() => [{ node: other, keptBytes: 0, mostBytes: 0, rules }])
-      const client = yield* patronOn(log, { services: [Account], others })
+      const client = yield* scriptedOn(log, { services: [Account], others })
       const session = yield* client.open
       expect(yield* client.call(session, 0, "Account.Withdraw")).toMatchObject({ exit: { _tag: "Success", value: -1 } })
       rules = ClusterVersion.latest
@@ -42,7 +42,7 @@ world(
     Effect.gen(function* () {
       let rules = ClusterVersion.assumed
       const others = Effect.sync(() => [{ node: other, keptBytes: 0, mostBytes: 0, rules }])
-      const client = yield* patronOn(log, { services: [Till], others })
+      const client = yield* scriptedOn(log, { services: [Till], others })
       const session = yield* client.open
       const call = { session, request: 0, settled: 0, service: "Till", procedure: "Pay", payload: { amount: 1 } }
       const pay = client.ask((id) => Call({ id, ...call, ...as("ann") }))

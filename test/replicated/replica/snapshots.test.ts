@@ -8,10 +8,10 @@ import { Compacted, ForeignCommand, type ReplicatedLogService } from "../../../s
 import { Call, Open } from "../../../src/replicated/machine/Batch.ts"
 import { toCommand } from "../../../src/replicated/machine/commands/packing.ts"
 import { InvalidImage } from "../../../src/replicated/machine/snapshot/Image.ts"
-import { UnsupportedEntry } from "../../../src/replicated/machine/StateMachine.ts"
+import { UnsupportedEntry } from "../../../src/replicated/machine/UnsupportedEntry.ts"
 import { InvalidReplica } from "../../../src/replicated/replica/options.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
-import { other, patronOn, replicaOn, world } from "../fixture.ts"
+import { other, replicaOn, scriptedOn, world } from "../fixture.ts"
 import { ScriptedClient, valueOf } from "../ScriptedClient.ts"
 import { Counter, Leases, Misfit } from "../services.ts"
 
@@ -49,7 +49,7 @@ const add = (client: ScriptedClient, session: string, from: number, to: number) 
 describe("Replica: snapshots", () => {
   world("a replica that replays its log makes no snapshot before the end of it", (log) =>
     Effect.gen(function* () {
-      const client = yield* patronOn(log)
+      const client = yield* scriptedOn(log)
       yield* add(client, yield* client.open, 0, 100)
       const ends: Array<number> = []
       const compact: typeof log.compact = ({ end }) => Effect.sync(() => void ends.push(end))
@@ -62,7 +62,7 @@ describe("Replica: snapshots", () => {
     "a replica that replays its log pauses often, so that its node can connect meanwhile",
     (log) =>
       Effect.gen(function* () {
-        const client = yield* patronOn(log)
+        const client = yield* scriptedOn(log)
         yield* add(client, yield* client.open, 0, 100)
         const goesOn: Array<boolean> = []
         const follow: typeof log.follow = (from, take) =>
@@ -101,7 +101,7 @@ describe("Replica: snapshots", () => {
         expect((yield* log.status).snapshotEnd).toBe(0)
         expect(yield* Fiber.join(written)).toBe(decided)
         expect((yield* log.status).snapshotEnd).toBe(decided)
-        const restarted = yield* patronOn(log, options)
+        const restarted = yield* scriptedOn(log, options)
         expect(valueOf(yield* restarted.call(session, 3, "Counter.Add", { by: 1 }))).toBe(4)
       }),
   )
@@ -110,7 +110,7 @@ describe("Replica: snapshots", () => {
     "snapshots replace the log by size, so it does not grow with what has been applied",
     (log) =>
       Effect.gen(function* () {
-        const client = yield* patronOn(log, { compactAfterLength: 5000, limits: { answersPerSession: 10_000 } })
+        const client = yield* scriptedOn(log, { compactAfterLength: 5000, limits: { answersPerSession: 10_000 } })
         const session = yield* client.open
         const lengths: Array<number> = []
         for (let round = 0; round < 10; round++) {
@@ -135,7 +135,7 @@ describe("Replica: snapshots", () => {
     (log) =>
       Effect.gen(function* () {
         const life = yield* Scope.make()
-        const before = yield* Scope.provide(patronOn(log, { compactAfterLength: 5000 }), life)
+        const before = yield* Scope.provide(scriptedOn(log, { compactAfterLength: 5000 }), life)
         const session = yield* before.open
         yield* add(before, session, 0, 105)
         const { decided, first } = yield* log.status
@@ -143,7 +143,7 @@ describe("Replica: snapshots", () => {
         expect(first).toBeLessThan(decided)
         yield* Scope.close(life, Exit.void)
 
-        const after = yield* patronOn(log)
+        const after = yield* scriptedOn(log)
         const watch = after.watch("Counter", 1)
         expect(valueOf(yield* after.query("Counter.Get"))).toBe(105)
         expect(valueOf(yield* after.call(session, 7, "Counter.Add", { by: 1 }))).toBe(8)
@@ -158,7 +158,7 @@ describe("Replica: snapshots", () => {
     "a replica whose next slots are gone continues from a snapshot: its watches miss nothing, and it answers queries",
     (log) =>
       Effect.gen(function* () {
-        const leader = yield* patronOn(log, { compactAfterLength: 5000 })
+        const leader = yield* scriptedOn(log, { compactAfterLength: 5000 })
         const session = yield* leader.open
         yield* add(leader, session, 0, 10)
         const gate = yield* Deferred.make<void>()
@@ -182,10 +182,10 @@ describe("Replica: snapshots", () => {
     "a snapshot that lacks the next changes of a watch sends it to another replica",
     (log) =>
       Effect.gen(function* () {
-        const leader = yield* patronOn(log, { compactAfterLength: 5000, limits: { historyCalls: 10 } })
+        const leader = yield* scriptedOn(log, { compactAfterLength: 5000, limits: { historyCalls: 10 } })
         const session = yield* leader.open
         const gate = yield* Deferred.make<void>()
-        const laggard = yield* patronOn(behind(log, gate), { id: other })
+        const laggard = yield* scriptedOn(behind(log, gate), { id: other })
         const [some, all] = [laggard.watch("Leases", 1, { topics: "a" }), laggard.watch("Counter", 1)]
         yield* add(leader, session, 0, 100)
         yield* Deferred.succeed(gate, undefined)
@@ -202,10 +202,10 @@ describe("Replica: snapshots", () => {
     "a call that a snapshot covers is answered Unknown, but the session keeps its answer",
     (log) =>
       Effect.gen(function* () {
-        const leader = yield* patronOn(log, { compactAfterLength: 5000 })
+        const leader = yield* scriptedOn(log, { compactAfterLength: 5000 })
         const session = yield* leader.open
         const [falls, gate] = [yield* Deferred.make<void>(), yield* Deferred.make<void>()]
-        const laggard = yield* patronOn(fallingBehind(log, falls, gate))
+        const laggard = yield* scriptedOn(fallingBehind(log, falls, gate))
         expect(valueOf(yield* laggard.query("Counter.Get"))).toBe(0)
         yield* Deferred.succeed(falls, undefined)
         const call = yield* Effect.forkChild(laggard.call(session, 0, "Counter.Add", { by: 7 }))
@@ -224,7 +224,7 @@ describe("Replica: snapshots", () => {
     (log) =>
       Effect.gen(function* () {
         const [falls, gate] = [yield* Deferred.make<void>(), yield* Deferred.make<void>()]
-        const laggard = yield* patronOn(fallingBehind(log, falls, gate))
+        const laggard = yield* scriptedOn(fallingBehind(log, falls, gate))
         const session = yield* laggard.open
         // The other replica starts only now, because its first snapshot could take the answer to `open` away.
         const scope = yield* Scope.fork(yield* Effect.scope)
@@ -271,7 +271,7 @@ describe("Replica: snapshots", () => {
           },
         },
       })
-      const client = yield* patronOn(log, { services: [Odd], compactAfterLength: 500, rules: 2 })
+      const client = yield* scriptedOn(log, { services: [Odd], compactAfterLength: 500, rules: 2 })
       const session = yield* client.open
       const put = (request: number, value: Schema.Json) => client.call(session, request, "Odd.Put", { value })
       expect(valueOf(yield* put(0, "many"))).toBe(null)
@@ -290,7 +290,7 @@ describe("A replica does not start", () => {
     "from a damaged snapshot, or from one of commands with a service that it lacks",
     (log) =>
       Effect.gen(function* () {
-        const client = yield* patronOn(log, { compactAfterLength: 500, rules: 2 })
+        const client = yield* scriptedOn(log, { compactAfterLength: 500, rules: 2 })
         yield* add(client, yield* client.open, 0, 20)
         const { parts } = Option.getOrThrow(yield* log.snapshot)
         const damaged = parts.map((part, index) => index === 0 ? part : part.replace("Counter", "Coumter"))
@@ -340,7 +340,7 @@ describe("A replica stops and gives its clients the reason", () => {
   world("if the log calls a service that it lacks, because other replicas have it", (log) =>
     Effect.gen(function* () {
       const poor = yield* replicaOn(log, { id: other, services: [Misfit] })
-      const client = yield* patronOn(log, { rules: 2 })
+      const client = yield* scriptedOn(log, { rules: 2 })
       yield* add(client, yield* client.open, 0, 1)
       const error = yield* Effect.flip(poor.failure)
       expect(error).toBeInstanceOf(UnsupportedEntry)
@@ -378,7 +378,7 @@ describe("A replica stops and gives its clients the reason", () => {
             log.follow(Slot.make(Math.max(from, 2)), take),
           ),
       }
-      const client = yield* patronOn(deaf)
+      const client = yield* scriptedOn(deaf)
       const call = yield* Effect.forkChild(client.call("s", 0, "Counter.Add", { by: 1 }))
       const keepAlive = yield* Effect.forkChild(Effect.delay(client.keepAlive("s"), 1))
       const query = yield* Effect.forkChild(Effect.delay(client.query("Counter.Get"), 2))
@@ -416,7 +416,7 @@ describe("A replica stops and gives its clients the reason", () => {
     Effect.gen(function* () {
       const life = yield* Scope.make()
       const mute = { ...log, propose: () => Effect.never, readIndex: Effect.never }
-      const client = yield* Scope.provide(patronOn(mute), life)
+      const client = yield* Scope.provide(scriptedOn(mute), life)
       const call = yield* Effect.forkChild(client.call("s", 0, "Counter.Add", { by: 1 }))
       const query = yield* Effect.forkChild(client.query("Counter.Get"))
       yield* Effect.sleep(1)

@@ -6,13 +6,13 @@ import * as Table from "../../../src/model/Table.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
 import type { Options } from "../../../src/replicated/replica/options.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
-import { patronOn, world } from "../fixture.ts"
+import { scriptedOn, world } from "../fixture.ts"
 
 /** A client of a new replica, and the warnings of that replica. */
 const watched = Effect.fnUntraced(function* (log: ReplicatedLogService, options: Partial<Options>) {
   const warnings: Array<string> = []
   const logger = Logger.make(({ message }) => warnings.push(String(message)))
-  const client = yield* patronOn(log, options).pipe(
+  const client = yield* scriptedOn(log, options).pipe(
     Effect.provide(Logger.layer([logger])),
     Effect.provideService(References.MinimumLogLevel, "Warn"),
   )
@@ -88,7 +88,7 @@ world(
 
 world("Replica: warns before it reads a snapshot that it has no room for", (log) =>
   Effect.gen(function* () {
-    const client = yield* patronOn(log, { services: [Notes], compactAfterLength: 1 })
+    const client = yield* scriptedOn(log, { services: [Notes], compactAfterLength: 1 })
     const session = yield* client.open
     yield* Effect.sleep("1 second")
     yield* client.call(session, 0, "Notes.Add", { count: 2, length: 2 ** 20 })

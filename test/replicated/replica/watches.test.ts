@@ -5,7 +5,7 @@ import { Slot } from "../../../src/model/Slot.ts"
 import * as memory from "../../../src/protocols/log/client/memory.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
 import type { Topics } from "../../../src/replicated/wire/watches.ts"
-import { patronOn, replicaOn, self, world } from "../fixture.ts"
+import { replicaOn, scriptedOn, self, world } from "../fixture.ts"
 import { ScriptedClient } from "../ScriptedClient.ts"
 
 describe("Replica: watches", () => {
@@ -13,7 +13,7 @@ describe("Replica: watches", () => {
     "a watch receives all changes from its index on, each once, whenever it starts",
     (log) =>
       Effect.gen(function* () {
-        const client = yield* patronOn(log)
+        const client = yield* scriptedOn(log)
         const session = yield* client.open
         const all = [client.watch("Counter", 0), client.watch("Counter", 1)]
         for (const request of [0, 1, 2]) yield* client.call(session, request, "Counter.Add", { by: request + 1 })
@@ -50,7 +50,7 @@ describe("Replica: watches", () => {
 
   world("a watch of changes that are no longer kept ends, and says which are", (log) =>
     Effect.gen(function* () {
-      const client = yield* patronOn(log, { limits: { historyCalls: 2 } })
+      const client = yield* scriptedOn(log, { limits: { historyCalls: 2 } })
       const session = yield* client.open
       for (const request of [0, 1, 2, 3]) yield* client.call(session, request, "Counter.Add", { by: 1 })
       const watch = client.watch("Counter", 2)
@@ -62,7 +62,7 @@ describe("Replica: watches", () => {
 
   world("invalid watches and those above the limit are refused", (log) =>
     Effect.gen(function* () {
-      const client = yield* patronOn(log)
+      const client = yield* scriptedOn(log)
       expect(client.to(client.watch("Clock", null))).toMatchObject([
         { _tag: "Invalid", problem: expect.stringMatching(/no service "Clock"/) },
       ])
@@ -80,7 +80,7 @@ describe("Replica: watches of some topics", () => {
 
   world("a watch receives only the changes that concern it, for every kind of range", (log) =>
     Effect.gen(function* () {
-      const client = yield* patronOn(log)
+      const client = yield* scriptedOn(log)
       const session = yield* client.open
       yield* put(client, session, 0, "b1")
       const [all, one, prefix, range] = [
@@ -100,7 +100,7 @@ describe("Replica: watches of some topics", () => {
     "a watch receives all changes of a service without topics, and the client selects its own",
     (log) =>
       Effect.gen(function* () {
-        const client = yield* patronOn(log)
+        const client = yield* scriptedOn(log)
         const session = yield* client.open
         const watch = client.watch("Counter", null, { topics: "a" })
         yield* client.call(session, 0, "Counter.Add", { by: 7 })
@@ -112,7 +112,7 @@ describe("Replica: watches of some topics", () => {
     "a watch hears its position within seconds, if there were changes that did not concern it",
     (log) =>
       Effect.gen(function* () {
-        const client = yield* patronOn(log)
+        const client = yield* scriptedOn(log)
         const session = yield* client.open
         const watch = client.watch("Leases", null, { topics: "quiet" })
         for (let request = 0; request < 20; request++) yield* put(client, session, request, `busy${request % 3}`)
@@ -128,7 +128,7 @@ describe("Replica: watches of some topics", () => {
     "a watch may start from an index that is no longer kept if none of the dropped changes concerned it",
     (log) =>
       Effect.gen(function* () {
-        const client = yield* patronOn(log, { limits: { historyCalls: 3 } })
+        const client = yield* scriptedOn(log, { limits: { historyCalls: 3 } })
         const session = yield* client.open
         yield* put(client, session, 0, "a")
         for (let request = 1; request < 20; request++) yield* put(client, session, request, `b${request % 4}`)
@@ -164,7 +164,7 @@ describe("Replica: a watch from another history", () => {
     "learns that its changes are void, even though their indexes have been used again",
     (log) =>
       Effect.gen(function* () {
-        const before = yield* patronOn(log)
+        const before = yield* scriptedOn(log)
         const session = yield* before.open
         const watch = before.watch("Counter", 1)
         yield* add(before, session, 0, 1)
@@ -174,7 +174,7 @@ describe("Replica: a watch from another history", () => {
         const lost = last(before, watch)
         expect([common?.index, lost?.index]).toEqual([2, 4])
 
-        const after = yield* patronOn(yield* restored(log, decided))
+        const after = yield* scriptedOn(yield* restored(log, decided))
         const next = (change: typeof lost) => ({ from: (change?.index ?? 0) + 1, epoch: change?.epoch })
         const resume = ({ epoch, from }: ReturnType<typeof next>) => after.watch("Counter", from, { epoch })
         const early = resume(next(lost))
@@ -196,21 +196,21 @@ describe("Replica: a watch from another history", () => {
     "learns this after another restore too, and from a replica that started from a snapshot",
     (log) =>
       Effect.gen(function* () {
-        const before = yield* patronOn(log)
+        const before = yield* scriptedOn(log)
         const watch = before.watch("Counter", 1)
         yield* add(before, yield* before.open, 0, 1)
         const { decided } = yield* log.status
         const second = yield* restored(log, decided)
         const third = yield* restored(log, decided)
-        const ofSecond = yield* patronOn(second)
+        const ofSecond = yield* scriptedOn(second)
         const lost = ofSecond.watch("Counter", 3)
         yield* add(ofSecond, yield* ofSecond.open, 0, 1, 2)
 
-        const writer = yield* patronOn(third, { compactAfterLength: 1000 })
+        const writer = yield* scriptedOn(third, { compactAfterLength: 1000 })
         const session = yield* writer.open
         for (let request = 0; request < 50; request++) yield* add(writer, session, request)
         expect((yield* third.status).first).toBeGreaterThan(decided)
-        const after = yield* patronOn(third)
+        const after = yield* scriptedOn(third)
         const resume = (change = last(before, watch)) =>
           after.to(after.watch("Counter", (change?.index ?? 0) + 1, { epoch: change?.epoch }))
         yield* after.query("Counter.Get")

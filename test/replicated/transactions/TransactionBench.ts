@@ -1,8 +1,7 @@
 /** A state machine for tests of transactions. They play the clients, and the other clusters. */
 import type { Schema } from "effect"
-import { Call } from "../../../src/replicated/machine/Batch.ts"
+import { type Answer, Call } from "../../../src/replicated/machine/Batch.ts"
 import * as Image from "../../../src/replicated/machine/snapshot/Image.ts"
-import type { Answer } from "../../../src/replicated/machine/StateMachine.ts"
 import { isWaiting } from "../../../src/replicated/machine/transactions/Scheduler.ts"
 import { nameOfJob } from "../../../src/replicated/machine/transactions/Transactions.ts"
 import type * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"

@@ -69,7 +69,7 @@ const inheriting = withMethods(() => {
       if (typeof open === "string" || open === earlier) return open
       latest.set(ticket.id, open)
       if (earlier !== undefined) {
-        this.grant(open, { footprint: new LockSet(), shadows: [...earlier.shadows.values()] })
+        this.grant(open, { lockSet: new LockSet(), uncommitted: [...earlier.uncommitted.values()] })
       }
       return open
     },
@@ -113,12 +113,12 @@ const impatient: Planted = {
 const withoutRanges = withEvaluator(({ scheduler }) => {
   const call = scheduler.call.bind(scheduler)
   scheduler.call = (entry, run) =>
-    call(entry, (trial) => {
-      trial.finish = () => {
-        const { footprint, shadows } = SpeculativeRun.prototype.finish.call(trial)
-        return { footprint: new LockSet(footprint.locks.filter(({ _tag }) => _tag !== "Range")), shadows }
+    call(entry, (speculation) => {
+      speculation.finish = () => {
+        const { lockSet, uncommitted } = SpeculativeRun.prototype.finish.call(speculation)
+        return { lockSet: new LockSet(lockSet.locks.filter(({ _tag }) => _tag !== "Range")), uncommitted }
       }
-      return run(trial)
+      return run(speculation)
     })
 })
 

@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Context, Effect } from "effect"
 import { Replica } from "../../../src/replicated/mod.ts"
-import { maxDiskBytes } from "../../../src/serve/memory.ts"
+import { maxDiskBytes } from "../../../src/serve/limits.ts"
 import { ServeParts } from "../../../src/serve/node.ts"
 import { KeyValue } from "../../../src/services/keyvalue/mod.ts"
 import { founder, machines, simulate } from "../simulated.ts"

@@ -3,7 +3,7 @@
  *
  * Usage: `kills.ts [KILLS] [SEED]` (`deno task soak`).
  */
-import { argumentsFor } from "../../../src/internal/process/program.ts"
+import { argumentsFor } from "../../../src/internal/program.ts"
 import { between, oneOf } from "../../support/chance.ts"
 import { spawn } from "node:child_process"
 import { text } from "node:stream/consumers"

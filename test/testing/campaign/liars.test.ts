@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { pbft } from "../../../src/protocols/pbft/pbftProtocol.ts"
+import { pbft } from "../../../src/protocols/pbft/layer.ts"
 import {
   Coverage,
   Day,

@@ -1,8 +1,8 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { logFaultSituations } from "../../../src/testing/campaign/claims.ts"
 import { machineSituations } from "../../../src/testing/campaign/deploys.ts"
 import { Day, deploys, keyValue, Plan, type Subject, withNodeCount } from "../../../src/testing/campaign/mod.ts"
-import { mishapSituations } from "../../../src/testing/campaign/node/situations.ts"
 import { depotSituations } from "../../../src/testing/deploys/DepotClients.ts"
 import { rolloutSituations } from "../../../src/testing/deploys/Rollouts.ts"
 import { synod, temporaryDirectory } from "../../cli/program.ts"
@@ -22,9 +22,9 @@ const reach = Effect.fnUntraced(function* (subject: Subject, situations: Readonl
 })
 
 it.effect("days of deploys pass, and reach their situations", () =>
-  reach(deploys(), [...rolloutSituations, ...machineSituations, ...mishapSituations, ...depotSituations]))
+  reach(deploys(), [...rolloutSituations, ...machineSituations, ...logFaultSituations, ...depotSituations]))
 
-it.effect("days of any other service meet the mishaps of a log too", () => reach(keyValue(), mishapSituations))
+it.effect("days of any other service meet the mishaps of a log too", () => reach(keyValue(), logFaultSituations))
 
 it("deploys are refused where every replica runs the handlers", async () => {
   const { err } = await synod("simulate", "--service", "deploys", "--protocol", "pbft")

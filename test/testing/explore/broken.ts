@@ -2,8 +2,8 @@
 import type { Effect } from "effect"
 import { blocking, impatient } from "../../../examples/explore-two-phase-commit.ts"
 import { firstProposal } from "../../../examples/strawmen.ts"
+import { Acceptor } from "../../../src/protocols/paxos/roles.ts"
 import { Explore, type InvalidModel, type Model, type Report } from "../../../src/testing/explore/mod.ts"
-import { Acceptor } from "../../../src/protocols/paxos/Acceptor.ts"
 import { PaxosWorlds } from "../../../src/testing/worlds/mod.ts"
 
 /** Paxos whose acceptors store nothing on disk: an acceptor that restarts forgets its promise. */

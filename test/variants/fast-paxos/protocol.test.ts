@@ -2,7 +2,7 @@ import { describe, expect, it } from "@effect/vitest"
 import { Effect, type Schema } from "effect"
 import type { NodeId } from "../../../src/model/NodeId.ts"
 import { Consensus } from "../../../src/protocols/mod.ts"
-import { patience } from "../../../src/protocols/Roles.ts"
+import { defaultTimeouts } from "../../../src/protocols/Timeouts.ts"
 import type { Cluster } from "../../../src/testing/simulation/mod.ts"
 import { fastPaxos } from "../../../src/variants/mod.ts"
 import { a, b, c, counting, onCluster, roundTripMs } from "../cluster.ts"
@@ -11,7 +11,7 @@ const propose = ({ on }: Cluster.Cluster<Consensus, unknown>, node: NodeId, inst
   counting(on(node)(Effect.flatMap(Consensus, ({ propose }) => propose(instance, value))))
 
 const timeoutMs = 10 * roundTripMs
-const hasty = { patience: { ...patience, timeout: timeoutMs } }
+const hasty = { patience: { ...defaultTimeouts, timeout: timeoutMs } }
 const atOnce = { concurrency: "unbounded" } as const
 
 describe("Fast Paxos", () => {

@@ -18,7 +18,7 @@ import * as Quorum from "./transport.ts"
 
 const warningOf = (node: NodeId): string =>
   `node "${node}" has signed another answer than the others, and was outvoted: it runs other code, its data is wrong, ` +
-  "or it lies (docs/divergence.md)"
+  "or it lies (docs/byzantine.md#when-replicas-differ)"
 
 /** Makes a client, given a transport to every node. Only stale reads and the status are the word of single nodes. */
 export const make: (

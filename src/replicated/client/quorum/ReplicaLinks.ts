@@ -117,7 +117,7 @@ export class ReplicaLinks implements LinkUser {
     this.links = transports.map((transport) =>
       new Link(vetted(transport, (cluster, verdict) => verdict(problemWith(dependencies, cluster))), dependencies.after)
     )
-    for (const link of this.links) link.tell(this)
+    for (const link of this.links) link.addUser(this)
   }
 
   /** The links over which a poll can go now. */

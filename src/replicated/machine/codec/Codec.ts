@@ -13,7 +13,7 @@ import type { Key } from "../../../model/table/Key.ts"
 import type { Row, Stored, StoredFields } from "../../../model/table/Rows.ts"
 import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import * as Exact from "../Exact.ts"
-import { schemaOf } from "../parts.ts"
+import { schemaOf } from "../schemaParts.ts"
 import { diff } from "../stored/Patch.ts"
 import { align, isFields, toJson } from "../stored/Stored.ts"
 
@@ -105,9 +105,9 @@ export const wouldLoseFields = (): NotStorable =>
 /** The codec that converts a value as a whole. Every other codec falls back on it for data in another form. */
 export class Whole implements Codec {
   readonly isMutable: boolean
-  private readonly lenient: () => SchemaCodec.JsonEdge<unknown>
-  private readonly exact: () => SchemaCodec.JsonEdge<unknown>
-  private readonly strict: () => SchemaCodec.JsonEdge<unknown>
+  private readonly lenient: () => SchemaCodec.JsonCodec<unknown>
+  private readonly exact: () => SchemaCodec.JsonCodec<unknown>
+  private readonly strict: () => SchemaCodec.JsonCodec<unknown>
 
   /** States pass their checks before they are stored, and after they are loaded. Only a change in place needs them here. */
   constructor(ast: SchemaAST.AST, isMutable: boolean) {

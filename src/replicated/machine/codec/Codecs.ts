@@ -14,7 +14,7 @@ import { type Definition, definitionOf } from "../../../model/table/Definition.t
 import type { Stored } from "../../../model/table/Rows.ts"
 import { TableValue } from "../../../model/table/value.ts"
 import { isAnyOf } from "../../../runtime/plain.ts"
-import { reachableFrom, schemaOf } from "../parts.ts"
+import { reachableFrom, schemaOf } from "../schemaParts.ts"
 import { fieldOf, isFields, untransformed } from "../stored/Stored.ts"
 import { type Codec, expect, pairOf, plain, through, Whole } from "./Codec.ts"
 import { HashedCodec, hashMaps, hashSets, keyOfEntry, log } from "./collections.ts"

@@ -19,7 +19,7 @@ import type { Frame } from "../Frame.ts"
 import type { MachineState } from "../MachineState.ts"
 import type { Compiled } from "../Procedure.ts"
 import type { ServiceInstance, ServiceResult } from "../ServiceInstance.ts"
-import type { Kept } from "../Sessions.ts"
+import type { KeptAnswer } from "../Sessions.ts"
 import type { Work } from "../snapshot/Work.ts"
 import { type Handled, type Rest, State } from "../State.ts"
 import type { SpeculativeRun } from "../transactions/SpeculativeRun.ts"
@@ -238,7 +238,7 @@ export class CommandEvaluator extends Evaluator {
     for (const { service } of results) if (service.digests?.isDueAfterChange() === true) this.digestOf(service)
   }
 
-  protected override execute(entry: Call, seed: number, speculation?: SpeculativeRun): Kept | Answer {
+  protected override execute(entry: Call, seed: number, speculation?: SpeculativeRun): KeptAnswer | Answer {
     if (this.services.has(entry.service)) stopAt(this.unique.lackOf(entry.service))
     return super.execute(entry, seed, speculation)
   }

@@ -8,7 +8,7 @@
  * @module
  */
 import { Chunk, Equal, Option, Predicate, Schema, SchemaAST } from "effect"
-import { chain, mix, ofText, weight } from "../../../model/digest/hash.ts"
+import { chain, mix, ofText, weight } from "../../../model/hash.ts"
 import { isAnyJson, type Kind, kindOf, nameOf } from "../../../model/storable/collections.ts"
 import { isObject } from "../../../model/storable/freeze.ts"
 import { fitsOf } from "../../../model/storable/Storable.ts"
@@ -27,7 +27,7 @@ import {
   ofRow,
   presence,
 } from "../differences.ts"
-import { partsOf, reachableFrom, schemaOf } from "../parts.ts"
+import { partsOf, reachableFrom, schemaOf } from "../schemaParts.ts"
 
 const uncounted: Difference = () => 0
 

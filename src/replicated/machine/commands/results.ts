@@ -4,7 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
-import { chain } from "../../../model/digest/hash.ts"
+import { chain } from "../../../model/hash.ts"
 import type { Batch } from "../Batch.ts"
 import { ofJson } from "../differences.ts"
 import type { Evaluation } from "../Evaluator.ts"

@@ -8,7 +8,7 @@ import { counted } from "../../../internal/counted.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import type { RowStores } from "../../../model/RowStore.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
-import { toPart, toWriteSet } from "../chain/Chain.ts"
+import { toPart, toWriteSet } from "../Chain.ts"
 import { indexInWords } from "../codec/TableCodec.ts"
 import { toBatch } from "../commands/packing.ts"
 import type { Compiled } from "../Procedure.ts"
@@ -149,5 +149,3 @@ export const preflight = (
   }
   return { services, findings }
 }
-
-export { type Faults, inspect, type Report } from "./inspect.ts" // FORWARD

@@ -12,7 +12,7 @@ import { type Contents, duplicatesIn, type Entry, InHeap, order } from "../../..
 import { all, compare, type Cursor, type Key, type Span, spanOf } from "../../../model/table/Key.ts"
 import { keptTooLong, merged, type Row, type Rows } from "../../../model/table/Rows.ts"
 import type { Visit } from "../../../model/table/tree.ts"
-import { maxInnerRows } from "../Limits.ts"
+import { maxInnerRows } from "../limits.ts"
 import { rowsWithin } from "../stored/Stored.ts"
 import type { Base, Change, Progress } from "./Base.ts"
 import * as Keys from "./keys.ts"

@@ -298,5 +298,3 @@ export function* cut(pieces: Iterable<string>, partLength: number): Generator<st
  */
 const join = ([first = "", ...rest]: ReadonlyArray<string>): string =>
   [first.slice(0, 1), first.slice(1), ...rest].join("")
-
-export { advance, costOfRow, finish, type Work } from "./Work.ts" // FORWARD

@@ -11,7 +11,7 @@ import { type Definition, definitionOf } from "../../../model/table/Definition.t
 import { TableValue } from "../../../model/table/value.ts"
 import type * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import * as Exact from "../Exact.ts"
-import { schemaOf } from "../parts.ts"
+import { schemaOf } from "../schemaParts.ts"
 
 /** A table that every state has: the state itself, or a required field of its structs and classes. */
 export interface Place {
@@ -19,7 +19,7 @@ export interface Place {
   readonly name: string
   readonly path: ReadonlyArray<string>
   readonly definition: Definition
-  readonly row: SchemaCodec.JsonEdge<unknown>
+  readonly row: SchemaCodec.JsonCodec<unknown>
   /** Checks and freezes a row. */
   readonly validateAndFreeze: (row: unknown) => unknown
 }
@@ -96,9 +96,9 @@ export const tableAt = (state: unknown, { name, path }: Place): TableValue => {
 export class Layout {
   readonly places: ReadonlyArray<Place>
   private readonly root: Node | undefined
-  private readonly codec: SchemaCodec.JsonEdge<unknown>
+  private readonly codec: SchemaCodec.JsonCodec<unknown>
 
-  constructor({ ast }: Schema.Constraint, codec: SchemaCodec.JsonEdge<unknown>) {
+  constructor({ ast }: Schema.Constraint, codec: SchemaCodec.JsonCodec<unknown>) {
     this.root = nodeOf(ast, [])
     this.places = this.root === undefined ? [] : placesIn(this.root)
     this.codec = codec

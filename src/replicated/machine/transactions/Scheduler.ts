@@ -6,9 +6,9 @@
  */
 import type { Ticket } from "../../wire/transactions.ts"
 import { type Answer, type Call, done } from "../Batch.ts"
-import { maxLockWaitMs } from "../Limits.ts"
+import { maxLockWaitMs } from "../limits.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
-import type { Kept } from "../Sessions.ts"
+import type { KeptAnswer } from "../Sessions.ts"
 import type { Timestamp } from "../Timestamp.ts"
 import { bounded, type Claim, type Lock, LockSet, type Rank } from "./locks.ts"
 import { SpeculativeRun } from "./SpeculativeRun.ts"
@@ -78,7 +78,7 @@ export class Scheduler {
   }
 
   /** Runs a call, within its transaction or by itself. Returns its exit, or an answer that must not be kept. */
-  call(call: Call, run: (speculation: SpeculativeRun) => Kept | Answer): Kept | Answer {
+  call(call: Call, run: (speculation: SpeculativeRun) => KeptAnswer | Answer): KeptAnswer | Answer {
     if (this.transactions.waiters.find(call) !== undefined) return waiting
     if (call.transaction !== undefined) return this.callWithin(call.transaction, call, run)
     const speculation = new SpeculativeRun()
@@ -125,7 +125,11 @@ export class Scheduler {
     this.woken = undefined
   }
 
-  private callWithin(ticket: Ticket, call: Call, run: (speculation: SpeculativeRun) => Kept | Answer): Kept | Answer {
+  private callWithin(
+    ticket: Ticket,
+    call: Call,
+    run: (speculation: SpeculativeRun) => KeptAnswer | Answer,
+  ): KeptAnswer | Answer {
     const { transactions } = this
     const open = transactions.join(ticket)
     if (typeof open === "string") return aborted(open)

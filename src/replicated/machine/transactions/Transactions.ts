@@ -22,7 +22,7 @@ import {
   maxTransactionLocks,
   maxWaiters,
   maxWaitersLength,
-} from "../Limits.ts"
+} from "../limits.ts"
 import { bounded, byAge, type Claim, Lock, LockSet, LockTable, Rank } from "./locks.ts"
 import { UncommittedImage, UncommittedWrites } from "./UncommittedWrites.ts"
 

@@ -45,7 +45,7 @@ const together = (all: ReadonlyArray<Published>): ReadonlyArray<Published> =>
     ? all
     : [{ changes: all.flatMap(({ changes }) => changes), encoded: all.flatMap(({ encoded }) => encoded) }]
 
-const decoded = ({ decode }: SchemaCodec.JsonEdge<unknown>, json: Schema.Json): unknown => {
+const decoded = ({ decode }: SchemaCodec.JsonCodec<unknown>, json: Schema.Json): unknown => {
   const exit = decode(json)
   if (Exit.isFailure(exit)) throw new Error(Cause.prettyErrors(exit.cause)[0]?.message)
   return exit.value

@@ -5,7 +5,7 @@
  */
 import { Schema } from "effect"
 import { type AnyRange, compare, Cursor, Key, type Side, sideOf } from "../../../model/table/Key.ts"
-import { maxTransactionLocks } from "../Limits.ts"
+import { maxTransactionLocks } from "../limits.ts"
 
 /** Every call has one on each service that it runs: shared, or exclusive if it changes more than rows. */
 export interface ServiceLock {

@@ -6,8 +6,8 @@
  */
 import { Exit, type Schema } from "effect"
 import { violated } from "../../../internal/invariant.ts"
-import type { Batch, Entry } from "../../machine/Batch.ts"
-import { type Answer, UnsupportedEntry } from "../../machine/StateMachine.ts"
+import type { Answer, Batch, Entry } from "../../machine/Batch.ts"
+import { UnsupportedEntry } from "../../machine/UnsupportedEntry.ts"
 import * as messages from "../../wire/messages.ts"
 import type { Core } from "../core.ts"
 import { maxReadLength } from "../limits.ts"
@@ -139,9 +139,9 @@ export class Executor {
         return given
       case "Call": {
         const { payload, procedure, request, service, session, settled } = given
-        const { remembered, sessions } = this.with.machine
+        const { idempotencyCache, sessions } = this.with.machine
         const { keys, refusal } = note ?? {}
-        if (refusal && !sessions.knows(session, request) && !keys?.some((key) => remembered.knows(key, nowMs))) {
+        if (refusal && !sessions.knows(session, request) && !keys?.some((key) => idempotencyCache.knows(key, nowMs))) {
           return { _tag: "Refused", response: responseTo(given, refusal) }
         }
         return { _tag: "Call", session, request, settled, service, procedure, payload, ...keys && { keys } }

@@ -6,7 +6,7 @@
  */
 import { Effect, Exit } from "effect"
 import * as ClusterVersion from "../../machine/ClusterVersion.ts"
-import * as Limits from "../../machine/Limits.ts"
+import * as Limits from "../../machine/limits.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import { safeLength } from "../../wire/signed.ts"
 import type { Core } from "../core.ts"

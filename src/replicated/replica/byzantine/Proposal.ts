@@ -9,7 +9,7 @@ import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import { IndexName } from "../../machine/Batch.ts"
 import * as ClusterVersion from "../../machine/ClusterVersion.ts"
 import { Key } from "../../machine/IdempotencyCache.ts"
-import * as Limits from "../../machine/Limits.ts"
+import * as Limits from "../../machine/limits.ts"
 import type { Fullness } from "../../machine/Service.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import { Name } from "../../wire/calls.ts"
@@ -45,7 +45,7 @@ const Proposal = Schema.Struct({
 /** A proposal without bundles is a tick. It declares no lengths: each replica measures them. */
 export type Proposal = typeof Proposal.Type
 
-export const codec: SchemaCodec.JsonEdge<Proposal> = SchemaCodec.make(Proposal, { onExcessProperty: "error" })
+export const codec: SchemaCodec.JsonCodec<Proposal> = SchemaCodec.make(Proposal, { onExcessProperty: "error" })
 
 /** A backup agrees that memory is full, or is not, within this fraction of its own. */
 const leeway = 0.1

@@ -185,17 +185,17 @@ const listOf = (
   problemWith: (cluster: Wire.Cluster) => string | undefined,
 ): ReadonlyArray<Wire.Listed> => {
   const waiters = Map.groupBy(transactions.waiters.all, ({ rank }) => rank.name)
-  const obstaclesOf = (waiter: Waiter) => transactions.obstaclesTo(waiter).slice(0, maxNamed).map(nameOfClaim)
+  const obstaclesOf = (waiter: Waiter) => transactions.blockersOf(waiter).slice(0, maxNamed).map(nameOfClaim)
   const ageOf = (sinceMs: number) => Math.max(Math.round(nowMs - sinceMs), 0)
   const open = Array.from(
     transactions.open.values(),
-    ({ footprint, name, rank, sinceMs, ticket: { home } }): Wire.Listed => ({
+    ({ lockSet, name, rank, sinceMs, ticket: { home } }): Wire.Listed => ({
       name,
       state: "open",
       home,
       ageMs: ageOf(sinceMs),
-      services: footprint.locks.flatMap(({ _tag, service }) => _tag === "Shared" ? [service] : []),
-      locks: footprint.size,
+      services: lockSet.locks.flatMap(({ _tag, service }) => _tag === "Shared" ? [service] : []),
+      locks: lockSet.size,
       waitsFor: [...new Set(waiters.get(rank.name)?.flatMap(obstaclesOf))],
       untold: [],
       problem: (home && problemWith(home)) ?? null,

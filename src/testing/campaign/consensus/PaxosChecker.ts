@@ -22,7 +22,8 @@ import {
   Proposal,
 } from "../../../protocols/paxos/messages.ts"
 import { makeRoles } from "../../../protocols/paxos/roles.ts"
-import { patience, type Roles } from "../../../protocols/Roles.ts"
+import type { Roles } from "../../../protocols/Roles.ts"
+import { defaultTimeouts } from "../../../protocols/Timeouts.ts"
 import type { Role } from "../../../role/Role.ts"
 import { runStep } from "../../../role/runStep.ts"
 import type { Output } from "../../../role/Step.ts"
@@ -255,7 +256,7 @@ const subsetsOf = <A>(all: ReadonlyArray<A>): ReadonlyArray<ReadonlyArray<A>> =>
  * of phase 2.
  */
 export const followsPaxos = (protocol: Roles, size: number, quorums: Quorums): boolean => {
-  const roles = protocol.makeRoles({ size, quorums, patience })
+  const roles = protocol.makeRoles({ size, quorums, patience: defaultTimeouts })
   const models = makeRoles(quorums)
   const members = names(size)
   const follows = (role: Role, model: Role): boolean =>

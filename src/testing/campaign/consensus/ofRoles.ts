@@ -8,7 +8,8 @@ import type { NodeId } from "../../../model/NodeId.ts"
 import type { Network } from "../../../network/Network.ts"
 import type { Claims } from "../../../protocols/Claims.ts"
 import type { Protocol } from "../../../protocols/Protocol.ts"
-import type { Options, Patience } from "../../../protocols/Roles.ts"
+import type { Options } from "../../../protocols/Roles.ts"
+import type { Timeouts } from "../../../protocols/Timeouts.ts"
 import type { Storage } from "../../../storage/Storage.ts"
 import type { Cluster } from "../../simulation/mod.ts"
 import { calm, oneOf } from "../chance.ts"
@@ -24,7 +25,7 @@ const timeoutMs = 100
 const clientTimeoutMs = 500
 
 /** The timeouts of the roles. */
-const patience: Patience = { timeout: timeoutMs, backoff: 5, poll: timeoutMs }
+const patience: Timeouts = { timeout: timeoutMs, backoff: 5, poll: timeoutMs }
 
 /**
  * How soon a majority decides, in milliseconds: ten timeouts of a proposer. A proposer backs off for at most four. Then

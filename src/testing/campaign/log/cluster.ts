@@ -7,7 +7,7 @@ import { Clock, Effect, type Fiber, Layer, Option, Random, type Scope, Stream } 
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import * as Slot from "../../../model/Slot.ts"
-import { bearsLies } from "../../../protocols/Claims.ts"
+import { toleratesByzantine } from "../../../protocols/Claims.ts"
 import { heartbeat, phiAccrual } from "../../../protocols/failure-detector/mod.ts"
 import type { Options, Refused } from "../../../protocols/log/layer.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
@@ -96,7 +96,7 @@ export const startCluster = (
     ...lease(config),
     ...detectors[config.detector],
     // A lying leader can hold up every request for a few timeouts, and still keep its office.
-    timeout: (bearsLies(protocol) ? 5 : 1) * electionTimeoutMs,
+    timeout: (toleratesByzantine(protocol) ? 5 : 1) * electionTimeoutMs,
     restarts,
   }
   const layer = (id: NodeId, isReplaced: boolean) => {

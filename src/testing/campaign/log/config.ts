@@ -4,9 +4,9 @@
  * @module
  */
 import { Effect, Random } from "effect"
-import { bearsLies, type Claims, type LogClaims } from "../../../protocols/Claims.ts"
+import { type Claims, type LogClaims, toleratesByzantine } from "../../../protocols/Claims.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
-import type { Pace } from "../../../protocols/log/settings.ts"
+import type { Tuning } from "../../../protocols/log/settings.ts"
 import { drawDutyCycle, type DutyCycle, oneOf } from "../chance.ts"
 import { drawSizes, type Sizes, spareOf } from "../sizes.ts"
 
@@ -25,7 +25,7 @@ export const boundMs: number = 10 * electionTimeoutMs
  * to 16-fold. Each liar may then lead in turn, and do nothing for two such timeouts.
  */
 export const boundMsOf = (claims: Claims, nodes: number): number =>
-  boundMs + (bearsLies(claims) ? claims.nodesThatMayFail(nodes) * 2 * 16 * electionTimeoutMs : 0)
+  boundMs + (toleratesByzantine(claims) ? claims.nodesThatMayFail(nodes) * 2 * 16 * electionTimeoutMs : 0)
 
 /** One to five nodes. Most bugs need three, and a miscounted quorum needs more. */
 const usualNodeCounts = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5] as const
@@ -35,7 +35,7 @@ const nodeCountsWithLiars = [4, 4, 4, 4, 4, 4, 5, 6, 7, 7] as const
 
 /** The settings of a day. Times are in milliseconds. */
 export interface LogConfig extends Sizes {
-  readonly pace: Omit<Required<Pace>, "heartbeat" | "electionTimeout">
+  readonly pace: Omit<Required<Tuning>, "heartbeat" | "electionTimeout">
   readonly syncMs: number
   /** The likelihood that sending a message crashes the role that sends it. */
   readonly defects: number
@@ -70,7 +70,7 @@ export const drawLogConfig = (protocol: LogProtocol): Effect.Effect<LogConfig> =
 const draw: (claims: LogClaims) => Effect.Effect<LogConfig> = Effect.fnUntraced(function* (claims) {
   const { minority, nodes, quorums } = yield* drawSizes(
     claims,
-    bearsLies(claims) ? nodeCountsWithLiars : usualNodeCounts,
+    toleratesByzantine(claims) ? nodeCountsWithLiars : usualNodeCounts,
   )
   return {
     nodes,
@@ -91,12 +91,13 @@ const draw: (claims: LogClaims) => Effect.Effect<LogConfig> = Effect.fnUntraced(
     maxDown: yield* oneOf(1, Math.floor(nodes / 2), nodes),
     maxDrift: yield* oneOf(0, 0.2),
     // A liar answers every failure detector.
-    detector: bearsLies(claims)
+    detector: toleratesByzantine(claims)
       ? "none"
       : yield* oneOf<LogConfig["detector"]>("none", "none", "heartbeat", "phi-accrual"),
     // If a single node can form a quorum, its promises and choices would be lost with its disk.
     // Among liars, losing a disk is one of their lies.
-    canLoseDisks: Math.min(quorums.phase1, quorums.phase2) > 1 && !bearsLies(claims) && (yield* Random.nextBoolean),
+    canLoseDisks: Math.min(quorums.phase1, quorums.phase2) > 1 && !toleratesByzantine(claims) &&
+      (yield* Random.nextBoolean),
     leaseMs: yield* oneOf(null, claims.reads === "leased" ? electionTimeoutMs / 2 : null),
     rhythm: yield* drawDutyCycle,
   }

@@ -6,7 +6,7 @@
 import { Clock, Effect, Fiber, Random } from "effect"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { majority } from "../../../model/Quorum.ts"
-import { bearsLies } from "../../../protocols/Claims.ts"
+import { toleratesByzantine } from "../../../protocols/Claims.ts"
 import { Decided, Following, Leading } from "../../../protocols/log/events.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { settle } from "../../../protocols/log/settings.ts"
@@ -16,8 +16,7 @@ import * as Scenarios from "../../faults/Scenarios.ts"
 import { Events } from "../../simulation/Events.ts"
 import type { Nemesis } from "../../simulation/mod.ts"
 import { oneOf } from "../chance.ts"
-import { logSituations, reachable } from "../claims.ts"
-import { ignoringUndeclared } from "../node/situations.ts"
+import { ignoringUndeclared, logSituations, reachable } from "../claims.ts"
 import { drawNodeCountWithin, neededOf, spareOf } from "../sizes.ts"
 import type { Setup, Stage, Subject, Tampering } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
@@ -146,7 +145,8 @@ const drawConfig = Effect.fnUntraced(function* (protocol: LogProtocol) {
     pace: isOneByOne ? { ...drawn.pace, maxTransfer: 1 } : drawn.pace,
     founds: canWaitForOthers && (yield* Random.nextBoolean) && (yield* canWaitForVote(protocol, drawn)),
     // Most mistakes in a recovery show only if a disk is lost while other nodes fail too.
-    canLoseDisks: drawn.canLoseDisks || (canWaitForOthers && !bearsLies(protocol) && (yield* Random.nextBoolean)),
+    canLoseDisks: drawn.canLoseDisks ||
+      (canWaitForOthers && !toleratesByzantine(protocol) && (yield* Random.nextBoolean)),
     maxDown: yield* oneOf(drawn.maxDown, drawn.nodes),
   }
 })

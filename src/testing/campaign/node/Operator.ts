@@ -17,12 +17,12 @@ import type { Status } from "../../../replicated/wire/messages.ts"
 import { needsViewService } from "../../../serve/protocols.ts"
 import { addressOf, membershipOn } from "../../cluster/Site.ts"
 import { pick, sleepAbout } from "../chance.ts"
+import type { NodeSituation } from "../claims.ts"
 import { boundMs } from "../log/config.ts"
 import { checkCalm } from "../log/Traffic.ts"
 import type { Stage } from "../Subject.ts"
 import { type DeploymentConfig, machinesOf } from "./config.ts"
 import { type Deployment, Probe, protocolsOf, type Software } from "./Deployment.ts"
-import type { NodeSituation } from "./situations.ts"
 
 /** The time between two attempts, and between two looks at the cluster. */
 const again = Schedule.spaced("200 millis")

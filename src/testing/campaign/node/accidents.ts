@@ -15,16 +15,16 @@ import { Machine } from "../../../replicated/replica/core.ts"
 import { Replica, type RunningReplica } from "../../../replicated/replica/Replica.ts"
 import { Invalid } from "../../../replicated/wire/messages.ts"
 import { service } from "../../../replicated/wire/transactions.ts"
-import { MostBytes } from "../../../serve/memory.ts"
+import { MaxMemoryBytes } from "../../../serve/limits.ts"
 import { ServeParts } from "../../../serve/node.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import { addressOf, isFounded, membershipOn, membersOf } from "../../cluster/Site.ts"
 import { pick } from "../chance.ts"
+import type { NodeSituation } from "../claims.ts"
 import type { Stage } from "../Subject.ts"
 import { type Accident, foundersOf, strangersOf } from "./config.ts"
 import { type Installation, Probe } from "./Deployment.ts"
 import { add, join, type Operator, replace } from "./Operator.ts"
-import type { NodeSituation } from "./situations.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Commands that the operator interrupts, or interrupts and then corrects.
@@ -94,7 +94,7 @@ const fullNode = Effect.fnUntraced(function* (operator: Operator, { node, pauseM
   const { deployment } = operator
   yield* deployment.start(node, ({ references, ...usual }) => ({
     ...usual,
-    references: Context.add(references, MostBytes, tooFewBytes),
+    references: Context.add(references, MaxMemoryBytes, tooFewBytes),
   }))
   yield* operator.pause(noticeMs + pauseMs)
   yield* Effect.catch(operator.write, ({ message }) =>

@@ -11,9 +11,10 @@ import {
   ProposalTimeout,
   type ReplicatedLogService,
 } from "../../../protocols/ReplicatedLog.ts"
-import { toPart } from "../../../replicated/machine/chain/Chain.ts"
+import { toPart } from "../../../replicated/machine/Chain.ts"
 import { isFounded } from "../../cluster/Site.ts"
 import { oneOf, pick } from "../chance.ts"
+import { logFaultSituations } from "../claims.ts"
 import { startHandovers } from "../log/cluster.ts"
 import type { Situations } from "../Situations.ts"
 import type { Stage, Trial } from "../Subject.ts"
@@ -21,11 +22,10 @@ import { happen, lastRelease } from "./accidents.ts"
 import { type DeploymentConfig, foundersOf, membersOf } from "./config.ts"
 import { deploy, type Deployment, type Installation, type Software, usualProgram } from "./Deployment.ts"
 import { add, change, Operator, Recovery } from "./Operator.ts"
-import { mishapSituations } from "./situations.ts"
 
-const [refused, lost, overtaken, repeated, late, deposed] = mishapSituations
+const [refused, lost, overtaken, repeated, late, deposed] = logFaultSituations
 
-type Situation = typeof mishapSituations[number]
+type Situation = typeof logFaultSituations[number]
 type Proposal = ReturnType<ReplicatedLogService["propose"]>
 
 const inDoubt: Proposal = Effect.flatMap(
@@ -53,7 +53,7 @@ class LogFaults {
     const usual = Effect.suspend(() => this.#log.propose(command))
     return Effect.flatMap(Random.next, (chance) => {
       this.#count++
-      if (chance < likelihood) return Effect.flatMap(pick(mishapSituations), (kind) => this.#strike(kind, usual))
+      if (chance < likelihood) return Effect.flatMap(pick(logFaultSituations), (kind) => this.#strike(kind, usual))
       const earlier = chance < 0.5 ? this.#delayed.shift() : undefined
       return earlier === undefined
         ? usual

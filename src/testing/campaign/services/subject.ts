@@ -8,7 +8,7 @@ import { messageOf } from "../../../internal/messageOf.ts"
 import { Keyring } from "../../../model/Keys.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { twinOf } from "../../../model/twin.ts"
-import { bearsLies } from "../../../protocols/Claims.ts"
+import { toleratesByzantine } from "../../../protocols/Claims.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { multiPaxos } from "../../../protocols/multipaxos/layer.ts"
 import type { ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
@@ -22,7 +22,7 @@ import { readyMade } from "../../../serve/services.ts"
 import * as SimulatedKeys from "../../cluster/keys.ts"
 import * as Site from "../../cluster/Site.ts"
 import { awaitBusy, calm, oneOf } from "../chance.ts"
-import { reachable, serviceClaims } from "../claims.ts"
+import { ignoringUndeclared, logFaultSituations, nodeSituations, reachable, serviceClaims } from "../claims.ts"
 import { LogChecker } from "../log/Checker.ts"
 import { drawResignEveryMs, startHandovers } from "../log/cluster.ts"
 import { boundMs, boundMsOf, drawLogConfig } from "../log/config.ts"
@@ -31,7 +31,6 @@ import { signingSituations, Statements } from "../log/Statements.ts"
 import { type DeploymentConfig, drawDeploymentConfig, limitsOf, machinesOf } from "../node/config.ts"
 import type { Base, Deployment } from "../node/Deployment.ts"
 import { recoveryMs } from "../node/Operator.ts"
-import { ignoringUndeclared, mishapSituations, nodeSituations } from "../node/situations.ts"
 import { forwarding, scattering, withTwin, withWrongAnswers } from "../node/transports.ts"
 import { type Load, start } from "../node/trial.ts"
 import { spareOf } from "../sizes.ts"
@@ -170,7 +169,7 @@ const toldByNodes = ["Twin", "Equivocate", "Misreport", "Resend", "Misanswer"] a
 /** A client sends each call to all nodes, and nobody changes the members. */
 const unreachable: ReadonlySet<string> = new Set([
   ...nodeSituations,
-  ...mishapSituations,
+  ...logFaultSituations,
   "a call retried on another node",
 ])
 
@@ -379,7 +378,7 @@ export const onProtocol = (subject: Subject, protocol: LogProtocol): Subject => 
     situations: reachable(protocol, subject.situations),
     draw: Effect.provideService(subject.draw, UnderlyingProtocol, protocol),
   }
-  return bearsLies(protocol) ? { ...usual, ...claimsAmongLiars(usual, protocol) } : usual
+  return toleratesByzantine(protocol) ? { ...usual, ...claimsAmongLiars(usual, protocol) } : usual
 }
 
 /**
@@ -393,7 +392,7 @@ export const ofService = (
   const subject: Subject = {
     name: kebab(service.name),
     takesProtocol: true,
-    ...serviceClaims([...nodeSituations, ...mishapSituations, ...situations]),
+    ...serviceClaims([...nodeSituations, ...logFaultSituations, ...situations]),
     draw: Effect.gen(function* () {
       const [program, base] = [yield* ProgramUnderTest, { protocol: yield* UnderlyingProtocol, tampering, log }]
       const suite = suiteOf(service, workload, { ...program, invariants: [...program.invariants, ...invariants] })
@@ -403,7 +402,7 @@ export const ofService = (
           new Error(`the invariant "${idle.name}" is not about ${service.name}; pass it to main`),
         )
       }
-      if (bearsLies(base.protocol)) return yield* drawAmongLiars(base, suite)
+      if (toleratesByzantine(base.protocol)) return yield* drawAmongLiars(base, suite)
       return yield* drawDeployed(base, suite, maxDrift ?? Infinity)
     }),
   }

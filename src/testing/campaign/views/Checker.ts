@@ -12,10 +12,16 @@ import * as View from "../../../model/View.ts"
 import { Decided, Following, Leading, Snapshotted, VoteLost } from "../../../protocols/log/events.ts"
 import { ProposalRefused, Propose } from "../../../protocols/log/messages.ts"
 import { leaderOf } from "../../../protocols/log/state.ts"
-import { between, Entered, FetchedParts, isInView, Report } from "../../../protocols/reconfiguration/messages.ts"
 import * as Seal from "../../../protocols/reconfiguration/seal.ts"
 import type { Setup } from "../../../protocols/reconfiguration/Setup.ts"
-import type { State } from "../../../protocols/reconfiguration/state.ts"
+import {
+  between,
+  Entered,
+  FetchedParts,
+  isInView,
+  Report,
+  type State,
+} from "../../../protocols/reconfiguration/state.ts"
 import { isOfClient } from "../../../protocols/reconfiguration/succession.ts"
 import type * as Message from "../../../role/Message.ts"
 import { is } from "../../../role/Message.ts"

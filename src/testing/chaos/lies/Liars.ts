@@ -6,7 +6,7 @@
 import { Effect, Exit, Scope, Semaphore } from "effect"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { twinOf } from "../../../model/twin.ts"
-import type { Falsehood } from "../../faults/Liar.ts"
+import type { MessageLie } from "../../faults/Liar.ts"
 import type { Twin } from "../../simulation/FaultyNetwork.ts"
 import * as Disk from "../disk.ts"
 import type { Links } from "../Links.ts"
@@ -31,7 +31,7 @@ export interface Liars {
     copy: NodeId,
   ) => { readonly command: ReadonlyArray<string>; readonly line: (line: string) => void }
   /** Lets a liar and its twin tell this lie. */
-  readonly tell: (lie: Falsehood) => Effect.Effect<End>
+  readonly tell: (lie: MessageLie) => Effect.Effect<End>
   /** Starts a twin on a copy of the node's disk. It replaces an earlier twin of that node. */
   readonly twin: (fault: Twin, original: LiveNode) => Effect.Effect<End>
   /** The lies so far. A process that is killed may not have reported its last ones. */
@@ -42,7 +42,7 @@ export interface Liars {
 export const make: (options: Options) => Effect.Effect<Liars, never, Scope.Scope> = Effect.fnUntraced(
   function* ({ directory, envOf, liars, links, program }) {
     const [scope, twinning] = [yield* Effect.scope, yield* Semaphore.make(1)]
-    const told = new Set<Falsehood>()
+    const told = new Set<MessageLie>()
     const twins = new Map<NodeId, Scope.Closeable>()
     let counts = Orders.none
 

@@ -4,7 +4,7 @@
  * @module
  */
 import { Console, Effect, Layer, Random, Schedule, Schema } from "effect"
-import { chain, ofText } from "../../../model/digest/hash.ts"
+import { chain, ofText } from "../../../model/hash.ts"
 import type { Keys } from "../../../model/Keys.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { Network, type NetworkService } from "../../../network/Network.ts"
@@ -15,7 +15,7 @@ import { Exit, type Request, type Response, Unavailable } from "../../../replica
 import type { ServerNetworkService } from "../../../serve/network/contract.ts"
 import { ServerNetwork } from "../../../serve/network/ServerNetwork.ts"
 import { Dice } from "../../faults/Dice.ts"
-import { Forger, Liar, type Means, misanswering } from "../../faults/Liar.ts"
+import { Forger, Liar, type LiarOptions, misanswering } from "../../faults/Liar.ts"
 import * as Orders from "./orders.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -107,7 +107,7 @@ export const lyingConnect = (
 /** The same network, with the lies that `orders` names at each moment. A node tells itself the truth. */
 export const lyingNetwork = (
   network: NetworkService,
-  means: Means,
+  means: LiarOptions,
   orders: () => Orders.Orders,
   count: Orders.Count,
 ): NetworkService => {

@@ -10,7 +10,7 @@ import * as Address from "../../../model/Address.ts"
 import type { Claims } from "../../../protocols/Claims.ts"
 import type * as Message from "../../../role/Message.ts"
 import { ignore, type Role } from "../../../role/Role.ts"
-import type { Situation } from "../../../role/Step.ts"
+import type { StepContext } from "../../../role/Step.ts"
 import type { Event } from "../../explore/Event.ts"
 import * as Model from "../../explore/Model.ts"
 import { type Property, sometimes, type View } from "../../explore/Property.ts"
@@ -193,13 +193,13 @@ export const client: Address.Address = Address.make(Model.environment, "Client")
  */
 export const askedAtStart = <State extends object>(
   role: Role<State>,
-  requests: (state: State, situation: Situation) => ReadonlyArray<Message.Any>,
+  requests: (state: State, context: StepContext) => ReadonlyArray<Message.Any>,
 ): Role<State> => ({
   ...role,
-  *handle(state, stimulus, situation) {
-    let next = yield* role.handle(state, stimulus, situation) ?? ignore(state)
-    for (const message of stimulus._tag === "Start" ? requests(state, situation) : []) {
-      const { members, self } = situation
+  *handle(state, stimulus, context) {
+    let next = yield* role.handle(state, stimulus, context) ?? ignore(state)
+    for (const message of stimulus._tag === "Start" ? requests(state, context) : []) {
+      const { members, self } = context
       next = yield* role.handle(next, { _tag: "Message", message }, { members, self, from: client }) ?? ignore(next)
     }
     return next

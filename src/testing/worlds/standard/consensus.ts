@@ -6,7 +6,8 @@
 import type { Schema } from "effect"
 import { majority } from "../../../model/Quorum.ts"
 import { Decided, Learn, Propose } from "../../../protocols/consensus/messages.ts"
-import { patience, receiverOf, type Roles } from "../../../protocols/Roles.ts"
+import { receiverOf, type Roles } from "../../../protocols/Roles.ts"
+import { defaultTimeouts } from "../../../protocols/Timeouts.ts"
 import type { Role } from "../../../role/Role.ts"
 import { emittedIn, sentIn } from "../../explore/Event.ts"
 import * as Model from "../../explore/Model.ts"
@@ -60,7 +61,7 @@ interface Parts {
 }
 
 const partsOf = ({ makeRoles }: Roles, { claims, first, members, second, values }: WorldConfig): Parts => {
-  const roles = makeRoles({ size: members.length, quorums: majority(members.length), patience })
+  const roles = makeRoles({ size: members.length, quorums: majority(members.length), patience: defaultTimeouts })
   const [proposer, learner] = [receiverOf(roles, Propose({ value: null })), receiverOf(roles, Learn({}))]
   const listening = roles.map((role) => role === learner ? askedAtStart(role, () => [Learn({})]) : role)
   // A learner that keeps nothing on disk only listens. Where no client waits, it would multiply the states for nothing.

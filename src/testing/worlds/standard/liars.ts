@@ -12,9 +12,9 @@ import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { Propose } from "../../../protocols/log/messages.ts"
 import { broadcast, randomInt, send } from "../../../role/Command.ts"
 import * as Message from "../../../role/Message.ts"
-import { nested, release } from "../../../role/nested.ts"
 import { ignore, type Role, type Stimulus } from "../../../role/Role.ts"
-import type { Output, Situation } from "../../../role/Step.ts"
+import { nested, release } from "../../../role/runStep.ts"
+import type { Output, StepContext } from "../../../role/Step.ts"
 import { emittedIn } from "../../explore/Event.ts"
 import * as Model from "../../explore/Model.ts"
 import { always, type Property, sometimes, type View } from "../../explore/Property.ts"
@@ -41,7 +41,7 @@ import {
 // others, 2021). Together they contradict themselves, vote twice, and forget what the other one knows.
 
 /** The messages of a twin to other members. Its events, its timers and its clients do not count. */
-const messagesOf = (output: Output, { members, self }: Situation): ReadonlyArray<[Address.Address, Message.Any]> => {
+const messagesOf = (output: Output, { members, self }: StepContext): ReadonlyArray<[Address.Address, Message.Any]> => {
   const peers = members.filter((node) => node !== self.node)
   if (output._tag === "Send") return peers.includes(output.to.node) ? [[output.to, output.message]] : []
   return output._tag === "Broadcast" ? peers.map((node) => [Address.make(node, output.role), output.message]) : []
@@ -71,12 +71,12 @@ const twins = (one: Role, other: Role): Role<Twins> => {
     lazy: [],
     timers: [],
     initial: (start) => ({ one: one.initial(start), other: other.initial(start), ofOther: null }),
-    *handle(state, stimulus, situation) {
+    *handle(state, stimulus, context) {
       const { ofOther } = state
-      const first = yield* nested(one, state.one, stimulus, situation)
-      const second = state.other && (yield* nested(other, state.other, stimulus, situation))
+      const first = yield* nested(one, state.one, stimulus, context)
+      const second = state.other && (yield* nested(other, state.other, stimulus, context))
       for (const twin of second === null ? [first] : [first, second]) {
-        for (const [to, message] of twin.outputs.flatMap((output) => messagesOf(output, situation))) {
+        for (const [to, message] of twin.outputs.flatMap((output) => messagesOf(output, context))) {
           if (ofOther === null || ofOther.includes(to.node) === (twin === second)) yield* send(to, message)
         }
       }
@@ -100,9 +100,9 @@ const relaying = (role: Role): Role => ({
   ...role,
   receives: Schema.Union([role.receives, Calm.schema]),
   sends: Schema.Union([role.sends, Calm.schema]),
-  *handle(state, stimulus, situation) {
-    if (!isStabilization(stimulus) || situation.from.node !== Model.environment) {
-      return yield* role.handle(state, stimulus, situation) ?? ignore(state)
+  *handle(state, stimulus, context) {
+    if (!isStabilization(stimulus) || context.from.node !== Model.environment) {
+      return yield* role.handle(state, stimulus, context) ?? ignore(state)
     }
     yield* broadcast(role.name, Calm({}))
     return state
@@ -116,16 +116,16 @@ const relaying = (role: Role): Role => ({
 const splitting = (twins: Role<Twins>): Role => {
   const split: Role<Twins> = {
     ...twins,
-    *handle(state, stimulus, situation) {
-      const peers = situation.members.filter((node) => node !== situation.self.node)
+    *handle(state, stimulus, context) {
+      const peers = context.members.filter((node) => node !== context.self.node)
       if (isStabilization(stimulus)) {
         const one = state.other !== null && (yield* randomInt(2)) === 1 ? state.other : state.one
         return { one, other: null, ofOther: null }
       }
-      if (stimulus._tag !== "Start") return yield* twins.handle(state, stimulus, situation) ?? ignore(state)
+      if (stimulus._tag !== "Start") return yield* twins.handle(state, stimulus, context) ?? ignore(state)
       const ofOther: Array<string> = []
       for (const node of peers.slice(1)) if ((yield* randomInt(2)) === 1) ofOther.push(node)
-      return yield* twins.handle({ ...state, ofOther }, stimulus, situation) ?? ignore(state)
+      return yield* twins.handle({ ...state, ofOther }, stimulus, context) ?? ignore(state)
     },
   }
   return relaying(split)
@@ -147,17 +147,17 @@ const lossy = (role: Role, { leadsNext }: { readonly leadsNext: boolean }): Role
     fields,
     state: Schema.Struct(fields),
     initial: (start) => ({ ...role.initial(start), isStormy: true, isMusing: false, unheard: null }),
-    *handle(state, stimulus, situation) {
-      const { from, members, self } = situation
+    *handle(state, stimulus, context) {
+      const { from, members, self } = context
       if (isStabilization(stimulus)) {
         const peers = members.filter((node) => node !== self.node)
         const unheard = leadsNext ? peers[yield* randomInt(peers.length)] ?? null : null
-        const next = yield* role.handle(state, { _tag: "Timer", name: "Election" }, situation) ?? ignore(state)
+        const next = yield* role.handle(state, { _tag: "Timer", name: "Election" }, context) ?? ignore(state)
         return { ...state, ...next, isStormy: false, unheard }
       }
       const isRemote = stimulus._tag === "Message" && from.node !== Model.environment && from.node !== self.node
       if (isRemote && (state.isStormy ? (yield* randomInt(2)) === 1 : from.node === state.unheard)) return state
-      const { outputs, state: next } = yield* nested(role, state, stimulus, situation)
+      const { outputs, state: next } = yield* nested(role, state, stimulus, context)
       yield* release(outputs)
       const hasHeard = state.isMusing || (isRemote && next !== state)
       return { ...state, ...next, isMusing: state.isStormy && hasHeard && outputs.length === 0 }

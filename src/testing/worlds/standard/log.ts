@@ -12,8 +12,8 @@ import { PreCandidate } from "../../../protocols/log/state.ts"
 import { cancelTimer } from "../../../role/Command.ts"
 import { ignore, type Role } from "../../../role/Role.ts"
 import { CachedPredicate } from "../../explore/CachedPredicate.ts"
-import { InvalidModel } from "../../explore/InvalidModel.ts"
 import * as Layout from "../../explore/Layout.ts"
+import { InvalidModel } from "../../explore/Layout.ts"
 import * as Model from "../../explore/Model.ts"
 import type { View } from "../../explore/Property.ts"
 import { Walker } from "../../explore/Walker.ts"
@@ -222,17 +222,17 @@ const hasPreVotes = ({ fields: { mode } }: Role): boolean =>
 /** A replica that stands only in the first election. Apart from the names of the nodes, little is lost by that. */
 const firstOnly = (replica: Role<Replaceable>, { ballotOf }: Engine): Role<Replaceable> => ({
   ...replica,
-  *handle(state, stimulus, situation) {
-    const next = yield* replica.handle(state, stimulus, situation) ?? ignore(state)
-    if (ballotOf(next, situation).round > 0 && replica.timers.includes("Election")) yield* cancelTimer("Election")
+  *handle(state, stimulus, context) {
+    const next = yield* replica.handle(state, stimulus, context) ?? ignore(state)
+    if (ballotOf(next, context).round > 0 && replica.timers.includes("Election")) yield* cancelTimer("Election")
     return next
   },
 })
 
 /** A replica at which these commands wait. After a restart they are different ones. */
 const withProposals = (replica: Role<Replaceable>, commands: ReadonlyArray<string>): Role<Replaceable> =>
-  askedAtStart(replica, (state, situation) => {
-    const isNew = Equal.equals(state, replica.initial(situation))
+  askedAtStart(replica, (state, context) => {
+    const isNew = Equal.equals(state, replica.initial(context))
     return commands.map((command, request) => Propose({ client, request, command: isNew ? command : again(command) }))
   })
 

@@ -7,7 +7,8 @@ import { Equal, Schema } from "effect"
 import { majority } from "../../../model/Quorum.ts"
 import { apply, Change, Changed, type Operation } from "../../../protocols/register/messages.ts"
 import type { RegisterProtocol } from "../../../protocols/register/RegisterProtocol.ts"
-import { patience, receiverOf } from "../../../protocols/Roles.ts"
+import { receiverOf } from "../../../protocols/Roles.ts"
+import { defaultTimeouts } from "../../../protocols/Timeouts.ts"
 import type { Role } from "../../../role/Role.ts"
 import { sentIn } from "../../explore/Event.ts"
 import * as Model from "../../explore/Model.ts"
@@ -109,7 +110,7 @@ interface Parts extends WorldConfig {
 
 const partsOf = ({ makeRoles, swaps }: RegisterProtocol, config: WorldConfig): Parts => {
   const { claims, members } = config
-  const roles = makeRoles({ size: members.length, quorums: majority(members.length), patience })
+  const roles = makeRoles({ size: members.length, quorums: majority(members.length), patience: defaultTimeouts })
   const role = receiverOf(roles, Change({ request: 0, operation: read }))
   const call = (node: string, operation: Operation, request: number) =>
     Model.client(`request ${request}`, { node, role, message: Change({ request, operation }) })

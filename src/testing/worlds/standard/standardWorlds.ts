@@ -5,7 +5,7 @@
  */
 import { Effect, Schema } from "effect"
 import { messageOf } from "../../../internal/messageOf.ts"
-import { bearsLies, nearestSize, problemWithSize } from "../../../protocols/Claims.ts"
+import { nearestSize, problemWithSize, toleratesByzantine } from "../../../protocols/Claims.ts"
 import type { Protocol } from "../../../protocols/Protocol.ts"
 import { ofConsensus } from "./consensus.ts"
 import { ofLiars } from "./liars.ts"
@@ -38,7 +38,7 @@ function* problems(protocol: Protocol, size: Size): Generator<string> {
 const worldsOf = (protocol: Protocol, config: WorldConfig): Worlds => {
   switch (protocol.kind) {
     case "log":
-      return bearsLies(protocol) ? ofLiars(protocol, config) : ofLog(protocol, config)
+      return toleratesByzantine(protocol) ? ofLiars(protocol, config) : ofLog(protocol, config)
     case "consensus":
       return ofConsensus(protocol, config)
     case "register":

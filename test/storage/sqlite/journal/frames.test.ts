@@ -1,13 +1,13 @@
 import { Buffer } from "node:buffer"
 import { expect, it } from "vitest"
-import { allIn, encodeFrame, textOf } from "../../../../src/storage/sqlite/journal/Segments.ts"
+import { decodeFrames, encodeFrame, textOf } from "../../../../src/storage/sqlite/Segments.ts"
 
 const frameOf = (segment: number, syncs: number, previous: number, text: string) => {
   const frame = encodeFrame(segment, { syncs, previous, oldest: 1 }, text)
   return { ...frame, bytes: Buffer.from(frame.bytes) }
 }
 const textsIn = (segment: number, ...frames: ReadonlyArray<{ bytes: Buffer }>) =>
-  allIn(segment, Buffer.concat(frames.map(({ bytes }) => bytes))).map(textOf)
+  decodeFrames(segment, Buffer.concat(frames.map(({ bytes }) => bytes))).map(textOf)
 
 const first = frameOf(3, 2 ** 40, 0, "naïve 😀")
 const second = frameOf(3, 2 ** 40 + 1, first.checksum, "")

@@ -8,7 +8,7 @@ import type { Contents } from "../../../../src/storage/mod.ts"
 import { readBackup } from "../../../../src/storage/sqlite/backup.ts"
 import { filesOf } from "../../../../src/storage/sqlite/files.ts"
 import * as Format from "../../../../src/storage/sqlite/format.ts"
-import { Segments } from "../../../../src/storage/sqlite/journal/Segments.ts"
+import { Segments } from "../../../../src/storage/sqlite/Segments.ts"
 import { copyFiles, journalIn, temporaryDirectory, using } from "../fixture.ts"
 
 const digestOf = ({ cells, logs }: Contents) =>

@@ -5,9 +5,9 @@ import { Rpc, RpcGroup } from "effect/rpc"
 import { ReplicatedService } from "../../../../src/mod.ts"
 import { NodeId } from "../../../../src/model/NodeId.ts"
 import { Raft } from "../../../../src/protocols/mod.ts"
+import type { NodeSituation } from "../../../../src/testing/campaign/claims.ts"
 import { Day, keyValue, ofService, Plan, type Subject, withNodeCount } from "../../../../src/testing/campaign/mod.ts"
 import type { Accident } from "../../../../src/testing/campaign/node/config.ts"
-import type { NodeSituation } from "../../../../src/testing/campaign/node/situations.ts"
 import type { Schedule } from "../../../../src/testing/faults/mod.ts"
 
 const [a, c] = [NodeId.make("a"), NodeId.make("c")]

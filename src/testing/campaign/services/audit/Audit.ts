@@ -6,9 +6,8 @@
  */
 import { Array, Exit } from "effect"
 import type { Procedure } from "../../../../replicated/client/calls.ts"
-import type { Batch, Call, Entry } from "../../../../replicated/machine/Batch.ts"
-import { propsOf } from "../../../../replicated/machine/Middleware.ts"
-import type { Answer } from "../../../../replicated/machine/StateMachine.ts"
+import { propsOf } from "../../../../replicated/machine/annotations.ts"
+import type { Answer, Batch, Call, Entry } from "../../../../replicated/machine/Batch.ts"
 import { timeOf } from "../../../../replicated/machine/Timestamp.ts"
 import { isWaiting } from "../../../../replicated/machine/transactions/Scheduler.ts"
 import { nameOfJob } from "../../../../replicated/machine/transactions/Transactions.ts"

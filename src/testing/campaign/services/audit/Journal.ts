@@ -6,9 +6,9 @@
  */
 import type { Clock } from "effect"
 import { messageOf } from "../../../../internal/messageOf.ts"
-import type { Batch } from "../../../../replicated/machine/Batch.ts"
+import type { Answer, Batch } from "../../../../replicated/machine/Batch.ts"
 import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
-import { type Answer, StateMachine } from "../../../../replicated/machine/StateMachine.ts"
+import { StateMachine } from "../../../../replicated/machine/StateMachine.ts"
 import type { Exit } from "../../../../replicated/wire/messages.ts"
 import { type Evaluated, observed } from "../../../cluster/observed.ts"
 import { RealWorld } from "../../../simulation/SimulationError.ts"

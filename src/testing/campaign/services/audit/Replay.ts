@@ -6,14 +6,14 @@
  */
 import type { Procedure } from "../../../../replicated/client/calls.ts"
 import type { Invariant } from "../../../../replicated/Invariant.ts"
-import type { Batch, Call } from "../../../../replicated/machine/Batch.ts"
+import type { Answer, Batch, Call } from "../../../../replicated/machine/Batch.ts"
 import { CommandEvaluator } from "../../../../replicated/machine/commands/CommandEvaluator.ts"
 import type { Evaluation } from "../../../../replicated/machine/Evaluator.ts"
-import type { Limits } from "../../../../replicated/machine/Limits.ts"
+import type { Limits } from "../../../../replicated/machine/limits.ts"
 import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
 import type { ServiceInstance } from "../../../../replicated/machine/ServiceInstance.ts"
-import type { Kept } from "../../../../replicated/machine/Sessions.ts"
-import { type Answer, StateMachine } from "../../../../replicated/machine/StateMachine.ts"
+import type { KeptAnswer } from "../../../../replicated/machine/Sessions.ts"
+import { StateMachine } from "../../../../replicated/machine/StateMachine.ts"
 import type { SpeculativeRun } from "../../../../replicated/machine/transactions/SpeculativeRun.ts"
 import type { Exit } from "../../../../replicated/wire/messages.ts"
 import * as Wire from "../../../../replicated/wire/transactions.ts"
@@ -56,7 +56,7 @@ abstract class Stepwise extends CommandEvaluator {
     return "_tag" in kept ? undefined : kept.exit
   }
 
-  protected override schedule(call: Call, seed: number): Kept | Answer {
+  protected override schedule(call: Call, seed: number): KeptAnswer | Answer {
     this.paused()
     const { ordinal } = this
     this.#exit = undefined
@@ -66,8 +66,8 @@ abstract class Stepwise extends CommandEvaluator {
     return kept
   }
 
-  protected override run(call: Call, seed: number, trial?: SpeculativeRun): Kept | Answer {
-    const kept = super.run(call, seed, trial)
+  protected override execute(call: Call, seed: number, speculation?: SpeculativeRun): KeptAnswer | Answer {
+    const kept = super.execute(call, seed, speculation)
     if (!("_tag" in kept)) this.#exit = kept.exit
     return kept
   }

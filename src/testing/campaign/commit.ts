@@ -4,15 +4,15 @@
  * @module
  */
 import { Effect, Fiber, Layer, Predicate, Random, Schedule, Schema } from "effect"
-import type { NodeId } from "../../../model/NodeId.ts"
-import { AtomicCommit, type Outcome, Resource, type Work } from "../../../protocols/AtomicCommit.ts"
-import type { Cluster } from "../../simulation/mod.ts"
-import { between, calm, oneOf, sleepAbout } from "../chance.ts"
-import type { Situations } from "../Situations.ts"
-import { drawNodeCount } from "../sizes.ts"
-import type { Minority, Stage, Subject, Tampering } from "../Subject.ts"
-import { names, restarts, valueIn, watchedCluster, type Watcher } from "../watchedCluster.ts"
-import type { CommitProtocol } from "./protocols.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import { AtomicCommit, type Outcome, Resource, type Work } from "../../protocols/AtomicCommit.ts"
+import type { Cluster } from "../simulation/mod.ts"
+import { between, calm, oneOf, sleepAbout } from "./chance.ts"
+import type { CommitProtocol } from "./commitProtocols.ts"
+import type { Situations } from "./Situations.ts"
+import { drawNodeCount } from "./sizes.ts"
+import type { Minority, Stage, Subject, Tampering } from "./Subject.ts"
+import { names, restarts, valueIn, watchedCluster, type Watcher } from "./watchedCluster.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The resources of simulated nodes. They outlive crashes, as databases do, and check every call that they get.

@@ -8,15 +8,15 @@
  * @module
  */
 import { Predicate, Schema } from "effect"
-import { violated } from "../../../internal/invariant.ts"
-import { once } from "../../../internal/memoize.ts"
-import * as JsonLength from "../../../model/JsonLength.ts"
-import type { Head } from "../Batch.ts"
-import * as ClusterVersion from "../ClusterVersion.ts"
-import { cut, piecesOf } from "../snapshot/json.ts"
-import { refuseLaterRules } from "../UnsupportedEntry.ts"
-import { WriteSet } from "../WriteSet.ts"
-import { Compact, type Texts } from "./compact.ts"
+import { violated } from "../../internal/invariant.ts"
+import { once } from "../../internal/memoize.ts"
+import * as JsonLength from "../../model/JsonLength.ts"
+import type { Head } from "./Batch.ts"
+import * as ClusterVersion from "./ClusterVersion.ts"
+import { Compact, type Texts } from "./compactJson.ts"
+import { cut, piecesOf } from "./snapshot/json.ts"
+import { refuseLaterRules } from "./UnsupportedEntry.ts"
+import { WriteSet } from "./WriteSet.ts"
 
 /** A part of a write set, as one command of the log. */
 export interface Part {

@@ -10,8 +10,8 @@
  * @module
  */
 import type { Schema } from "effect"
-import { isObject, type Properties } from "../../../model/storable/freeze.ts"
-import { setField } from "../stored/Stored.ts"
+import { isObject, type Properties } from "../../model/storable/freeze.ts"
+import { setField } from "./stored/Stored.ts"
 
 /** A code is a kind with a number. */
 const codeOf = (kind: number, number: number): number => -1 - (4 * number + kind)

@@ -10,7 +10,7 @@ import type { NodeId } from "../../../model/NodeId.ts"
 import { type CommandCheck, type Dissent, ReplicatedLog } from "../../../protocols/ReplicatedLog.ts"
 import type { Batch } from "../../machine/Batch.ts"
 import type { Evaluation } from "../../machine/Evaluator.ts"
-import type { Limits } from "../../machine/Limits.ts"
+import type { Limits } from "../../machine/limits.ts"
 import type { InvalidImage } from "../../machine/snapshot/Image.ts"
 import { type Relay, statements } from "../../wire/signed.ts"
 import type { Status } from "../../wire/Status.ts"
@@ -34,7 +34,7 @@ export interface Options extends Omit<ReplicaOptions, "host" | "others" | "maxPa
   readonly cluster: string
   readonly quota: number
   /** How long the primary may keep a request or a tick waiting. */
-  readonly patienceMs: number
+  readonly primaryTimeoutMs: number
   /** Sends a relay to the port for clients of another node. It may be lost. */
   readonly relay: (to: NodeId, relay: Omit<Relay, "id">) => void
 }
@@ -128,12 +128,12 @@ class Parts {
 
   constructor(core: Core, options: Options, limits: Limits, signers: Signers, suspect: (reason: string) => void) {
     this.core = core
-    const { keys, patienceMs } = this.options = options
+    const { keys, primaryTimeoutMs } = this.options = options
     const { onApplied, onProgress, onRestored, relay, wallMs } = this
     const bundles = this.bundles = new Bundles(keys, core.machine)
     const pool = this.pool = new Pool(signers)
     this.primary = new Primary({ ...core, pool, limits, wallMs })
-    this.watchdog = new Watchdog({ ...core, pool, signers, timeoutMs: patienceMs, relay, suspect, wallMs })
+    this.watchdog = new Watchdog({ ...core, pool, signers, timeoutMs: primaryTimeoutMs, relay, suspect, wallMs })
     this.executor = new Executor({ ...core, bundles, signers })
     this.replies = new Replies(keys, signers)
     const compactor = this.compactor = new Compactor(core)

@@ -9,17 +9,17 @@ import * as HttpRouter from "effect/http/HttpRouter"
 import { HttpServerRequest, ParsedSearchParams } from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as ProblemDetails from "effect/http/ProblemDetails"
-import { invariant, violated } from "../../../internal/invariant.ts"
-import { once } from "../../../internal/memoize.ts"
-import { messageOf } from "../../../internal/messageOf.ts"
-import { Unavailable } from "../../../replicated/client/errors.ts"
-import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
-import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
-import type { Any } from "../../../replicated/machine/Service.ts"
-import { isWithin, maxDepth } from "../../../replicated/wire/Depth.ts"
-import type { DirectResponse, DirectRoute, DirectRoutes, HeaderFields } from "../../../replicated/wire/http.ts"
-import type * as messages from "../../../replicated/wire/messages.ts"
-import { compacted, EventId, eventIdOf, type Part, respond, startTimeout } from "../events.ts"
+import { invariant, violated } from "../../internal/invariant.ts"
+import { once } from "../../internal/memoize.ts"
+import { messageOf } from "../../internal/messageOf.ts"
+import { Unavailable } from "../../replicated/client/errors.ts"
+import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
+import type { Any } from "../../replicated/machine/Service.ts"
+import type { DirectResponse, DirectRoute, DirectRoutes, HeaderFields } from "../../replicated/wire/http.ts"
+import { isWithin, maxDepth } from "../../replicated/wire/limits.ts"
+import type * as messages from "../../replicated/wire/messages.ts"
+import { compacted, EventId, eventIdOf, type Part, respond, startTimeout } from "./events.ts"
 import {
   Access,
   callerOf,
@@ -29,10 +29,10 @@ import {
   noContent,
   problemOfFailure,
   root,
-} from "../HttpService.ts"
-import { callWithKey, type Versions } from "../idempotency.ts"
-import { blank, clusterProblemOf } from "../problems.ts"
-import { noJson, refusalOfBody, refusalOfHeaders } from "../refusals.ts"
+} from "./HttpService.ts"
+import { callWithKey, type Versions } from "./idempotency.ts"
+import { blank, clusterProblemOf } from "./problems.ts"
+import { noJson, refusalOfBody, refusalOfHeaders } from "./refusals.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Calls a procedure for an HTTP request.

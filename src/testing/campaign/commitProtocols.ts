@@ -4,14 +4,14 @@
  * @module
  */
 import type { Layer } from "effect"
-import type { FaultClass } from "../../faults/Fault.ts"
-import type { AtomicCommit } from "../../../protocols/AtomicCommit.ts"
-import type { FaultTolerantOptions, Needs } from "../../../protocols/commit/mod.ts"
-import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
-import { multiPaxos } from "../../../protocols/multipaxos/mod.ts"
-import * as PaxosCommit from "../../../protocols/paxos-commit/mod.ts"
-import * as ThreePhaseCommit from "../../../protocols/three-phase-commit/mod.ts"
-import * as TwoPhaseCommit from "../../../protocols/two-phase-commit/mod.ts"
+import type { AtomicCommit } from "../../protocols/AtomicCommit.ts"
+import type { FaultTolerantOptions, Needs } from "../../protocols/commit/mod.ts"
+import type { LogProtocol } from "../../protocols/log/LogProtocol.ts"
+import { multiPaxos } from "../../protocols/multipaxos/mod.ts"
+import * as PaxosCommit from "../../protocols/paxos-commit/mod.ts"
+import * as ThreePhaseCommit from "../../protocols/three-phase-commit/mod.ts"
+import * as TwoPhaseCommit from "../../protocols/two-phase-commit/mod.ts"
+import type { FaultClass } from "../faults/Fault.ts"
 
 /** A commit protocol and its claims. */
 export interface CommitProtocol {

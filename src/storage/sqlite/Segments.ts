@@ -20,9 +20,9 @@ import {
 } from "node:fs"
 import { basename } from "node:path"
 import { crc32 } from "node:zlib"
-import { maxSpareSegments, segmentBytes } from "../../limits.ts"
-import { Damage } from "../failures.ts"
-import { type Files, ownerOnly, remove, segmentOf, segmentsIn, withFile, writeWhole } from "../files.ts"
+import { maxSpareSegments, segmentBytes } from "../limits.ts"
+import { Damage } from "./failures.ts"
+import { type Files, ownerOnly, remove, segmentOf, segmentsIn, withFile, writeWhole } from "./files.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // A frame holds what one sync has written: a header, and a text in UTF-8.
@@ -85,7 +85,7 @@ const follows = (frame: Frame, last: Pick<Frame, "checksum" | "syncs">): boolean
   frame.syncs === last.syncs + 1 && frame.previous === last.checksum
 
 /** The frames of a segment, up to the first that is missing or torn. */
-export const allIn = (segment: number, bytes: Buffer): ReadonlyArray<Frame> => {
+export const decodeFrames = (segment: number, bytes: Buffer): ReadonlyArray<Frame> => {
   const frames: Array<Frame> = []
   for (let rest = bytes;;) {
     const [frame, last] = [decodeFrame(segment, rest), frames.at(-1)]
@@ -224,7 +224,7 @@ export class Segments {
   }
 
   private framesIn(segment: number): ReadonlyArray<Frame> {
-    return allIn(segment, readFileSync(segmentOf(this.files, segment)))
+    return decodeFrames(segment, readFileSync(segmentOf(this.files, segment)))
   }
 
   private frameAt({ length, offset, segment }: Extent): Frame {

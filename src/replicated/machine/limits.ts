@@ -78,7 +78,7 @@ export const maxForgottenPerBatch = 1024
 export const maxRetries = 10_000
 
 /** The most due rows that a service handles in one batch. */
-export const rowsPerBatch = 256
+export const maxDueRowsPerBatch = 256
 
 /** How often a service may run at one due time. That is far more often than calls can make something due at once. */
 export const maxRunsPerDeadline = 65_536
@@ -133,7 +133,7 @@ export const expiryGridMs = 250
 // Limits that each node applies for itself. No stored entry depends on them.
 
 /** The longest idempotency key that a caller may choose, in UTF-16 units. */
-export const maxKeyLength = 255
+export const maxIdempotencyKeyLength = 255
 
 /**
  * A row whose own collections have more rows stays in the heap. In the store, each change would cost as much as the

@@ -5,14 +5,14 @@
  * @module
  */
 import { Schema } from "effect"
-import { violated } from "../../../internal/invariant.ts"
-import * as JsonText from "../../../model/JsonText.ts"
-import { Membership } from "../../../model/Membership.ts"
-import { longLength, LongText, type Source } from "../../../model/Text.ts"
-import { segmentBytes } from "../../limits.ts"
-import type { Contents, Write } from "../../Storage.ts"
-import { Damage } from "../failures.ts"
-import { type Files, remove, segmentOf, segmentsIn } from "../files.ts"
+import { violated } from "../../internal/invariant.ts"
+import * as JsonText from "../../model/JsonText.ts"
+import { Membership } from "../../model/Membership.ts"
+import { longLength, LongText, type Source } from "../../model/Text.ts"
+import { segmentBytes } from "../limits.ts"
+import type { Contents, Write } from "../Storage.ts"
+import { Damage } from "./failures.ts"
+import { type Files, remove, segmentOf, segmentsIn } from "./files.ts"
 import { type Extent, Segments } from "./Segments.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------

@@ -21,7 +21,7 @@ const heapPerByte = 4
 export const maxBytesIn = (heapBytes: number): number => Math.max(0, Math.floor((heapBytes - baseBytes) / heapPerByte))
 
 /** The most bytes of data for which this process has room: its heap has a limit, and so may its container. */
-export const maxBytes = (): number => {
+export const maxMemoryBytes = (): number => {
   // A system that knows no limit reports 0.
   const containerBytes = process.constrainedMemory() || Infinity
   return maxBytesIn(Math.min(getHeapStatistics().heap_size_limit, containerBytes))
@@ -36,8 +36,8 @@ export const HeapShare: Context.Reference<number> = Context.Reference("@synod/sy
 })
 
 /** The most bytes of data that a node holds. Default: as many as this process has room for. */
-export const MostBytes: Context.Reference<number> = Context.Reference("@synod/synod/serve/MostBytes", {
-  defaultValue: maxBytes,
+export const MaxMemoryBytes: Context.Reference<number> = Context.Reference("@synod/synod/serve/MostBytes", {
+  defaultValue: maxMemoryBytes,
 })
 
 /**

@@ -1,1 +1,0 @@
-export { timeout } from "./Detector.ts" // FORWARD

@@ -1,1 +1,0 @@
-export { type ReplicaOptions } from "./settings.ts" // FORWARD

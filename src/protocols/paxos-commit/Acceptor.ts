@@ -1,1 +1,0 @@
-export { makeAcceptor } from "./roles.ts" // FORWARD

@@ -1,1 +1,0 @@
-export { makeLeader } from "./roles.ts" // FORWARD

@@ -1,1 +1,0 @@
-export { Acceptor } from "./roles.ts" // FORWARD

@@ -1,1 +1,0 @@
-export { makeLearner } from "./roles.ts" // FORWARD

@@ -1,1 +1,0 @@
-export { makeProposer } from "./roles.ts" // FORWARD

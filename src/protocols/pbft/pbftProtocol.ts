@@ -1,1 +1,0 @@
-export { pbft } from "./layer.ts" // FORWARD

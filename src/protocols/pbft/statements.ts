@@ -1,2 +1,0 @@
-export { Accepted } from "./messages.ts" // FORWARD
-export { Prepared } from "./messages.ts" // FORWARD

@@ -1,1 +1,0 @@
-export { makeCoordinator } from "./roles.ts" // FORWARD

@@ -1,1 +1,0 @@
-export { makeParticipant } from "./roles.ts" // FORWARD

@@ -1,1 +1,0 @@
-export type { CallOptions, ReadOptions } from "./TypedClient.ts" // FORWARD

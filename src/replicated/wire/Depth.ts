@@ -1,1 +1,0 @@
-export { isWithin, maxDepth } from "./limits.ts" // FORWARD

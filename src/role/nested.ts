@@ -1,2 +1,0 @@
-export { nested } from "./runStep.ts" // FORWARD
-export { release } from "./runStep.ts" // FORWARD

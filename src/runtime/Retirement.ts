@@ -1,1 +1,0 @@
-export { type Retirement } from "./Node.ts" // FORWARD

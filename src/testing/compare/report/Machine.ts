@@ -1,1 +1,0 @@
-export { currentMachine as machine, formatMachine as describe } from "./Report.ts" // FORWARD

@@ -1,1 +1,0 @@
-export type { Readings } from "./logProperties.ts" // FORWARD
