@@ -63,9 +63,9 @@ it("the README's figures are those of the page of benchmarks", () => {
   expect(figures.filter((figure) => !read("docs/benchmarks.md").includes(figure))).toEqual([])
 })
 
-it("the page of benchmarks names every suite", () => {
+it("the page of the bench names every suite", () => {
   const suites = globSync("bench/suites/*.ts").map((path) => basename(path, ".ts"))
-  expect(suites.filter((suite) => !read("docs/benchmarks.md").includes(`| \`${suite}\` `))).toEqual([])
+  expect(suites.filter((suite) => !read("bench/README.md").includes(`| \`${suite}\` `))).toEqual([])
 })
 
 /** Every example runs in a test of its own; the rest runs wherever Synod does. */

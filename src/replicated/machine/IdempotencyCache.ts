@@ -50,7 +50,7 @@ export type Known = Exit | "new" | "reused" | "no room"
 
 /**
  * The remembered answers. None is forgotten early: when there is no room, calls with new keys are refused. Guests have
- * room of their own, and one address may take as much of it as all leave free.
+ * room of their own, and an address is refused while it holds more of that than is still free.
  */
 export class IdempotencyCache {
   private byName = Tree.loader<string>(compare)<Row>([], [])

@@ -243,7 +243,7 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
   snapshotBytes: otherwise(
     64 * 1024 * 1024,
     "67108864",
-    "How many bytes of log to keep before a snapshot replaces them; more if the snapshot is larger",
+    "How many characters of log to keep before a snapshot replaces them; more if the snapshot is larger",
     "BYTES",
     Config.schema(Amount, "snapshotBytes"),
   ),

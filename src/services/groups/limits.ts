@@ -26,19 +26,41 @@ export const maxUnsent = 1024
 export const defaultCapacity = 16_384
 export const maxWaitingLength = 2 ** 24
 
+/** The longest name of a group or a member. */
+export const maxNameLength = 256
+
+/** The shortest and the longest lease of a process. */
+export const minLeaseMs = 100
+export const maxLeaseMs = 3_600_000
+
+export const maxMembersPerGroup = 1024
+export const maxMembersPerProcess = 4096
+export const maxMembers = 65_536
+export const maxProcesses = 16_384
+
 const limit = (what: string, least: number, most: number, cure: string) => (given: number) =>
   given >= least && given <= most ? Effect.void : Effect.fail(new LimitExceeded({ what, given, least, most, cure }))
 
-export const checkGroupName = limit("the length of a group's name", 1, 256, "choose another name")
-export const checkMemberName = limit("the length of a member's name", 0, 256, "choose a shorter name")
+export const checkGroupName = limit("the length of a group's name", 1, maxNameLength, "choose another name")
+export const checkMemberName = limit("the length of a member's name", 0, maxNameLength, "choose a shorter name")
 export const checkCapacity = limit("the capacity of a member", 1, 2 ** 20, "choose another")
 export const checkTimeToLive = limit(
   "the time to live of a process, in milliseconds,",
-  100,
-  3_600_000,
+  minLeaseMs,
+  maxLeaseMs,
   "choose another",
 )
-export const checkGroupSize = limit("the number of members in a group", 1, 1024, "divide the group")
-export const checkSeats = limit("the number of members in a process", 1, 4096, "leave some groups")
-export const checkMembers = limit("the number of members in all groups", 1, 65_536, "leave some groups")
-export const checkProcesses = limit("the number of processes in groups", 1, 16_384, "share one layer in each process")
+export const checkGroupSize = limit("the number of members in a group", 1, maxMembersPerGroup, "divide the group")
+export const checkProcessSize = limit(
+  "the number of members in a process",
+  1,
+  maxMembersPerProcess,
+  "leave some groups",
+)
+export const checkMembers = limit("the number of members in all groups", 1, maxMembers, "leave some groups")
+export const checkProcesses = limit(
+  "the number of processes in groups",
+  1,
+  maxProcesses,
+  "share one layer in each process",
+)

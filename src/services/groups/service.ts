@@ -260,7 +260,7 @@ export const ProcessGroups = ReplicatedService.make("ProcessGroups", {
           yield* Limits.checkGroupName(group.length)
           yield* Limits.checkMemberName(name.length)
           yield* Limits.checkGroupSize(elders.length + 1)
-          yield* Limits.checkSeats(Table.count(state.members, { index: "seat", prefix: [address] }) + 1)
+          yield* Limits.checkProcessSize(Table.count(state.members, { index: "seat", prefix: [address] }) + 1)
           yield* Limits.checkMembers(Table.size(state.members) + 1)
           const peer = { id: state.views + 1, name, answers, coordinates, hasState }
           const member = { group, address, seat, peer }

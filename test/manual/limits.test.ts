@@ -1,0 +1,102 @@
+/** The manual's tables of limits, beside the `limits.ts` of each room. */
+import { readFileSync } from "node:fs"
+import { expect, it } from "vitest"
+import * as client from "../../src/replicated/client/limits.ts"
+import * as machine from "../../src/replicated/machine/limits.ts"
+import * as replica from "../../src/replicated/replica/limits.ts"
+import * as server from "../../src/replicated/server/limits.ts"
+import * as wire from "../../src/replicated/wire/limits.ts"
+import * as groups from "../../src/services/groups/limits.ts"
+import * as services from "../../src/services/limits.ts"
+
+const { standard } = machine
+const guestRoom = machine.guestShare * standard.answersLength
+
+/** The numbers in each row. Times are in milliseconds. */
+const inCode = {
+  "one call": [server.maxFrameBytes],
+  "the body of an HTTP request": [server.maxFrameBytes - server.bytesBesideBody],
+  "headers of a call": [wire.maxHeadersLength],
+  "an `Idempotency-Key`": [machine.maxIdempotencyKeyLength],
+  "a client's calls in flight, and likewise its reads": [client.maxInFlight],
+  "length of those calls, and of those reads": [client.maxInFlightLength],
+  "sessions": [standard.sessions],
+  "life of an unused session": [standard.sessionTimeToLiveMs],
+  "kept answers, one or all together": [standard.answersLength],
+  "answers remembered by key": [standard.answersLength],
+  "watches per connection": [replica.maxWatches],
+  "live queries per connection": [replica.maxWatches],
+  "calls whose changes are kept for watches": [standard.historyCalls],
+  "kept changes per service": [standard.historyLength],
+  "topics of dropped changes": [standard.historyLength],
+  "connections of clients per node": [server.maxConnections],
+  "wait for the first request": [server.handshakeTimeoutMs],
+  "wait for a further request": [server.idleTimeoutMs],
+  "wait for a request's body": [server.handshakeTimeoutMs],
+  "an unread HTTP answer without progress": [server.unreadTimeoutMs],
+  "all unread HTTP answers": [server.maxUnreadBytes],
+  "connections of guests": [],
+  "waiting requests per connection, guaranteed": [server.assuredGuestRequests],
+  "waiting requests per connection, at most": [server.sharedGuestRequests / 2],
+  "waiting requests of all guests": [server.sharedGuestRequests],
+  "watches and live queries per connection, guaranteed": [server.assuredGuestWatches],
+  "watches and live queries per connection, at most": [server.sharedGuestWatches / 2],
+  "watches and live queries of all guests": [server.sharedGuestWatches],
+  "long requests and unread answers per node": [server.maxGuestsLength],
+  "sessions of guests with their kept answers": [guestRoom],
+  "idle sessions of guests": [guestRoom / machine.guestSessionLength],
+  "answers remembered by key for guests": [guestRoom],
+  "a key": [services.keyLength.least, services.keyLength.most],
+  "a value": [],
+  "conditions of a `Transact`": [services.partsOfTransaction.most],
+  "writes per branch of a `Transact`": [services.partsOfTransaction.most],
+  "length of a `Transact`": [services.lengthOfTransaction.most],
+  "values at the conditions of a failed `Transact`": [services.lengthOfFound.most],
+  "entries of a range": [services.entriesOfRange.most],
+  "length of a range": [services.maxRangeLength],
+  "keys of a lease": [services.keysOfLease.most],
+  "time of a lease": [services.timeToLive.least, services.timeToLive.most],
+  "the whole store": [],
+  "claims per name": [services.claimsOfName.most],
+  "a name or an owner": [...new Set([services.nameLength.most, services.ownerLength.most])],
+  "all claims of a service": [services.lengthOfClaims.most],
+  "`timeout` of an attempt": [wire.maxAttemptMs],
+  "calls and reads of a transaction": [machine.maxTransactionCalls],
+  "locks of a transaction (two per changed row)": [machine.maxTransactionLocks],
+  "length of a transaction": [machine.maxTransactionLength],
+  "open transactions": [machine.maxOpenTransactions],
+  "length of all open transactions": [machine.maxOpenLength],
+  "aborts that a home remembers": [machine.maxAbortedTransactions],
+  "calls and reads that wait for locks": [machine.maxWaiters],
+  "length of those that wait": [machine.maxWaitersLength],
+  "a message, question or answer": [groups.maxMessageLength],
+  "a state that a newcomer inherits": [groups.maxStateLength],
+  "a member's unread events, and likewise its waiting questions": [groups.defaultCapacity],
+  "length of those events, and of those questions": [groups.maxWaitingLength],
+  "unsent messages of a process, before senders wait": [groups.maxUnsent],
+  "members per group": [groups.maxMembersPerGroup],
+  "members per process": [groups.maxMembersPerProcess],
+  "members per cluster": [groups.maxMembers],
+  "processes per cluster": [groups.maxProcesses],
+  "lease of a process": [groups.minLeaseMs, groups.maxLeaseMs],
+  "name of a group or member": [groups.maxNameLength],
+}
+
+const factors = new Map(
+  Object.entries({ Ki: 2 ** 10, Mi: 2 ** 20, MiB: 2 ** 20, seconds: 1000, hour: 3_600_000, days: 86_400_000 }),
+)
+
+const numbersIn = (cell: string) =>
+  Array.from(
+    cell.matchAll(/ (\d[\d,]*)(?= (\w*))/g),
+    ([, digits = "", unit = ""]) => Number(digits.replaceAll(",", "")) * (factors.get(unit) ?? 1),
+  )
+
+it("every row of the manual's limits has the numbers of the code", () => {
+  const [tables = ""] = readFileSync("docs/limits.md", "utf8").split("## Capacity")
+  const rows = Array.from(
+    tables.matchAll(/^\| (?!what|-)(.+?) +\|(.+)\|$/gm),
+    ([, what, cell = ""]) => [what, numbersIn(cell)],
+  )
+  expect(Object.fromEntries(rows)).toEqual(inCode)
+})
