@@ -103,11 +103,11 @@ export class Watches {
 
   /** Sends a watch its position, and the kept changes after it. */
   private send(watch: Watcher, position: Position, kept: ReadonlyArray<Indexed>): void {
-    const { id, respond, service } = watch
+    const { id, respond } = watch
     this.inform(watch, position)
     for (const { changes, epoch, index } of kept) {
       // A slow reader may end its watch here. It continues from this position later.
-      if (this.services.get(service)?.watchers.has(watch) !== true) return
+      if (!this.isOpen(watch)) return
       respond(Changed({ id, index, epoch, changes }))
       this.note(watch, index)
     }
@@ -119,8 +119,13 @@ export class Watches {
     this.note(watch, index)
   }
 
+  /** A client in this process may end its watch while it gets a response. */
+  private isOpen(watch: Watcher): boolean {
+    return this.services.get(watch.service)?.watchers.has(watch) === true
+  }
+
   private note(watch: Watcher, index: number): void {
-    if (watch.topics === undefined) return
+    if (watch.topics === undefined || !this.isOpen(watch)) return
     this.known.set(watch, index)
     this.progress.add(watch)
   }
