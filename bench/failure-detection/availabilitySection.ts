@@ -26,13 +26,13 @@ interface Setting {
 /** A replica that has given up its leader waits for a random time of up to this before it stands for election. */
 const spreadMs = 250
 
-const pace = (leastMs: number): MultiPaxos.Pace => ({
+const pace = (minMs: number): MultiPaxos.Tuning => ({
   heartbeat: everyMs,
-  electionTimeout: [leastMs, leastMs + spreadMs],
+  electionTimeout: [minMs, minMs + spreadMs],
 })
 
 /** The longest election timeout with a detector. Silence alone counts only after twice this time, when every detector is done. */
-const mostMs = 750
+const maxMs = 750
 
 const ownKind = "silence of the leader"
 
@@ -45,7 +45,7 @@ const settings: ReadonlyArray<Setting> = [
   ...candidates.map(({ detector, kind, setting }) => ({
     kind,
     setting,
-    options: { detector, pace: pace(mostMs - spreadMs) },
+    options: { detector, pace: pace(maxMs - spreadMs) },
   })),
 ]
 
@@ -122,8 +122,8 @@ export const availabilitySection: Effect.Effect<Section, unknown> = Effect.gen(f
       "A false suspicion alone does not depose the leader, because a majority has to share it (pre-vote). It costs one replica " +
       "the time until the next heartbeat. So short timeouts are cheap here, unless a majority is wrong at the same time.",
       `With a detector, a candidate without an answer tries again after ${
-        mostMs - spreadMs
-      } to ${mostMs} ms. Without ` +
+        maxMs - spreadMs
+      } to ${maxMs} ms. Without ` +
       "one, it tries again after the setting. On lossy links, that explains the worst fail-overs.",
     ],
   }

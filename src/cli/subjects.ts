@@ -131,7 +131,7 @@ export interface Names {
 }
 
 /** A service cannot run on a protocol. */
-class WrongProtocol extends Schema.TaggedError<WrongProtocol>()("WrongProtocol", {
+export class WrongProtocol extends Schema.TaggedError<WrongProtocol>()("WrongProtocol", {
   service: Schema.String,
   protocol: Schema.String,
   reason: Schema.String,

@@ -24,10 +24,11 @@ import { Function, Iterable, Option, Result, type Schema } from "effect"
 import { DuplicateKey } from "./table/Definition.ts"
 import { type AnyRange, checked, compare, type Cursor, type Key, type Range, spanOf } from "./table/Key.ts"
 import { definedBy } from "./table/schema.ts"
-import { type Indexes, isTable, open, type Table, typed } from "./table/type.ts"
+import { open, typed } from "./table/opening.ts"
+import { type Indexes, isTable, type Table } from "./table/type.ts"
 import { TableValue } from "./table/value.ts"
 
-export { type Indexes, isTable, type NoIndexes, type Table } from "./table/type.ts"
+export * from "./table/type.ts"
 export { type Bound, Cursor, type Key, type Part, type Prefix, type Range } from "./table/Key.ts"
 export { DuplicateKey } from "./table/Definition.ts"
 export {

@@ -7,7 +7,8 @@ import { Effect, Schema, SchemaGetter, SchemaIssue, SchemaTransformation } from 
 import { messageOf } from "../../internal/messageOf.ts"
 import { Definition, definitionMark, definitionOf, DuplicateKey, type Options as AnyOptions } from "./Definition.ts"
 import type { Key } from "./Key.ts"
-import { type Indexes, type NoIndexes, type Table, typed } from "./type.ts"
+import { typed } from "./opening.ts"
+import type { Indexes, NoIndexes, Table } from "./type.ts"
 import { TableValue } from "./value.ts"
 
 /** For each index, a function from a row to its key there. If it returns `null` or `undefined`, the index leaves the row out. */

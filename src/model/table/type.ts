@@ -1,9 +1,9 @@
 /**
- * The public type of a table, and the conversions between it and its implementation.
+ * The type of a table.
  *
  * @module
  */
-import { type Equal, type Inspectable, type Pipeable, Schema, type Types } from "effect"
+import type { Equal, Inspectable, Pipeable, Types } from "effect"
 import type { Key } from "./Key.ts"
 import { TableValue } from "./value.ts"
 
@@ -26,17 +26,3 @@ export interface Table<out Row, out K extends Key = Key, out I extends Indexes =
 
 /** Whether a value is a table. */
 export const isTable = (u: unknown): u is Table<unknown> => u instanceof TableValue
-
-/** The implementation of a table. */
-export const open = (table: Table<unknown>): TableValue => {
-  if (table instanceof TableValue) return table
-  throw new TypeError(
-    Schema.isSchema(table)
-      ? "this is a Schema, not a table; make a table with Table.empty(schema)"
-      : "this is not a table; make one with Table.empty or Table.fromIterable",
-  )
-}
-
-/** Gives a table the types of its Schema. They hold because it gets its rows only from functions with the same types. */
-export const typed = <Row, K extends Key, I extends Indexes>(table: Iterable<unknown>): Table<Row, K, I> =>
-  table as Table<Row, K, I>

@@ -17,7 +17,7 @@ import { quotaWithKeys, type Settings, settings } from "./settings.ts"
 // Its errors name the line and never quote it, since a line may hold a secret.
 
 /** The settings file cannot be read, is not TOML, or contains anything but settings with one value each. */
-class InvalidFile extends Schema.TaggedError<InvalidFile>()("InvalidFile", {
+export class InvalidFile extends Schema.TaggedError<InvalidFile>()("InvalidFile", {
   file: Schema.String,
   problem: Schema.String,
 }) {
@@ -251,7 +251,7 @@ export const selfOf = ({ members, node }: Settings): Effect.Effect<Member, Inval
 // without the token that it was given.
 
 /** A variable of this program is not in UTF-8. */
-class NotUtf8 extends Schema.TaggedError<NotUtf8>()("NotUtf8", { variable: Schema.String }) {
+export class NotUtf8 extends Schema.TaggedError<NotUtf8>()("NotUtf8", { variable: Schema.String }) {
   override get message(): string {
     return `the environment variable ${this.variable} is not in UTF-8 but in another encoding, perhaps Windows-1252: ` +
       "save the file that sets it as UTF-8"

@@ -216,13 +216,13 @@ class Decisions {
 export type Job = Call | { readonly _tag: "Read" | "Due"; readonly name: string }
 
 /** The part of a snapshot for a waiter. */
-interface WaiterImage {
+export interface WaiterImage {
   readonly job: Job
   readonly rank: Rank
   readonly locks: ReadonlyArray<Lock>
   readonly expiryMs: number | null
 }
-const WaiterImage: Schema.Codec<WaiterImage, unknown> = Schema.Struct({
+export const WaiterImage: Schema.Codec<WaiterImage, unknown> = Schema.Struct({
   job: Schema.Union([Call.schema, Schema.Struct({ _tag: Schema.Literals(["Read", "Due"]), name: Schema.String })]),
   rank: Rank,
   locks: Schema.Array(Lock),
