@@ -121,9 +121,7 @@ export const availabilitySection: Effect.Effect<Section, unknown> = Effect.gen(f
       "for the pre-vote, and one for phase 1.",
       "A false suspicion alone does not depose the leader, because a majority has to share it (pre-vote). It costs one replica " +
       "the time until the next heartbeat. So short timeouts are cheap here, unless a majority is wrong at the same time.",
-      `With a detector, a candidate without an answer tries again after ${
-        maxMs - spreadMs
-      } to ${maxMs} ms. Without ` +
+      `With a detector, a candidate without an answer tries again after ${maxMs - spreadMs} to ${maxMs} ms. Without ` +
       "one, it tries again after the setting. On lossy links, that explains the worst fail-overs.",
     ],
   }
