@@ -28,7 +28,7 @@ const gaps = ["shortest (ms)", "p99 (ms)"]
 const pings = { rows: { "ping interval (ms)": [100] }, without: [...gaps, "longest (ms)"] }
 
 /** The suites of `docs/benchmarks.md`. All others are in `bench/README.md`. */
-export const headlineSuites: ReadonlyArray<string> = ["commit-latency", "etcd", "growth", "fail-over"]
+export const headlineSuites: ReadonlyArray<string> = ["commit-latency", "etcd", "growth"]
 
 /** The contents of both pages. */
 export const contents: Contents = {

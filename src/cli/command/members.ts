@@ -67,7 +67,7 @@ const recoverCommand = Command.make(
   "recover",
   {
     options: {
-      from: text("from", "PATH", "The directory of the stopped survivor with the longest log. It is not changed"),
+      from: text("from", "PATH", "The directory of the stopped survivor whose log ends last. It is not changed"),
       cluster: text("cluster", "NAME", "A new name for the cluster, which keeps the old nodes out").pipe(
         Flag.withSchema(Schema.NonEmptyString),
       ),
