@@ -102,7 +102,6 @@ export const Sidelined = Message.make("Sidelined", {})
 export type Sidelined = typeof Sidelined.Type
 
 /** The messages that nodes exchange across views. */
-type Between = Announce | Fetch | FetchedSlots | FetchedParts | Greeting | Poll
 
 /** The kinds of those messages. */
 export const between = [Announce, Fetch, FetchedSlots, FetchedParts, Greeting, Poll] as const

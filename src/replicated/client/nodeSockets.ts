@@ -47,7 +47,7 @@ export const connector: (
       maxPayload: maxResponseBytes,
       handshakeTimeout: SocketProtocol.welcomeMs,
       closeTimeout: 500,
-      headers: token === undefined ? {} : { authorization: Token.headerOf(token) },
+      ...token !== undefined && { headers: { authorization: Token.headerOf(token) } },
       ...secured(tls),
     }
 
