@@ -102,8 +102,6 @@ export const Sidelined = Message.make("Sidelined", {})
 export type Sidelined = typeof Sidelined.Type
 
 /** The messages that nodes exchange across views. */
-
-/** The kinds of those messages. */
 export const between = [Announce, Fetch, FetchedSlots, FetchedParts, Greeting, Poll] as const
 
 // ---------------------------------------------------------------------------------------------------------------------
