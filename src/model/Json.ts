@@ -61,3 +61,15 @@ export const copyOf = (json: unknown): unknown => {
  * and a   compiled codec is several times as fast.
  */
 export const CheckedJson: Schema.Codec<Schema.Json> = Schema.Any
+
+/** Whether arrays and objects nest at most `levels` deep. It looks no deeper than that. */
+export const nestsAtMost = (json: Schema.Json, levels: number): boolean => {
+  if (typeof json !== "object" || json === null) return true
+  if (levels === 0) return false
+  if (isArray(json)) {
+    for (const item of json) if (!nestsAtMost(item, levels - 1)) return false
+  } else {
+    for (const key in json) if (!nestsAtMost(json[key] ?? null, levels - 1)) return false
+  }
+  return true
+}

@@ -20,6 +20,7 @@ import { listen } from "./listener.ts"
 import * as metrics from "./metrics.ts"
 import { Peer, type PeerContext } from "./Peer.ts"
 import type { ListenFailed } from "./port.ts"
+import { rateLimiter } from "./rateLimiter.ts"
 import { type Admission, checkUrl, type InvalidNetwork, type Options, resolveOptions } from "./settings.ts"
 import * as ThrottledWarnings from "./throttledWarnings.ts"
 import * as Wire from "./Wire.ts"
@@ -74,7 +75,7 @@ const receive = (
   Effect.suspend(() => {
     const countFrames = bindMetric(metrics.frames(peer, "in"), context)
     const countBytes = bindMetric(metrics.bytes(peer, "in"), context)
-    const isWithinRate = ThrottledWarnings.rateLimiter(settings.framesPerSecond, () => monotonicMs(clock))
+    const isWithinRate = rateLimiter(settings.framesPerSecond, () => monotonicMs(clock))
     const problem = `more than ${settings.framesPerSecond} frames within a second`
     const heartbeat = Heartbeat.start(timers, settings.heartbeatMs, {
       // The connecting side pings, so this side hears from it without asking.

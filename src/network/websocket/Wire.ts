@@ -3,7 +3,8 @@
  *
  * For batches of commands, JSON is about as long as SchemaBinary and `@msgpack/msgpack`, and takes a quarter to a half
  * of their time (`deno task bench sockets`). msgpackr 2.1.3 takes three quarters of JSON's time for one command, but
- * 1.2 to 1.7 times as long for 16 and more (a half, and 0.9 to 1.2 times, with records that both ends must learn).
+ * 1.2 to 1.7 times as long for 16 and more. With records, which both ends must learn, it takes half the time for one
+ * command, and 0.9 to 1.2 times as long for 16 and more.
  *
  * @module
  */

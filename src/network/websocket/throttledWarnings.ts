@@ -1,5 +1,5 @@
 /**
- * Bounds what the other side of a connection can cause: the rate of its frames, and the warnings about it in the log.
+ * Logs warnings about the network at a bounded rate, and makes the text of strangers safe for the log.
  *
  * @module
  */
@@ -32,16 +32,3 @@ export const make: Effect.Effect<Warn> = Effect.map(
   (log) => (kind, problem, withinMs) =>
     log(kind, Effect.suspend(() => Effect.logWarning(printable(problem, maxLineLength))), withinMs),
 )
-
-/** Makes a function to call at each event. It returns false if there were more than `maxPerSecond` within a second. */
-export const rateLimiter = (maxPerSecond: number, nowMs: () => number): () => boolean => {
-  let count = 0
-  let sinceMs = nowMs()
-  return () => {
-    if (++count <= maxPerSecond) return true
-    if (nowMs() - sinceMs < 1000) return false
-    count = 1
-    sinceMs = nowMs()
-    return true
-  }
-}

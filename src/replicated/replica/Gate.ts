@@ -10,13 +10,14 @@ import * as Rpc from "effect/rpc/Rpc"
 import type { RequestId } from "effect/rpc/RpcMessage"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import { violated } from "../../internal/invariant.ts"
+import { nestsAtMost } from "../../model/Json.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { attributesOf, isTraced } from "../machine/annotations.ts"
 import type { Compiled, Procedure } from "../machine/Procedure.ts"
 import type { Connection } from "../wire/Connection.ts"
-import { isWithin, maxDepth, maxHeadersLength } from "../wire/limits.ts"
+import { maxDepth, maxHeadersLength } from "../wire/limits.ts"
 import * as messages from "../wire/messages.ts"
 import * as Transactions from "../wire/transactions.ts"
 import { isLive } from "../wire/watches.ts"
@@ -42,7 +43,7 @@ const nothing = SchemaCodec.make<unknown>(Schema.Void)
 /** Takes what middleware has provided. Throws if the replicas could not read it from the log. */
 const providedIn = ({ provided }: Compiled, context: Context.Context<never>): FromMiddleware => {
   const values = provided.encode(context)
-  const services = isWithin(values, maxDepth) ? provided.decode(values) : "what it provides nests too deeply"
+  const services = nestsAtMost(values, maxDepth) ? provided.decode(values) : "what it provides nests too deeply"
   if (typeof services === "string") throw new Error(services)
   return { values, services }
 }

@@ -6,14 +6,14 @@
  */
 import { Cause, Exit, Predicate, PrimaryKey, Schema } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
-import { CheckedJson } from "../../model/Json.ts"
+import { CheckedJson, nestsAtMost } from "../../model/Json.ts"
 import { digestOf, type Key } from "../machine/IdempotencyCache.ts"
 import { maxIdempotencyKeyLength } from "../machine/limits.ts"
 import type { Located } from "../machine/MachineState.ts"
 import type * as Provided from "../machine/Provided.ts"
 import { type Fullness, unavailable } from "../machine/Service.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
-import { isWithin, maxDepth } from "../wire/limits.ts"
+import { maxDepth } from "../wire/limits.ts"
 import * as messages from "../wire/messages.ts"
 import { lackOf } from "../wire/wording.ts"
 import type { Enlisted } from "./transactions/TransactionRequests.ts"
@@ -47,7 +47,7 @@ export const checkPayload = (
       problem: `${service}.${procedure} ${isReadOnly ? "only reads: query it" : "may change things: call it"}`,
     }
   }
-  if (!isWithin(payload, maxDepth)) {
+  if (!nestsAtMost(payload, maxDepth)) {
     return { problem: `the payload nests deeper than ${maxDepth} levels; make it flatter` }
   }
   const decoded = codec.decode(payload)

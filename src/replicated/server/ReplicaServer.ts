@@ -14,6 +14,7 @@ import { Closed, isRefusal } from "../../network/websocket/Closed.ts"
 import type { Connection } from "../../network/websocket/Connection.ts"
 import * as Heartbeat from "../../network/websocket/Heartbeat.ts"
 import type { ListenFailed } from "../../network/websocket/port.ts"
+import { rateLimiter } from "../../network/websocket/rateLimiter.ts"
 import * as ThrottledWarnings from "../../network/websocket/throttledWarnings.ts"
 import { Replica } from "../replica/Replica.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
@@ -155,7 +156,7 @@ class ClientSocket {
    */
   readonly serve: Effect.Effect<never, Closed> = Effect.suspend(() => {
     const { connection, with: { clock, replica, settings: { frameBytes, framesPerSecond, node }, timers } } = this
-    const isWithinRate = ThrottledWarnings.rateLimiter(framesPerSecond, () => monotonicMs(clock))
+    const isWithinRate = rateLimiter(framesPerSecond, () => monotonicMs(clock))
     const heartbeat = Heartbeat.start(timers, heartbeatMs, {
       beat: () => connection.ping(),
       silence: () => this.close("Silent", "nothing was heard for three heartbeats"),

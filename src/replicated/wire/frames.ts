@@ -7,11 +7,12 @@
 import { Cause, Exit, Schema } from "effect"
 import { memoizeLast } from "../../internal/memoize.ts"
 import { Identity } from "../../model/Identity.ts"
+import { nestsAtMost } from "../../model/Json.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import * as Message from "../../role/Message.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
-import { isWithin, maxFrameDepth, maxSharedFrameLength } from "./limits.ts"
+import { maxFrameDepth, maxSharedFrameLength } from "./limits.ts"
 import * as messages from "./messages.ts"
 import { Attested, type BundleName, Relay, Submit } from "./signed.ts"
 import { Outdated } from "./watches.ts"
@@ -75,7 +76,7 @@ const decodeBy = <A>(codec: SchemaCodec.SchemaCodec<A>, text: string, depth = In
     return "a frame is JSON"
   }
   // Each level takes at least two characters.
-  if (text.length > 2 * depth && !isWithin(json, depth)) return `a frame nests at most ${depth} levels`
+  if (text.length > 2 * depth && !nestsAtMost(json, depth)) return `a frame nests at most ${depth} levels`
   const decoded = codec.decode(json)
   return Exit.isSuccess(decoded) ? decoded.value : `${Cause.prettyErrors(decoded.cause)[0]?.message}`
 }

@@ -3,8 +3,6 @@
  *
  * @module
  */
-import type { Schema } from "effect"
-import { isArray } from "../../model/Json.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // These decide the outcome of stored entries, which are decoded with them. Only new rules can change them.
@@ -29,18 +27,6 @@ export const maxFrameDepth = 1024
  * between replicas and over time. Without this limit, one replica could fail to decode what another can.
  */
 export const maxDepth = 128
-
-/** Whether arrays and objects nest at most `levels` deep. It looks no deeper than that. */
-export const isWithin = (json: Schema.Json, levels: number): boolean => {
-  if (typeof json !== "object" || json === null) return true
-  if (levels === 0) return false
-  if (isArray(json)) {
-    for (const item of json) if (!isWithin(item, levels - 1)) return false
-  } else {
-    for (const key in json) if (!isWithin(json[key] ?? null, levels - 1)) return false
-  }
-  return true
-}
 
 /** The most requests in a signed bundle, and in a proposal of bundles. */
 export const maxBundleRequests = 1024

@@ -12,12 +12,13 @@ import * as ProblemDetails from "effect/http/ProblemDetails"
 import { invariant, violated } from "../../internal/invariant.ts"
 import { once } from "../../internal/memoize.ts"
 import { messageOf } from "../../internal/messageOf.ts"
+import { nestsAtMost } from "../../model/Json.ts"
 import { Unavailable } from "../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
 import type { Any } from "../../replicated/machine/Service.ts"
 import type { DirectResponse, DirectRoute, DirectRoutes, HeaderFields } from "../../replicated/wire/http.ts"
-import { isWithin, maxDepth } from "../../replicated/wire/limits.ts"
+import { maxDepth } from "../../replicated/wire/limits.ts"
 import type * as messages from "../../replicated/wire/messages.ts"
 import { compacted, EventId, eventIdOf, type Part, respond, startTimeout } from "./events.ts"
 import {
@@ -76,7 +77,9 @@ const payloadFor = ({ decode }: Endpoint, json: Schema.Json): Payload => {
   if (decode === undefined) {
     return isEmpty(json) ? Result.succeed(null) : badPayload("this procedure takes no payload: send no body")
   }
-  if (!isWithin(json, maxDepth)) return badPayload(`the payload nests deeper than ${maxDepth} levels: make it flatter`)
+  if (!nestsAtMost(json, maxDepth)) {
+    return badPayload(`the payload nests deeper than ${maxDepth} levels: make it flatter`)
+  }
   const decoded = decode(json)
   if (Exit.isSuccess(decoded)) return Result.succeed(json)
   return badPayload(`the payload does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}`)

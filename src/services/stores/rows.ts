@@ -7,9 +7,10 @@
  * @module
  */
 import { Duration, Effect, Formatter, Iterable, Option, Schema, SchemaTransformation } from "effect"
+import { nestsAtMost } from "../../model/Json.ts"
 import * as Table from "../../model/Table.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
-import { isWithin, maxDepth } from "../../replicated/wire/limits.ts"
+import { maxDepth } from "../../replicated/wire/limits.ts"
 import { foreverMs, maxAnswerLength, maxRowsPerCall, minLeaseMs, minReserveBytes } from "../limits.ts"
 
 /**
@@ -103,7 +104,7 @@ export const Embedded: Schema.Codec<string, string | readonly [Schema.Json]> = S
     decode: (sent) => typeof sent === "string" ? sent : JSON.stringify(sent[0]),
     encode: (text) => {
       const value: Schema.Json = JSON.parse(text)
-      return isWithin(value, maxLevels) ? [value] : text
+      return nestsAtMost(value, maxLevels) ? [value] : text
     },
   }),
 ))

@@ -457,7 +457,7 @@ export class TransactionRecords {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// What an evaluator decides: who gets locks, who is wounded, and who commits.
+// The evaluator's part: it grants locks, and wounds or commits transactions.
 
 /** What transactions do to the rest of the state machine. */
 export interface Effects {

@@ -4,6 +4,7 @@
  * @module
  */
 import { Cause, Exit, Schema } from "effect"
+import { nestsAtMost } from "../../../model/Json.ts"
 import { NodeId } from "../../../model/NodeId.ts"
 import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import { IndexName } from "../../machine/Batch.ts"
@@ -13,7 +14,7 @@ import * as Limits from "../../machine/limits.ts"
 import type { Fullness } from "../../machine/Service.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import { Name } from "../../wire/calls.ts"
-import { isWithin, maxAheadMs, maxBehindMs, maxBundleBytes, maxBundleRequests, maxDepth } from "../../wire/limits.ts"
+import { maxAheadMs, maxBehindMs, maxBundleBytes, maxBundleRequests, maxDepth } from "../../wire/limits.ts"
 import { Bundle } from "../../wire/signed.ts"
 import { checkPayload, Growth, refusalOfGrowth } from "../payloads.ts"
 import { type Bundles, isSame, type Verified } from "./Bundles.ts"
@@ -101,7 +102,7 @@ const problemWithHead = (
 
 /** Why a backup must not vote for a command; `undefined` if it may. No replica stops at a command that passes. */
 export const problemWith = (command: Schema.Json, own: Own): string | undefined => {
-  if (!isWithin(command, 2 * maxDepth)) return "it nests too deeply"
+  if (!nestsAtMost(command, 2 * maxDepth)) return "it nests too deeply"
   const decoded = codec.decode(command)
   if (Exit.isFailure(decoded)) {
     return `it is not a batch of client requests: ${Cause.prettyErrors(decoded.cause)[0]?.message}`
