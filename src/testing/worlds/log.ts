@@ -4,6 +4,7 @@
  *
  * @module
  */
+import type { Schema } from "effect"
 import * as Address from "../../model/Address.ts"
 import * as Log from "../../model/Log.ts"
 import { majority, type Quorums } from "../../model/Quorum.ts"
@@ -11,7 +12,7 @@ import * as Slot from "../../model/Slot.ts"
 import type { Common } from "../../protocols/log/Action.ts"
 import { entryAt } from "../../protocols/log/Entry.ts"
 import * as Image from "../../protocols/log/Image.ts"
-import { agree, decidedIsHeld, type Decisions, valid } from "../../protocols/log/invariants.ts"
+import { decidedIsHeld, type Decisions } from "../../protocols/log/invariants.ts"
 import { Compact, PreVoted, Propose, ReadIndex, Resign } from "../../protocols/log/messages.ts"
 import type { ReplicaOptions } from "../../protocols/log/settings.ts"
 import { type LogState, PreCandidate } from "../../protocols/log/state.ts"
@@ -29,6 +30,8 @@ import {
   partOf,
   type Readings,
   readings,
+  someDecision,
+  validity,
 } from "./logProperties.ts"
 import { client } from "./standard/WorldConfig.ts"
 
@@ -111,15 +114,28 @@ export interface World<State extends Replaceable, Own extends Message.Any> {
   readonly replica?: Subject<State, Own>["makeReplica"]
 }
 
-const withPending = <State extends Replaceable, Own extends Message.Any>(
-  replica: Role<State, Common | Own>,
+/** The requests that propose these commands, numbered from 0. */
+export const proposalsOf = (commands: ReadonlyArray<Schema.Json>): ReadonlyArray<Propose> =>
+  commands.map((command, request) => Propose({ client, request, command }))
+
+/** A client for each command, which sends it to this node once, at any moment. */
+export const proposersAt = (
+  node: string,
+  role: Role,
   commands: ReadonlyArray<string>,
-): Role<State, Common | Own> => ({
+  firstRequest = 0,
+): ReadonlyArray<Model.Client> =>
+  commands.map((command, i) =>
+    Model.client(command, { node, role, message: Propose({ client, request: firstRequest + i, command }) })
+  )
+
+/** A replica at which these commands wait from the start, and again after a crash. */
+export const withPending = <State extends LogState, Receives extends Message.Any>(
+  replica: Role<State, Receives>,
+  commands: ReadonlyArray<Schema.Json>,
+): Role<State, Receives> => ({
   ...replica,
-  initial: (start) => ({
-    ...replica.initial(start),
-    pending: Log.fromIterable(commands.map((command, request) => Propose({ client, request, command }))),
-  }),
+  initial: (start) => ({ ...replica.initial(start), pending: Log.fromIterable(proposalsOf(commands)) }),
 })
 
 /** A replica that stands as soon as its election timer fires, as if all others had just agreed. */
@@ -233,10 +249,7 @@ export const stage = <State extends Replaceable, Own extends Message.Any>(
   const first = [...Object.values(commands), ...Object.values(requests)].flat()
   const proposed = [...first, ...wiped === undefined ? [] : first.map(again)]
   const clients = Object.entries(requests).flatMap(([node, asked]) =>
-    asked.map((command, i) => {
-      const message = Propose({ client, request: (commands[node] ?? []).length + i, command })
-      return Model.client(command, { node, role, message })
-    })
+    proposersAt(node, role, asked, commands[node]?.length)
   )
   if (resigns !== undefined) clients.push(Model.client("resign", { node: resigns, role, message: Resign({}) }))
   return {
@@ -255,19 +268,19 @@ export const stage = <State extends Replaceable, Own extends Message.Any>(
 }
 
 /** What must hold in every world of a log, and what must be reachable in this one. */
-export const propertiesOf = <State extends Replaceable, Own extends Message.Any>(
+const propertiesOf = <State extends Replaceable, Own extends Message.Any>(
   { invariants }: Subject<State, Own>,
   { proposed, quorums, role }: Stage<State, Own>,
   { reaches = {} }: World<State, Own>,
 ): ReadonlyArray<Property<Decisions>> => [
-  always("agreement: no two replicas decide different commands for a slot", ({ history }) => agree(history)),
-  always("validity: only proposed commands are decided", ({ history }) => valid(history, proposed)),
+  agreement,
+  validity(proposed),
   ...Object.entries(invariants).map(([what, holds]) => always<Decisions>(what, (view) => holds(view.states(role)))),
   always("a decided command is held by a quorum, except for a node that lost its disk", (view) => {
     const replicas = view.states(role)
     return decidedIsHeld(replicas, quorums.phase2 - replicas.filter(({ whole }) => !whole).length)
   }),
-  sometimes("a command is decided", ({ history }) => history.flat(2).length > 0),
+  someDecision,
   ...Object.entries(reaches).map(([what, reached]) =>
     sometimes<Decisions>(what, (view) => reached(view.states(role), view.history))
   ),
@@ -365,9 +378,6 @@ export const snapshots = <State extends Replaceable, Own extends Message.Any>(
     name,
     actions: [compaction(role, compacts)],
     history: decisions,
-    properties: [
-      ...propertiesOf(subject, staged, options),
-      ...ofSnapshots(role, (history: Decisions) => history),
-    ],
+    properties: [...propertiesOf(subject, staged, options), ...ofSnapshots(role)],
   })
 }

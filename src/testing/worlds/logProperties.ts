@@ -74,15 +74,26 @@ export const readings: Model.History<Readings> = {
 /** Whether no answer to a read is stale. */
 export const isCurrent = ({ answers, decidedBefore }: Read): boolean => answers.every((slot) => slot >= decidedBefore)
 
+/** The decisions alone, or a history that holds them. */
+type WithDecisions = Decisions | { readonly decisions: Decisions }
+
+const decisionsIn = (history: WithDecisions): Decisions => "decisions" in history ? history.decisions : history
+
 /** No slot has two decisions. */
-export const agreement: Property<Readings> = always(
+export const agreement: Property<WithDecisions> = always(
   "agreement: no two replicas decide different commands for a slot",
-  ({ history }) => agree(history.decisions),
+  ({ history }) => agree(decisionsIn(history)),
 )
 
 /** Nothing is decided but these commands. */
-export const validity = (proposed: ReadonlyArray<string>): Property<Readings> =>
-  always("validity: only proposed commands are decided", ({ history }) => valid(history.decisions, proposed))
+export const validity = (proposed: ReadonlyArray<string>): Property<WithDecisions> =>
+  always("validity: only proposed commands are decided", ({ history }) => valid(decisionsIn(history), proposed))
+
+/** Some behaviour must decide a command. */
+export const someDecision: Property<WithDecisions> = sometimes(
+  "a command is decided",
+  ({ history }) => decisionsIn(history).flat(2).length > 0,
+)
 
 /** No read is stale, and none is early. */
 export const linearizableReads: ReadonlyArray<Property<Readings>> = [
@@ -147,7 +158,7 @@ export const ofDecisions = (
         Object.values(history.leaders).every((nodes) => nodes.length === 1)),
     ]
     : [],
-  sometimes("a command is decided", ({ history }) => history.decisions.flat(2).length > 0),
+  someDecision,
 ]
 
 /** Whether a read has been asked and answered. */
@@ -180,11 +191,8 @@ export const partOf = (commands: unknown): string => JSON.stringify(commands)
 const isOfDecisions = (state: LogState, history: Decisions): boolean =>
   Image.partsOf(state, 1).every((part, slot) => part === partOf(history[slot]?.[0]))
 
-/** The safety of snapshots, in a world whose history has the decisions. */
-export const ofSnapshots = <State extends LogState, H>(
-  role: Role<State>,
-  decisionsIn: (history: H) => Decisions,
-): ReadonlyArray<Property<H>> => [
+/** The safety of snapshots. */
+export const ofSnapshots = <State extends LogState>(role: Role<State>): ReadonlyArray<Property<WithDecisions>> => [
   always(
     "a snapshot contains the decided commands",
     (view) => view.states(role).every((state) => isOfDecisions(state, decisionsIn(view.history))),

@@ -10,19 +10,17 @@ import { NodeId } from "../../model/NodeId.ts"
 import * as View from "../../model/View.ts"
 import { Decided } from "../../protocols/log/events.ts"
 import { agree, type Decisions, record } from "../../protocols/log/invariants.ts"
-import { Propose } from "../../protocols/log/messages.ts"
 import { makeReplica } from "../../protocols/reconfiguration/Replica.ts"
 import * as Seal from "../../protocols/reconfiguration/seal.ts"
 import type { Cluster, Protocol } from "../../protocols/reconfiguration/Setup.ts"
 import { Entered, type State } from "../../protocols/reconfiguration/state.ts"
-import { cancelTimer, setTimer } from "../../role/Command.ts"
+import { cancelTimer } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
-import { ignore, type Role } from "../../role/Role.ts"
+import type { Role } from "../../role/Role.ts"
 import { nested, release } from "../../role/runStep.ts"
 import * as Model from "../explore/Model.ts"
 import { always, eventually, sometimes } from "../explore/Property.ts"
-import { type Replaceable, skippingPreVotes, small } from "./log.ts"
-import { client } from "./standard/WorldConfig.ts"
+import { proposalsOf, type Replaceable, skippingPreVotes, small, wipeable, withPending } from "./log.ts"
 
 /** A proposal for a view. Its first member is its candidate. */
 export interface Successor {
@@ -99,27 +97,19 @@ const replicaOf = (node: string, cluster: Cluster, world: World): Role<State> =>
   const { commands, lost = [], meddle = (same) => same, stands, wiped } = world
   const replica = meddle(makeReplica(cluster, small), node)
   const afresh = meddle(makeReplica(cluster, { ...small, rejoin: true }), node)
-  const pending = (commands[node] ?? []).map((one, request) =>
-    Propose({ client, request, command: typeof one === "string" ? one : sealOf(cluster.first, one) })
-  )
-  return {
-    ...replica,
-    timers: [...replica.timers, "Wipe"],
-    initial: (start) => ({ ...replica.initial(start), pending: Log.fromIterable(pending) }),
+  const pending = (commands[node] ?? []).map((one) => typeof one === "string" ? one : sealOf(cluster.first, one))
+  const confined: Role<State> = {
+    ...withPending(replica, pending),
     *handle(state, stimulus, context) {
-      if (stimulus._tag === "Start" && node === wiped) yield* setTimer("Wipe", 0)
-      if (stimulus._tag === "Timer" && stimulus.name === "Wipe") {
-        for (const timer of replica.timers) yield* cancelTimer(timer)
-        return yield* afresh.handle(afresh.initial(context), { _tag: "Start" }, context) ?? ignore(state)
-      }
       const { outputs, state: next } = yield* nested(replica, state, stimulus, context)
       yield* release(outputs.filter((output) => !("message" in output && lost.includes(output.message._tag))))
       const mayStand = stands[node] === (next.current?.number ?? 1) && next.mode._tag === "Follower"
       if (!mayStand) yield* cancelTimer("Election")
       const hasJoined = state.mode._tag === "Standby" && next.mode._tag !== "Standby"
-      return hasJoined ? { ...next, pending: Log.fromIterable(pending) } : next
+      return hasJoined ? { ...next, pending: Log.fromIterable(proposalsOf(pending)) } : next
     },
   }
+  return node === wiped ? wipeable(confined, afresh) : confined
 }
 
 /** Whether a node holds every slot before its view, as it was decided. */
@@ -152,12 +142,13 @@ export const succession = (name: string, world: World): Model.Model<History> => 
     "the reader at every node gets beyond the old logs",
     ({ history }) => Object.values(history.next).every((slot) => slot >= lastStart(history)),
   )
+  const wipes = world.wiped === undefined ? {} : { Wipe: 1 }
   return Model.make({
     name,
     nodes: { a: [a], b: [b], c: [c] },
     network,
     faults,
-    timers: { Election: Object.keys(stands).length, Wipe: 1, Heartbeat: 0, Rejoin: 0, Gossip: 0, Fetch: 0 },
+    timers: { Election: Object.keys(stands).length, ...wipes, Heartbeat: 0, Rejoin: 0, Gossip: 0, Fetch: 0 },
     history,
     properties: [
       always("agreement: no two nodes decide different commands for a slot", ({ history }) => agree(history.decisions)),

@@ -17,7 +17,17 @@ import { InvalidModel } from "../../explore/Layout.ts"
 import * as Model from "../../explore/Model.ts"
 import type { View } from "../../explore/Property.ts"
 import { Walker } from "../../explore/Walker.ts"
-import { again, compaction, confined, isHeartbeat, skippingPreVotes, small, wipeable } from "../log.ts"
+import {
+  again,
+  compaction,
+  confined,
+  isHeartbeat,
+  proposalsOf,
+  proposersAt,
+  skippingPreVotes,
+  small,
+  wipeable,
+} from "../log.ts"
 import {
   isAnswered,
   isDecided,
@@ -233,7 +243,7 @@ const firstOnly = (replica: Role<Replaceable>, { ballotOf }: Engine): Role<Repla
 const withProposals = (replica: Role<Replaceable>, commands: ReadonlyArray<string>): Role<Replaceable> =>
   askedAtStart(replica, (state, context) => {
     const isNew = Equal.equals(state, replica.initial(context))
-    return commands.map((command, request) => Propose({ client, request, command: isNew ? command : again(command) }))
+    return proposalsOf(isNew ? commands : commands.map(again))
   })
 
 /** Clients that read one after the other. The last one waits for a decision, since only then can its read be stale. */
@@ -313,12 +323,7 @@ const staged = (protocol: LogProtocol, config: WorldConfig, scenario: Scenario):
     takesCommands: scenario.takesCommands === true,
     nodes: Object.fromEntries(members.map((node) => [node, [replicaAt(node)]])),
     ...conditionsOf(config, role, scenario),
-    clients: [
-      ...requests.map((command, request) =>
-        Model.client(command, { node: first, role, message: Propose({ client, request, command }) })
-      ),
-      ...readersOf(role, readers),
-    ],
+    clients: [...proposersAt(first, role, requests), ...readersOf(role, readers)],
     actions: compacts === undefined ? [] : [compaction(role, { [compacts]: 1 })],
     history: logHistory,
     properties: [
@@ -326,7 +331,7 @@ const staged = (protocol: LogProtocol, config: WorldConfig, scenario: Scenario):
       ...readers.length > 0 ? ofReads : [],
       ...scenario.takesOver === true ? [takesOver] : [],
       ...compacts === undefined ? [] : [
-        ...ofSnapshots(role, ({ decisions }: LogHistory) => decisions),
+        ...ofSnapshots(role),
         reaches(`${compacts} makes a snapshot`, engine, compacts, ({ snapshot }) => snapshot.end > 0),
       ],
       ...wiped === undefined ? [] : [reaches(`${wiped} rejoins`, engine, wiped, ({ hasRejoined }) => hasRejoined)],
@@ -367,11 +372,7 @@ const free = (protocol: LogProtocol, config: WorldConfig): StandardWorld => {
   const { role } = engine
   return freeOf(config, {
     nodes: Model.everywhere(members, role),
-    clients: members.flatMap((node) =>
-      values.map((command, request) =>
-        Model.client(command, { node, role, message: Propose({ client, request, command }) })
-      )
-    ),
+    clients: members.flatMap((node) => proposersAt(node, role, values)),
     history: logHistory,
     properties: ofDecisions(engine, values, copiesOf(protocol, members.length)),
   })
