@@ -12,6 +12,7 @@ import { Deferred, Effect, Exit, Latch, Random, type Scope, Semaphore } from "ef
 import { argumentsFor, signalChild } from "../../internal/program.ts"
 import { supervise } from "../../internal/supervise.ts"
 import type { NodeId } from "../../model/NodeId.ts"
+import { ActiveSet } from "../simulation/ActiveSet.ts"
 import * as Disk from "./disk.ts"
 import type { RunReporter } from "./Load.ts"
 
@@ -164,21 +165,6 @@ const refusalTimeout = "3 minutes"
 /** What a node must print about a damaged disk, and about a read-only one. */
 const cures = { damaged: /start the node as "replaced"/, readOnly: /let the node's user write/ }
 
-/** The active reasons for a condition. Each begins and ends independently. */
-const reasons = () => {
-  const all = new Set<object>()
-  return {
-    get isAny() {
-      return all.size > 0
-    },
-    begin: (): () => boolean => {
-      const own = {}
-      all.add(own)
-      return () => all.delete(own)
-    },
-  }
-}
-
 /** The process of a node over all its lives, and the faults that strike it. */
 class SupervisedProcess {
   /** How the node starts if it has no disk. */
@@ -188,10 +174,10 @@ class SupervisedProcess {
   /** Whether the latest process may exit by itself, because it could not write. */
   #isExcused = false
   #lastLine = ""
-  readonly #downs = reasons()
-  readonly #pauses = reasons()
-  readonly #fulls = reasons()
   readonly #up = Latch.makeUnsafe(true)
+  readonly #downs = new ActiveSet<void>(({ length }) => length > 0 ? this.#up.closeUnsafe() : this.#up.openUnsafe())
+  readonly #pauses = new ActiveSet<void>(({ length }) => this.#running?.signal(length > 0 ? "SIGSTOP" : "SIGCONT"))
+  readonly #fulls = new ActiveSet<void>()
   /** Only one fault at a time may start or stop the process. */
   readonly #power = Semaphore.makeUnsafe(1)
 
@@ -202,8 +188,7 @@ class SupervisedProcess {
   /** Starts a process on the node's disk. */
   launch(line: (line: string) => void): Effect.Effect<NodeProcess, never, Scope.Scope> {
     const { directory, env } = this.#options
-    const disk = Disk.isThere(directory) ? "existing" : this.withoutDisk
-    return startNodeProcess({ ...this.#options, line, env: { ...env, SYNOD_DIRECTORY: directory, SYNOD_DISK: disk } })
+    return startNodeProcess({ ...this.#options, line, env: { ...env, ...Disk.envOf(directory, this.withoutDisk) } })
   }
 
   readonly #start = this.#power.withPermit(Effect.gen({ self: this }, function* () {
@@ -236,9 +221,8 @@ class SupervisedProcess {
 
   readonly down: LiveNode["down"] = this.#power.withPermit(Effect.gen({ self: this }, function* () {
     const end = this.#downs.begin()
-    yield* this.#up.close
     if (this.#running !== undefined) yield* this.#running.kill
-    return Effect.suspend(() => end() && !this.#downs.isAny ? Effect.asVoid(this.#up.open) : Effect.void)
+    return Effect.sync(end)
   }))
 
   readonly restartWith: LiveNode["restartWith"] = (command) =>
@@ -250,9 +234,10 @@ class SupervisedProcess {
   readonly diskFull: LiveNode["diskFull"] = (once) =>
     this.#power.withPermit(Effect.gen({ self: this }, function* () {
       const end = this.#fulls.begin()
-      const release = this.#power.withPermit(
-        Effect.suspend(() => end() && !this.#fulls.isAny && this.#running ? this.#running.limit(true) : Effect.void),
-      )
+      const release = this.#power.withPermit(Effect.suspend(() => {
+        end()
+        return !this.#fulls.isAny && this.#running ? this.#running.limit(true) : Effect.void
+      }))
       const process = this.#running
       if (process === undefined) return release
       this.#isExcused = true
@@ -261,13 +246,7 @@ class SupervisedProcess {
       return release
     }))
 
-  readonly paused: LiveNode["paused"] = Effect.sync(() => {
-    const end = this.#pauses.begin()
-    this.#running?.signal("SIGSTOP")
-    return Effect.sync(() => {
-      if (end() && !this.#pauses.isAny) this.#running?.signal("SIGCONT")
-    })
-  })
+  readonly paused: LiveNode["paused"] = Effect.sync(() => Effect.sync(this.#pauses.begin()))
 
   #hear(line: string): void {
     const { line: onLine, node, reporter } = this.#options
@@ -306,7 +285,11 @@ const diskFaults = (
   random: Random.Random,
 ): Pick<LiveNode, "diskDamaged" | "diskLost" | "diskReadOnly"> => {
   const { directory, node, reporter } = options
-  const [damaged, readOnly, disk] = [reasons(), reasons(), Semaphore.makeUnsafe(1)]
+  const disk = Semaphore.makeUnsafe(1)
+  const damaged = new ActiveSet<void>()
+  const readOnly = new ActiveSet<void>(({ length }) => {
+    if (length === 0) Disk.setWritable(directory, true)
+  })
   let disksLost = 0
   const namesCure = (said: string) =>
     (damaged.isAny && cures.damaged.test(said)) || (readOnly.isAny && cures.readOnly.test(said))
@@ -340,9 +323,7 @@ const diskFaults = (
       const end = readOnly.begin()
       Disk.setWritable(directory, false)
       if (!(yield* refuses)) reporter.violated(`${node} serves although its disk is read-only`)
-      return Effect.sync(() => {
-        if (end() && !readOnly.isAny) Disk.setWritable(directory, true)
-      })
+      return Effect.sync(end)
     })),
   }
 }

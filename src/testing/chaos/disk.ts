@@ -98,6 +98,12 @@ export const setWritable = (directory: string, isWritable: boolean): void => {
 /** Whether the directory holds the disk of a node that has run. */
 export const isThere = (directory: string): boolean => sizeOf(filesOf(directory).database) !== undefined
 
+/** The settings that start a node on this disk. `withoutDisk` says how it starts if there is none. */
+export const envOf = (directory: string, withoutDisk: "new" | "replaced"): { readonly [variable: string]: string } => ({
+  SYNOD_DIRECTORY: directory,
+  SYNOD_DISK: isThere(directory) ? "existing" : withoutDisk,
+})
+
 /** Removes the disk. With `keptAs`, moves its files to that path instead. */
 export const lose = (directory: string, keptAs?: string): void => {
   // Nobody can empty a read-only directory.

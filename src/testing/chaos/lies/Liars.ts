@@ -75,7 +75,7 @@ export const make: (options: Options) => Effect.Effect<Liars, never, Scope.Scope
         ...processOf(twin),
         program,
         log: `${disk}.log`,
-        env: { ...envOf(twin), SYNOD_DIRECTORY: disk, SYNOD_DISK: Disk.isThere(disk) ? "existing" : "replaced" },
+        env: { ...envOf(twin), ...Disk.envOf(disk, "replaced") },
       })
       yield* Effect.acquireRelease(Effect.sync(() => links.divert(fault)), (end) => Effect.sync(end))
     })
