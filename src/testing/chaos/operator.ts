@@ -11,6 +11,7 @@ import * as View from "../../model/View.ts"
 import type { Claims } from "../../protocols/Claims.ts"
 import * as WebSocketClient from "../../replicated/client/mod.ts"
 import { Members, type ReplicatedClient } from "../../replicated/mod.ts"
+import { toAdmit, toOtherProtocol } from "../simulation/changes.ts"
 import type { Addresses } from "./Addresses.ts"
 import type { LiveNode } from "./LiveNode.ts"
 import { type RunReporter, timeout } from "./Load.ts"
@@ -49,7 +50,7 @@ const changesOf = (
   if (learners.length > 0) return learners.map(({ address, node }) => ({ _tag: "Add", node, address }))
   const outside = contacts.filter(({ node }) => View.find(members, node) === undefined)
   return members.flatMap(({ node: old }): ReadonlyArray<Change> => [
-    ...outside.flatMap((contact) => [{ _tag: "Add", ...contact }, { _tag: "Replace", old, ...contact }] as const),
+    ...outside.flatMap((contact) => toAdmit(contact, old)),
     ...members.length > Math.max(minMembers, sizes.least) ? [{ _tag: "Remove", node: old } as const] : [],
   ])
 }
@@ -79,10 +80,7 @@ const round = Effect.fnUntraced(
       )
       reporter.happened(`view ${view}: ${note}`)
     })
-    const protocol: Change = {
-      _tag: "Protocol",
-      protocol: yield* pick(protocols.filter((name) => name !== view.protocol)),
-    }
+    const protocol = yield* toOtherProtocol(view, protocols)
     const change = yield* pick([protocol, ...changesOf(view, cluster)])
     const asked = [change, ...yield* pick([[], [change], [protocol]])]
     yield* Effect.forEach(asked, carryOut, { concurrency: "unbounded" })

@@ -9,13 +9,13 @@ import type { Membership } from "../../../model/Membership.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { Change, ChangeRefused, Progress } from "../../../model/Reconfiguration.ts"
 import { Recorder } from "../../../model/Trace.ts"
-import * as View from "../../../model/View.ts"
 import type { CallError } from "../../../replicated/client/errors.ts"
 import * as Members from "../../../replicated/client/Members.ts"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { Status } from "../../../replicated/wire/messages.ts"
 import { needsViewService } from "../../../serve/protocols.ts"
 import { addressOf, membershipOn } from "../../cluster/Site.ts"
+import { spareOf } from "../../simulation/changes.ts"
 import { pick, sleepAbout } from "../chance.ts"
 import type { NodeSituation } from "../claims.ts"
 import { boundMs } from "../log/config.ts"
@@ -51,7 +51,7 @@ export class Operator {
 
   /** The machine of the cluster that runs no member, if there is one. */
   get spare(): NodeId | undefined {
-    return machinesOf(this.config).find((machine) => !View.lists(this.deployment.checker.latest, machine))
+    return spareOf(this.deployment.checker.latest, machinesOf(this.config))
   }
 
   reached(situation: NodeSituation): void {

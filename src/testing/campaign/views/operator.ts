@@ -9,6 +9,7 @@ import type { NodeId } from "../../../model/NodeId.ts"
 import type { Change } from "../../../model/Reconfiguration.ts"
 import * as View from "../../../model/View.ts"
 import { Views } from "../../../protocols/Views.ts"
+import { spareOf, toAdmit, toOtherProtocol } from "../../simulation/changes.ts"
 import type { Cluster } from "../../simulation/mod.ts"
 import { oneOf, pick } from "../chance.ts"
 import { boundMs } from "../log/config.ts"
@@ -63,13 +64,9 @@ export const finish = Effect.fnUntraced(
     checker: ViewChecker,
     stage: Stage,
   ) {
-    const { latest } = checker
-    const protocol = yield* pick(protocols.filter((name) => name !== latest.protocol))
-    const spare = cluster.nodes.filter((node) => !View.lists(latest, node)).slice(0, 1)
-    const changes: ReadonlyArray<Change> = [
-      { _tag: "Protocol", protocol },
-      ...spare.map((node) => ({ _tag: "Add", node, address: node }) as const),
-    ]
+    const spare = spareOf(checker.latest, cluster.nodes)
+    const changes = [yield* toOtherProtocol(checker.latest, protocols)]
+    if (spare !== undefined) changes.push({ _tag: "Add", node: spare, address: spare })
     for (const change of changes) {
       const isDone = yield* someMemberOf(checker).pipe(
         Effect.flatMap((node) => cluster.on(node)(step(change, checker, stage))),
@@ -97,7 +94,7 @@ export const operate = (
   const draw = Effect.gen(function* () {
     const [node, old, protocol] = [yield* pick(cluster.nodes), yield* someMember, yield* pick(protocols)]
     return yield* View.find(checker.latest.members, node) === undefined
-      ? oneOf<Change>({ _tag: "Add", node, address: node }, { _tag: "Replace", old, node, address: node })
+      ? oneOf(...toAdmit({ node, address: node }, old))
       : oneOf<Change>({ _tag: "Remove", node }, { _tag: "Protocol", protocol })
   })
 
