@@ -2,6 +2,9 @@
  * The cluster of one test: nodes in this process that can crash, on any transport, with the faults that a test can
  * cause.
  *
+ * They do not run on simulated hardware. Its wall clock is not the real one, and its disk never answers a crashed node,
+ * so a subject that syncs in a finalizer would hang.
+ *
  * @module
  */
 import assert from "node:assert/strict"
