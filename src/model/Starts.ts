@@ -8,6 +8,7 @@
  * @module
  */
 import { Schema } from "effect"
+import { maxStarts } from "./limits.ts"
 
 /** A start of a node, and a generation that its disk reached before the next start. */
 export const Mark = Schema.Tuple([Schema.String, Schema.Natural])
@@ -17,8 +18,8 @@ export type Mark = typeof Mark.Type
 export const Starts = Schema.NonEmptyArray(Mark)
 export type Starts = typeof Starts.Type
 
-/** How many starts a disk remembers. Every sync writes them again. */
-export const kept = 12
+/** How many starts a disk remembers. */
+export const kept: typeof maxStarts = maxStarts
 
 /** The present mark. */
 export const latest = ([first, ...later]: Starts): Mark => later.at(-1) ?? first
