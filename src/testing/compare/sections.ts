@@ -110,8 +110,8 @@ export const crossing = (one: LatencyCurve, rival: LatencyCurve): string => {
     return `${one.name} ${last > 0 ? "loses to" : "beats"} ${rival.name} as soon as any commands conflict`
   }
   return first > 0
-    ? `${one.name} loses to ${rival.name} even without conflicts, so there is no crossing`
-    : `${one.name} never loses to ${rival.name}, so there is no crossing`
+    ? `${one.name} loses to ${rival.name} even without conflicts`
+    : `${one.name} never loses to ${rival.name}`
 }
 
 const isLedLog = ({ protocol }: Survey): boolean => protocol.kind === "log" && hasLeader(protocol)

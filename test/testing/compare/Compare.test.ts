@@ -161,7 +161,7 @@ describe("conflicts", () => {
       // The mean round trip to the farthest of the nearest four.
       expect(fast?.[3]).toBe(226.1)
       expect(section?.notes).toEqual(expect.arrayContaining([
-        "fast-paxos loses to multi-paxos even without conflicts, so there is no crossing (3 regions).",
+        "fast-paxos loses to multi-paxos even without conflicts (3 regions).",
         expect.stringMatching(/^fast-paxos loses to multi-paxos once more than \d% of commands conflict \(5 regions/),
       ]))
     }))
@@ -171,8 +171,8 @@ describe("conflicts", () => {
     [120, 40, "a beats b once more than 25% of commands conflict"],
     [100, 160, "a loses to b as soon as any commands conflict"],
     [100, 100, "a is as fast as b at every rate"],
-    [80, 100, "a never loses to b, so there is no crossing"],
-    [120, 160, "a loses to b even without conflicts, so there is no crossing"],
+    [80, 100, "a never loses to b"],
+    [120, 160, "a loses to b even without conflicts"],
   ])("a line from %d to %d ms against a steady 100: %s", (aloneMs, conflictingMs, sentence) => {
     expect(crossing({ name: "a", aloneMs, conflictingMs }, { name: "b", aloneMs: 100, conflictingMs: 100 })).toBe(
       sentence,
