@@ -5,9 +5,10 @@
  */
 import type { Effect } from "effect"
 import type { ReplicatedClient, TypedClient } from "../replicated/mod.ts"
-import type { Procedures } from "../services/stores/queue/operators.ts"
+import type { Procedures } from "../services/stores/queue/admin.ts"
 import { Queues } from "../services/stores/queue/service.ts"
 
+export type { Procedures } from "../services/stores/queue/admin.ts"
 export * from "../services/stores/queue/operators.ts"
 
 /** A client of the procedures for operators. */

@@ -7,29 +7,25 @@ import { Schema } from "effect"
 import { counted } from "../internal/counted.ts"
 import { NodeId } from "./NodeId.ts"
 import { majority } from "./Quorum.ts"
-import { type Contact, find, namesOf, View } from "./View.ts"
+import { Contact, find, namesOf, View } from "./View.ts"
 
-/** Where a change is to put a node. Such a change takes several steps. */
-export interface Placement extends Contact {
+const Placement = Schema.Struct({
+  ...Contact.fields,
   /** Set this once a `Progress` has said so. The change is then refused if a later one has taken its first step back. */
-  readonly isBegun?: boolean
-}
-const placement = { node: NodeId, address: Schema.String, isBegun: Schema.optionalKey(Schema.Boolean) }
+  isBegun: Schema.optionalKey(Schema.Boolean),
+})
+/** Where a change is to put a node. Such a change takes several steps. */
+export type Placement = typeof Placement.Type
 
 /** A change of the members or of the protocol. It names a goal, so it does no harm to ask for it twice. */
-export type Change =
-  | { readonly _tag: "Add" } & Placement
-  | { readonly _tag: "Remove"; readonly node: NodeId }
-  | { readonly _tag: "Replace"; readonly old: NodeId } & Placement
-  | { readonly _tag: "Move" } & Placement
-  | { readonly _tag: "Protocol"; readonly protocol: string }
-export const Change: Schema.Codec<Change, unknown> = Schema.Union([
-  Schema.TaggedStruct("Add", placement),
+export const Change = Schema.Union([
+  Schema.TaggedStruct("Add", Placement.fields),
   Schema.TaggedStruct("Remove", { node: NodeId }),
-  Schema.TaggedStruct("Replace", { old: NodeId, ...placement }),
-  Schema.TaggedStruct("Move", placement),
+  Schema.TaggedStruct("Replace", { old: NodeId, ...Placement.fields }),
+  Schema.TaggedStruct("Move", Placement.fields),
   Schema.TaggedStruct("Protocol", { protocol: Schema.String }),
 ])
+export type Change = typeof Change.Type
 
 /** How far a change has come. */
 export const Progress = Schema.Struct({

@@ -7,56 +7,49 @@ import { Schema } from "effect"
 import { NodeId } from "./NodeId.ts"
 import { Slot } from "./Slot.ts"
 
-const contact = { node: NodeId, address: Schema.String }
-
 /** A node and its address. Views only store the address; a deployed node writes it as `HOST:PEER-PORT:CLIENT-PORT`. */
-export const Contact = Schema.Struct(contact)
+export const Contact = Schema.Struct({ node: NodeId, address: Schema.String })
 export type Contact = typeof Contact.Type
 
-/** A node that votes. */
-export interface Member extends Contact {
+const Member = Schema.Struct({
+  ...Contact.fields,
   /**
    * The disk on which the member may vote from the start of the view. On any other disk it may have forgotten votes, so
    * it has to recover first. The first disk of a founder is 0.
    */
-  readonly disk: number
-}
+  disk: Schema.Natural,
+})
+/** A node that votes. */
+export type Member = typeof Member.Type
 
-/** A node that copies the state, and becomes a member once it has caught up. */
-export interface Learner extends Contact {
+const Learner = Schema.Struct({
+  ...Contact.fields,
   /** The member that leaves at that moment. */
-  readonly replaces: NodeId | null
-}
+  replaces: Schema.NullOr(NodeId),
+})
+/** A node that copies the state, and becomes a member once it has caught up. */
+export type Learner = typeof Learner.Type
 
 /** A view as it is proposed. The log decides at which slot it starts. */
-export interface Proposal {
+export const Proposal = Schema.Struct({
   /** Views count from 1. */
-  readonly number: number
-  /** The protocol of the log, by its name. */
-  readonly protocol: string
-  readonly members: ReadonlyArray<Member>
-  readonly learners: ReadonlyArray<Learner>
-  /** The member that stands for election as soon as the view starts; `null` in view 1. */
-  readonly candidate: NodeId | null
-  /** The members of view 1. Their names identify the cluster for its whole life. */
-  readonly founders: ReadonlyArray<NodeId>
-  /** The latest addresses that nodes have left. Settings files may still name them. */
-  readonly vacated: ReadonlyArray<Contact>
-}
-const proposal = {
   number: Schema.Natural,
+  /** The protocol of the log, by its name. */
   protocol: Schema.String,
-  members: Schema.Array(Schema.Struct({ ...contact, disk: Schema.Natural })),
-  learners: Schema.Array(Schema.Struct({ ...contact, replaces: Schema.NullOr(NodeId) })),
+  members: Schema.Array(Member),
+  learners: Schema.Array(Learner),
+  /** The member that stands for election as soon as the view starts; `null` in view 1. */
   candidate: Schema.NullOr(NodeId),
+  /** The members of view 1. Their names identify the cluster for its whole life. */
   founders: Schema.Array(NodeId),
+  /** The latest addresses that nodes have left. Settings files may still name them. */
   vacated: Schema.Array(Contact),
-}
-export const Proposal: Schema.Codec<Proposal, unknown> = Schema.Struct(proposal)
+})
+export type Proposal = typeof Proposal.Type
 
 /** A view of a cluster. */
 export const View = Schema.Struct({
-  ...proposal,
+  ...Proposal.fields,
   /** The first slot that this view decides. The slot before it sealed the previous view. */
   start: Slot,
 })

@@ -21,27 +21,29 @@ export interface Fault {
 }
 
 /** A client's request and its outcome. */
-export interface Operation {
+export const Operation = Schema.Struct({
   /** Unique in the trace. */
-  readonly id: number
-  readonly client: string
+  id: Schema.Natural,
+  client: Schema.String,
   /** A short text, such as `put x = 1`. */
-  readonly label: string
-  readonly invokedAt: number
+  label: Schema.String,
+  invokedAt: Schema.Finite,
   /** Absent if nobody knows whether it ended. */
-  readonly endedAt?: number
+  endedAt: Schema.optionalKey(Schema.Finite),
   /** With `unknown`, the request may have taken effect, or still may. */
-  readonly outcome: "ok" | "failed" | "unknown"
+  outcome: Schema.Literals(["ok", "failed", "unknown"]),
   /** The answer as text. */
-  readonly result?: string
-}
+  result: Schema.optionalKey(Schema.String),
+})
+export type Operation = typeof Operation.Type
 
 /** A description of the error that was found, and the operations that show it. */
-export interface Verdict {
-  readonly title: string
-  readonly text: string
-  readonly operations: ReadonlyArray<number>
-}
+export const Verdict = Schema.Struct({
+  title: Schema.String,
+  text: Schema.String,
+  operations: Schema.Array(Schema.Natural),
+})
+export type Verdict = typeof Verdict.Type
 
 /** The events among nodes. */
 export interface Trace {
@@ -126,20 +128,8 @@ export const Trace: Schema.Codec<Trace, unknown> = Schema.Struct({
     from: Schema.optionalKey(Schema.Finite),
     to: Schema.optionalKey(Schema.Finite),
   }))),
-  operations: Schema.optionalKey(Schema.Array(Schema.Struct({
-    id: Schema.Natural,
-    client: Schema.String,
-    label: Schema.String,
-    invokedAt: Schema.Finite,
-    endedAt: Schema.optionalKey(Schema.Finite),
-    outcome: Schema.Literals(["ok", "failed", "unknown"]),
-    result: Schema.optionalKey(Schema.String),
-  }))),
-  verdict: Schema.optionalKey(Schema.Struct({
-    title: Schema.String,
-    text: Schema.String,
-    operations: Schema.Array(Schema.Natural),
-  })),
+  operations: Schema.optionalKey(Schema.Array(Operation)),
+  verdict: Schema.optionalKey(Verdict),
 }).check(Schema.makeFilter((trace: Checked) => problemWith(trace)))
 
 /** The node of a place: the part after its `@`. */

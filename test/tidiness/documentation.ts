@@ -66,9 +66,10 @@ const hasDocumentedNamesake = (complaint: string, sources: ReadonlyArray<File>):
     new RegExp(`\\*/\\n(export )?(const|interface|type) ${name}\\b`).test(textOf(complaint, sources))
 }
 
-const declarationOfSchema = /^ *\d+ \| (?:export )?const [A-Z]\w* = (?:Message\.make|Schema\.[A-Z]\w*)\(/m
+const declarationOfSchema =
+  /^ *\d+ \| (?:export )?const [A-Z]\w* = (?:Message\.make|RpcGroup\.make|Schema\.[A-Z]\w*)\(/m
 
-/** The type of a message or a record follows from its Schema. Every other export states its type. */
+/** The type of a message, a record or a procedure follows from its Schemas. Every other export states its type. */
 const isSchema = (complaint: string): boolean =>
   complaint.startsWith("error[missing-explicit-type]") && declarationOfSchema.test(complaint)
 

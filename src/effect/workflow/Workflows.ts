@@ -5,9 +5,10 @@
  */
 import type { Effect } from "effect"
 import type { ReplicatedClient, TypedClient } from "../../replicated/mod.ts"
-import type { Procedures } from "../../services/stores/workflow/operators.ts"
+import type { Procedures } from "../../services/stores/workflow/admin.ts"
 import { Workflows } from "../../services/stores/workflow/service.ts"
 
+export type { Procedures } from "../../services/stores/workflow/admin.ts"
 export * from "../../services/stores/workflow/operators.ts"
 
 /** A client of the procedures for operators. */

@@ -5,10 +5,9 @@
  */
 import { Formatter, Schema } from "effect"
 
-/** A part of a key. Strings sort by their UTF-16 code units, and `false` comes before `true`. A number must be finite. */
-export type Part = string | number | boolean
-
 const Part = Schema.Union([Schema.String, Schema.Finite, Schema.Boolean])
+/** A part of a key. Strings sort by their UTF-16 code units, and `false` comes before `true`. A number must be finite. */
+export type Part = typeof Part.Type
 
 /** One part, or several. Keys of several parts sort by their first part, then by their second, and so on. */
 export const Key = Schema.Union([Part, Schema.NonEmptyArray(Part)])

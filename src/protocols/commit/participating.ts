@@ -21,20 +21,17 @@ const Transaction = Schema.Struct({
 export type Transaction = typeof Transaction.Type
 
 /** The state of a participant. `status` and `transaction` are its log on disk. */
-export interface State {
+export const State = Schema.Struct({
   /** A prepared participant is in doubt: it has given up the right to decide alone. */
-  readonly status: "working" | "prepared" | "committed" | "aborted"
-  readonly transaction: Transaction
-  /** The request that the resource is voting on. */
-  readonly asked: { readonly by: Address; readonly transaction: Transaction } | null
-}
-
-/** The Schemas of the state. */
-export const fields: { readonly [K in keyof State]: Schema.Codec<State[K], unknown> } = {
   status: Schema.Literals(["working", "prepared", "committed", "aborted"]),
   transaction: Transaction,
+  /** The request that the resource is voting on. */
   asked: Schema.NullOr(Schema.Struct({ by: Address, transaction: Transaction })),
-}
+})
+export type State = typeof State.Type
+
+/** The Schemas of the state. */
+export const fields: typeof State.fields = State.fields
 
 /** A participant that has not heard of the transaction. */
 export const initial: State = { status: "working", transaction: { participants: [], parts: [] }, asked: null }

@@ -65,43 +65,33 @@ export const Probe = Schema.Struct({
 })
 export type Probe = typeof Probe.Type
 
-/** The state that a leader keeps in every protocol. */
-export interface Lead {
+const Lead = Schema.Struct({
   /** How many heartbeats the leader has sent since a quorum last answered one. */
-  readonly unanswered: number
+  unanswered: Schema.Natural,
   /** The members that have answered since then, the leader included. */
-  readonly heard: ReadonlyArray<NodeId>
+  heard: Schema.Array(NodeId),
   /** The number of the latest heartbeat that the timer has sent; 0 before the first. */
-  readonly beats: number
+  beats: Schema.Natural,
   /** At most one per follower. */
-  readonly transfers: ReadonlyArray<Transfer>
+  transfers: Schema.Array(Transfer),
   /** `null` if no slot was in flight at the last heartbeat. */
-  readonly probe: Probe | null
+  probe: Schema.NullOr(Probe),
   /** The rounds that are not answered yet. */
-  readonly rounds: Log.Log<Round>
+  rounds: Log.schema(Round),
   /** A quorum has confirmed all rounds below this one. */
-  readonly confirmed: number
+  confirmed: Schema.Int,
   /** The members that the last round did not need. Questions to them need not hurry until the next heartbeat. */
-  readonly spare: ReadonlyArray<NodeId>
+  spare: Schema.Array(NodeId),
   /** The latest time that a read has brought from the leader's clock; 0 without leases. */
-  readonly clockMs: number
+  clockMs: Schema.Finite,
   /** The leader holds its lease until its clock shows this time. */
-  readonly leaseEndMs: number
-}
+  leaseEndMs: Schema.Finite,
+})
+/** The state that a leader keeps in every protocol. */
+export type Lead = typeof Lead.Type
 
 /** The Schema of each part of a `Lead`. */
-export const leadFields: { readonly [K in keyof Lead]: Schema.Codec<Lead[K], unknown> } = {
-  unanswered: Schema.Natural,
-  heard: Schema.Array(NodeId),
-  beats: Schema.Natural,
-  transfers: Schema.Array(Transfer),
-  probe: Schema.NullOr(Probe),
-  rounds: Log.schema(Round),
-  confirmed: Schema.Int,
-  spare: Schema.Array(NodeId),
-  clockMs: Schema.Finite,
-  leaseEndMs: Schema.Finite,
-}
+export const leadFields: typeof Lead.fields = Lead.fields
 
 /** The state of a new lead. */
 export const newLead = (self: NodeId): Lead => ({

@@ -15,7 +15,7 @@ import * as Message from "../../role/Message.ts"
 import type { Program } from "../../role/Step.ts"
 import type { Answer, Common, Event, LogRules } from "../log/Action.ts"
 import { Entry, hasSameCommands } from "../log/Entry.ts"
-import { Asker, commonFields, Follower, type Lead, leadFields, type LogState, PreCandidate } from "../log/state.ts"
+import { Asker, commonFields, Follower, leadFields, type LogState, PreCandidate } from "../log/state.ts"
 
 const Commands = Schema.Array(CheckedJson)
 
@@ -127,24 +127,19 @@ export const InFlight = Schema.Struct({
 export type InFlight = typeof InFlight.Type
 
 /** The replica leads in the promised ballot, which is its own. Phase 1 is done for all slots from `chosen` on. */
-export interface Leader extends Lead {
-  readonly _tag: "Leader"
+export const Leader = Message.make("Leader", {
   /** The slots in phase 2: from `chosen` to the end of the log. */
-  readonly inFlight: Log.Log<InFlight>
+  inFlight: Log.schema(InFlight),
   /**
    * The members that get an Accept first: those that had accepted the slot decided last. After a heartbeat, the other
    * members follow them. The leader hands over to the first.
    */
-  readonly quorum: ReadonlyArray<NodeId>
-  /** Slots below this one were sent before the heartbeat of the probe. */
-  readonly overdue: Slot.Slot
-}
-export const Leader: Message.Message<Leader> = Message.make("Leader", {
-  inFlight: Log.schema(InFlight),
   quorum: Schema.Array(NodeId),
+  /** Slots below this one were sent before the heartbeat of the probe. */
   overdue: Slot.Slot,
   ...leadFields,
 })
+export type Leader = typeof Leader.Type
 
 /** The replica's disk is empty and it has no vote. It asks all others what it may have promised and accepted. */
 export const Rejoining = Message.make("Rejoining", {

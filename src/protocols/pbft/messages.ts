@@ -28,26 +28,17 @@ export const certificateOf = <A extends Signed.Statement>(
 
 const Digest = Schema.String.check(Schema.isMaxLength(maxDigestLength))
 
+const Placement = Schema.Struct({ view: Schema.Natural, slot: Slot, digest: Digest })
 /** A batch in a slot, in a view. */
-export interface Placement {
-  readonly view: number
-  readonly slot: Slot
-  readonly digest: string
-}
-
-const placement = { view: Schema.Natural, slot: Slot, digest: Digest }
+export type Placement = typeof Placement.Type
 
 /** The signer has accepted this batch, and no other for the view and the slot. The primary signs it as its pre-prepare. */
-export interface Accepted extends Placement {
-  readonly _tag: "Accepted"
-}
-export const Accepted: Message.Message<Accepted> = Message.make("Accepted", placement)
+export const Accepted = Message.make("Accepted", Placement.fields)
+export type Accepted = typeof Accepted.Type
 
 /** The signer knows that a quorum has accepted this batch, and will say so in every view change. */
-export interface Prepared extends Placement {
-  readonly _tag: "Prepared"
-}
-export const Prepared: Message.Message<Prepared> = Message.make("Prepared", placement)
+export const Prepared = Message.make("Prepared", Placement.fields)
+export type Prepared = typeof Prepared.Type
 
 const Image = Schema.Struct({ parts: Schema.Natural, digest: Digest })
 /** Names a snapshot: the number of its parts, and the digest of the list of their digests. */

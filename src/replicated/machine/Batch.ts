@@ -14,16 +14,12 @@ import * as Provided from "./Provided.ts"
 import { Lock } from "./transactions/locks.ts"
 
 /** Opens a session. The nonce keeps its name unpredictable, and different from names in an earlier log. */
-export interface Open {
-  readonly _tag: "Open"
-  readonly nonce: string
-  /** The address of the guest whose session it is. */
-  readonly guest?: string | undefined
-}
-export const Open: Message.Message<Open> = Message.make("Open", {
+export const Open = Message.make("Open", {
   nonce: Schema.String,
+  /** The address of the guest whose session it is. */
   guest: Schema.optionalKey(Schema.String),
 })
+export type Open = typeof Open.Type
 
 /** The key of a call's decoded payload. A symbol keeps it out of every text. */
 export const decoded: unique symbol = Symbol("decoded")
@@ -129,13 +125,11 @@ export type Head = typeof Head.Type
  * Entries that are evaluated together. A batch without any is a tick: it advances the service's time, and runs what is
  * due. Up to `ClusterVersion.withCommands`, the log holds the batch itself.
  */
-export interface Batch extends Head {
-  readonly entries: ReadonlyArray<Entry>
-}
-export const Batch: Schema.Codec<Batch, unknown> = Schema.Struct({
+export const Batch = Schema.Struct({
   ...Head.fields,
   entries: Schema.Array(Message.union([Open, Call, AwaitLocks, KeepAlive, Close, Configure])),
 })
+export type Batch = typeof Batch.Type
 
 /** The answer to an entry. */
 export type Answer =

@@ -8,28 +8,22 @@ import { Schema } from "effect"
 import { CheckedJson } from "../../model/Json.ts"
 import { maxNameLength } from "./limits.ts"
 
+/** A name that a program has made. */
+export const Name: Schema.String = Schema.String.check(Schema.isMaxLength(maxNameLength))
+
 /** What a request says about its caller. Older programs neither send nor read these fields. */
-export interface Caller {
+export const Caller = Schema.Struct({
   /** For middleware, by their names in lower case. */
-  readonly headers?: { readonly [name: string]: string } | undefined
+  headers: Schema.optional(Schema.Record(Schema.String, Schema.String)),
   /** The span in which the caller waits. */
-  readonly span?: { readonly traceId: string; readonly spanId: string; readonly sampled: boolean } | undefined
+  span: Schema.optional(Schema.Struct({ traceId: Name, spanId: Name, sampled: Schema.Boolean })),
   /**
    * Set by a node for a guest, which is a caller without the node's token. It stands for the guest's network address. The
    * request then reaches only an open service, and counts towards that address's share.
    */
-  readonly guest?: string | undefined
-}
-
-/** A name that a program has made. */
-export const Name: Schema.String = Schema.String.check(Schema.isMaxLength(maxNameLength))
-
-/** The fields of a `Caller`. */
-export const fields: { readonly [Field in keyof Caller]-?: Schema.Codec<Caller[Field], unknown> } = {
-  headers: Schema.optional(Schema.Record(Schema.String, Schema.String)),
-  span: Schema.optional(Schema.Struct({ traceId: Name, spanId: Name, sampled: Schema.Boolean })),
   guest: Schema.optional(Name),
-}
+})
+export type Caller = typeof Caller.Type
 
 /** A guest that opens a session. `secret` becomes part of the session's name, so that no other guest can guess that. */
 export const Guest = Schema.Struct({ address: Name, secret: Name })

@@ -8,7 +8,7 @@ import { Schema } from "effect"
 import { CheckedJson } from "../../model/Json.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import * as Message from "../../role/Message.ts"
-import { type Caller, Exit, fields as caller, Guest } from "./calls.ts"
+import { Caller, Exit, Guest } from "./calls.ts"
 import type { Attested, Relay, Submit } from "./signed.ts"
 import { Status } from "./Status.ts"
 import { type Outdated, Topics } from "./watches.ts"
@@ -29,19 +29,7 @@ export type Open = typeof Open.Type
  * them. `isFirst` says that no earlier attempt can take effect. Calls with the same `idempotencyKey` take effect once,
  * in whichever sessions they come.
  */
-export interface Call extends Caller {
-  readonly _tag: "Call"
-  readonly id: number
-  readonly session: string
-  readonly request: number
-  readonly settled: number
-  readonly service: string
-  readonly procedure: string
-  readonly payload: Schema.Json
-  readonly isFirst?: boolean | undefined
-  readonly idempotencyKey?: string | undefined
-}
-export const Call: Message.Message<Call> = Message.make("Call", {
+export const Call = Message.make("Call", {
   id: Count,
   session: Schema.String,
   request: Count,
@@ -51,31 +39,24 @@ export const Call: Message.Message<Call> = Message.make("Call", {
   payload: CheckedJson,
   isFirst: added.flag,
   idempotencyKey: Schema.optional(Schema.String),
-  ...caller,
+  ...Caller.fields,
 })
+export type Call = typeof Call.Type
 
 /**
  * A call of a read-only procedure. A `linearizable` query waits until the replica is up to date; a `stale` one is
  * answered at once.
  */
-export interface Query extends Caller {
-  readonly _tag: "Query"
-  readonly id: number
-  readonly service: string
-  readonly procedure: string
-  readonly payload: Schema.Json
-  readonly consistency: "linearizable" | "stale"
-  readonly isLive?: boolean | undefined
-}
-export const Query: Message.Message<Query> = Message.make("Query", {
+export const Query = Message.make("Query", {
   id: Count,
   service: Schema.String,
   procedure: Schema.String,
   payload: CheckedJson,
   consistency: Schema.Literals(["linearizable", "stale"]),
   isLive: added.flag,
-  ...caller,
+  ...Caller.fields,
 })
+export type Query = typeof Query.Type
 
 /** Keeps a session from expiring. */
 export const KeepAlive = Message.make("KeepAlive", { id: Count, session: Schema.String })
@@ -89,25 +70,17 @@ export type Close = typeof Close.Type
  * Asks for the changes of a service from an index on, or only for new ones (`null`). With `topics`, a node sends only
  * the changes about these topics; a node that knows only rules 0 sends all. `epoch` is the epoch of the last change before `from`.
  */
-export interface Watch extends Caller {
-  readonly _tag: "Watch"
-  readonly id: number
-  readonly service: string
-  readonly from: number | null
-  readonly epoch?: number | undefined
-  readonly topics?: Topics | undefined
-  /** Asks a node that may lie to sign the changes together with this text (`signed.ts`). */
-  readonly nonce?: string | undefined
-}
-export const Watch: Message.Message<Watch> = Message.make("Watch", {
+export const Watch = Message.make("Watch", {
   id: Count,
   service: Schema.String,
   from: Schema.NullOr(Count),
   epoch: added.count,
   topics: added.topics,
+  /** Asks a node that may lie to sign the changes together with this text (`signed.ts`). */
   nonce: Schema.optional(Schema.String),
-  ...caller,
+  ...Caller.fields,
 })
+export type Watch = typeof Watch.Type
 
 /** Ends a watch, or a live query (`watches.ts`). */
 export const Unwatch = Message.make("Unwatch", { id: Count })

@@ -31,13 +31,6 @@ export type Line = typeof Line.Type
 export const Claimed = Schema.Struct({ name: Schema.String, claim: Schema.String })
 export type Claimed = typeof Claimed.Type
 
-/** All claims. */
-export interface Claims {
-  /** Their weight is the approximate size of all claims in a snapshot, in UTF-16 units, if no character needs escaping. */
-  readonly lines: Table.Table<Line, string>
-  readonly leases: Leases.Leases<Claimed>
-}
-
 /** How much a claim adds to the weight of its line. Its lease contains the names of the thing and the claim twice. */
 export const lengthOf = (name: string, { claim, owner }: Claim): number =>
   3 * (name.length + claim.length) + owner.length + claimOverhead
@@ -48,10 +41,17 @@ const Lines = Table.schema(Line, {
 })
 const Granted = Leases.schema(Claimed)
 
-/** It is `unchecked`, since its contents have passed the Schemas of payloads, and no handler mutates them. */
-export const Claims: Schema.Codec<Claims, unknown> = Schema.Struct({ lines: Lines, leases: Granted }).annotate(
-  unchecked,
-)
+/**
+ * All claims.
+ *
+ * It is `unchecked`, since its contents have passed the Schemas of payloads, and no handler mutates them.
+ */
+export const Claims = Schema.Struct({
+  /** Their weight is the approximate size of all claims in a snapshot, in UTF-16 units, if no character needs escaping. */
+  lines: Lines,
+  leases: Granted,
+}).annotate(unchecked)
+export type Claims = typeof Claims.Type
 
 /** No claims. */
 export const none: Claims = { lines: Table.empty(Lines), leases: Table.empty(Granted) }

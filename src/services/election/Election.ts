@@ -15,7 +15,6 @@ import * as Claims from "../claims/Claims.ts"
 import { definition, enter, giveUp, LeaseLost, renew } from "../claims/handlers.ts"
 import { hold, type Holding, whileHolding } from "../claims/hold.ts"
 import { LimitExceeded, noRoom } from "../LimitExceeded.ts"
-import type { Procedure } from "../Procedure.ts"
 
 const Candidacy = Schema.Struct({
   election: Schema.String,
@@ -45,20 +44,15 @@ export type Master = typeof Master.Type
 export const Observed = Schema.Struct({ master: Schema.NullOr(Master), next: Schema.Natural })
 export type Observed = typeof Observed.Type
 
-/** The procedures of the election service. */
-export type Procedures =
-  | Procedure<"Campaign", Candidacy, Claims.Standing, LimitExceeded>
-  | Procedure<"KeepAlive", Candidate, Claims.Standing, LeaseLost>
-  | Procedure<"Resign", Candidate, void, LeaseLost>
-  | Procedure<"Observe", { readonly election: string }, Observed>
-
-const rpcs = RpcGroup.make<ReadonlyArray<Procedures>>(
+const Procedures = RpcGroup.make(
   Rpc.make("Campaign", { payload: Candidacy, success: Claims.Standing, error: LimitExceeded }),
   Rpc.make("KeepAlive", { payload: Candidate, success: Claims.Standing, error: LeaseLost }),
   Rpc.make("Resign", { payload: Candidate, success: Schema.Void, error: LeaseLost }),
   Rpc.make("Observe", { payload: { election: Schema.String }, success: Observed })
     .annotate(ReplicatedService.ReadOnly, true),
 ).annotateRpcs(NonTransactional, true)
+/** The procedures of the election service. */
+export type Procedures = RpcGroup.Rpcs<typeof Procedures>
 
 /** The holder of an election's claim is its master, and the token is the term. */
 const masterOf = (holder: Claims.Holder | null): Master | null =>
@@ -68,7 +62,7 @@ const masterOf = (holder: Claims.Holder | null): Master | null =>
 const service: ReplicatedService.ReplicatedService<Procedures, Claims.Claims, Claims.Change> = ReplicatedService
   .make("Election", {
     ...definition,
-    rpcs,
+    rpcs: Procedures,
     whenFull: { Campaign: (_, full) => noRoom(full), KeepAlive: () => undefined, Resign: () => undefined },
     handlers: {
       Campaign: (claims, { candidate, claim, election, timeToLiveMs }, call) =>

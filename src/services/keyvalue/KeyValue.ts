@@ -14,7 +14,7 @@ import { freshId, keepAlive } from "../Leases.ts"
 import { check, noRoom } from "../LimitExceeded.ts"
 import { entriesOfRange, lengthOfFound, partsOfTransaction, timeToLive } from "../limits.ts"
 import { Change, committedAt, CompareFailed, keyOf, type Keys, LeaseNotFound, uncommitted } from "./model.ts"
-import { type Procedures, rpcs } from "./procedures.ts"
+import { Procedures } from "./procedures.ts"
 import {
   checkGrant,
   checkPut,
@@ -59,7 +59,7 @@ const revisionOf = (changes: ReadonlyArray<Change>, call: ReplicatedService.Call
 export const KeyValue: ReplicatedService.ReplicatedService<Procedures, Store, Change> = ReplicatedService.make(
   "KeyValue",
   {
-    rpcs,
+    rpcs: Procedures,
     state: Store,
     initial: empty,
     changes: Change,

@@ -9,7 +9,6 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import { TimeLimit } from "../../replicated/machine/annotations.ts"
 import { ReadOnly } from "../../replicated/ReplicatedService.ts"
 import { LimitExceeded } from "../LimitExceeded.ts"
-import type { Procedure } from "../Procedure.ts"
 import {
   CompareFailed,
   Condition,
@@ -65,18 +64,7 @@ export const Granted = Schema.Struct({ lease: Schema.String, timeToLiveMs: Schem
 export type Granted = typeof Granted.Type
 
 /** The procedures of the key-value store. */
-export type Procedures =
-  | Procedure<"Get", { readonly key: string }, Entry | null>
-  | Procedure<"Range", RangeOf, Range, LimitExceeded>
-  | Procedure<"Put", Put, Written, WriteRefused>
-  | Procedure<"Delete", { readonly key: string }, Deleted>
-  | Procedure<"CompareAndSwap", Swap, Written, WriteRefused | CompareFailed>
-  | Procedure<"Transact", Transaction, Transacted, WriteRefused>
-  | Procedure<"Grant", { readonly timeToLiveMs: number }, Granted, LimitExceeded>
-  | Procedure<"KeepAlive", { readonly lease: string }, Granted, LeaseNotFound>
-  | Procedure<"Revoke", { readonly lease: string }, Written, LeaseNotFound>
-
-export const rpcs: RpcGroup.RpcGroup<Procedures> = RpcGroup.make<ReadonlyArray<Procedures>>(
+export const Procedures = RpcGroup.make(
   Rpc.make("Get", { payload: { key: Schema.String }, success: Schema.NullOr(Entry) }).annotate(ReadOnly, true),
   Rpc.make("Range", { payload: RangeOf, success: Range, error: LimitExceeded }).annotate(ReadOnly, true),
   Rpc.make("Put", { payload: Put, success: Written, error: WriteRefused }),
@@ -89,7 +77,8 @@ export const rpcs: RpcGroup.RpcGroup<Procedures> = RpcGroup.make<ReadonlyArray<P
   Rpc.make("Transact", { payload: Transaction, success: Transacted, error: WriteRefused }),
   Rpc.make("Grant", { payload: { timeToLiveMs: Schema.Int }, success: Granted, error: LimitExceeded }),
   Rpc.make("KeepAlive", { payload: { lease: Schema.String }, success: Granted, error: LeaseNotFound }),
-).annotateRpcs(TimeLimit, "Infinity").add<ReadonlyArray<Procedures>>(
+).annotateRpcs(TimeLimit, "Infinity").add(
   // Only this call keeps its time limit, because it deletes all the keys of a lease.
   Rpc.make("Revoke", { payload: { lease: Schema.String }, success: Written, error: LeaseNotFound }),
 )
+export type Procedures = RpcGroup.Rpcs<typeof Procedures>

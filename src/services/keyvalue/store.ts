@@ -37,12 +37,6 @@ import {
 /** The keys that end with a lease. */
 type Keys = Table.Table<string, string>
 
-/** The entries by key, and the leases. Each lease holds the keys that end with it. */
-export interface Store {
-  readonly entries: Table.Table<Entry, string>
-  readonly leases: Leases.Leases<Table.Table<string, string>>
-}
-
 /** How much an entry adds to the length of the store, if there is one. Its key counts twice, in case a lease holds it too. */
 export const lengthOf = (entry: { readonly key: string; readonly value: string } | undefined): number =>
   entry === undefined ? 0 : 2 * entry.key.length + entry.value.length + entryOverhead
@@ -58,10 +52,16 @@ const Entries = Table.schema(Entry, { key: ({ key }) => key, weight: lengthOf })
 const Keys = Table.schema(Schema.String, { key: (key) => key })
 const Granted = Leases.schema(Keys)
 
-/** It is `unchecked`, since its contents have passed the Schemas of payloads, and no handler mutates them. */
-export const Store: Schema.Codec<Store, unknown> = Schema.Struct({ entries: Entries, leases: Granted }).annotate(
-  unchecked,
-)
+/**
+ * The entries by key, and the leases. Each lease holds the keys that end with it.
+ *
+ * It is `unchecked`, since its contents have passed the Schemas of payloads, and no handler mutates them.
+ */
+export const Store = Schema.Struct({
+  entries: Entries,
+  leases: Granted,
+}).annotate(unchecked)
+export type Store = typeof Store.Type
 
 /** An empty store. */
 export const empty: Store = { entries: Table.empty(Entries), leases: Table.empty(Granted) }

@@ -14,7 +14,6 @@ import * as Claims from "../claims/Claims.ts"
 import { definition, enter, giveUp, LeaseLost, renew } from "../claims/handlers.ts"
 import { hold, type Holding, whileHolding } from "../claims/hold.ts"
 import { LimitExceeded, noRoom } from "../LimitExceeded.ts"
-import type { Procedure } from "../Procedure.ts"
 
 /** Others held the lock for as long as the caller was willing to wait. */
 export class LockBusy extends Schema.TaggedError<LockBusy>()("LockBusy", { lock: Schema.String }) {
@@ -44,14 +43,7 @@ export type Acquisition = typeof Acquisition.Type
 export const Held = Schema.Struct({ holder: Schema.NullOr(Claims.Holder), waiting: Schema.Natural })
 export type Held = typeof Held.Type
 
-/** The procedures of the lock service. */
-export type Procedures =
-  | Procedure<"Acquire", Acquisition, Claims.Standing, LockBusy | LimitExceeded>
-  | Procedure<"KeepAlive", Claims.Claimed, Claims.Standing, LeaseLost>
-  | Procedure<"Release", Claims.Claimed, void, LeaseLost>
-  | Procedure<"Inspect", { readonly name: string }, Held>
-
-const rpcs = RpcGroup.make<ReadonlyArray<Procedures>>(
+const Procedures = RpcGroup.make(
   Rpc.make("Acquire", {
     payload: Acquisition,
     success: Claims.Standing,
@@ -61,12 +53,14 @@ const rpcs = RpcGroup.make<ReadonlyArray<Procedures>>(
   Rpc.make("Release", { payload: Claims.Claimed, success: Schema.Void, error: LeaseLost }),
   Rpc.make("Inspect", { payload: { name: Schema.String }, success: Held }).annotate(ReplicatedService.ReadOnly, true),
 ).annotateRpcs(NonTransactional, true)
+/** The procedures of the lock service. */
+export type Procedures = RpcGroup.Rpcs<typeof Procedures>
 
 /** The replicated service behind `LockServer`. */
 const service: ReplicatedService.ReplicatedService<Procedures, Claims.Claims, Claims.Change> = ReplicatedService
   .make("LockServer", {
     ...definition,
-    rpcs,
+    rpcs: Procedures,
     whenFull: { Acquire: (_, full) => noRoom(full), KeepAlive: () => undefined, Release: () => undefined },
     handlers: {
       *Acquire(claims, { owner = "", wait = true, ...asked }, call) {

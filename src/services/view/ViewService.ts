@@ -11,14 +11,14 @@ import * as Table from "../../model/Table.ts"
 import { maxMissedPings } from "../../protocols/limits.ts"
 import { Ping } from "../../protocols/primary-backup/messages.ts"
 import * as Roster from "../../protocols/primary-backup/Roster.ts"
-import { nextView, type Policy } from "../../protocols/primary-backup/succession.ts"
+import { nextView } from "../../protocols/primary-backup/succession.ts"
 import { none, View } from "../../protocols/primary-backup/View.ts"
 import { ViewSource } from "../../protocols/primary-backup/viewSourceLayer.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import { check, LimitExceeded, noRoom } from "../LimitExceeded.ts"
 import { type Limit, nameLength } from "../limits.ts"
-import type { PayloadSchema, Procedure } from "../Procedure.ts"
+import type { PayloadSchema } from "../Procedure.ts"
 
 /** A server is in a view that this service has not decided. The ping was not counted. */
 export class UnknownView extends Schema.TaggedError<UnknownView>()("UnknownView", {
@@ -31,26 +31,25 @@ export class UnknownView extends Schema.TaggedError<UnknownView>()("UnknownView"
   }
 }
 
-/** The procedures of the view service. */
-export type Procedures =
-  | Procedure<"Ping", { readonly group: string; readonly ping: Ping } & Policy, View, UnknownView | LimitExceeded>
-  | Procedure<"Get", { readonly group: string }, View>
-
 // A message is plain data, so it is written as it is read.
 const PingPayload = Ping.schema as PayloadSchema<Ping>
 
 /** Counts a ping, moves to the next view if one is due, and returns the view. The first ping creates the group. */
-const PingGroup: Extract<Procedures, { readonly _tag: "Ping" }> = Rpc.make("Ping", {
+const PingGroup = Rpc.make("Ping", {
   payload: { group: Schema.String, ping: PingPayload, backups: Schema.Natural, missedPings: Schema.Int },
   success: View,
   error: Schema.Union([UnknownView, LimitExceeded]),
 })
 
 /** Returns the view of a group. It has the number 0 if no server has pinged yet. */
-const Get: Extract<Procedures, { readonly _tag: "Get" }> = Rpc.make("Get", {
+const Get = Rpc.make("Get", {
   payload: { group: Schema.String },
   success: View,
 }).annotate(ReplicatedService.ReadOnly, true)
+
+const Procedures = RpcGroup.make(PingGroup, Get)
+/** The procedures of the view service. */
+export type Procedures = RpcGroup.Rpcs<typeof Procedures>
 
 const missed: Limit = { what: "missedPings", least: 1, most: maxMissedPings, cure: "change the ping interval instead" }
 
@@ -66,7 +65,7 @@ const Groups = Table.schema(Group, { key: ({ group }) => group })
 /** The replicated service behind `ViewService`. */
 const service: ReplicatedService.ReplicatedService<Procedures, Table.Table<Group, string>, Change> = ReplicatedService
   .make("ViewService", {
-    rpcs: RpcGroup.make(PingGroup, Get),
+    rpcs: Procedures,
     state: Groups,
     initial: Table.empty(Groups),
     changes: Change,

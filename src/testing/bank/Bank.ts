@@ -8,59 +8,45 @@ import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../model/Table.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
-import type { Procedure } from "../../services/Procedure.ts"
 
 /** An account does not exist, or holds less than was asked for. */
 export class Overdrawn extends Schema.TaggedError<Overdrawn>()("Overdrawn", { account: Schema.String }) {}
 
+const account = Schema.String
+const text = Schema.optionalKey(Schema.String)
+
+const Account = Schema.Struct({ account, balance: Schema.Natural })
 /** A row of the bank. */
-export interface Account {
-  readonly account: string
-  readonly balance: number
-}
+export type Account = typeof Account.Type
 
+const Payment = Schema.Struct({ account, amount: Schema.Natural, memo: text })
 /** A deposit or a withdrawal. Its change repeats the `memo`, so that a watch can tell who made it. */
-export interface Payment {
-  readonly account: string
-  readonly amount: number
-  readonly memo?: string
-}
+export type Payment = typeof Payment.Type
 
+const Change = Schema.Struct({ ...Account.fields, amount: Schema.Int, memo: text })
 /** A payment, and the balance after it. The amount of a withdrawal is negative. */
-export interface Change extends Account, Payment {}
+export type Change = typeof Change.Type
 
 /** Whole amounts of money, by account. */
 export type Balances = { readonly [account: string]: number }
 
-/** The procedures of the bank. */
-export type Procedures =
-  | Procedure<"Open", Account, void>
-  | Procedure<"Deposit", Payment, void>
-  | Procedure<"Withdraw", Payment, void, Overdrawn>
-  | Procedure<"Balance", { readonly account: string }, number | null>
-  | Procedure<"Range", { readonly from?: string; readonly to?: string }, Balances>
-
 /** The state of the bank. */
 export type Accounts = Table.Table<Account, string>
-
-const account = Schema.String
-const text = Schema.optionalKey(Schema.String)
-const payment = { account, amount: Schema.Natural, memo: text }
-
-const Account = Schema.Struct({ account, balance: Schema.Natural })
 const Accounts = Table.schema(Account, { key: ({ account }) => account })
 
-type Named<Tag> = Extract<Procedures, { readonly _tag: Tag }>
-
-const Open: Named<"Open"> = Rpc.make("Open", { payload: Account.fields })
-const Deposit: Named<"Deposit"> = Rpc.make("Deposit", { payload: payment })
-const Withdraw: Named<"Withdraw"> = Rpc.make("Withdraw", { payload: payment, error: Overdrawn })
-const Balance: Named<"Balance"> = Rpc.make("Balance", { payload: { account }, success: Schema.NullOr(Schema.Int) })
-  .annotate(ReplicatedService.ReadOnly, true)
-const Range: Named<"Range"> = Rpc.make("Range", {
-  payload: { from: text, to: text },
-  success: Schema.Record(account, Schema.Int),
-}).annotate(ReplicatedService.ReadOnly, true)
+const Procedures = RpcGroup.make(
+  Rpc.make("Open", { payload: Account.fields }),
+  Rpc.make("Deposit", { payload: Payment.fields }),
+  Rpc.make("Withdraw", { payload: Payment.fields, error: Overdrawn }),
+  Rpc.make("Balance", { payload: { account }, success: Schema.NullOr(Schema.Int) })
+    .annotate(ReplicatedService.ReadOnly, true),
+  Rpc.make("Range", {
+    payload: { from: text, to: text },
+    success: Schema.Record(account, Schema.Int),
+  }).annotate(ReplicatedService.ReadOnly, true),
+)
+/** The procedures of the bank. */
+export type Procedures = RpcGroup.Rpcs<typeof Procedures>
 
 const balanceOf = (accounts: Accounts, account: string): number | null =>
   Option.getOrNull(Table.get(accounts, account))?.balance ?? null
@@ -80,10 +66,10 @@ const book = (accounts: Accounts, change: Change): ReplicatedService.Outcome<Acc
  * - `Range` includes `from` and excludes `to`.
  */
 export const Bank: ReplicatedService.ReplicatedService<Procedures, Accounts, Change> = ReplicatedService.make("Bank", {
-  rpcs: RpcGroup.make(Open, Deposit, Withdraw, Balance, Range),
+  rpcs: Procedures,
   state: Accounts,
   initial: Table.empty(Accounts),
-  changes: Schema.Struct({ ...Account.fields, amount: Schema.Int, memo: text }),
+  changes: Change,
   handlers: {
     *Open(accounts, opened) {
       if (Table.has(accounts, opened.account)) return [accounts, undefined]

@@ -12,7 +12,7 @@ import * as Message from "../../../role/Message.ts"
 import type { Step, StepContext } from "../../../role/Step.ts"
 import type { Action, LogRules } from "../Action.ts"
 import { Entry } from "../Entry.ts"
-import { Asker, type Askers, type Follower, type Lead, leadFields, type LogState, type PreCandidate } from "../state.ts"
+import { Asker, type Follower, leadFields, type LogState, type PreCandidate } from "../state.ts"
 
 /** The leader of `ballot` holds these entries from slot `first` on. It knows that all slots below `chosen` are chosen. */
 export const Append = Message.make("Append", {
@@ -31,19 +31,17 @@ export type Append = typeof Append.Type
 export const Appended = Message.make("Appended", { ballot: Ballot, end: Slot })
 export type Appended = typeof Appended.Type
 
-/** What a follower knows about the log of its leader. Not durable. */
-export interface Match {
+const Match = Schema.Struct({
   /** The log is the same as the leader's in all slots below this one. Below `chosen` it is the same in any case. */
-  readonly matched: Slot
+  matched: Slot,
   /** Whether the follower has asked for missing entries and none have come yet. */
-  readonly asked: boolean
-}
+  asked: Schema.Boolean,
+})
+/** What a follower knows about the log of its leader. Not durable. */
+export type Match = typeof Match.Type
 
 /** The Schema of each part of a `Match`. */
-export const matchFields: { readonly [K in keyof Match]: Schema.Codec<Match[K], unknown> } = {
-  matched: Slot,
-  asked: Schema.Boolean,
-}
+export const matchFields: typeof Match.fields = Match.fields
 
 /**
  * What a replica knows about the log of a leader that it has not followed yet. The rule `enter` must always set it, even if the
@@ -55,27 +53,20 @@ export const noMatch: Match = { matched: Slot.make(0), asked: false }
 export interface OrderedState extends LogState, Match {}
 
 /** The mode of a leader that fills the logs of its followers in order. */
-export interface Leader extends Lead {
-  readonly _tag: "Leader"
+export const Leader = Message.make("Leader", {
   /** From `chosen` to the end of the log. */
-  readonly inFlight: Askers
-  /** The slot of its first own entry. */
-  readonly from: Slot
-  /** The end of what each member has appended, as far as it has said. In the order of the members. */
-  readonly ends: ReadonlyArray<Slot>
-  /** The members that get new entries first: those that held the slot decided last. After a heartbeat, all members. */
-  readonly quorum: ReadonlyArray<NodeId>
-  /** Slots below this one were sent before the heartbeat of the probe. */
-  readonly overdue: Slot
-}
-export const Leader: Message.Message<Leader> = Message.make("Leader", {
   inFlight: Log.schema(Schema.Struct({ askers: Schema.Array(Asker) })),
+  /** The slot of its first own entry. */
   from: Slot,
+  /** The end of what each member has appended, as far as it has said. In the order of the members. */
   ends: Schema.Array(Slot),
+  /** The members that get new entries first: those that held the slot decided last. After a heartbeat, all members. */
   quorum: Schema.Array(NodeId),
+  /** Slots below this one were sent before the heartbeat of the probe. */
   overdue: Slot,
   ...leadFields,
 })
+export type Leader = typeof Leader.Type
 
 /** The state of a leader. */
 export type Leading<State extends OrderedState> = State & { readonly mode: Leader }

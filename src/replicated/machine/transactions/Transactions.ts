@@ -216,18 +216,13 @@ class Decisions {
 export type Job = Call | { readonly _tag: "Read" | "Due"; readonly name: string }
 
 /** The part of a snapshot for a waiter. */
-export interface WaiterImage {
-  readonly job: Job
-  readonly rank: Rank
-  readonly locks: ReadonlyArray<Lock>
-  readonly expiryMs: number | null
-}
-export const WaiterImage: Schema.Codec<WaiterImage, unknown> = Schema.Struct({
+export const WaiterImage = Schema.Struct({
   job: Schema.Union([Call.schema, Schema.Struct({ _tag: Schema.Literals(["Read", "Due"]), name: Schema.String })]),
   rank: Rank,
   locks: Schema.Array(Lock),
   expiryMs: Schema.NullOr(Schema.Natural),
 })
+export type WaiterImage = typeof WaiterImage.Type
 
 /** The same for all entries of one job. */
 export const nameOfJob = (job: Job): string =>

@@ -7,40 +7,6 @@ import { Schema } from "effect"
 import { type AnyRange, compare, Cursor, Key, type Side, sideOf } from "../../../model/table/Key.ts"
 import { maxTransactionLocks } from "../limits.ts"
 
-/** Every call has one on each service that it runs: shared, or exclusive if it changes more than rows. */
-export interface ServiceLock {
-  readonly _tag: "Shared" | "Exclusive"
-  readonly service: string
-}
-
-/** On a key that was looked up, whether or not a row has it. */
-export interface ReadLock {
-  readonly _tag: "Read"
-  readonly service: string
-  readonly table: string
-  readonly key: Key
-}
-
-/** On a range, up to the last position that was read. No row can enter it, leave it, or change within it. */
-export interface RangeLock {
-  readonly _tag: "Range"
-  readonly service: string
-  readonly table: string
-  readonly range: AnyRange
-  readonly last: Cursor | null
-}
-
-/** On a row that was set or removed. `indexed` has its keys in the indexes, before the change and after it. */
-export interface WriteLock {
-  readonly _tag: "Write"
-  readonly service: string
-  readonly table: string
-  readonly key: Key
-  readonly indexed: ReadonlyArray<readonly [index: string, key: Key]>
-}
-
-export type Lock = ServiceLock | ReadLock | RangeLock | WriteLock
-
 const bound = Schema.optionalKey(Key)
 const Range = Schema.Struct({
   index: Schema.optionalKey(Schema.String),
@@ -48,13 +14,31 @@ const Range = Schema.Struct({
   reverse: Schema.optionalKey(Schema.Boolean),
   after: Schema.optionalKey(Cursor),
 })
+const range: Schema.Codec<AnyRange, unknown> = Range
 const onTable = { service: Schema.String, table: Schema.String }
-export const Lock: Schema.Codec<Lock, unknown> = Schema.Union([
-  Schema.Struct({ _tag: Schema.Literals(["Shared", "Exclusive"]), service: Schema.String }),
-  Schema.TaggedStruct("Read", { ...onTable, key: Key }),
-  Schema.TaggedStruct("Range", { ...onTable, range: Range, last: Schema.NullOr(Cursor) }),
-  Schema.TaggedStruct("Write", { ...onTable, key: Key, indexed: Schema.Array(Schema.Tuple([Schema.String, Key])) }),
-])
+
+const ServiceLock = Schema.Struct({ _tag: Schema.Literals(["Shared", "Exclusive"]), service: Schema.String })
+/** Every call has one on each service that it runs: shared, or exclusive if it changes more than rows. */
+export type ServiceLock = typeof ServiceLock.Type
+
+const ReadLock = Schema.TaggedStruct("Read", { ...onTable, key: Key })
+/** On a key that was looked up, whether or not a row has it. */
+export type ReadLock = typeof ReadLock.Type
+
+const RangeLock = Schema.TaggedStruct("Range", { ...onTable, range, last: Schema.NullOr(Cursor) })
+/** On a range, up to the last position that was read. No row can enter it, leave it, or change within it. */
+export type RangeLock = typeof RangeLock.Type
+
+const WriteLock = Schema.TaggedStruct("Write", {
+  ...onTable,
+  key: Key,
+  indexed: Schema.Array(Schema.Tuple([Schema.String, Key])),
+})
+/** On a row that was set or removed. `indexed` has its keys in the indexes, before the change and after it. */
+export type WriteLock = typeof WriteLock.Type
+
+export const Lock = Schema.Union([ServiceLock, ReadLock, RangeLock, WriteLock])
+export type Lock = typeof Lock.Type
 
 const rangeFields = Object.keys(Range.fields)
 

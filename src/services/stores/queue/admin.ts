@@ -25,7 +25,7 @@ import {
   stateOf,
   store,
 } from "./Element.ts"
-import { Job, JobNotFound, JobState, Tally, WrongJobState } from "./operators.ts"
+import { Filter, Job, JobNotFound, JobState, Named, Tally, WrongJobState } from "./operators.ts"
 
 /** The queues that have jobs, after a given one. */
 const queuesOf = ({ elements }: State, after?: string): Iterable<string> =>
@@ -62,8 +62,6 @@ export const gauges: ReplicatedService.Gauges<State> = {
   synod_queue_oldest_seconds: ageGauge(counter, "how long the oldest job has waited for a worker, or 0", ["ready"]),
 }
 
-const name = { queue: Schema.String, id: Schema.String }
-
 const jobOf = (element: Element, now: Now): Job => ({
   queue: element.queue,
   id: element.id,
@@ -73,19 +71,19 @@ const jobOf = (element: Element, now: Now): Job => ({
   lastError: element.lastError ?? null,
 })
 
-const filter = { queue: Schema.optionalKey(Schema.String), state: Schema.optionalKey(JobState) }
-const failsByState = { payload: name, error: Schema.Union([JobNotFound, WrongJobState]) }
+const failsByState = { payload: Named.fields, error: Schema.Union([JobNotFound, WrongJobState]) }
 
+/** The procedures for operators. If an answer has a `next`, pass it as `after` to get more. */
 export const Procedures = RpcGroup.make(
-  countRpc(filter, Tally),
+  countRpc(Filter.fields, Tally),
   /** A page of jobs. Those of one queue and state come oldest first. Pass `next` as `after`, with the same filter. */
   Rpc.make("List", {
-    payload: { ...filter, after: Schema.optionalKey(Table.Cursor), limit: PageSize },
+    payload: { ...Filter.fields, after: Schema.optionalKey(Table.Cursor), limit: PageSize },
     success: Schema.Struct({ jobs: Schema.Array(Job), next: Schema.NullOr(Table.Cursor) }),
   }).annotate(ReadOnly, true),
   /** A job with the JSON of its value, which a completed job no longer has. */
   Rpc.make("Show", {
-    payload: name,
+    payload: Named.fields,
     success: Schema.Struct({ ...Job.fields, json: Schema.NullOr(Embedded) }),
     error: JobNotFound,
   }).annotate(ReadOnly, true),
@@ -93,8 +91,9 @@ export const Procedures = RpcGroup.make(
   Rpc.make("Retry", failsByState),
   /** Makes a job fail. A worker that runs it is not interrupted, but its outcome no longer counts. */
   Rpc.make("Cancel", failsByState),
-  purgeRpc({ queue: filter.queue, state: JobState }),
+  purgeRpc({ queue: Filter.fields.queue, state: JobState }),
 )
+export type Procedures = RpcGroup.Rpcs<typeof Procedures>
 
 interface Selection {
   readonly queue?: string | undefined

@@ -4,8 +4,6 @@
  * @module
  */
 import { Schema } from "effect"
-import type * as Table from "../../../model/Table.ts"
-import type { Procedure } from "../../Procedure.ts"
 
 /** The states of jobs that are still to be done. */
 export const underWay = ["delayed", "ready", "running"] as const
@@ -42,10 +40,8 @@ export class WrongJobState extends Schema.TaggedError<WrongJobState>()("WrongJob
 }
 
 /** Names a job. */
-export interface Named {
-  readonly queue: string
-  readonly id: string
-}
+export const Named = Schema.Struct({ queue: Schema.String, id: Schema.String })
+export type Named = typeof Named.Type
 
 /** A job without its value. */
 export const Job = Schema.Struct({
@@ -70,28 +66,5 @@ export const Tally = Schema.Struct({
 export type Tally = typeof Tally.Type
 
 /** Selects jobs. */
-export interface Filter {
-  readonly queue?: string
-  readonly state?: JobState
-}
-
-/** The procedures for operators. If an answer has a `next`, pass it as `after` to get more. */
-export type Procedures =
-  | Procedure<
-    "Count",
-    Filter & { readonly olderThanMs?: number; readonly after?: string },
-    { readonly tallies: ReadonlyArray<Tally>; readonly next: string | null }
-  >
-  | Procedure<
-    "List",
-    Filter & { readonly limit?: number; readonly after?: Table.Cursor },
-    { readonly jobs: ReadonlyArray<Job>; readonly next: Table.Cursor | null }
-  >
-  | Procedure<"Show", Named, Job & { readonly json: string | null }, JobNotFound>
-  | Procedure<"Retry", Named, void, JobNotFound | WrongJobState>
-  | Procedure<"Cancel", Named, void, JobNotFound | WrongJobState>
-  | Procedure<
-    "Purge",
-    Filter & { readonly state: JobState; readonly olderThanMs?: number },
-    { readonly purged: number; readonly hasMore: boolean }
-  >
+export const Filter = Schema.Struct({ queue: Schema.optionalKey(Schema.String), state: Schema.optionalKey(JobState) })
+export type Filter = typeof Filter.Type

@@ -14,7 +14,7 @@ import { maxPurgedExecutions, maxRowsPerCall } from "../../limits.ts"
 import { ageGauge, count, type Counter, countGauge, countRpc, latestMsOf, PageSize, purgeRpc } from "../admin.ts"
 import { Embedded, find, keyOf, without } from "../rows.ts"
 import { ageMsOf, type Execution, keyOfStep, type State, statusOf, withoutSetbacks } from "./Execution.ts"
-import { ExecutionNotFound, Status, Summary, Tally, WrongExecutionState } from "./operators.ts"
+import { ExecutionNotFound, Filter, Named, Status, Summary, Tally, WrongExecutionState } from "./operators.ts"
 import { Page } from "./procedures.ts"
 import { abort, andThen, answering, clear, type Moved, pageOf, resume, startOver, store } from "./transitions.ts"
 
@@ -57,20 +57,18 @@ export const gauges: ReplicatedService.Gauges<State> = {
   ]),
 }
 
-const named = { workflow: Schema.String, id: Schema.String }
-
-const filter = { workflow: Schema.optionalKey(Schema.String), state: Schema.optionalKey(Status) }
 const refusal = Schema.Union([ExecutionNotFound, WrongExecutionState])
 
+/** The procedures for operators. If an answer has a `next`, pass it as `after` to get more. */
 export const Procedures = RpcGroup.make(
-  countRpc(filter, Tally),
+  countRpc(Filter.fields, Tally),
   // Within a state and a workflow, the oldest come first.
   Rpc.make("List", {
-    payload: { ...filter, limit: PageSize, after: Schema.optionalKey(Table.Cursor) },
+    payload: { ...Filter.fields, limit: PageSize, after: Schema.optionalKey(Table.Cursor) },
     success: Schema.Struct({ executions: Schema.Array(Summary), next: Schema.NullOr(Table.Cursor) }),
   }).annotate(ReadOnly, true),
   Rpc.make("Show", {
-    payload: named,
+    payload: Named.fields,
     success: Schema.Struct({
       ...Summary.fields,
       payload: Schema.NullOr(Embedded),
@@ -79,20 +77,21 @@ export const Procedures = RpcGroup.make(
     }),
     error: ExecutionNotFound,
   }).annotate(ReadOnly, true),
-  Rpc.make("Steps", { payload: { ...named, after: Schema.optionalKey(Schema.String) }, success: Page })
+  Rpc.make("Steps", { payload: { ...Named.fields, after: Schema.optionalKey(Schema.String) }, success: Page })
     .annotate(ReadOnly, true),
   // An execution that has failed or was cancelled starts from the beginning. Any other goes on from its steps.
-  Rpc.make("Retry", { payload: named, error: refusal }),
+  Rpc.make("Retry", { payload: Named.fields, error: refusal }),
   // With `force`, it ends at once, without a runner and so without its compensations.
-  Rpc.make("Cancel", { payload: { ...named, force: Schema.optionalKey(Schema.Boolean) }, error: refusal }),
+  Rpc.make("Cancel", { payload: { ...Named.fields, force: Schema.optionalKey(Schema.Boolean) }, error: refusal }),
   // Executions that have not ended are cancelled by force first.
-  purgeRpc({ workflow: filter.workflow, state: Status }),
+  purgeRpc({ workflow: Filter.fields.workflow, state: Status }),
   // Deletes the deferreds that were completed for executions which have not started, among a portion of all steps.
   Rpc.make("PurgeUnstarted", {
     payload: { after: Schema.optionalKey(Table.Cursor) },
     success: Schema.Struct({ purged: Schema.Natural, next: Schema.NullOr(Table.Cursor) }),
   }),
 )
+export type Procedures = RpcGroup.Rpcs<typeof Procedures>
 
 const summariesOf = (execution: Execution, nowMs: number): ReadonlyArray<Summary> => {
   const { id, interruption, problem: lastError = null, setbacks = 0, workflow } = execution

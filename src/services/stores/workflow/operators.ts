@@ -4,8 +4,6 @@
  * @module
  */
 import { Schema } from "effect"
-import type * as Table from "../../../model/Table.ts"
-import type { Procedure } from "../../Procedure.ts"
 
 /** The states of executions that go on. One that is stuck does so only when somebody retries or cancels it. */
 export const underWay = ["ready", "running", "retrying", "suspended", "stuck"] as const
@@ -41,10 +39,8 @@ export class WrongExecutionState extends Schema.TaggedError<WrongExecutionState>
 }
 
 /** Names an execution. */
-export interface Named {
-  readonly workflow: string
-  readonly id: string
-}
+export const Named = Schema.Struct({ workflow: Schema.String, id: Schema.String })
+export type Named = typeof Named.Type
 
 /** An execution in a list. */
 export const Summary = Schema.Struct({
@@ -79,38 +75,5 @@ export const Tally = Schema.Struct({
 export type Tally = typeof Tally.Type
 
 /** Selects executions. */
-export interface Filter {
-  readonly workflow?: string
-  readonly state?: Status
-}
-
-/** The procedures for operators. If an answer has a `next`, pass it as `after` to get more. */
-export type Procedures =
-  | Procedure<
-    "Count",
-    Filter & { readonly olderThanMs?: number; readonly after?: string },
-    { readonly tallies: ReadonlyArray<Tally>; readonly next: string | null }
-  >
-  | Procedure<
-    "List",
-    Filter & { readonly limit?: number; readonly after?: Table.Cursor },
-    { readonly executions: ReadonlyArray<Summary>; readonly next: Table.Cursor | null }
-  >
-  | Procedure<"Show", Named, Details, ExecutionNotFound>
-  | Procedure<
-    "Steps",
-    Named & { readonly after?: string },
-    { readonly steps: ReadonlyArray<{ readonly name: string; readonly json: string }>; readonly hasMore: boolean }
-  >
-  | Procedure<"Retry", Named, void, ExecutionNotFound | WrongExecutionState>
-  | Procedure<"Cancel", Named & { readonly force?: boolean }, void, ExecutionNotFound | WrongExecutionState>
-  | Procedure<
-    "Purge",
-    Filter & { readonly state: Status; readonly olderThanMs?: number },
-    { readonly purged: number; readonly hasMore: boolean }
-  >
-  | Procedure<
-    "PurgeUnstarted",
-    { readonly after?: Table.Cursor },
-    { readonly purged: number; readonly next: Table.Cursor | null }
-  >
+export const Filter = Schema.Struct({ workflow: Schema.optionalKey(Schema.String), state: Schema.optionalKey(Status) })
+export type Filter = typeof Filter.Type
