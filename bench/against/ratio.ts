@@ -10,7 +10,7 @@ import type { Sides } from "./Sides.ts"
 const quantiles = [63.657, 9.925, 5.841, 4.604, 4.032, 3.707, 3.499, 3.355, 3.250]
 
 /** The most rounds that `compare` can judge. */
-export const mostRounds: number = quantiles.length + 1
+export const maxRounds: number = quantiles.length + 1
 
 /** The figure of each side, and the tree's divided by the commit's. All three are geometric means of the rounds. */
 export interface Comparison extends Sides<number> {

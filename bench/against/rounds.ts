@@ -6,7 +6,7 @@
 import { type Array as Arr, Clock, Duration, Effect } from "effect"
 import { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"
-import { mostRounds } from "./ratio.ts"
+import { maxRounds } from "./ratio.ts"
 
 /** The rest of the three minutes is for the start of the bench, a last round that is slow, and the cleanup. */
 const budgetMs = 165_000
@@ -19,7 +19,7 @@ export const repeatRounds: <A, E, R>(
   beganMs: number,
   run: (round: number) => Effect.Effect<A, E, R>,
 ) => Effect.Effect<Arr.NonEmptyReadonlyArray<A>, E, R> = Effect.fnUntraced(function* (beganMs, run) {
-  const most = (yield* Effort) === "full" ? mostRounds : 1
+  const most = (yield* Effort) === "full" ? maxRounds : 1
   let longestMs = 0
   const timed = Effect.fnUntraced(function* (round: number) {
     yield* progress(`round ${round + 1}`)

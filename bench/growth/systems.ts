@@ -14,7 +14,7 @@ import { type Options, place } from "../live/SynodCluster.ts"
 export interface System {
   readonly name: string
   /** It is not tried with more, which its defaults do not admit. */
-  readonly mostRows: number
+  readonly maxRows: number
   readonly place: Effect.Effect<
     Site & { readonly statuses: Effect.Effect<ReadonlyArray<Standing>> },
     unknown,
@@ -24,7 +24,7 @@ export interface System {
 
 const synod = (name: string, options: Options): System => ({
   name,
-  mostRows: Infinity,
+  maxRows: Infinity,
   place: Effect.gen(function* () {
     const site = yield* place(options)
     const client = yield* Layer.build(WebSocketClient.layer({ urls: site.urls, timeout: "1 minute" }))
@@ -44,7 +44,7 @@ export const systemsOf = (etcdLoader: string, hasEarlySnapshots: boolean): Reado
     }),
     {
       name: "etcd",
-      mostRows: 1e6,
+      maxRows: 1e6,
       place: placeEtcd(etcdLoader, hasEarlySnapshots ? { "snapshot-count": "2000" } : {}),
     },
   ]

@@ -41,7 +41,7 @@ export const growth: Suite = {
     const version = yield* versionOf("etcd", "--version")
     const found: Array<Size> = []
     for (const system of systems) {
-      for (const rows of sizes.filter((rows) => rows <= system.mostRows)) {
+      for (const rows of sizes.filter((rows) => rows <= system.maxRows)) {
         const result = yield* measureSize(system, rows, loads)
         yield* progress(`${system.name}, ${rows} rows: ${inShort(result)}`)
         found.push({ system: system.name, rows, result })

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Clock, Effect, Fiber, Schema } from "effect"
 import { TestClock } from "effect/testing"
-import { compare, mostRounds, verdictOf } from "../../bench/against/ratio.ts"
+import { compare, maxRounds, verdictOf } from "../../bench/against/ratio.ts"
 import type { Figures } from "../../bench/against/round.ts"
 import { repeatRounds } from "../../bench/against/rounds.ts"
 import { sectionOf } from "../../bench/against/section.ts"
@@ -26,7 +26,7 @@ describe("the ratio of two sides", () => {
   })
 
   it("has a spread for as many rounds as a run may have", () => {
-    expect(compare(roundsOf(...new Array<number>(mostRounds).fill(1))).spread).toEqual({ from: 1, to: 1 })
+    expect(compare(roundsOf(...new Array<number>(maxRounds).fill(1))).spread).toEqual({ from: 1, to: 1 })
   })
 
   it("is not blurred by a machine that slows both sides", () => {
@@ -116,7 +116,7 @@ describe("the rounds of a comparison", () => {
 
   it.effect("are no more than can be judged", () =>
     Effect.gen(function* () {
-      expect(yield* endsOf(0, 1)).toHaveLength(mostRounds)
+      expect(yield* endsOf(0, 1)).toHaveLength(maxRounds)
     }))
 
   it.effect("are one if the installation took all the time", () =>

@@ -11,8 +11,8 @@ import { Rpc, RpcSerialization } from "effect/rpc"
 import * as Synod from "../../../src/effect/mod.ts"
 import { leaveAsyncContext } from "../../../src/runtime/mod.ts"
 import { freePorts, hostname } from "../../live/ports.ts"
-import { errands } from "./Errand.ts"
 import { leaseMs, shards, Sighting } from "./Sighting.ts"
+import { timedWorkflowLayer } from "./TimedWorkflow.ts"
 
 const Witness = Cluster.Entity.make("Witness", [
   Rpc.make("Sign", { success: Sighting }).annotate(Cluster.ClusterSchema.Persisted, true),
@@ -68,7 +68,7 @@ const ofShards = Layer.merge(witnesses, Layer.effectDiscard(observe)).pipe(
 
 /** Prints `true` once it has started. */
 const ofWorkflows = Layer.merge(
-  Layer.provide(errands, Synod.WorkflowEngine.layer()),
+  Layer.provide(timedWorkflowLayer, Synod.WorkflowEngine.layer()),
   Layer.effectDiscard(Console.log("true")),
 )
 

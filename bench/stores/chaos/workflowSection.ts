@@ -9,7 +9,7 @@ import * as WebSocketClient from "../../../src/replicated/client/mod.ts"
 import type { Section } from "../../../src/testing/compare/report/Report.ts"
 import { Effort } from "../../harness/Effort.ts"
 import { place } from "../../live/SynodCluster.ts"
-import { Errand } from "./Errand.ts"
+import { TimedWorkflow } from "./TimedWorkflow.ts"
 
 const perSecond = 125
 const calmMs = 4000
@@ -19,7 +19,7 @@ const heldUpMs = 10_000
 
 const rowOf = Effect.fnUntraced(function* (timer: "in memory" | "durable") {
   const execute = (number: number) =>
-    Errand.execute({ number, timerMs: 500 + number * 7 % 2000, isDurable: timer === "durable" })
+    TimedWorkflow.execute({ number, timerMs: 500 + number * 7 % 2000, isDurable: timer === "durable" })
   const numbers = Arr.range(1, (yield* Effort) === "full" ? 10_000 : 1000)
   const { members, serve, urls } = yield* place({ program: ["bench/stores/chaos/runnerMain.ts", "workflows"] })
   const runners = yield* Effect.forEach(

@@ -13,16 +13,16 @@ import { ofWorkflows, repeated } from "./situations.ts"
 
 const leaseMs = 1500
 
-const Errand = Workflow.make("Errand", {
+const Sample = Workflow.make("Errand", {
   payload: { id: Schema.String, hasChild: Schema.Boolean },
   success: Schema.String,
   idempotencyKey: ({ id }) => id,
 })
 
-/** `Errand.execute` computes its id by a promise, which a simulation cannot wait for. */
+/** `Sample.execute` computes its id by a promise, which a simulation cannot wait for. */
 const execute = (id: string, { discard = false, hasChild = true } = {}) =>
   WorkflowEngine.WorkflowEngine.use(({ execute }) =>
-    execute(Errand, { executionId: id, payload: { id, hasChild }, discard })
+    execute(Sample, { executionId: id, payload: { id, hasChild }, discard })
   )
 
 const workload: MakeWorkload = (stage) => {
@@ -45,7 +45,7 @@ const workload: MakeWorkload = (stage) => {
   const finish = (id: string, hasChild: boolean) =>
     Effect.map(execute(id, { hasChild }), (result) => note(`the result of execution ${id}`, result))
 
-  const runner = Errand.toLayer(Effect.fnUntraced(function* ({ hasChild, id }) {
+  const runner = Sample.toLayer(Effect.fnUntraced(function* ({ hasChild, id }) {
     yield* stamp(`${id} first`)
     // A short timer fires while its execution suspends.
     yield* DurableClock.sleep({ name: "rest", duration: hasChild ? 300 : 10, inMemoryThreshold: 0 })

@@ -142,15 +142,15 @@ export class DepotClients {
   }
 
   #send(
-    errand: number,
+    serial: number,
     order: Order,
     procedure: "Do" | "DoOnce" = "Do",
   ): Calls<Receipt, CallError | typeof Taken.Type> {
-    return Effect.flatMap(this.#depot.client, (client) => client[procedure]({ errand, order }))
+    return Effect.flatMap(this.#depot.client, (client) => client[procedure]({ errand: serial, order }))
   }
 
   #call(order: Order): Calls {
-    return this.#write([order], (errand) => Effect.all([this.#send(errand, order)]))
+    return this.#write([order], (serial) => Effect.all([this.#send(serial, order)]))
   }
 
   /** A write, and right behind it a refusal, a call that changes nothing and a read. All three depend on that write. */
@@ -164,8 +164,8 @@ export class DepotClients {
 
   /** The second answer counts, if there is one. */
   #callTwice(order: Order): Calls {
-    return this.#write([order], (errand) => {
-      const call = Effect.all([this.#send(errand, order, "DoOnce")])
+    return this.#write([order], (serial) => {
+      const call = Effect.all([this.#send(serial, order, "DoOnce")])
       return Effect.flatMap(call, (first) => Effect.orElseSucceed(Effect.delay(call, 200), () => first))
     })
   }
@@ -182,8 +182,8 @@ export class DepotClients {
     }
     return this.#write(
       orders,
-      (errand) =>
-        Effect.forEach(orders, (order) => Effect.tap(this.#send(errand, order), pause)).pipe(
+      (serial) =>
+        Effect.forEach(orders, (order) => Effect.tap(this.#send(serial, order), pause)).pipe(
           Transaction.run({ timeout: "3 seconds", retryFor: "2 seconds" }),
           Effect.map(count),
         ),
@@ -193,7 +193,7 @@ export class DepotClients {
   /** Only the first order may be one that the handler can refuse. */
   #write(
     orders: ReadonlyArray<Order>,
-    run: (errand: number) => Calls<ReadonlyArray<Receipt>, Failure | typeof Taken.Type>,
+    run: (serial: number) => Calls<ReadonlyArray<Receipt>, Failure | typeof Taken.Type>,
   ): Calls {
     return Effect.suspend(() => {
       const [[first], number, began] = [orders, this.#writes.length, ++this.#now]
@@ -204,7 +204,7 @@ export class DepotClients {
         if (error._tag !== "OutcomeUnknown" && error._tag !== "SessionExpired") end("failed")
         else this.#listener.reached("a call with an unknown outcome")
         if (error._tag !== "Taken") return Effect.fail(error)
-        if (first?._tag !== "Label") return Effect.die(new Error(`errand ${number} got the refusal of another call`))
+        if (first?._tag !== "Label") return Effect.die(new Error(`write ${number} got the refusal of another call`))
         this.#heard({ _tag: "Owner", code: first.code }, began, error)
         return Effect.sync(() => this.#listener.reached("a call that its handler refused"))
       })

@@ -119,7 +119,7 @@ export interface Seen {
 
 /** What takes effect at once: a write, or the end of a hold. */
 type Step =
-  | { readonly _tag: "Done"; readonly errand: number; readonly receipts: Array<Receipt> }
+  | { readonly _tag: "Done"; readonly serial: number; readonly receipts: Array<Receipt> }
   | Extract<Change, { readonly _tag: "Expired" }>
 
 const text = (value: unknown): string => JSON.stringify(value)
@@ -129,18 +129,18 @@ const stepsOf = (changes: ReadonlyArray<Change>): ReadonlyArray<Step> => {
   for (const change of changes) {
     const last = steps.at(-1)
     if (change._tag === "Expired") steps.push(change)
-    else if (last?._tag === "Done" && last.errand === change.errand) last.receipts.push(change.receipt)
-    else steps.push({ _tag: "Done", errand: change.errand, receipts: [change.receipt] })
+    else if (last?._tag === "Done" && last.serial === change.errand) last.receipts.push(change.receipt)
+    else steps.push({ _tag: "Done", serial: change.errand, receipts: [change.receipt] })
   }
   return steps
 }
 
 /** Compares the outcome that each client has heard with the effects. */
-function* wrongOutcomes(errands: Seen["errands"], steps: ReadonlyArray<Step>): Generator<string> {
-  const effects = Map.groupBy(steps.filter((step) => step._tag === "Done"), ({ errand }) => errand)
-  for (const number of effects.keys()) if (errands[number] === undefined) yield `no client has sent errand ${number}`
-  for (const [number, { orders, outcome }] of errands.entries()) {
-    const [name, own] = [`errand ${number}, ${text(orders)},`, effects.get(number)]
+function* wrongOutcomes(writes: ReadonlyArray<Write>, steps: ReadonlyArray<Step>): Generator<string> {
+  const effects = Map.groupBy(steps.filter((step) => step._tag === "Done"), ({ serial }) => serial)
+  for (const number of effects.keys()) if (writes[number] === undefined) yield `no client has sent write ${number}`
+  for (const [number, { orders, outcome }] of writes.entries()) {
+    const [name, own] = [`write ${number}, ${text(orders)},`, effects.get(number)]
     const receipts = own?.flatMap(({ receipts }) => receipts)
     if (receipts === undefined) {
       if (typeof outcome !== "string") yield `${name} was acknowledged, but is lost`
@@ -154,16 +154,16 @@ function* wrongOutcomes(errands: Seen["errands"], steps: ReadonlyArray<Step>): G
 }
 
 /** Takes a step in the model. */
-function* wrongResults(model: Model, step: Step, errands: Seen["errands"]): Generator<string> {
+function* wrongResults(model: Model, step: Step, writes: ReadonlyArray<Write>): Generator<string> {
   if (step._tag === "Expired") {
     if (!model.expire(step.id, step.version)) yield `row ${step.id} was due without a hold`
     return
   }
   for (const [at, receipt] of step.receipts.entries()) {
-    const order = errands[step.errand]?.orders[at]
+    const order = writes[step.serial]?.orders[at]
     const right = order && model.carryOut(order, receipt)
     if (text(right) === text(receipt.value)) continue
-    yield `version ${receipt.version} answered ${text(order)} of errand ${step.errand} with ${
+    yield `version ${receipt.version} answered ${text(order)} of write ${step.serial} with ${
       text(receipt.value)
     }, but the calls before it give ${text(right)}`
   }
@@ -209,24 +209,24 @@ class OpenReads {
 const always: Span = { began: 0, ended: Infinity }
 
 /** Each step with its span. It has taken effect by the time that any later one is acknowledged. */
-const timed = (errands: Seen["errands"], steps: ReadonlyArray<Step>): ReadonlyArray<readonly [Step, Span]> => {
+const timed = (writes: ReadonlyArray<Write>, steps: ReadonlyArray<Step>): ReadonlyArray<readonly [Step, Span]> => {
   let ended = Infinity
   return steps.toReversed().map((step) => {
-    const own = (step._tag === "Done" && errands[step.errand]) || always
+    const own = (step._tag === "Done" && writes[step.serial]) || always
     ended = Math.min(ended, own.ended)
     return [step, { began: own.began, ended }] as const
   }).reverse()
 }
 
-function* violations({ changes, errands, reads }: Seen): Generator<string> {
+function* violations({ changes, errands: writes, reads }: Seen): Generator<string> {
   const [steps, model, open] = [stepsOf(changes), new Model(), new OpenReads(reads)]
-  yield* wrongOutcomes(errands, steps)
+  yield* wrongOutcomes(writes, steps)
   let began = 0
-  for (const [step, span] of timed(errands, steps)) {
+  for (const [step, span] of timed(writes, steps)) {
     open.match(model, { began, ended: span.ended })
-    if (span.ended < span.began) yield `${text(step)} took effect before an errand that had already been acknowledged`
+    if (span.ended < span.began) yield `${text(step)} took effect before a write that had already been acknowledged`
     began = Math.max(began, span.began)
-    yield* wrongResults(model, step, errands)
+    yield* wrongResults(model, step, writes)
   }
   open.match(model, { began, ended: Infinity })
   for (const { question, value, version } of open.all.toSorted((a, b) => a.ended - b.ended)) {

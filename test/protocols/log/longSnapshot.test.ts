@@ -17,11 +17,11 @@ const [old, long] = [snapshotOf(1, 3), snapshotOf(2, 70)]
 
 for (const protocol of [multiPaxos, raft, viewstamped]) {
   /** Stores `long` after `old` on a disk that hangs after some syncs. Returns the parts of each sync, and what a restart finds. */
-  const stored = Effect.fnUntraced(function* (mostSyncs: number) {
+  const stored = Effect.fnUntraced(function* (maxSyncs: number) {
     let written: Array<number> | undefined = undefined
     let hangs = true
     const { crash, storage } = makeDiskWith({
-      wait: Effect.suspend(() => hangs && written?.length === mostSyncs ? Effect.never : Effect.void),
+      wait: Effect.suspend(() => hangs && written?.length === maxSyncs ? Effect.never : Effect.void),
       settle: (writes) => {
         const parts = writes.flatMap((one) => one._tag === "ChangeLog" && one.log.includes(".parts") ? one.writes : [])
         written?.push(parts.length)

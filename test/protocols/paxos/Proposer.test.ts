@@ -108,8 +108,8 @@ it("Proposer: keeps its ballot when it hears of a promise that is not higher (PM
 
 it("Proposer: waits longer after each rejection, up to four timeouts, so that a duel ends (PMS 2.4)", () => {
   const p = preparing()
-  for (const [round, mostMs] of [[1, 20], [2, 40], [3, 80], [8, 2560], [9, 4000], [2000, 4000]] as const) {
-    expect(p.hears("Acceptor@a", Nack({ promised: ballot(round, "q") }))[0]).toEqual(sets("Retry", 0, mostMs))
+  for (const [round, maxMs] of [[1, 20], [2, 40], [3, 80], [8, 2560], [9, 4000], [2000, 4000]] as const) {
+    expect(p.hears("Acceptor@a", Nack({ promised: ballot(round, "q") }))[0]).toEqual(sets("Retry", 0, maxMs))
   }
 })
 

@@ -34,20 +34,20 @@ const live = <E>(
   }))
 
 /**
- * Runs nodes one after the other until `isDone`. Returns how long they ran, which is a little over `mostMs` if that was
+ * Runs nodes one after the other until `isDone`. Returns how long they ran, which is a little over `maxMs` if that was
  * not enough.
  */
 const runUntil = Effect.fnUntraced(function* <E>(
   log: ReplicatedLogService,
   forMs: number,
-  mostMs: number,
+  maxMs: number,
   isDone: (client: ScriptedClient) => Effect.Effect<boolean, E>,
 ) {
   let sumMs = 0
   while (true) {
     const life = yield* live(log, forMs, isDone)
     sumMs += life.ranMs
-    if (life.isDone || sumMs > mostMs) return sumMs
+    if (life.isDone || sumMs > maxMs) return sumMs
     // A restart takes a while, which does not count.
     yield* Effect.sleep(secondMs)
   }
@@ -67,7 +67,7 @@ const isGone = (client: ScriptedClient) => Effect.map(client.query("Leases.Keys"
 
 describe("Leases across crashes", () => {
   for (
-    const [forMs, everyMs, mostMs] of [
+    const [forMs, everyMs, maxMs] of [
       [8 * secondMs, 6 * secondMs, 9 * secondMs],
       [8 * secondMs, 3 * secondMs, 11 * secondMs],
       [8 * secondMs, 300, 16 * secondMs],
@@ -77,14 +77,14 @@ describe("Leases across crashes", () => {
     ] as const
   ) {
     world(
-      `a lease of ${forMs / 1000} s lasts at most ${mostMs / 1000} s if nodes run for ${everyMs / 1000} s at a time`,
+      `a lease of ${forMs / 1000} s lasts at most ${maxMs / 1000} s if nodes run for ${everyMs / 1000} s at a time`,
       (log) =>
         Effect.gen(function* () {
           yield* grant(log, forMs)
-          const ranMs = yield* runUntil(log, everyMs, mostMs, isGone)
+          const ranMs = yield* runUntil(log, everyMs, maxMs, isGone)
           // After an outage, the service's time runs a twentieth faster.
           expect(ranMs).toBeGreaterThanOrEqual(forMs * 0.95 - everyMs / 20)
-          expect(ranMs).toBeLessThanOrEqual(mostMs)
+          expect(ranMs).toBeLessThanOrEqual(maxMs)
         }),
     )
   }
@@ -128,14 +128,14 @@ describe("Sessions across crashes", () => {
     Effect.gen(function* () {
       yield* Effect.sleep(hourMs)
       yield* Effect.scoped(Effect.flatMap(scriptedOn(log), ({ open }) => open))
-      const [everyMs, mostMs] = [standard.sessionTimeToLiveMs / 2, 2 * standard.sessionTimeToLiveMs]
-      const ranMs = yield* runUntil(log, everyMs, mostMs, (client) =>
+      const [everyMs, maxMs] = [standard.sessionTimeToLiveMs / 2, 2 * standard.sessionTimeToLiveMs]
+      const ranMs = yield* runUntil(log, everyMs, maxMs, (client) =>
         // A query is answered once the log has been applied.
         Effect.andThen(
           client.query("Leases.Keys"),
           Effect.map(client.status, (status) => status._tag === "Status" && status.sessions === 0),
         ))
       expect(ranMs).toBeGreaterThan(everyMs)
-      expect(ranMs).toBeLessThanOrEqual(mostMs)
+      expect(ranMs).toBeLessThanOrEqual(maxMs)
     }))
 })

@@ -10,10 +10,10 @@ import { founder, id, machines, simulate } from "../simulated.ts"
 /** Starts three nodes with one singleton, and records its runs. */
 const start = Effect.fnUntraced(function* (work: Singleton = () => Effect.never) {
   const [started, running] = [new Array<Run>(), new Set<Run>()]
-  let mostAtOnce = 0
+  let maxAtOnce = 0
   const recorded: Singleton = Effect.fnUntraced(function* (run) {
     started.push(run)
-    mostAtOnce = Math.max(mostAtOnce, running.add(run).size)
+    maxAtOnce = Math.max(maxAtOnce, running.add(run).size)
     yield* Effect.addFinalizer(() => Effect.sync(() => running.delete(run)))
     yield* work(run)
   })
@@ -23,7 +23,7 @@ const start = Effect.fnUntraced(function* (work: Singleton = () => Effect.never)
     expect(running.size).toBe(1)
     return [...running].reduce((first) => first)
   }
-  return { ...cluster, started, running, only, mostAtOnce: () => mostAtOnce }
+  return { ...cluster, started, running, only, maxAtOnce: () => maxAtOnce }
 })
 
 it.effect("It runs once with the node's client, and keeps its scope after it has returned", () =>
@@ -58,13 +58,13 @@ it.effect.each(
   "If it %s, it starts again with rising tokens and ever longer pauses, and the nodes stay up",
   ([, ending]) =>
     simulate(Effect.gen(function* () {
-      const { failures, mostAtOnce, started } = yield* start(() => ending)
+      const { failures, maxAtOnce, started } = yield* start(() => ending)
       yield* Effect.sleep("10 seconds")
       const tokens = started.map(({ token }) => token)
       expect(tokens.length).toBeGreaterThan(6)
       expect(tokens.length).toBeLessThan(19)
       expect(tokens).toEqual([...new Set(tokens)].sort((one, other) => one - other))
-      expect([mostAtOnce(), failures.size]).toEqual([1, 0])
+      expect([maxAtOnce(), failures.size]).toEqual([1, 0])
     })),
 )
 

@@ -17,7 +17,7 @@ const losesDisk = (fault: Fault.Fault) =>
   fault._tag === "DamageRecord" || fault._tag === "LoseRecord" || (fault._tag === "Crash" && fault.disk === "lost")
 
 /** The largest number of nodes that are down at once. */
-const mostDown = (schedule: Schedule.Schedule): number => {
+const peakDown = (schedule: Schedule.Schedule): number => {
   const down = new Map<string, NodeId>()
   let most = 0
   for (const { _tag, fault, key } of Schedule.moments(schedule)) {
@@ -90,7 +90,7 @@ describe("a drawn schedule", () => {
   })
 
   it("never has more than `maxDown` nodes down at once", () => {
-    for (const maxDown of [0, 1, 3]) expect(Math.max(...all({ maxDown }).map(mostDown))).toBe(maxDown)
+    for (const maxDown of [0, 1, 3]) expect(Math.max(...all({ maxDown }).map(peakDown))).toBe(maxDown)
   })
 
   it("has only faults of the tolerated classes, and no drift if `maxDrift` is 0", () => {

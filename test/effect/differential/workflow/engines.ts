@@ -41,7 +41,7 @@ const inTurns = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
   )
 
 /** Only a program that is replayed for ever sends more. The storage then slows down, so that time passes. */
-const mostMessages = 500
+const maxMessages = 500
 
 /** While a child compensates, its parent asks for the result with a back-off of up to a minute. Here it asks sooner. */
 const longestBackOffMs = 500
@@ -55,7 +55,7 @@ const storage = (latencyMs: number, onDue: Effect.Effect<unknown>) =>
       const slow = slowBy(latencyMs)
       let messages = 0
       const save = Effect.fnUntraced(function* (message: Parameters<typeof encoded.saveEnvelope>[0]) {
-        if (++messages > mostMessages) yield* Effect.sleep("1 minute")
+        if (++messages > maxMessages) yield* Effect.sleep("1 minute")
         if (!message.deliverAt) return yield* encoded.saveEnvelope(message)
         const nowMs = yield* Clock.currentTimeMillis
         const isForParent = message.envelope._tag === "Request" && message.envelope.tag === "resume"
