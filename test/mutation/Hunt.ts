@@ -1,7 +1,7 @@
 /** Simulates days with a mutant turned on, until one of them fails. */
 import { join } from "node:path"
 import { Console, Effect, Schema } from "effect"
-import { home } from "./copy.ts"
+import { home } from "../support/copyProject.ts"
 import { keyOf, type Mutant } from "./instrument.ts"
 import { Journal } from "./Journal.ts"
 import { Answer, type Day, formatDay } from "./messages.ts"

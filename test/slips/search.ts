@@ -1,0 +1,59 @@
+/** Runs `simulate` until its first finding. It counts processor time, so other work on the machine changes little. */
+import { spawn } from "node:child_process"
+import { existsSync, readdirSync, readFileSync } from "node:fs"
+import process from "node:process"
+import type { Slip } from "./Slip.ts"
+
+/** Times are those of a machine with so many idle cores. */
+const cores = 2
+
+const ticksPerSecond = 100
+
+/** The processor time of a group of processes, in ticks. */
+const ticksOf = (group: number): number =>
+  readdirSync("/proc").filter(Number).reduce((sum, pid) => {
+    try {
+      const fields = readFileSync(`/proc/${pid}/stat`, "utf8").replace(/.*\) /s, "").split(" ").map(Number)
+      return fields[2] === group ? fields.slice(11, 15).reduce((a, b) => a + b, sum) : sum
+    } catch (error) {
+      if (existsSync(`/proc/${pid}`)) throw error
+      return sum
+    }
+  }, 0)
+
+export interface Finding {
+  readonly seconds: number
+  /** The day, and its first violation. */
+  readonly what: string
+}
+
+export interface Options {
+  readonly seconds: number
+  readonly from: number
+}
+
+export const denoRun = ["run", "-qA", "--node-modules-dir=manual"]
+
+/** Returns `undefined` if the time passes without a finding. */
+export const search = (cwd: string, hint: Slip["hint"], options: Options): Promise<Finding | undefined> => {
+  const { program = "src/cli/main.ts", ...names } = hint
+  const flags = Object.entries({ ...names, from: options.from, minutes: 1000 }).map(([flag, own]) => `--${flag}=${own}`)
+  const child = spawn(process.execPath, [...denoRun, program, "simulate", ...flags], { cwd, detached: true })
+  const group = Number(child.pid)
+  const { promise, reject, resolve } = Promise.withResolvers<Finding | undefined>()
+  const spent = () => ticksOf(group) / ticksPerSecond / cores
+  const timer = setInterval(() => spent() > options.seconds && resolve(undefined), 500)
+  const interrupt = () => reject(new Error("interrupted"))
+  let output = ""
+  child.stderr.on("data", (text) => {
+    const failed = /^(.*), failed:\n +(.*)\n/m.exec(output += text)
+    if (failed !== null) resolve({ seconds: spent(), what: `${failed[1]}, ${failed[2]}` })
+  })
+  child.on("close", () => reject(new Error(`simulate ended without a finding:\n${output}`)))
+  process.once("SIGINT", interrupt).once("SIGTERM", interrupt)
+  return promise.finally(() => {
+    clearInterval(timer)
+    process.off("SIGINT", interrupt).off("SIGTERM", interrupt)
+    if (child.exitCode === null) process.kill(-group, "SIGKILL")
+  })
+}
