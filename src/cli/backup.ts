@@ -17,8 +17,6 @@ import {
   Option,
   Order,
   Path,
-  type PlatformError,
-  Predicate,
   Redacted,
   Result,
   Schema,
@@ -26,7 +24,7 @@ import {
   Stream,
 } from "effect"
 import { counted } from "../internal/counted.ts"
-import { NotWritten, problemOf } from "../internal/files.ts"
+import { NotWritten, notWritten } from "../internal/files.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import { monotonicMs } from "../internal/time/monotonicMs.ts"
 import * as Identity from "../model/Identity.ts"
@@ -41,6 +39,7 @@ import { magic, path, snapshotPath } from "../serve/backup/format.ts"
 import { Reader, startsLikeBackup, type Summary } from "../serve/backup/Reader.ts"
 import { type ClusterAccess, readAuthority } from "./cluster.ts"
 import { print, printError, showProgress } from "./output.ts"
+import { isStandardOutput, openPipe, type Pipe } from "./pipes.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Asks one node for a backup, or to take a snapshot.
@@ -152,17 +151,6 @@ const progressOf = Effect.fnUntraced(function* (reader: Reader) {
 // ---------------------------------------------------------------------------------------------------------------------
 // Puts a new backup in the place of a file, completely or not at all.
 
-const isFull = ({ reason: { cause } }: PlatformError.PlatformError): boolean =>
-  Predicate.hasProperty(cause, "code") && (cause.code === "ENOSPC" || cause.code === "EDQUOT")
-
-const explain = (error: PlatformError.PlatformError): string => {
-  if (isFull(error)) return "its disk is full"
-  return error.reason._tag === "Unknown" ? messageOf(error.reason.cause) : problemOf(error)
-}
-
-const notWritten = (file: string) => (error: PlatformError.PlatformError) =>
-  new NotWritten({ file, problem: explain(error) })
-
 /** The path to replace: that of the file, or of the file that it links to. Refuses anything but an earlier backup. */
 const targetOf = Effect.fnUntraced(
   function* (file: string) {
@@ -208,7 +196,7 @@ const checkSameCluster = Effect.fnUntraced(
 )
 
 /** Appends bytes to the new file. */
-type Append = (bytes: Uint8Array) => Effect.Effect<void, NotWritten>
+type Append = Pipe["append"]
 
 /**
  * Lets `fill` write a temporary file beside the target, which only its owner can read. If that succeeds, the file is
@@ -240,11 +228,12 @@ export const replace = <A, E, R>(
 
 /** No node gave a backup. */
 export class NotBackedUp extends Schema.TaggedError<NotBackedUp>()("NotBackedUp", {
-  file: Schema.String,
+  /** `undefined` for a pipe. */
+  file: Schema.UndefinedOr(Schema.String),
   problem: Schema.String,
 }) {
   override get message(): string {
-    return `no backup was made, and "${this.file}" is unchanged: ${this.problem}`
+    return `no backup was made${this.file === undefined ? "" : `, and "${this.file}" is unchanged`}: ${this.problem}`
   }
 }
 
@@ -298,26 +287,39 @@ const withSecrets = (address: string, nodes: string): string =>
   nodes.split(",").map((url) => url.trim()).find((url) => withoutSecrets(url) === address) ?? address
 
 /** Copies the backup of one node, and checks it on the way. */
-const copy = (target: string, { status, url }: Source, options: DownloadOptions) =>
-  replace(target, (append) =>
-    Effect.gen(function* () {
-      if (status.cluster !== undefined) yield* checkSameCluster(target, status.cluster)
-      const reader = new Reader()
-      const report = yield* progressOf(reader)
-      yield* Stream.runForEach(
-        download(url, options),
-        (chunk) => Effect.all([reader.push(chunk), append(chunk), report], { discard: true }),
-      )
-      const summary = yield* reader.end
+const copy = Effect.fnUntraced(
+  function* ({ status, url }: Source, options: DownloadOptions, append: Append) {
+    const reader = new Reader()
+    const report = yield* progressOf(reader)
+    const take = Effect.fnUntraced(function* (chunk: Uint8Array) {
+      yield* reader.push(chunk)
       // Another cluster may have taken over the address since the node gave its status.
-      const problem = status.cluster && Identity.mismatch(status.cluster, summary.header.cluster)
+      const problem = status.cluster && reader.header && Identity.mismatch(status.cluster, reader.header.cluster)
       if (problem !== undefined) return yield* new NoBackup({ problem })
-      return summary
-    }).pipe(
-      Effect.scoped,
-      Effect.catchTag("InvalidBackup", ({ problem }) =>
-        new NoBackup({ problem: `its backup is unusable, as ${problem}` })),
-    ))
+      yield* Effect.andThen(append(chunk), report)
+    })
+    yield* Stream.runForEach(download(url, options), take)
+    return yield* reader.end
+  },
+  Effect.scoped,
+  Effect.catchTag("InvalidBackup", ({ problem }) => new NoBackup({ problem: `its backup is unusable, as ${problem}` })),
+)
+
+/** Copies the backup of one node to the path of a file, or to a pipe. No other node can continue what a pipe has taken. */
+const copyTo = Effect.fnUntraced(function* (target: string | Pipe, source: Source, options: DownloadOptions) {
+  const { cluster, node } = source.status
+  if (typeof target === "string") {
+    if (cluster !== undefined) yield* checkSameCluster(target, cluster)
+    return yield* replace(target, (append) => copy(source, options, append))
+  }
+  let hasBegun = false
+  const append: Append = (bytes) => Effect.map(target.append(bytes), () => void (hasBegun = true))
+  const outcome = yield* Effect.catchTag(copy(source, options, append), "NoBackup", Effect.succeed)
+  if (!(outcome instanceof NoBackup)) return yield* Effect.as(target.sync, outcome)
+  if (!hasBegun) return yield* outcome
+  const problem = `node ${node} gave only a part: ${outcome.problem}. Discard the output, and back up again`
+  return yield* new NotBackedUp({ file: undefined, problem })
+})
 
 const warnOfDifferences = (status: Status) =>
   differencesOf(status) === 0 ? Effect.void : printError(
@@ -328,14 +330,15 @@ const cure = "Try again when synod status shows a leader. If it never does, copy
 
 /** Asks one node after the other, and all of them again while the timeout lasts. */
 const copyFromAny = Effect.fnUntraced(
-  function* (file: string, target: string, access: ClusterAccess, options: DownloadOptions) {
+  function* (target: string | Pipe, access: ClusterAccess, options: DownloadOptions) {
+    const file = typeof target === "string" ? target : undefined
     const clock = yield* Clock.Clock
     const deadlineMs = monotonicMs(clock) + Duration.toMillis(access.timeout)
     const said = new Set<string>()
     while (true) {
       const failures: Array<NoBackup> = []
       for (const source of yield* sourcesOf(access)) {
-        const outcome = yield* Effect.catchTag(copy(target, source, options), "NoBackup", Effect.succeed)
+        const outcome = yield* Effect.catchTag(copyTo(target, source, options), "NoBackup", Effect.succeed)
         if (!(outcome instanceof NoBackup)) return yield* Effect.as(warnOfDifferences(source.status), outcome)
         const { problem, status } = outcome
         if (status === 403) return yield* new NotBackedUp({ file, problem })
@@ -372,19 +375,19 @@ const report = (file: string, { bytes, header, sha256 }: Summary) => {
     },
     ({ part }) =>
       part(
-        `${file} holds cluster ${cluster.name} as of ${time}: ${counted(end, "slot")} in ${
-          sizeOf(bytes)
-        }, from node ${node}`,
+        `${isStandardOutput(file) ? "The output" : file} holds cluster ${cluster.name} as of ${time}: ${
+          counted(end, "slot")
+        } in ${sizeOf(bytes)}, from node ${node}`,
       ),
   )
 }
 
 /** Writes a backup, and prints what is in it. */
 export const backup = Effect.fnUntraced(function* (file: string, access: ClusterAccess) {
-  const target = yield* targetOf(file)
+  const target = (yield* openPipe(file)) ?? (yield* targetOf(file))
   const authority = yield* readAuthority(access.authority)
-  yield* report(file, yield* copyFromAny(file, target, access, { ...access, authority }))
-})
+  yield* report(file, yield* copyFromAny(target, access, { ...access, authority }))
+}, Effect.scoped)
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Has every node replace its log with a snapshot.

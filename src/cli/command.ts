@@ -5,6 +5,7 @@
  */
 import { Console, Effect } from "effect"
 import { CliError, CliOutput, Command } from "effect/cli"
+import { ReadFile } from "../internal/files.ts"
 import { release } from "../serve/version.ts"
 import { backupCommand, preflightCommand, restoreCommand, snapshotCommand } from "./command/backups.ts"
 import { benchCommand, callCommand, lockCommand, statusCommand, transactionsCommand } from "./command/clients.ts"
@@ -24,6 +25,7 @@ import {
   workerCommand,
 } from "./command/tools.ts"
 import { queuesCommand, workflowsCommand } from "./command/work.ts"
+import { makeReadFile } from "./pipes.ts"
 
 /** The command line. */
 export const synod = Command.make("synod").pipe(
@@ -110,4 +112,5 @@ export const run = Effect.fnUntraced(
     yield* Effect.tapError(parse(words), explain)
   },
   (effect) => Effect.provideService(effect, CliOutput.Formatter, formatter()),
+  Effect.provideServiceEffect(ReadFile, makeReadFile),
 )

@@ -4,12 +4,13 @@
  * @module
  */
 import { Effect, FileSystem, Option, Path, type Stdio } from "effect"
-import { NotWritten, problemOf, write } from "../internal/files.ts"
+import { NotWritten, notWritten, problemOf, ReadFile } from "../internal/files.ts"
 import { multiPaxos } from "../protocols/multipaxos/layer.ts"
 import { paxos } from "../protocols/paxos/layer.ts"
 import * as Compare from "../testing/compare/Compare.ts"
 import { Extensions } from "./Extensions.ts"
 import { Json, printWords, progressReporter, showProgress } from "./output.ts"
+import { isStandardOutput, write } from "./pipes.ts"
 import { protocolNamed, Protocols } from "./protocols.ts"
 
 /** The flags of the command. */
@@ -36,7 +37,7 @@ const chosen = Effect.fnUntraced(function* (named: ReadonlyArray<string>) {
 })
 
 const regionsIn = Effect.fnUntraced(function* (file: string) {
-  const { readFile } = yield* FileSystem.FileSystem
+  const readFile = yield* ReadFile
   const bytes = yield* Effect.mapError(
     readFile(file),
     (error) => new Compare.InvalidRegions({ file, problems: [problemOf(error)] }),
@@ -47,11 +48,18 @@ const regionsIn = Effect.fnUntraced(function* (file: string) {
 /** Fails before the measurement, and not after it. */
 const prepare = Effect.fnUntraced(
   function* (directory: string) {
+    if (isStandardOutput(directory)) {
+      return yield* new NotWritten({
+        file: directory,
+        problem: "--output takes a directory",
+        cure: "for a pipe, use --json",
+      })
+    }
     const { access, makeDirectory } = yield* FileSystem.FileSystem
     yield* makeDirectory(directory, { recursive: true })
     yield* access(directory, { writable: true })
   },
-  (effect, file) => Effect.mapError(effect, (error) => new NotWritten({ file, problem: problemOf(error) })),
+  (effect, file) => Effect.catchTag(effect, "PlatformError", notWritten(file)),
 )
 
 /** Prints the comparison and writes its files. Returns whether every protocol committed. */

@@ -3,8 +3,10 @@
  *
  * @module
  */
-import { Effect, FileSystem, Path, Schema } from "effect"
-import { NotWritten, problemOf } from "../internal/files.ts"
+import { readdirSync } from "node:fs"
+import { Effect, Path, Schema } from "effect"
+import * as Durable from "../internal/durable.ts"
+import { writing } from "../internal/files.ts"
 import { NodeId } from "../model/NodeId.ts"
 import * as Ed25519 from "../runtime/Ed25519.ts"
 import { pemOf, privateNameOf, publicName } from "../serve/settings/keyFiles.ts"
@@ -19,25 +21,22 @@ export class NoKeys extends Schema.TaggedError<NoKeys>()("NoKeys", { problem: Sc
 
 /** Writes a private key for each node into a directory, and then the public keys. It replaces no file. */
 export const write = Effect.fnUntraced(function* (directory: string, nodes: ReadonlyArray<string>) {
-  const [files, { join }] = [yield* FileSystem.FileSystem, yield* Path.Path]
+  const { join } = yield* Path.Path
   const pairs = yield* Effect.forEach(nodes, (node) => Effect.map(Ed25519.generate, (pair) => ({ node, ...pair })))
   const publicKeys = Object.fromEntries(pairs.map(({ node, publicKey }) => [node, publicKey]))
   const all = [
     ...pairs.map(({ node, privateKey }) => ({ name: privateNameOf(node), text: pemOf(privateKey), mode: 0o600 })),
     { name: publicName, text: `${JSON.stringify(publicKeys, null, 2)}\n`, mode: 0o644 },
   ]
-  yield* Effect.gen(function* () {
-    yield* files.makeDirectory(directory, { recursive: true, mode: 0o700 })
-    const present = yield* files.readDirectory(directory)
-    const taken = all.find(({ name }) => present.includes(name))
-    if (taken !== undefined) {
-      const problem = `${join(directory, taken.name)} exists, and a cluster may depend on it: name another directory`
-      return yield* new NoKeys({ problem })
-    }
-    for (const { mode, name, text } of all) {
-      yield* files.writeFileString(join(directory, name), text, { mode, flag: "wx" })
-    }
-  }).pipe(Effect.catchTag("PlatformError", (error) => new NotWritten({ file: directory, problem: problemOf(error) })))
+  yield* writing(directory, Durable.makeDirectory)
+  const present = yield* writing(directory, () => readdirSync(directory))
+  const taken = all.find(({ name }) => present.includes(name))
+  if (taken !== undefined) {
+    const problem = `${join(directory, taken.name)} exists, and a cluster may depend on it: name another directory`
+    return yield* new NoKeys({ problem })
+  }
+  if (present.length === 0) all.unshift({ name: ".gitignore", text: `${privateNameOf("*")}\n`, mode: 0o644 })
+  yield* writing(directory, () => Durable.create(all.map((file) => ({ ...file, path: join(directory, file.name) }))))
 })
 
 /** Makes the keys of these nodes, and says what to do with them. */

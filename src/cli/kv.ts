@@ -4,11 +4,9 @@
  * @module
  */
 import { Buffer, isUtf8 } from "node:buffer"
-import { createReadStream } from "node:fs"
-import { Effect, FileSystem, Schema, Stdio, Stream } from "effect"
+import { Effect, type FileSystem, Schema, type Stdio, Stream } from "effect"
 import { counted } from "../internal/counted.ts"
 import { problemOf } from "../internal/files.ts"
-import { messageOf } from "../internal/messageOf.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import {
   type Entry,
@@ -22,6 +20,7 @@ import {
 } from "../services/keyvalue/mod.ts"
 import { maxValueBytes } from "./limits.ts"
 import { Json, print, printError, type Show } from "./output.ts"
+import { bytesOf, typeOf } from "./pipes.ts"
 
 /** There is no such key. */
 export class KeyAbsent extends Schema.TaggedError<KeyAbsent>()("KeyAbsent", { key: Schema.String }) {
@@ -148,24 +147,16 @@ class UnusableValue extends Schema.TaggedError<UnusableValue>()("UnusableValue",
   }
 }
 
-/** The bytes of a file. `FileSystem.stream` reads at positions, which a pipe does not have. */
-const bytesOf = (file: string): Stream.Stream<Uint8Array, string> =>
-  Stream.suspend(() => Stream.fromAsyncIterable<Uint8Array, string>(createReadStream(file), messageOf))
-
 /** The text of a file exactly as it is, or that of standard input for "-". */
 export const readValue: (file: string) => Effect.Effect<string, UnusableValue, FileSystem.FileSystem | Stdio.Stdio> =
   Effect.fnUntraced(function* (file) {
     const refused = (problem: string) => new UnusableValue({ file, problem })
-    const unreadable = (problem: string) => refused(`cannot be read: ${problem}`)
-    const { stat } = yield* FileSystem.FileSystem
-    const { type } = file === "-"
-      ? { type: "FIFO" }
-      : yield* Effect.mapError(stat(file), (error) => unreadable(problemOf(error)))
-    if (type === "Directory") return yield* unreadable("it is a directory")
-    const input = file === "-" ? Stream.mapError((yield* Stdio.Stdio).stdin, problemOf) : bytesOf(file)
+    const unreadable = (error: unknown) => refused(`cannot be read: ${problemOf(error)}`)
+    const type = yield* Effect.mapError(typeOf(file), unreadable)
+    if (type === "Directory") return yield* refused("cannot be read: it is a directory")
     let length = 0
     const bytes = Buffer.concat(
-      yield* input.pipe(
+      yield* bytesOf(file).pipe(
         // The input may have no end.
         Stream.takeUntil((chunk) => (length += chunk.length) > maxValueBytes),
         Stream.mapError(unreadable),

@@ -6,11 +6,13 @@
 import { rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { Data, Effect, FileSystem } from "effect"
+import { Data, Effect } from "effect"
 import { counted } from "../internal/counted.ts"
 import { problemOf } from "../internal/files.ts"
 import { messageOf } from "../internal/messageOf.ts"
+import { rest } from "../internal/time/rest.ts"
 import { type Preflight, preflight } from "../replicated/machine/deploy/preflight.ts"
+import { inSlices } from "../replicated/replica/core.ts"
 import { compileAll } from "../replicated/replica/options.ts"
 import { read } from "../serve/backup/Reader.ts"
 import * as Services from "../serve/services.ts"
@@ -20,6 +22,7 @@ import { download, sourcesOf } from "./backup.ts"
 import { type ClusterAccess, readAuthority } from "./cluster.ts"
 import { Extensions } from "./Extensions.ts"
 import { print } from "./output.ts"
+import { bytesOf } from "./pipes.ts"
 
 /** There was no data to look at, or the program is invalid. */
 class NotChecked extends Data.TaggedError("NotChecked")<{ readonly problem: string }> {
@@ -42,19 +45,13 @@ const linesOf = ({ findings, services }: Preflight, source: string): ReadonlyArr
 }
 
 /** A place for large tables. Its directory is made only if there are any. */
-const withStores = <A>(use: (stores: Stores) => A): A => {
+const temporaryStores = Effect.gen(function* () {
   const directory = join(tmpdir(), `synod-preflight-${crypto.randomUUID()}`)
-  const engine = new RocksEngine(
-    directory,
-    (cause) => new Error(`its temporary copy has failed (see TMPDIR): ${messageOf(cause)}`),
-  )
-  try {
-    return use(new Stores(engine))
-  } finally {
-    engine.close()
-    rmSync(directory, { recursive: true, force: true })
-  }
-}
+  const explain = (cause: unknown) => new Error(`its temporary copy has failed (see TMPDIR): ${messageOf(cause)}`)
+  yield* Effect.addFinalizer(() => Effect.sync(() => rmSync(directory, { recursive: true, force: true })))
+  const open = Effect.sync(() => new RocksEngine(directory, explain))
+  return new Stores(yield* Effect.acquireRelease(open, (engine) => Effect.sync(() => engine.close())))
+})
 
 /** Prints the findings, and returns the exit code. */
 const check = Effect.fnUntraced(function* ({ decided, header }: Effect.Success<ReturnType<typeof read>>) {
@@ -65,18 +62,19 @@ const check = Effect.fnUntraced(function* ({ decided, header }: Effect.Success<R
     ({ problem }) => new NotChecked({ problem }),
   )
   const { slots, snapshot: { end, parts } } = decided
-  const found = withStores((stores) => preflight(program, end === 0 ? undefined : { parts, stores }, slots.flat()))
+  const snapshot = end === 0 ? undefined : { parts, stores: yield* temporaryStores }
+  // A signal is heard only between slices.
+  const found = yield* Effect.orDie(inSlices(preflight(program, snapshot, slots.flat()), rest))
   yield* print(
     { cluster, time, ...found },
     ({ part }) => linesOf(found, `cluster ${cluster} as of ${time}`).map(part).join("\n"),
   )
   return found.findings.some(({ fails }) => fails) ? 1 : 0
-})
+}, Effect.scoped)
 
 /** Checks against a file of `synod backup`. */
 export const ofFile = Effect.fnUntraced(function* (file: string) {
-  const { stream } = yield* FileSystem.FileSystem
-  const backup = yield* Effect.mapError(read(stream(file)), (error) => {
+  const backup = yield* Effect.mapError(read(bytesOf(file)), (error) => {
     const fault = error._tag === "InvalidBackup" ? error.problem : problemOf(error)
     return new NotChecked({ problem: `"${file}": ${fault}; give a file as synod backup wrote it` })
   })

@@ -18,10 +18,12 @@ import * as ViewsDisk from "../protocols/reconfiguration/diskLayer.ts"
 import * as BackupFile from "../serve/backup/Reader.ts"
 import * as Protocols from "../serve/protocols.ts"
 import { Storage, type Write } from "../storage/mod.ts"
+import { explain, startAgain } from "../storage/sqlite/failures.ts"
 import { copyInto, filesOf, rowsIn } from "../storage/sqlite/files.ts"
 import { readBackup, SqliteDisk, SqliteStorage } from "../storage/sqlite/mod.ts"
 import { Logs, successorNamed } from "./logs.ts"
 import { print } from "./output.ts"
+import { bytesOf, typeOf } from "./pipes.ts"
 
 /** What to restore, and where. */
 export interface Options {
@@ -72,11 +74,10 @@ interface Backup {
 }
 
 /** Reads a file of `synod backup`. Fails with the problem. */
-const readFile: (file: string) => Effect.Effect<Backup, string, FileSystem.FileSystem> = Effect.fnUntraced(
+const readFile: (file: string) => Effect.Effect<Backup, string, Stdio.Stdio> = Effect.fnUntraced(
   function* (file) {
-    const { stream } = yield* FileSystem.FileSystem
     const { decided, header: { cluster, node, protocol, time }, texts } = yield* Effect.mapError(
-      BackupFile.read(stream(file)),
+      BackupFile.read(bytesOf(file)),
       (error) => error._tag === "InvalidBackup" ? error.message : problemOf(error),
     )
     return { cluster: cluster.name, node, protocol, time, kept: keeping(decided, node, texts) }
@@ -153,22 +154,33 @@ const piecesOf = (write: Write): ReadonlyArray<Write> =>
       writes,
     }))
 
+/** The new disk has failed. `problem` ends with the cure for a running node. */
+class Unfinished
+  extends Schema.TaggedError<Unfinished>()("Unfinished", { directory: Schema.String, problem: Schema.String }) {
+  override get message(): string {
+    const problem = this.problem.replace(new RegExp(`,? and ${startAgain}[^;]*`), "")
+    return `cannot restore to "${this.directory}": ${problem}. Then restore again, to an empty directory`
+  }
+}
+
 /** Copies a checkpoint into the new directory, and reads all of it. */
-const copyRows = ({ from, name, parts }: NonNullable<Backup["rows"]>, directory: string) =>
-  Effect.flatMap(Storage, ({ rows }) =>
-    Effect.try({
-      try: () => {
-        copyInto(directory, filesOf(from), rowsIn(filesOf(from), (other) => other === name))
-        for (let index = 0; index < parts; index++) rows?.part(name, index)
-      },
-      catch: (cause) =>
-        new NotRestored({
-          from,
-          problem: `its rows cannot be copied (${
-            messageOf(cause).split(";")[0]
-          }); remove "${directory}", and use a whole copy with its folder "rows"`,
-        }),
-    }))
+const copyRows = Effect.fnUntraced(function* ({ from, name, parts }: NonNullable<Backup["rows"]>, directory: string) {
+  const { rows } = yield* Storage
+  yield* Effect.try({
+    try: () => copyInto(directory, filesOf(from), rowsIn(filesOf(from), (other) => other === name)),
+    catch: (cause) => new Unfinished({ directory, problem: explain(cause).problem }),
+  })
+  yield* Effect.try({
+    try: () => {
+      for (let index = 0; index < parts; index++) rows?.part(name, index)
+    },
+    catch: (cause) => {
+      const [fault] = messageOf(cause).split(";")
+      const cure = `remove "${directory}", and use a whole copy with its folder "rows"`
+      return new NotRestored({ from, problem: `its rows cannot be copied (${fault}); ${cure}` })
+    },
+  })
+})
 
 /**
  * Creates the directory. It is marked as restored before the data is written, and as whole afterwards. A node refuses
@@ -191,7 +203,10 @@ const make = (
     }
     storage.write(writes.filter(({ _tag }) => _tag === "SetCell"))
     yield* markWhole
-  }).pipe(Effect.provide(SqliteStorage.layer({ directory, cluster, node, start: "replaced" })))
+  }).pipe(
+    Effect.provide(SqliteStorage.layer({ directory, cluster, node, start: "replaced" })),
+    Effect.catchTag(["StorageError", "DirectoryRefused"], ({ problem }) => new Unfinished({ directory, problem })),
+  )
 
 /** Checks the options and reads the backup. Changes nothing. */
 export const prepare = Effect.fnUntraced(function* (options: Omit<Options, "node">) {
@@ -212,7 +227,7 @@ export const prepare = Effect.fnUntraced(function* (options: Omit<Options, "node
       `the directory "${directory}" is not empty; choose an empty one, or one that does not exist yet`,
     )
   }
-  const { type } = yield* Effect.mapError(files.stat(from), (error) => notRestored(problemOf(error)))
+  const type = yield* Effect.mapError(typeOf(from), (error) => notRestored(problemOf(error)))
   const backup = yield* Effect.mapError(type === "Directory" ? readCopy(from, known) : readFile(from), notRestored)
   if (backup.cluster === cluster) {
     return yield* notRestored(
@@ -249,15 +264,16 @@ export const create = Effect.fnUntraced(
         dropped,
         contents,
       },
-      [
-        `${directory} is the disk of node ${node} of cluster ${cluster}, restored from node ${backup.node} of cluster ${backup.cluster}:`,
-        ...backup.time === undefined ? [] : [`  backed up at ${backup.time}`],
-        `  protocol: ${protocol}`,
-        `  ${snapshotEnd === 0 ? "no snapshot" : `a snapshot of the slots below ${snapshotEnd}`}`,
-        `  the log of the slots below ${logEnd}`,
-        `  dropped: ${counted(dropped, "slot")} that node ${backup.node} had accepted but did not know to be decided`,
-        `  contents ${contents}: start the nodes only if this is the same for all of them`,
-      ].join("\n"),
+      ({ part }) =>
+        [
+          `${directory} is the disk of node ${node} of cluster ${cluster}, restored from node ${backup.node} of cluster ${backup.cluster}:`,
+          ...backup.time === undefined ? [] : [`  backed up at ${backup.time}`],
+          `  protocol: ${protocol}`,
+          `  ${snapshotEnd === 0 ? "no snapshot" : `a snapshot of the slots below ${snapshotEnd}`}`,
+          `  the log of the slots below ${logEnd}`,
+          `  dropped: ${counted(dropped, "slot")} that node ${backup.node} had accepted but did not know to be decided`,
+          `  contents ${contents}: start the nodes only if this is the same for all of them`,
+        ].map(part).join("\n"),
     )
   },
 )

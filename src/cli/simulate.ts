@@ -6,7 +6,6 @@
 import { availableParallelism } from "node:os"
 import { Effect, Option, Schema, Stdio } from "effect"
 import { counted } from "../internal/counted.ts"
-import { write } from "../internal/files.ts"
 import * as Claims from "../protocols/Claims.ts"
 import {
   Campaign,
@@ -24,6 +23,7 @@ import type { Subject } from "../testing/campaign/Subject.ts"
 import { Schedule } from "../testing/faults/Schedule.ts"
 import { Extensions } from "./Extensions.ts"
 import { print, printNotice, type ProgressReporter, progressReporter, showProgress } from "./output.ts"
+import { write } from "./pipes.ts"
 import * as Self from "./self.ts"
 import { named, type Names, problemWithInvariants, Subjects } from "./subjects.ts"
 

@@ -12,7 +12,6 @@ import {
   FileSystem,
   Option,
   Path,
-  type PlatformError,
   Redacted,
   Result,
   Schedule,
@@ -22,7 +21,8 @@ import {
 } from "effect"
 import { ChildProcess } from "effect/process"
 import { counted } from "../internal/counted.ts"
-import { makeDataDirectory, NotWritten, problemOf, write } from "../internal/files.ts"
+import * as Durable from "../internal/durable.ts"
+import { fileMode, makeDataDirectory, notWritten, writing } from "../internal/files.ts"
 import { supervise } from "../internal/supervise.ts"
 import { NodeId } from "../model/NodeId.ts"
 import { maxLiars, toleratesByzantine } from "../protocols/Claims.ts"
@@ -48,16 +48,20 @@ const exists = Effect.fnUntraced(function* (directory: string, name: string) {
   return yield* (yield* FileSystem.FileSystem).exists((yield* Path.Path).join(directory, name))
 })
 
+const write = (file: string, text: string) => writing(file, () => Durable.write(file, text))
+
 const hasDisk = (directory: string, node: NodeId) => exists(directory, filesOf(node).database)
 
 /** Removes the file of an unfinished start once every member has a disk. */
 const markFinished = Effect.fnUntraced(function* (directory: string, members: ReadonlyArray<Member>) {
-  const [files, { join }] = [yield* FileSystem.FileSystem, yield* Path.Path]
+  const { join } = yield* Path.Path
   const unfinished = join(directory, unfinishedName)
   yield* Effect.forEach(members, ({ id }) => hasDisk(directory, id)).pipe(
     Effect.repeat({ until: (are) => !are.includes(false), schedule: Schedule.spaced("200 millis") }),
-    Effect.andThen(files.remove(unfinished, { force: true })),
-    Effect.catch((error) => Effect.logWarning(`cannot remove "${unfinished}": ${problemOf(error)}`)),
+    Effect.andThen(writing(unfinished, Durable.remove)),
+    Effect.catch((error) =>
+      Effect.logWarning(`cannot remove "${unfinished}": ${error._tag === "NotWritten" ? error.problem : error.message}`)
+    ),
   )
 })
 
@@ -227,8 +231,8 @@ const secretIn = Effect.fnUntraced(function* (directory: string) {
   const { join } = yield* Path.Path
   const file = join(directory, "secret")
   if (!(yield* files.exists(file))) {
-    const secret = randomBytes(32).toString("base64")
-    yield* files.writeFileString(file, secret, { mode: 0o600, flag: "wx" })
+    const text = randomBytes(32).toString("base64")
+    yield* writing(file, (path) => Durable.create([{ path, text, mode: fileMode }]))
   }
   const secret = Redacted.make(yield* files.readFileString(file))
   return () => ({ [variableOf("secret")]: secret })
@@ -306,9 +310,7 @@ const isData = (name: string): boolean =>
 
 /** Creates or checks the directory of a cluster. Returns how each node opens its disk, and how it proves who it is. */
 const openDirectory = Effect.fnUntraced(function* ({ directory, flags, members, protocol }: Cluster) {
-  const notWritten = (error: PlatformError.PlatformError) =>
-    new NotWritten({ file: directory, problem: problemOf(error) })
-  yield* Effect.mapError(makeDataDirectory(directory, isData), notWritten)
+  yield* makeDataDirectory(directory, isData)
   const isThere = new Map<NodeId, boolean>()
   for (const { id } of members) isThere.set(id, yield* hasDisk(directory, id))
   const isNew = ![...isThere.values()].includes(true)
@@ -320,7 +322,7 @@ const openDirectory = Effect.fnUntraced(function* ({ directory, flags, members, 
   if (flags !== undefined) yield* keepOrCheck(directory, flags, [...isThere.values()])
   const credentialsOf = toleratesByzantine(protocol)
     ? yield* keysIn(directory, members, isNew)
-    : yield* Effect.mapError(secretIn(directory), notWritten)
+    : yield* Effect.catchTag(secretIn(directory), "PlatformError", notWritten(directory))
   return { credentialsOf, disks }
 })
 

@@ -3,11 +3,12 @@
  *
  * @module
  */
-import { Console, Effect, Option, Path, Schema } from "effect"
-import { problemOf, write } from "../internal/files.ts"
-import { printWords } from "./output.ts"
+import { Effect, Option, Path, Schema } from "effect"
+import { problemOf } from "../internal/files.ts"
 import { notUtf8, readText } from "../internal/text.ts"
 import { html, Lines, merge, ShiViz, Trace } from "../trace/mod.ts"
+import { printWords } from "./output.ts"
+import { isStandardOutput, typeOf, withOutput, write } from "./pipes.ts"
 
 /** The input and the output. */
 export interface Options {
@@ -64,17 +65,24 @@ const traceOf = (files: ReadonlyArray<File>): Effect.Effect<Trace.Trace, NotDraw
   return Effect.fail(new NotDrawn({ file: whole.file, problem }))
 }
 
+/** The page goes beside a file. A pipe has no such place. */
+const pageOf = Effect.fnUntraced(function* (file: string) {
+  const { parse, join } = yield* Path.Path
+  const { dir, name } = parse(file)
+  return Option.contains(yield* Effect.option(typeOf(file)), "File") ? join(dir, `${name}.html`) : "-"
+})
+
 /** Writes the page or the log for ShiViz, and prints its path. */
 export const trace = Effect.fnUntraced(function* ({ files, output, shiviz }: Options) {
-  const { parse, join } = yield* Path.Path
   const traced = yield* traceOf(yield* Effect.forEach(files, read))
-  if (shiviz && Option.isNone(output)) {
-    return yield* printWords(({ whole }) => whole(ShiViz.format(traced)))
+  const out = Option.getOrUndefined(output) ?? (shiviz ? "-" : yield* pageOf(files[0] ?? "-"))
+  if (isStandardOutput(out)) {
+    return yield* shiviz
+      ? printWords(({ whole }) => whole(ShiViz.format(traced)))
+      : withOutput(Option.some(out), write(out, html(traced)))
   }
-  const { dir, name } = parse(files[0] ?? "trace")
-  const out = Option.getOrElse(output, () => join(dir, `${name}.html`))
   yield* write(out, shiviz ? ShiViz.format(traced) : html(traced))
-  yield* Console.log(
-    `${out}: ${Trace.sizeOf(traced).join(", ")}${shiviz ? "" : "; open it in a browser"}`,
+  yield* printWords(({ part }) =>
+    `${part(out)}: ${Trace.sizeOf(traced).join(", ")}${shiviz ? "" : "; open it in a browser"}`
   )
 })

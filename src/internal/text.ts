@@ -3,8 +3,9 @@
  *
  * @module
  */
-import { Effect, FileSystem, type PlatformError } from "effect"
+import { Effect, type FileSystem, type PlatformError } from "effect"
 import { isUtf8 } from "node:buffer"
+import { ReadFile } from "./files.ts"
 
 /** The text of a file. */
 export interface Text {
@@ -42,7 +43,7 @@ export const notUtf8 = (garbledLine: number): string =>
 export const readText = (
   file: string,
 ): Effect.Effect<Text, PlatformError.PlatformError, FileSystem.FileSystem> =>
-  Effect.flatMap(FileSystem.FileSystem, ({ readFile }) => Effect.map(readFile(file), decode))
+  Effect.flatMap(ReadFile, (readFile) => Effect.map(readFile(file), decode))
 
 const odd = new Map([
   ["\u00A0", "a no-break space"],

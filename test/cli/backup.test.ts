@@ -1,5 +1,7 @@
 /** `synod backup` with nodes and disks that fail, and `synod restore` with files that it must refuse. */
+import { execFileSync } from "node:child_process"
 import { lstatSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs"
+import { readFile, writeFile } from "node:fs/promises"
 import { Deferred, Duration, Effect, Fiber, FileSystem, Option, PlatformError, Stream } from "effect"
 import { describe, expect, it } from "vitest"
 import { download, replace } from "../../src/cli/backup.ts"
@@ -191,4 +193,31 @@ it.each<readonly [string, Uint8Array, string]>([
   expect(await command("restore", "--from", file, "--cluster", "next", "--node", "a", "--directory", `${directory}/a`))
     .toMatchObject({ code: 1, err: expect.stringContaining(problem) })
   expectOnly(bytes)
+})
+
+describe("a named pipe", () => {
+  const makePipe = (): string => {
+    const pipe = `${temporaryDirectory()}/pipe`
+    execFileSync("mkfifo", [pipe])
+    return pipe
+  }
+
+  it("takes a backup from the next node if one refuses", async () => {
+    const pipe = makePipe()
+    const [{ code }, bytes] = await Promise.all([backUp(pipe, whole, refuses(503, "it is busy")), readFile(pipe)])
+    expect([code, bytes]).toEqual([0, good])
+  })
+
+  it("never takes a second backup after a part of the first", async () => {
+    const [pipe, cut] = [makePipe(), breaks((controller) => controller.close())]
+    const [{ code, err }, bytes] = await Promise.all([backUp(pipe, whole, cut), readFile(pipe)])
+    expect([code, err, bytes]).toEqual([1, expect.stringContaining("Discard the output"), good.subarray(0, 220)])
+  })
+
+  it("gives a backup to restore", async () => {
+    const pipe = makePipe()
+    const restored = command("restore", "--from", pipe, "--cluster", "next", "--node", "a", "--directory", `${pipe}.a`)
+    await writeFile(pipe, good)
+    expect(await restored).toMatchObject({ code: 0, out: expect.stringContaining("the slots below 10") })
+  })
 })

@@ -31,12 +31,13 @@ export const rooms: ReadonlyArray<Room> = [
   room("modules of Node", [], { files: /^src\/internal\/builtin\.ts$/ }),
   room("internal/time", ["modules of Node"]),
   room("encodings", ["modules of Node"], { files: /^src\/internal\/(hashes|structuredText)\.ts$/ }),
-  room("internal", []),
+  room("durable files", [], { files: /^src\/internal\/durable\.ts$/ }),
+  room("internal", ["durable files"]),
   room("model", [], { pure: true }),
   room("role", ["model"], { pure: true }),
   room("trace", ["model"], { pure: true }),
   room("network", ["model", "internal/time", "modules of Node"]),
-  room("storage", ["model", "encodings", "internal/time"]),
+  room("storage", ["model", "encodings", "durable files", "internal/time"]),
   room("runtime", ["role", "model", "network", "storage", "internal/time", "modules of Node"]),
   // With the files that put a protocol's value together.
   room("protocol layers", protocols, {

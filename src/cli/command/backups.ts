@@ -6,6 +6,7 @@
 import { Effect, Option, Schema } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { NodeId } from "../../model/NodeId.ts"
+import { withOutput } from "../pipes.ts"
 import { accessOf, asClient, client } from "./asClient.ts"
 import { exitWith, runCommand } from "./ending.ts"
 import { json, text, withJson } from "./flags.ts"
@@ -16,8 +17,10 @@ export const backupCommand = Command.make(
   {
     ...client,
     file: Argument.String("file").pipe(
-      Argument.withDescription("The file to write. An earlier backup there is replaced once the new one is complete"),
-      Argument.filter((file) => file !== "" && file !== "-", () => "the path of a file"),
+      Argument.withDescription(
+        "The file to write, or - for standard output. An earlier backup is replaced once the new one is complete",
+      ),
+      Argument.filter((file) => file !== "", () => "the path of a file"),
     ),
   },
   ({ file, ...at }) =>
@@ -25,7 +28,7 @@ export const backupCommand = Command.make(
       at,
       Effect.gen(function* () {
         const { backup } = yield* Modules.backup
-        yield* backup(file, yield* accessOf(at))
+        yield* withOutput(Option.some(file), backup(file, yield* accessOf(at)))
       }),
     ),
 ).pipe(
@@ -49,7 +52,11 @@ export const preflightCommand = Command.make(
   "preflight",
   {
     ...client,
-    from: text("from", "FILE", "A file of synod backup to check against (default: the running cluster)").pipe(
+    from: text(
+      "from",
+      "FILE",
+      "A file of synod backup to check against, or - for standard input (default: the running cluster)",
+    ).pipe(
       Flag.optional,
     ),
   },
@@ -75,7 +82,7 @@ export const restoreCommand = Command.make(
       from: text(
         "from",
         "PATH",
-        "A file of synod backup, or a copy of the directory of a stopped node. It is not changed",
+        "A file of synod backup, - for standard input, or a copy of the directory of a stopped node. It is not changed",
       ),
       cluster: text("cluster", "NAME", "The name of the new cluster. No cluster may have had it before").pipe(
         Flag.withSchema(Schema.NonEmptyString),

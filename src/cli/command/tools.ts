@@ -6,6 +6,7 @@
 import { Duration, Effect, Option } from "effect"
 import { Argument, CliError, Command, Flag } from "effect/cli"
 import { maxChaosNodes, maxChaosSeconds, maxFirstPort } from "../limits.ts"
+import { withOutput } from "../pipes.ts"
 import { workerName } from "../self.ts"
 import { exitWith, runCommand, usageError } from "./ending.ts"
 import { boolean, count, countOr, duration, integer, json, protocol, text, withDefaultText, withJson } from "./flags.ts"
@@ -85,7 +86,7 @@ export const simulateCommand = Command.make(
     })
     yield* runCommand(
       checkTogether({ schedule, seed }, ofCampaigns).pipe(
-        Effect.andThen(simulated),
+        Effect.andThen(withOutput(rest.trace, simulated)),
         Effect.map((hasPassed) => exitWith(hasPassed ? 0 : 1)),
       ),
     )
@@ -136,7 +137,7 @@ export const exploreCommand = Command.make(
     }
     const Explore = yield* runCommand(Modules.explore)
     if (serve) return yield* runCommand(Explore.serve(options, port))
-    exitWith(exitCodes[yield* runCommand(Explore.explore(options))])
+    exitWith(exitCodes[yield* runCommand(withOutput(options.trace, Explore.explore(options)))])
   }),
 ).pipe(
   withJson,
@@ -254,7 +255,11 @@ export const traceCommand = Command.make(
       Argument.withDescription("A trace, or the files of several nodes from their --trace-directory"),
       Argument.variadic({ min: 1 }),
     ),
-    output: text("output", "FILE", "Where to write it (default: beside the first file, ending in .html)")
+    output: text(
+      "output",
+      "FILE",
+      "Where to write it (default: beside the first file, ending in .html; for a pipe, standard output)",
+    )
       .pipe(
         Flag.withAlias("o"),
         Flag.optional,

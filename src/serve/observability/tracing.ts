@@ -5,7 +5,7 @@
  */
 import { closeSync, openSync, writeSync } from "node:fs"
 import { Clock, Effect, type FileSystem, Layer, Option } from "effect"
-import { makeDataDirectory, problemOf } from "../../internal/files.ts"
+import { makeDataDirectory } from "../../internal/files.ts"
 import { Recorder } from "../../model/Trace.ts"
 import * as Lines from "../../trace/lines.ts"
 import { Notes } from "../../trace/Notes.ts"
@@ -19,7 +19,7 @@ const open = (directory: string, file: string) => {
   return Effect.andThen(
     Effect.mapError(
       makeDataDirectory(directory, (name) => name.endsWith(".jsonl")),
-      (error) => refuse(problemOf(error)),
+      ({ problem }) => refuse(problem),
     ),
     Effect.acquireRelease(
       Effect.try({

@@ -8,7 +8,6 @@ import {
   constants,
   fdatasync,
   fdatasyncSync,
-  mkdirSync,
   openSync,
   readFileSync,
   readSync,
@@ -19,6 +18,7 @@ import {
 import process from "node:process"
 import { DatabaseSync } from "node:sqlite"
 import CRC32 from "crc-32"
+import { makeDirectory } from "../../internal/durable.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { syncsBetweenFsyncs } from "../limits.ts"
@@ -437,7 +437,7 @@ const refusalOf = (cause: unknown, files: Files, options: Options, refuse: Refus
 
 const lockAndOpen = (files: Files, options: Options, refuse: Refuse): Directory => {
   if (options.start === "new" || options.start === "replaced") {
-    mkdirSync(options.directory, { recursive: true, mode: 0o700 })
+    makeDirectory(options.directory)
   } else if (sizeOf(options.directory) === undefined) {
     throw refuse("Empty", `it does not exist. ${howToStart}`)
   }

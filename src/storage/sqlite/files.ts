@@ -7,8 +7,6 @@ import {
   chmodSync,
   closeSync,
   copyFileSync,
-  fsyncSync,
-  mkdirSync,
   openSync,
   readdirSync,
   realpathSync,
@@ -17,6 +15,7 @@ import {
   writeSync,
 } from "node:fs"
 import { dirname } from "node:path"
+import { makeDirectory, sync } from "../../internal/durable.ts"
 
 /** Where each file of a directory is. */
 export interface Files {
@@ -155,11 +154,11 @@ export const writeWhole = (file: number, bytes: Uint8Array, position: number): v
 export const copyInto = (to: string, from: Files, paths: ReadonlyArray<string>): void => {
   for (const path of paths) {
     const copy = to + path.slice(from.directory.length)
-    mkdirSync(dirname(copy), { recursive: true, mode: 0o700 })
+    makeDirectory(dirname(copy))
     copyFileSync(path, copy)
     chmodSync(copy, ownerOnly)
-    withFile(copy, "r+", fsyncSync)
-    syncNames(dirname(copy))
+    sync(copy)
+    sync(dirname(copy))
   }
 }
 
@@ -168,6 +167,6 @@ export const remove = (path: string): void => rmSync(path, { force: true })
 
 /** Makes the names in a directory, and its own name, survive a power failure. */
 export const syncNames = (directory: string): void => {
-  withFile(directory, "r", fsyncSync)
-  withFile(dirname(realpathSync(directory)), "r", fsyncSync)
+  sync(directory)
+  sync(dirname(realpathSync(directory)))
 }

@@ -3,8 +3,8 @@
  *
  * @module
  */
-import { writeFileSync } from "node:fs"
 import { Context, Effect, type Scope } from "effect"
+import * as Durable from "../../internal/durable.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { Membership } from "../../model/Membership.ts"
 import { RocksEngine } from "../rows/RocksEngine.ts"
@@ -12,7 +12,7 @@ import { Stores } from "../rows/Store.ts"
 import { type Contents, StorageError, type StorageService, type Write } from "../Storage.ts"
 import { type Directory, open, type Options } from "./Directory.ts"
 import { cureOfDamageWhileRunning, DirectoryRefused, explain, Missing } from "./failures.ts"
-import { bytesIn, ownerOnly } from "./files.ts"
+import { bytesIn } from "./files.ts"
 import type { Guard, MetaChange } from "./Records.ts"
 
 /** What the program and the operator of a node can do with its disk, beyond the contract of Storage. */
@@ -81,7 +81,7 @@ export const serve = ({ files, isOpen, marker, records }: Directory): OpenDisk =
   const engine = new RocksEngine(files.rows, (cause) => {
     const { isDamage, problem } = explain(cause)
     failure ??= new StorageError({ operation: isDamage ? "load" : "sync", problem })
-    if (isDamage && !(cause instanceof Missing)) writeFileSync(files.damage, messageOf(cause), { mode: ownerOnly })
+    if (isDamage && !(cause instanceof Missing)) Durable.write(files.damage, messageOf(cause))
     return failure
   })
   return {

@@ -14,7 +14,7 @@ import { toBatch } from "../commands/packing.ts"
 import type { Compiled } from "../Procedure.ts"
 import { importing } from "../rows/StoredTables.ts"
 import * as Image from "../snapshot/Image.ts"
-import { finish } from "../snapshot/Work.ts"
+import { costOfRow, type Work } from "../snapshot/Work.ts"
 import { StateMachine } from "../StateMachine.ts"
 import { isRows } from "../stored/Stored.ts"
 import type { StoredState } from "../StoredState.ts"
@@ -68,17 +68,18 @@ export interface Source {
   readonly stores: RowStores
 }
 
-const restore = (machine: StateMachine, { parts: all, stores }: Source): void => {
+function* restore(machine: StateMachine, { parts: all, stores }: Source): Work<void> {
   const parts = Iterator.from(all)
   const image = Image.decode(parts)
-  finish(machine.restoring(image, image.store && finish(importing(stores, image.store, parts, 2 ** 20))))
+  yield* machine.restoring(image, image.store && (yield* importing(stores, image.store, parts, 2 ** 20)))
 }
 
 /** Does what a node would do at its start. Returns how many calls it has run again. */
-const replay = (machine: StateMachine, snapshot: Source | undefined, commands: Iterable<unknown>): number => {
-  if (snapshot !== undefined) restore(machine, snapshot)
+function* replay(machine: StateMachine, snapshot: Source | undefined, commands: Iterable<unknown>): Work<number> {
+  if (snapshot !== undefined) yield* restore(machine, snapshot)
   let calls = 0
   for (const command of commands) {
+    yield costOfRow
     const part = toPart(command)
     if (part === undefined) {
       const batch = toBatch(command)
@@ -86,13 +87,15 @@ const replay = (machine: StateMachine, snapshot: Source | undefined, commands: I
       if (machine.apply(batch.value) !== undefined) {
         calls += batch.value.entries.filter(({ _tag }) => _tag === "Call").length
       }
-      if (machine.mustConvert) finish(machine.converting())
+      if (machine.mustConvert) yield* machine.converting()
     } else {
       const link = machine.link(part)
-      if (link._tag === "Complete") machine.install(toWriteSet(part, link.text))
+      if (link._tag !== "Complete") continue
+      machine.install(toWriteSet(part, link.text))
+      yield link.text.length
     }
   }
-  if (machine.commands !== undefined) finish(machine.converting())
+  if (machine.commands !== undefined) yield* machine.converting()
   return calls
 }
 
@@ -114,16 +117,16 @@ const isConverted = ({ obstacle, stored }: StoredState, { codecs }: Compiled): b
   )
 
 /** Holds a program against a snapshot, if there is one, and the commands after it. */
-export const preflight = (
+export function* preflight(
   program: ReadonlyArray<Compiled>,
   snapshot: Source | undefined,
   commands: Iterable<unknown>,
-): Preflight => {
+): Work<Preflight> {
   // Old commands die again as they did the first time.
   const machine = new StateMachine(program, () => {}, () => {})
   const [services, findings]: [Array<Preflight["services"][number]>, Array<Finding>] = [[], []]
   try {
-    const calls = replay(machine, snapshot, commands)
+    const calls = yield* replay(machine, snapshot, commands)
     if (calls > 0) findings.push(ofCommands(calls))
   } catch (error) {
     return { services, findings: [{ service: null, kind: "unreadable", fails: true, text: messageOf(error) }] }
@@ -140,7 +143,7 @@ export const preflight = (
       })
       continue
     }
-    const report = finish(inspect(storedStateOf(instance), true))
+    const report = yield* inspect(storedStateOf(instance), true)
     if (isConverted(storedStateOf(instance), instance.service)) {
       findings.push({ service, kind: "migration", fails: false, text: converted })
     }
