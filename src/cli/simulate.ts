@@ -18,9 +18,8 @@ import {
   withNodeCount,
   WorkerPool,
 } from "../testing/campaign/mod.ts"
-import { endOf, isIdle } from "../testing/campaign/shrink.ts"
 import type { Subject } from "../testing/campaign/Subject.ts"
-import { Schedule } from "../testing/faults/Schedule.ts"
+import { endOf, isIdle, Schedule } from "../testing/faults/Schedule.ts"
 import { Extensions } from "./Extensions.ts"
 import { print, printNotice, type ProgressReporter, progressReporter, showProgress } from "./output.ts"
 import { write } from "./pipes.ts"
@@ -51,6 +50,8 @@ export interface CampaignOptions extends Options, Omit<Campaign.Options, "subjec
 /** One day. */
 export interface DayOptions extends Options {
   readonly seed: number
+  /** Whether it is the small day of that seed. */
+  readonly small?: boolean
   /** The faults, instead of those that the seed draws. */
   readonly schedule: Option.Option<Schedule>
 }
@@ -67,12 +68,12 @@ export class Contradiction extends Schema.TaggedError<Contradiction>()("Contradi
 
 /** Fails if a flag would have no effect with `--seed`, or without it. */
 export const checkTogether = (
-  { schedule, seed }: { readonly schedule: Option.Option<Schedule>; readonly seed: Option.Option<number> },
+  { schedule, seed, small }: Pick<DayOptions, "schedule" | "small"> & { readonly seed: Option.Option<number> },
   ofCampaigns: { readonly [flag: string]: boolean },
 ): Effect.Effect<void, Contradiction> => {
   const idle = Object.keys(ofCampaigns).filter((flag) => ofCampaigns[flag])
-  if (Option.isNone(seed) && Option.isSome(schedule)) {
-    return new Contradiction({ problem: "--schedule is for a single day: add its --seed" })
+  if (Option.isNone(seed) && (small || Option.isSome(schedule))) {
+    return new Contradiction({ problem: `${small ? "--small" : "--schedule"} is for a single day: add its --seed` })
   }
   return Option.isNone(seed) || idle.length === 0
     ? Effect.void
@@ -133,12 +134,22 @@ const progressInWords = ({ days, elapsedMs, failures, simulatedMs }: Campaign.Pr
   `${counted(days, "day")}, ${simulated(simulatedMs)}, ${(days / elapsedMs * 1000).toFixed(1)} days per second` +
   (failures.length === 0 ? "" : `, ${failures.length} failed`)
 
+const outcomeOf = (failed: Verdict.Verdict): string =>
+  Verdict.isOnlyCostly(failed) ? "was safe, but exceeded a bound on cost" : "failed"
+
+/** Names the days that failed, and apart from them those that only cost too much. */
+const summaryOf = (failures: ReadonlyArray<Verdict.Verdict>): string =>
+  Array.from(Map.groupBy(failures, Verdict.isOnlyCostly), ([isCostly, days]) => {
+    const seeds = days.map(({ seed, small, subject }) => `${subject} ${small ? "small " : ""}${seed}`)
+    return `${days.length} ${isCostly ? "exceeded a bound on cost" : "failed"} (${[...new Set(seeds)].join(", ")})`
+  }).join("; ") || "all passed"
+
 /** Names a failed day at once, because its full report may be minutes away. */
 const reportDay = (reportProgress: ProgressReporter) => (progress: Campaign.Progress, latest: Verdict.Verdict) =>
   Effect.andThen(
     Verdict.isPassed(latest)
       ? Effect.void
-      : printNotice(`${latest.subject}, seed ${latest.seed}, failed:\n${Finding.violations(latest)}`),
+      : printNotice(`${Verdict.nameOf(latest)}, ${outcomeOf(latest)}:\n${Finding.violations(latest)}`),
     reportProgress(progressInWords(progress)),
   )
 
@@ -154,7 +165,7 @@ const report = Effect.fnUntraced(
     pool: WorkerPool.WorkerPool,
   ) {
     const { durationMs, subjects, trace } = options
-    const name = `${failed.subject}, seed ${failed.seed}`
+    const name = Verdict.nameOf(failed)
     const reportProgress = yield* progressReporter
     const tell = (trials: number, strikes: number) =>
       reportProgress(`${name}, failed; after ${counted(trials, "more day")}, ${counted(strikes, "fault")} left`)
@@ -174,7 +185,7 @@ const report = Effect.fnUntraced(
     const { schedule } = verdict
     const faults = { ...schedule, strikes: schedule.strikes.filter((strike) => !isIdle(strike)) }
     const words = [
-      `${name}, ${commit === "unknown" ? "" : `commit ${commit}, `}failed:`,
+      `${name}, ${commit === "unknown" ? "" : `commit ${commit}, `}${outcomeOf(verdict)}:`,
       Finding.violations(verdict),
       `${faults.strikes.length} of ${counted(failed.schedule.strikes.length, "fault")} are enough, as ${
         counted(trials, "more day")
@@ -202,23 +213,24 @@ export const campaign = Effect.fnUntraced(function* (options: CampaignOptions) {
   const workers = yield* WorkerPool.processes(availableParallelism(), { command, args: [...args, Self.workerName] })
   const stdio = yield* Effect.context<Stdio.Stdio>()
   const pool = WorkerPool.withDeadline(workers, (notice) => Effect.provideContext(printNotice(notice), stdio))
+  const seeds = yield* seedsOf(options, subjects)
   const lived = Campaign.run(
-    { ...options, subjects, seeds: yield* seedsOf(options, subjects) },
+    { ...options, subjects, seeds, isGuided: seeds === Infinity },
     pool,
     reportDay(yield* progressReporter),
   )
   const { coverage, days, elapsedMs, failures, simulatedMs } = yield* Effect.ensuring(lived, showProgress(""))
   // Report one failure per subject, because most others have the same cause.
-  const firsts = [...new Map(failures.toReversed().map((failed) => [failed.subject, failed])).values()]
+  const worstFirst = failures.toSorted((a, b) => Number(Verdict.isOnlyCostly(a)) - Number(Verdict.isOnlyCostly(b)))
+  const firsts = [...new Map(worstFirst.toReversed().map((failed) => [failed.subject, failed])).values()]
   const reports = yield* Effect.forEach(firsts, (failed) => report(failed, { ...options, subjects }, pool))
   const unjudged = failures.length > 0 ? [] : [...new Set(coverage.flatMap(Coverage.unjudged))]
-  const seeds = failures.map(({ seed, subject }) => `${subject} ${seed}`).join(", ")
   yield* print(
     { days, simulatedMs, elapsedMs, coverage, failures, reports: reports.map(({ data }) => data) },
     [
       ...coverage.map(Coverage.format),
       `${counted(days, "day")}, ${simulated(simulatedMs)}, in ${(elapsedMs / 1000).toFixed(1)} s: ` +
-      (failures.length === 0 ? "all passed" : `${failures.length} failed (${seeds})`),
+      summaryOf(failures),
       ...unjudged.length === 0 ? [] : ["That says nothing about the following, which no day has judged:"],
       ...unjudged.map((what) => `  ${what}`),
       ...reports.map(({ words }) => `\n${words}`),
@@ -232,11 +244,11 @@ const lengthOf = (schedule: Schedule): string =>
   `  The schedule ends at ${endOf(schedule)} ms, and the day winds down from there, whatever --duration says`
 
 const wordsOf = (verdict: Verdict.Verdict, picture: Option.Option<string>, isGiven: boolean): string => {
-  const { digest, recoveryMs, restartMs, schedule, seed, simulatedMs, subject } = verdict
+  const { digest, recoveryMs, restartMs, schedule, simulatedMs } = verdict
   const hasPassed = Verdict.isPassed(verdict)
   return [
-    `${subject}, seed ${seed}, ${counted(schedule.strikes.filter((strike) => !isIdle(strike)).length, "fault")}: ${
-      hasPassed ? "passed" : "failed:"
+    `${Verdict.nameOf(verdict)}, ${counted(schedule.strikes.filter((strike) => !isIdle(strike)).length, "fault")}: ${
+      hasPassed ? "passed" : `${outcomeOf(verdict)}:`
     }`,
     ...(hasPassed ? [] : [Finding.violations(verdict)]),
     `  ${Math.round(simulatedMs / 1000)} s simulated, digest ${digest >>> 0}; ` +
@@ -249,8 +261,8 @@ const wordsOf = (verdict: Verdict.Verdict, picture: Option.Option<string>, isGiv
 
 /** Simulates one day of each subject in this process, with a trace on request. Returns whether all of them passed. */
 export const day = Effect.fnUntraced(function* (options: DayOptions) {
-  const { durationMs, schedule, seed, trace } = options
-  const given = Option.isSome(schedule) ? { durationMs, schedule: schedule.value } : { durationMs }
+  const { durationMs, schedule, seed, small = false, trace } = options
+  const given = { durationMs, small, ...Option.isSome(schedule) && { schedule: schedule.value } }
   let hasPassed = true
   for (const subject of yield* chosen(options)) {
     const plan = yield* Plan.plan(subject, seed, given)

@@ -51,10 +51,15 @@ export const simulateCommand = Command.make(
     )
       .pipe(Flag.optional),
     from: integer("from", "SEED", withDefaultText("The first seed", 0)).pipe(Flag.withDefault(0)),
-    minutes: count("minutes", "COUNT", "Stop after this much real time").pipe(Flag.optional),
+    minutes: count(
+      "minutes",
+      "COUNT",
+      "Search for this much real time. Without --seeds, it adds small days, and goes where new states turn up",
+    ).pipe(Flag.optional),
     duration: duration("duration", "How long faults strike on each day, in simulated time", "60 seconds"),
     keepsGoing: boolean("keep-going", "Continue after a failed day"),
     seed: integer("seed", "SEED", "Repeat only the day of this seed").pipe(Flag.optional),
+    small: boolean("small", "With --seed: its small day, which has a few seconds of many conflicts"),
     schedule: text(
       "schedule",
       "JSON",
@@ -85,7 +90,7 @@ export const simulateCommand = Command.make(
       withinMs: Option.match(minutes, { onNone: () => Infinity, onSome: (minutes) => minutes * 60_000 }),
     })
     yield* runCommand(
-      checkTogether({ schedule, seed }, ofCampaigns).pipe(
+      checkTogether({ schedule, seed, small: rest.small }, ofCampaigns).pipe(
         Effect.andThen(withOutput(rest.trace, simulated)),
         Effect.map((hasPassed) => exitWith(hasPassed ? 0 : 1)),
       ),

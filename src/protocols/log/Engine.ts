@@ -16,7 +16,7 @@ import { runStep } from "../../role/runStep.ts"
 import type { Delay, StepContext } from "../../role/Step.ts"
 import type { LogRules } from "./Action.ts"
 import * as Image from "./Image.ts"
-import type { ReplicaOptions } from "./settings.ts"
+import type { Lease, ReplicaOptions } from "./settings.ts"
 import { Follower, type LogState, nothing } from "./state.ts"
 
 /** The state of a replica that can lose its disk. */
@@ -31,6 +31,8 @@ export interface Engine extends Partial<Sets> {
   readonly isOrdered: boolean
   /** The quorums that the rules count with. Default: those of the settings. */
   readonly quorums?: Quorums
+  /** The lease that the rules hold. Default: that of the settings. */
+  readonly lease?: Lease | null
   /** The latest leadership in which the replica takes part. */
   ballotOf(state: Replaceable, context: StepContext): Ballot
   /** The state of a replica that takes part in this leadership. */

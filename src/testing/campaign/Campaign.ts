@@ -3,11 +3,13 @@
  *
  * @module
  */
-import { Clock, Effect } from "effect"
+import { Clock, Effect, Random, Struct } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import { Dice } from "../faults/Dice.ts"
 import * as Coverage from "./Coverage.ts"
+import { Guide } from "./Guide.ts"
 import type { Subject } from "./Subject.ts"
-import { isPassed, type Verdict } from "./Verdict.ts"
+import { isOnlyCostly, isPassed, type Verdict } from "./Verdict.ts"
 import type { Failure, Task, WorkerPool } from "./WorkerPool.ts"
 
 /** What to simulate, and for how long. */
@@ -22,8 +24,13 @@ export interface Options {
   readonly withinMs: number
   /** How long faults strike on each day, in virtual milliseconds. */
   readonly durationMs: number
-  /** Whether to continue after a failed day. */
+  /** Whether to continue after a failed day. A guided campaign always does after one that only cost too much. */
   readonly keepsGoing: boolean
+  /**
+   * Whether to add small days and their variations, and to spend the time where new states turn up. `seeds` is then the
+   * mean number of days of a subject. Default: false.
+   */
+  readonly isGuided?: boolean
 }
 
 /** The progress of a campaign, or its result. */
@@ -49,12 +56,14 @@ function* tasks({ durationMs, from, seeds, subjects }: Options): Generator<Task,
 }
 
 /** Adds the verdict of one more day. */
-const after = (progress: Progress, verdict: Verdict, elapsedMs: number): Progress => ({
+const after = (progress: Progress, verdict: Verdict, elapsedMs: number, searched?: Coverage.Searched): Progress => ({
   days: progress.days + 1,
   simulatedMs: progress.simulatedMs + verdict.simulatedMs,
   elapsedMs,
   failures: isPassed(verdict) ? progress.failures : [...progress.failures, verdict],
-  coverage: progress.coverage.map((one) => one.subject === verdict.subject ? Coverage.add(one, verdict) : one),
+  coverage: progress.coverage.map((one) =>
+    one.subject === verdict.subject ? { ...Coverage.add(one, verdict), ...searched && { searched } } : one
+  ),
 })
 
 /** Simulates the days, as many at once as the pool has workers. Calls `onProgress` after each day. */
@@ -69,14 +78,19 @@ export const run: <E = never, R = never>(
   const coverage = options.subjects.map(Coverage.none)
   let progress: Progress = { days: 0, simulatedMs: 0, elapsedMs: 0, failures: [], coverage }
   const all = tasks(options)
+  const dice = new Dice(yield* Random.withSeed(Effect.service(Random.Random), options.from))
+  const guide = options.isGuided ? new Guide([...tasks({ ...options, seeds: 1 })], dice) : undefined
+  const ends = (failed: Verdict) => !options.keepsGoing && !(options.isGuided && isOnlyCostly(failed))
   const next = (): Task | undefined => {
-    const isOver = elapsedMs() >= options.withinMs || (progress.failures.length > 0 && !options.keepsGoing)
-    return isOver ? undefined : all.next().value
+    if (elapsedMs() >= options.withinMs || progress.failures.some(ends)) return undefined
+    const task = all.next().value
+    return task && guide ? guide.next() : task
   }
   const worker = Effect.gen(function* () {
     for (let task = next(); task !== undefined; task = next()) {
-      const verdict = yield* pool.live(task)
-      progress = after(progress, verdict, elapsedMs())
+      const [beforeMs, observed] = [elapsedMs(), yield* pool.live(task)]
+      const verdict = Struct.omit(observed, ["states"])
+      progress = after(progress, verdict, elapsedMs(), guide?.note(task, observed, elapsedMs() - beforeMs))
       yield* onProgress(progress, verdict)
     }
   })

@@ -5,6 +5,7 @@
  */
 import { Record, Schema } from "effect"
 import { counted } from "../../internal/counted.ts"
+import { isIdle } from "../faults/Schedule.ts"
 import type { Subject } from "./Subject.ts"
 import { formatJudged, type Verdict } from "./Verdict.ts"
 
@@ -13,6 +14,17 @@ export const Count = Schema.Struct({ times: Schema.Natural, days: Schema.Natural
 export type Count = typeof Count.Type
 
 const counts = Schema.Record(Schema.String, Count)
+
+/** What a guided search has reached. */
+export const Searched = Schema.Struct({
+  smallDays: Schema.Natural,
+  variedDays: Schema.Natural,
+  /** The number of abstract states. */
+  states: Schema.Natural,
+  /** How many of them were first reached in the last tenth of the days. */
+  lateStates: Schema.Natural,
+})
+export type Searched = typeof Searched.Type
 
 /** What occurred on the days of a subject. */
 export const Coverage = Schema.Struct({
@@ -24,6 +36,7 @@ export const Coverage = Schema.Struct({
   faults: counts,
   /** What the days have judged, and what none of them has. */
   judged: Schema.optionalKey(counts),
+  searched: Schema.optionalKey(Searched),
 })
 export type Coverage = typeof Coverage.Type
 
@@ -51,7 +64,7 @@ const plus = (
 
 /** Adds one more day. */
 export const add = (coverage: Coverage, { judged, schedule, situations }: Verdict): Coverage => {
-  const tags = Map.groupBy(schedule.strikes, ({ fault }) => fault._tag)
+  const tags = Map.groupBy(schedule.strikes.filter((strike) => !isIdle(strike)), ({ fault }) => fault._tag)
   const struck = Object.fromEntries(Array.from(tags, ([tag, strikes]) => [tag, strikes.length]))
   return {
     ...coverage,
@@ -73,6 +86,12 @@ export const unjudged = ({ judged = {} }: Coverage): ReadonlyArray<string> =>
 const line = (name: string, { days, times }: Count): string =>
   times === 0 ? `  NEVER  ${name}` : `  ${name}: ${counted(times, "time")}, on ${counted(days, "day")}`
 
+const formatSearched = ({ lateStates, smallDays, states, variedDays }: Searched): ReadonlyArray<string> => [
+  `  ${counted(smallDays, "small day")}, and ${counted(variedDays, "variation")} of those that reached a rare state`,
+  `  ${counted(states, "abstract state")}; the last tenth of the days added ` +
+  (lateStates === 0 ? "none" : `${lateStates}, so more time would reach more`),
+]
+
 /** Formats the coverage, one line for each situation. Situations that never occurred come last, marked NEVER. */
 export const format = (coverage: Coverage): string => {
   const { days, faults, judged = {}, situations, subject } = coverage
@@ -81,6 +100,7 @@ export const format = (coverage: Coverage): string => {
   const never = missed(coverage).length
   return [
     `${subject}: ${counted(days, "day")}`,
+    ...coverage.searched === undefined ? [] : formatSearched(coverage.searched),
     ...reached.map(([name, count]) => line(name, count)),
     ...(never === 0 ? [] : [`  ${never} of the declared situations ${never === 1 ? "was" : "were"} never reached`]),
     `  faults: ${struck.join(", ") || "none"}`,

@@ -14,6 +14,7 @@ import { Nemesis, Simulation } from "../simulation/mod.ts"
 import { graceMs, maxMessagesPerSecond, maxViolations } from "./limits.ts"
 import type { Plan } from "./Plan.ts"
 import { Situations } from "./Situations.ts"
+import { States } from "./States.ts"
 import type { ClientOperations, Stage, Trial } from "./Subject.ts"
 import type { Judged, Verdict, Violation } from "./Verdict.ts"
 
@@ -34,6 +35,7 @@ const floodMeter = (clock: Clock.Clock): () => boolean => {
 class Day implements Stage {
   readonly violations: Array<Violation> = []
   readonly situations: Situations<string>
+  readonly states: States | undefined
   recoveryMs = 0
   restartMs = 0
   told: Trial["told"]
@@ -44,7 +46,8 @@ class Day implements Stage {
   readonly #endsAtViolation: boolean | RegExp
   readonly #cutShort = Deferred.makeUnsafe<void>()
 
-  constructor(plan: Plan, clock: Clock.Clock, endsAtViolation: boolean | RegExp) {
+  constructor(plan: Plan, clock: Clock.Clock, { endsAtViolation = false, observes }: Options) {
+    this.states = observes ? new States() : undefined
     this.#endsAtViolation = endsAtViolation
     this.#plan = plan
     this.#liars = Schedule.liarsOf(plan.schedule)
@@ -57,10 +60,19 @@ class Day implements Stage {
     const place = earlierMs === undefined
       ? this.violations.length
       : this.violations.findLastIndex(({ atMs }) => atMs < earlierMs) + 1
-    this.violations.splice(place, 0, { kind, what, atMs: earlierMs ?? this.#clock.currentTimeMillisUnsafe() })
+    this.#note(place, { kind, what, atMs: earlierMs ?? this.#clock.currentTimeMillisUnsafe() })
+  }
+
+  readonly exceeded = (what: string): void => {
+    const atMs = this.#clock.currentTimeMillisUnsafe()
+    this.#note(this.violations.length, { kind: "liveness", isCost: true, what, atMs })
+  }
+
+  #note(place: number, violation: Violation): void {
+    this.violations.splice(place, 0, violation)
     this.violations.splice(maxViolations)
     const ends = this.#endsAtViolation
-    if (typeof ends === "boolean" ? ends : ends.test(what)) Deferred.doneUnsafe(this.#cutShort, Exit.void)
+    if (typeof ends === "boolean" ? ends : ends.test(violation.what)) Deferred.doneUnsafe(this.#cutShort, Exit.void)
   }
 
   /** A flood of messages ends the day at once, because it may double with every round trip. */
@@ -68,6 +80,7 @@ class Day implements Stage {
     const listen = yield* Events
     const [floodsPeers, floodsItself] = [floodMeter(this.#clock), floodMeter(this.#clock)]
     listen?.((event) => {
+      this.states?.observe(event)
       if (event._tag === "Stopped" && event.violation !== undefined && this.#isCorrect(event.node)) {
         this.violated(event.violation)
       }
@@ -87,6 +100,8 @@ class Day implements Stage {
     this.told = trial.told
     const { cluster } = trial
     const nemesis = yield* Nemesis.make(cluster)
+    const beganMs = this.#clock.currentTimeMillisUnsafe()
+    this.states?.begin(() => this.#clock.currentTimeMillisUnsafe() - beganMs + 1)
     yield* nemesis.run(schedule)
 
     const alive = yield* this.#recover(cluster, nemesis)
@@ -197,6 +212,8 @@ export interface Options {
   readonly record?: boolean
   /** Whether the day ends at its first violation, or at the first one that matches. Default: false. */
   readonly endsAtViolation?: boolean | RegExp
+  /** Whether the verdict lists the abstract states of the day. Default: false. */
+  readonly observes?: boolean
 }
 
 /** Simulates a day in a world of its own. The same plan always gives the same day, down to the last event. */
@@ -204,11 +221,11 @@ export const live: (
   plan: Plan,
   options?: Options,
 ) => Effect.Effect<Lived, Simulation.InvalidOptions> = Effect.fnUntraced(function* (plan, options = {}) {
-  const { endsAtViolation = false, record = false } = options
+  const { record = false } = options
   const { durationMs, schedule, seed, setup, subject } = plan
   let day: Day | undefined
   const program = Effect.flatMap(Clock.Clock, (clock) => {
-    day = new Day(plan, clock, endsAtViolation)
+    day = new Day(plan, clock, options)
     return day.program
   })
   // Nodes log the crashes of their roles, which happen on every day.
@@ -228,6 +245,7 @@ export const live: (
   const verdict = {
     subject: subject.name,
     seed,
+    ...plan.small && { small: true },
     ...subject.nodeCount === undefined ? {} : { nodes: subject.nodeCount },
     mix: JSON.parse(JSON.stringify(setup.mix)),
     schedule,
@@ -238,6 +256,7 @@ export const live: (
     restartMs: day?.restartMs ?? 0,
     simulatedMs: Math.round(elapsedMs),
     digest,
+    ...day?.states && { states: [...day.states.reached] },
   }
   return { verdict, trace, told: (record ? day?.told?.() : undefined) ?? { operations: [], wrong: [] } }
 })

@@ -44,11 +44,11 @@ export const shell = (words: ReadonlyArray<string>): string => words.map(quoted)
 export const command = (
   program: ReadonlyArray<string>,
   { kind, name }: Plan["subject"],
-  { nodes, schedule, seed }: Verdict.Verdict,
+  { nodes, schedule, seed, small }: Verdict.Verdict,
   file: string,
 ): string => {
   const subject = [`--${kind}`, name, ...nodes === undefined ? [] : ["--nodes", String(nodes)]]
-  const day = ["--seed", String(seed), "--schedule", JSON.stringify(schedule)]
+  const day = ["--seed", String(seed), ...small ? ["--small"] : [], "--schedule", JSON.stringify(schedule)]
   return shell([...program, "simulate", ...subject, ...day, "--trace", file])
 }
 
@@ -64,7 +64,7 @@ const wentWrongMs = ({ operations, wrong }: ClientOperations, { violations: [fir
 export const trace: (plan: Plan) => Effect.Effect<readonly [verdict: Verdict.Verdict, trace: string]> = Effect
   .fnUntraced(function* (plan) {
     const { told, trace, verdict } = yield* Effect.orDie(live(plan, { record: true }))
-    const title = `${verdict.subject}, seed ${verdict.seed}`
+    const title = Verdict.nameOf(verdict)
     const members = plan.setup.nodes
     if (Verdict.isPassed(verdict)) {
       return [verdict, Trace.encode(fromEntries(trace, { title, members, operations: told.operations }))]

@@ -5,13 +5,17 @@
  */
 import { Effect, Random } from "effect"
 import { Aim } from "../faults/mod.ts"
+import * as Rounds from "../faults/Rounds.ts"
 import type { Schedule } from "../faults/Schedule.ts"
+import { IsSmallDay } from "./chance.ts"
 import type { Setup, Subject } from "./Subject.ts"
 
 /** The plan of a day, which can be simulated again and again. */
 export interface Plan {
   readonly subject: Subject
   readonly seed: number
+  /** Whether it is the small day of this seed. Default: false. */
+  readonly small?: boolean
   readonly setup: Setup
   readonly schedule: Schedule
   /** How long faults strike, in virtual milliseconds. */
@@ -21,22 +25,38 @@ export interface Plan {
 /** How long faults strike unless a day says otherwise, in virtual milliseconds. */
 export const usualDurationMs = 60_000
 
+/** How long they strike on a small day, at most, and after the point from which one is varied. */
+const [smallDurationMs, variedMs] = [6000, 3000]
+
 /** Options for planning a day. */
 export interface Options {
   /** How long faults strike, in virtual milliseconds. Default: 60,000. */
   readonly durationMs?: number
   /** The faults, instead of those that the seed draws. */
   readonly schedule?: Schedule
+  /** Whether to plan the small day of the seed: a few seconds of many conflicts, and faults in rounds. Default: false. */
+  readonly small?: boolean
+  /** Replaces the faults of a small day from this time on. Each number gives other ones. */
+  readonly variation?: { readonly number: number; readonly fromMs: number }
 }
+
+const seeded = (seed: string): Effect.Effect<Random.Random> => Random.withSeed(Effect.service(Random.Random), seed)
 
 /** Plans a day. The setup does not depend on the schedule, so a day can be repeated with a smaller one. */
 export const plan: (subject: Subject, seed: number, options?: Options) => Effect.Effect<Plan> = Effect.fnUntraced(
-  function* (subject, seed, { durationMs = usualDurationMs, schedule } = {}) {
-    const setup = yield* Random.withSeed(subject.draw, `mix of ${subject.name} ${seed}`)
-    const random = yield* Random.withSeed(Effect.service(Random.Random), `schedule of ${subject.name} ${seed}`)
+  function* (subject, seed, { durationMs: longMs = usualDurationMs, schedule: given, small = false, variation } = {}) {
+    const name = `${small ? "small " : ""}${subject.name} ${seed}`
+    const setup = yield* Random.withSeed(Effect.provideService(subject.draw, IsSmallDay, small), `mix of ${name}`)
     const { bears, liarCount: liars } = subject
+    const durationMs = small ? Math.min(longMs, smallDurationMs) : longMs
     const options = { nodes: setup.nodes, durationMs, bears, ...setup.limits, ...liars !== undefined && { liars } }
-    const drawn = subject.scenarios?.(setup.nodes, liars).schedule(seed) ?? Aim.schedule(random, options)
-    return { subject, seed, setup, durationMs, schedule: schedule ?? drawn }
+    const schedule = given ?? subject.scenarios?.(setup.nodes, liars).schedule(seed) ??
+      (small ? Rounds : Aim).schedule(yield* seeded(`schedule of ${name}`), options)
+    const day = { subject, seed, ...small && { small }, setup, durationMs, schedule }
+    if (variation === undefined) return day
+    const { fromMs, number } = variation
+    const random = yield* seeded(`variation ${number} of ${name}`)
+    const longer = { ...options, durationMs: Math.min(longMs, fromMs + variedMs) }
+    return { ...day, schedule: Rounds.vary(random, schedule, fromMs, longer) }
   },
 )

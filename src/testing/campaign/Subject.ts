@@ -82,6 +82,8 @@ export interface Stage {
   readonly situations: Situations<string>
   /** Reports a violation. Default: of safety, and at this moment. */
   readonly violated: (violation: string, kind?: Violation["kind"], atMs?: number) => void
+  /** Reports that a bound on cost is exceeded. Without it, report that as a violation of liveness. */
+  readonly exceeded?: (bound: string) => void
 }
 
 /** A running subject. */

@@ -10,6 +10,8 @@ import { Schedule } from "../faults/Schedule.ts"
 /** Something that must not happen: a wrong result, a lack of progress, or a defect that stopped the day. */
 export const Violation = Schema.Struct({
   kind: Schema.Literals(["safety", "liveness", "defect"]),
+  /** Set if it only exceeds a bound on cost, such as that on traffic. Its kind is then `liveness`. */
+  isCost: Schema.optionalKey(Schema.Literal(true)),
   /** When it was observed, in virtual milliseconds since the day began. */
   atMs: Schema.Finite,
   what: Schema.String,
@@ -27,6 +29,8 @@ const counts = Schema.Record(Schema.String, Schema.Natural)
 export const Verdict = Schema.Struct({
   subject: Schema.String,
   seed: Schema.Int,
+  /** Whether it is the small day of its seed. */
+  small: Schema.optionalKey(Schema.Boolean),
   /** The number of nodes, if it was fixed. */
   nodes: Schema.optionalKey(Schema.Int),
   /** The drawn settings, apart from the faults. */
@@ -45,14 +49,25 @@ export const Verdict = Schema.Struct({
   simulatedMs: Schema.Finite,
   /** A digest of everything that happened. Equal days have equal digests. */
   digest: Schema.Int,
+  /** If they were asked for: the signature of each abstract state, and how many milliseconds of faults led to it. */
+  states: Schema.optionalKey(Schema.Array(Schema.Tuple([Schema.Int, Schema.Finite]))),
 })
 export type Verdict = typeof Verdict.Type
 
 /** Whether the day had no violations. */
 export const isPassed = ({ violations }: Verdict): boolean => violations.length === 0
 
+/** Whether the day did nothing wrong but exceed a bound on cost. */
+export const isOnlyCostly = ({ violations }: Verdict): boolean =>
+  violations.length > 0 && violations.every(({ isCost }) => isCost)
+
+/** Names a day, for example `raft, seed 7 (small)`. */
+export const nameOf = ({ seed, small, subject }: Pick<Verdict, "seed" | "small" | "subject">): string =>
+  `${subject}, seed ${seed}${small ? " (small)" : ""}`
+
 /** Describes a violation, for example `at 1200 ms (safety): both a and b lead in 3.a`. */
-export const format = ({ atMs, kind, what }: Violation): string => `at ${Math.round(atMs)} ms (${kind}): ${what}`
+export const format = ({ atMs, isCost, kind, what }: Violation): string =>
+  `at ${Math.round(atMs)} ms (${isCost ? "cost" : kind}): ${what}`
 
 /** Lists what was judged, and then what was not. */
 export const formatJudged = (judged: Judged): ReadonlyArray<string> => {

@@ -10,7 +10,7 @@ import { live } from "./Day.ts"
 import { plan } from "./Plan.ts"
 import { withLiars, withNodeCount, type WrongLiars, type WrongNodeCount } from "./sizes.ts"
 import type { Subject } from "./Subject.ts"
-import { Verdict } from "./Verdict.ts"
+import { nameOf, Verdict } from "./Verdict.ts"
 
 /** A day to simulate. */
 export const Task = Schema.Struct({
@@ -24,6 +24,11 @@ export const Task = Schema.Struct({
   nodes: Schema.optionalKey(Schema.Int),
   /** The number of liars, instead of the one that the seed draws. */
   liars: Schema.optionalKey(Schema.Int),
+  /** As in `Plan.Options`. */
+  small: Schema.optionalKey(Schema.Boolean),
+  variation: Schema.optionalKey(Schema.Struct({ number: Schema.Int, fromMs: Schema.Finite })),
+  /** As in `Day.Options`. */
+  observes: Schema.optionalKey(Schema.Boolean),
 })
 export type Task = typeof Task.Type
 
@@ -51,11 +56,13 @@ const inMinutes = (ms: number): string => `${Math.round(ms / 60_000)} minutes`
 export class DayUnfinished extends Schema.TaggedError<DayUnfinished>()("DayUnfinished", {
   subject: Schema.String,
   seed: Schema.Int,
+  small: Schema.optionalKey(Schema.Boolean),
   limitMs: Schema.Finite,
 }) {
   override get message(): string {
-    return `${this.subject}, seed ${this.seed}, did not end within ${inMinutes(this.limitMs)} of real time. ` +
-      `Look for a handler or a workload that loops for ever. To repeat the day, pass --from ${this.seed} --seeds 1`
+    const flags = this.small ? `--seed ${this.seed} --small` : `--from ${this.seed} --seeds 1`
+    return `${nameOf(this)}, did not end within ${inMinutes(this.limitMs)} of real time. ` +
+      `Look for a handler or a workload that loops for ever. To repeat the day, pass ${flags}`
   }
 }
 
@@ -79,7 +86,7 @@ export const alone = (subjects: ReadonlyArray<Subject>): WorkerPool => ({
     const found = yield* find(subjects, name)
     const sized = nodes === undefined || nodes === found.nodeCount ? found : yield* withNodeCount(found, nodes)
     const subject = liars === undefined ? sized : yield* withLiars(sized, liars)
-    const { verdict } = yield* Effect.orDie(live(yield* plan(subject, seed, options)))
+    const { verdict } = yield* Effect.orDie(live(yield* plan(subject, seed, options), options))
     return verdict
   }),
 })
@@ -106,8 +113,7 @@ export const processes: (
       )
       const verdict = yield* Effect.mapError(
         Effect.andThen(worker.say(task), worker.hear(Verdict)),
-        ({ command, problem }) =>
-          new Process.ProcessFailed({ command, problem: `${task.subject}, seed ${task.seed}: ${problem}` }),
+        ({ command, problem }) => new Process.ProcessFailed({ command, problem: `${nameOf(task)}: ${problem}` }),
       )
       next = Effect.succeed(worker)
       return verdict
@@ -126,12 +132,13 @@ export const withDeadline = (
 ): WorkerPool => ({
   size,
   live: (task) => {
-    const { durationMs, seed, subject } = task
+    const { durationMs, seed, small, subject } = task
     const limitMs = 10 * Math.max(durationMs, 60_000)
     const slowMs = limitMs / 20
-    const notice = `${subject}, seed ${seed}, has not ended after ${Math.round(slowMs / 1000)} s; ` +
+    const notice = `${nameOf(task)}, has not ended after ${Math.round(slowMs / 1000)} s; ` +
       `waiting for up to ${inMinutes(limitMs)}`
-    const giveUp = Effect.delay(Effect.fail(new DayUnfinished({ subject, seed, limitMs })), limitMs - slowMs)
+    const unfinished = Effect.failSync(() => new DayUnfinished({ subject, seed, ...small && { small }, limitMs }))
+    const giveUp = Effect.delay(unfinished, limitMs - slowMs)
     return Effect.raceFirst(
       live(task),
       Effect.andThen(Effect.delay(Effect.suspend(() => onSlow(notice)), slowMs), giveUp),

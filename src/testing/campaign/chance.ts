@@ -3,8 +3,20 @@
  *
  * @module
  */
-import { Clock, Effect, Random } from "effect"
+import { Clock, Context, Effect, Random } from "effect"
 import { Link } from "../../network/mod.ts"
+
+/**
+ * Whether the day that a subject draws is a small one. That lasts a few seconds, so it should have few nodes, rows and
+ * clients, and many conflicts.
+ */
+export const IsSmallDay: Context.Reference<boolean> = Context.Reference("synod/campaign/IsSmallDay", {
+  defaultValue: () => false,
+})
+
+/** Draws in one way for a long day, and in another for a small one. */
+export const bySize = <A>(long: Effect.Effect<A>, small: Effect.Effect<A>): Effect.Effect<A> =>
+  Effect.flatMap(IsSmallDay, (isSmall) => isSmall ? small : long)
 
 /** One of the arguments. Repeat an argument to make it more likely. */
 export const oneOf = <A>(...all: readonly [A, ...ReadonlyArray<A>]): Effect.Effect<A> => Random.choice(all)
@@ -33,8 +45,8 @@ export interface DutyCycle {
 
 /** Draws the rhythm of a day. Half of all days have no quiet periods. */
 export const drawDutyCycle: Effect.Effect<DutyCycle> = Effect.all({
-  busyMs: oneOf(1000, 3000, 10_000),
-  quietMs: oneOf(0, 0, 0, 2000, 5000, 30_000),
+  busyMs: bySize(oneOf(1000, 3000, 10_000), oneOf(300, 1500, 3000)),
+  quietMs: bySize(oneOf(0, 0, 0, 2000, 5000, 30_000), oneOf(0, 0, 700, 2000)),
 })
 
 /** Waits until the current quiet period is over. Returns at once if there is none. */

@@ -77,7 +77,8 @@ export type NodeSituation = typeof nodeSituations[number]
 export const ignoringUndeclared = (stage: Stage): Stage => {
   const declared = new Set(Object.keys(stage.situations.counts))
   const reached = (name: string) => declared.has(name) ? stage.situations.reached(name) : undefined
-  return { situations: Object.assign(new Situations<string>([]), { reached }), violated: stage.violated }
+  const { exceeded, violated } = stage
+  return { situations: Object.assign(new Situations<string>([]), { reached }), violated, ...exceeded && { exceeded } }
 }
 
 /** The situations that the faults of a log should bring about. */

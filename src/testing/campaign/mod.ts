@@ -5,6 +5,7 @@
  */
 export { bank } from "./bank/subject.ts"
 export * as Campaign from "./Campaign.ts"
+export { IsSmallDay } from "./chance.ts"
 export * as CommitProtocols from "./commitProtocols.ts"
 export { ofCommit } from "./commit.ts"
 export { ofConsensus } from "./consensus/subject.ts"

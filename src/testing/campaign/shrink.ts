@@ -5,7 +5,8 @@
  */
 import { Clock, Effect } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
-import { Schedule, Shrink } from "../faults/mod.ts"
+import { Shrink } from "../faults/mod.ts"
+import { endOf, idleAt, isIdle, type Schedule } from "../faults/Schedule.ts"
 import type { Verdict } from "./Verdict.ts"
 import type { Failure, WorkerPool } from "./WorkerPool.ts"
 
@@ -18,27 +19,14 @@ export interface Shrunk {
 }
 
 /** The kind of the first violation. A day that fails with another kind is a different finding. */
-const kindOf = ({ violations }: Verdict): string | undefined => violations[0]?.kind
-
-/** A strike that disturbs no message. A day heals its nodes after its last strike, so this one only sets that time. */
-const idleAt = (atMs: number): Schedule.Strike => ({
-  atMs,
-  forMs: 0,
-  fault: { _tag: "Disturb", directions: [], minDelayMs: 0, maxDelayMs: 0, loss: 0, duplication: 0, reordering: 0 },
-})
-
-/** Whether a strike does nothing but keep the day going. */
-export const isIdle = ({ fault }: Schedule.Strike): boolean =>
-  fault._tag === "Disturb" && fault.directions !== "all" && fault.directions.length === 0
-
-/** When the last fault of a schedule begins or ends. */
-export const endOf = (schedule: Schedule.Schedule): number => Schedule.moments(schedule).at(-1)?.atMs ?? 0
+const kindOf = ({ violations }: Verdict): string | undefined =>
+  violations.length === 0 ? undefined : violations.find(({ isCost }) => !isCost)?.kind ?? "cost"
 
 /**
  * Shrinks a schedule. The strike that ends last may then be needed only because it makes the day long enough. If so, an
  * idle one takes its place, and its time is halved for as long as the day still fails.
  */
-function* shrinkDay(schedule: Schedule.Schedule): Shrink.Search {
+function* shrinkDay(schedule: Schedule): Shrink.Search {
   const least = yield* Shrink.shrink(schedule)
   const endMs = endOf(least)
   const last = least.strikes.findLast((strike) => endOf({ ...least, strikes: [strike] }) === endMs)
@@ -71,8 +59,8 @@ export const shrink: <E = never, R = never>(
   const { maxTrials = 400, told = () => Effect.void, withinMs = Infinity } = options
   const clock = yield* Clock.Clock
   const endsAtMs = monotonicMs(clock) + withinMs
-  const { nodes, schedule, seed, subject } = failed
-  const day = { subject, seed, durationMs, ...nodes === undefined ? {} : { nodes } }
+  const { nodes, schedule, seed, small, subject } = failed
+  const day = { subject, seed, durationMs, ...small && { small }, ...nodes === undefined ? {} : { nodes } }
   const search = shrinkDay(schedule)
   let verdict = failed
   let trials = 0

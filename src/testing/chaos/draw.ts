@@ -34,6 +34,7 @@ const never: { readonly [Tag in Fault.Fault["_tag"]]?: string } = {
   TearWrite: "the middle of a sync cannot be hit from outside; crash the node at any moment, or simulate it instead",
   SkipWrites:
     "a real disk does not skip single writes; simulate it instead, or give the node a twin, which forgets too",
+  Withhold: "a proxy cannot tell one kind of message from another; simulate it instead",
   Replay: aimed,
   CrashOnCue: aimed,
   PartitionOnCue: aimed,

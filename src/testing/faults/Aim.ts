@@ -2,79 +2,19 @@
  * Draws aimed faults. A fault at a random time seldom hits the few milliseconds in which a protocol is vulnerable, and
  * most bugs need several such hits in a row.
  *
- * A run is divided into episodes. In each, one fault keeps deposing leaders, and a few others disturb the elections
- * that follow.
- *
  * @module
  */
 import type { Random } from "effect"
-import type { NodeId } from "../../model/NodeId.ts"
 import { Dice } from "./Dice.ts"
 import * as Draw from "./Draw.ts"
-import { type Aim, classOf, type Fault, isLie } from "./Fault.ts"
+import { episodeWithin } from "./episodes.ts"
+import { classOf, isLie } from "./Fault.ts"
 import type { Schedule, Strike } from "./Schedule.ts"
 
 /** The share of all runs that have aimed faults. */
 const aimedShare = 2 / 3
 
 const [minEpisodeMs, maxEpisodeMs] = [5000, 15_000]
-
-/** Long enough for the other nodes to begin an election, at usual timeouts. Mostly they finish it too. */
-const longMs = (dice: Dice): number => dice.spread(600, 4000)
-
-/** Short enough for a node to come back in the middle of the same exchange. */
-const shortMs = (dice: Dice): number => dice.spread(1, 30)
-
-/** A leader at work. */
-const atLeader = (dice: Dice): Aim =>
-  dice.oneOf<Aim>(
-    { cue: "decides as a leader", likelihood: 1, lastsMs: longMs(dice) },
-    { cue: "decides as a leader", likelihood: 0.4, lastsMs: longMs(dice) },
-    { cue: "sends as a leader", likelihood: dice.oneOf(0.02, 0.1), lastsMs: longMs(dice) },
-  )
-
-const atElected = (dice: Dice): Aim => ({ cue: "is elected", likelihood: 0.5, lastsMs: longMs(dice) })
-
-/** Any node that takes a step in an election, a recovery or another rare exchange. */
-const atRareStep = (dice: Dice, lastsMs: number): Aim => ({
-  cue: dice.oneOf("sends a new kind of message", "sends a new kind of message", "changes its mode"),
-  selection: dice.below(1000),
-  likelihood: dice.oneOf(0.3, 0.7),
-  lastsMs,
-})
-
-/** Draws the faults of an episode, whether or not the subject tolerates them. */
-const episode = (dice: Dice, nodes: ReadonlyArray<NodeId>, faulty: ReadonlyArray<NodeId>): ReadonlyArray<Fault> => {
-  const crash = (aim: Aim): Fault => ({ _tag: "CrashOnCue", ...aim, among: nodes, disk: "kept" })
-  const partition = (aim: Aim): Fault => ({ _tag: "PartitionOnCue", ...aim })
-  const pause = (aim: Aim): Fault => ({ _tag: "PauseOnCue", ...aim })
-  const deposing = dice.oneOf(partition, partition, partition, partition, crash, pause)(atLeader(dice))
-  const disturbing: ReadonlyArray<readonly [likelihood: number, fault: Fault]> = [
-    [0.5, dice.oneOf(partition, partition, partition, crash)(atElected(dice))],
-    [0.6, { _tag: "CrashOnCue", ...atRareStep(dice, shortMs(dice)), among: faulty, disk: "lost" }],
-    [0.5, crash(atRareStep(dice, shortMs(dice)))],
-    [0.2, dice.oneOf(partition, pause)(atRareStep(dice, dice.spread(20, 2000)))],
-    [0.4, { _tag: "Collide", likelihood: dice.oneOf(0.5, 1), lastsMs: dice.spread(100, 700) }],
-    [0.5, { _tag: "Replay", original: "delivered", likelihood: dice.oneOf(0.3, 1) }],
-    [0.2, { _tag: "Replay", original: "held", likelihood: dice.oneOf(0.1, 0.3) }],
-    [0.3, {
-      _tag: "Disturb",
-      directions: "all",
-      minDelayMs: 0,
-      maxDelayMs: dice.oneOf(10, 50),
-      loss: dice.oneOf(0, 0.2),
-      duplication: dice.oneOf(0.3, 0.7),
-      reordering: dice.oneOf(0, 1),
-    }],
-  ]
-  return [deposing, ...disturbing.flatMap(([likelihood, fault]) => dice.isDrawn(likelihood) ? [fault] : [])]
-}
-
-const isTolerated = (fault: Fault, { bears, canLoseDisks, nodes }: Draw.Options): boolean => {
-  if (!bears.includes(classOf(fault._tag))) return false
-  if (fault._tag === "CrashOnCue") return fault.among.length > 0 && (fault.disk === "kept" || canLoseDisks)
-  return fault._tag === "PauseOnCue" || nodes.length > 1
-}
 
 /** Draws a schedule as `Draw.schedule` does, and on most runs replaces most of its strikes with aimed ones. Lies stay. */
 export const schedule = (random: Random.Random, options: Draw.Options): Schedule => {
@@ -86,10 +26,7 @@ export const schedule = (random: Random.Random, options: Draw.Options): Schedule
   const aimed: Array<Strike> = []
   for (let atMs = 0; atMs < durationMs;) {
     const forMs = Math.min(dice.spread(minEpisodeMs, maxEpisodeMs), durationMs - atMs)
-    const faults = episode(dice, nodes, faulty).filter((fault) => isTolerated(fault, options))
-    // Each of these keeps one node down at a time.
-    const tooMany = faults.filter(({ _tag }) => _tag === "CrashOnCue").slice(maxDown)
-    for (const fault of faults) if (!tooMany.includes(fault)) aimed.push({ atMs, forMs, fault })
+    for (const fault of episodeWithin(dice, faulty, options)) aimed.push({ atMs, forMs, fault })
     atMs += forMs + dice.below(1000)
   }
   // A cluster that random faults keep from working gives no cues. Other crashes could take too many nodes down.

@@ -8,43 +8,11 @@
  * @module
  */
 import type { Random } from "effect"
-import type { NodeId } from "../../model/NodeId.ts"
 import { Dice } from "./Dice.ts"
-import { classOf } from "./Fault.ts"
-import { addLies, type Kind, kinds, type LyingOptions } from "./Kinds.ts"
+import { addLies, isTolerated, type Kind, kinds, type Options } from "./Kinds.ts"
 import { beginnings, type Schedule, type Strike } from "./Schedule.ts"
 
-/** The nodes, the length of the run, and the faults that the subject claims to tolerate. */
-export interface Options extends LyingOptions {
-  /**
-   * How many nodes may suffer faults that only a minority may have: faults that never end, lost or damaged disks, and
-   * lies.
-   */
-  readonly canLose: number
-  /** The nodes that are never among them, such as a leader that nobody replaces. Default: none. */
-  readonly needed?: ReadonlyArray<NodeId>
-  /** Whether a node can rejoin after losing its disk. */
-  readonly canLoseDisks: boolean
-  /** How many nodes may be down at once. */
-  readonly maxDown: number
-  /** How far a clock's rate may differ from 1. Must be below 1; 0 turns drift off. */
-  readonly maxDrift: number
-}
-
-/** Whether this kind of fault may occur in the run at all. */
-const isTolerated = ({ isLocal, tag, takes }: Kind, options: Options): boolean => {
-  const { bears, canLose, canLoseDisks, maxDown, maxDrift, nodes } = options
-  if (tag === "Drift" && maxDrift === 0) return false
-  if (!isLocal && nodes.length < 2) return false
-  switch (takes) {
-    case "nothing":
-      return bears.includes(classOf(tag))
-    case "node":
-      return maxDown > 0 && bears.includes(classOf(tag))
-    case "disk":
-      return maxDown > 0 && canLose > 0 && canLoseDisks
-  }
-}
+export type { Options }
 
 /** A kind of fault that is on in this run, with its relative frequency and its longest duration. */
 interface Rated {

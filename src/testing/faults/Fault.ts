@@ -32,6 +32,7 @@ export type Cue = typeof cues[number]
 const node = { node: NodeId }
 const likely = { node: NodeId, likelihood: Likelihood }
 const direction = { from: NodeId, to: NodeId }
+const directions = Schema.Union([Schema.Literal("all"), Schema.Array(Schema.Tuple([NodeId, NodeId]))])
 const disk = Schema.Literals(["kept", "lost"])
 const lasting = { likelihood: Likelihood, lastsMs: Milliseconds }
 
@@ -113,12 +114,19 @@ export const Fault = Schema.Union([
   Schema.TaggedStruct("LoseRecord", node),
   /** Messages in these directions, or in all, are delayed by a random time, lost, duplicated or reordered. */
   Schema.TaggedStruct("Disturb", {
-    directions: Schema.Union([Schema.Literal("all"), Schema.Array(Schema.Tuple([NodeId, NodeId]))]),
+    directions,
     minDelayMs: Milliseconds,
     maxDelayMs: Milliseconds,
     loss: Likelihood,
     duplication: Likelihood,
     reordering: Likelihood,
+  }),
+  /** About a third of all kinds of messages in these directions wait until the fault ends. The others overtake them. */
+  Schema.TaggedStruct("Withhold", {
+    directions,
+    /** Each number selects another third. */
+    selection: Schema.Natural,
+    afterwards: Schema.Literals(["delivered", "lost"]),
   }),
   /** Messages in this direction wait until the fault ends. */
   Schema.TaggedStruct("Clog", direction),
@@ -151,6 +159,7 @@ const classes: { readonly [Tag in Fault["_tag"]]: FaultClass } = {
   OmitSends: "omission",
   OmitReceives: "omission",
   Disturb: "omission",
+  Withhold: "omission",
   Cut: "omission",
   Partition: "omission",
   PartitionOnCue: "omission",
@@ -186,6 +195,7 @@ export const nodesOf = (fault: Fault, all: ReadonlyArray<NodeId>): ReadonlyArray
     case "Cut":
       return [fault.from, fault.to]
     case "Disturb":
+    case "Withhold":
       return fault.directions === "all" ? all : [...new Set(fault.directions.flat())]
     case "Partition":
       // A node that is in no group reaches nobody.
@@ -207,6 +217,9 @@ const percent = (likelihood: number): string => `${Math.round(likelihood * 100)}
 const formatAim = (who: string, { cue, lastsMs, likelihood, selection }: Aim, what: string): string =>
   `when ${who} ${cue}${selection === undefined ? "" : ` (selection ${selection})`}, ` +
   `it is ${what} for ${lastsMs} ms, ${percent(likelihood)} of the time`
+
+const formatDirections = (all: typeof directions.Type): string =>
+  all === "all" ? "everywhere" : all.map(([from, to]) => `${from} to ${to}`).join(", ")
 
 const formatLie = (fault: Lie): string => {
   switch (fault._tag) {
@@ -259,13 +272,12 @@ export const format = (fault: Fault): string => {
         : `a write of ${fault.node} overwrites another record`
     case "LoseRecord":
       return `a record on the disk of ${fault.node} cannot be read`
-    case "Disturb": {
-      const where = fault.directions === "all"
-        ? "everywhere"
-        : fault.directions.map(([from, to]) => `${from} to ${to}`).join(", ")
-      return `${where}: ${fault.minDelayMs} to ${fault.maxDelayMs} ms delay, ${percent(fault.loss)} lost, ` +
-        `${percent(fault.duplication)} duplicated, ${percent(fault.reordering)} reordered`
-    }
+    case "Disturb":
+      return `${formatDirections(fault.directions)}: ${fault.minDelayMs} to ${fault.maxDelayMs} ms delay, ` +
+        `${percent(fault.loss)} lost, ${percent(fault.duplication)} duplicated, ${percent(fault.reordering)} reordered`
+    case "Withhold":
+      return `${formatDirections(fault.directions)}: some kinds of messages (selection ${fault.selection}) ` +
+        (fault.afterwards === "lost" ? "are lost" : "wait")
     case "Clog":
       return `messages from ${fault.from} to ${fault.to} wait`
     case "Cut":

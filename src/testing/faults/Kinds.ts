@@ -134,6 +134,48 @@ export const kinds: ReadonlyArray<Kind> = [
   local("LoseRecord", "disk", (_, node) => ({ _tag: "LoseRecord", node })),
 ]
 
+/** It needs a next round to build on it, so only schedules of rounds have it. */
+export const withholding: Kind = between("Withhold", (dice, node, nodes) => ({
+  _tag: "Withhold",
+  directions: dice.isDrawn(1 / 4)
+    ? directionsOf(nodes).filter(([, to]) => to !== node)
+    : someDirections(dice, node, nodes),
+  selection: dice.below(1000),
+  afterwards: dice.oneOf("delivered", "lost"),
+}))
+
+/** The nodes, the length of the run, and the faults that the subject claims to tolerate. */
+export interface Options extends LyingOptions {
+  /**
+   * How many nodes may suffer faults that only a minority may have: faults that never end, lost or damaged disks, and
+   * lies.
+   */
+  readonly canLose: number
+  /** The nodes that are never among them, such as a leader that nobody replaces. Default: none. */
+  readonly needed?: ReadonlyArray<NodeId>
+  /** Whether a node can rejoin after losing its disk. */
+  readonly canLoseDisks: boolean
+  /** How many nodes may be down at once. */
+  readonly maxDown: number
+  /** How far a clock's rate may differ from 1. Must be below 1; 0 turns drift off. */
+  readonly maxDrift: number
+}
+
+/** Whether this kind of fault may occur in the run at all. */
+export const isTolerated = ({ isLocal, tag, takes }: Kind, options: Options): boolean => {
+  const { bears, canLose, canLoseDisks, maxDown, maxDrift, nodes } = options
+  if (tag === "Drift" && maxDrift === 0) return false
+  if (!isLocal && nodes.length < 2) return false
+  switch (takes) {
+    case "nothing":
+      return bears.includes(classOf(tag))
+    case "node":
+      return maxDown > 0 && bears.includes(classOf(tag))
+    case "disk":
+      return maxDown > 0 && canLose > 0 && canLoseDisks
+  }
+}
+
 // ---------------------------------------------------------------------------------------------------------------------
 // Draws the liars of a run, and their lies. Liars work together: in each episode, all of them tell the same kinds of lies.
 

@@ -70,6 +70,20 @@ export const moments = ({ strikes }: Schedule): ReadonlyArray<Moment> =>
     })
   ).sort((one, other) => one.atMs - other.atMs)
 
+/** A strike that disturbs no message. A day heals its nodes after its last strike, so this one only sets that time. */
+export const idleAt = (atMs: number): Strike => ({
+  atMs,
+  forMs: 0,
+  fault: { _tag: "Disturb", directions: [], minDelayMs: 0, maxDelayMs: 0, loss: 0, duplication: 0, reordering: 0 },
+})
+
+/** Whether a strike does nothing but keep the day going. */
+export const isIdle = ({ fault }: Strike): boolean =>
+  fault._tag === "Disturb" && fault.directions !== "all" && fault.directions.length === 0
+
+/** When the last fault of a schedule begins or ends. */
+export const endOf = (schedule: Schedule): number => moments(schedule).at(-1)?.atMs ?? 0
+
 /** The nodes that a permanent fault affects, out of `all` nodes. */
 export const doomed = ({ strikes }: Schedule, all: ReadonlyArray<NodeId>): ReadonlyArray<NodeId> => {
   const hit = new Set(strikes.flatMap(({ fault, forMs }) => forMs === undefined ? nodesOf(fault, all) : []))

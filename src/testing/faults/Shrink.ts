@@ -24,6 +24,8 @@ const milder = (fault: Fault): ReadonlyArray<Fault> => {
         { ...fault, minDelayMs: 0, maxDelayMs: 0 },
         ...fewerDirections(fault),
       ]
+    case "Withhold":
+      return fewerDirections(fault)
     case "Drift":
       return [{ ...fault, rate: 1 + Math.trunc((fault.rate - 1) * 50) / 100 }]
     case "Jump":
@@ -36,7 +38,7 @@ const milder = (fault: Fault): ReadonlyArray<Fault> => {
   }
 }
 
-const fewerDirections = (fault: Extract<Fault, { readonly _tag: "Disturb" }>): ReadonlyArray<Fault> => {
+const fewerDirections = (fault: Extract<Fault, { readonly _tag: "Disturb" | "Withhold" }>): ReadonlyArray<Fault> => {
   const { directions } = fault
   if (directions === "all") return []
   return directions.map((_, index) => ({ ...fault, directions: directions.toSpliced(index, 1) }))

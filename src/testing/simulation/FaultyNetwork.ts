@@ -22,7 +22,7 @@ import { type Fault, isLie } from "../faults/Fault.ts"
 import { Liar, type MessageLie } from "../faults/Liar.ts"
 import { ActiveSet } from "./ActiveSet.ts"
 import { Events, type Listen, notSimulated } from "./Events.ts"
-import { kindOf } from "./TriggeredFault.ts"
+import { isSelected, kindOf } from "./TriggeredFault.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // How the active network faults affect each direction between two nodes.
@@ -30,13 +30,16 @@ import { kindOf } from "./TriggeredFault.ts"
 /** A fault of the links between nodes. */
 type LinkFault = Extract<
   Fault,
-  { readonly _tag: "OmitSends" | "OmitReceives" | "Disturb" | "Clog" | "Cut" | "Partition" }
+  { readonly _tag: "OmitSends" | "OmitReceives" | "Disturb" | "Withhold" | "Clog" | "Cut" | "Partition" }
 >
+
+type Withhold = Extract<Fault, { readonly _tag: "Withhold" }>
 
 /** How messages in one direction are disturbed. Likelihoods are from 0 to 1. */
 interface LinkState {
   isCut: boolean
   isClogged: boolean
+  readonly withholds: Array<Withhold>
   /** The likelihood that a message is lost at one of its ends, besides the losses of the link. */
   omission: number
   /** Replaces the normal link, if set. */
@@ -50,6 +53,9 @@ const either = (one: number, other: number): number => 1 - (1 - one) * (1 - othe
 
 const applies = (ends: { readonly from: NodeId; readonly to: NodeId }, from: NodeId, to: NodeId): boolean =>
   ends.from === from && ends.to === to
+
+const includes = (directions: Withhold["directions"], from: NodeId, to: NodeId): boolean =>
+  directions === "all" || directions.some(([one, other]) => one === from && other === to)
 
 /** Adds the effect of a fault to one direction. */
 const addFault = (state: LinkState, fault: LinkFault, from: NodeId, to: NodeId): void => {
@@ -69,10 +75,13 @@ const addFault = (state: LinkState, fault: LinkFault, from: NodeId, to: NodeId):
     case "Partition":
       if (!fault.groups.some((group) => group.includes(from) && group.includes(to))) state.isCut = true
       return
+    case "Withhold":
+      if (includes(fault.directions, from, to)) state.withholds.push(fault)
+      return
     case "Disturb": {
       const { directions, duplication, loss, maxDelayMs, minDelayMs, reordering } = fault
-      const isHit = directions === "all" || directions.some(([one, other]) => one === from && other === to)
-      if (isHit) state.link = { delay: Link.uniform(minDelayMs, maxDelayMs), loss, duplication, reordering }
+      if (!includes(directions, from, to)) return
+      state.link = { delay: Link.uniform(minDelayMs, maxDelayMs), loss, duplication, reordering }
     }
   }
 }
@@ -87,7 +96,7 @@ const linkStatesOf = (
   nodeOf: (copy: NodeId) => NodeId,
 ): LinkStates => {
   const between = (from: NodeId, to: NodeId): LinkState => {
-    const state: LinkState = { isCut: false, isClogged: false, omission: 0, link: undefined }
+    const state: LinkState = { isCut: false, isClogged: false, withholds: [], omission: 0, link: undefined }
     for (const fault of faults) {
       const nameOf = (copy: NodeId) =>
         fault._tag === "Partition" && fault.groups.some((group) => group.includes(copy)) ? copy : nodeOf(copy)
@@ -286,8 +295,10 @@ class FaultyLinks {
   }
 
   #pass(envelope: Envelope, state: LinkState | undefined): void {
+    const withhold = state?.withholds.find(({ selection }) => isSelected(selection, kindOf(envelope.message)))
     if (state?.isCut) this.#options.lose(envelope, "partition")
-    else if (state?.isClogged) this.#clogged.push(envelope)
+    else if (withhold?.afterwards === "lost") this.#options.lose(envelope, "its kind is withheld")
+    else if (state?.isClogged || withhold !== undefined) this.#clogged.push(envelope)
     else this.#options.send(envelope)
   }
 

@@ -10,7 +10,7 @@ import type { NodeId } from "../../model/NodeId.ts"
 import type { TraceEvent } from "../../model/Trace.ts"
 import type { Dice } from "../faults/Dice.ts"
 import type { AimedFault, Cue, Fault } from "../faults/Fault.ts"
-import { foldValue } from "./Digest.ts"
+import { foldValue } from "../search/Digest.ts"
 
 /** A node gives a cue. `kind` is the tag of its new mode, of its message or of its event. */
 interface Trigger {
@@ -108,7 +108,7 @@ interface Injection {
 }
 
 /** Whether a selection includes a kind. It includes about one in three. */
-const isSelected = (selection: number, kind: string): boolean => (foldValue(selection, kind) >>> 8) % 3 === 0
+export const isSelected = (selection: number, kind: string): boolean => (foldValue(selection, kind) >>> 8) % 3 === 0
 
 /** An active aimed fault. */
 export class TriggeredFault {

@@ -61,6 +61,7 @@ describe("a fault", () => {
       ["Clog", "ab"],
       ["Cut", "ab"],
       ["Partition", "abcde"],
+      ["Withhold", "ab"],
       ["Replay", "abcde"],
       ["CrashOnCue", "ab"],
       ["PartitionOnCue", "abcde"],

@@ -104,13 +104,14 @@ const ofLogs: Times = { calmMs: electionTimeoutMs, idleSeconds: 1 }
 
 /** Judges the traffic since its count began, and then that of the idle cluster. The load must have stopped. */
 export const checkCalm = Effect.fnUntraced(
-  function* (traffic: Traffic, nodes: number, { violated }: Stage, { calmMs, idleSeconds }: Times = ofLogs) {
+  function* (traffic: Traffic, nodes: number, stage: Stage, { calmMs, idleSeconds }: Times = ofLogs) {
+    const { exceeded = (bound) => stage.violated(bound, "liveness") } = stage
     yield* Effect.sleep(calmMs)
     const ofData = traffic.excessOfData(nodes)
     traffic.begin()
     yield* Effect.sleep(idleSeconds * 1000)
     for (const excess of [ofData, traffic.excessWhileIdle(nodes, idleSeconds)]) {
-      if (excess !== undefined) violated(excess, "liveness")
+      if (excess !== undefined) exceeded(excess)
     }
   },
 )

@@ -17,7 +17,7 @@ import { between, calm, oneOf, sleepAbout } from "../chance.ts"
 import type { Stage, Tampering } from "../Subject.ts"
 import { combineWatchers, names, restarts, watchedCluster } from "../watchedCluster.ts"
 import { LogChecker } from "./Checker.ts"
-import { electionTimeoutMs, type LogConfig } from "./config.ts"
+import { electionTimeoutMs, lease, leaseOf, type LogConfig } from "./config.ts"
 import { appliedAfter, type ClientConfig, fromParts, isDue, nothingApplied, toParts } from "./LogClients.ts"
 import { Confirmations, Copies, quorumsOf, vocabularyOf, Votes } from "./replicaChecks.ts"
 import { Statements } from "./Statements.ts"
@@ -55,12 +55,6 @@ const liarClient = (node: NodeId, clientConfig: ClientConfig): Layer.Layer<never
       Effect.forever(Effect.catchTag(read(log, clientConfig), "Compacted", () => Effect.sleep(1))),
     )
   }))
-
-/** The lease options. `maxClockDrift` compares the slowest clock with the fastest one. */
-export const lease = (
-  { leaseMs, maxDrift }: Pick<LogConfig, "leaseMs" | "maxDrift">,
-): Partial<Pick<Options, "lease">> =>
-  leaseMs === null ? {} : { lease: { duration: leaseMs, maxClockDrift: 2 * maxDrift / (1 + maxDrift) } }
 
 const detectors = {
   "none": {},
@@ -114,12 +108,13 @@ export const startCluster = (
     const { isCommon, signs } = vocabularyOf(protocol)
     const own = isCommon ? quorumsOf(protocol, quorums) : quorums
     const isConfirmed = protocol.reads === "leased" || protocol.reads === "confirmed"
+    const leaseMs = leaseOf(protocol, config)?.durationMs ?? null
     // These count on what every replica says and holds.
     const amongCorrect = () => [
       new Copies(stage, protocol, { members, quorums: own }),
       new Votes(stage, protocol, options),
       ...isConfirmed
-        ? [new Confirmations(stage, protocol, { ...config, quorums: own, nowMs: () => monotonicMs(clock) })]
+        ? [new Confirmations(stage, protocol, { ...config, leaseMs, quorums: own, nowMs: () => monotonicMs(clock) })]
         : [],
     ]
     const watcher = combineWatchers(

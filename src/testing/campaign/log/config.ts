@@ -6,8 +6,8 @@
 import { Effect, Random } from "effect"
 import { type Claims, type LogClaims, toleratesByzantine } from "../../../protocols/Claims.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
-import type { Tuning } from "../../../protocols/log/settings.ts"
-import { drawDutyCycle, type DutyCycle, oneOf } from "../chance.ts"
+import { type Lease, type LeaseOptions, settle, type Tuning } from "../../../protocols/log/settings.ts"
+import { bySize, drawDutyCycle, type DutyCycle, IsSmallDay, oneOf } from "../chance.ts"
 import { drawSizes, type Sizes, spareOf } from "../sizes.ts"
 
 /** The longest time that a follower waits for its leader, as by default. */
@@ -28,10 +28,10 @@ export const boundMsOf = (claims: Claims, nodes: number): number =>
   boundMs + (toleratesByzantine(claims) ? claims.nodesThatMayFail(nodes) * 2 * 16 * electionTimeoutMs : 0)
 
 /** One to five nodes. Most bugs need three, and a miscounted quorum needs more. */
-const usualNodeCounts = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5] as const
+const usualNodeCounts = { long: [1, 2, 3, 3, 3, 3, 4, 5, 5, 5], small: [2, 3, 3, 3, 3, 3, 3, 4, 5, 5] } as const
 
 /** Room for one liar or for two, and now and then a node to spare. */
-const nodeCountsWithLiars = [4, 4, 4, 4, 4, 4, 5, 6, 7, 7] as const
+const nodeCountsWithLiars = { long: [4, 4, 4, 4, 4, 4, 5, 6, 7, 7], small: [4, 4, 4, 4, 4, 4, 4, 5] } as const
 
 /** The settings of a day. Times are in milliseconds. */
 export interface LogConfig extends Sizes {
@@ -58,9 +58,32 @@ export interface LogConfig extends Sizes {
 export const canLose = (claims: Claims, config: LogConfig): number =>
   config.canLoseDisks ? Math.min(spareOf(claims, config), 1) : spareOf(claims, config)
 
+/** The lease options. `maxClockDrift` compares the slowest clock with the fastest one. */
+export const lease = (
+  { leaseMs, maxDrift }: Pick<LogConfig, "leaseMs" | "maxDrift">,
+): { readonly lease?: LeaseOptions } =>
+  leaseMs === null ? {} : { lease: { duration: leaseMs, maxClockDrift: 2 * maxDrift / (1 + maxDrift) } }
+
+/** The lease that a protocol holds with these settings. A variant may have its own, whatever they say. */
+export const leaseOf = ({ engineOf, reads }: LogProtocol, config: LogConfig): Lease | null => {
+  if (reads !== "leased") return null
+  const options = Effect.runSync(settle(config.quorums, {}, lease(config)))
+  const { lease: own = options.lease } = engineOf(options)
+  return own
+}
+
+/** Clocks drift no more than the protocol's lease allows. */
+const withinLease = (protocol: LogProtocol, config: LogConfig): LogConfig => {
+  const allowed = leaseOf(protocol, config)?.maxClockDrift
+  return allowed === undefined || allowed >= 2 * config.maxDrift / (1 + config.maxDrift)
+    ? config
+    : { ...config, maxDrift: allowed / (2 - allowed) }
+}
+
 /** Draws settings that this protocol takes. Over good links, the nodes can handle the load. */
 export const drawLogConfig = (protocol: LogProtocol): Effect.Effect<LogConfig> =>
-  Effect.map(draw(protocol), (config) => {
+  Effect.map(draw(protocol), (drawn) => {
+    const config = withinLease(protocol, drawn)
     const phase1 = protocol.leastToElect?.(config.nodes) ?? 1
     return phase1 <= config.quorums.phase1
       ? config
@@ -70,7 +93,7 @@ export const drawLogConfig = (protocol: LogProtocol): Effect.Effect<LogConfig> =
 const draw: (claims: LogClaims) => Effect.Effect<LogConfig> = Effect.fnUntraced(function* (claims) {
   const { minority, nodes, quorums } = yield* drawSizes(
     claims,
-    toleratesByzantine(claims) ? nodeCountsWithLiars : usualNodeCounts,
+    (toleratesByzantine(claims) ? nodeCountsWithLiars : usualNodeCounts)[(yield* IsSmallDay) ? "small" : "long"],
   )
   return {
     nodes,
@@ -86,7 +109,7 @@ const draw: (claims: LogClaims) => Effect.Effect<LogConfig> = Effect.fnUntraced(
     },
     syncMs: yield* oneOf(0, 0, 1, 10),
     defects: yield* oneOf(0, 0, 0.0002),
-    thinkMs: yield* oneOf(100, 300, 1000),
+    thinkMs: yield* bySize(oneOf(100, 300, 1000), oneOf(50, 150, 500)),
     minority,
     maxDown: yield* oneOf(1, Math.floor(nodes / 2), nodes),
     maxDrift: yield* oneOf(0, 0.2),

@@ -1,0 +1,76 @@
+/**
+ * Draws short schedules in rounds. The faults of a round begin and end together, and the next round follows at once. So
+ * nodes get no time to repair what one round has left undone before the next one builds on it.
+ *
+ * As in PCT (Burckhardt and others, ASPLOS 2010), some messages wait behind all others, and which ones changes only at a
+ * few random points. A bug that needs three events in order then takes three lucky draws, however many messages there are.
+ *
+ * @module
+ */
+import type { Random } from "effect"
+import type { NodeId } from "../../model/NodeId.ts"
+import { Dice } from "./Dice.ts"
+import type { Options } from "./Draw.ts"
+import { episodeWithin } from "./episodes.ts"
+import { type Fault, isLie } from "./Fault.ts"
+import { addLies, isTolerated, type Kind, kinds, withholding } from "./Kinds.ts"
+import { idleAt, isIdle, type Schedule, type Strike } from "./Schedule.ts"
+
+interface Round {
+  readonly forMs: number
+  readonly faults: ReadonlyArray<Fault>
+}
+
+/** The kinds that decide who hears what. They are drawn more often than the others together. */
+const weights: { readonly [Tag in Fault["_tag"]]?: number } = { Withhold: 12, Partition: 8, Crash: 3, Pause: 2 }
+
+/** The kinds that are on in one run, each as often as its weight says. */
+const drawMix = (dice: Dice, options: Options): ReadonlyArray<Kind> =>
+  [...kinds, withholding].filter((kind) => isTolerated(kind, options))
+    .filter(({ tag }) => dice.isDrawn(tag in weights ? 3 / 4 : 1 / 3))
+    .flatMap((kind) => Array.from({ length: weights[kind.tag] ?? 1 }, () => kind))
+
+/** It lasts for a few messages, or for an election. */
+const drawRound = (dice: Dice, mix: ReadonlyArray<Kind>, faulty: ReadonlyArray<NodeId>, options: Options): Round => {
+  let down = 0
+  const faults = dice.shuffled(mix).slice(0, dice.oneOf(0, 1, 1, 2, 2, 3)).flatMap(({ draw, takes }) => {
+    const [node] = dice.shuffled(takes === "disk" ? faulty : options.nodes)
+    return node === undefined || (takes !== "nothing" && ++down > options.maxDown) ? [] : [draw(dice, node, options)]
+  })
+  return { faults, forMs: dice.isDrawn(1 / 2) ? dice.spread(5, 300) : dice.spread(600, 2000) }
+}
+
+/** The strikes of the rounds between two times. */
+const drawStrikes = (dice: Dice, faulty: ReadonlyArray<NodeId>, fromMs: number, options: Options): Array<Strike> => {
+  const [mix, aimedShare] = [drawMix(dice, options), dice.oneOf(0, 0.2, 1)]
+  const strikes: Array<Strike> = []
+  for (let atMs = fromMs; atMs < options.durationMs;) {
+    const round = dice.isDrawn(aimedShare)
+      ? { faults: episodeWithin(dice, faulty, options), forMs: dice.spread(1500, 6000) }
+      : drawRound(dice, mix, faulty, options)
+    const forMs = Math.min(round.forMs, options.durationMs - atMs)
+    for (const fault of round.faults) strikes.push({ atMs, forMs, fault })
+    atMs += forMs
+  }
+  return [...strikes, idleAt(options.durationMs)]
+}
+
+/** Draws a schedule. It may begin with a calm period, and now and then that is all of it. */
+export const schedule = (random: Random.Random, options: Options): Schedule => {
+  const { canLose, durationMs, needed = [], nodes } = options
+  const dice = new Dice(random)
+  const faulty = dice.shuffled(nodes).filter((node) => !needed.includes(node)).slice(0, canLose)
+  const calmMs = dice.isDrawn(1 / 10) ? durationMs : dice.oneOf(0, dice.below(durationMs / 4))
+  return addLies(dice, { faulty, strikes: drawStrikes(dice, faulty, calmMs, options) }, options)
+}
+
+/** A schedule of rounds that is the same until `fromMs`, and has new rounds from then on. Its lies stay. */
+export const vary = (random: Random.Random, original: Schedule, fromMs: number, options: Options): Schedule => {
+  const kept = original.strikes.flatMap((strike) => {
+    const { atMs, fault, forMs = Infinity } = strike
+    if (isLie(fault)) return [strike]
+    return atMs < fromMs && !isIdle(strike) ? [{ ...strike, forMs: Math.min(forMs, fromMs - atMs) }] : []
+  })
+  const strikes = [...kept, ...drawStrikes(new Dice(random), original.faulty, fromMs, options)]
+  return { ...original, strikes: strikes.sort((one, other) => one.atMs - other.atMs) }
+}
