@@ -33,7 +33,7 @@ export interface JoinOptions<State, Question, Answer, R = never> {
    * the member is not asked.
    */
   readonly answer?: ((question: Question, asked: Asked<State>) => Effect.Effect<Answer, never, R>) | undefined
-  /** How many events, and how many questions, may wait for the member before it fails with `TooSlow`. Default: 16,384. */
+  /** How many events, and how many questions, may wait for the member before their senders must wait. Default: 16,384. */
   readonly capacity?: number | undefined
 }
 

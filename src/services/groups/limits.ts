@@ -2,7 +2,7 @@
  * The limits of process groups. Lengths are in UTF-16 units of JSON.
  *
  * The service tests them, so they decide the outcome of stored entries. The exceptions are those that only a process
- * tests: `maxStateLength`, `maxUnsent`, `maxWaitingLength` and the capacity.
+ * tests: `maxStateLength`, and all from `maxUnsent` to `skipTimeoutMs`.
  *
  * @module
  */
@@ -19,12 +19,27 @@ export const maxStateLength = 2 ** 24
 export const maxLetters = 256
 export const maxParcels = 64
 
-/** The most letters that wait in a process. Further senders wait for room. */
+/** The most letters that wait in a process. Further answers, states and joins wait for room. */
 export const maxUnsent = 1024
 
-/** The most items that wait for a member by default, and their greatest total length. */
+/** A member holds its messages and questions back while so many have not come back to it, or while they are so long. */
+export const maxInFlight = 1024
+export const maxInFlightLength = 2 ** 20
+
+/** How many items may wait for a member by default before it is behind, and their total length. */
 export const defaultCapacity = 16_384
 export const maxWaitingLength = 2 ** 24
+
+/** How many more items it keeps while the senders slow down, and their total length. */
+export const reserve = 2 ** 19
+export const reserveLength = 3 * 2 ** 24
+
+/** How long a member that is behind may take for one item, and for its very first. */
+export const maxIdleMs = 10_000
+export const maxFirstIdleMs = 500
+
+/** How long a member waits for the others to skip a message that it could not apply. */
+export const skipTimeoutMs = 5000
 
 /** The longest name of a group or a member. */
 export const maxNameLength = 256

@@ -211,7 +211,7 @@ describe("Bad input", () => {
     expect(String(yield* Effect.exit(member(Chat.coordinate(generator))))).toContain("Effect.gen")
   })
 
-  test("from an `apply` that returns no state ends the member at once", function* () {
+  test("from an `apply` that returns no state is a defect of the send", function* () {
     const results = { "undefined": undefined, "an effect": Effect.succeed(1), "a promise": Promise.resolve(1) }
     for (const [kind, result] of Object.entries(results)) {
       const state = { schema: Schema.Int, initial: 0, apply: () => result as never }

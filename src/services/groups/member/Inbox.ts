@@ -5,8 +5,8 @@
  */
 import { type Array as Arr, Cause, Effect, Stream } from "effect"
 import type { MembershipError } from "../errors.ts"
-import { maxWaitingLength } from "../limits.ts"
 import type { Feed } from "../Member.ts"
+import type { Meter } from "./Flow.ts"
 
 interface Link<A> {
   readonly item: A
@@ -14,32 +14,26 @@ interface Link<A> {
   next: Link<A> | undefined
 }
 
-/** A queue that is bounded by the number of its items and by their total length. It refuses instead of waiting. */
+/** A queue that tells a meter the number of its items, and their length. */
 export class Backlog<A> {
   private head: Link<A> | undefined
   private tail: Link<A> | undefined
-  private size = 0
-  private length = 0
-  private readonly capacity: number
+  readonly meter: Meter
 
-  constructor(capacity: number) {
-    this.capacity = capacity
+  constructor(meter: Meter) {
+    this.meter = meter
   }
 
   get first(): A | undefined {
     return this.head?.item
   }
 
-  /** Returns false if there is no room. */
-  add(item: A, length: number): boolean {
-    if (this.size >= this.capacity || this.length + length > maxWaitingLength) return false
+  add(item: A, length: number): void {
     const link = { item, length, next: undefined }
     if (this.tail === undefined) this.head = link
     else this.tail.next = link
     this.tail = link
-    this.size++
-    this.length += length
-    return true
+    this.meter.add(length)
   }
 
   take(): A | undefined {
@@ -47,14 +41,12 @@ export class Backlog<A> {
     if (head === undefined) return undefined
     this.head = head.next
     if (this.head === undefined) this.tail = undefined
-    this.size--
-    this.length -= head.length
+    this.meter.remove(head.length)
     return head.item
   }
 
   clear(): void {
     this.head = this.tail = undefined
-    this.size = this.length = 0
   }
 }
 
@@ -64,16 +56,14 @@ export class Inbox<A> implements Feed<A> {
   private ending: { readonly outcome: Effect.Effect<undefined, MembershipError>; readonly place: number } | undefined
   private wake: (() => void) | undefined
 
-  constructor(process: object, capacity: number) {
+  constructor(process: object, meter: Meter) {
     this.process = process
-    this.unread = new Backlog(capacity)
+    this.unread = new Backlog(meter)
   }
 
-  /** Returns false if there is no room. */
-  add(event: A, length: number, place: number): boolean {
-    const isAdded = this.unread.add({ event, place }, length)
+  add(event: A, length: number, place: number): void {
+    this.unread.add({ event, place }, length)
     this.wake?.()
-    return isAdded
   }
 
   /** The reader gets this outcome after the unread events, or in their place if they are dropped. */
@@ -130,7 +120,7 @@ export const read = <A>(all: ReadonlyArray<Feed<A>>): Stream.Stream<A, Membershi
     }
     for (const feed of feeds) yield* Effect.acquireRelease(Effect.sync(() => feed.listen(wake)), Effect.sync)
     const news = Effect.callback<void>((resume) => {
-      // The reader resumes at once, so one that never waits keeps up with any burst.
+      // The reader resumes at once, so one that never waits seldom falls behind.
       waiting = () => resume(Effect.void)
       if (earliestOf(feeds) !== undefined) wake()
     })

@@ -6,14 +6,15 @@
  */
 import { Context, Deferred, Effect, Exit, Latch, Option, Predicate, Result } from "effect"
 import type { Seat } from "../Connection.ts"
-import { type MembershipError, TooSlow } from "../errors.ts"
-import { maxWaitingLength } from "../limits.ts"
+import type { MembershipError, TooSlow, Undecodable } from "../errors.ts"
 import type { Asked, Event, Peer, View } from "../Member.ts"
 import type { Letter, Notice } from "../service.ts"
 import type { Compiled } from "./Codec.ts"
+import type { Flow, Meter } from "./Flow.ts"
 import { type Start, StateSender, summaryOf } from "./handover.ts"
 import type { Inbox } from "./Inbox.ts"
 import type { Requests } from "./Requests.ts"
+import { Skips } from "./Skips.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The questions and jobs that wait for a member. It answers them one at a time, and drops those that nobody waits for.
@@ -51,23 +52,19 @@ const keyOf = (from: number, number: number): string => `${from} ${number}`
 
 class RequestQueue {
   private readonly tasks = new Map<string, Task>()
-  private length = 0
   private readonly hasWork = Latch.makeUnsafe()
-  private readonly capacity: number
+  private readonly meter: Meter
   private readonly post: Seat["post"]
 
-  constructor(capacity: number, post: Seat["post"]) {
-    this.capacity = capacity
+  constructor(meter: Meter, post: Seat["post"]) {
+    this.meter = meter
     this.post = post
   }
 
-  /** Returns false if there is no room. */
-  add(from: number, letter: Letter, answer: Task["answer"]): boolean {
-    if (this.tasks.size > this.capacity || this.length + letter.text.length > maxWaitingLength) return false
+  add(from: number, letter: Letter, answer: Task["answer"]): void {
     this.tasks.set(keyOf(from, letter.number), { from, letter, answer, cancelled: Deferred.makeUnsafe() })
-    this.length += letter.text.length
+    this.meter.add(letter.text.length)
     this.hasWork.openUnsafe()
-    return true
   }
 
   /** A cancelled job still gets a reply, which tells the coordinator that this member is free. */
@@ -101,7 +98,7 @@ class RequestQueue {
 
   private remove({ from, letter }: Task): boolean {
     const wasThere = this.tasks.delete(keyOf(from, letter.number))
-    if (wasThere) this.length -= letter.text.length
+    if (wasThere) this.meter.remove(letter.text.length)
     return wasThere
   }
 }
@@ -136,6 +133,7 @@ export interface Parts<Name extends string, Message, State, Question, Answer> {
   readonly definition: Compiled<Name, Message, State, Question, Answer>
   readonly post: Seat["post"]
   readonly capacity: number
+  readonly flow: Flow
   readonly requests: Requests<Message, Question, Answer>
   /** `undefined` if nobody reads the events. */
   readonly inbox: Inbox<Event<Message, Name>> | undefined
@@ -147,26 +145,34 @@ export class Membership<Name extends string, Message, State, Question, Answer> {
   readonly self: Peer
   readonly inherited: Option.Option<State>
   view: View<Name>
-  state: State
+  private state: State
   private readonly peers: Map<number, Peer>
   private nextView = Deferred.makeUnsafe<void>()
   private readonly questions: RequestQueue
   private readonly stateSender: StateSender<State>
+  private readonly skips: Skips
   private readonly parts: Parts<Name, Message, State, Question, Answer>
 
-  /** Answers questions, and hands states over. */
-  readonly run: Effect.Effect<never>
+  /** Answers questions, and hands states over. Fails if the member cannot go on. */
+  readonly run: Effect.Effect<never, TooSlow>
 
   constructor({ elders, inherited, self }: Start<State>, parts: Parts<Name, Message, State, Question, Answer>) {
-    const { capacity, definition, post } = this.parts = parts
+    const { definition, flow, post, requests } = this.parts = parts
     this.self = self
     this.inherited = inherited
     this.state = frozen(Option.getOrElse(inherited, () => definition.initial))
     this.peers = new Map(elders.map((peer) => [peer.id, peer]))
     this.view = this.viewOf(self.id, [], [])
-    this.questions = new RequestQueue(capacity, post)
+    this.questions = new RequestQueue(flow.questions, post)
     this.stateSender = new StateSender(definition.state, post)
-    this.run = Effect.raceAllFirst([this.questions.run, this.stateSender.run, parts.requests.run])
+    this.skips = new Skips(post)
+    this.run = Effect.raceAllFirst([this.questions.run, this.stateSender.run, this.skips.run, requests.run, flow.run])
+  }
+
+  /** The state of this moment. The result waits until that is known to be the group's, or until `lost` fails. */
+  stateNow<E = never>(lost: Effect.Effect<never, E> = Effect.never): Effect.Effect<State, E> {
+    const { skips: { settled }, state } = this
+    return settled === undefined ? Effect.succeed(state) : Effect.raceFirst(lost, Effect.as(settled, state))
   }
 
   /** Waits for a view that meets a condition. */
@@ -179,14 +185,18 @@ export class Membership<Name extends string, Message, State, Question, Answer> {
   }
 
   receive(notice: Notice, place: number): MembershipError | undefined {
+    return this.take(notice, place) ?? this.parts.flow.update()
+  }
+
+  private take(notice: Notice, place: number): Undecodable | undefined {
     switch (notice._tag) {
       case "Joined": {
         const { member } = notice
         this.peers.set(member.id, member)
         if (member.hasState && this.self.hasState && member.id !== this.self.id) {
-          this.stateSender.owe(member.id, this.state)
+          this.stateSender.owe(member.id, this.stateNow())
         }
-        return this.enter(this.viewOf(member.id, [member], []), place)
+        return void this.enter(this.viewOf(member.id, [member], []), place)
       }
       case "Left": {
         const left = notice.members.map((id) => this.peer(id))
@@ -195,7 +205,7 @@ export class Membership<Name extends string, Message, State, Question, Answer> {
           this.stateSender.settle(id)
         }
         this.questions.forget(notice.members)
-        return this.enter(this.viewOf(notice.view, [], left), place)
+        return void this.enter(this.viewOf(notice.view, [], left), place)
       }
       case "Sent": {
         if ((notice.to ?? this.self.id) !== this.self.id) return undefined
@@ -224,33 +234,35 @@ export class Membership<Name extends string, Message, State, Question, Answer> {
   }
 
   /** Fibers that wait resume at once, so the view comes first. */
-  private enter(view: View<Name>, place: number): MembershipError | undefined {
+  private enter(view: View<Name>, place: number): void {
     const { nextView } = this
     this.view = view
     this.nextView = Deferred.makeUnsafe()
-    const error = this.emit(view, 8 * view.members.length, place)
-    if (error !== undefined) return error
+    this.parts.inbox?.add(view, 8 * view.members.length, place)
+    this.parts.flow.enter(view)
     this.parts.requests.enter(view)
     if (view.members.find(({ hasState }) => hasState)?.id === this.self.id) this.stateSender.serve()
     Deferred.doneUnsafe(nextView, Effect.void)
-    return undefined
   }
 
-  private read(letter: Letter, from: Peer, place: number): MembershipError | undefined {
-    const { requests } = this.parts
+  private read(letter: Letter, from: Peer, place: number): Undecodable | undefined {
+    const { flow, requests } = this.parts
+    if (from.id === this.self.id) flow.returned(letter)
     switch (letter.kind) {
       case "message":
         return this.deliver(letter, from, place)
       case "question":
         if (from.id === this.self.id) requests.asked(letter.number)
-        return this.enqueue(letter, from, undefined)
+        return void this.enqueue(letter, from, undefined)
       case "job":
-        return this.enqueue(letter, from, from.id)
+        return void this.enqueue(letter, from, from.id)
       case "answer":
       case "failure":
         return void requests.replied(from, letter)
       case "cancel":
-        return void this.questions.cancel(from.id, letter.number)
+        if (letter.number > 0) return void this.questions.cancel(from.id, letter.number)
+        flow.hear(from, letter.text)
+        return void this.skips.hear(from, letter.text)
       case "handover":
         return void this.stateSender.settle(letter.number)
       case "piece":
@@ -258,37 +270,37 @@ export class Membership<Name extends string, Message, State, Question, Answer> {
     }
   }
 
-  private deliver({ number, text }: Letter, from: Peer, place: number): MembershipError | undefined {
-    const { definition: { apply, group, message: codec }, requests } = this.parts
+  private deliver({ number, text }: Letter, from: Peer, place: number): Undecodable | undefined {
+    const { definition: { group, message: codec }, inbox, requests } = this.parts
     const decoded = codec.decode(text)
     if (Result.isFailure(decoded)) return decoded.failure
     const message = decoded.success
-    this.state = apply(this.state, message, from)
-    const error = this.emit({ _tag: "Delivery", group, from, message }, text.length, place)
-    if (error === undefined && from.id === this.self.id) requests.delivered(number)
-    return error
+    const outcome = this.apply(message, number, from)
+    inbox?.add({ _tag: "Delivery", group, from, message }, text.length, place)
+    if (from.id === this.self.id) requests.delivered(number, outcome)
+    return undefined
   }
 
-  private emit(event: Event<Message, Name>, length: number, place: number): TooSlow | undefined {
-    if (this.parts.inbox?.add(event, length, place) !== false) return undefined
-    return this.tooSlow(`its events were not read in time. Read them faster, or use "enlist" if you need none`)
+  /** Returns the outcome for the sender. */
+  private apply(message: Message, number: number, from: Peer): Exit.Exit<void> {
+    try {
+      this.state = this.parts.definition.apply(this.state, message, from)
+      return Exit.void
+    } catch (defect) {
+      this.skips.add(from, number, this.view, defect)
+      return Exit.die(defect)
+    }
   }
 
   /** Puts a question in line, with the state of this moment. */
-  private enqueue(letter: Letter, from: Peer, token: number | undefined): TooSlow | undefined {
+  private enqueue(letter: Letter, from: Peer, token: number | undefined): void {
     const { answer, definition } = this.parts
-    if (answer === undefined) return undefined
-    const asked = { from, state: this.state, token }
+    if (answer === undefined) return
+    const state = this.stateNow()
     const reply = Effect.suspend(() => Effect.fromResult(definition.question.decode(letter.text))).pipe(
-      Effect.flatMap((question) => answer(question, asked)),
+      Effect.flatMap((question) => Effect.flatMap(state, (state) => answer(question, { from, state, token }))),
       Effect.flatMap((value) => Effect.fromResult(definition.answer.encode(value))),
     )
-    return this.questions.add(from.id, letter, reply)
-      ? undefined
-      : this.tooSlow("it did not answer its questions in time")
-  }
-
-  private tooSlow(problem: string): TooSlow {
-    return new TooSlow({ group: this.parts.definition.group, problem })
+    this.questions.add(from.id, letter, reply)
   }
 }

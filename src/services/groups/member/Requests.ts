@@ -4,11 +4,11 @@
  * @module
  */
 import { Array as Arr, Deferred, Effect, type Equivalence, Exit, Latch, Option, Result } from "effect"
-import type { Seat } from "../Connection.ts"
 import { type MembershipError, NoAnswer, type TooLarge } from "../errors.ts"
 import type { AskError, Peer, Reply, View } from "../Member.ts"
 import type { Letter } from "../service.ts"
 import { type Compiled, nameOf } from "./Codec.ts"
+import type { Flow } from "./Flow.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The answers to one question, and the rules that say when they are enough.
@@ -168,14 +168,14 @@ export class Requests<Message, Question, Answer> {
   ending: Exit.Exit<never, MembershipError> | undefined
   private readonly stragglers = new Stragglers((number) => this.cancel(null, number))
   private readonly codecs: Codecs<Message, Question, Answer>
-  private readonly post: Seat["post"]
+  private readonly flow: Flow
 
   /** Cancels questions whose answers are no longer needed. */
   readonly run: Effect.Effect<never> = this.stragglers.run
 
-  constructor(codecs: Codecs<Message, Question, Answer>, post: Seat["post"]) {
+  constructor(codecs: Codecs<Message, Question, Answer>, flow: Flow) {
     this.codecs = codecs
-    this.post = post
+    this.flow = flow
   }
 
   /** Sends a message, and waits until it comes back. */
@@ -183,7 +183,7 @@ export class Requests<Message, Question, Answer> {
     return this.request(() => this.codecs.message.encode(message), (number, text) => {
       const done = Deferred.makeUnsafe<void, MembershipError>()
       this.sends.set(number, done)
-      return Effect.andThen(this.post(null, { kind: "message", number, text }), Deferred.await(done))
+      return this.flow.post(null, { kind: "message", number, text }, Deferred.await(done))
     }, (number) => this.sends.delete(number))
   }
 
@@ -193,7 +193,7 @@ export class Requests<Message, Question, Answer> {
     return this.request(() => this.codecs.question.encode(question), (number, text) => {
       this.polls.set(number, poll)
       this.stragglers.cancelAll()
-      return Effect.andThen(this.post(null, { kind: "question", number, text }), Deferred.await(poll.done))
+      return this.flow.post(null, { kind: "question", number, text }, Deferred.await(poll.done))
     }, (number) => {
       this.polls.delete(number)
       if (Deferred.isDoneUnsafe(poll.done) && poll.waiting !== undefined) this.stragglers.add(number, poll.waiting)
@@ -215,14 +215,14 @@ export class Requests<Message, Question, Answer> {
       if (!this.members.includes(worker)) poll.left(worker)
       const cancel = unwanted.pipe(Effect.map(() => this.cancel(worker.id, number)), Effect.andThen(Effect.never))
       const result = Effect.raceFirst(Deferred.await(poll.done), cancel)
-      return Effect.andThen(this.post(worker.id, { kind: "job", number, text }), result)
+      return this.flow.post(worker.id, { kind: "job", number, text }, result)
     }, (number) => this.polls.delete(number))
   }
 
   /** The member has received its own message. */
-  delivered(number: number): void {
+  delivered(number: number, outcome: Effect.Effect<void>): void {
     const done = this.sends.get(number)
-    if (done !== undefined) Deferred.doneUnsafe(done, Effect.void)
+    if (done !== undefined) Deferred.doneUnsafe(done, outcome)
   }
 
   /** The member has received its own question. */
@@ -253,7 +253,7 @@ export class Requests<Message, Question, Answer> {
   }
 
   private cancel(to: number | null, number: number): void {
-    if (this.ending === undefined) this.post(to, { kind: "cancel", number, text: "" })
+    if (this.ending === undefined) this.flow.post(to, { kind: "cancel", number, text: "" }, Effect.void)
   }
 
   /** Encodes, numbers and begins a request in one step, so that no other fiber can overtake it. */

@@ -12,6 +12,7 @@ import type { Asked, Event, JoinOptions, Listener, Member, Office } from "../Mem
 import type { Notice } from "../service.ts"
 import { makeAssign } from "./assign.ts"
 import type { Compiled } from "./Codec.ts"
+import { Flow } from "./Flow.ts"
 import { Newcomer } from "./handover.ts"
 import { Inbox, read } from "./Inbox.ts"
 import { answering, Membership, type Parts, unlessAnswering } from "./Membership.ts"
@@ -59,14 +60,14 @@ const interfaceOf = <Name extends string, Message, State, Question, Answer>(
   lost: Effect.Effect<never, MembershipError>,
 ): Omit<Entered<Name, Message, State, Question, Answer>, "listener"> => {
   const { inherited, self } = membership
-  const current = <A>(get: () => A) => Effect.suspend(() => requests.ending ?? Effect.succeed(get()))
+  const current = <A>(get: () => Effect.Effect<A, MembershipError>) => Effect.suspend(() => requests.ending ?? get())
   const ask = <A>(rule: () => Rule<Answer, A>) => (question: Question) =>
     unlessAnswering(group, () => requests.ask(question, rule()))
   const member: Member<Message, State, Question, Answer> = {
     self,
     inherited,
-    view: current(() => membership.view),
-    state: current(() => membership.state),
+    view: current(() => Effect.succeed(membership.view)),
+    state: current(() => membership.stateNow(lost)),
     send: (message) => requests.send(message),
     askFirst: ask(firstAnswer<Answer>),
     askMajority: ask(() => majorityAnswer(agree)),
@@ -140,9 +141,10 @@ export const enter = Effect.fnUntraced(function* <Name extends string, Message, 
   const definition = { ...compiled, initial }
   const answer = given && prepare(group, given, yield* Effect.context<R>())
   const seat = connection.seat({ group, receive: (notice, place): void => receive(notice, place) })
-  const requests = new Requests(definition, seat.post)
-  const inbox = new Inbox<Event<Message, Name>>(order, capacity)
-  const parts = { definition, post: seat.post, capacity, requests, inbox: listens ? inbox : undefined, answer }
+  const flow = new Flow(group, capacity, seat.post)
+  const requests = new Requests(definition, flow)
+  const inbox = new Inbox<Event<Message, Name>>(order, flow.events)
+  const parts = { definition, post: seat.post, capacity, flow, requests, inbox: listens ? inbox : undefined, answer }
   const { end, ended, receive, started } = makeLifecycle(parts, inbox, order)
 
   const life = Effect.raceAllFirst([
@@ -151,7 +153,10 @@ export const enter = Effect.fnUntraced(function* <Name extends string, Message, 
       end(Cause.map(cause, (loss) => errorOf(group, loss)))
       return Deferred.await(ended)
     }),
-    Effect.flatMap(Deferred.await(started), ({ run }) => run),
+    Effect.flatMap(
+      Deferred.await(started),
+      ({ run }) => Effect.tapCause(run, (cause) => Effect.sync(() => end(cause))),
+    ),
   ])
   yield* forkUntil(life, () => {
     end(

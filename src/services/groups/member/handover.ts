@@ -15,6 +15,7 @@ import { maxMessageLength } from "../limits.ts"
 import type { Peer } from "../Member.ts"
 import type { Notice } from "../service.ts"
 import type { Codec } from "./Codec.ts"
+import { Meter } from "./Flow.ts"
 import { Backlog } from "./Inbox.ts"
 
 /** The text of a handover: `null` if the pieces are complete, or the reason why there are none. */
@@ -27,7 +28,7 @@ export const summaryOf = (cause: Cause.Cause<unknown>): string =>
 /** The side of the older members. */
 export class StateSender<State> {
   /** The states that newcomers wait for, by their ids. */
-  private readonly owed = new Map<number, { readonly state: State }>()
+  private readonly owed = new Map<number, Effect.Effect<State>>()
   /** The youngest newcomer that this member has begun to serve. */
   private served = 0
   private readonly hasWork = Latch.makeUnsafe()
@@ -38,10 +39,10 @@ export class StateSender<State> {
   readonly run: Effect.Effect<never> = Effect.forever(Effect.gen({ self: this }, function* () {
     yield* this.hasWork.await
     this.hasWork.closeUnsafe()
-    for (const [newcomer, { state }] of this.owed) {
+    for (const [newcomer, state] of this.owed) {
       if (newcomer <= this.served) continue
       this.served = newcomer
-      yield* this.give(newcomer, state)
+      yield* this.give(newcomer, yield* state)
     }
   }))
 
@@ -50,8 +51,8 @@ export class StateSender<State> {
     this.post = post
   }
 
-  owe(newcomer: number, state: State): void {
-    this.owed.set(newcomer, { state })
+  owe(newcomer: number, state: Effect.Effect<State>): void {
+    this.owed.set(newcomer, state)
   }
 
   /** The newcomer has its state, or has left. */
@@ -144,7 +145,7 @@ export class Newcomer<State> {
 
   constructor(codec: Codec<State>, capacity: number) {
     this.codec = codec
-    this.missed = new Backlog(capacity)
+    this.missed = new Backlog(new Meter(capacity))
   }
 
   /** Returns `undefined` while the newcomer must wait. */
@@ -153,7 +154,8 @@ export class Newcomer<State> {
     const { elders, missed } = this
     if (elders === undefined) throw new Error(`a newcomer got ${notice._tag} before its welcome`)
     const { receiver, self } = this.joined ??= this.join(notice, elders)
-    if (!this.keep(notice, place, self)) {
+    this.keep(notice, place, self)
+    if (missed.meter.exceeds(0)) {
       return Result.fail(new TooSlow({ group: notice.group, problem: "too much was sent before it had the state" }))
     }
     const state = notice._tag === "Joined" && notice.member === self && !self.hasState
@@ -168,11 +170,11 @@ export class Newcomer<State> {
     return { self: notice.member, receiver: new StateReceiver(notice.member.id, donors, this.codec) }
   }
 
-  private keep(notice: Notice, place: number, self: Peer): boolean {
+  private keep(notice: Notice, place: number, self: Peer): void {
     if (notice._tag !== "Sent") return this.missed.add({ notice, place }, 0)
     const letters = notice.letters.filter(({ kind }) => kind !== "piece")
-    if (letters.length === 0 || (notice.to ?? self.id) !== self.id) return true
+    if (letters.length === 0 || (notice.to ?? self.id) !== self.id) return
     const length = letters.reduce((sum, { text }) => sum + text.length, 0)
-    return this.missed.add({ notice: { ...notice, letters }, place }, length)
+    this.missed.add({ notice: { ...notice, letters }, place }, length)
   }
 }
