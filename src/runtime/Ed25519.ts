@@ -53,8 +53,8 @@ const read = (what: string, create: () => KeyObject): Effect.Effect<KeyObject, I
 /** The bytes that a signature covers. */
 const covered = (cluster: string, text: string): Uint8Array => Buffer.from(JSON.stringify(cluster) + text)
 
-/** 64 bytes in base64. Node's decoder would skip other characters, so a signature could be made as long as one likes. */
-const signatureForm = /^[A-Za-z0-9+/]{86}==$/
+/** 64 bytes in base64, in their only spelling. Node's decoder would skip other characters, and the last four bits. */
+const signatureForm = /^[A-Za-z0-9+/]{85}[AQgw]==$/
 
 /** Checks the signatures of a cluster's nodes. */
 export const verifier: (cluster: Cluster) => Effect.Effect<Verifier, InvalidKeys> = Effect.fnUntraced(

@@ -26,6 +26,8 @@ it.effect("a signature holds only for its signer, its statement and its cluster"
       { ...vote, statement: { ...vote.statement, _tag: "Veto" } },
       { ...vote, signature: `${vote.signature}   ` },
       { ...vote, signature: "" },
+      // The last character has four bits that a decoder ignores.
+      { ...vote, signature: vote.signature.replace(/.(?===)/, (last) => String.fromCharCode(last.charCodeAt(0) + 1)) },
     ]
     expect([vote, reordered, ...changed].filter((one) => Signed.isValid(verifier, one))).toEqual([vote, reordered])
     expect(Signed.isValid(yield* Ed25519.verifier({ ...options, cluster: "two" }), vote)).toBe(false)
