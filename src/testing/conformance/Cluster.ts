@@ -76,12 +76,19 @@ const startNode = Effect.fnUntraced(function* <S>(
   let hasLostDisk = false
   const boot = Effect.gen(function* () {
     const scope = yield* Scope.fork(parent)
+    const { storage } = disk
+    // A real crash runs no finalizers. Here they run, but reach neither the disk nor the other nodes.
+    let isUp = true
     const service = yield* make(hasLostDisk).pipe(
-      Effect.provideService(Storage, disk.storage),
-      Effect.provideService(Network, network),
+      Effect.provideService(Storage, { ...storage, sync: Effect.suspend(() => isUp ? storage.sync : Effect.void) }),
+      Effect.provideService(Network, { ...network, send: (envelope) => isUp ? network.send(envelope) : undefined }),
       Scope.provide(scope),
     )
-    return { service, scope }
+    const crash = Effect.suspend(() => {
+      isUp = false
+      return Effect.andThen(Scope.close(scope, Exit.void), disk.crash)
+    })
+    return { service, crash }
   })
   let running = yield* boot
   return {
@@ -89,7 +96,7 @@ const startNode = Effect.fnUntraced(function* <S>(
     get service() {
       return running.service
     },
-    crash: Effect.suspend(() => Effect.andThen(Scope.close(running.scope, Exit.void), disk.crash)),
+    crash: Effect.suspend(() => running.crash),
     start: Effect.map(boot, (booted) => void (running = booted)),
     loseDisk: Effect.sync(() => {
       disk = makeDisk()

@@ -101,6 +101,21 @@ const finds = (fault: string, test: string, subject: Subject, message: RegExp) =
     await expect(found?.run()).rejects.toThrow(message)
   })
 
+const syncingAtItsEnd = ({ make }: Subject): Subject => ({
+  make: (member) => Effect.tap(make(member), Effect.addFinalizer(() => Storage.use(({ sync }) => Effect.orDie(sync)))),
+})
+
+const neverSyncing: Subject = {
+  make: (member) => Effect.updateService(raft.make(member), Storage, (disk) => ({ ...disk, sync: Effect.void })),
+}
+
+it("The suite passes a correct log that also syncs when it stops", async () => {
+  const found = LogConformance.tests(syncingAtItsEnd(raft), [inMemory()]).find(({ name }) =>
+    name.startsWith("restarts")
+  )
+  await expect(found?.run()).resolves.toBeUndefined()
+})
+
 describe("The suite fails a log", () => {
   finds(
     "that claims a fail-over and has none",
@@ -136,10 +151,11 @@ describe("The suite fails a log", () => {
     changed((log) => ({ follow: (from, take) => log.follow(from, (slot) => take(slot) || take(slot)) })),
     /`follow` gave other slots/,
   )
+  finds("that never syncs", "restarts", neverSyncing, /gave the read index 0 after slot 4/)
   finds(
-    "that never syncs",
+    "that syncs only when it stops",
     "restarts",
-    { make: (member) => Effect.updateService(raft.make(member), Storage, (disk) => ({ ...disk, sync: Effect.void })) },
+    syncingAtItsEnd(neverSyncing),
     /gave the read index 0 after slot 4/,
   )
 })
