@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Schema } from "effect"
+import { Predicate, Schema } from "effect"
 
 /** Whether JSON is an array rather than an object. The type of `Array.isArray` does not recognize a read-only array. */
 export const isArray: (json: Schema.JsonArray | Schema.JsonObject) => json is Schema.JsonArray = Array.isArray
@@ -73,3 +73,9 @@ export const nestsAtMost = (json: Schema.Json, levels: number): boolean => {
   }
   return true
 }
+
+const withSortedKeys = (_: string, value: unknown): unknown =>
+  Predicate.isObject(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => a < b ? -1 : 1)) : value
+
+/** A text of JSON that is the same for any order of keys. Disks hold its hashes, so it must never change. */
+export const sortedTextOf = (json: unknown): string => JSON.stringify(json, withSortedKeys)

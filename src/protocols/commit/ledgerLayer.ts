@@ -3,7 +3,8 @@
  *
  * @module
  */
-import { Effect, Predicate, Schema, SubscriptionRef } from "effect"
+import { Effect, Schema, SubscriptionRef } from "effect"
+import { sortedTextOf } from "../../model/Json.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import type { Retirement } from "../../runtime/Node.ts"
 import { type Contents, Storage, StorageError, type StorageService } from "../../storage/Storage.ts"
@@ -44,12 +45,9 @@ class Cells<A extends Schema.Json | object> {
   }
 }
 
-const withSortedKeys = (_: string, value: unknown): unknown =>
-  Predicate.isObject(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => a < b ? -1 : 1)) : value
-
 /** The 32-bit FNV-1a hash of the parts' JSON, whatever the order of their keys. Disks hold it, so it must never change. */
 export const fingerprintOf = (parts: ReadonlyArray<Part>): number => {
-  const text = JSON.stringify(parts, withSortedKeys)
+  const text = sortedTextOf(parts)
   let hash = 0x811c9dc5
   for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193)
   return hash >>> 0

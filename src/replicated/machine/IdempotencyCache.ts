@@ -6,6 +6,7 @@
  */
 import { Cause, Schema } from "effect"
 import { Sha256 } from "../../internal/hashes.ts"
+import { sortedTextOf } from "../../model/Json.ts"
 import * as Log from "../../model/Log.ts"
 import { compare } from "../../model/table/Key.ts"
 import * as Tree from "../../model/table/tree.ts"
@@ -20,6 +21,8 @@ const keyFields = {
   name: Schema.String,
   /** A repeated call must have this payload. If absent, any will do. */
   payload: Schema.optionalKey(Schema.String),
+  /** Other forms of that payload. A repeated call needs only one form in common. A log of commands has none. */
+  forms: Schema.optionalKey(Schema.Array(Schema.String)),
   /** The address of the guest who calls. */
   guest: Schema.optionalKey(Schema.String),
 }
@@ -28,12 +31,25 @@ const keyFields = {
 export const Key = Schema.Struct(keyFields)
 export type Key = typeof Key.Type
 
-/** The first 128 bits of the SHA-256 of a value. */
-export const digestOf = (json: Schema.Json): string => {
+const digestOfText = (text: string): string => {
   const hash = new Sha256()
-  hash.add(JSON.stringify(json))
+  hash.add(text)
   return hash.hex().slice(0, 32)
 }
+
+/** The first 128 bits of the SHA-256 of a value. */
+export const digestOf = (json: Schema.Json): string => digestOfText(JSON.stringify(json))
+
+/** What a key holds of its payload. In the other forms, the order of keys does not count. */
+export const digestsOf = (json: Schema.Json, others: ReadonlyArray<Schema.Json>): Pick<Key, "payload" | "forms"> => {
+  const text = JSON.stringify(json)
+  const forms = [...new Set(others.map(sortedTextOf))].filter((other) => other !== text).map(digestOfText)
+  return { payload: digestOfText(text), ...forms.length > 0 && { forms } }
+}
+
+const formsOf = ({ forms = [], payload }: Key): ReadonlyArray<string | undefined> => [payload, ...forms]
+
+const haveSamePayload = (a: Key, b: Key): boolean => formsOf(a).some((form) => formsOf(b).includes(form))
 
 interface Row extends Key {
   readonly untilMs: number
@@ -109,9 +125,10 @@ export class IdempotencyCache {
     return ["new", keys]
   }
 
-  private stateOf({ guest, name, payload }: Key, nowMs: number, { answersLength }: Limits): Known {
+  private stateOf(key: Key, nowMs: number, { answersLength }: Limits): Known {
+    const { guest, name } = key
     const row = this.byName.get(name)
-    if (row !== undefined && row.untilMs > nowMs) return row.payload === payload ? row.exit : "reused"
+    if (row !== undefined && row.untilMs > nowMs) return haveSamePayload(row, key) ? row.exit : "reused"
     const hasRoom = guest === undefined
       ? this.length < answersLength
       : (this.byGuest.get(guest) ?? 0) < answersLength * guestShare - this.guestsLength

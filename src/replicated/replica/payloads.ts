@@ -7,7 +7,7 @@
 import { Cause, Exit, Predicate, PrimaryKey, Schema } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import { CheckedJson, nestsAtMost } from "../../model/Json.ts"
-import { digestOf, type Key } from "../machine/IdempotencyCache.ts"
+import { digestOf, digestsOf, type Key } from "../machine/IdempotencyCache.ts"
 import { maxIdempotencyKeyLength } from "../machine/limits.ts"
 import type { Located } from "../machine/MachineState.ts"
 import type * as Provided from "../machine/Provided.ts"
@@ -24,6 +24,11 @@ export interface Accepted {
   readonly located: Located
   readonly payload: unknown
   readonly json: Schema.Json
+  /**
+   * The forms by which an idempotency key recognises it: as it was sent, and with what its Schema fills in. A log of
+   * commands has none, since older versions apply its entries too.
+   */
+  readonly forms?: ReadonlyArray<Schema.Json>
 }
 
 /** An accepted payload, or an error message. */
@@ -59,7 +64,8 @@ export const checkPayload = (
     return { located, payload: decoded.value, json: payload }
   }
   try {
-    return { located, payload: decoded.value, json: codec.encode(decoded.value) }
+    const json = codec.encode(decoded.value)
+    return { located, payload: decoded.value, json, ...machine.commands === undefined && { forms: [payload, json] } }
   } catch (error) {
     return { problem: `the payload cannot be encoded again: ${messageOf(error)}` }
   }
@@ -96,7 +102,7 @@ const hasPrimaryKey = (payload: unknown): payload is PrimaryKey.PrimaryKey =>
  */
 export const keysOf = (
   { guest, idempotencyKey, procedure, service }: messages.Call,
-  { json, payload }: { readonly payload: unknown; readonly json: Schema.Json },
+  { forms = [], json, payload }: Accepted,
   caller: Provided.Values | undefined,
 ): ReadonlyArray<Key> | string | undefined => {
   if (idempotencyKey === undefined && !hasPrimaryKey(payload)) return undefined
@@ -107,7 +113,7 @@ export const keysOf = (
     name: digestOf([service, procedure, caller ?? {}, ...key]),
     ...guest !== undefined && { guest },
   })
-  const given = idempotencyKey === undefined ? [] : [{ ...named("given", idempotencyKey), payload: digestOf(json) }]
+  const given = idempotencyKey === undefined ? [] : [{ ...named("given", idempotencyKey), ...digestsOf(json, forms) }]
   try {
     return hasPrimaryKey(payload) ? [...given, named("primary", PrimaryKey.value(payload))] : given
   } catch (error) {
