@@ -28,7 +28,7 @@ import type { Procedure } from "./calls.ts"
 import type { CallError, QueryError, WatchError } from "./errors.ts"
 import { ReplicatedClient } from "./ReplicatedClient.ts"
 import type { ReplicatedClientService } from "./ReplicatedClientService.ts"
-import { Current, type Enclosing } from "./transactions/Current.ts"
+import { type Enclosing, transactionFor } from "./transactions/Current.ts"
 
 /**
  * One function per procedure. A read-only procedure sees everything that was acknowledged before it began, and fails
@@ -170,7 +170,7 @@ export const make = <Rpcs extends Rpc.Any, Change>(definition: Definition<Rpcs, 
         const send = bind(context)
         const ask: Ask<messages.Exit> = (procedure, transaction) =>
           transaction !== undefined
-            ? transaction.call(client, procedure)
+            ? transaction.call(client, procedure, isReadOnly)
             : isReadOnly
             ? Effect.map(client.query(procedure, "linearizable"), ({ exit }) => exit)
             : client.call(procedure)
@@ -321,11 +321,10 @@ const makeStub = (service: string, rpc: Rpc.Any): Stub => {
           prepare(
             construct(payload),
             options,
-            (made, caller) =>
-              ask(
-                { service, procedure, payload: encode(made), ...caller },
-                isTransactional ? fiber.getRef(Current) : undefined,
-              ),
+            (made, caller) => {
+              const asked = { service, procedure, payload: encode(made), ...caller }
+              return ask(asked, isTransactional ? transactionFor(fiber, asked) : undefined)
+            },
           )
         )
     },

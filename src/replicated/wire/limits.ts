@@ -43,6 +43,9 @@ export const maxBehindMs = 2000
 // ---------------------------------------------------------------------------------------------------------------------
 // These do not concern the log.
 
+/** How far the deadline of an attempt may lie ahead of its home's time. A client can only estimate that time. */
+export const maxDeadlineMs = 300_000
+
 /** The greatest `JsonLength` of a request's headers. */
 export const maxHeadersLength = 16_384
 

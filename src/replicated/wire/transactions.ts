@@ -37,6 +37,12 @@ export type Attempt = typeof Attempt.Type
 /** Names an attempt among all others. */
 export const nameOf = ({ id, number }: Attempt): string => `${id}.${number}`
 
+/** Why a home has aborted an attempt, as far as its time tells. */
+export const causeOfAbort = ({ deadlineMs }: Attempt, nowMs: number): string =>
+  nowMs >= deadlineMs
+    ? `its time was over; do less in it, or raise the option "timeout"`
+    : "it was aborted for an older transaction that needed its locks, or by an operator"
+
 /** Goes with each call of an attempt. */
 export const Ticket = Schema.Struct({
   ...attemptFields,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import { Cause, Deferred, Effect, Exit, Fiber, Random } from "effect"
+import { Cause, Deferred, type Duration, Effect, Exit, Fiber, Random } from "effect"
 import { KeyValue, LockServer, Rejected, ReplicatedClient, Transaction } from "../../../src/mod.ts"
 import type { Procedure } from "../../../src/replicated/client/calls.ts"
 import { clientClosed } from "../../../src/replicated/client/errors.ts"
@@ -13,6 +13,13 @@ const cluster = TestCluster.layer({ services: [Bank, Till] })
 
 const test = (name: string, body: () => Generator<Effect.Effect<unknown, unknown, unknown>, void, never>) =>
   it.effect(name, () => Effect.provide(Effect.gen(body) as Effect.Effect<void>, cluster))
+
+/** A bank whose calls take this long. */
+const bankAt = (delay: Duration.Input) =>
+  Effect.updateService(Bank.client, ReplicatedClient, (near) => ({
+    ...near,
+    call: (call) => Effect.delay(near.call(call), delay),
+  }))
 
 describe("Transaction.run", () => {
   test("commits calls of several services together, and leaves no record", function* () {
@@ -166,14 +173,22 @@ describe("Transaction.run", () => {
     expect(yield* bank.Size()).toBe(0)
   })
 
-  test("refuses a call from a fiber that has outlived it", function* () {
-    const bank = yield* Bank.client
-    const late = yield* Transaction.run(
-      Effect.forkDetach(Effect.delay(bank.Add({ name: "ada", amount: 1 }), "1 second")),
-    )
-    expect(Cause.pretty(yield* Effect.flip(Effect.sandbox(Fiber.join(late))))).toContain(
-      "after its transaction had ended",
-    )
+  test("blames its timeout, and no lock, if its calls are slow only in sum", function* () {
+    const bank = yield* bankAt("100 millis")
+    const calls = Effect.replicateEffect(bank.Add({ name: "ada", amount: 1 }), 12)
+    const { message } = yield* Effect.flip(Transaction.run(calls, { timeout: 950, retryFor: 0 }))
+    expect(message).toMatch(/950 ms were over after 9 calls of up to 100 ms; .* "timeout"/)
+  })
+
+  test("blames its timeout if its commit arrives too late", function* () {
+    const add = (yield* bankAt("600 millis")).Add({ name: "ada", amount: 1 })
+    const { message } = yield* Effect.flip(Transaction.run(add, { timeout: 1000, retryFor: 0 }))
+    expect(message).toMatch(/its time was over; .* "timeout"/)
+  })
+
+  test("returns its own error over a slow link", function* () {
+    const overdraw = (yield* bankAt("1500 millis")).Add({ name: "ada", amount: -1 })
+    expect(yield* Effect.flip(Transaction.run(overdraw))).toEqual(new Overdrawn())
   })
 
   it.effect.each(

@@ -3,8 +3,10 @@
  *
  * @module
  */
-import { Clock, Deferred, Effect, Option, Schema, Stream } from "effect"
+import { Clock, Deferred, Effect, type Fiber, Option, Schema, Stream } from "effect"
+import { counted } from "../../../internal/counted.ts"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
+import { maxDeadlineMs } from "../../wire/limits.ts"
 import type { Exit } from "../../wire/messages.ts"
 import * as Wire from "../../wire/transactions.ts"
 import type { Procedure } from "../calls.ts"
@@ -18,7 +20,8 @@ import {
   type Unavailable,
 } from "../errors.ts"
 import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
-import { Current, type Enclosing } from "./Current.ts"
+import type { Enclosing } from "./Current.ts"
+import { Fibers } from "./Fibers.ts"
 import * as Requests from "./requests.ts"
 
 /**
@@ -27,7 +30,7 @@ import * as Requests from "./requests.ts"
  * - "TooLong": its own code took longer than `timeout`.
  * - "GaveUp": no attempt got through within `retryFor`. You may run it again.
  * - "Incomplete": it went on after one of its calls was interrupted, a nested transaction had failed, or a client had
- *   closed.
+ *   closed. Or a fork made a call after its effect had ended.
  */
 export class TransactionAborted extends Schema.TaggedError<TransactionAborted>()("TransactionAborted", {
   reason: Schema.Literals(["TooLong", "GaveUp", "Incomplete"]),
@@ -53,14 +56,15 @@ export class Again {
 /** Why an attempt ends without a commit. */
 export type Stop = Again | TransactionError
 
-/** How long a rollback waits for a cluster. One that does not hear of it asks the home, or waits for the deadline. */
-const rollbackTimeout = "1 second"
+/** How long a rollback waits for a near cluster. One that does not hear of it asks the home, or waits for the deadline. */
+const rollbackTimeoutMs = 1000
 
-const afterTheEnd = ({ procedure, service }: Procedure): Error =>
-  new Error(
-    `${service}.${procedure} was called after its transaction had ended; join the fiber within Transaction.run, or ` +
-      "wrap it in Transaction.outside",
-  )
+/** How long a commit waits for forks that still run. Only a call shows that a fork was meant to take part. */
+const forkTimeoutMs = 1000
+
+const afterTheEnd = ({ procedure, service }: Procedure): string =>
+  `${service}.${procedure} was called after its transaction had ended; join the fiber within Transaction.run, or ` +
+  "wrap it in Transaction.outside"
 
 const closedTooSoon = new TransactionAborted({
   reason: "Incomplete",
@@ -72,12 +76,13 @@ const unfinished = ({ procedure, service }: Procedure): string =>
   "of a concurrent call can cause that: let every call finish, or let the whole transaction fail"
 
 /** Why a call has waited for so long. */
-const causeOfWait = ({ procedure, service }: Procedure, client: ReplicatedClientService): Effect.Effect<string> =>
+const causeOfWait = ({ client, procedure: { procedure, service } }: Unanswered): Effect.Effect<string> =>
   Effect.map(Stream.runHead(client.outage), (outage) =>
     Option.match(Option.flatMap(outage, Option.fromUndefinedOr), {
       onSome: (problem) => `${service}.${procedure} reached no node (${problem})`,
       onNone: () =>
-        `${service}.${procedure} waited too long for a lock or a leader; see synod transactions and synod status`,
+        `${service}.${procedure} waited too long for a lock, a leader or a slow network; see synod transactions and ` +
+        `synod status, or raise the option "timeout"`,
     }))
 
 /** The transaction is rolled back anyway, so a lost answer to a call leaves no doubt. */
@@ -97,6 +102,12 @@ const stopOf = (error: CallError): Stop => {
   }
 }
 
+/** Why the home had aborted an attempt, if it had. */
+const abortIn = ({ found: [found], nowMs }: Wire.Receipt, attempt: Wire.Attempt): Again | undefined =>
+  found === "aborted" ? new Again(Wire.causeOfAbort(attempt, nowMs)) : undefined
+
+const unconfirmed = new Again("its effect failed, but its home did not confirm what it had read; see synod status")
+
 const participantOf = (client: ReplicatedClientService): Effect.Effect<Participant, Stop> =>
   Effect.mapError(Participant.of(client), stopOf)
 
@@ -112,6 +123,14 @@ interface Begun {
   readonly ticket: Wire.Ticket
 }
 
+/** A call that has no answer yet. */
+interface Unanswered {
+  readonly procedure: Procedure
+  readonly client: ReplicatedClientService
+  readonly fiber: Fiber.Fiber<unknown, unknown>
+  readonly sinceMs: number
+}
+
 /** Makes the calls of an attempt, and ends it. */
 export class Attempt implements Enclosing {
   /** Why the attempt cannot go on, as soon as that is known. */
@@ -121,9 +140,13 @@ export class Attempt implements Enclosing {
   private firstClient: ReplicatedClientService | undefined
   private begun: Begun | undefined
   private readonly others: Array<Participant> = []
-  private readonly unanswered = new Map<Procedure, ReplicatedClientService>()
+  private readonly unanswered = new Set<Unanswered>()
+  private answered = 0
+  /** How long its slowest answer took. */
+  private roundTripMs = 0
   private spoiled: string | undefined
-  private isOver = false
+  private phase: "running" | "awaiting forks" | "over" = "running"
+  private readonly startMs: number
   /** The time that it has spent with no call under way, apart from the present stretch. */
   private ownMs = 0
   private idleSinceMs: number
@@ -132,7 +155,7 @@ export class Attempt implements Enclosing {
   constructor(plan: Plan, nowMs: () => number) {
     this.plan = plan
     this.nowMs = nowMs
-    this.idleSinceMs = nowMs()
+    this.startMs = this.idleSinceMs = nowMs()
   }
 
   /** Runs the code of the transaction, and interrupts it if the attempt stops. */
@@ -141,15 +164,22 @@ export class Attempt implements Enclosing {
       Effect.flatMap(() => this.lateness()),
       Effect.flatMap((stop) => this.halt(stop)),
     )
-    return Effect.raceAllFirst([Effect.provideService(body, Current, this), Deferred.await(this.stopped), expiry])
+    const fibers = new Fibers(this, (caller) => this.unanswered.values().some(({ fiber }) => fiber === caller))
+    const whole = Effect.tap(body, () => {
+      if (this.unanswered.size > 0) return Effect.void
+      this.phase = "awaiting forks"
+      return fibers.awaitForks(Math.min(forkTimeoutMs, (this.startMs + this.plan.timeoutMs - this.nowMs()) / 2))
+    })
+    return Effect.raceAllFirst([fibers.run(whole), Deferred.await(this.stopped), expiry])
   }
 
   call(client: ReplicatedClientService, procedure: Procedure): Effect.Effect<Exit> {
-    return Effect.suspend(() => {
-      if (this.isOver) return Effect.die(afterTheEnd(procedure))
+    return Effect.withFiber((fiber) => {
+      if (this.phase !== "running") return this.refuse(afterTheEnd(procedure))
       if (this.stop !== undefined) return Effect.interrupt
       if (this.unanswered.size === 0) this.ownMs += this.nowMs() - this.idleSinceMs
-      this.unanswered.set(procedure, client)
+      const call = { procedure, client, fiber, sinceMs: this.nowMs() }
+      this.unanswered.add(call)
       const firstClient = this.firstClient ??= client
       const sent = Effect.flatMap(
         participantOf(firstClient),
@@ -157,7 +187,9 @@ export class Attempt implements Enclosing {
       )
       return Effect.matchEffect(sent, {
         onSuccess: (exit) => {
-          this.unanswered.delete(procedure)
+          this.unanswered.delete(call)
+          this.answered++
+          this.roundTripMs = Math.max(this.roundTripMs, this.nowMs() - call.sinceMs)
           this.idleSinceMs = this.nowMs()
           return Effect.succeed(exit)
         },
@@ -172,16 +204,18 @@ export class Attempt implements Enclosing {
 
   /** Commits. Fails with `Again` only if that has certainly not happened. */
   commit(): Effect.Effect<void, Stop> {
-    this.isOver = true
+    this.phase = "over"
     const { begun, others, spoiled } = this
-    const [waiting] = this.unanswered.keys()
-    const problem = waiting === undefined ? spoiled : unfinished(waiting)
+    const [waiting] = this.unanswered
+    const problem = waiting === undefined ? spoiled : unfinished(waiting.procedure)
     if (problem !== undefined) return this.giveUp(new TransactionAborted({ reason: "Incomplete", problem }))
     if (begun === undefined) return Effect.void
     const { home, ticket: attempt } = begun
     return Effect.matchEffect(home.send({ _tag: "Commit", attempt, others: others.map(({ cluster }) => cluster) }), {
-      onSuccess: ({ found: [found] }) =>
-        found === "aborted" ? Effect.andThen(this.release(), Effect.fail(new Again("it was aborted"))) : Effect.void,
+      onSuccess: (receipt) => {
+        const again = abortIn(receipt, attempt)
+        return again === undefined ? Effect.void : Effect.andThen(this.release(), Effect.fail(again))
+      },
       onFailure: (error) =>
         error._tag === "OutcomeUnknown" || error._tag === "SessionExpired"
           ? Effect.fail(unknown(error._tag === "OutcomeUnknown" ? error.problem : "the client's session expired"))
@@ -189,16 +223,22 @@ export class Attempt implements Enclosing {
     })
   }
 
-  /** Rolls back. Returns whether the attempt was still open, which means that its reads were consistent. */
-  rollBack(): Effect.Effect<boolean> {
-    this.isOver = true
-    if (this.begun === undefined) return Effect.succeed(true)
+  /** Rolls back. Returns `Again` unless the attempt was still open, which means that its reads were consistent. */
+  rollBack(): Effect.Effect<Again | undefined> {
+    this.phase = "over"
+    if (this.begun === undefined) return Effect.undefined
     const { home, ticket: attempt } = this.begun
     const abort = home.send({ _tag: "Ask", attempts: [{ attempt, aborts: true }] }).pipe(
-      Effect.timeout(rollbackTimeout),
-      Effect.match({ onSuccess: ({ found: [found] }) => found === "open", onFailure: () => false }),
+      Effect.timeout(Math.max(rollbackTimeoutMs, 2 * this.roundTripMs)),
+      Effect.match({ onSuccess: (receipt) => abortIn(receipt, attempt), onFailure: () => unconfirmed }),
     )
     return this.others.length === 0 ? abort : Effect.zipWith(abort, this.release(), (was) => was, { concurrent: true })
+  }
+
+  /** Refuses the call of a fork. Once it is too late to roll back, the log must tell, since nobody may join the fork. */
+  private refuse(problem: string): Effect.Effect<never> {
+    if (this.phase === "awaiting forks") return this.halt(new TransactionAborted({ reason: "Incomplete", problem }))
+    return Effect.andThen(Effect.logError(problem), Effect.die(new Error(problem)))
   }
 
   private readonly giveUp = (stop: Stop): Effect.Effect<never, Stop> =>
@@ -208,7 +248,7 @@ export class Attempt implements Enclosing {
   private release(): Effect.Effect<void> {
     const aborted = this.begun === undefined ? [] : [Wire.nameOf(this.begun.ticket)]
     const finish = (participant: Participant) =>
-      Effect.ignore(Effect.timeout(participant.send({ _tag: "Finish", committed: [], aborted }), rollbackTimeout))
+      Effect.ignore(Effect.timeout(participant.send({ _tag: "Finish", committed: [], aborted }), rollbackTimeoutMs))
     return Effect.forEach(this.others, finish, { concurrency: "unbounded", discard: true })
   }
 
@@ -222,8 +262,12 @@ export class Attempt implements Enclosing {
         `that needs its locks, such as a plain call of the same row. Do slow work before it, or raise the option "timeout"`
       return Effect.succeed(new TransactionAborted({ reason: "TooLong", problem }))
     }
-    if (waiting === undefined) return Effect.succeed(new Again("its calls waited too long for locks or leaders"))
-    return Effect.map(causeOfWait(...waiting), (problem) => new Again(problem))
+    if (waiting !== undefined && this.nowMs() - waiting.sinceMs > 2 * this.roundTripMs) {
+      return Effect.map(causeOfWait(waiting), (problem) => new Again(problem))
+    }
+    const calls = `${counted(this.answered, "call")} of up to ${Math.round(this.roundTripMs)} ms`
+    const cure = `make fewer calls, make them concurrently, or raise the option "timeout"`
+    return Effect.succeed(new Again(`its ${timeoutMs} ms were over after ${calls}; ${cure}`))
   }
 
   /** Interrupts the whole attempt, and the caller. */
@@ -277,7 +321,10 @@ const unknown = (problem: string): OutcomeUnknown =>
   new OutcomeUnknown({ service: "Transaction", procedure: "run", problem })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// A cluster as one client knows it. The client asks once, and every later receipt sets its idea of the cluster's time.
+// A cluster as one client knows it. Every receipt sets its idea of the cluster's time.
+
+/** The service's time stands still in an outage, so an older estimate could put a deadline too far ahead. */
+const estimateLifeMs = maxDeadlineMs / 2
 
 const known = new WeakMap<ReplicatedClientService, Participant>()
 
@@ -287,7 +334,8 @@ export class Participant {
   readonly cluster: Wire.Cluster
   private readonly clock: Clock.Clock
   private readonly prefix: string
-  private offsetMs: number
+  /** The service's time in the latest answer, and when that came. */
+  private heard: { readonly nowMs: number; readonly atMs: number }
   private ids = 0
 
   private constructor(
@@ -299,18 +347,23 @@ export class Participant {
     this.cluster = cluster
     this.clock = clock
     this.prefix = prefix
-    this.offsetMs = nowMs - monotonicMs(clock)
+    this.heard = { nowMs, atMs: monotonicMs(clock) }
   }
 
   static of(client: ReplicatedClientService): Effect.Effect<Participant, QueryError> {
     const participant = known.get(client)
-    return participant === undefined ? Participant.anew(client) : Effect.succeed(participant)
+    const isFresh = participant !== undefined && participant.nowMs - participant.heard.nowMs < estimateLifeMs
+    return isFresh ? Effect.succeed(participant) : Participant.anew(client)
   }
 
   /** Asks again, as after a restore. */
   static anew(client: ReplicatedClientService): Effect.Effect<Participant, QueryError> {
     return Effect.zipWith(Requests.identify(client), Clock.Clock, (identified, clock) => {
-      const participant = new Participant(client, identified, clock)
+      const earlier = known.get(client)
+      const participant = earlier?.cluster.id === identified.cluster.id
+        ? earlier
+        : new Participant(client, identified, clock)
+      participant.hear(identified)
       known.set(client, participant)
       return participant
     })
@@ -318,7 +371,7 @@ export class Participant {
 
   /** An estimate of the service's time. If it is wrong, an attempt ends early, and the next one knows better. */
   get nowMs(): number {
-    return Math.floor(this.offsetMs + monotonicMs(this.clock))
+    return Math.floor(this.heard.nowMs + monotonicMs(this.clock) - this.heard.atMs)
   }
 
   /** An id that no other transaction has. It does not come from `Random`, because callers may seed that alike. */
@@ -333,8 +386,12 @@ export class Participant {
 
   send(order: Wire.Order): Effect.Effect<Wire.Receipt, CallError> {
     return Effect.map(Requests.send(this.client, this.cluster.id, order), (receipt) => {
-      this.offsetMs = receipt.nowMs - monotonicMs(this.clock)
+      this.hear(receipt)
       return receipt
     })
+  }
+
+  private hear({ nowMs }: Wire.Receipt | Wire.Identified): void {
+    this.heard = { nowMs, atMs: monotonicMs(this.clock) }
   }
 }

@@ -4,7 +4,20 @@
  *
  * @module
  */
-import { Clock, Duration, Effect, Exit, Formatter, Function, Option } from "effect"
+import {
+  Array as Arr,
+  Clock,
+  Context,
+  Duration,
+  Effect,
+  Exit,
+  Formatter,
+  Function,
+  Option,
+  type Request,
+  RequestResolver,
+} from "effect"
+import { violated } from "../../../internal/invariant.ts"
 import { unknownOptionIn } from "../../../internal/options.ts"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import { maxAttemptMs } from "../../wire/limits.ts"
@@ -53,9 +66,9 @@ const settle = (options: Options): { readonly timeoutMs: number; readonly retryF
 const conclude = <A, E>(attempt: Attempt, exit: Exit.Exit<A, E>): Effect.Effect<Exit.Exit<A, E>, Stop> => {
   const { stop } = attempt
   if (stop === undefined && Exit.isSuccess(exit)) return Effect.as(attempt.commit(), exit)
-  return Effect.flatMap(attempt.rollBack(), (wasOpen) => {
+  return Effect.flatMap(attempt.rollBack(), (again) => {
     if (stop !== undefined) return Effect.fail(stop)
-    return wasOpen || Exit.hasInterrupts(exit) ? Effect.succeed(exit) : Effect.fail(new Again("it was aborted"))
+    return again === undefined || Exit.hasInterrupts(exit) ? Effect.succeed(exit) : Effect.fail(again)
   })
 }
 
@@ -133,6 +146,31 @@ export const run: {
 /** Runs an effect outside the transaction around it. Its calls take effect at once, and wait for that transaction's locks. */
 export const outside = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.provideService(effect, Current, undefined)
+
+/**
+ * Makes a resolver fit for transactions. It splits each batch by the transactions of its callers, and runs each part in
+ * its own. Otherwise Effect runs a whole batch in the context of one caller.
+ */
+export const resolver = <A extends Request.Any>(
+  self: RequestResolver.RequestResolver<A>,
+): RequestResolver.RequestResolver<A> => {
+  const runPart = (entries: Array<Request.Entry<A>>, key: unknown) =>
+    Effect.catchCause(
+      Effect.suspend(() =>
+        Arr.isArrayNonEmpty(entries) ? self.runAll(entries, key) : violated("a part of a batch is empty")
+      ),
+      (cause) => Effect.sync(() => entries.forEach((entry) => entry.completeUnsafe(Exit.failCause(cause)))),
+    )
+  return RequestResolver.makeWith({
+    ...self,
+    runAll: (all, key) =>
+      Effect.forEach(
+        Map.groupBy(all, ({ context }) => Context.get(context, Current)),
+        ([transaction, entries]) => Effect.provideService(runPart(entries, key), Current, transaction),
+        { concurrency: "unbounded", discard: true },
+      ),
+  })
+}
 
 /** The transactions that are open in a cluster, and its commits that other clusters have yet to finish. */
 export const list: Effect.Effect<ReadonlyArray<Listed>, QueryError, ReplicatedClient> = ReplicatedClient.use(

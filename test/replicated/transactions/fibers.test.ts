@@ -1,0 +1,129 @@
+/** Calls that other fibers make for a transaction. */
+import { describe, expect, it } from "@effect/vitest"
+import { Cause, Effect, Exit, Fiber, Logger, Request, RequestResolver } from "effect"
+import { type ReplicatedClient, Transaction } from "../../../src/mod.ts"
+import { TestCluster } from "../../../src/testing/mod.ts"
+import { Bank } from "./services.ts"
+
+interface Stage {
+  readonly bank: Effect.Success<typeof Bank.client>
+  readonly pay: (name: string) => Effect.Effect<unknown, unknown>
+  readonly paid: Effect.Effect<ReadonlyArray<string>, unknown>
+  readonly logged: ReadonlyArray<string>
+}
+
+const test = (
+  name: string,
+  body: (stage: Stage) => Generator<Effect.Effect<unknown, unknown, ReplicatedClient>, void, never>,
+) =>
+  it.effect(name, () =>
+    Effect.flatMap(Bank.client, (bank) => {
+      const logged: Array<string> = []
+      const stage = {
+        bank,
+        logged,
+        pay: (name: string) => bank.Add({ name, amount: 1 }),
+        paid: bank.Above({ amount: 0 }),
+      }
+      return Effect.provide(
+        Effect.gen(() => body(stage)),
+        Logger.layer([Logger.make(({ message }) => logged.push(String(message)))]),
+      )
+    }).pipe(Effect.provide(TestCluster.layer({ services: [Bank] }))))
+
+const defectOf = (exit: Exit.Exit<unknown, unknown>) => Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "none"
+
+describe("a fork that nobody joins", () => {
+  test("rolls its transaction back if it makes a call", function* ({ paid, pay }) {
+    for (const late of [pay("bob"), Effect.delay(pay("bob"), "500 millis")]) {
+      for (const fork of [Effect.forkChild(late), Effect.forkDetach(late)]) {
+        const error = yield* Effect.flip(Transaction.run(Effect.andThen(pay("ada"), fork)))
+        expect(error).toMatchObject({ reason: "Incomplete", problem: expect.stringContaining("join the fiber") })
+      }
+    }
+    expect(yield* paid).toEqual([])
+  })
+
+  test("is logged if it outlasts the commit, and so is its call", function* ({ logged, paid, pay }) {
+    const late = yield* Transaction.run(
+      Effect.andThen(pay("ada"), Effect.forkDetach(Effect.delay(pay("bob"), "2 seconds"))),
+    )
+    expect(defectOf(yield* Fiber.await(late))).toContain("after its transaction had ended")
+    expect(logged).toEqual([expect.stringContaining("a fork that did not end"), expect.stringContaining("Bank.Add")])
+    expect(yield* paid).toEqual(["ada"])
+  })
+
+  test("does no harm if it ends, or runs outside", function* ({ logged, paid, pay }) {
+    const forks = Effect.forEach([Effect.sleep(10), Transaction.outside(Effect.never)], (one) => Effect.forkChild(one))
+    yield* Effect.timeout(Transaction.run(Effect.andThen(pay("ada"), forks)), "100 millis")
+    expect([yield* paid, logged]).toEqual([["ada"], []])
+  })
+})
+
+test("races and promises with the transaction's context take part", function* ({ logged, paid, pay }) {
+  const promised = Effect.flatMap(
+    Effect.context<never>(),
+    (context) => Effect.promise(() => Effect.runPromiseWith(context)(pay("bob"))),
+  )
+  yield* Transaction.run(Effect.andThen(Effect.timeout(pay("ada"), "1 second"), promised))
+  expect([yield* paid, logged]).toEqual([["ada", "bob"], []])
+})
+
+describe("a resolver", () => {
+  interface Named extends Request.Request<unknown, unknown> {
+    readonly name: string
+  }
+  type Resolver = RequestResolver.RequestResolver<Named>
+  const ask = (resolver: Resolver, name: string) => Effect.request(Request.of<Named>()({ name }), resolver)
+  const batching = (call: Stage["pay"]): Resolver =>
+    RequestResolver.make<Named>((entries) =>
+      Effect.forEach(entries, (entry) => Request.completeEffect(entry, call(entry.request.name)), { discard: true })
+    )
+
+  /** One batch with the requests of these callers, in this order. */
+  const share = (unhurried: Resolver, ...callers: ReadonlyArray<"plain" | "commits" | "fails">) => {
+    const resolver = RequestResolver.setDelay(unhurried, "10 millis")
+    const all = {
+      plain: ask(resolver, "plain"),
+      commits: Transaction.run(ask(resolver, "commits")),
+      fails: Transaction.run(Effect.andThen(ask(resolver, "fails"), Effect.delay(Effect.fail("no"), 50))),
+    }
+    return Effect.forEach(callers, (caller, at) => Effect.exit(Effect.delay(all[caller], at)), { concurrency: 3 })
+  }
+
+  test(
+    "that is wrapped, or enters each caller's context, keeps callers apart",
+    function* ({ bank, logged, paid, pay }) {
+      const each = RequestResolver.fromEffect<Named>(({ request }) => pay(request.name))
+      for (const resolver of [Transaction.resolver(batching(pay)), each]) {
+        for (const callers of [["fails", "plain", "commits"], ["plain", "commits", "fails"]] as const) {
+          yield* Effect.andThen(bank.Clear(), share(resolver, ...callers))
+          expect([yield* paid, logged]).toEqual([["commits", "plain"], []])
+        }
+      }
+    },
+  )
+
+  test("cannot write in a batch that a transaction has begun", function* ({ paid, pay }) {
+    for (const resolver of [batching(pay), RequestResolver.batchN(batching(pay), 2)]) {
+      for (const exit of yield* share(resolver, "fails", "plain")) {
+        expect(defectOf(exit)).toContain("Transaction.resolver")
+      }
+    }
+    expect(yield* paid).toEqual([])
+  })
+
+  test("is logged if it reads in such a batch", function* ({ bank, logged }) {
+    expect(yield* share(batching((name) => bank.Balance({ name })), "commits")).toEqual([Exit.succeed(0)])
+    expect(logged).toEqual([expect.stringMatching(/Bank.Balance .*Transaction.resolver/)])
+  })
+
+  test("is logged if it serves a transaction in the batch of a plain caller", function* ({ logged, pay }) {
+    yield* share(batching(pay), "plain", "fails")
+    expect(logged).toEqual([expect.stringMatching(/Bank.Add outside it.*Transaction.resolver/)])
+  })
+
+  test("that calls no service is left alone", function* ({ logged }) {
+    expect([yield* share(batching(Effect.succeed), "commits"), logged]).toEqual([[Exit.succeed("commits")], []])
+  })
+})
