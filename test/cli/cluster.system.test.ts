@@ -131,9 +131,9 @@ describe("synod start", () => {
     expect(metrics).toMatch(/^synod_build_info\{version="0\.1\.0.*"\} 1$/m)
     // The counter exists before the first event. An alert would miss the increase of one that starts at 1.
     expect(metrics).toMatch(/^synod_role_restarts_total\{role="Replica"\} 0$/m)
-    const [alerts = ""] = readFileSync("docs/monitoring.md", "utf8").split("## Workflows and queues")
-    for (const [, name] of alerts.matchAll(/`(synod_\w+_total)\b/g)) {
-      expect(metrics).toMatch(new RegExp(`^${name}\\{`, "m"))
+    const [alerts = ""] = readFileSync("docs/alerts.yaml", "utf8").split("name: synod-work")
+    for (const [, name] of alerts.matchAll(/(synod_\w+)/g)) {
+      expect(metrics).toMatch(new RegExp(`^${name}[{ ]`, "m"))
     }
     // Counters end in _total, and the units are seconds and bytes: https://prometheus.io/docs/practices/naming/
     const kinds = [...metrics.matchAll(/^# TYPE (\w+) (\w+)$/gm)].map(([, name = "", kind]) => ({ name, kind }))

@@ -173,7 +173,7 @@ it.effect("a node has every metric of workflows and queues that the alerts name"
       yield* Effect.andThen(start("Trip", "2"), Effect.sleep("9 seconds"))
     }))
     const metrics = yield* on("a")(Effect.flatMap(Replica, scrape))
-    const named = readFileSync("docs/monitoring.md", "utf8").match(/synod_(workflow|queue)_\w+/g) ?? []
+    const named = readFileSync("docs/alerts.yaml", "utf8").match(/synod_(workflow|queue)_\w+/g) ?? []
     expect(new Set(named).size).toBe(8)
     expect(named.filter((name) => !metrics.includes(`\n${name}{`))).toEqual([])
     expect(metrics).toContain('synod_workflow_executions{workflow="Trip",state="failed"} 1\n')

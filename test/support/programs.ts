@@ -11,9 +11,11 @@ const packages = {
   curl: "curl",
   git: "git",
   prlimit: "util-linux",
+  promtool: "prometheus",
   ps: "procps",
   script: "bsdutils",
   setpriv: "util-linux",
+  strace: "strace",
 }
 
 type Program = keyof typeof packages

@@ -35,6 +35,8 @@ export const make: Effect.Effect<Report, never, Scope.Scope> = Effect.gen(functi
   const clock = yield* Clock.Clock
   const run = Effect.runForkWith(context)
   const runScoped = yield* FiberSet.makeRuntime()
+  // With a series from the start, the sum of all rises at the first defect too.
+  counted("").updateUnsafe(0, context)
   const periods = new Map<string, Period>()
   const periodOf = (where: string, nowMs: number): Period => {
     const latest = periods.get(where)

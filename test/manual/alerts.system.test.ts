@@ -1,0 +1,51 @@
+/** docs/alerts.yaml, as Prometheus reads it. test/cli checks that nodes have its metrics. */
+import { cpSync, writeFileSync } from "node:fs"
+import { expect, it } from "vitest"
+import { execute, temporaryDirectory } from "../cli/program.ts"
+import { needs } from "../support/programs.ts"
+import { blocksOf } from "./page.ts"
+
+needs("promtool")
+
+/** Runs promtool on a file beside the rules. */
+const promtool = (command: string, text: string) => {
+  const cwd = temporaryDirectory()
+  cpSync("docs/alerts.yaml", `${cwd}/alerts.yaml`)
+  writeFileSync(`${cwd}/synod.token`, "sesame")
+  writeFileSync(`${cwd}/given.yaml`, text)
+  return execute("promtool", [...command.split(" "), "given.yaml"], { cwd })
+}
+
+it("Prometheus takes the manual's configuration, with all rules", async () => {
+  expect(await promtool("check config", blocksOf("docs/monitoring.md#alerts", "yaml").join("")))
+    .toMatchObject({ code: 0, err: "", out: expect.stringMatching(/SUCCESS: [1-9]\d+ rules found/) })
+})
+
+const at = (node: string, metric: string, values: string, labels = "") => ({
+  series: `${metric}{job="synod",instance="${node}",${labels}}`,
+  values,
+})
+
+const noDefects = at("a", "synod_service_defects_total", "0x10")
+const ahead = at("a", "synod_log_decided", "9000+60000x10")
+
+it.each([
+  [[], [noDefects, ahead, at("b", "synod_log_decided", "0+60000x10"), at("a", "synod_leader_known", "1x10")]],
+  [["ServiceDefects"], [noDefects, at("a", "synod_service_defects_total", "_x8 1 1 1", 'where="Shop.Buy"')]],
+  [["QueueFailures"], [at("a", "synod_queue_failures_total", "_x8 1 1 1", 'queue="mails"')]],
+  [["NodeBehind"], [ahead, at("b", "synod_log_decided", "7x10")]],
+  [["NodeCutOff"], [at("a", "synod_leader_known", "0x10"), at("b", "synod_leader_known", "1x10")]],
+  [["NoLeader"], [at("a", "synod_leader_known", "0x10")]],
+  [["NoLeader", "NodeDown"], [at("a", "up", "0x10")]],
+])("exactly %j fire on their series", async (alerts, input_series) => {
+  const firing = {
+    expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
+    eval_time: "10m",
+    exp_samples: alerts.map((name) => ({ labels: `{alertname="Synod${name}"}`, value: 1 })),
+  }
+  const tests = [{ interval: "1m", input_series, promql_expr_test: [firing] }]
+  expect(await promtool("test rules", JSON.stringify({ rule_files: ["alerts.yaml"], tests }))).toMatchObject({
+    code: 0,
+    err: "",
+  })
+})
