@@ -109,9 +109,11 @@ const linesOf = (text: string, delimiter: string): Result.Result<ReadonlyArray<L
       record_delimiter: "\n",
       relax_column_count: true,
       relax_quotes: true,
-      ltrim: delimiter !== "\t",
     }
-    const cells = parse(text, options).map((record, row) =>
+    // A space beside the quotes of a cell would make them part of its text.
+    const [edge, blanks] = [`[\\n${delimiter}]`, `[^\\S\\n${delimiter}]*`]
+    const quoted = new RegExp(`(?<=^|${edge})${blanks}("(?:[^"]|"")*")${blanks}(?=$|${edge})`, "g")
+    const cells = parse(text.replace(quoted, "$1"), options).map((record, row) =>
       record.map((text, column) => ({ row, column, text: text.replace(spaces, " ").trim() }))
         .filter(({ text }) => text !== "")
     )

@@ -24,6 +24,8 @@ describe("a table of round trips", () => {
       ",Ohio (ms),São Paulo (ms)\nDublin,80.500,120\nOhio,,200\n\nSource: ping",
     "a column of remarks": ",Dublin,Ohio,São Paulo,Notes\nDublin,0,80.5,120,busy\nOhio,,0,200\nSão Paulo,,,0,new",
     "invisible characters": ',\u202EDublin,Ohio\u0007\nOhio,\u200E80.5\n"São\nPaulo",120,200',
+    "spaces around quotes": ',"Dublin" , "Ohio" \n"Ohio" ,"80,5" \n "São Paulo"\t,120,"200" ',
+    "such spaces between tabs": '\t "Dublin" \t"Ohio" \n "Ohio"\t80.5\nSão Paulo\t120\t200',
     "Windows-1252": Buffer.from(";Dublin;Ohio\r\nOhio;80,5\r\nSão Paulo;120;200", "latin1"),
   }))("may have %s", ([, file]) => Effect.map(read(file), (topology) => expect(topology).toMatchObject(expected)))
 
