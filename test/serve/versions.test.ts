@@ -5,6 +5,7 @@ import { rowsOfProgress } from "../../src/cli/status.ts"
 import { StateMachine } from "../../src/replicated/machine/StateMachine.ts"
 import { Replica } from "../../src/replicated/mod.ts"
 import { Machine } from "../../src/replicated/replica/core.ts"
+import { loggedTo } from "../support/loggedTo.ts"
 import { founder, founderOfCommands, id, machines, simulate } from "./simulated.ts"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Migration, ReadOnly, ReplicatedService, Table, Transaction } from "@synod/synod"
@@ -76,6 +77,26 @@ const test = (name: string, body: () => Generator<Effect.Effect<unknown, unknown
   it.effect(name, () => simulate(Effect.gen(body)))
 
 describe("After a restart", () => {
+  it.effect.each([1, 1500])(
+    "with a migration of %i rows, a node logs its start and its end once",
+    (count) =>
+      simulate(Effect.gen(function* () {
+        const lines: Array<string> = []
+        yield* loggedTo(
+          lines,
+          Effect.gen(function* () {
+            const { deploy, Fill } = yield* clusterOf(First, { nodes: "a" })
+            yield* Fill({ count })
+            yield* Effect.replicateEffect(Effect.andThen(deploy(Doubled), Effect.sleep("5 seconds")), 2)
+          }),
+        )
+        expect(lines.filter((line) => line.startsWith("Info: the migration"))).toEqual([
+          'Info: the migration "double" of service "Shop" has begun',
+          'Info: the migration "double" of service "Shop" is complete',
+        ])
+      })),
+  )
+
   test("with a corrected handler, acknowledged orders keep their prices", function* () {
     const { All, deploy, Place } = yield* clusterOf(First, { nodes: "a" })
     yield* Place({ name: "a" })

@@ -55,7 +55,7 @@ const heldBack =
 const maxNamed = 5
 
 const warningOf = (service: string, { count, first }: Faults, what: string): ReadonlyArray<string> => {
-  const more = count > maxNamed ? ` and ${count - maxNamed} more (see synod preflight)` : ""
+  const more = first.length > maxNamed ? " and more (see synod preflight)" : ""
   return count === 0
     ? []
     : [`service "${service}" has ${counted(count, "row")} ${what}: ${first.slice(0, maxNamed).join("; ")}${more}`]
@@ -73,6 +73,8 @@ export class Compatibility {
   /** The services to inspect in any case. */
   private readonly wanted = new Set<ServiceInstance>()
   private logged: ReadonlyArray<string> = []
+  /** The migrations that were not complete at the last check, by their names in the log. */
+  private readonly migrations = new Map<string, "pending" | "begun">()
   private isInspecting = false
   private isHandingOver = false
   /**
@@ -147,6 +149,7 @@ export class Compatibility {
     const { warnings } = this
     for (const warning of warnings) if (!this.logged.includes(warning)) fork(Effect.logWarning(warning))
     this.logged = warnings
+    for (const service of this.used) this.logMigrations(service)
     const next = this.isInspecting ? undefined : this.used.find((service) => this.isDue(service))
     if (next !== undefined) {
       this.isInspecting = true
@@ -158,6 +161,29 @@ export class Compatibility {
     this.isHandingOver = true
     // The end of its log must be decided first. A member that lacks it could not win the election.
     reads.whenCurrent({ onCurrent: () => fork(this.handOver()), onRefused: () => this.isHandingOver = false })
+  }
+
+  /** Logs the start and the end of each migration. A short one has both between two checks. */
+  private logMigrations(instance: ServiceInstance): void {
+    const { migrations, obstacle, pending, tables } = storedStateOf(instance)
+    const titleOf = (name: string) => `the migration "${name}" of service "${instance.service.name}"`
+    for (const { name } of pending) this.migrations.set(titleOf(name), "pending")
+    if (obstacle !== undefined) return
+    for (const name of migrations) {
+      const title = titleOf(name)
+      const stage = this.migrations.get(title)
+      // A later migration of the same table does not reopen this one.
+      const isOpen = tables.some(({ rows: { header, outdated } }) =>
+        outdated > 0 && (stage === undefined ? header.migrations.at(-1) === name : header.migrations.includes(name))
+      )
+      if (stage === undefined && !isOpen) continue
+      if (stage !== "begun") this.with.fork(Effect.logInfo(`${title} has begun`))
+      if (isOpen) this.migrations.set(title, "begun")
+      else {
+        this.migrations.delete(title)
+        this.with.fork(Effect.logInfo(`${title} is complete`))
+      }
+    }
   }
 
   private get used(): ReadonlyArray<ServiceInstance> {

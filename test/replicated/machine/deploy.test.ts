@@ -299,6 +299,14 @@ describe("A migration", () => {
       .toEqual([expect.stringContaining('it would overwrite the stored field "address"')])
   })
 
+  it("reports a fault that many rows share once", () => {
+    const Both = Table.schema(Schema.Struct({ ...fields, address: Schema.optionalKey(Schema.String) }), { key })
+    const rows = Array.from({ length: 30 }, (_, at) => ({ id: at + 1, email: `old${at}`, address: "new" }))
+    const service = filled(90).deploy(Both, none(Both)).do((all) => Table.setMany(all, rows))
+    expect(service.deploy(New, none(New), [rename]).report.tables[0]?.refused)
+      .toEqual({ count: 30, omitted: 0, first: [expect.stringMatching(/like 29 other rows: 2, 3, .* 20, …$/)] })
+  })
+
   it("does not begin if it gives two rows one key", () => {
     const ByLength = Table.schema(User, { key: ({ email }) => email.length })
     const step = Migration.state("keys", {

@@ -5,6 +5,7 @@
  * @module
  */
 import { Result } from "effect"
+import { counted } from "../../../internal/counted.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
@@ -27,6 +28,8 @@ const maxDescribed = 20
 export interface Faults {
   count: number
   readonly first: Array<string>
+  /** How many of them those words leave out. */
+  omitted: number
 }
 
 /** What a program meets in a table. */
@@ -57,6 +60,32 @@ export interface Report {
 
 const note = (faults: Faults, describe: () => string): void => {
   if (faults.count++ < maxDescribed) faults.first.push(describe())
+  else faults.omitted++
+}
+
+/** Collects refused rows. Those with the same fault share one description, so that they hide no other fault. */
+class Refusals {
+  private readonly groups = new Map<string, { readonly error: NotStorable; readonly keys: Array<Key>; more: number }>()
+  private count = 0
+  private omitted = 0
+
+  add(key: Key, error: NotStorable): void {
+    const fault = JSON.stringify([error.problem, error.path.slice(1).map(String)])
+    const group = this.groups.get(fault)
+    this.count++
+    if (group !== undefined) {
+      if (++group.more < maxDescribed) group.keys.push(key)
+    } else if (this.groups.size < maxDescribed) this.groups.set(fault, { error, keys: [], more: 0 })
+    else this.omitted++
+  }
+
+  describe(codec: TableCodec): Faults {
+    const first = Array.from(this.groups.values(), ({ error, keys, more }) => {
+      const named = [...keys.map((key) => JSON.stringify(key)), ...more > keys.length ? ["…"] : []].join(", ")
+      return codec.describe(error) + (more === 0 ? "" : `, like ${counted(more, "other row")}: ${named}`)
+    })
+    return { count: this.count, first, omitted: this.omitted }
+  }
 }
 
 /** A row as the program would index it. */
@@ -81,14 +110,15 @@ function* inspectRows(
   isWanted: (index: string) => boolean,
 ): Work<TableReport> {
   const { header: { built }, indexes } = codec.definition
-  const [refused, collisions]: [Faults, Faults] = [{ count: 0, first: [] }, { count: 0, first: [] }]
+  const refusals = new Refusals()
+  const collisions: Faults = { count: 0, first: [], omitted: 0 }
   const rebuilt = new Set(codec.incompleteIn(rows))
   const owners = new Map<string, Key>()
   for (const [key, row] of rowsOf(rows)) {
     yield 4 * row.length + (row.version < rows.header.migrations.length ? costOfConverting * costOfRow : costOfRow)
     const own = indexed(codec, key, row, rows, context)
     if (Result.isFailure(own)) {
-      note(refused, () => codec.describe(own.failure))
+      refusals.add(key, own.failure)
       continue
     }
     if (own.success.weight !== row.weight) rebuilt.add(weights)
@@ -103,7 +133,7 @@ function* inspectRows(
     }
   }
   const dropped = Object.keys(rows.header.built).filter((name) => !Object.hasOwn(built, name))
-  return { table: codec.name, rows: rows.size, refused, collisions, rebuilt, dropped }
+  return { table: codec.name, rows: rows.size, refused: refusals.describe(codec), collisions, rebuilt, dropped }
 }
 
 /** A table in a store may have more keys than fit into memory. Its stored indexes show their collisions, once they are built. */

@@ -39,8 +39,8 @@ export interface Preflight {
 
 type OfService = Omit<Finding, "service">
 
-const listed = ({ count, first }: Faults, kind: Finding["kind"], table: string): ReadonlyArray<OfService> =>
-  [...first, ...count > first.length ? [`… and ${count - first.length} more in ${table}`] : []]
+const listed = ({ first, omitted }: Faults, kind: Finding["kind"], table: string): ReadonlyArray<OfService> =>
+  [...first, ...omitted > 0 ? [`… and ${omitted} more in ${table}`] : []]
     .map((text) => ({ kind, fails: true, text }))
 
 const ofTable = ({ collisions, dropped, rebuilt, refused, rows, table }: TableReport): ReadonlyArray<OfService> => [
