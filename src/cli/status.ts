@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Array, Console, Effect, Result, Schema, Struct } from "effect"
+import { Array, Effect, Result, Schema, Struct } from "effect"
 import { markdownTable } from "markdown-table"
 import { majority } from "../model/Quorum.ts"
 import * as View from "../model/View.ts"
@@ -12,7 +12,7 @@ import type { NodeStatus } from "../replicated/client/ReplicatedClientService.ts
 import { maxAheadMs } from "../replicated/wire/limits.ts"
 import type { Status } from "../replicated/wire/messages.ts"
 import { lackOf } from "../replicated/wire/wording.ts"
-import { print } from "./output.ts"
+import { print, printError } from "./output.ts"
 
 /** Warns if two clocks are too far apart for a cluster whose nodes may lie. A slow answer causes none. */
 export const warningOfClocks = (nodes: ReadonlyArray<NodeStatus>): string | undefined => {
@@ -66,14 +66,27 @@ export const warningsOfVersions = ([_head, ...rows]: ReadonlyArray<ReadonlyArray
   )
 }
 
+/** A node on an empty disk may know only the first view. */
+const latestView = (answers: ReadonlyArray<Pick<Status, "view">>): View.View | undefined =>
+  answers.flatMap(({ view }) => view === undefined ? [] : [view]).toSorted((a, b) => b.number - a.number)[0]
+
+/** Warns if too few members answer. While they know a leader, the others may only be out of this client's reach. */
+const warningOfMajority = (answers: ReadonlyArray<Status>): string | undefined => {
+  const latest = latestView(answers)
+  if (latest === undefined) return undefined
+  const members = View.namesOf(latest.members)
+  const silent = members.filter((member) => !answers.some(({ node }) => node === member))
+  const isLed = answers.some(({ leader, node }) => members.includes(node) && leader !== null)
+  if (isLed || members.length - silent.length >= majority(members.length).phase2) return undefined
+  return `No majority of the ${members.length} members answers, and no leader is known, so writes and current reads fail. ` +
+    `Start or reconnect ${silent.join(", ")}. If that is impossible, see docs/members.md#the-last-resort.`
+}
+
 /** The advice for the members among these nodes that have no vote; `undefined` if there is none to give. */
 export const adviceOnVotes = (
   answers: ReadonlyArray<Pick<Status, "decided" | "node" | "view" | "votes" | "warnings">>,
 ): string | undefined => {
-  // A node on an empty disk may know only the first view.
-  const [latest] = answers.flatMap(({ view }) => view === undefined ? [] : [view]).toSorted((a, b) =>
-    b.number - a.number
-  )
+  const latest = latestView(answers)
   if (latest === undefined) return undefined
   const members = View.namesOf(latest.members)
   // A member that its peers refuse has no vote either. Its warning names the cure for that.
@@ -181,13 +194,13 @@ export const status = Effect.gen(function* () {
       tables.flatMap((rows) => rows.length === 0 ? [] : [markdownTable(rows.map((row) => row.map(part)))]).join("\n\n"),
   )
   for (const { diskBytes, keptBytes, mostBytes, mostDiskBytes = Infinity, node, warnings } of answers) {
-    if (mostBytes > 0 && keptBytes >= mostBytes) yield* Console.error(`${node}: it is full; ${lackOf({}).cure}`)
-    if (diskBytes >= mostDiskBytes) yield* Console.error(`${node}: its disk is full; ${lackOf({ isDisk: true }).cure}`)
-    for (const warning of warnings) yield* Console.error(`${node}: ${warning}`)
+    if (mostBytes > 0 && keptBytes >= mostBytes) yield* printError(`${node}: it is full; ${lackOf({}).cure}`)
+    if (diskBytes >= mostDiskBytes) yield* printError(`${node}: its disk is full; ${lackOf({ isDisk: true }).cure}`)
+    for (const warning of warnings) yield* printError(`${node}: ${warning}`)
   }
-  for (const warning of warningsOfVersions(versions)) yield* Console.error(warning)
-  for (const advice of [warningOfClocks(nodes), adviceOnVotes(answers)]) {
-    if (advice !== undefined) yield* Console.error(advice)
+  for (const warning of warningsOfVersions(versions)) yield* printError(warning)
+  for (const advice of [warningOfClocks(nodes), warningOfMajority(answers), adviceOnVotes(answers)]) {
+    if (advice !== undefined) yield* printError(advice)
   }
   if (nodes.every(({ status }) => Result.isFailure(status))) {
     return yield* new NoNodeAnswers({ nodes: nodes.length, refused: nodes.filter(({ isRefused }) => isRefused).length })

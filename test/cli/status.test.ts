@@ -48,6 +48,16 @@ describe("synod status", () => {
       expect(yield* output(status, following("ac"))).not.toContain(Site.clientPortOf("c"))
     })))
 
+  it.effect("says that the majority is gone, but not of nodes that it merely cannot reach", () =>
+    simulate(Effect.gen(function* () {
+      const { client, site } = yield* three
+      const without = (node: string) => Effect.andThen(site.crash(id(node)), Effect.sleep("5 seconds"))
+      yield* without("c")
+      expect(yield* output(status, client("a"))).not.toContain("majority")
+      yield* without("b")
+      expect(yield* output(status, client("abc"))).toMatch(/^No majority of the 3 members .* reconnect b, c\./m)
+    })))
+
   it.effect("does not advise to start nodes that run, but belong to two clusters", () =>
     simulate(Effect.gen(function* () {
       const { client } = yield* machines({ a: founder("a", "a"), b: founder("b", "b") })
