@@ -4,11 +4,12 @@
  * @module
  */
 import { Effect, Result } from "effect"
+import { escapeLines } from "../internal/escape.ts"
 import type { Procedure } from "../replicated/client/calls.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import * as ClusterVersion from "../replicated/machine/ClusterVersion.ts"
 import { saysItWrites } from "../replicated/wire/wording.ts"
-import { escapeLines, print, printError } from "./output.ts"
+import { print, printError } from "./output.ts"
 
 /** A leader of an older version would ignore the key, and carry the call out again. */
 const checkTakesKeys = Effect.gen(function* () {

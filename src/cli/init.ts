@@ -6,10 +6,10 @@
 import { basename, join, relative, resolve } from "node:path"
 import { fileURLToPath } from "node:url"
 import { Console, Effect, FileSystem, Schema } from "effect"
+import { escape } from "../internal/escape.ts"
 import { problemOf } from "../internal/files.ts"
 import * as Process from "../internal/Process.ts"
 import { release } from "../serve/version.ts"
-import { escape } from "./output.ts"
 
 /** Texts, by the names of their files. */
 interface Files {

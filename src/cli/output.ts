@@ -5,30 +5,13 @@
  */
 import { Clock, Console, Context, Duration, Effect, Stdio, Stream } from "effect"
 import { markdownTable } from "markdown-table"
+import { escape, escapeLines } from "../internal/escape.ts"
 import { monotonicMs } from "../internal/time/monotonicMs.ts"
 
 /** Whether to print JSON, one value per line. Default: false. */
 export const Json: Context.Reference<boolean> = Context.Reference("@synod/synod/cli/Json", {
   defaultValue: () => false,
 })
-
-/**
- * Characters that control a terminal instead of showing: controls, other line breaks, and changes of the text's
- * direction.
- */
-const commands = /[\p{Cc}\u2028\u2029\u202A-\u202E\u2066-\u2069]/gu
-
-const names = new Map([["\n", "\\n"], ["\r", "\\r"], ["\t", "\\t"]])
-
-const codeOf = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`
-
-/** A text in one line, with an escape such as `\u001b` in place of each character that a terminal would obey. */
-export const escape = (text: string): string =>
-  text.replace(commands, (character) => names.get(character) ?? codeOf(character))
-
-/** The same for a text that may have lines and tabs. */
-export const escapeLines = (text: string): string =>
-  text.replace(commands, (character) => /[\n\t]/.test(character) ? character : escape(character))
 
 /** How to print text that others have written. */
 export interface Show {
@@ -59,7 +42,7 @@ export const print = (
     printWords((show) => {
       // The escapes for a terminal are valid JSON too, and JSON has no line breaks of its own.
       if (json) return show.part(JSON.stringify(value))
-      return typeof words === "string" ? words : words(show)
+      return typeof words === "string" ? show.whole(words) : words(show)
     }))
 
 /** Prints one line of JSON for each value, or the words. */
@@ -67,7 +50,9 @@ export const printAll = (values: ReadonlyArray<unknown>, words: string): Effect.
   Effect.flatMap(
     Json,
     (isJson) =>
-      isJson ? Effect.forEach(values, (value) => print(value, ""), { discard: true }) : printWords(() => words),
+      isJson
+        ? Effect.forEach(values, (value) => print(value, ""), { discard: true })
+        : printWords(({ whole }) => whole(words)),
   )
 
 /** Prints a line on standard error. On a terminal, the whole line is escaped. */
@@ -118,14 +103,14 @@ export const showProgress: (line: string) => Effect.Effect<void, never, Stdio.St
   function* (line) {
     const { stderr, stderrIsTerminal } = yield* Stdio.Stdio
     if (!(yield* stderrIsTerminal)) return
-    const text = Stream.encodeText(Stream.succeed(`\r\u001b[K${line}`))
+    const text = Stream.encodeText(Stream.succeed(`\r\u001b[K${escape(line)}`))
     yield* Effect.ignore(Stream.run(text, stderr({ endOnDone: false })))
   },
 )
 
 /** Prints text that stays, on standard error, whether or not that is a terminal. */
 export const printNotice = (text: string): Effect.Effect<void, never, Stdio.Stdio> =>
-  Effect.andThen(showProgress(""), Console.error(text))
+  Effect.andThen(showProgress(""), Console.error(escapeLines(text)))
 
 /** Reports how far a long task has come. */
 export type ProgressReporter = (line: string) => Effect.Effect<void, never, Stdio.Stdio>

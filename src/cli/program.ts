@@ -16,10 +16,11 @@ import type { Protocol } from "../protocols/Protocol.ts"
 import type { Invariant } from "../replicated/Invariant.ts"
 import { leaveAsyncContext } from "../runtime/AsyncContext.ts"
 import type { Application } from "../serve/Application.ts"
+import { logAs } from "../serve/observability/logging.ts"
 import type { Services } from "../serve/services.ts"
 import type { Subject } from "../testing/campaign/mod.ts"
 import { run, synod } from "./command.ts"
-import { refuse, skipTeardown } from "./command/ending.ts"
+import { logUnreported, refuse, skipTeardown } from "./command/ending.ts"
 import { checkProtocols } from "./command/modules.ts"
 import { Extensions } from "./Extensions.ts"
 import { problemWithArguments } from "./garbled.ts"
@@ -120,6 +121,8 @@ export const main = (options: Options = {}): void => {
     Effect.flatMap((problem) => problem === undefined ? run(args) : refuse(problem)),
     Effect.provideService(Extensions, { services, protocols, invariants, subjects, singletons, routes, openRoutes }),
     Effect.provide(platform),
-    NodeRuntime.runMain,
+    Effect.tapCause(logUnreported),
+    logAs("text"),
+    NodeRuntime.runMain({ disableErrorReporting: true }),
   )
 }

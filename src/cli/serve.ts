@@ -7,7 +7,7 @@ import { Deferred, Effect, Layer, Logger, Struct } from "effect"
 import { lazy } from "../internal/lazy.ts"
 import { ProtocolMissing } from "../protocols/reconfiguration/claims.ts"
 import { ServerNetwork } from "../serve/network/ServerNetwork.ts"
-import { withFormat } from "../serve/observability/logging.ts"
+import { loggers, withFormat } from "../serve/observability/logging.ts"
 import { isTraced, type OpenTelemetry, openTelemetryOf } from "../serve/observability/openTelemetry.ts"
 import { builtIn } from "../serve/protocols.ts"
 import * as Server from "../serve/Server.ts"
@@ -61,7 +61,7 @@ export const serve = Effect.fnUntraced(function* (sources: Sources) {
   const settings = yield* parse(given)
   const protocols = yield* protocolsOf(settings)
   const openTelemetry = openTelemetryOf(sources.environment)
-  const logger = Logger.layer([settings.log === "json" ? Logger.consoleJson : Logger.consolePretty()])
+  const logger = Logger.layer([loggers[settings.log]])
   const own = Struct.omit(given, ["variants"])
   /** The disk or the cluster may need a variant that the settings do not name. By then the node has made its disk. */
   const withVariants = Effect.fnUntraced(function* (error: Server.ServerFailed) {

@@ -5,8 +5,9 @@
  */
 import { Effect } from "effect"
 import { counted } from "../internal/counted.ts"
+import { escape } from "../internal/escape.ts"
 import * as Transaction from "../replicated/client/transactions/Transaction.ts"
-import { ageOf, escape, print, printAll, tableOf } from "./output.ts"
+import { ageOf, print, printAll, tableOf } from "./output.ts"
 
 const head = ["transaction", "state", "home", "age", "locks", "waits for"]
 

@@ -51,6 +51,11 @@ describe("text of others", () => {
       expect(yield* printed(print({ text }, ""), "pipe", true)).toBe(JSON.stringify({ text }))
     }))
 
+  it.effect("is escaped in a report that quotes it", () =>
+    Effect.gen(function* () {
+      expect(yield* printed(print(null, `a defect:\n${title}`), "terminal")).toBe("a defect:\n\\u001b]0;owned\\u0007")
+    }))
+
   it.effect("is escaped in errors too", () =>
     Effect.gen(function* () {
       expect(yield* printed(printError(title), "terminal")).toBe("\\u001b]0;owned\\u0007")

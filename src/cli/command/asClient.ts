@@ -5,6 +5,7 @@
  */
 import { Config, Effect, type FileSystem, Logger, Option, type Redacted } from "effect"
 import { CliError, Flag } from "effect/cli"
+import { escape } from "../../internal/escape.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import * as Location from "../../model/Location.ts"
 import { TokenRefused } from "../../replicated/client/errors.ts"
@@ -12,7 +13,6 @@ import { withoutSecrets } from "../../replicated/client/inClear.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { variableOf } from "../../serve/settings/load.ts"
 import * as Cluster from "../cluster.ts"
-import { escape } from "../output.ts"
 import { runCommand } from "./ending.ts"
 import { duration, json, text } from "./flags.ts"
 

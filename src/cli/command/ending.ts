@@ -4,10 +4,10 @@
  * @module
  */
 import process from "node:process"
-import { Console, Effect, type FileSystem } from "effect"
+import { Cause, Console, Effect, type FileSystem, Logger, Runtime } from "effect"
 import { CliError, CliOutput } from "effect/cli"
+import { escapeLines } from "../../internal/escape.ts"
 import { checkEnvironment } from "../../serve/settings/load.ts"
-import { escapeLines } from "../output.ts"
 
 const escaped = ({ message }: CliError.CliError) => new CliError.ValidationError({ message: escapeLines(message) })
 
@@ -42,6 +42,12 @@ export const usageError = (command: string, message: string): Effect.Effect<neve
   Effect.fail(
     new CliError.ShowHelp({ commandPath: command.split(" "), errors: [new CliError.ValidationError({ message })] }),
   )
+
+/** Logs a defect that ends the program. `runMain` would print its text unescaped, and into the command's output. */
+export const logUnreported = (cause: Cause.Cause<unknown>): Effect.Effect<void> =>
+  Cause.hasInterruptsOnly(cause) || !Runtime.getErrorReported(Cause.squash(cause))
+    ? Effect.void
+    : Effect.provideService(Effect.logError(cause), Logger.LogToStderr, true)
 
 /** Makes this program end with the exit code of the command that it ran. */
 export const exitWith = (code: number): void => {

@@ -1,19 +1,59 @@
 /**
- * The format of a node's log lines.
+ * The formats of log lines. Any part of an entry may quote a client, so none may control a terminal or pass for another entry.
  *
  * @module
  */
-import { Effect, Logger } from "effect"
+import process from "node:process"
+import { inspect, styleText } from "node:util"
+import { Array, Cause, Console, Effect, Logger, type LogLevel, Redactable, References } from "effect"
+import { escape, escapeLines } from "../../internal/escape.ts"
 import type { Settings } from "../settings/settings.ts"
 
-/** If the settings ask for JSON, logs it in place of Effect's default format, and with the node's name. Other loggers stay. */
+const colours: { readonly [Level in LogLevel.LogLevel]?: "green" | "yellow" | "red" } = {
+  Info: "green",
+  Warn: "yellow",
+  Error: "red",
+  Fatal: "red",
+}
+
+const textOf = (value: unknown): string =>
+  typeof value === "string" ? value : inspect(Redactable.redact(value), { depth: 4 })
+
+const timeOf = (date: Date): string =>
+  `${date.toTimeString().slice(0, 8)}.${`${date.getMilliseconds()}`.padStart(3, "0")}`
+
+/** Like Effect's pretty logger, which prints text as it is. A bar marks each further line of an entry. */
+const text = Logger.make<unknown, void>(({ cause, date, fiber, logLevel, message }) => {
+  const parts = [
+    ...Array.ensure(message).map(textOf),
+    ...cause.reasons.length === 0 ? [] : [Cause.pretty(cause)],
+    ...Object.entries(fiber.getRef(References.CurrentLogAnnotations)).map(([key, value]) => `${key}: ${textOf(value)}`),
+  ]
+  const spans = fiber.getRef(References.CurrentLogSpans).map(([label, atMs]) => ` ${label}=${date.getTime() - atMs}ms`)
+  const entry = escapeLines(`${spans.join("")}: ${parts.join("\n")}`).replaceAll("\n", "\n  | ")
+  const [method, stream] = fiber.getRef(Logger.LogToStderr)
+    ? ["error", process.stderr] as const
+    : ["log", process.stdout] as const
+  const name = logLevel.toUpperCase()
+  const level = stream.isTTY ? styleText(colours[logLevel] ?? "gray", name, { stream }) : name
+  fiber.getRef(Console.Console)[method](`[${timeOf(date)}] ${level} (#${fiber.id})${entry}`)
+})
+
+/** JSON alone escapes only some control characters. */
+const json = Logger.withConsoleLog(Logger.map(Logger.formatJson, escape))
+
+/** The logger of each format. */
+export const loggers: { readonly [Format in Settings["log"]]: Logger.Logger<unknown, void> } = { text, json }
+
+/** Logs in this format in place of Effect's default one. Other loggers stay. */
+export const logAs = (format: Settings["log"]) => <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.updateService(
+    effect,
+    Logger.CurrentLoggers,
+    (all) => new Set([...all].map((logger) => logger === Logger.defaultLogger ? loggers[format] : logger)),
+  )
+
+/** Logs in the format of a node's settings. JSON also has the node's name. */
 export const withFormat =
   ({ log, node }: Settings) => <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-    log === "text" ? effect : effect.pipe(
-      Effect.annotateLogs({ node }),
-      Effect.updateService(
-        Logger.CurrentLoggers,
-        (loggers) =>
-          new Set(Array.from(loggers, (logger) => logger === Logger.defaultLogger ? Logger.consoleJson : logger)),
-      ),
-    )
+    logAs(log)(log === "json" ? Effect.annotateLogs(effect, { node }) : effect)

@@ -1,0 +1,23 @@
+/**
+ * Makes the text of others safe to show on a terminal.
+ *
+ * @module
+ */
+
+/**
+ * Characters that control a terminal instead of showing: controls, other line breaks, and changes of the text's
+ * direction.
+ */
+const commands = /[\p{Cc}\u2028\u2029\u202A-\u202E\u2066-\u2069]/gu
+
+const names = new Map([["\n", "\\n"], ["\r", "\\r"], ["\t", "\\t"]])
+
+const codeOf = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`
+
+/** A text in one line, with an escape such as `\u001b` in place of each character that a terminal would obey. */
+export const escape = (text: string): string =>
+  text.replace(commands, (character) => names.get(character) ?? codeOf(character))
+
+/** The same for a text that may have lines and tabs. */
+export const escapeLines = (text: string): string =>
+  text.replace(commands, (character) => /[\n\t]/.test(character) ? character : escape(character))
