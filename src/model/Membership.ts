@@ -55,6 +55,8 @@ export const Membership = Schema.Struct({
   isRestored: Schema.Boolean,
   /** The backup from which the cluster was restored. Disks of format 5 do not record it. */
   source: Schema.optionalKey(Source),
+  /** For how long the node's latest run bound itself to a leader, if it had a lease. */
+  leaseMs: Schema.optionalKey(Schema.Finite),
   /** Why the node must not run on this disk any more. */
   conflict: Schema.optionalKey(Schema.String),
   /** The invariant that the node has violated on this disk, and the version that it ran. */

@@ -96,6 +96,8 @@ export const Confirmed = Message.make("Confirmed", {
   round: Schema.Int,
   /** From the `Confirm`. */
   beat,
+  /** For how long the sender now votes for nobody else. Absent if it has no lease, or runs an earlier release. */
+  leaseMs: Schema.optionalKey(Schema.Finite),
 })
 export type Confirmed = typeof Confirmed.Type
 

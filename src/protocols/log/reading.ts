@@ -64,7 +64,7 @@ export function* confirm<State extends LogState, Own>(
   const { ballot, beat, round } = message
   const follower = yield* heartbeat(state, message, context, rules)
   if (rules.compare(ballot, follower) !== 0) return follower
-  yield* reply(Confirmed({ ballot, round, ...numbered(beat) }))
+  yield* reply(Confirmed({ ballot, round, ...numbered(beat), ...rules.lease && { leaseMs: rules.lease.durationMs } }))
   return yield* bindToLease(follower, rules)
 }
 
@@ -75,7 +75,7 @@ export function* confirmed<State extends LogState, Leading extends State & Leads
   context: StepContext,
   rules: LogRules<State>,
 ): Action<Leading> {
-  const { ballot, round } = message
+  const { ballot, leaseMs = 0, round } = message
   if (rules.compare(ballot, state) !== 0) return state
   const { from, members } = context
   const { lease } = rules
@@ -84,10 +84,14 @@ export function* confirmed<State extends LogState, Leading extends State & Leads
   const asked = Log.get(mode.rounds, round)
   if (asked === undefined) return heard
   const by = include(members, asked.by, from.node)
-  const rounds = Log.set(mode.rounds, round, { ...asked, by })
+  const counted = lease !== null && leaseMs < lease.durationMs ? { ...asked, by, givesNoLease: true } : { ...asked, by }
+  const rounds = Log.set(mode.rounds, round, counted)
   if (!chooses(by, context, rules)) return { ...heard, mode: { ...mode, rounds } }
   const confirmed = Math.max(mode.confirmed, round + 1)
-  const leaseEndMs = lease === null ? 0 : Math.max(mode.leaseEndMs, leaseEndOf(asked, lease))
+  // A leader that kept the rest of its lease would try to renew it without end.
+  const leaseEndMs = lease === null || counted.givesNoLease === true
+    ? 0
+    : Math.max(mode.leaseEndMs, leaseEndOf(asked, lease))
   // A small world has no numbers for heartbeats, and no priorities. There this would only add states.
   const spare = mode.beats === 0 ? mode.spare : members.filter((member) => !by.includes(member))
   return { ...heard, mode: { ...mode, rounds, confirmed, spare, leaseEndMs } }

@@ -13,7 +13,7 @@ export interface Lease {
   readonly maxClockDrift: number
 }
 
-/** The settings of a replica. All members have the same, except for `rejoin` and `founds`. */
+/** The settings of a replica. All members have the same, except for `rejoin`, `founds` and `lease`. */
 export interface ReplicaOptions {
   /** Whether an empty disk means that this replica lost it. Then it has to rejoin before it votes. */
   readonly rejoin: boolean

@@ -42,6 +42,8 @@ export const Round = Schema.Struct({
   by: Schema.Array(NodeId),
   /** The leader's clock showed at least this when it asked. */
   askedMs: Schema.Finite,
+  /** Set once a member has confirmed that is bound for less time than the leader's lease. */
+  givesNoLease: Schema.optionalKey(Schema.Boolean),
 })
 export type Round = typeof Round.Type
 

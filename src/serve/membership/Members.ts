@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Clock, Context, Effect, FiberSet, Layer, type Scope } from "effect"
+import { Clock, Context, Duration, Effect, FiberSet, Layer, Option, type Scope } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import type { Identity, Lineage } from "../../model/Identity.ts"
 import * as Membership from "../../model/Membership.ts"
@@ -354,6 +354,16 @@ const resolve = Effect.fnUntraced(
   },
 )
 
+/** Notes the lease of this run. If the last run had a longer one, a leader may still count on it, so this waits it out. */
+const withLease = (
+  { leaseMs: lastMs = 0, ...membership }: Membership.Membership,
+  { lease }: Settings,
+): Effect.Effect<Membership.Membership> => {
+  const leaseMs = Option.match(lease, { onNone: () => 0, onSome: Duration.toMillis })
+  const noted = Effect.succeed(leaseMs > 0 ? { ...membership, leaseMs } : membership)
+  return lastMs > leaseMs ? Effect.delay(noted, lastMs) : noted
+}
+
 const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Dependencies) {
   const [{ node }, { catalog, protocols }] = [settings, dependencies]
   const disk = yield* SqliteDisk
@@ -364,7 +374,7 @@ const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Depe
   for (const warning of warnings) yield* Effect.logWarning(warning)
   const isReplaced = yield* disk.isReplaced
   const unique = yield* dependencies.newDiskId
-  const record = yield* MembershipRecord.begin(disk, membership, unique)
+  const record = yield* MembershipRecord.begin(disk, yield* withLease(membership, settings), unique)
   const refusals = new Admissions.Refusals(() => monotonicMs(clock))
   // A running node enters no view whose protocol it lacks.
   const pastOf = (membership: Membership.Membership) =>

@@ -229,7 +229,7 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
   ),
   lease: optional(
     "none: a majority confirms each read, and no clock is trusted",
-    "How long a leader that a majority has confirmed answers reads without asking again; at most electionTimeoutMin, and the same on every node",
+    "How long a leader that a majority has confirmed answers reads without asking again; at most electionTimeoutMin. Set it on all of the nodes",
     "DURATION",
     Config.schema(DurationInWords, "lease"),
   ),

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import { Confirm, ReadAt, ReadIndex } from "../../../src/protocols/log/messages.ts"
+import { Confirm, Confirmed, ReadAt, ReadIndex } from "../../../src/protocols/log/messages.ts"
 import { Prepare } from "../../../src/protocols/multipaxos/state.ts"
 import { among, ballot, clientOf, Cluster, slot, tagged } from "./Cluster.ts"
 
@@ -91,6 +91,15 @@ describe("a leader with a lease", () => {
     expect(cluster.answers.at(-1)).toEqual(answer(1))
     ask(cluster, 2, 1500)
     expect(cluster.answers.at(-1)).toEqual(answer(1))
+  })
+
+  it.each([{}, { leaseMs: 99 }])("gets none from a member that is bound for less time: %o", (bound) => {
+    const cluster = lead("abcde")
+    ask(cluster, 0, 1000)
+    cluster.receive("a", "b", Confirmed({ ballot: ballot(1, "a"), round: 0, ...bound }))
+    cluster.deliver(among("a", "c"))
+    ask(cluster, 1, 1001)
+    expect(cluster.answers).toEqual([answer(0)])
   })
 
   it("loses the lease when it is deposed", () => {
