@@ -17,7 +17,9 @@ import { keeping, type Kept, restore as restored } from "../protocols/log/Engine
 import * as ViewsDisk from "../protocols/reconfiguration/diskLayer.ts"
 import * as BackupFile from "../serve/backup/Reader.ts"
 import * as Protocols from "../serve/protocols.ts"
+import { checkLocal } from "../serve/ServerDisk.ts"
 import { Storage, type Write } from "../storage/mod.ts"
+import { wasKilled } from "../storage/sqlite/backup.ts"
 import { explain, startAgain } from "../storage/sqlite/failures.ts"
 import { copyInto, filesOf, rowsIn } from "../storage/sqlite/files.ts"
 import { readBackup, SqliteDisk, SqliteStorage } from "../storage/sqlite/mod.ts"
@@ -36,6 +38,8 @@ export interface Options {
   readonly directory: string
   /** The protocol of the new cluster. Default: that of the backup. */
   readonly protocol: Option.Option<string>
+  /** Whether to restore the copy of a killed node, although that drops slots. Default: false. */
+  readonly acceptsLoss?: boolean
 }
 
 /** The backup cannot be restored, or not to this directory. */
@@ -69,6 +73,8 @@ interface Backup {
   /** When it was made. A copied directory does not say. */
   readonly time?: string
   readonly kept: Kept
+  /** Whether it is the directory of a node that did not stop in order. */
+  readonly wasKilled?: boolean
   /** The checkpoint that the snapshot in a copied directory needs. */
   readonly rows?: Attachment & { readonly from: string }
 }
@@ -114,6 +120,7 @@ const readCopy: (directory: string, known: Protocols.Protocols) => Effect.Effect
       node,
       protocol: kept.protocol ?? Protocols.defaultName,
       kept,
+      wasKilled: wasKilled(directory),
       ...attachment && { rows: { ...attachment, from: directory } },
     }
   },
@@ -227,6 +234,7 @@ export const prepare = Effect.fnUntraced(function* (options: Omit<Options, "node
       `the directory "${directory}" is not empty; choose an empty one, or one that does not exist yet`,
     )
   }
+  yield* Effect.mapError(checkLocal({ directory, disk: "new" }), ({ problem }) => notRestored(problem))
   const type = yield* Effect.mapError(typeOf(from), (error) => notRestored(problemOf(error)))
   const backup = yield* Effect.mapError(type === "Directory" ? readCopy(from, known) : readFile(from), notRestored)
   if (backup.cluster === cluster) {
@@ -279,13 +287,26 @@ export const create = Effect.fnUntraced(
 )
 
 /** Restores a backup. */
-export const restore = (options: Options) => Effect.flatMap(prepare(options), (prepared) => create(options, prepared))
+export const restore = Effect.fnUntraced(function* ({ acceptsLoss = false, ...options }: Options) {
+  const prepared = yield* prepare(options)
+  const { backup, initial: { dropped } } = prepared
+  if (backup.wasKilled === true && dropped > 0 && !acceptsLoss) {
+    const problem =
+      `node ${backup.node} was killed, or copied while it ran, so a restore would drop ${
+        counted(dropped, "slot")
+      } that may ` +
+      "hold acknowledged writes. Use a file of synod backup, or the copy of a node that stopped in order. " +
+      "If there is none, pass --accept-loss"
+    return yield* new NotRestored({ from: options.from, problem })
+  }
+  yield* create(options, prepared)
+})
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The last resort for a cluster that can never serve again: one node goes on with the disk of a survivor.
 
 /** The survivor's directory, and the new cluster. */
-interface RecoverOptions extends Omit<Options, "node"> {
+interface RecoverOptions extends Omit<Options, "acceptsLoss" | "node"> {
   /** Whether the operator has agreed already. */
   readonly isAgreed: boolean
 }
@@ -315,7 +336,7 @@ export const recover = Effect.fnUntraced(function* ({ isAgreed, ...options }: Re
     ...dropped === 0
       ? []
       : [`  - ${counted(dropped, "slot")} that ${node} had accepted but did not know to be decided`],
-    "Revisions and fencing tokens of lost writes will be given out again. The old nodes must never start again.",
+    "The old nodes must never start again.",
   ].join("\n"))
   if (!isAgreed && !(yield* agrees)) {
     return yield* new NotRestored({

@@ -190,6 +190,17 @@ describe("synod restore", () => {
     expect(restored).toMatchObject({ code: 0, err: "" })
   })
 
+  it("refuses to drop slots of a killed node, unless the operator accepts the loss", async () => {
+    const root = temporaryDirectory()
+    using(optionsFor(`${root}/disk`, "new"), (opened) => {
+      syncEach(opened, [known])
+      copyFiles(`${root}/disk`, `${root}/copy`)
+    })
+    const args = ["restore", "--from", `${root}/copy`, "--cluster", "next", "--node", "b", "--directory", `${root}/b`]
+    expect(await command(...args)).toMatchObject({ code: 1, err: expect.stringContaining("would drop 1 slot") })
+    expect(await command(...args, "--accept-loss")).toMatchObject({ code: 0 })
+  })
+
   it("describes what it has restored", async () => {
     const root = temporaryDirectory()
     using(optionsFor(`${root}/copy`, "new"), (opened) => syncEach(opened, [known]))

@@ -9,7 +9,7 @@ import { NodeId } from "../../model/NodeId.ts"
 import { withOutput } from "../pipes.ts"
 import { accessOf, asClient, client } from "./asClient.ts"
 import { exitWith, runCommand } from "./ending.ts"
-import { json, text, withJson } from "./flags.ts"
+import { boolean, json, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
 
 export const backupCommand = Command.make(
@@ -92,6 +92,7 @@ export const restoreCommand = Command.make(
       protocol: text("protocol", "NAME", "The protocol of the new cluster (default: that of the backup)").pipe(
         Flag.optional,
       ),
+      acceptsLoss: boolean("accept-loss", "Restore the copy of a killed node, although its last writes may be lost"),
     },
     json,
   },

@@ -11,7 +11,7 @@ import { NodeId } from "../../model/NodeId.ts"
 import type { Contents } from "../Storage.ts"
 import { isDatabaseLocked, metaOf, open, type Refuse, tryShare } from "./Directory.ts"
 import { cureOfDamage, DirectoryRefused, explain, startAgain } from "./failures.ts"
-import { copyInto, dataIn, type Files, filesOf, sizeOf } from "./files.ts"
+import { copyInto, dataIn, type Files, filesOf, segmentsIn, sizeOf } from "./files.ts"
 
 /** The contents of the copy of a node's directory. */
 export interface Backup {
@@ -82,3 +82,13 @@ export const readBackup = (directory: string): Effect.Effect<Backup, DirectoryRe
       return Effect.fail(refuse(reason, cured.replace(startAgain, "restore it again")))
     }
   })
+
+/**
+ * Whether the node did not stop in order before its directory was copied. An orderly stop empties the file that names the
+ * process. In formats without a journal, it removes the write-ahead log.
+ */
+export const wasKilled = (directory: string): boolean => {
+  const files = filesOf(directory)
+  const leftover = sizeOf(segmentsIn(files).length > 0 ? files.user : files.writeAheadLog)
+  return leftover !== undefined && leftover > 0
+}
