@@ -46,7 +46,7 @@ const noAnswer = "gets no answer from the view service"
 
 const forgotten =
   'the view service does not know this group, so it cannot fail over. If the setting "viewService" is right, the service ' +
-  "has lost its disks: run synod protocol primary-backup, and then change back"
+  "has lost its disks or was restored: run synod protocol primary-backup, and then change back"
 
 /** Connects. A node that does not ping the service asks it once per second, so that a wrong address shows early. */
 const connectViewService: (

@@ -84,6 +84,13 @@ export type Entry = Open | Call | AwaitLocks | KeepAlive | Close | Configure
 export const Founding = Schema.Struct({ id: Schema.String, source: Schema.NullOr(Schema.String) })
 export type Founding = typeof Founding.Type
 
+/**
+ * Begins the history of a cluster that was restored from the backup with the checksum `source`. The old cluster may have
+ * gone on after that backup. So all sessions end, since their calls may have run there, and every service skips to `index`.
+ */
+export const Restoration = Schema.Struct({ source: Schema.String, index: Schema.Natural })
+export type Restoration = typeof Restoration.Type
+
 /** Names an index of some table in the state of a service. */
 export const IndexName = Schema.Tuple([Schema.String, Schema.String])
 export type IndexName = typeof IndexName.Type
@@ -112,6 +119,8 @@ export const Head = Schema.Struct({
    */
   isSealed: Schema.optionalKey(Schema.Boolean),
   founding: Schema.optionalKey(Founding),
+  /** Only the first one for each source counts. */
+  restoration: Schema.optionalKey(Restoration),
   /** The unique indexes of the proposer's services; see `UniqueIndexes.ts`. Older versions leave it out. */
   unique: Schema.optionalKey(Schema.Array(IndexName)),
   /** The length of the entries' JSON in UTF-16 units, roughly. */

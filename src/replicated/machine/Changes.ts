@@ -15,7 +15,7 @@ import type { Compiled, OnDefect } from "./Procedure.ts"
 // ---------------------------------------------------------------------------------------------------------------------
 // Epochs distinguish histories that use the same indexes.
 //
-// A cluster restored from a backup continues from an earlier state, and gives the indexes after it to other changes. So each
+// A cluster whose disks have gone back to an earlier state gives the indexes after it to other changes. So each
 // change has an epoch, which names one run of the replica that proposed it. No run spans two clusters. If two changes have the
 // same index and the same epoch, then the histories are equal up to there. Kafka validates a consumer's offset by leader
 // epochs in the same way (KIP-101, KIP-320).
@@ -46,6 +46,11 @@ class Epochs {
     // An epoch in which nothing changed leaves no trace.
     const others = this.begun.filter(([from]) => from < next)
     this.begun = others.at(-1)?.[1] === epoch ? others : [...others, [next, epoch] as const].slice(-maxEpochs)
+  }
+
+  /** Notes that the next change has the index `to`, and not `from`. */
+  skip([from, to]: Gap): void {
+    this.begun = this.begun.map(([first, epoch]) => [first === from ? to : first, epoch])
   }
 
   /** The epoch of an index; `undefined` if unknown. */
@@ -176,6 +181,10 @@ export const makeTopicFinder = ({ change: codec, name, topics }: Compiled, onDef
 /** The changes of one call. */
 export type Changes = ReadonlyArray<Schema.Json>
 
+/** The indexes that a restore has skipped: from the first number on, and below the second. */
+const Gap = Schema.Tuple([Schema.Natural, Schema.Natural])
+type Gap = typeof Gap.Type
+
 /**
  * The part of a snapshot for the changes of a service: the index of the first call kept, the changes of each call from there
  * on, and their epochs. Nodes that know only rules 0 neither write nor read the epochs.
@@ -184,6 +193,7 @@ export const ChangesImage = Schema.Struct({
   first: Schema.Natural,
   kept: Schema.Array(Schema.Array(Schema.Json)),
   epochs: Schema.optional(EpochsImage),
+  gaps: Schema.optionalKey(Schema.Array(Gap)),
 })
 export type ChangesImage = typeof ChangesImage.Type
 
@@ -243,6 +253,8 @@ const maxAppended = 1024
 /** The changes of a service, from index 1 on. The oldest are dropped when there are too many. */
 export class ChangeHistory {
   private start: number
+  /** In order. No two touch each other, and `start` is in none. */
+  private gaps: ReadonlyArray<Gap>
   /** The calls after the kept ones. Measuring and linking them can wait until their answers have left. */
   private readonly appended: Array<Appended> = []
   /** The changes of the index `start` are at `head`. Everything before that has been dropped. */
@@ -252,8 +264,9 @@ export class ChangeHistory {
   private readonly latest: LatestByTopic
   private readonly epochs: Epochs
 
-  constructor(topicFinder: TopicFinder, { epochs, first, kept }: ChangesImage = { first: 1, kept: [] }) {
+  constructor(topicFinder: TopicFinder, { epochs, first, gaps = [], kept }: ChangesImage = { first: 1, kept: [] }) {
     this.start = first
+    this.gaps = gaps
     this.latest = new LatestByTopic(first)
     this.epochs = new Epochs(epochs)
     for (const changes of kept) this.retain(changes, topicFinder.ofJson(changes), Infinity)
@@ -267,7 +280,12 @@ export class ChangeHistory {
 
   /** The index of the next changes. */
   get next(): number {
-    return this.start + this.retained.length - this.head + this.appended.length
+    return this.advance(this.start, this.retained.length - this.head + this.appended.length)
+  }
+
+  /** Whether there has never been a change. */
+  get isUnused(): boolean {
+    return this.next === this.advance(0, 1)
   }
 
   /** The position of a watch that has received all changes. */
@@ -283,12 +301,23 @@ export class ChangeHistory {
   /** The topics of the changes at an index; `undefined` if unknown. */
   topicsAt(index: number): ReadonlyArray<TopicLink> | undefined {
     this.catchUp()
-    return this.retained[this.head + index - this.start]?.links
+    return this.retained[this.placeOf(index)]?.links
   }
 
   /** Starts the epoch of a replica's run. */
   enter(origin: string): void {
     this.epochs.enter(origin, this.next)
+  }
+
+  /** Gives the next changes this index, unless theirs is higher. */
+  skipTo(index: number): void {
+    this.catchUp()
+    const { gaps, next } = this
+    if (index <= next) return
+    const last = gaps.at(-1)
+    this.gaps = last?.[1] === next ? gaps.with(-1, [last[0], index]) : [...gaps, [next, index]]
+    this.epochs.skip([next, index])
+    if (this.start === next) this.start = index
   }
 
   /** Adds the changes of a call. */
@@ -301,12 +330,14 @@ export class ChangeHistory {
     if (this.appended.length === 0) return
     for (const [changes, { historyCalls, historyLength }, topics] of this.appended.splice(0)) {
       this.retain(changes, topics, historyLength)
-      while (this.next - this.start > historyCalls || this.length > historyLength) this.dropFirst()
+      while (this.retained.length - this.head > historyCalls || this.length > historyLength) this.dropFirst()
     }
   }
 
   /** Whether this history contains a position. A position without an epoch is trusted. */
   has({ epoch, index }: Position): boolean {
+    // The last index of a gap is the position of a watch that began right after the restore.
+    if (this.gaps.some(([from, to]) => index >= from && index < to - 1)) return false
     const known = this.epochs.at(index)
     return index < this.next && (epoch === undefined || known === undefined || epoch === known)
   }
@@ -315,8 +346,9 @@ export class ChangeHistory {
    * The changes about these topics from an index on, or all changes (`undefined`). Returns `undefined` if some of them may have
    * been dropped.
    */
-  since(topics: Topics | undefined, from: number): ReadonlyArray<Indexed> | undefined {
+  since(topics: Topics | undefined, index: number): ReadonlyArray<Indexed> | undefined {
     this.catchUp()
+    const from = this.gaps.find(([first, end]) => index >= first && index < end)?.[1] ?? index
     const indexes = typeof topics === "string" && from >= this.latest.since
       ? this.indexesOf(topics, from)
       : this.indexesWithin(topics, from)
@@ -327,7 +359,22 @@ export class ChangeHistory {
     this.catchUp()
     const epochs = this.epochs.image
     const kept = this.retained.slice(this.head).map(({ changes }) => changes)
-    return { first: this.first, kept, ...epochs.length === 0 ? {} : { epochs } }
+    const { first, gaps } = this
+    return { first, kept, ...epochs.length > 0 && { epochs }, ...gaps.length > 0 && { gaps } }
+  }
+
+  /** The index that comes so many calls after another. */
+  private advance(index: number, calls: number): number {
+    let later = index + calls
+    for (const [from, to] of this.gaps) if (from > index && from <= later) later += to - from
+    return later
+  }
+
+  /** Where the changes of an index are in `retained`. */
+  private placeOf(index: number): number {
+    let place = this.head + index - this.start
+    for (const [from, to] of this.gaps) if (from > this.start && to <= index) place -= to - from
+    return place
   }
 
   private retain(changes: Changes, topics: TopicsOfChanges, topicsLength: number): void {
@@ -374,7 +421,7 @@ export class ChangeHistory {
     const isDropped = (index: number) => index >= from && index < first
     if (from < first && (topics === undefined || from < latest.since || latest.isAnyWithin(topics, from, first))) return
     const indexes: Array<number> = []
-    for (let index = Math.max(from, first); index < next; index++) {
+    for (let index = Math.max(from, first); index < next; index = this.advance(index, 1)) {
       const links = topics === undefined ? undefined : this.topicsAt(index)
       const own = links?.filter(({ topic }) => topics !== undefined && include(topics, topic))
       if (own?.length === 0) continue
@@ -391,13 +438,13 @@ export class ChangeHistory {
   }
 
   private retainedAt(index: number): Retained {
-    return this.retained[this.head + index - this.start] ?? violated(`the changes at index ${index} are not retained`)
+    return this.retained[this.placeOf(index)] ?? violated(`the changes at index ${index} are not retained`)
   }
 
   private dropFirst(): void {
     this.length -= this.retainedAt(this.start).length
     this.head++
-    this.start++
+    this.start = this.advance(this.start, 1)
     if (2 * this.head < this.retained.length) return
     this.retained = this.retained.slice(this.head)
     this.head = 0

@@ -46,6 +46,9 @@ export const withCommands = 2
 /** From these rules on, the log holds write sets. A batch of commands that names them is the last of its kind. */
 export const withWriteSets = 3
 
+/** From these rules on, a batch may name a `Restoration`. Older versions would drop it. */
+export const withRestorations = 3
+
 /**
  * The latest rules.
  *
@@ -56,6 +59,6 @@ export const withWriteSets = 3
  * `Config` or metrics, and can retry. Entries name their callers. Batches have a date, and may be packed. There are
  * transactions.
  *
- * 3: Only the leader runs handlers, and the log holds their results.
+ * 3: Only the leader runs handlers, and the log holds their results. A restore skips indexes, and ends all sessions.
  */
 export const latest = 3

@@ -5,6 +5,7 @@
  */
 import { Clock, ConfigProvider, Context, Duration, Effect, Exit, Formatter, Metric, Random } from "effect"
 import { complete, forbidden, sealed } from "../../role/complete.ts"
+import type { Restoration } from "./Batch.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { digestOf } from "./IdempotencyCache.ts"
 import { maxRetries } from "./limits.ts"
@@ -102,6 +103,8 @@ export class EntryContext {
   hasToldTime = false
   /** See `Call.dateMs`. */
   dateMs: number | undefined
+  /** See `Call.restoreIndex`. */
+  restoration: Restoration | undefined
   private nowMs = 0
   private seed = 0
   private ordinal = 0

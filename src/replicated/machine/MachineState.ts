@@ -5,7 +5,7 @@
  */
 import type { Context } from "effect"
 import type * as messages from "../wire/messages.ts"
-import type { Head } from "./Batch.ts"
+import type { Head, Restoration } from "./Batch.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { EntryContext } from "./EntryContext.ts"
 import { IdempotencyCache } from "./IdempotencyCache.ts"
@@ -58,6 +58,11 @@ export abstract class MachineState implements Timestamp {
         .map(([service, state]) => [service.name, new ServiceInstance(service, state, surroundings, commit)]),
     )
     this.inner = new InnerCalls(this.services)
+  }
+
+  /** The latest restore from a backup, if there was one. */
+  get restoration(): Restoration | undefined {
+    return this.context.restoration
   }
 
   /** Whether the latest read has asked for the time. */
@@ -120,19 +125,28 @@ export abstract class MachineState implements Timestamp {
     this.batches = other.batches
     this.ordinal = other.ordinal
     this.limits = other.limits
+    this.context.restoration = other.restoration
     this.sessions = other.sessions.copy()
     this.idempotencyCache = other.idempotencyCache.copy()
     for (const [name, { nextIndex }] of other.services) this.inner.named(name).nextIndex = nextIndex
   }
 
   /** Begins a batch: time passes, and sessions and remembered answers expire. */
-  protected enter({ dateOffsetMs = 0, isSealed = false, nowMs, origin, rules = ClusterVersion.first }: Head): void {
+  protected enter(head: Head): void {
+    const { dateOffsetMs = 0, isSealed = false, nowMs, origin, restoration, rules = ClusterVersion.first } = head
+    if (restoration !== undefined && restoration.source !== this.restoration?.source) this.beginAfter(restoration)
     this.batches++
     this.nowMs = Math.max(this.nowMs, nowMs)
     this.dateMs = rules < ClusterVersion.withDates ? undefined : nowMs + dateOffsetMs
     this.context.enter(origin, rules, isSealed)
     this.sessions.expire(this.nowMs, this.limits)
     this.idempotencyCache.expire(this.nowMs)
+  }
+
+  protected beginAfter(restoration: Restoration): void {
+    this.context.restoration = restoration
+    this.sessions = new Sessions()
+    for (const service of this.services.values()) service.nextIndex = Math.max(service.nextIndex, restoration.index)
   }
 
   protected write(write: ClientWrite): void {

@@ -17,11 +17,16 @@ import type { Schemas as ProvidedSchemas } from "./Provided.ts"
 export interface Call {
   /**
    * The index of the changes that this call makes. It is one higher than that of the last call that changed the
-   * service. It only ever rises, so it can serve as a revision or as a fencing token.
+   * service, except after a restore. It only ever rises, so it can serve as a revision or as a fencing token.
    *
    * Reading it in a transaction locks the whole service, unless that has a `stamp`.
    */
   readonly index: number
+  /**
+   * Present if the cluster was restored from a backup: the index to which all services skipped at the latest restore. A
+   * counter of your own can skip to it too, so that it repeats no number that was given out after the backup.
+   */
+  readonly restoreIndex?: number | undefined
   /**
    * The size that the operator allows the service's data, in UTF-16 units. A service that has a size enforces it. It
    * comes from the log, so it is the same on every replica. Entries under rules 1 or older have none.

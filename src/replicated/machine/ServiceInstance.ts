@@ -167,7 +167,8 @@ export class ServiceInstance {
   ): Handled<A, E> {
     const { calls, context, inherits, isolation, limits, overrun } = frame
     if (overrun !== undefined) throw overrun
-    const plain = { index: this.indexIn(frame), quota: limits.quota, dateMs: context.dateMs }
+    const { dateMs, restoration } = context
+    const plain = { index: this.indexIn(frame), quota: limits.quota, dateMs, restoreIndex: restoration?.index }
     const call = isolation === undefined ? plain : isolation.callOf(this, plain)
     const handled = this.state.passTo(
       this.stateIn(frame),

@@ -57,7 +57,7 @@ export class ServiceRecord {
   /** Whether there is nothing to keep. */
   get isEmpty(): boolean {
     const { data, due, history } = this
-    return data.stored === undefined && history.next === 1 && due.atMs === null && due.dateMs === null
+    return data.stored === undefined && history.isUnused && due.atMs === null && due.dateMs === null
   }
 
   /** Its image, with this in place of its state. */

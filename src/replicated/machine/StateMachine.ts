@@ -8,7 +8,7 @@ import { invariant, violated } from "../../internal/invariant.ts"
 import type { Stored } from "../../model/table/Rows.ts"
 import type * as messages from "../wire/messages.ts"
 import type { ServiceDigest } from "../wire/Status.ts"
-import type { Batch, Head, IndexName } from "./Batch.ts"
+import type { Batch, Head, IndexName, Restoration } from "./Batch.ts"
 import * as Chain from "./Chain.ts"
 import { ChangeHistory, noTopics } from "./Changes.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
@@ -105,6 +105,7 @@ export class StateMachine extends MachineState {
     if (known !== undefined) return known
     const record = new ServiceRecord(name, new ChangeHistory(noTopics))
     if (this.epoch !== undefined) record.history.enter(this.epoch)
+    if (this.restoration !== undefined) record.history.skipTo(this.restoration.index)
     this.records.set(name, record)
     return record
   }
@@ -232,6 +233,7 @@ export class StateMachine extends MachineState {
       origin: this.origin,
       since: this.since,
       ...this.logDigest && { history: this.logDigest },
+      ...this.restoration && { restoration: this.restoration },
       ...this.adoptedRules !== undefined && { adoptedRules: this.adoptedRules },
       ...commands !== undefined && commands.unique.latest.length > 0 && { unique: commands.unique.latest },
       limits: this.limits,
@@ -279,6 +281,7 @@ export class StateMachine extends MachineState {
     this.origin = image.origin
     this.since = image.since
     this.logDigest = image.history
+    this.context.restoration = image.restoration
     this.limits = image.limits
     this.sessions = new Sessions(image.sessions)
     this.idempotencyCache = idempotencyCache
@@ -306,6 +309,11 @@ export class StateMachine extends MachineState {
     if (origin !== this.epoch) this.records.forEach(({ history }) => history.enter(origin))
     this.origin = this.epoch = origin
     super.enter(head)
+  }
+
+  protected override beginAfter(restoration: Restoration): void {
+    super.beginAfter(restoration)
+    this.records.forEach(({ history }) => history.skipTo(restoration.index))
   }
 
   private installService(write: ServiceWrite, known: State | undefined): void {

@@ -111,7 +111,7 @@ export class Proposer implements Queue {
     { batches: seen, limits: present }: Parameters<Queue["take"]>[1],
     maxCount = maxBatchRequests,
   ): Draft {
-    const { clock, identification: { founding }, origin, seed } = this.with
+    const { clock, identification, identification: { founding }, origin, seed } = this.with
     if (this.again.length > 0) this.waiting = [...this.again.splice(0), ...this.waiting]
     let [count, length] = [0, 0]
     for (const request of this.waiting) {
@@ -130,7 +130,9 @@ export class Proposer implements Queue {
     const dated = rules >= ClusterVersion.withDates && dateMs !== nowMs
       ? { ...plain, dateOffsetMs: dateMs - nowMs }
       : plain
-    return { requests, batch: founding === undefined ? dated : { ...dated, founding } }
+    const batch = founding === undefined ? dated : { ...dated, founding }
+    const restoration = rules < ClusterVersion.withRestorations ? undefined : identification.restorationAt(dateMs)
+    return { requests, batch: restoration === undefined ? batch : { ...batch, restoration } }
   }
 
   retry(requests: ReadonlyArray<Request>): void {

@@ -10,10 +10,11 @@ import type { NodeId } from "../../model/NodeId.ts"
 import { missingMajority } from "../../model/Reconfiguration.ts"
 import * as View from "../../model/View.ts"
 import { Views, type ViewsService } from "../../protocols/Views.ts"
-import type { Founding } from "../machine/Batch.ts"
+import type { Founding, Restoration } from "../machine/Batch.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 import * as Members from "../wire/members.ts"
 import * as messages from "../wire/messages.ts"
+import { indexesPerMs } from "./limits.ts"
 import type { Subscribers } from "./Reads.ts"
 
 /** A client that waits for a leader other than `other`. */
@@ -183,6 +184,18 @@ export class Identification {
     if (host === undefined || machine.logDigest?.source === host.source()) return undefined
     const id = host.proposedId()
     return id === undefined ? undefined : { id, source: host.source() }
+  }
+
+  /**
+   * What a new batch must say in a restored cluster that has no id of its own yet. Nothing in a backup tells how far its
+   * cluster went on, or whether it has been restored before. So the index comes from the date.
+   */
+  restorationAt(dateMs: number): Restoration | undefined {
+    const { host, machine: { logDigest, records } } = this
+    const source = host?.source() ?? null
+    if (source === null || source === logDigest?.source) return undefined
+    const highest = Math.max(0, ...records.values().map(({ history }) => history.next))
+    return { source, index: Math.max(dateMs * indexesPerMs, highest + 1) }
   }
 
   /** Call it after the state machine has changed. The log of a restored cluster begins with the id of another one. */

@@ -55,3 +55,6 @@ export const maxWatchesLength: number = 2 ** 24
 
 /** The answers to the reads of one batch. Its bundles share that. All nodes need the same, or their answers differ. */
 export const maxReadLength: number = 2 ** 23
+
+/** More calls than can change a service in a millisecond. A restored cluster skips to the date times this. */
+export const indexesPerMs = 1000

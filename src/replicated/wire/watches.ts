@@ -38,8 +38,8 @@ export const concern = (topics: Topics, about: About): boolean =>
   about === undefined || about.some((topic) => include(topics, topic))
 
 /**
- * A watch has received all changes up to this index. The epoch is that of the last change, if known. After a restore
- * from a backup the cluster uses the index again, but with another epoch.
+ * A watch has received all changes up to this index. The epoch is that of the last change, if known. A cluster whose
+ * disks have gone back in time uses the index again, but with another epoch.
  */
 export const Position = Schema.Struct({ index: Schema.Natural, epoch: Schema.optional(Schema.Natural) })
 export type Position = typeof Position.Type

@@ -20,14 +20,19 @@ import { check, LimitExceeded, noRoom } from "../LimitExceeded.ts"
 import { type Limit, nameLength } from "../limits.ts"
 import type { PayloadSchema } from "../Procedure.ts"
 
-/** A server is in a view that this service has not decided. The ping was not counted. */
+/** A server is in a view that this service has not decided, or its group is from before a restore. The ping was not counted. */
 export class UnknownView extends Schema.TaggedError<UnknownView>()("UnknownView", {
   group: Schema.String,
   view: Schema.Int,
+  isRestored: Schema.optionalKey(Schema.Boolean),
 }) {
   override get message(): string {
+    if (this.isRestored === true) {
+      return `this view service was restored from a backup, and may have forgotten views of the group "${this.group}": ` +
+        "move the data to a new group while this one still serves"
+    }
     return `this view service has not decided view ${this.view} of the group "${this.group}": ` +
-      "give the server the group name and the view service that it had before"
+      "give the server the group name and the view service that it had before, and keep the list of partitionOf as it was"
   }
 }
 
@@ -57,7 +62,13 @@ const Change = Schema.Struct({ group: Schema.String, view: View })
 /** A group has a new view. */
 export type Change = typeof Change.Type
 
-const Group = Schema.Struct({ group: Schema.String, view: View, roster: Roster.Roster })
+const Group = Schema.Struct({
+  group: Schema.String,
+  view: View,
+  roster: Roster.Roster,
+  /** That of the call which created the group. After a further restore, the service could decide a view a second time. */
+  restoreIndex: Schema.optionalKey(Schema.Natural),
+})
 /** What the service knows about a group. */
 export type Group = typeof Group.Type
 const Groups = Table.schema(Group, { key: ({ group }) => group })
@@ -73,14 +84,20 @@ const service: ReplicatedService.ReplicatedService<Procedures, Table.Table<Group
     // Servers that are in a view must be able to fail over.
     whenFull: { Ping: ({ ping }, full) => ping.view > 0 ? undefined : noRoom(full) },
     handlers: {
-      *Ping(groups, { backups, group, missedPings, ping }) {
+      *Ping(groups, { backups, group, missedPings, ping }, { restoreIndex }) {
         yield* check(nameLength, group.length)
         yield* check(missed, missedPings)
-        const known = Option.getOrElse(Table.get(groups, group), () => ({ view: none, roster: [] }))
+        const known = Option.getOrElse(
+          Table.get(groups, group),
+          (): Group => ({ group, view: none, roster: [], ...restoreIndex !== undefined && { restoreIndex } }),
+        )
+        if (known.restoreIndex !== restoreIndex) {
+          return yield* new UnknownView({ group, view: ping.view, isRestored: true })
+        }
         if (ping.view > known.view.number) return yield* new UnknownView({ group, view: ping.view })
         const roster = Roster.count(known.roster, ping, missedPings)
         const view = nextView(known.view, ping, roster, backups) ?? known.view
-        return [Table.set(groups, { group, view, roster }), view, view === known.view ? [] : [{ group, view }]]
+        return [Table.set(groups, { ...known, view, roster }), view, view === known.view ? [] : [{ group, view }]]
       },
       *Get(groups, { group }) {
         return [groups, Option.getOrUndefined(Table.get(groups, group))?.view ?? none]
@@ -94,8 +111,8 @@ export interface ViewService
   /** The views of one group, for `PrimaryBackup.layer`. The client must lead to the nodes of the view service. */
   readonly layer: (group: string) => Layer.Layer<ViewSource, never, ReplicatedClient>
   /**
-   * Chooses among several view services by the name of a group. A group cannot move to another service, so never change
-   * the length or the order of the list.
+   * Chooses among several view services by the name of a group. A group cannot move to another service, so keep the
+   * length and the order of the list. Another service refuses the group's servers with `UnknownView`.
    */
   readonly partitionOf: <A>(group: string, partitions: readonly [A, ...ReadonlyArray<A>]) => A
 }

@@ -11,7 +11,7 @@ import { Sha256 } from "../../../internal/hashes.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import { maxPartLength } from "../../../protocols/ReplicatedLog.ts"
 import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
-import { IndexName } from "../Batch.ts"
+import { IndexName, Restoration } from "../Batch.ts"
 import { Chain } from "../Chain.ts"
 import { ServiceImage } from "../commands/CommandEvaluator.ts"
 import { Limits } from "../limits.ts"
@@ -32,6 +32,7 @@ export const StateMachineImage = Schema.Struct({
   origin: Schema.String,
   since: Schema.Natural,
   history: Schema.optionalKey(LogDigest.LogDigest),
+  restoration: Schema.optionalKey(Restoration),
   adoptedRules: Schema.optionalKey(Schema.Natural),
   /** The unique indexes that the latest batch named, if any. */
   unique: Schema.optionalKey(Schema.Array(IndexName)),

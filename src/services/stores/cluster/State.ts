@@ -45,17 +45,21 @@ interface Asked {
   readonly shards: ReadonlyArray<string>
 }
 
-/** The locks of those shards that are free, or that the holder has already. */
+/** The locks of those shards that are free, or that the holder has already. None has a token below `minToken`. */
 export const acquiredLocks = (
   locks: Locks,
   { call, holder, leaseMs, shards }: Asked & { readonly call: number; readonly leaseMs: number },
   nowMs: number,
+  minToken = 1,
 ): ReadonlyArray<Lock> =>
   shards.flatMap((shard) => {
     const [last, expiresAtMs] = [find(locks, shard), nowMs + leaseMs]
-    if (last !== undefined && isOf(last, holder)) return call < last.call ? [] : [{ ...last, call, expiresAtMs }]
+    if (last !== undefined && isOf(last, holder)) {
+      const fencingToken = Math.max(last.fencingToken, minToken)
+      return call < last.call ? [] : [{ ...last, call, expiresAtMs, fencingToken }]
+    }
     if (last !== undefined && nowMs < last.expiresAtMs) return []
-    return [{ shard, holder, call, expiresAtMs, fencingToken: (last?.fencingToken ?? 0) + 1 }]
+    return [{ shard, holder, call, expiresAtMs, fencingToken: Math.max((last?.fencingToken ?? 0) + 1, minToken) }]
   })
 
 /** The lock that a new one replaces, if its holder has not released it. */

@@ -70,9 +70,9 @@ const ofRunners: Handlers<typeof OfRunners> = {
     const listed = Array.from(state.runners).filter(({ isSilent }) => !isSilent)
     return [state, listed.map(({ isHealthy, json }) => [json, isHealthy] as const)]
   },
-  *Acquire(state, asked, { dateMs }) {
+  *Acquire(state, asked, { dateMs, restoreIndex }) {
     const nowMs = yield* Clock.currentTimeMillis
-    const granted = acquiredLocks(state.locks, asked, nowMs)
+    const granted = acquiredLocks(state.locks, asked, nowMs, restoreIndex)
     const locks = Table.setMany(state.locks, granted)
     yield* reportLosses(granted.flatMap((lock) => takenOver(state.locks, lock) ?? []), asked.holder)
     // The former holder will not handle the messages that it has read. The new one frees those beyond the first portion.
