@@ -15,7 +15,7 @@ import type * as Message from "../role/Message.ts"
 import { throwFirst } from "../role/mistakes.ts"
 import type { Role } from "../role/Role.ts"
 import * as Node from "../runtime/Node.ts"
-import type { Storage } from "../storage/Storage.ts"
+import { isDiskLost, type Storage } from "../storage/Storage.ts"
 import { type Claims, problemWithSize, usual } from "./Claims.ts"
 import { defaultTimeouts, type Timeouts } from "./Timeouts.ts"
 
@@ -116,6 +116,11 @@ export const start: (
       try: () => rolesOf(protocol, { size: members.length, quorums, patience }, messages),
       catch: (cause) => new Node.InvalidNode({ node: options.id, problem: `in ${protocol.name}, ${messageOf(cause)}` }),
     })
+    if (yield* isDiskLost) {
+      const problem =
+        `its disk is lost, and ${protocol.name} cannot recover what the node has promised; put that disk back, or leave the node off`
+      return yield* new Node.InvalidNode({ node: options.id, problem })
+    }
     return { roles, node: yield* Node.make({ ...ofNode, roles }) }
   },
 )

@@ -61,6 +61,8 @@ export interface StorageService {
   readonly sync: Effect.Effect<void, StorageError>
   /** Whether a cell that is set to `undefined` is deleted. Without it, the records of ended transactions stay on the disk. */
   readonly deletesCells?: boolean
+  /** Whether the disk has replaced a lost one. Then logs recover before they vote, and protocols that cannot refuse to start. */
+  readonly isReplaced?: boolean
   /** Without it, all texts stay in memory. */
   readonly texts?: TextStorage
   /** Without it, all tables stay in memory. */
@@ -76,6 +78,16 @@ export class Storage extends Context.Service<Storage, StorageService>()("@synod/
   static readonly layerMemory = (disk: MemoryDisk = makeDisk()): Layer.Layer<Storage> =>
     Layer.effect(Storage, Effect.acquireRelease(Effect.succeed(disk.storage), () => disk.crash))
 }
+
+/** Whether the disk has replaced a lost one, and is still empty. If it cannot be loaded, the node reports that as it starts. */
+export const isDiskLost: Effect.Effect<boolean, never, Storage> = Effect.gen(function* () {
+  const storage = yield* Storage
+  if (storage.isReplaced !== true) return false
+  return yield* Effect.match(storage.load, {
+    onSuccess: ({ cells, logs }) => cells.size + logs.size === 0,
+    onFailure: () => false,
+  })
+})
 
 // ---------------------------------------------------------------------------------------------------------------------
 // A disk in memory. It survives its node, but a crash of the node loses all writes that were not synced.

@@ -21,7 +21,7 @@ import type { NodeId } from "../../model/NodeId.ts"
 import type { Network, NodeIdTaken } from "../../network/Network.ts"
 import * as GroupCommit from "../../runtime/GroupCommit.ts"
 import * as Node from "../../runtime/Node.ts"
-import { Storage, type StorageError, type StorageService } from "../../storage/Storage.ts"
+import { isDiskLost, Storage, type StorageError, type StorageService } from "../../storage/Storage.ts"
 import {
   type AtomicCommitService,
   InDoubt,
@@ -131,6 +131,12 @@ export const claimDisk: (
         node,
         problem: `its disk belongs to ${found}, not to ${wanted}; start it as before`,
       })
+    }
+    if (yield* isDiskLost) {
+      const problem =
+        "its disk is lost, and its votes have no other copy; put that disk back, or settle the open transactions by hand " +
+        "and start all nodes on new disks"
+      return yield* new Node.InvalidNode({ node, problem })
     }
     storage.write([{ _tag: "SetCell", cell: protocolCell, value: wanted }])
     yield* storage.sync
@@ -433,12 +439,13 @@ const collect: (
 export const sharedDisk: Effect.Effect<StorageService, never, Storage> = Effect.gen(function* () {
   const storage = yield* Storage
   const commit = yield* GroupCommit.make(storage)
-  const { deletesCells = false, texts } = storage
+  const { deletesCells = false, isReplaced = false, texts } = storage
   return {
     load: Effect.suspend(() => storage.load),
     write: (writes) => storage.write(writes),
     sync: commit([]),
     deletesCells,
+    isReplaced,
     ...texts && { texts },
   }
 })

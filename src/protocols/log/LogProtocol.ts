@@ -3,11 +3,11 @@
  *
  * @module
  */
-import { type Effect, Layer, type Scope } from "effect"
+import { Effect, Layer, type Scope } from "effect"
 import type { Network } from "../../network/Network.ts"
 import type * as Message from "../../role/Message.ts"
 import type { Role } from "../../role/Role.ts"
-import type { Storage } from "../../storage/Storage.ts"
+import { isDiskLost, Storage } from "../../storage/Storage.ts"
 import { type LogClaims, usualOfLog } from "../Claims.ts"
 import { ReplicatedLog, type ReplicatedLogService } from "../ReplicatedLog.ts"
 import type { LogRules } from "./Action.ts"
@@ -42,6 +42,14 @@ export interface Definition<State extends Replaceable, Receives extends Message.
   readonly rulesOf: (options: ReplicaOptions) => Pick<LogRules<State>, "isOrdered" | "ballotOf" | "enter">
 }
 
+/** On a replaced disk, the node rejoins. If its quorums rule that out, it is refused, unless it has run on that disk before. */
+const start = Effect.fnUntraced(function* (protocol: Protocol, options: Options) {
+  const { isReplaced = false } = yield* Storage
+  const rejoining = { ...options, rejoin: true, founds: false }
+  const rejoins = isReplaced && ((yield* Effect.isSuccess(check(protocol, rejoining))) || (yield* isDiskLost))
+  return yield* makeNode(protocol, rejoins ? rejoining : options)
+})
+
 /** The protocol that these replicas speak. */
 export const make = <State extends Replaceable, Receives extends Message.Any>(
   { makeReplica, rulesOf, ...protocol }: Definition<State, Receives>,
@@ -52,8 +60,8 @@ export const make = <State extends Replaceable, Receives extends Message.Any>(
   madeOf: makeReplica,
   makeReplica,
   check: (options) => check({ ...protocol, makeReplica }, options),
-  make: (options) => makeNode({ ...protocol, makeReplica }, options),
-  layer: (options) => Layer.effect(ReplicatedLog, makeNode({ ...protocol, makeReplica }, options)),
+  make: (options) => start({ ...protocol, makeReplica }, options),
+  layer: (options) => Layer.effect(ReplicatedLog, start({ ...protocol, makeReplica }, options)),
   engineOf: (options) => {
     if (typeof rulesOf === "function") return { ...rulesOf(options), role: makeReplica(options) }
     throw new TypeError(`${protocol.name}: rulesOf must be a function that returns isOrdered, ballotOf and enter`)

@@ -66,14 +66,15 @@ export interface Options extends Omit<Node.Options, "roles" | "onEvent" | "admit
   readonly pace?: Tuning
   /**
    * Lets the leader answer reads of its own node for a while without asking a quorum each time. Then reads depend on an
-   * assumption about clocks. All members must have the same lease: stop all of them before you change it. Default: no lease.
+   * assumption about clocks. Members with a shorter lease, or none, give the leader no lease. To shorten a member's lease,
+   * leave it stopped for as long as the old one lasts. Default: no lease.
    */
   readonly lease?: LeaseOptions
   /**
    * Set it for an old member that has lost its disk. If its storage is empty, the node has no vote until every other member has
    * told it what it may have voted for. Do not set it for new members: their storage is empty too. It has no effect
    * where the storage holds something, and a recovery that has begun goes on without it. Both quorums must be at least 2.
-   * Default: false.
+   * Default: false, but a disk that was started as `"replaced"` implies it.
    */
   readonly rejoin?: boolean
   /**

@@ -6,14 +6,15 @@
 import { Duration, Effect, Layer, Option, Schema, Stream } from "effect"
 import type { Network } from "../../network/Network.ts"
 import type { Role } from "../../role/Role.ts"
-import type { Storage } from "../../storage/Storage.ts"
+import { Storage } from "../../storage/Storage.ts"
 import { maxMissedPings } from "../limits.ts"
 import * as Log from "../log/layer.ts"
 import type { ReplicaOptions } from "../log/settings.ts"
 import { ReplicatedLog, type ReplicatedLogService } from "../ReplicatedLog.ts"
 import { makeMember } from "./Member.ts"
 import { viewService } from "./messages.ts"
-import { makeServer, type ServerOptions } from "./Server.ts"
+import { makeNewcomer } from "./Newcomer.ts"
+import type { ServerOptions } from "./Server.ts"
 import type { Policy } from "./succession.ts"
 import { gateway, type ViewSource } from "./viewSourceLayer.ts"
 
@@ -34,7 +35,10 @@ export interface Options extends Omit<Log.Options, "quorums" | "lease" | "detect
 
 /** How a node takes part in a group whose members decide the views. */
 export interface PaxosOptions extends Options {
-  /** Set it for a member that has lost its disk. Otherwise the first member would found the group again. Default: false. */
+  /**
+   * Set it for a member that has lost its disk. Otherwise the first member would found the group again. Default: false, but
+   * a disk that was started as `"replaced"` implies it.
+   */
   readonly rejoin?: boolean
 }
 
@@ -82,13 +86,14 @@ const layerOf = (makeRole: (options: ServerOptions & Policy) => Role, options: P
     ReplicatedLog,
     Effect.gen(function* () {
       const { ackEarly = false, pingInterval = "100 millis", rejoin = false, ...common } = options
+      const { isReplaced = false } = yield* Storage
       const policy = policyOf(options)
       const pingMs = Duration.toMillis(pingInterval)
       for (const problem of problems(options, policy, pingMs)) return yield* new InvalidGroup({ problem })
       const makeReplica = ({ electionTimeout: { maxMs, minMs }, ...settings }: ReplicaOptions) => {
         // A primary that misses a backup steps down in the end. First it waits for a view without that backup.
         const electionTimeout = { minMs, maxMs: maxMs + pingMs * (policy.missedPings + 1) }
-        return makeRole({ ...settings, ...policy, electionTimeout, ackEarly, pingMs, rejoin })
+        return makeRole({ ...settings, ...policy, electionTimeout, ackEarly, pingMs, rejoin: rejoin || isReplaced })
       }
       // A write reaches all servers, so one of them can take over.
       const quorums = { phase1: 1, phase2: options.members.length }
@@ -100,7 +105,7 @@ const layerOf = (makeRole: (options: ServerOptions & Policy) => Role, options: P
 
 /** A server whose views come from a view service. */
 export const layer = (options: Options): Layer.Layer<ReplicatedLog, Refused, Network | Storage | ViewSource> =>
-  Layer.provide(layerOf(makeServer, options), gateway(policyOf(options)))
+  Layer.provide(layerOf(makeNewcomer, options), gateway(policyOf(options)))
 
 /** A server that decides the views with the other members, by Paxos. The first of `members` founds the group. */
 export const layerPaxos = (options: PaxosOptions): Layer.Layer<ReplicatedLog, Refused, Network | Storage> =>

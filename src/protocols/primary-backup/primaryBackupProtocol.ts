@@ -7,6 +7,7 @@ import { Effect, Layer } from "effect"
 import { InvalidConfiguration } from "../../model/Configuration.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Role } from "../../role/Role.ts"
+import { isDiskLost } from "../../storage/Storage.ts"
 import type { Options } from "../log/layer.ts"
 import * as LogProtocol from "../log/LogProtocol.ts"
 import type { ReplicaOptions } from "../log/settings.ts"
@@ -15,8 +16,8 @@ import { makeMember, withElectionTimeout } from "./Member.ts"
 import { makeSubscriber, replicaOf, type ReplicaState, rules, serverOf, serverOptionsOf } from "./Replica.ts"
 import type { View } from "./View.ts"
 
-const refuseRejoin = ({ members, rejoin }: Options): Effect.Effect<void, InvalidConfiguration> =>
-  rejoin !== true ? Effect.void : new InvalidConfiguration({
+const refuseRejoin = ({ members, rejoin }: Options, isLost = false): Effect.Effect<void, InvalidConfiguration> =>
+  rejoin !== true && !isLost ? Effect.void : new InvalidConfiguration({
     members,
     problem:
       "this primary/backup cannot take back a member that has lost its disk; use PrimaryBackup.layerPaxos, or a whole node",
@@ -37,7 +38,8 @@ const protocolOf = (
     firstLeader: 0,
     reads: "custom",
   })
-  const make = (options: Options) => Effect.andThen(refuseRejoin(options), protocol.make(options))
+  const make = (options: Options) =>
+    Effect.andThen(Effect.flatMap(isDiskLost, (isLost) => refuseRejoin(options, isLost)), protocol.make(options))
   return {
     ...protocol,
     check: (options) => Effect.andThen(refuseRejoin(options), protocol.check(options)),

@@ -125,9 +125,13 @@ export const make: (
     const { objectionTo = () => Effect.undefined, obstacleOf = () => Effect.undefined } = options
     const problem = problemWith(options)
     if (problem !== undefined) return yield* new InvalidConfiguration({ members: first.founders, problem })
-    const { rows } = yield* Storage
+    const { isReplaced = false, rows } = yield* Storage
     const settings = {
-      ...yield* settle(majority(first.members.length), pace, options),
+      ...yield* settle(
+        majority(first.members.length),
+        pace,
+        isReplaced ? { ...options, rejoin: true, founds: false } : options,
+      ),
       readAttached: rows?.part.bind(rows),
     }
     const known = knownTo(options)

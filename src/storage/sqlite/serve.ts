@@ -96,6 +96,9 @@ export const serve = ({ files, isOpen, marker, records }: Directory): OpenDisk =
         if (waiting.length > 0) sync()
       }),
       deletesCells: true,
+      get isReplaced() {
+        return records.meta.isReplaced
+      },
       texts: {
         load: (holdsTexts) => orFail("load", () => records.load((log) => holdsTexts(log) ? guard : undefined)),
         hold: (log, index, text) => records.hold(log, index, text, guard),

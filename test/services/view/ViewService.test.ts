@@ -7,7 +7,7 @@ import { ReplicatedLog } from "../../../src/protocols/mod.ts"
 import * as PrimaryBackup from "../../../src/protocols/primary-backup/mod.ts"
 import { Replica, ReplicatedClient } from "../../../src/replicated/mod.ts"
 import { ViewService } from "../../../src/services/view/mod.ts"
-import { Storage } from "../../../src/storage/mod.ts"
+import { makeDisk, Storage } from "../../../src/storage/mod.ts"
 import { live } from "../../support/seeds.ts"
 
 const id = NodeId.make("views")
@@ -95,4 +95,23 @@ test("groups are partitioned over two services, in the same way in every release
     "mail",
     "bills",
   ], ["users"]])
+})
+
+test("another service does not found a group again for a server on an empty disk", function* () {
+  const members = [NodeId.make("a"), NodeId.make("b")] as const
+  const [network, disk] = [yield* Layer.build(Network.layerMemory()), makeDisk()]
+  const server = (id: NodeId, storage: Layer.Layer<Storage>) =>
+    Layer.provide(PrimaryBackup.layer({ id, members }), [
+      ViewService.layer("orders"),
+      storage,
+      Layer.succeedContext(network),
+    ])
+  const viewAfterRun = Effect.scoped(Effect.gen(function* () {
+    yield* Layer.build(server(members[0], Storage.layerMemory()))
+    yield* Layer.build(server(members[1], Storage.layerMemory(disk)))
+    yield* Effect.sleep("2 seconds")
+    return format(yield* (yield* ViewService.client).Get({ group: "orders" }))
+  }))
+  expect(yield* viewAfterRun).toBe(second)
+  expect(yield* Effect.provide(viewAfterRun, yield* start)).toBe("no view yet")
 })
