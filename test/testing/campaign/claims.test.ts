@@ -80,3 +80,19 @@ it.effect("Multi-Paxos passes under another name, on a day on which two nodes le
     })
     expect((yield* Day.live(plan)).verdict.violations).toEqual([])
   }))
+
+const withLease = (maxClockDrift: number) =>
+  ofProtocol(Raft.variant({
+    name: "leased-raft",
+    reads: "leased",
+    rules: ({ lease }) => ({ lease: lease ?? { durationMs: 250, maxClockDrift } }),
+  }))
+
+it.effect("a variant's own lease is judged as a lease, and clocks drift only as far as it allows", () =>
+  Effect.gen(function* () {
+    const subject = yield* withNodeCount(withLease(0.1), 3)
+    const plans = yield* Effect.forEach(seeds(20), (seed) => Plan.plan(subject, seed, { durationMs: 3000 }))
+    const unasked = plans.filter(({ setup }) => Reflect.get(setup.mix, "leaseMs") === null)
+    expect(valuesOf(unasked, "maxDrift")).toEqual(["0", String(0.1 / 1.9)])
+    for (const { seed } of unasked.slice(0, 3)) expect(yield* violationsOf(subject, seed)).toEqual([])
+  }))

@@ -34,8 +34,10 @@ const idleBytesPerSecond = 10_000
 /** The traffic since the count began. Lengths of JSON stand for bytes. */
 export class Traffic implements Watcher {
   #count: { all: number; data: number; learned: number } | undefined
-  /** The first slot that each node has not learned on its present disk. */
+  /** The first slot that each node does not know. A crash may set that back, since decisions are not synced. */
   readonly #ends = new Map<NodeId, number>()
+  /** The nodes that have heard from no other since their start. What they report comes from their disks. */
+  readonly #starting = new Set<NodeId>()
 
   /** Begins to count, from zero. */
   begin(): void {
@@ -57,6 +59,9 @@ export class Traffic implements Watcher {
   }
 
   observe(traced: TraceEvent): void {
+    if (traced._tag === "Started") this.#restart(traced.node)
+    if (traced._tag === "Restarted") this.#restart(traced.self.node)
+    if (traced._tag === "Received" && traced.from.node !== traced.to.node) this.#starting.delete(traced.to.node)
     if (traced._tag !== "Emitted") return
     const { event, self: { node } } = traced
     if (is(Decided, event)) this.#learn(node, event.slot + 1, event.commands)
@@ -86,10 +91,15 @@ export class Traffic implements Watcher {
     return this.#count
   }
 
+  #restart(node: NodeId): void {
+    this.#ends.delete(node)
+    this.#starting.add(node)
+  }
+
   #learn(node: NodeId, end: number, data: unknown): void {
     if (end <= (this.#ends.get(node) ?? 0)) return
     this.#ends.set(node, end)
-    if (this.#count !== undefined) this.#count.learned += JSON.stringify(data).length
+    if (this.#count !== undefined && !this.#starting.has(node)) this.#count.learned += JSON.stringify(data).length
   }
 }
 
