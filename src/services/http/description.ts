@@ -48,6 +48,12 @@ interface Described {
 /** The page fills in the example with this name. */
 const only = (value: unknown) => ({ default: { value } })
 
+/** Effect describes a number in a query as its text, with a pattern. All of this API's are natural numbers. */
+const typed = (parameter: Described): Described =>
+  parameter["in"] === "query" && "pattern" in Object(parameter["schema"])
+    ? { ...parameter, schema: { type: "integer", format: "int64", minimum: 0 } }
+    : parameter
+
 /** Adds the example to an operation's description. */
 const withExample = (operation: Described): Described => {
   const { body, path = {} } = examples[String(operation["operationId"])] ?? {}
@@ -72,17 +78,18 @@ const bodyWith = (requestBody: Described, example: object): Described => ({
  */
 export const prepare = async (request: Request): Promise<Request> => {
   const timeToLiveMs = 60_000
+  // A proxy may serve the API below a path.
+  const [, base = "", pathname = ""] = /^(.*)(\/v1\/.*)$/.exec(new URL(request.url).pathname) ?? []
   const authorization = request.headers.get("authorization") ?? ""
   const post = (path: string, body: object) => {
     const headers = { "content-type": "application/json", authorization }
-    return fetch(path, { method: "POST", headers, body: JSON.stringify(body) })
+    return fetch(base + path, { method: "POST", headers, body: JSON.stringify(body) })
   }
   const memberOf = async (message: Request | Response, name: string): Promise<unknown> => {
     const value: unknown = await message.json()
     return typeof value === "object" && value !== null ? Reflect.get(value, name) : undefined
   }
   const grant = async () => memberOf(await post("/v1/leases", { timeToLiveMs }), "lease")
-  const { pathname } = new URL(request.url)
   const [, claims] = /^(.*\/example\/(?:claims|candidates))\/example/.exec(pathname) ?? []
   try {
     if (claims !== undefined) {
@@ -159,7 +166,7 @@ const withRefusals = (path: string, operation: Described, schema: Described): De
   const refusals = Record.map(all, (description, status) => refusal(description, schema, responses[status]))
   // Only a request that takes the header can reuse a key.
   const takesKey = JSON.stringify(responses[422] ?? null).includes("/KeyReusedProblem")
-  const parameters = [...Object(operation["parameters"]), ...takesKey ? [Idempotency.parameter] : []]
+  const parameters = [...Object(operation["parameters"]).map(typed), ...takesKey ? [Idempotency.parameter] : []]
   return { ...operation, parameters, security, responses: { ...responses, ...refusals } }
 }
 
@@ -171,6 +178,8 @@ export const completeDescription = ({ components, paths, ...spec }: Described): 
   const schema = { $ref: `#/components/schemas/${name}` }
   return {
     ...spec,
+    // Relative to the document, because a node does not know the address and the path that a proxy gives it.
+    servers: [{ url: "." }],
     components: { ...Object(components), schemas: { ...schemas, [name]: Problem }, securitySchemes: { token } },
     paths: Record.map(
       Object(paths),

@@ -148,3 +148,18 @@ it.live("/docs is a page that shows the API without loading anything from elsewh
       expect(String(body)).toContain(`"withDefaultFonts":false`)
     })
   ))
+
+it.live("/openapi.json gives numbers in a query their type, and leads to the API below any path", () =>
+  served(({ ask }) =>
+    Effect.gen(function* () {
+      const { paths, servers } = Object((yield* ask("GET /openapi.json")).body)
+      const parameters = ["/v1/kv", "/v1/watch"].flatMap((path) => paths[path].get.parameters)
+      expect(parameters.filter(({ schema }) => schema.type === "integer").map(({ name }) => name)).toEqual([
+        "limit",
+        "revision",
+      ])
+      expect(new URL(`${servers[0].url}/v1/kv`, "https://host/synod/openapi.json").href).toBe(
+        "https://host/synod/v1/kv",
+      )
+    })
+  ))
