@@ -35,6 +35,7 @@ import * as Members from "../replicated/client/Members.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import type { Status } from "../replicated/wire/messages.ts"
 import * as Token from "../replicated/wire/token.ts"
+import { forwardedTo, routeAt, withoutQuery } from "../replicated/wire/urls.ts"
 import { magic, path, snapshotPath } from "../serve/backup/format.ts"
 import { Reader, startsLikeBackup, type Summary } from "../serve/backup/Reader.ts"
 import { type ClusterAccess, readAuthority } from "./cluster.ts"
@@ -70,7 +71,7 @@ const ofBackups: Route = { method: "GET", path, lack: "makes no backups" }
 /** Sends the request. The connection ends with the scope. */
 const ask = Effect.fnUntraced(
   function* (address: string, { method, path }: Route, { authority, token: given }: DownloadOptions) {
-    const url = new URL(path, address.replace(/^ws/i, "http"))
+    const url = routeAt(address, path)
     const isSecure = url.protocol === "https:"
     const token = Option.filter(Option.map(given, Token.trimmed), (token) => Redacted.value(token) !== "")
     const signal = yield* Effect.abortSignal
@@ -271,7 +272,7 @@ export const sourcesOf = Effect.fnUntraced(function* ({ nodes }: ClusterAccess) 
     (all) =>
       all.flatMap(({ address, status }): ReadonlyArray<Source> =>
         Result.isSuccess(status) && !isRemoved(status.success)
-          ? [{ url: withSecrets(address, nodes), status: status.success }]
+          ? [{ url: urlOf(status.success, address, nodes), status: status.success }]
           : []
       ),
   )
@@ -282,9 +283,11 @@ export const sourcesOf = Effect.fnUntraced(function* ({ nodes }: ClusterAccess) 
   return Array.sortWith(sources, ({ status }) => status, bestFirst(latest))
 })
 
-/** The URL as it was given, perhaps with the user and the password for a proxy. */
-const withSecrets = (address: string, nodes: string): string =>
-  nodes.split(",").map((url) => url.trim()).find((url) => withoutSecrets(url) === address) ?? address
+/** The URL of a node, with any password that was given for a proxy. It names the node, since a balancer may choose another. */
+const urlOf = ({ node }: Status, address: string, nodes: string): string => {
+  const isGiven = (url: string) => withoutQuery(withoutSecrets(url)) === withoutQuery(address)
+  return forwardedTo(nodes.split(",").map((url) => url.trim()).find(isGiven) ?? address, node)
+}
 
 /** Copies the backup of one node, and checks it on the way. */
 const copy = Effect.fnUntraced(
@@ -422,7 +425,7 @@ export const snapshot = Effect.fnUntraced(function* (access: ClusterAccess) {
   for (const { address, status } of yield* (yield* ReplicatedClient).status) {
     const taken = Result.isFailure(status)
       ? { problem: status.failure.problem }
-      : { node: status.success.node, ...yield* takeAt(withSecrets(address, access.nodes), options) }
+      : { node: status.success.node, ...yield* takeAt(urlOf(status.success, address, access.nodes), options) }
     nodes.push({ address, ...taken })
   }
   const lines = nodes.map((one) => `${one.node ?? one.address} ${takenInWords(one)}`)

@@ -70,7 +70,7 @@ export const readAuthority = (
 const urlOf = (address: string, scheme: string): Effect.Effect<string, WebSocketClient.InvalidUrls> =>
   address.includes("://")
     ? Effect.succeed(address)
-    : /:\d+$/.test(address)
+    : /:\d+(\/|$)/.test(address)
     ? Effect.succeed(`${scheme}://${address}`)
     : new WebSocketClient.InvalidUrls({ problem: `"${withoutSecrets(address)}" has no port; write HOST:PORT` })
 

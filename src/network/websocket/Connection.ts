@@ -32,9 +32,9 @@ const masked = 0x80
 const encoder = new TextEncoder()
 
 /**
- * Encodes a text as a single frame. The connecting side must mask it, and uses a mask of zeros, which changes nothing.
+ * Encodes a text as a single frame. The connecting side must mask it. By default the mask is zero, and changes nothing.
  */
-export const textFrame = (text: string, side: Side, length: number = Buffer.byteLength(text)): Uint8Array => {
+export const textFrame = (text: string, side: Side, length: number = Buffer.byteLength(text), mask = 0): Uint8Array => {
   const lengthBytes = length < 126 ? 0 : length < 2 ** 16 ? 2 : 8
   const maskBytes = side === "connecting" ? 4 : 0
   const head = 2 + lengthBytes + maskBytes
@@ -46,10 +46,29 @@ export const textFrame = (text: string, side: Side, length: number = Buffer.byte
     frame[3] = length & 255
   }
   if (lengthBytes === 8) frame.writeBigUInt64BE(BigInt(length), 2)
-  for (let at = head - maskBytes; at < head; at++) frame[at] = 0
+  for (let at = head - maskBytes; at < head; at++) frame[at] = mask >> 8 * (at - head + 4)
   // `frame.write` takes four times as long when caches are cold.
   encoder.encodeInto(text, new Uint8Array(frame.buffer, frame.byteOffset + head, length))
+  if (mask !== 0) applyMask(new DataView(frame.buffer, frame.byteOffset + head, length), mask)
   return frame
+}
+
+/** The first byte of the mask is its lowest. */
+const applyMask = (payload: DataView, mask: number): void => {
+  const { byteLength } = payload
+  let at = 0
+  for (; at + 4 <= byteLength; at += 4) payload.setInt32(at, payload.getInt32(at, true) ^ mask, true)
+  for (; at < byteLength; at++) payload.setUint8(at, payload.getUint8(at) ^ mask >> 8 * (at % 4))
+}
+
+const masks = new DataView(new ArrayBuffer(4096))
+let unusedMaskBytes = 0
+
+/** An unpredictable mask, for frames that may pass an HTTP proxy (RFC 6455, section 5.3). */
+export const randomMask = (): number => {
+  if (unusedMaskBytes === 0) unusedMaskBytes = crypto.getRandomValues(new Uint8Array(masks.buffer)).length
+  unusedMaskBytes -= 4
+  return masks.getInt32(unusedMaskBytes)
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -77,7 +96,7 @@ export const socketOptions: {
 
 /**
  * Makes a mask of zeros, which ws does not apply. That saves more than half the time that a long frame takes both ends.
- * Masks keep browser scripts from speaking HTTP to proxies (RFC 6455, section 10.3), and no browser runs this code.
+ * It is only for peers. Masks protect caching HTTP proxies (RFC 6455, section 10.3), and peers connect without those.
  */
 export const withoutMask = (mask: Uint8Array): void => void mask.fill(0)
 
@@ -96,11 +115,14 @@ const faultOf = (error: Error & { readonly code?: string }): Closed => {
   return new Closed({ end, problem: error.message })
 }
 
+/** The problem of a connection that has ended without a close frame. */
+export const broke = "the connection broke"
+
 /**
  * The reason in the other side's close frame. Code 1006 means that there was no such frame, so the network has failed.
  */
 const closeReasonOf = (code: number, reason: string): string =>
-  code === 1006 ? "the connection broke" : `the other side closed it: ${reason === "" ? `status ${code}` : reason}`
+  code === 1006 ? broke : `the other side closed it: ${reason === "" ? `status ${code}` : reason}`
 
 /**
  * An open WebSocket. It carries the texts of the handshake one by one, and after `listen` passes each text to a
@@ -110,6 +132,7 @@ export class Connection implements Channel {
   private readonly socket: WebSocket
   private readonly stream: Writable
   private readonly side: Side
+  private readonly nextMask: (() => number) | undefined
   private readonly end = Deferred.makeUnsafe<never, Closed>()
   private isOver = false
   private readonly unread: Array<string> = []
@@ -119,7 +142,8 @@ export class Connection implements Channel {
   private unansweredPings = 0
 
   /** Takes an open WebSocket, the stream below it, and which side of the connection this is. */
-  constructor(socket: WebSocket, stream: Writable, side: Side) {
+  constructor(socket: WebSocket, stream: Writable, side: Side, nextMask?: () => number) {
+    this.nextMask = nextMask
     this.socket = socket
     this.stream = stream
     this.side = side
@@ -185,7 +209,9 @@ export class Connection implements Channel {
    * closing, it sends nothing and does not call back. `bytes` is its exact length in UTF-8, if that is known.
    */
   send(text: string, onSent?: () => void, bytes?: number): void {
-    if (this.socket.readyState === this.socket.OPEN) this.stream.write(textFrame(text, this.side, bytes), onSent)
+    if (this.socket.readyState === this.socket.OPEN) {
+      this.stream.write(textFrame(text, this.side, bytes, this.nextMask?.()), onSent)
+    }
   }
 
   ping(): void {

@@ -57,8 +57,10 @@ export class ClusterGuard {
         this.note(address, cluster, problem)
         verdict(problem)
       }))
+    const { forwardedTo } = transport
     return {
       address,
+      forwardedTo: forwardedTo && ((node) => this.guarded(forwardedTo(node))),
       connect: (listener) => {
         this.refused.delete(address)
         return connect({

@@ -8,6 +8,7 @@ import type { Deadlines } from "../../internal/time/Deadlines.ts"
 import * as Location from "../../model/Location.ts"
 import * as View from "../../model/View.ts"
 import { AskStatus, type Request, type Response, type Status } from "../wire/messages.ts"
+import { nodeIn } from "../wire/urls.ts"
 import { Unavailable } from "./errors.ts"
 import { type Expiring, InternalRequest, type PendingRequest } from "./PendingRequest.ts"
 import type { NodeStatus } from "./ReplicatedClientService.ts"
@@ -25,7 +26,7 @@ export const atClientPort = (reach: (address: string) => Transport): TransportTo
 }
 
 /**
- * Asks each connected node to report its next view. A client uses only the nodes that it was given until the cluster
+ * Asks each connected node to report its next view. A client keeps links only to its given nodes until the cluster
  * changes for the first time. It returns to them when it has lost all others, because the cluster may have moved back.
  */
 export class Discovery implements LinkUser {
@@ -81,6 +82,19 @@ export class Discovery implements LinkUser {
     const { discovered, links } = this
     return discovered.has(link) &&
       links.some((other) => !discovered.has(other) && other.isOpen && other.node === link.node)
+  }
+
+  /** Whether a given link leads to its node by another address than the node's own. */
+  isProxied(link: Link, view: View.View): boolean {
+    const contact = View.nodesOf(view).find(({ node }) => node === link.node)
+    const own = contact && this.transportTo(contact)?.address
+    const plain = (address: string) => address.replace(/^\w+:\/\/|\/$/g, "").replace(/^localhost:/, "127.0.0.1:")
+    return !this.discovered.has(link) && own !== undefined && plain(own) !== plain(link.address)
+  }
+
+  /** How many addresses the client was given. */
+  get given(): number {
+    return this.links.length - this.discovered.size + this.retired.size
   }
 
   opened(link: Link): void {
@@ -204,6 +218,21 @@ const probeFormer = (link: Link, { ask }: Prober): Effect.Effect<ReadonlyArray<N
   )
 }
 
+/** Links to the nodes that have not answered, if the client has a proxy in place of the address of each. */
+const behindProxy = (found: ReadonlyMap<Link, NodeStatus>, discovery: Discovery): ReadonlyArray<Link> => {
+  const answers = [...found].flatMap(([link, { status }]) =>
+    Result.isSuccess(status) ? [{ link, ...status.success }] : []
+  )
+  for (const { link, view } of answers) {
+    const { forwardedTo } = link.transport
+    if (view === undefined || forwardedTo === undefined || nodeIn(link.address) !== undefined) continue
+    if (discovery.given >= view.members.length || !discovery.isProxied(link, view)) continue
+    const others = View.nodesOf(view).filter(({ node }) => answers.every((answer) => answer.node !== node))
+    return others.map(({ node }) => Object.assign(link.twin(forwardedTo(node)), { node }))
+  }
+  return []
+}
+
 /** The status of every node, including those that the answers reveal, and those that turn out to have left but still run. */
 export const probeAll = (
   links: ReadonlyArray<Link>,
@@ -230,8 +259,14 @@ export const probeAll = (
       if (view !== undefined) discovery?.hear(view)
     })
     while (missing().length > 0) yield* Effect.forEach(missing(), note, { concurrency: "unbounded" })
-    const current = links.flatMap((link) => discovery?.isAlias(link) ? [] : found.get(link) ?? [])
     const dropped = [...found.keys()].filter((link) => !links.includes(link))
+    const forwarded = discovery === undefined ? [] : behindProxy(found, discovery)
+    const noteOnce = (link: Link) => Effect.ensuring(note(link), Effect.sync(() => link.close()))
+    yield* Effect.forEach(forwarded, noteOnce, { concurrency: "unbounded" })
+    const direct = links.filter((link) =>
+      !discovery?.isAlias(link) && forwarded.every(({ node }) => node !== link.node)
+    )
+    const current = [...direct, ...forwarded].flatMap((link) => found.get(link) ?? [])
     const former = yield* Effect.forEach(dropped, (link) => probeFormer(link, prober), { concurrency: "unbounded" })
     return [...current, ...former.flat()]
   })

@@ -32,6 +32,7 @@ import { Lanes, PendingCall, PendingQuery, type Procedure, Sessions } from "./ca
 import { ClusterGuard } from "./ClusterGuard.ts"
 import { Discovery, probe, probeAll, type Prober, type TransportTo } from "./Discovery.ts"
 import { clientClosed, type TokenRefused } from "./errors.ts"
+import { indirect } from "./indirect.ts"
 import { expireAll, type Expiring, InFlightLimiter } from "./PendingRequest.ts"
 import type { ReplicatedClientService } from "./ReplicatedClientService.ts"
 import { type Fork, Link, type LinkUser, Route } from "./Route.ts"
@@ -198,7 +199,12 @@ const nodesOf = (
   const addresses = () => links.map(({ address }) => address)
   const guard: ClusterGuard = new ClusterGuard(cluster, after, addresses, () => discovery?.startOver())
   const links: Array<Link> = transports.map((transport) => new Link(guard.guarded(transport), after))
-  const [leader, any] = [new Route(fork, links, first, "leader"), new Route(fork, links, first, "any")]
+  const unlisted: TransportTo = (contact) => {
+    const transport = transportTo?.(contact)
+    return transport && addresses().includes(transport.address) ? undefined : transport
+  }
+  const linkThrough = (by: Link, node: NodeId) => new Link(indirect(node, by, unlisted, after), after)
+  const [leader, any] = [new Route(fork, links, first, "leader", linkThrough), new Route(fork, links, first, "any")]
   const routes = [leader, any]
   const outage = new Outage(links, onOutage)
   const discovery = transportTo && new Discovery(links, routes, transportTo, (transport) => {

@@ -21,6 +21,12 @@ const unexplained = "no answer came in time; the node may be busy, or wait for t
 /** Starts an effect that may take time. */
 export type Fork = (effect: Effect.Effect<void>) => Fiber.Fiber<void>
 
+/** Makes a link to a node with the help of an open link that can forward. */
+export type LinkThrough = (by: Link, node: NodeId) => Link
+
+/** How long the only connected node may be of no use, before a balancer gets the chance to choose another. */
+const redialAfter = "1 second"
+
 /**
  * Sends requests to one node at a time. If that node cannot answer, or is slow to connect, the route moves. It goes at
  * once to a leader that a node names, and otherwise to the next node after a pause. The pauses grow until an answer
@@ -29,6 +35,8 @@ export type Fork = (effect: Effect.Effect<void>) => Fiber.Fiber<void>
  * When the current node falls silent, the route moves on at once if any node can answer. If only the leader can, the
  * route waits until a node reports another leader: otherwise a leader that was merely held up would receive everything
  * twice.
+ *
+ * If none of the links leads to the leader, the route makes an indirect one. It drops that when a link does.
  *
  * Requests wait meanwhile. They fail if no node can be reached and at least one of them refuses the client's token.
  */
@@ -58,9 +66,16 @@ export class Route implements LinkUser {
   private silentLink: Link | undefined
   private readonly fork: Fork
   private companion: Route | undefined
+  private readonly linkThrough: LinkThrough | undefined
+  /** A link that is not among `links`, while it is open or opening. */
+  private indirect: Link | undefined
+  /** The link with whose help the latest such link was made. */
+  private helper: Link | undefined
+  private redialing: Fiber.Fiber<void> | undefined
 
   /** A route over these links, to their leader or to any of them. It starts at the link with the index `first`. */
-  constructor(fork: Fork, links: ReadonlyArray<Link>, first: number, to: "leader" | "any") {
+  constructor(fork: Fork, links: ReadonlyArray<Link>, first: number, to: "leader" | "any", linkThrough?: LinkThrough) {
+    this.linkThrough = linkThrough
     this.fork = fork
     this.links = links
     this.current = links[first]
@@ -77,7 +92,8 @@ export class Route implements LinkUser {
   /** Handles a new view. If the current node is not a member of it, the route moves to the likely leader at once. */
   enter({ candidate, members }: View.View): void {
     const node = this.current?.node
-    const stays = this.at !== -1 && (node === undefined || View.find(members, node) !== undefined)
+    const stays = (this.at !== -1 || this.current === this.indirect) &&
+      (node === undefined || View.find(members, node) !== undefined)
     if (stays || candidate === null) return
     this.pausing?.interruptUnsafe()
     this.moveTo(candidate)
@@ -92,7 +108,8 @@ export class Route implements LinkUser {
     if (link === this.current) return
     const asked = this.current?.recall(this) ?? []
     this.pausing?.interruptUnsafe()
-    this.move(this.links.indexOf(link))
+    this.listen(link)
+    this.move(link)
     for (const pending of asked) this.retry(pending)
   }
 
@@ -101,9 +118,9 @@ export class Route implements LinkUser {
     const { latestProblem, links, referral } = this
     if (referral === undefined || !referral.by.isOpen) return latestProblem
     const { by, leader } = referral
-    if (links.some(({ isOpen, node }) => isOpen && node === leader)) return latestProblem
+    if ([...links, this.indirect].some((link) => link?.isOpen && link.node === leader)) return latestProblem
     const claim = `${by.address}: "${leader}" leads, it says`
-    return links.every(({ node }) => node !== undefined && node !== leader)
+    return this.helper === undefined && links.every(({ node }) => node !== undefined && node !== leader)
       ? `${claim}, and is none of the nodes given: add its URL`
       : `${claim}, and answers at none of the URLs given: if it runs at another one, add its URL` +
         (latestProblem === claim || latestProblem === unexplained ? "" : `; ${latestProblem}`)
@@ -116,6 +133,11 @@ export class Route implements LinkUser {
 
   private get at(): number {
     return this.links.findIndex((link) => link === this.current)
+  }
+
+  private get next(): Link | undefined {
+    const { at, helper, links } = this
+    return links[((at === -1 && helper !== undefined ? links.indexOf(helper) : at) + 1) % links.length]
   }
 
   /** Sends a request now, or as soon as a node is connected. */
@@ -169,19 +191,26 @@ export class Route implements LinkUser {
     this.leaderSearch?.end()
     this.reportedLeader = undefined
     this.silentLink = undefined
+    this.redialing?.interruptUnsafe()
+    this.redialing = undefined
   }
 
   /** Stops moving. */
   close(): void {
+    this.indirect?.close()
+    this.redialing?.interruptUnsafe()
     this.pausing?.interruptUnsafe()
   }
 
   opened(link: Link): void {
     this.unusable.clear()
     this.refusal = undefined
-    if (this.waiting.length === 0) return
-    this.pausing?.interruptUnsafe()
-    this.move(this.links.indexOf(link))
+    const replaced = this.indirect !== link && this.indirect?.node === link.node ? this.indirect : undefined
+    if (this.waiting.length > 0 || (replaced !== undefined && replaced === this.current)) {
+      this.pausing?.interruptUnsafe()
+      this.move(link)
+    }
+    replaced?.drop("another link leads to its node")
   }
 
   slow(link: Link): void {
@@ -205,9 +234,10 @@ export class Route implements LinkUser {
   }
 
   lost(link: Link, problem: string | TokenRefused): void {
+    if (link === this.indirect) this.indirect = undefined
     const isRefusal = typeof problem !== "string"
     this.leave(link, isRefusal ? problem.message : `${link.address}: ${problem}`)
-    this.unusable.add(link)
+    if (this.links.includes(link)) this.unusable.add(link)
     if (isRefusal) this.refusal = problem
     if (this.refusal !== undefined && this.links.every((link) => this.unusable.has(link))) this.refuse(this.refusal)
     if (this.silentLink !== undefined && this.pausing === undefined) this.connectAfter(link)
@@ -240,8 +270,19 @@ export class Route implements LinkUser {
     const { reportedLeader } = this
     this.reportedLeader = undefined
     if (reportedLeader !== undefined) return this.moveTo(reportedLeader)
-    this.pausing = this.fork(Effect.andThen(this.pauses.next, Effect.sync(() => this.move(this.at + 1))))
+    this.pausing = this.fork(Effect.andThen(this.pauses.next, Effect.sync(() => this.move(this.next))))
     if (state === "leaderless") this.leaderSearch?.start(link)
+    if (link.canForward || (this.at === -1 && this.helper !== undefined)) {
+      this.redialing ??= this.fork(Effect.delay(Effect.sync(() => this.redial()), redialAfter))
+    }
+  }
+
+  /** The only node that the client reaches may be cut off from its cluster, while its address also leads to others. */
+  private redial(): void {
+    this.redialing = undefined
+    const open = this.links.filter(({ isOpen }) => isOpen)
+    if (new Set(open.map(({ node }) => node)).size > 1) return
+    for (const link of open) if (link.canForward) link.redial()
   }
 
   /**
@@ -268,7 +309,7 @@ export class Route implements LinkUser {
     if (this.moves >= this.links.length) {
       this.leave(link, `${link.address}: "${leader}" leads, it says`)
       // The named leader is not believed again until an answer comes, or another problem.
-      this.moves = this.links.length
+      if (this.helperFor(leader) === undefined) this.moves = this.links.length
       return
     }
     this.moves++
@@ -276,14 +317,41 @@ export class Route implements LinkUser {
   }
 
   private moveTo(leader: NodeId): void {
+    const helper = this.helperFor(leader)
+    if (helper !== undefined && this.linkThrough !== undefined) {
+      return this.moveThrough(helper, leader, this.linkThrough)
+    }
     // The client learns the name of a node only when it connects.
     const named = this.links.filter(({ node }) => node === leader)
-    const link = named.find(({ isOpen }) => isOpen) ?? named[0]
-    this.move(link === undefined ? this.at + 1 : this.links.indexOf(link))
+    this.move(named.find(({ isOpen }) => isOpen) ?? named.find(({ hasFailed }) => !hasFailed) ?? named[0] ?? this.next)
   }
 
-  private move(to: number): void {
-    this.current = this.links[to % this.links.length]
+  private candidatesFor(leader: NodeId): ReadonlyArray<Link> {
+    return this.links.filter(({ node }) => node === undefined || node === leader)
+  }
+
+  /** A link that can forward to the leader, unless another is likely to lead there by itself. */
+  private helperFor(leader: NodeId): Link | undefined {
+    if (this.candidatesFor(leader).some(({ hasFailed }) => !hasFailed)) return undefined
+    return this.current?.canForward ? this.current : this.links.find(({ canForward }) => canForward)
+  }
+
+  private moveThrough(helper: Link, leader: NodeId, linkThrough: LinkThrough): void {
+    const former = this.indirect
+    if (former?.node === leader) return this.move(former)
+    const link = this.indirect = linkThrough(helper, leader)
+    link.node = leader
+    link.addUser(this)
+    this.helper = helper
+    this.move(link)
+    former?.drop("another node leads")
+    if (this.indirect === link) link.open()
+    // They may work by now.
+    for (const candidate of this.candidatesFor(leader)) candidate.open()
+  }
+
+  private move(to: Link | undefined): void {
+    this.current = to
     this.pausing = undefined
     this.silentLink = undefined
     this.resume()
@@ -361,6 +429,7 @@ class LeaderSearch implements LinkUser {
   }
 
   opened(link: Link): void {
+    this.posted.delete(link)
     if (this.left !== undefined) this.post(link)
   }
 
@@ -410,6 +479,14 @@ export interface LinkUser {
 interface Asked {
   readonly pending: PendingRequest
   readonly user: LinkUser
+  readonly isCall: boolean
+}
+
+const retryAll = (asked: Iterable<Asked>): void => {
+  for (const { pending, user } of asked) {
+    pending.at = undefined
+    user.retry?.(pending)
+  }
 }
 
 /** A link to a node. It stays closed until the client needs it. */
@@ -421,7 +498,9 @@ export class Link {
   isSlow = false
   /** Why the latest attempt to connect has failed after it was slow. */
   lastProblem: string | undefined
-  private readonly transport: Transport
+  /** Whether an attempt to connect has failed or was slow, since the link was last open. */
+  hasFailed = false
+  readonly transport: Transport
   private readonly after: Timers["after"]
   private readonly users = new Set<LinkUser>()
   private send: ((request: Request) => void) | undefined
@@ -440,9 +519,14 @@ export class Link {
     return this.send !== undefined
   }
 
-  /** Another link to the same address, which nobody listens to yet. */
-  twin(): Link {
-    return new Link(this.transport, this.after)
+  /** Whether the link is open, and other nodes can be reached through its address. */
+  get canForward(): boolean {
+    return this.isOpen && this.transport.forwardedTo !== undefined
+  }
+
+  /** Another link, which nobody listens to yet. By default it has the same address. */
+  twin(transport: Transport = this.transport): Link {
+    return new Link(transport, this.after)
   }
 
   /** Reports the state of the link to a user, until the returned function is called. */
@@ -462,6 +546,7 @@ export class Link {
         if (!isCurrent) return
         this.node = node
         this.send = send
+        this.hasFailed = false
         this.settle()
         for (const user of this.users) user.opened(this)
       },
@@ -490,8 +575,9 @@ export class Link {
   ask(pending: PendingRequest, user: LinkUser): void {
     const id = ++this.lastId
     pending.at = { link: this, id }
-    this.asked.set(id, { pending, user })
-    this.send?.(pending.request(id))
+    const request = pending.request(id)
+    this.asked.set(id, { pending, user, isCall: request._tag === "Call" })
+    this.send?.(request)
   }
 
   /** Drops the answer to a request. */
@@ -526,7 +612,17 @@ export class Link {
     this.lose(problem)
   }
 
+  /** Replaces the connection, unless that would leave the outcome of a call unknown. */
+  redial(): void {
+    const asked = [...this.asked.values()]
+    if (asked.some(({ isCall }) => isCall)) return
+    this.close()
+    retryAll(asked)
+    this.open()
+  }
+
   private markSlow(): void {
+    this.hasFailed = true
     this.isSlow = true
     for (const user of this.users) user.slow?.(this)
   }
@@ -552,14 +648,12 @@ export class Link {
   private lose(problem: string | TokenRefused): void {
     const { asked } = this
     this.asked = new InFlight()
+    this.hasFailed = !this.isOpen
     this.send = undefined
     this.lastProblem = this.isSlow && typeof problem === "string" ? problem : undefined
     this.settle()
     this.disconnect = undefined
     for (const user of this.users) user.lost(this, problem)
-    for (const { pending, user } of asked.values()) {
-      pending.at = undefined
-      user.retry?.(pending)
-    }
+    retryAll(asked.values())
   }
 }

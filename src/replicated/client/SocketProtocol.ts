@@ -10,7 +10,7 @@ import { Closed } from "../../network/websocket/Closed.ts"
 import * as Heartbeat from "../../network/websocket/Heartbeat.ts"
 import { decodeResponses, decodeWelcome, Outbox } from "../wire/frames.ts"
 import { Invalid, type Request } from "../wire/messages.ts"
-import type { Listener } from "./Transport.ts"
+import type { Listener, Transport } from "./Transport.ts"
 
 /** How long a node may take to accept a connection, and then to send its welcome. */
 export const welcomeMs = 3000
@@ -92,13 +92,54 @@ const sender = (
   responded(Invalid({ id: request.id, problem }))
 }
 
+/** The problem of a connection that has ended without a close frame. */
+export const cut = "the connection broke: the node or the network has failed, or a proxy has cut it"
+
+/** So many cuts in a row, each at an address that then answers again, are hardly crashes. */
+const suspiciousCuts = 3
+
+/** Warns once if the connections of a transport are cut again and again. The client reconnects, so no call says it. */
+export const warningOfCuts = (transport: Transport, warn: (warning: string) => void): Transport => {
+  const { address, forwardedTo } = transport
+  let [cuts, isWarned] = [0, false]
+  const note = (problem: unknown) => {
+    cuts = problem === cut ? cuts + 1 : 0
+    if (cuts < suspiciousCuts || isWarned) return
+    isWarned = true
+    warn(
+      `${cuts} connections to ${address} in a row were cut. Unless nodes have crashed, a proxy does that: raise its ` +
+        "timeouts for WebSockets, also for idle ones (nginx: proxy_read_timeout)",
+    )
+  }
+  return {
+    address,
+    forwardedTo: forwardedTo && ((node) => watched(forwardedTo(node), note)),
+    connect: watched(transport, note).connect,
+  }
+}
+
+const watched = ({ address, connect }: Transport, onLost: Listener["lost"]): Transport => ({
+  address,
+  connect: (listener) =>
+    connect({
+      ...listener,
+      lost: (problem) => {
+        onLost(problem)
+        listener.lost(problem)
+      },
+    }),
+})
+
 /** How much to read of an answer that explains why a connection was refused. */
 export const problemLength = 1024
 
 const decodeProblem = Schema.decodeOption(Schema.fromJsonString(Schema.Struct({ detail: Schema.String })))
 
-/** Says why a connection was refused. Nodes send a problem (RFC 9457); a proxy in between may send a line of text. */
+/** Says why a connection was refused. Nodes send a problem (RFC 9457); a proxy in between may send text or a page. */
 export const refusalOf = (status: number | undefined, body: string): string => {
+  if (/^\s*(<|$)/.test(body)) {
+    return `a proxy or another server answered ${status}: check the path of the URL, and that the proxy reaches a node`
+  }
   const reason = Option.match(decodeProblem(body), { onNone: () => body, onSome: ({ detail }) => detail })
   return `it answered ${status}: ${reason.slice(0, problemLength).trim()}`
 }

@@ -30,8 +30,13 @@ export interface Listener {
 export interface Transport {
   /** The address of the node, for messages to people. */
   readonly address: string
-  /** Starts to connect. Returns a function that sends what remains, and closes the connection. */
-  readonly connect: (listener: Listener) => () => void
+  /**
+   * Starts to connect. Returns a function that sends what remains, and closes the connection. With `clusterId`, a
+   * stranger may have the address, and must get no secret.
+   */
+  readonly connect: (listener: Listener, clusterId?: string) => () => void
+  /** The way through this address to another node, if nodes forward there. A balancer may stand at such an address. */
+  readonly forwardedTo?: ((node: NodeId) => Transport) | undefined
 }
 
 /** Connects to a replica in this process. Such a connection never breaks. */

@@ -14,6 +14,7 @@ import { atClientPort } from "./Discovery.ts"
 import * as InClear from "./inClear.ts"
 import * as NodeSockets from "./nodeSockets.ts"
 import { ReplicatedClient } from "./ReplicatedClient.ts"
+import { warningOfCuts } from "./SocketProtocol.ts"
 import type { Transport } from "./Transport.ts"
 import { InvalidUrls, isSecure, type Options } from "./webSocketOptions.ts"
 
@@ -59,7 +60,9 @@ export const transports = (options: Options): Effect.Effect<ReadonlyArray<Transp
 export const layer = (options: Options): Layer.Layer<ReplicatedClient, InvalidUrls> =>
   Layer.unwrap(Effect.gen(function* () {
     const { urls } = options
-    const given = yield* transports(options)
+    const fork = Effect.runForkWith(yield* Effect.context<never>())
+    const warn = (warning: string) => fork(Effect.logWarning(warning))
+    const given = (yield* transports(options)).map((transport) => warningOfCuts(transport, warn))
     if ("keys" in options || options.signingKey !== undefined) return (yield* Quorum).layer(given, options)
     const transportOf = yield* connector(options)
     const { protocol } = new URL(urls.find(isSecure) ?? urls[0] ?? violated("a client has no URL"))

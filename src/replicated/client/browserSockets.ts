@@ -11,6 +11,7 @@ import { Timers } from "../../internal/time/Timers.ts"
 import { path } from "../wire/frames.ts"
 import { AskStatus } from "../wire/messages.ts"
 import * as Token from "../wire/token.ts"
+import { forwardedTo, nodeIn, routeAt } from "../wire/urls.ts"
 import { TokenRefused } from "./errors.ts"
 import { withoutSecrets } from "./inClear.ts"
 import * as SocketProtocol from "./SocketProtocol.ts"
@@ -25,22 +26,26 @@ const ping = AskStatus({ id: 0 })
 /** The only status from the standard that a page may close a WebSocket with. */
 const normalClosure = 1000
 
+/** The status of a WebSocket that has ended without a close frame. */
+const abnormalClosure = 1006
+
 /** Finds out by HTTP why a node has refused a WebSocket. */
 const diagnose = async (address: string, token: Secret): Promise<string | TokenRefused> => {
+  if (nodeIn(address) !== undefined) return "the connection was not forwarded"
   const ask = (path: string, init: RequestInit) =>
-    fetch(new URL(path, address.replace(/^ws/i, "http")), {
+    fetch(routeAt(address, path), {
       ...init,
       signal: AbortSignal.timeout(SocketProtocol.welcomeMs),
     })
   let problem = "it is down, or the browser does not let this page reach it"
   try {
     await ask("/health", { mode: "no-cors" })
-    problem = "it runs, but does not let this page connect: add the page's origin to its setting allowOrigin"
-    // Only the admission matters here, not the route.
-    const answer = await ask("/synod", { headers: token === undefined ? {} : { authorization: Token.headerOf(token) } })
+    problem = "it runs, but does not let this page connect: add the page's origin to its setting allowOrigin. " +
+      "If it is a proxy, check that it reaches a node"
+    const answer = await ask(path, { headers: token === undefined ? {} : { authorization: Token.headerOf(token) } })
     const body = await answer.text()
     if (answer.status === 401) return new TokenRefused({ address, isShown: token !== undefined })
-    return answer.ok || answer.status === 404
+    return answer.ok || answer.status === 426
       ? "it answers HTTP, but the WebSocket failed: a proxy must forward the header Upgrade"
       : SocketProtocol.refusalOf(answer.status, body)
   } catch {
@@ -86,12 +91,13 @@ const attach = (socket: WebSocket, listener: Listener, backoff: Backoff, lose: (
     protocol.heard()
     protocol.receive(data)
   }
-  socket.onclose = ({ code, reason }) => lose(reason === "" ? `the connection ended with status ${code}` : reason)
+  socket.onclose = ({ code, reason }) =>
+    lose(code === abnormalClosure ? SocketProtocol.cut : reason || `the connection ended with status ${code}`)
   return protocol
 }
 
 const open = (address: string, token: Secret) =>
-  new WebSocket(new URL(path, address.replace(/^http/i, "ws")), token === undefined ? [] : Token.protocolsOf(token))
+  new WebSocket(routeAt(address, path).href.replace(/^http/, "ws"), token === undefined ? [] : Token.protocolsOf(token))
 
 const connect = (address: string, token: Secret, timers: Timers, backoff: Backoff, listener: Listener) => {
   const socket = open(address, token)
@@ -130,12 +136,14 @@ export const connector: (token: Secret, tls?: Tls) => Effect.Effect<(url: string
     }
     const [timers, clock] = [yield* Timers, yield* Clock.Clock]
     const backoff = new Backoff(timers, () => monotonicMs(clock))
-    return (url) => {
+    const transportOf = (url: string): Transport => {
       const address = withoutSecrets(url)
       const refuse = ({ lost }: Listener, problem: string) => timers.after(0, () => lost(problem))
       return {
         address,
-        connect: (listener) => {
+        forwardedTo: (node) => transportOf(forwardedTo(url, node)),
+        connect: (listener, clusterId) => {
+          if (clusterId !== undefined) return refuse(listener, "a page does not try addresses in its visitor's network")
           if (address !== url) return refuse(listener, `a page sends no password in a URL: use the option "token"`)
           try {
             return connect(address, token, timers, backoff, listener)
@@ -146,6 +154,7 @@ export const connector: (token: Secret, tls?: Tls) => Effect.Effect<(url: string
         },
       }
     }
+    return transportOf
   })
 
 /** The most that delays are multiplied by. */

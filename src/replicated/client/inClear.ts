@@ -5,6 +5,8 @@
  * @module
  */
 import { builtin } from "../../internal/builtin.ts"
+import { clusterHeader } from "../wire/http.ts"
+import { routeAt, withoutQuery } from "../wire/urls.ts"
 
 const { get } = builtin("node:http")
 
@@ -29,8 +31,8 @@ export const leavesMachine = ({ localAddress, remoteAddress = "" }: Ends): boole
 
 /** The possible results of `ask`. */
 export interface Outcomes {
-  /** The node speaks HTTP without TLS. */
-  readonly plain: (ends: Ends) => void
+  /** The node speaks HTTP without TLS, and may have named its cluster. */
+  readonly plain: (ends: Ends, clusterId: unknown) => void
   readonly failed: (failure: Error) => void
   /** The node answered, and seems to require TLS. */
   readonly secured: (status: number) => void
@@ -38,7 +40,7 @@ export interface Outcomes {
 
 /** Asks whether a node speaks HTTP without TLS. The request contains no secret. Returns a function that cancels it. */
 export const ask = (url: string, withinMs: number, { failed, plain, secured }: Outcomes): () => void => {
-  const target = new URL(harmless, url.replace(/^ws/, "http"))
+  const target = routeAt(withoutQuery(url), harmless)
   target.username = ""
   target.password = ""
   let isOver = false
@@ -54,7 +56,9 @@ export const ask = (url: string, withinMs: number, { failed, plain, secured }: O
       return end(() => failed(new Error("it is a port for peers: give the node's port for clients")))
     }
     const { localAddress, remoteAddress } = socket
-    end(() => isElsewhere(statusCode) ? secured(statusCode) : plain({ localAddress, remoteAddress }))
+    end(() =>
+      isElsewhere(statusCode) ? secured(statusCode) : plain({ localAddress, remoteAddress }, headers[clusterHeader])
+    )
   })
   request.on("error", (failure) => end(() => failed(failure)))
   request.on("timeout", () => end(() => failed(new Error("no answer came in time"))))

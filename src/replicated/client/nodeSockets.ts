@@ -10,11 +10,13 @@ import { Effect, type Redacted } from "effect"
 import { type ClientOptions, WebSocket } from "ws"
 import { redacted } from "../../internal/redacted.ts"
 import { Timers } from "../../internal/time/Timers.ts"
+import type { NodeId } from "../../model/NodeId.ts"
 import { Closed } from "../../network/websocket/Closed.ts"
-import { Connection, socketOptions, withoutMask } from "../../network/websocket/Connection.ts"
+import { broke, Connection, randomMask, socketOptions } from "../../network/websocket/Connection.ts"
 import { type Failure, isPlain, problemOf, problemWithTls, secured } from "../../network/websocket/tls.ts"
 import { path } from "../wire/frames.ts"
 import * as Token from "../wire/token.ts"
+import { forwardedTo, routeAt } from "../wire/urls.ts"
 import { TokenRefused } from "./errors.ts"
 import * as InClear from "./inClear.ts"
 import { maxResponseBytes } from "./limits.ts"
@@ -43,7 +45,6 @@ export const connector: (
     const runFork = Effect.runForkWith(yield* Effect.context<never>())
     const options = {
       ...socketOptions,
-      generateMask: withoutMask,
       maxPayload: maxResponseBytes,
       handshakeTimeout: SocketProtocol.welcomeMs,
       closeTimeout: 500,
@@ -78,16 +79,19 @@ class SocketTransport implements Transport {
     this.#with = dependencies
   }
 
-  readonly connect = (listener: Listener): () => void => this.probe(listener, this.#url)
+  readonly connect: Transport["connect"] = (listener, clusterId) => this.probe(listener, this.#url, clusterId)
+
+  readonly forwardedTo = (node: NodeId): Transport => new SocketTransport(forwardedTo(this.#url, node), this.#with)
 
   /** Without TLS, the client sends no secret before the node has shown that it speaks plain HTTP. */
-  private probe(listener: Listener, at: string): () => void {
+  private probe(listener: Listener, at: string, clusterId: string | undefined): () => void {
     const hasSecret = this.#with.token !== undefined || this.address !== this.#url
-    if (!hasSecret || isSecure(at)) return this.open(listener, at)
+    if (!hasSecret || isSecure(at)) return this.open(listener, at, clusterId)
     let close = InClear.ask(at, SocketProtocol.welcomeMs, {
-      plain: (ends) => {
+      plain: (ends, named) => {
+        if (clusterId !== undefined && named !== clusterId) return listener.lost("it is not a node of this cluster")
         this.warn(ends)
-        close = this.open(listener, at)
+        close = this.open(listener, at, clusterId)
       },
       secured: (status) => listener.lost(`it answered ${status}, perhaps because it talks TLS: ${cures.toTls}`),
       failed: (failure) => listener.lost(this.explain(failure, at)),
@@ -96,13 +100,13 @@ class SocketTransport implements Transport {
   }
 
   /** Makes the WebSocket's handshake. */
-  private open(listener: Listener, at: string): () => void {
+  private open(listener: Listener, at: string, clusterId: string | undefined): () => void {
     const [{ address }, { options, tls, token }] = [this, this.#with]
-    const socket = new WebSocket(new URL(path, at), options)
+    const socket = new WebSocket(routeAt(at, path), options)
     let close = () => socket.terminate()
     const failed = (failure: Failure) => {
       if (tls.optional !== true || !isPlain(failure)) return listener.lost(this.explain(failure, at))
-      close = this.probe(listener, at.replace(/^(http|ws)s:/, "$1:"))
+      close = this.probe(listener, at.replace(/^(http|ws)s:/, "$1:"), clusterId)
     }
     socket.on("error", failed)
     socket.on("unexpected-response", (_, response) => {
@@ -117,7 +121,7 @@ class SocketTransport implements Transport {
     socket.on("upgrade", ({ socket: stream }) => {
       socket.on("open", () => {
         socket.off("error", failed)
-        close = this.attach(new Connection(socket, stream, "connecting"), stream, listener)
+        close = this.attach(new Connection(socket, stream, "connecting", randomMask), stream, listener)
       })
     })
     return () => close()
@@ -144,7 +148,8 @@ class SocketTransport implements Transport {
     ended.addObserver((exit) => {
       if (isOver) return
       end()
-      listener.lost(exit._tag === "Success" ? exit.value.problem : "the client was interrupted")
+      const problem = exit._tag === "Success" ? exit.value.problem : "the client was interrupted"
+      listener.lost(problem === broke ? SocketProtocol.cut : problem)
     })
     return () => {
       end()

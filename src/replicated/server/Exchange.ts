@@ -12,13 +12,17 @@ import type { DirectRequest, DirectResponse, DirectRoute } from "../wire/http.ts
 import {
   type Admission,
   answerPreflight,
+  clusterHeadersOf,
+  isForSocket,
   isGuest,
   isPreflight,
+  noUpgrade,
   shareWithOrigin,
   tooLarge,
   type Verdict,
   verdictOn,
 } from "./admission.ts"
+import { forwardRequest, isForOtherNode } from "./forwarding.ts"
 import { type Guests, nameOf } from "./Guests.ts"
 import { maxPipelinedRequests, unreadTimeoutMs } from "./limits.ts"
 import type { Refusal } from "./metrics.ts"
@@ -109,6 +113,10 @@ export class Exchange implements Job {
     const verdict = verdictOn(incoming, this.with, guest !== undefined)
     if (verdict !== undefined) return this.refuse(verdict)
     if (isPreflight(incoming)) return answerPreflight(incoming, outgoing)
+    if (isForSocket(incoming)) return this.refuse(noUpgrade)
+    if (isForOtherNode(incoming, settings)) {
+      return forwardRequest(outgoing, settings, clusterHeadersOf(this.with.identity()))
+    }
     if (guest !== undefined && hasBody(incoming)) guests.hold(client, length > 0 ? length : settings.bodyBytes)
     if (!scheduler.submit(this.flow, this)) this.refuse(noMemory)
   }
@@ -155,7 +163,7 @@ export class Exchange implements Job {
   private async respond(): Promise<readonly [Response, Body]> {
     const { guest, incoming, outgoing, with: { settings: { bodyBytes, routes } } } = this
     const request = requestOf(incoming, outgoing, { bodyBytes, tooLong: () => this.refuse(tooLarge(bodyBytes)) })
-    const response = await routes(request, guest, incoming.socket.remoteAddress)
+    const response = await routes(request, guest, this.client.address)
     return [response, await bodyOf(response, incoming.method)]
   }
 

@@ -61,7 +61,7 @@ export const nameOf = (address: string): string =>
 export class Guests {
   readonly requests: Allowance = new Allowance(assuredGuestRequests, sharedGuestRequests)
   readonly watches: Allowance = new Allowance(assuredGuestWatches, sharedGuestWatches)
-  private readonly sockets: OpenSockets
+  readonly sockets: OpenSockets
   private readonly entered = new WeakSet<OpenSocket>()
   private readonly memory = new Unread<OpenSocket>(maxGuestsLength)
   private readonly onDropped: (guest: OpenSocket) => void

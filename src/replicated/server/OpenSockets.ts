@@ -11,7 +11,8 @@ import { maxUnreadBytes } from "./limits.ts"
 
 /** A connection. */
 export interface OpenSocket {
-  readonly address: string
+  /** That of its latest client. A proxy may use one connection for several. */
+  address: string
   readonly socket: Socket
   /** Whether no request is under way. Idle connections go first. */
   isIdle: boolean
@@ -50,6 +51,14 @@ export class OpenSockets {
     else neighbours.add(client)
     this.size++
     return true
+  }
+
+  /** Counts a connection for another address, in those sets that hold it. */
+  static readdress(client: OpenSocket, address: string, sets: ReadonlyArray<OpenSockets>): void {
+    const holders = sets.filter(({ byAddress }) => byAddress.get(client.address)?.has(client))
+    for (const holder of holders) holder.leave(client)
+    client.address = address
+    for (const holder of holders) holder.add(client)
   }
 
   /** Removes a connection that has ended. */

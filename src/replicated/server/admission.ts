@@ -9,11 +9,12 @@ import { isIP } from "node:net"
 import { memoizeLast } from "../../internal/memoize.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import * as Identity from "../../model/Identity.ts"
-import * as Port from "../../network/websocket/port.ts"
 import { printable } from "../../network/websocket/throttledWarnings.ts"
 import { path } from "../wire/frames.ts"
-import type { HeaderFields } from "../wire/http.ts"
+import { clusterHeader, type HeaderFields } from "../wire/http.ts"
 import { headerIn, isShownBy } from "../wire/token.ts"
+import { withoutQuery } from "../wire/urls.ts"
+import { addressOf } from "./forwarding.ts"
 import { maxAddresses, maxDelayedGuesses, maxPromptGuesses } from "./limits.ts"
 import type { Refusal } from "./metrics.ts"
 import { originOf, type Settings } from "./settings.ts"
@@ -52,7 +53,7 @@ const isOpenToAll = new Set(["/health", "/ready", "/ready?vote", "/docs", "/open
  */
 export const isGuest = (incoming: IncomingMessage, { hasOpenService, settings }: Admission): boolean => {
   if (settings.token === undefined) return false
-  if (wantsWebSocket(incoming)) return hasOpenService && credentialsOf(incoming).authorization === ""
+  if (isForSocket(incoming)) return hasOpenService && credentialsOf(incoming, settings).authorization === ""
   const url = URL.parse(urlOf(incoming))
   return url !== null && settings.isOpen(incoming.method ?? "GET", url)
 }
@@ -102,7 +103,7 @@ const onRequest = (incoming: IncomingMessage, admission: Admission, isOfGuest: b
   if (malformed !== undefined) return malformed
   if (isOpenToAll.has(url) || isPreflight(incoming)) return undefined
   if (isOfGuest) return onGuest(incoming)
-  if (token !== undefined) return onClient(credentialsOf(incoming), settings, guesses)
+  if (token !== undefined) return onClient(credentialsOf(incoming, settings), settings, guesses)
   // A web page can make its own site's name resolve to this node (DNS rebinding), and its browser then treats the node
   // as part of that site. With a token or TLS that is harmless: the page does not know the token, and the browser
   // refuses the certificate. Otherwise only known names and IP addresses are accepted.
@@ -116,18 +117,27 @@ const onRequest = (incoming: IncomingMessage, admission: Admission, isOfGuest: b
 export const wantsWebSocket = ({ headers: { upgrade } }: IncomingMessage): boolean =>
   upgrade?.toLowerCase() === "websocket"
 
-/** One path takes WebSockets, and only WebSockets. */
+/** A proxy may leave its own path in front. */
+const isAtSocketPath = ({ url = "" }: IncomingMessage): boolean =>
+  url.includes(path) && withoutQuery(url).endsWith(path)
+
+/** Whether a request is meant to open a WebSocket, even if a proxy has dropped the upgrade. No route may get it. */
+export const isForSocket = (incoming: IncomingMessage): boolean =>
+  wantsWebSocket(incoming) || incoming.url === path ||
+  ("sec-websocket-key" in incoming.headers && isAtSocketPath(incoming))
+
+/** Refuses such a request that has not become a WebSocket. */
+export const noUpgrade: Verdict = {
+  why: "NoUpgrade",
+  status: 426,
+  problem: `${path} accepts only WebSockets: a proxy must forward the header Upgrade`,
+}
+
+/** Only one path takes WebSockets. */
 const onPath = (incoming: IncomingMessage): Verdict | undefined => {
-  const { url = "" } = incoming
-  const isThere = url === path
-  if (isThere === wantsWebSocket(incoming)) return undefined
-  return isThere
-    ? {
-      why: "NoUpgrade",
-      status: 426,
-      problem: `${path} accepts only WebSockets: a proxy must forward the header Upgrade`,
-    }
-    : { why: "Path", status: 404, problem: `this node accepts clients only at ${path}, not at ${printable(url)}` }
+  if (!wantsWebSocket(incoming) || isAtSocketPath(incoming)) return undefined
+  const problem = `this node accepts clients only at ${path}, not at ${printable(incoming.url ?? "")}`
+  return { why: "Path", status: 404, problem }
 }
 
 /** The path in one spelling. Routers take several for the same path, and none of them may get past a check. */
@@ -141,7 +151,7 @@ const onOperatorPath = (incoming: IncomingMessage, { guesses, settings }: Admiss
   if (settings.operatorToken === undefined || isPreflight(incoming)) return undefined
   const asked = plainPathOf(incoming)
   const isReserved = settings.operatorPaths.some((reserved) => asked?.startsWith(reserved))
-  return isReserved ? onOperator(credentialsOf(incoming), settings, guesses) : undefined
+  return isReserved ? onOperator(credentialsOf(incoming, settings), settings, guesses) : undefined
 }
 
 /** The reason for refusing a request; `undefined` if it is accepted. */
@@ -160,9 +170,9 @@ export interface Credentials {
 }
 
 /** The credentials of a request. */
-export const credentialsOf = ({ headers, socket }: IncomingMessage): Credentials => ({
-  address: Port.addressOf(socket),
-  authorization: headers.authorization ?? headerIn(headers["sec-websocket-protocol"] ?? ""),
+export const credentialsOf = (incoming: IncomingMessage, settings: Settings): Credentials => ({
+  address: addressOf(incoming, settings),
+  authorization: incoming.headers.authorization ?? headerIn(incoming.headers["sec-websocket-protocol"] ?? ""),
 })
 
 const tooMany: Verdict = {
@@ -279,9 +289,6 @@ export class Guesses {
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The header `Synod-Cluster`. It lets clients of the HTTP API keep to one cluster, whoever answers at an address.
-
-/** The name of the header. */
-const clusterHeader = "synod-cluster"
 
 /** The headers of every answer: the id of the node's cluster, once it has one. */
 export const clusterHeadersOf = (own: Identity.Identity | undefined): HeaderFields =>

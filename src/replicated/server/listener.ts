@@ -27,8 +27,9 @@ import {
   wantsWebSocket,
 } from "./admission.ts"
 import { type Dependencies, Exchange, HttpConnection } from "./Exchange.ts"
+import { addressOf, forwardWebSocket, otherNodeIn } from "./forwarding.ts"
 import { GuestConnection, Guests } from "./Guests.ts"
-import { idleTimeoutMs, maxRefusedConnections } from "./limits.ts"
+import { forwardTimeoutMs, idleTimeoutMs, maxRefusedConnections } from "./limits.ts"
 import { type OpenSocket, OpenSockets, SocketDeadlines, Unread } from "./OpenSockets.ts"
 import type { Flow, Scheduler } from "./Scheduler.ts"
 import type { Settings } from "./settings.ts"
@@ -122,6 +123,7 @@ export const listen: (
       connections.request(incoming, outgoing)
     })
     server.on("upgrade", (request, socket: Socket, head) => {
+      if (otherNodeIn(request, settings) !== undefined) return connections.forward(request, socket)
       webSocketPort.accept(request, socket, head, (...opened) => connections.upgraded(request, socket, ...opened))
     })
     const leave = () => {
@@ -191,7 +193,11 @@ class Connections {
     const { client, connection, flow } = http
     client.isIdle = false
     this.with.deadlines.clear(client)
-    connection.add({ outgoing, answer: () => new Exchange(incoming, outgoing, client, flow, this.with).admit() })
+    const answer = () => {
+      this.locate(client, incoming)
+      new Exchange(incoming, outgoing, client, flow, this.with).admit()
+    }
+    connection.add({ outgoing, answer })
   }
 
   /** The HTTP answers on a connection that are not completely sent. */
@@ -201,9 +207,31 @@ class Connections {
 
   /** A refused WebSocket is answered like any other request. A WebSocket cannot start while an answer is under way. */
   mayUpgrade(incoming: IncomingMessage): boolean {
-    return wantsWebSocket(incoming) && this.clients.has(Port.nameOf(incoming.socket)) &&
-      verdictOn(incoming, this.with, isGuest(incoming, this.with)) === undefined &&
-      this.answersOn(incoming.socket).length === 0
+    const client = this.clients.get(Port.nameOf(incoming.socket))
+    if (client === undefined || !wantsWebSocket(incoming) || this.answersOn(incoming.socket).length > 0) return false
+    this.locate(client, incoming)
+    return verdictOn(incoming, this.with, isGuest(incoming, this.with)) === undefined
+  }
+
+  /** Forwards a WebSocket. The connection to the other node counts as a second one of the client. */
+  forward(request: IncomingMessage, socket: Socket): void {
+    const { after, sockets, with: { deadlines, guests, identity, settings } } = this
+    const client = this.clients.get(Port.nameOf(socket))
+    if (client === undefined) return void socket.destroy()
+    client.isIdle = false
+    deadlines.set(client, forwardTimeoutMs, () => socket.destroy())
+    forwardWebSocket(request, settings, clusterHeadersOf(identity()), (upstream) => {
+      deadlines.clear(client)
+      const second: OpenSocket = { address: client.address, socket: upstream, isIdle: false }
+      socket.on("close", () => upstream.destroy())
+      // Both ends send heartbeats, so only a connection that has lost both is ever idle.
+      upstream.setTimeout(idleTimeoutMs, () => upstream.destroy()).on("close", () => {
+        sockets.leave(second)
+        socket.end()
+        if (!socket.destroyed) socket.on("close", after(closeTimeoutMs, () => socket.destroy()))
+      })
+      if (!sockets.add(second) || (isGuest(request, this.with) && !guests.enter(second))) upstream.destroy()
+    })
   }
 
   upgraded(request: IncomingMessage, socket: Socket, connection: Connection, webSocket: WebSocket): void {
@@ -214,9 +242,9 @@ class Connections {
     deadlines.clear(client)
     const guest = isGuest(request, this.with) ? new GuestConnection(guests, client) : undefined
     if (guest !== undefined) socket.prependListener("data", ({ length }: Uint8Array) => guest.receives(length))
-    const flow = scheduler.connect(Port.addressOf(socket))
+    const flow = scheduler.connect(client.address)
     webSocket.on("close", () => scheduler.disconnect(flow))
-    enter(connection, flow, operatorCheckOf(credentialsOf(request), this.with), guest)
+    enter(connection, flow, operatorCheckOf(credentialsOf(request, this.with.settings), this.with), guest)
   }
 
   destroyAll(): void {
@@ -227,6 +255,12 @@ class Connections {
   private get noRoom(): string {
     const { connections } = this.with.settings
     return `${connections} connections are already open, the most that this node accepts: try again later, or another node`
+  }
+
+  /** Counts a connection for the client of this request. */
+  private locate(client: OpenSocket, incoming: IncomingMessage): void {
+    const address = addressOf(incoming, this.with.settings)
+    if (address !== client.address) OpenSockets.readdress(client, address, [this.sockets, this.with.guests.sockets])
   }
 
   private closeSoon(socket: Socket): void {
@@ -244,7 +278,7 @@ class Connections {
     const { deadlines, scheduler } = this.with
     const client = this.clients.get(Port.nameOf(socket))
     if (client === undefined) return undefined
-    const flow = scheduler.connect(client.address)
+    const flow = scheduler.connect(Port.addressOf(socket))
     const connection = new HttpConnection(socket, () => {
       client.isIdle = true
       deadlines.set(client, idleTimeoutMs, () => socket.destroy())

@@ -6,7 +6,7 @@
 export { ListenFailed } from "../../network/websocket/port.ts"
 export type { DirectRequest, DirectResponse, DirectRoute, DirectRoutes, HeaderFields } from "../wire/http.ts"
 export { make, ReplicaServer, type ReplicaServerService } from "./ReplicaServer.ts"
-export { check, InvalidServer, type Limits, type Options, type Tls } from "./settings.ts"
+export { check, InvalidServer, type Limits, type Options, type Peers, type Tls } from "./settings.ts"
 export {
   maxConnections,
   /** @deprecated Use `maxConnections`. */

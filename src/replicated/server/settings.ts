@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { BlockList, isIP } from "node:net"
 import { Duration, Effect, Redacted, Schema } from "effect"
 import { redacted } from "../../internal/redacted.ts"
 import type { NodeId } from "../../model/NodeId.ts"
@@ -58,6 +59,16 @@ export interface Tls {
   readonly optional?: boolean
 }
 
+/** The other nodes, for clients that reach them only through this one. They have TLS if this one has. */
+export interface Peers {
+  /** A node's port for clients, as `HOST:PORT`; `undefined` if there is no such node. */
+  readonly addressOf: (node: string) => string | undefined
+  /** Known to all nodes, and to no client. */
+  readonly secret: Redacted.Redacted<string>
+  /** The authorities that sign their certificates, as PEM text. Default: those that the machine trusts. */
+  readonly authority?: string
+}
+
 /** The settings of a server for clients. */
 export interface Options {
   /** The name of the node. */
@@ -84,10 +95,16 @@ export interface Options {
    * none.
    */
   readonly origins?: ReadonlyArray<string>
+  /** The proxies whose header `X-Forwarded-For` is believed: IP addresses, or ranges such as `10.0.0.0/8`. Default: none. */
+  readonly trustedProxies?: ReadonlyArray<string>
+  /** Where to forward a WebSocket that names another node. Default: it is refused. */
+  readonly peers?: Peers
+  /** The routes that are about one node, and are forwarded in the same way. They take no body. Default: none. */
+  readonly nodePaths?: ReadonlyArray<string>
   readonly tls?: Tls
   /**
    * Answers all other HTTP requests: an API, health and metrics. For a request that `isOpen` has let in without
-   * the token, `guest` stands for its address. `address` is the remote end of the connection. Default: 404.
+   * the token, `guest` stands for its address. `address` is that of the client. Default: 404.
    */
   readonly routes?: (request: Request, guest?: string, address?: string) => Promise<Response>
   /** A faster way to some of `routes`, for requests that state their length. Both must answer alike. Default: none. */
@@ -104,6 +121,9 @@ export interface Settings extends Pick<Options, "node" | "listen"> {
   readonly operatorPaths: ReadonlyArray<string>
   readonly names: ReadonlySet<string>
   readonly origins: ReadonlySet<string>
+  readonly proxies: BlockList | undefined
+  readonly peers: Peers | undefined
+  readonly nodePaths: ReadonlyArray<string>
   readonly tls: Tls & { readonly key: Redacted.Redacted<string> } | undefined
   readonly routes: (request: Request, guest?: string, address?: string) => Promise<Response>
   readonly directRoutes: DirectRoutes
@@ -148,12 +168,28 @@ function* problems({ frameBytes, handshakeMs, listen, operatorToken, origins, tl
   if (!(handshakeMs > 0 && handshakeMs < Infinity)) yield `handshake takes ${handshakeMs} ms; give more than 0`
 }
 
+const proxiesOf = Effect.fnUntraced(function* (ranges: ReadonlyArray<string>) {
+  const proxies = new BlockList()
+  for (const range of ranges) {
+    const [, address = "", prefix] = /^([^/%]*)(?:\/(\d+))?$/.exec(range.trim()) ?? []
+    const [family, bits] = isIP(address) === 4 ? ["ipv4", 32] as const : ["ipv6", 128] as const
+    if (isIP(address) === 0 || Number(prefix) > bits) {
+      const problem =
+        `"${range}" in trustedProxies is not an IP address or a range; write it like 10.0.0.9 or 10.0.0.0/24`
+      return yield* new InvalidServer({ problem })
+    }
+    proxies.addSubnet(address, Number(prefix ?? bits), family)
+  }
+  return proxies
+})
+
 const nothing = () => Promise.resolve(new Response("not found\n", { status: 404 }))
 
 /** Fills in the defaults, and checks the settings. */
 export const settle: (options: Options) => Effect.Effect<Settings, InvalidServer> = Effect.fnUntraced(
   function* ({ limits = {}, listen, names = [], node, origins = [], routes = nothing, tls, ...access }) {
     const { directRoutes = () => undefined, isOpen = () => false, operatorPaths = [], operatorToken, token } = access
+    const { nodePaths = [], peers, trustedProxies } = access
     const { frameBytes = maxFrameBytes } = limits
     const settings: Settings = {
       node,
@@ -163,6 +199,9 @@ export const settle: (options: Options) => Effect.Effect<Settings, InvalidServer
       operatorPaths,
       names: new Set(["localhost", listen.hostname, ...names].map((name) => name.toLowerCase())),
       origins: new Set(origins.map((origin) => originOf(origin) ?? origin)),
+      proxies: trustedProxies && (yield* proxiesOf(trustedProxies)),
+      peers,
+      nodePaths,
       tls: tls && { ...tls, key: redacted(tls.key) },
       routes,
       directRoutes,

@@ -12,7 +12,14 @@ import { TLSSocket } from "node:tls"
 // @ts-types="@types/ws"
 import type { WebSocketServer } from "ws"
 import { memoizeLast } from "../../internal/memoize.ts"
-import type { DirectRequest, DirectResponse, DirectRoute, DirectRoutes, HeaderFields } from "../wire/http.ts"
+import {
+  type DirectRequest,
+  type DirectResponse,
+  type DirectRoute,
+  type DirectRoutes,
+  type HeaderFields,
+  retryOfEventSource,
+} from "../wire/http.ts"
 
 const hasNoBody = new Set(["GET", "HEAD"])
 
@@ -57,7 +64,7 @@ async function* within(
 }
 
 /** The headers of a request, each as one text. */
-const headersOf = ({ headers }: IncomingMessage): HeaderFields => {
+export const headersOf = ({ headers }: IncomingMessage): HeaderFields => {
   const texts: Record<string, string> = {}
   for (const name in headers) {
     const value = headers[name]
@@ -204,6 +211,10 @@ export const sendProblem = (outgoing: ServerResponse, status: number, detail: st
     outgoing.destroy()
     return
   }
+  const retry = status === 429 || status === 503 ? retryOfEventSource(headersOf(outgoing.req), detail) : undefined
+  if (retry !== undefined) {
+    return void outgoing.writeHead(200, { ...retry.headers, connection: "close" }).end(retry.text)
+  }
   const { body, headers } = problemOf(status, detail)
   const told = { ...headers, ...ofStatus[status], "content-length": Buffer.byteLength(body) }
   outgoing.writeHead(status, told).write(body)
@@ -213,7 +224,7 @@ export const sendProblem = (outgoing: ServerResponse, status: number, detail: st
 }
 
 /** The same answer as raw text, for a connection without a parsed request. */
-const problemText = (status: number, detail: string, more: HeaderFields = {}): string => {
+export const problemText = (status: number, detail: string, more: HeaderFields = {}): string => {
   const { body, headers } = problemOf(status, detail)
   const all = { ...headers, "content-length": `${Buffer.byteLength(body)}`, ...more }
   const lines = Object.entries(all).map(([name, value]) => `${name}: ${value}\r\n`)

@@ -9,6 +9,9 @@ import type { Effect } from "effect"
 /** Headers by their names. */
 export type HeaderFields = Readonly<Record<string, string>>
 
+/** The header with the id of a cluster. */
+export const clusterHeader = "synod-cluster"
+
 /** A request that has arrived completely. The names of its headers are in lower case. */
 export interface DirectRequest {
   readonly headers: HeaderFields
@@ -29,3 +32,17 @@ export type DirectRoute = (request: DirectRequest) => Effect.Effect<DirectRespon
 
 /** Finds the route for a method and a target, exactly as the client wrote them. */
 export type DirectRoutes = (method: string, target: string) => DirectRoute | undefined
+
+/**
+ * The answer in place of a refusal that will pass, if the request is that of an `EventSource`. Any status but 200 would
+ * close that for good (HTML, 9.2.3). After a stream that ends, it connects again.
+ */
+export const retryOfEventSource = (headers: HeaderFields, detail: string): DirectResponse | undefined => {
+  if (headers["accept"] !== "text/event-stream") return undefined
+  const id = headers["last-event-id"]
+  return {
+    status: 200,
+    headers: { "content-type": "text/event-stream", "cache-control": "no-store" },
+    text: `retry: 1000\n${id === undefined ? "" : `id: ${id}\n`}event: ended\ndata: ${JSON.stringify({ detail })}\n\n`,
+  }
+}

@@ -143,6 +143,7 @@ const optionsOf = Effect.fnUntraced(function* (settings: Settings) {
     limits: { connections: yield* roomForClients(Server.maxConnections) },
     ...Option.isSome(token) ? { token: token.value } : {},
     ...Option.isSome(operatorToken) ? { operatorToken: operatorToken.value } : {},
+    nodePaths: [backupPath, snapshotPath, "/metrics"],
     operatorPaths: [backupPath, snapshotPath, "/v1/members/"],
     ...tls === undefined ? {} : { tls: { ...tls, optional: settings.tls === "optional" } },
   }
@@ -157,6 +158,17 @@ const originsOf = (members: ReadonlyArray<Member>, { tls }: Server.Options): Rea
       URL.parse(`${tls === undefined ? "http" : "https"}://${name}:${clientPort}`)?.origin ?? []
     )
   )
+
+/** Nodes that may lie share no secret, and forward nothing: a faulty one could keep a client from all the others. */
+const forwardingOf = Effect.fnUntraced(function* (settings: Settings, book: AddressBook) {
+  const { privateKey, secret } = settings
+  if (Option.isSome(privateKey)) return {}
+  const addressOf = (node: string) => {
+    const member = book.listed.find(({ id }) => id === node)
+    return member && `${member.host}:${member.clientPort}`
+  }
+  return { peers: { addressOf, secret, ...Option.getOrUndefined(yield* Certificates.trusted(settings)) } }
+})
 
 /** The HTTP routes of the node. */
 const makeRoutes = Effect.fnUntraced(function* ({ node, token }: Settings) {
@@ -196,8 +208,8 @@ const clientPortOf = (settings: Settings) =>
       const origins = [...options.origins ?? [], ...originsOf([...settings.members, ...book.listed], options)]
       const [findOwn, services] = [yield* OwnRoutes, yield* NodeServices]
       const isOpen = (method: string, url: URL) => findOwn(method, url)?.isOpen ?? Http.isOpen(services, url.pathname)
-      const routes = yield* makeRoutes(settings)
-      const { url } = yield* Server.make({ ...options, listen, names, origins, isOpen, ...routes })
+      const [routes, forwarding] = [yield* makeRoutes(settings), yield* forwardingOf(settings, book)]
+      const { url } = yield* Server.make({ ...options, listen, names, origins, isOpen, ...routes, ...forwarding })
       yield* Effect.logInfo(
         `serves clients at ${url.replace(/^ws/, "http")}, peers at port ${self.peerPort}; version ${yield* Version}`,
       )

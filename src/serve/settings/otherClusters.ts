@@ -14,7 +14,7 @@ import type { Settings } from "./settings.ts"
 export interface OtherCluster {
   /** Its name or its id. */
   readonly key: string
-  /** Its nodes' ports for clients, as `HOST:PORT`. */
+  /** Its nodes' ports for clients, as `HOST:PORT`, or the URL of a proxy without its scheme. */
   readonly addresses: ReadonlyArray<string>
   readonly hasTls: boolean
   /** Only what `clusterTokens` lists. The node's own token would give the other cluster a way into this one. */
@@ -60,10 +60,13 @@ const additionsTo = Effect.fnUntraced(function* (
 
 const scheme = /^(https?|wss?):\/\//
 
+/** Only a URL may have a path, or leave out the port. */
+const isAddress = (url: string): boolean => scheme.test(url) ? URL.canParse(url) : isClientPort(url)
+
 const problemWithAddresses = (urls: ReadonlyArray<string>): string | undefined => {
   if (urls.some((url) => url.includes("@"))) return 'an address has a password: set "clusterTokens" instead'
   if (urls.some((url) => url.includes("="))) return 'an address has a "=": put a semicolon between clusters'
-  const wrong = urls.find((url) => !isClientPort(url.replace(scheme, "")))
+  const wrong = urls.find((url) => !isAddress(url))
   if (wrong !== undefined) return `"${wrong}" is not HOST:CLIENT-PORT${Location.hintOn(wrong.replace(scheme, ""))}`
   const schemes = new Set(urls.map((url) => scheme.exec(url)?.[1]))
   return schemes.size > 1 ? "write http:// before all its addresses, https:// before all, or nothing" : undefined

@@ -13,7 +13,7 @@ import { isHttpServerError } from "effect/http/HttpServerError"
 import { HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as ProblemDetails from "effect/http/ProblemDetails"
-import type { HeaderFields } from "../../replicated/wire/http.ts"
+import { type HeaderFields, retryOfEventSource } from "../../replicated/wire/http.ts"
 import { problemWithKey } from "./idempotency.ts"
 import { blank } from "./problems.ts"
 
@@ -118,6 +118,11 @@ export const layer: Layer.Layer<never, never, HttpRouter.HttpRouter> = HttpRoute
         isHttpServerError(error) && error.reason._tag === "RouteNotFound"
           ? Effect.succeed(nothing)
           : Effect.fail(error))
+      const isOutage = method === "GET" && response.status >= 502
+      const retry = isOutage ? retryOfEventSource(headers, "the cluster is unavailable: connect again") : undefined
+      if (retry !== undefined) {
+        return HttpServerResponse.text(retry.text, retry)
+      }
       // Effect 4.2.1 answers this with plain text.
       return response.status === noJson.status && response.headers["content-type"] !== ProblemDetails.contentType
         ? ProblemDetails.toResponse(noJson)

@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { WebSocket } from "ws"
-import { textFrame } from "../../../src/network/websocket/Connection.ts"
+import { randomMask, textFrame } from "../../../src/network/websocket/Connection.ts"
 import { ends } from "./ends.ts"
 
 /** The next text that comes, and whether it came as text. */
@@ -35,4 +35,16 @@ it.effect("textFrame: a lone surrogate is sent as U+FFFD, and the length fits (U
     const { accepting, connecting } = yield* ends
     connecting.stream.write(textFrame("\uD83D and \uDE00, \u{1F600}", "connecting"))
     expect(yield* heard(accepting.socket)).toEqual(["\uFFFD and \uFFFD, \u{1F600}", false])
+  }))
+
+it.effect("textFrame: ws reads masked texts of any length, and masks do not repeat (RFC 6455, section 5.3)", () =>
+  Effect.gen(function* () {
+    const { accepting, connecting } = yield* ends
+    for (const length of [0, 1, 2, 3, 4, 5, 127, 65_538]) {
+      const text = "abcdefg".repeat(length).slice(0, length)
+      connecting.stream.write(textFrame(text, "connecting", length, 0x89abcdef | 0))
+      expect(yield* heard(accepting.socket)).toEqual([text, false])
+    }
+    expect([...textFrame("\0\0", "connecting", 2, 0x04030201)]).toEqual([0x81, 0x82, 1, 2, 3, 4, 1, 2])
+    expect(new Set(Array.from({ length: 3000 }, randomMask)).size).toBeGreaterThan(2990)
   }))

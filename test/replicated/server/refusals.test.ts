@@ -149,7 +149,7 @@ it("neither an invalid request nor a WebSocket overtakes the requests before it"
     const key = "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"
     const asks = get("/synod/v1", `Connection: Upgrade, close\r\nUpgrade: websocket\r\n${key}`)
     const statuses = (yield* say(url, `${get("/soup")}${asks}`)).match(/HTTP\/1.1 \d+/g)
-    expect(statuses).toEqual(["HTTP/1.1 200", "HTTP/1.1 404"])
+    expect(statuses).toEqual(["HTTP/1.1 200", "HTTP/1.1 426"])
   })))
 
 it("a request body that no route reads does not hold up the next answer on its connection", () =>

@@ -73,7 +73,7 @@ export const layer = (
       const [needed, { size }] = [signatories.nodes.length, new Set(options.urls)]
       if (size < needed) {
         const problem = `a client with keys asks all ${needed} nodes, but has the address of only ${size}: give the ` +
-          'address of every one (option "urls"; synod: SYNOD_NODES or --nodes)'
+          'address of every one (option "urls"; synod: SYNOD_NODES or --nodes). Behind a proxy, give each node its own path'
         return yield* new InvalidUrls({ problem })
       }
       const own = signingKey === undefined ? undefined : Signatories.privateKeyIn(Redacted.value(redacted(signingKey)))

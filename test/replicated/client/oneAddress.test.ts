@@ -1,0 +1,133 @@
+/** A client whose only address is that of a balancer. */
+import { expect, it } from "@effect/vitest"
+import { Effect, Random } from "effect"
+import { NodeId } from "../../../src/model/NodeId.ts"
+import * as View from "../../../src/model/View.ts"
+import { ReplicatedClient } from "../../../src/replicated/client/ReplicatedClient.ts"
+import { cut, refusalOf, warningOfCuts } from "../../../src/replicated/client/SocketProtocol.ts"
+import type { Transport } from "../../../src/replicated/client/Transport.ts"
+import { routeAt } from "../../../src/replicated/wire/urls.ts"
+import { simulate } from "../../support/simulate.ts"
+import { Counter } from "./counter.ts"
+import { FakeCluster } from "./FakeCluster.ts"
+import * as RealCluster from "./realCluster.ts"
+
+const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]
+const increment = Effect.flatMap(Counter.client, (counter) => counter.Increment({ by: 1 }))
+
+const balancer = (choose: () => Transport, forwardedTo: (node: NodeId) => Transport): Transport => ({
+  address: "balancer",
+  connect: (listener) => choose().connect(listener),
+  forwardedTo,
+})
+
+/** A scripted cluster that a leads. `ways` lists the way that each call took. */
+const scripted = Effect.map(FakeCluster.make(a, b, c), (cluster) => {
+  const ways: Array<string> = []
+  const view = View.first(cluster.names.map((node) => ({ node, address: node })), "raft")
+  const by = (way: string, id = "own") => (node: NodeId): Transport => ({
+    address: `${way} ${node}`,
+    connect: (listener) => {
+      const identity = { name: "synod", id, ancestors: [] }
+      return cluster.transport(node).connect({
+        ...listener,
+        opened: (node, send) =>
+          listener.opened(node, (request) => {
+            if (request._tag === "Call") ways.push(`${way} ${node}`)
+            if (request._tag !== "AskStatus" || request.afterView === undefined) send(request)
+          }, identity),
+        responded: (one) => listener.responded(one._tag === "Status" ? { ...one, view, cluster: identity } : one),
+      })
+    },
+  })
+  return { by, cluster, ways, sticky: balancer(() => by("given")(c), by("forwarded")) }
+})
+
+const dropped: Transport = { address: "dropped", connect: () => () => {} }
+const refused: Transport = { address: "refused", connect: ({ lost }) => (lost("refused"), () => {}) }
+
+for (const own of ["reachable", "refused", "dropped", "another cluster's", "another node's"] as const) {
+  it.effect(`it follows the leader from a follower, if the leader's own address is ${own}`, () =>
+    simulate(Effect.gen(function* () {
+      const { by, cluster, sticky, ways } = yield* scripted
+      const transportTo = ({ node }: View.Contact) =>
+        ({
+          reachable: by("direct")(node),
+          refused,
+          dropped,
+          "another cluster's": by("direct", "other")(node),
+          "another node's": by("direct")(c),
+        })[own]
+      yield* Effect.gen(function* () {
+        for (const leader of [a, b, a]) {
+          cluster.leader = leader
+          yield* increment
+          expect(ways.at(-1)).toBe(`${own === "reachable" ? "direct" : "forwarded"} ${leader}`)
+        }
+        const nodes = yield* (yield* ReplicatedClient).status
+        expect(nodes).toMatchObject([c, a, b].map((node) => ({ status: { success: { node } } })))
+      }).pipe(Effect.provide(ReplicatedClient.layer([sticky], { transportTo })))
+      expect([cluster.total, cluster.openSessions]).toEqual([3, []])
+    })))
+}
+
+it.effect("it stops being forwarded once a slow address of the leader opens", () =>
+  simulate(Effect.gen(function* () {
+    const { by, sticky, ways } = yield* scripted
+    const attempts: Array<() => void> = []
+    const slow: Transport = {
+      address: "slow",
+      connect: (listener) => (attempts.push(() => by("given")(a).connect(listener)), () => {}),
+    }
+    yield* Effect.gen(function* () {
+      yield* increment
+      attempts.at(-1)?.()
+      yield* Effect.delay(increment, "10 millis")
+    }).pipe(Effect.provide(ReplicatedClient.layer([sticky, slow], { isFirstNearest: true })))
+    expect(ways).toEqual(["forwarded a", "given a"])
+  })))
+
+for (const seed of [1, 2, 3, 4]) {
+  it.effect(`each call counts once while every node in turn crashes or is cut off (seed ${seed})`, () =>
+    simulate(
+      Effect.gen(function* () {
+        const cluster = yield* RealCluster.make
+        const to = (node: NodeId) => cluster.transports[cluster.names.indexOf(node)] ?? refused
+        let turn = seed
+        const front = balancer(() => cluster.transports[turn++ % 3] ?? refused, to)
+        const calls = Effect.all([increment, increment], { concurrency: 2 })
+        const total = yield* Effect.gen(function* () {
+          for (const node of yield* Random.shuffle(cluster.names)) {
+            yield* Effect.all([calls, cluster.crash(node), calls, cluster.restart(node)])
+          }
+          for (const node of yield* Random.shuffle(cluster.names)) yield* Effect.andThen(cluster.isolate(node), calls)
+          return yield* increment
+        }).pipe(Effect.provide(ReplicatedClient.layer([front])))
+        expect(total).toBe(19)
+      }),
+      { seed },
+    ))
+}
+
+it.each([
+  ["ws://host:1", "http://host:1/health"],
+  ["WSS://host/synod", "https://host/synod/health"],
+  ["http://ada:secret@host/a/b/#top", "http://ada:secret@host/a/b/health"],
+  ["ws://host:1/synod/v1", "http://host:1/health"],
+  ["http://host/synod/?node=b", "http://host/synod/health?node=b"],
+])("%s has its routes below its path", (base, expected) => expect(routeAt(base, "/health").href).toBe(expected))
+
+it("it names the proxy that answers with a page, or keeps cutting connections", () => {
+  expect(refusalOf(502, "<html>")).toMatch(/^a proxy or another server answered 502/)
+  const warnings: Array<string> = []
+  let problem = ""
+  const failing: Transport = { address: "front", connect: ({ lost }) => (lost(problem), () => {}) }
+  const { connect } = warningOfCuts(failing, (warning) => warnings.push(warning))
+  const counts = [cut, cut, "refused", cut, cut, cut, cut].map((next) => {
+    problem = next
+    connect({ lost: () => {}, opened: () => {}, responded: () => {}, silent: () => {} })
+    return warnings.length
+  })
+  expect(counts).toEqual([0, 0, 0, 0, 0, 1, 1])
+  expect(warnings[0]).toMatch(/to front .* a proxy/)
+})
