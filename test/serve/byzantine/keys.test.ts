@@ -178,8 +178,8 @@ it.live("a browser and a node accept each other's signatures, and no others", ()
     const { verify } = yield* Ed25519.verifier({ ...known, publicKeys: { b: page.publicKey } })
     expect(verify(b, "grün", yield* page.sign("grün"))).toBe(true)
     expect(yield* page.digest("grün")).toBe(node.digest("grün"))
-    const signatures = [node.sign("grün"), node.sign("rot"), "?"]
-    expect(yield* Effect.forEach(signatures, (one) => page.verify(a, "grün", one))).toEqual([true, false, false])
+    const signatures = [node.sign("grün"), node.sign("rot"), "?", ` ${node.sign("grün")}`]
+    expect(yield* Effect.forEach(signatures, (one) => page.verify(a, "grün", one))).toEqual([true, false, false, false])
   }))
 
 /** How the handshake ends at "a", when "b" connects with this proof of its name. */

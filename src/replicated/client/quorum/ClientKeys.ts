@@ -56,8 +56,10 @@ export const ofWeb: Make = ({ cluster, publicKeys }, { privateKey, publicKey }) 
     }
     const covered = (text: string) => bytesOf(JSON.stringify(cluster) + text)
     const verify = async (signer: NodeId, text: string, signature: string) => {
-      const key = nodes.get(signer)
-      return key !== undefined && await subtle.verify("Ed25519", key, fromBase64(signature), covered(text))
+      const [key, bytes] = [nodes.get(signer), fromBase64(signature)]
+      // The decoder takes many spellings of the same bytes.
+      if (key === undefined || Base64.encode(bytes) !== signature) return false
+      return await subtle.verify("Ed25519", key, bytes, covered(text))
     }
     return {
       publicKey,
