@@ -12,7 +12,8 @@ import * as NodeStdio from "@effect/platform-node-shared/NodeStdio"
 import * as NodeTerminal from "@effect/platform-node-shared/NodeTerminal"
 import { Console, Effect, Layer } from "effect"
 import { unknownOptionIn } from "../internal/options.ts"
-import type { Protocol } from "../protocols/Protocol.ts"
+import type * as Literal from "../protocols/log/LiteralProtocol.ts"
+import { type Protocol, withClaims } from "../protocols/Protocol.ts"
 import type { Invariant } from "../replicated/Invariant.ts"
 import { leaveAsyncContext } from "../runtime/AsyncContext.ts"
 import type { Application } from "../serve/Application.ts"
@@ -61,7 +62,7 @@ export interface Options extends Application {
    */
   readonly services?: Services
   /** Protocols besides the ready-made ones. Every command that takes the name of a protocol knows them. Default: none. */
-  readonly protocols?: ReadonlyArray<Protocol>
+  readonly protocols?: ReadonlyArray<Protocol | Literal.LogProtocol>
   /** What `simulate` checks after every entry of the log. Default: none. */
   readonly invariants?: ReadonlyArray<Invariant>
   /**
@@ -91,7 +92,7 @@ export interface Options extends Application {
  */
 export const main = (options: Options = {}): void => {
   if (!isInvoked()) return
-  const { invariants, openRoutes, protocols = [], routes, services = [], singletons, subjects = [] } = options
+  const { invariants, openRoutes, protocols: listed = [], routes, services = [], singletons, subjects = [] } = options
   // Only a warning, because programs that pass further fields have always run.
   const unknown = unknownOptionIn(options, [
     "services",
@@ -108,6 +109,8 @@ export const main = (options: Options = {}): void => {
   Self.stopAtHangup()
   skipTeardown()
   const args = process.argv.slice(2)
+  // Anything but a list is refused below.
+  const protocols = listed instanceof Array ? listed.map(withClaims<Protocol>) : listed
   const ofProtocols = options.protocols === undefined
     ? Effect.undefined
     : Effect.flatMap(checkProtocols, ({ problemWithProtocols, warningsAbout }) =>

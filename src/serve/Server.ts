@@ -9,7 +9,9 @@ import { Cause, Context, Effect, Exit, Layer, Option, Predicate, Scheduler, Sche
 import { messageOf } from "../internal/messageOf.ts"
 import { unknownOptionIn } from "../internal/options.ts"
 import { toleratesByzantine } from "../protocols/Claims.ts"
+import type * as Literal from "../protocols/log/LiteralProtocol.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
+import { withClaims } from "../protocols/Protocol.ts"
 import { ReplicatedLog } from "../protocols/ReplicatedLog.ts"
 import { Replica, ReplicatedClient, type ReplicatedService } from "../replicated/mod.ts"
 import { check as checkServices } from "../replicated/replica/options.ts"
@@ -87,7 +89,7 @@ export interface Options extends Application.Application {
    * Protocols besides the built-in ones. They must be the same on every node. The setting `protocol` chooses among all
    * of them. Default: none.
    */
-  readonly protocols?: ReadonlyArray<LogProtocol>
+  readonly protocols?: ReadonlyArray<Literal.LogProtocol>
   /** Whether the node's log records its work in spans. Default: false. */
   readonly spans?: boolean
   /**
@@ -161,7 +163,8 @@ const problemWith = (options: Options): string | undefined => {
 const make = Effect.fnUntraced(function* (options: Options) {
   const problem = problemWith(options)
   if (problem !== undefined) return yield* Effect.fail(new Error(problem))
-  const { onFailure = exit, protocols: ownProtocols = [], spans = false } = options
+  const { onFailure = exit, protocols: listed = [], spans = false } = options
+  const ownProtocols = listed.map(withClaims<LogProtocol>)
   const given = yield* parse(options.settings)
   if (given.variants === "all") {
     const problem = 'only the command serve loads variants: pass those that you need in the option "protocols"'
@@ -182,7 +185,9 @@ const make = Effect.fnUntraced(function* (options: Options) {
     const problem = `keys are for a protocol that bears lies, and ${fault}. Otherwise, use "secret" in their place`
     return yield* new InvalidSetting({ setting: ofKeys, problem })
   }
-  return yield* start({ ...own, settings, protocols, services, spans }, byzantine, onFailure).pipe(withFormat(settings))
+  return yield* start({ ...own, settings, protocols, services, spans }, byzantine, onFailure).pipe(
+    withFormat(settings),
+  )
 }, Effect.mapError(failed))
 
 /**

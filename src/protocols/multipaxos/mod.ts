@@ -11,7 +11,7 @@ export { Entry } from "../log/Entry.ts"
 export * from "../log/events.ts"
 export * as Image from "../log/Image.ts"
 export type { Invalid, Protocol } from "../log/layer.ts"
-export type { LogProtocol } from "../log/LogProtocol.ts"
+export type { LogProtocol } from "../log/LiteralProtocol.ts"
 export * from "../log/messages.ts"
 export {
   InvalidPace,

@@ -13,7 +13,7 @@ import { Storage, StorageError, type StorageService, type Write } from "../../st
 import { AtomicCommit } from "../AtomicCommit.ts"
 import * as Commit from "../commit/layer.ts"
 import type { Refused } from "../log/layer.ts"
-import type { LogProtocol } from "../log/LogProtocol.ts"
+import type { LogProtocol } from "../log/LiteralProtocol.ts"
 import type { Tuning } from "../log/settings.ts"
 import { type DecidedSlot, maxPartLength, type NodeFailed, type ReplicatedLogService } from "../ReplicatedLog.ts"
 import { Signal } from "../Signal.ts"

@@ -6,7 +6,7 @@
 import type { Layer } from "effect"
 import type { AtomicCommit } from "../../protocols/AtomicCommit.ts"
 import type { FaultTolerantOptions, Needs } from "../../protocols/commit/mod.ts"
-import type { LogProtocol } from "../../protocols/log/LogProtocol.ts"
+import type { LogProtocol } from "../../protocols/log/LiteralProtocol.ts"
 import { multiPaxos } from "../../protocols/multipaxos/mod.ts"
 import * as PaxosCommit from "../../protocols/paxos-commit/mod.ts"
 import * as ThreePhaseCommit from "../../protocols/three-phase-commit/mod.ts"

@@ -3,9 +3,10 @@
  *
  * @module
  */
+import type * as Literal from "../../protocols/log/LiteralProtocol.ts"
 import * as MultiPaxos from "../../protocols/multipaxos/layer.ts"
 import * as Paxos from "../../protocols/paxos/layer.ts"
-import type { Protocol } from "../../protocols/Protocol.ts"
+import { type Protocol, withClaims } from "../../protocols/Protocol.ts"
 import * as Raft from "../../protocols/raft/layer.ts"
 import * as Viewstamped from "../../protocols/viewstamped/layer.ts"
 import { ofRegister } from "./consensus/register.ts"
@@ -14,7 +15,8 @@ import { ofLog } from "./log/subject.ts"
 import type { Subject, Tampering } from "./Subject.ts"
 
 /** A protocol as a subject, whose days are drawn and judged by its claims. `tampering` can plant a bug. */
-export const ofProtocol = (protocol: Protocol, tampering?: Tampering): Subject => {
+export const ofProtocol = (given: Protocol | Literal.LogProtocol, tampering?: Tampering): Subject => {
+  const protocol = withClaims<Protocol>(given)
   switch (protocol.kind) {
     case "log":
       return ofLog(protocol, tampering)

@@ -9,8 +9,10 @@ import { Keyring } from "../../../model/Keys.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { twinOf } from "../../../model/twin.ts"
 import { toleratesByzantine } from "../../../protocols/Claims.ts"
+import type * as Literal from "../../../protocols/log/LiteralProtocol.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { multiPaxos } from "../../../protocols/multipaxos/layer.ts"
+import { withClaims } from "../../../protocols/Protocol.ts"
 import type { ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
@@ -310,7 +312,7 @@ export interface Options {
   /** How far clock rates may differ, if the service relies on clocks. Default: it does not. */
   readonly maxDrift?: number
   /** The protocol with which the cluster starts, which the subject's name then ends with. Default: Multi-Paxos. */
-  readonly protocol?: LogProtocol
+  readonly protocol?: Literal.LogProtocol
   /** Plants a bug between the nodes and their world. */
   readonly tampering?: Tampering
   /** Plants a bug between the replicas and their log. */
@@ -367,7 +369,8 @@ export const UnderlyingProtocol: Context.Reference<LogProtocol> = Context.Refere
 )
 
 /** The same service with the same clients, on another protocol. Its name then ends with that of the protocol. */
-export const onProtocol = (subject: Subject, protocol: LogProtocol): Subject => {
+export const onProtocol = (subject: Subject, given: Literal.LogProtocol): Subject => {
+  const protocol = withClaims(given)
   const bears = subject.bears.filter((one) => protocol.bears.includes(one))
   const usual = {
     ...subject,

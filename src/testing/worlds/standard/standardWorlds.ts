@@ -6,7 +6,8 @@
 import { Effect, Schema } from "effect"
 import { messageOf } from "../../../internal/messageOf.ts"
 import { nearestSize, problemWithSize, toleratesByzantine } from "../../../protocols/Claims.ts"
-import type { Protocol } from "../../../protocols/Protocol.ts"
+import type * as Literal from "../../../protocols/log/LiteralProtocol.ts"
+import { type Protocol, withClaims } from "../../../protocols/Protocol.ts"
 import { ofConsensus } from "./consensus.ts"
 import { ofLiars } from "./liars.ts"
 import { ofLog } from "./log.ts"
@@ -82,7 +83,7 @@ export const allWorlds = (
  * ```
  */
 export const standardWorlds = (
-  protocol: Protocol,
+  protocol: Protocol | Literal.LogProtocol,
   size: { readonly [K in keyof Size]?: Size[K] | undefined } = {},
 ): Effect.Effect<ReadonlyArray<StandardWorld>, NotExplorable> =>
-  Effect.map(allWorlds(protocol, size), ({ standard }) => standard)
+  Effect.map(allWorlds(withClaims<Protocol>(protocol), size), ({ standard }) => standard)
