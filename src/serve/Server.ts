@@ -5,9 +5,23 @@
  */
 import process from "node:process"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
-import { Cause, Context, Effect, Exit, Layer, Option, Predicate, Scheduler, Schema, Scope, Stream } from "effect"
+import {
+  Cause,
+  Context,
+  Effect,
+  Exit,
+  Layer,
+  Option,
+  Predicate,
+  Random,
+  Scheduler,
+  Schema,
+  Scope,
+  Stream,
+} from "effect"
 import { messageOf } from "../internal/messageOf.ts"
 import { unknownOptionIn } from "../internal/options.ts"
+import { Entropy } from "../model/Entropy.ts"
 import { toleratesByzantine } from "../protocols/Claims.ts"
 import type * as Literal from "../protocols/log/LiteralProtocol.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
@@ -187,6 +201,8 @@ const make = Effect.fnUntraced(function* (options: Options) {
   }
   return yield* start({ ...own, settings, protocols, services, spans }, byzantine, onFailure).pipe(
     withFormat(settings),
+    // With the seed of its program, a node would repeat its nonces after each restart.
+    Effect.provideService(Random.Random, yield* Entropy),
   )
 }, Effect.mapError(failed))
 

@@ -3,7 +3,7 @@ import { appendFileSync, readdirSync, readFileSync } from "node:fs"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { createServer, type Server as Listener } from "node:net"
 import { expect, it } from "@effect/vitest"
-import { Deferred, Effect, FileSystem, Layer, Redacted, References, Schema } from "effect"
+import { Deferred, Effect, FileSystem, Layer, Random, Redacted, References, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { KeyValue, ReplicatedClient, ReplicatedService } from "../../src/mod.ts"
 import type { Server } from "../../src/serve/mod.ts"
@@ -147,6 +147,14 @@ it.live("A node keeps what a handler took from crypto.randomUUID, Date.now and t
     const [directory, draw] = [yield* newDirectory, Effect.flatMap(Once.client, ({ Draw }) => Draw())]
     const on = (disk: string) => Effect.provide(draw, deployed({ ...right, directory, disk }, { services: [Once] }))
     expect(yield* on("new")).toBe(yield* on("existing"))
+  }).pipe(Effect.provideService(References.MinimumLogLevel, "None")))
+
+it.live("A node draws its own random numbers, whatever seed its program has", () =>
+  Effect.gen(function* () {
+    const grant = Effect.flatMap(KeyValue.client, ({ Grant }) => Grant({ timeToLiveMs: 1000 }))
+    const run = Effect.flatMap(newDirectory, (directory) => Effect.provide(grant, deployed({ ...right, directory })))
+    const [one, other] = yield* Effect.replicateEffect(Random.withSeed(run, 1), 2, { concurrency: 2 })
+    expect(one?.lease).not.toBe(other?.lease)
   }).pipe(Effect.provideService(References.MinimumLogLevel, "None")))
 
 it.live("A node stops at a command that gives another result than it did, and goes on with the version before", () =>
