@@ -127,7 +127,7 @@ export abstract class Evaluator extends MachineState {
     this.enter(head)
     this.seed = head.seed
     for (const { dueWork } of active.services) dueWork.handledRows = 0
-    scheduler.enter()
+    scheduler.enter(head.rules)
     for (const service of active.services) this.runDue(service, head.seed)
     scheduler.wake()
     const answers: Array<Answer> = []
@@ -268,10 +268,11 @@ export abstract class Evaluator extends MachineState {
       : this.scheduler.call(entry, (speculation) => this.execute(entry, seed, speculation))
   }
 
-  private carryOut({ payload, request }: Call): KeptAnswer | Answer {
+  private carryOut({ payload, request, session }: Call): KeptAnswer | Answer {
     const order = TransactionWire.order().decode(payload)
     if (Exit.isFailure(order)) return this.unsupported("an order about transactions is unknown here")
-    const found = this.transactions.carryOut(order.value)
+    const found = this.transactions.carryOut(order.value, session)
+    if (typeof found === "string") return { _tag: "Unavailable", why: found, isFinal: true }
     return measure(request, { _tag: "Success", value: TransactionWire.receipt().encode({ found, nowMs: this.nowMs }) })
   }
 

@@ -117,6 +117,9 @@ export const maxOpenLength = 33_554_432
 /** The number of remembered aborts at which no transaction may begin. */
 export const maxAbortedTransactions = 65_536
 
+/** The most commits that a home keeps for clusters which an operator has given up. It forgets the oldest first. */
+export const maxAbandonedCommits = 16_384
+
 /** The most calls and reads that may wait for locks. */
 export const maxWaiters = 8192
 

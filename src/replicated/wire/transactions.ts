@@ -22,7 +22,7 @@ export const Cluster = Schema.Struct({ name: Schema.String, id: Name })
 export type Cluster = typeof Cluster.Type
 
 const attemptFields = {
-  /** The same for all attempts. */
+  /** The same for all attempts. Whoever knows it can settle them, so only their client and their clusters do. */
   id: Schema.String.check(Schema.isPattern(/^\w{1,32}$/)),
   /** Counts the attempts from 1. */
   number: Schema.Natural,
@@ -79,8 +79,12 @@ const Finish = Schema.TaggedStruct("Finish", { committed: Names, aborted: Names 
 /** To any other cluster: the names of attempts that have ended. */
 export type Finish = typeof Finish.Type
 
-const Forget = Schema.TaggedStruct("Forget", { cluster: Name, names: Names })
-/** To the home: the cluster with this id has finished these attempts. */
+const Forget = Schema.TaggedStruct("Forget", {
+  cluster: Name,
+  names: Names,
+  isAbandoned: Schema.optionalKey(Schema.Boolean),
+})
+/** To the home: the cluster with this id has finished these attempts, or an operator has abandoned it. */
 export type Forget = typeof Forget.Type
 
 const Order = Schema.Union([Commit, Ask, Finish, Forget])
@@ -106,11 +110,12 @@ export interface Receipt {
 export interface Identified {
   readonly cluster: Cluster
   readonly nowMs: number
-  /** Begins the ids of the client's transactions. No other answer has it. */
+  /** Begins the ids of the client's transactions. No other answer has it, and nobody can guess it. */
   readonly prefix: string
 }
 
 const Listed = Schema.Struct({
+  /** The same in all clusters. */
   name: Schema.String,
   /** "committed" while its home has not told all other clusters. */
   state: Schema.Literals(["open", "committed"]),

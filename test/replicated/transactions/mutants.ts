@@ -64,8 +64,8 @@ const unconfirmed = withOrders((answer, order) =>
 const inheriting = withMethods(() => {
   const latest = new Map<string, OpenTransaction>()
   return {
-    join(ticket) {
-      const [earlier, open] = [latest.get(ticket.id), join.call(this, ticket)]
+    join(ticket, session) {
+      const [earlier, open] = [latest.get(ticket.id), join.call(this, ticket, session)]
       if (typeof open === "string" || open === earlier) return open
       latest.set(ticket.id, open)
       if (earlier !== undefined) {
@@ -96,9 +96,9 @@ const overtaken = withMethods(() => ({
 
 /** A call that comes after the abort of its attempt opens that again. */
 const reopening = withMethods(() => ({
-  join(ticket) {
+  join(ticket, session) {
     this.decisions.aborted.delete(Wire.nameOf(ticket))
-    return join.call(this, ticket)
+    return join.call(this, ticket, session)
   },
 }))
 

@@ -6,6 +6,7 @@
  */
 import type { Ticket } from "../../wire/transactions.ts"
 import { type Answer, type Call, done } from "../Batch.ts"
+import * as ClusterVersion from "../ClusterVersion.ts"
 import { maxLockWaitMs } from "../limits.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import type { KeptAnswer } from "../Sessions.ts"
@@ -49,6 +50,12 @@ const waiting: Answer = { _tag: "Unknown", why: "it waits for the locks of a tra
 /** Whether this is the first answer to a job that waits. */
 export const isWaiting = (answer: unknown): boolean => answer === waiting
 
+/**
+ * From this attempt on, reads take update locks. Transactions that read and then write one row would otherwise all share
+ * it, and each winner would abort all the others. One lost attempt may be chance, and should not make readers queue.
+ */
+const firstUpdatingAttempt = 3
+
 /** The scheduler of one evaluator. */
 export class Scheduler {
   readonly transactions: Transactions
@@ -72,7 +79,8 @@ export class Scheduler {
   }
 
   /** Begins a batch. */
-  enter(): void {
+  enter(rules: number = ClusterVersion.first): void {
+    this.transactions.followsOldRules = rules < ClusterVersion.withWriteSets
     this.late = []
     this.transactions.expire(this.runner.timestamp.nowMs)
   }
@@ -131,7 +139,7 @@ export class Scheduler {
     run: (speculation: SpeculativeRun) => KeptAnswer | Answer,
   ): KeptAnswer | Answer {
     const { transactions } = this
-    const open = transactions.join(ticket)
+    const open = transactions.join(ticket, call.session)
     if (typeof open === "string") return aborted(open)
     for (const [name, writes] of open.uncommitted) {
       if (!writes.fits(this.runner.instanceOf(name)?.service)) {
@@ -143,10 +151,11 @@ export class Scheduler {
     // It must not hold its locks while it waits for a deploy: a migration may wait for them.
     if ("_tag" in kept) return kept._tag === "Unavailable" && kept.isFinal !== true ? aborted(kept.why) : kept
     const result = speculation.finish()
-    const excess = open.excessOf(result)
+    const excess = transactions.excessOf(open, result)
     if (excess !== undefined) {
       return { _tag: "Invalid", problem: `its transaction ${excess} in one cluster; split the transaction` }
     }
+    if (ticket.number >= firstUpdatingAttempt && !transactions.followsOldRules) result.lockSet.addUpdates()
     const claim = { lockSet: result.lockSet, rank: open.rank }
     if (transactions.blockersOf(claim).length > 0) {
       transactions.wound(claim.lockSet, claim.rank)
@@ -186,7 +195,7 @@ export class Scheduler {
   }
 
   private wait(job: Job, { lockSet, rank }: Claim, expiryMs: number): Answer {
-    if (this.transactions.waiters.isFull && job._tag !== "Due") return queueIsFull
+    if (!this.transactions.mayWait(job)) return queueIsFull
     this.transactions.enqueue(new Waiter(job, rank, lockSet, expiryMs))
     return waiting
   }

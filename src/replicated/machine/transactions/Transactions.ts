@@ -10,10 +10,21 @@
 import { Schema } from "effect"
 import { violated } from "../../../internal/invariant.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
-import { Attempt, Cluster, type Fate, nameOf, type Order, Ticket } from "../../wire/transactions.ts"
+import { maxDeadlineMs } from "../../wire/limits.ts"
+import {
+  type Ask,
+  Attempt,
+  causeOfAbort,
+  Cluster,
+  type Fate,
+  nameOf,
+  type Order,
+  Ticket,
+} from "../../wire/transactions.ts"
 import { Call } from "../Batch.ts"
 import {
   expiryGridMs,
+  maxAbandonedCommits,
   maxAbortedTransactions,
   maxOpenLength,
   maxOpenTransactions,
@@ -24,10 +35,18 @@ import {
   maxWaitersLength,
 } from "../limits.ts"
 import { bounded, byAge, type Claim, Lock, LockSet, LockTable, Rank } from "./locks.ts"
+import { Room } from "./Room.ts"
 import { UncommittedImage, UncommittedWrites } from "./UncommittedWrites.ts"
 
 /** Rounds a time up, so that many things expire together. */
 export const onGrid = (ms: number): number => Math.ceil(ms / expiryGridMs) * expiryGridMs
+
+/** The session that has caused a record. Records from a log of commands name none, and count for nobody's share. */
+const session = Schema.optionalKey(Schema.String)
+
+/** Whose shares the record of an attempt counts for. A client may have several sessions, but its ids have one prefix. */
+const ownersOf = (name: string, session: string | undefined): ReadonlyArray<string> =>
+  session === undefined ? [] : [session, name.replace(/_[^_]*$/, "")]
 
 // ---------------------------------------------------------------------------------------------------------------------
 // What a cluster keeps of an attempt until it ends: its locks, and its changes.
@@ -35,6 +54,7 @@ export const onGrid = (ms: number): number => Math.ceil(ms / expiryGridMs) * exp
 /** The part of a snapshot for an open transaction. */
 const OpenImage = Schema.Struct({
   ticket: Ticket,
+  session,
   sinceMs: Schema.Natural,
   calls: Schema.Natural,
   isWounded: Schema.Boolean,
@@ -65,6 +85,8 @@ const lengthOf = (lockSet: LockSet, uncommitted: Iterable<UncommittedWrites>): n
 /** An attempt that has called this cluster. It is prepared at all times: whatever it has been answered, it can commit. */
 export class OpenTransaction implements Claim {
   readonly ticket: Ticket
+  readonly session: string | undefined
+  readonly owners: ReadonlyArray<string>
   readonly name: string
   readonly rank: Rank
   /** The service's time of its first call. */
@@ -75,15 +97,17 @@ export class OpenTransaction implements Claim {
   isWounded = false
   private calls = 0
 
-  constructor(ticket: Ticket, sinceMs: number) {
+  constructor(ticket: Ticket, sinceMs: number, session?: string) {
     this.ticket = ticket
     this.name = nameOf(ticket)
+    this.session = session
+    this.owners = ownersOf(this.name, session)
     this.rank = rankOf(ticket)
     this.sinceMs = sinceMs
   }
 
   static restore(image: OpenImage): OpenTransaction {
-    const open = new OpenTransaction(image.ticket, image.sinceMs)
+    const open = new OpenTransaction(image.ticket, image.sinceMs, image.session)
     open.calls = image.calls
     open.isWounded = image.isWounded
     for (const lock of image.locks) open.lockSet.add(lock)
@@ -92,8 +116,9 @@ export class OpenTransaction implements Claim {
   }
 
   get image(): OpenImage {
-    const { calls, lockSet: { locks }, isWounded, uncommitted, sinceMs, ticket } = this
-    return { ticket, sinceMs, calls, isWounded, locks, shadows: Array.from(uncommitted.values(), ({ image }) => image) }
+    const { calls, lockSet: { locks }, isWounded, uncommitted, session, sinceMs, ticket } = this
+    const shadows = Array.from(uncommitted.values(), ({ image }) => image)
+    return { ticket, sinceMs, calls, isWounded, locks, shadows, ...session && { session } }
   }
 
   /** Whether this cluster decides. */
@@ -111,14 +136,23 @@ export class OpenTransaction implements Claim {
     return lengthOf(this.lockSet, this.uncommitted.values())
   }
 
-  /** The limit that one more call with this result would break, if any. */
-  excessOf({ lockSet, uncommitted }: Grant): string | undefined {
+  /** The limit that one more call with this result would break, if all its locks and rows are new. */
+  excessOf({ lockSet, uncommitted }: Grant, replacedLength = 0): string | undefined {
     if (this.calls >= maxTransactionCalls) return `makes more than ${maxTransactionCalls} calls`
     if (this.lockSet.size + lockSet.size > maxTransactionLocks) return `needs more than ${maxTransactionLocks} locks`
-    if (this.length + lengthOf(lockSet, uncommitted) > maxTransactionLength) {
+    if (this.length + lengthOf(lockSet, uncommitted) - replacedLength > maxTransactionLength) {
       return `changes more than ${maxTransactionLength} characters of JSON`
     }
     return undefined
+  }
+
+  /** The same without the locks that it holds already, and the rows that the call replaces. */
+  exactExcessOf({ lockSet, uncommitted }: Grant): string | undefined {
+    let replacedLength = 0
+    for (const writes of uncommitted) {
+      replacedLength += this.uncommitted.get(writes.service)?.lengthReplacedBy(writes) ?? 0
+    }
+    return this.excessOf({ lockSet: lockSet.difference(this.lockSet), uncommitted }, replacedLength)
   }
 
   /** Takes over the locks and the changes of a call. */
@@ -147,32 +181,42 @@ type UnfinishedCommit = typeof UnfinishedCommit.Type
 
 /** The part of a snapshot for the decisions. */
 const DecisionsImage = Schema.Struct({
-  aborted: Schema.Array(Schema.Tuple([Schema.String, Schema.Natural])),
+  aborted: Schema.Array(Schema.Tuple([Schema.String, Schema.Natural, session])),
   committed: Schema.Array(Schema.Tuple([Schema.String, UnfinishedCommit])),
+  abandoned: Schema.optionalKey(Schema.Array(Schema.String)),
 })
 type DecisionsImage = typeof DecisionsImage.Type
 
 /** The decisions of one cluster. */
 class Decisions {
-  readonly aborted: Map<string, number>
+  readonly aborted: Map<string, DecisionsImage["aborted"][number]> = new Map()
+  readonly roomForAborts: Room = new Room(maxAbortedTransactions)
   readonly committed: Map<string, UnfinishedCommit>
+  /** The commits of which some cluster is no longer told. If that returns after all, it asks for them. */
+  private readonly abandoned: Set<string>
 
   constructor(image?: DecisionsImage) {
-    this.aborted = new Map(image?.aborted)
+    image?.aborted.forEach((record) => this.remember(record))
     this.committed = new Map(image?.committed)
+    this.abandoned = new Set(image?.abandoned)
   }
 
   get image(): DecisionsImage {
-    return { aborted: [...this.aborted], committed: [...this.committed] }
+    const { abandoned, aborted, committed } = this
+    return {
+      aborted: [...aborted.values()],
+      committed: [...committed],
+      ...abandoned.size > 0 && { abandoned: [...abandoned] },
+    }
   }
 
   get isEmpty(): boolean {
-    return this.aborted.size === 0 && this.committed.size === 0
+    return this.aborted.size === 0 && this.committed.size === 0 && this.abandoned.size === 0
   }
 
   fateOf(attempt: Attempt, nowMs: number): Fate {
     const name = nameOf(attempt)
-    if (this.committed.has(name)) return "committed"
+    if (this.committed.has(name) || this.abandoned.has(name)) return "committed"
     return this.aborted.has(name) || nowMs >= attempt.deadlineMs ? "aborted" : "open"
   }
 
@@ -181,11 +225,17 @@ class Decisions {
   }
 
   /** Returns when the record expires. */
-  abort(attempt: Attempt, nowMs: number): number {
+  abort(attempt: Attempt, nowMs: number, session: string | undefined): number {
     if (nowMs >= attempt.deadlineMs) return Infinity
-    const untilMs = onGrid(attempt.deadlineMs)
-    this.aborted.set(nameOf(attempt), untilMs)
+    const [name, untilMs] = [nameOf(attempt), onGrid(attempt.deadlineMs)]
+    this.remember(session === undefined ? [name, untilMs] : [name, untilMs, session])
     return untilMs
+  }
+
+  abandon(name: string): void {
+    if (this.committed.has(name)) this.abandoned.add(name)
+    const [oldest] = this.abandoned
+    if (oldest !== undefined && this.abandoned.size > maxAbandonedCommits) this.abandoned.delete(oldest)
   }
 
   /** Notes that the cluster with this id has finished a commit. */
@@ -200,11 +250,26 @@ class Decisions {
   /** Forgets old aborts. Returns when the next one expires. */
   expire(nowMs: number): number {
     let nextMs = Infinity
-    for (const [name, untilMs] of this.aborted) {
-      if (untilMs <= nowMs) this.aborted.delete(name)
-      else nextMs = Math.min(nextMs, untilMs)
+    for (const [name, untilMs] of this.aborted.values()) {
+      if (untilMs > nowMs) nextMs = Math.min(nextMs, untilMs)
+      else {
+        this.count(name, -1)
+        this.aborted.delete(name)
+      }
     }
     return nextMs
+  }
+
+  private remember(record: DecisionsImage["aborted"][number]): void {
+    const [name] = record
+    this.count(name, -1)
+    this.aborted.set(name, record)
+    this.count(name, 1)
+  }
+
+  private count(name: string, amount: number): void {
+    const record = this.aborted.get(name)
+    if (record !== undefined) this.roomForAborts.take(ownersOf(name, record[2]), amount)
   }
 }
 
@@ -258,11 +323,14 @@ export class Waiter implements Claim {
   }
 }
 
+const ownersOfJob = (job: Job): ReadonlyArray<string> => job._tag === "Call" ? [job.session] : []
+
 /** A queue of waiters. */
 class Waiters {
   private readonly queue: Array<Waiter> = []
   private readonly byName = new Map<string, Waiter>()
-  private length = 0
+  private readonly places = new Room(maxWaiters)
+  private readonly lengths = new Room(maxWaitersLength)
 
   /** A copy, the oldest first. */
   get all(): ReadonlyArray<Waiter> {
@@ -273,8 +341,8 @@ class Waiters {
     return this.queue.length === 0
   }
 
-  get isFull(): boolean {
-    return this.queue.length >= maxWaiters || this.length >= maxWaitersLength
+  admits(owners: ReadonlyArray<string>): boolean {
+    return this.places.admits(owners) && this.lengths.admits(owners)
   }
 
   find(job: Job): Waiter | undefined {
@@ -293,7 +361,7 @@ class Waiters {
   add(waiter: Waiter): void {
     this.queue.splice(this.queue.findLastIndex(({ rank }) => byAge(rank, waiter.rank) <= 0) + 1, 0, waiter)
     this.byName.set(waiter.name, waiter)
-    this.length += waiter.length
+    this.count(waiter, 1)
   }
 
   /** Takes a job out of the queue. */
@@ -301,8 +369,13 @@ class Waiters {
     const waiter = this.byName.get(name) ?? violated(`the job "${name}" does not wait`)
     this.queue.splice(this.queue.indexOf(waiter), 1)
     this.byName.delete(waiter.name)
-    this.length -= waiter.length
+    this.count(waiter, -1)
     return waiter
+  }
+
+  private count({ job, length }: Waiter, sign: 1 | -1): void {
+    this.places.take(ownersOfJob(job), sign)
+    this.lengths.take(ownersOfJob(job), sign * length)
   }
 }
 
@@ -321,14 +394,15 @@ const name = Schema.String
 
 /** A change to the records. */
 export const TransactionWrite = Schema.Union([
-  Schema.TaggedStruct("Joined", { ticket: Ticket }),
+  Schema.TaggedStruct("Joined", { ticket: Ticket, session }),
   Schema.TaggedStruct("Granted", { name, locks: Schema.Array(Lock), shadows: Schema.Array(UncommittedImage) }),
   Schema.TaggedStruct("Wounded", { name }),
   Schema.TaggedStruct("Ended", { name }),
   Schema.TaggedStruct("Enqueued", { waiter: WaiterImage }),
   Schema.TaggedStruct("Dequeued", { name }),
   Schema.TaggedStruct("Committed", { attempt: Attempt, others: Schema.Array(Cluster) }),
-  Schema.TaggedStruct("Aborted", { attempt: Attempt }),
+  Schema.TaggedStruct("Aborted", { attempt: Attempt, session }),
+  Schema.TaggedStruct("Abandoned", { name }),
   Schema.TaggedStruct("Told", { name, cluster: Schema.String }),
   Schema.TaggedStruct("Expired", {}),
 ])
@@ -344,7 +418,8 @@ export class TransactionRecords {
   readonly decisions: Decisions
   /** Nothing expires before this time. */
   nextExpiryMs: number = Infinity
-  protected length = 0
+  protected readonly places: Room = new Room(maxOpenTransactions)
+  protected readonly lengths: Room = new Room(maxOpenLength)
 
   constructor(image?: TransactionsImage) {
     this.decisions = new Decisions(image?.decisions)
@@ -383,7 +458,7 @@ export class TransactionRecords {
   write(write: TransactionWrite, nowMs: number): void {
     switch (write._tag) {
       case "Joined":
-        return this.enter(new OpenTransaction(write.ticket, nowMs))
+        return this.enter(new OpenTransaction(write.ticket, nowMs, write.session))
       case "Granted": {
         const grant = { lockSet: new LockSet(write.locks), uncommitted: write.shadows.map(UncommittedWrites.restore) }
         return this.addGrant(this.named(write.name), grant)
@@ -400,7 +475,9 @@ export class TransactionRecords {
       case "Committed":
         return this.decisions.commit(write.attempt, write.others, nowMs)
       case "Aborted":
-        return this.expireAt(this.decisions.abort(write.attempt, nowMs))
+        return this.expireAt(this.decisions.abort(write.attempt, nowMs, write.session))
+      case "Abandoned":
+        return this.decisions.abandon(write.name)
       case "Told":
         return this.decisions.noteFinished(write.name, write.cluster)
       case "Expired":
@@ -413,9 +490,9 @@ export class TransactionRecords {
   }
 
   protected addGrant(open: OpenTransaction, grant: Grant): void {
-    this.length -= open.length
+    const before = open.length
     open.add(grant)
-    this.length += open.length
+    this.lengths.take(open.owners, open.length - before)
     this.locks.add(open, grant.lockSet)
   }
 
@@ -428,7 +505,8 @@ export class TransactionRecords {
   private enter(open: OpenTransaction): void {
     this.open.set(open.name, open)
     this.locks.add(open)
-    this.length += open.length
+    this.places.take(open.owners, 1)
+    this.lengths.take(open.owners, open.length)
     if (open.isWounded) this.wounded.add(open)
     this.expireAt(open.expiryMs)
   }
@@ -437,7 +515,8 @@ export class TransactionRecords {
     this.open.delete(open.name)
     this.wounded.delete(open)
     this.locks.delete(open)
-    this.length -= open.length
+    this.places.take(open.owners, -1)
+    this.lengths.take(open.owners, -open.length)
   }
 
   /** Forgets old aborts too. */
@@ -462,8 +541,15 @@ export interface Effects {
   readonly dismiss: (waiter: Waiter) => void
 }
 
+const tooManyAborts = "its client had too many aborted attempts lately; each counts until its timeout is over"
+
 /** The records of an evaluator. It notes each change to them for the write set. */
 export class Transactions extends TransactionRecords {
+  /**
+   * Whether the batch is from a log of commands. Those keep their outcome, so they know no shares, no longest deadline,
+   * no update locks and no abandoned commits, and their limits count a lock or a row for each call.
+   */
+  followsOldRules = true
   /** Whether a claim has gone since the waiters were last looked at. */
   private hasFreed = false
   private writes: Array<TransactionWrite> = []
@@ -488,17 +574,28 @@ export class Transactions extends TransactionRecords {
   }
 
   /** The record of an attempt, which its first call makes. If it can make no further call, returns the reason. */
-  join(ticket: Ticket): OpenTransaction | string {
+  join(ticket: Ticket, session: string): OpenTransaction | string {
     const nowMs = this.effects.nowMs()
     const known = this.open.get(nameOf(ticket))
     if (known?.isWounded === true) return "an older transaction needs its locks"
-    if (ticket.home === null && this.decisions.fateOf(ticket, nowMs) !== "open") return "it has been aborted"
-    if (this.length >= maxOpenLength) return "the open transactions fill their room"
+    if (ticket.home === null && this.decisions.fateOf(ticket, nowMs) !== "open") return causeOfAbort(ticket, nowMs)
+    const owner = this.followsOldRules ? {} : { session }
+    const owners = known?.owners ?? ownersOf(nameOf(ticket), owner.session)
+    if (!this.lengths.admits(owners)) return "its client's open transactions filled their room; run fewer at once"
     if (known !== undefined) return known
-    if (this.open.size >= maxOpenTransactions) return `${maxOpenTransactions} transactions are open`
-    if (this.decisions.aborted.size >= maxAbortedTransactions) return "too many transactions have been aborted lately"
-    this.write({ _tag: "Joined", ticket })
+    if (ticket.home === null && ticket.deadlineMs > this.latestDeadlineMs) {
+      return `its deadline lay more than ${maxDeadlineMs} ms ahead of its home's time`
+    }
+    if (!this.places.admits(owners)) return "its client had too many open transactions; run fewer at once"
+    if (!this.decisions.roomForAborts.admits(owners)) return tooManyAborts
+    this.write({ _tag: "Joined", ticket, ...owner })
     return this.named(nameOf(ticket))
+  }
+
+  /** The limit that a transaction would break with one more call, if any. */
+  excessOf(open: OpenTransaction, grant: Grant): string | undefined {
+    const excess = open.excessOf(grant)
+    return excess === undefined || this.followsOldRules ? excess : open.exactExcessOf(grant)
   }
 
   /** Gives a transaction the locks and the changes of a call. Nothing may stand in its way. */
@@ -512,12 +609,16 @@ export class Transactions extends TransactionRecords {
   wound(lockSet: LockSet, rank: Rank): void {
     for (const other of this.locks.conflictsOf(lockSet, rank.name)) {
       if (!(other instanceof OpenTransaction) || byAge(other.rank, rank) < 0) continue
-      if (other.isAtHome) this.abort(other.ticket)
+      if (other.isAtHome) this.abort(other.ticket, other.session)
       else if (!other.isWounded) {
         this.write({ _tag: "Wounded", name: other.name })
         this.dismissCallsOf(other)
       }
     }
+  }
+
+  mayWait(job: Job): boolean {
+    return job._tag === "Due" || this.waiters.admits(this.followsOldRules ? [] : ownersOfJob(job))
   }
 
   enqueue(waiter: Waiter): void {
@@ -544,8 +645,8 @@ export class Transactions extends TransactionRecords {
     }
   }
 
-  /** Carries out an order. Returns how it found the attempts that this cluster decides. */
-  carryOut(order: Order): ReadonlyArray<Fate> {
+  /** Carries out an order. Returns how it found the attempts that this cluster decides, or why it is refused. */
+  carryOut(order: Order, session: string): ReadonlyArray<Fate> | string {
     const nowMs = this.effects.nowMs()
     switch (order._tag) {
       case "Commit": {
@@ -557,17 +658,16 @@ export class Transactions extends TransactionRecords {
         return [found]
       }
       case "Ask":
-        return order.attempts.map(({ aborts, attempt }) => {
-          const found = this.decisions.fateOf(attempt, nowMs)
-          if (found === "aborted" || (found === "open" && aborts)) this.abort(attempt)
-          return found
-        })
+        return this.followsOldRules ? this.answer(order) : this.refusalOf(order, session) ?? this.answer(order, session)
       case "Finish":
         for (const name of order.committed) this.end(name, "elsewhere", true)
         for (const name of order.aborted) this.end(name, "elsewhere", false)
         return []
       case "Forget":
-        for (const name of order.names) this.write({ _tag: "Told", name, cluster: order.cluster })
+        for (const name of order.names) {
+          if (order.isAbandoned === true && !this.followsOldRules) this.write({ _tag: "Abandoned", name })
+          this.write({ _tag: "Told", name, cluster: order.cluster })
+        }
         return []
     }
   }
@@ -575,7 +675,7 @@ export class Transactions extends TransactionRecords {
   /** Aborts the attempts whose time is over, and drops old waiters and decisions. */
   expire(nowMs: number): void {
     if (nowMs < this.nextExpiryMs) return
-    for (const { expiryMs, ticket } of this.open.values()) if (expiryMs <= nowMs) this.abort(ticket)
+    for (const { expiryMs, session, ticket } of this.open.values()) if (expiryMs <= nowMs) this.abort(ticket, session)
     for (const waiter of this.waiters.all) if (waiter.expiryMs <= nowMs) this.dismiss(waiter)
     this.write({ _tag: "Expired" })
   }
@@ -585,8 +685,31 @@ export class Transactions extends TransactionRecords {
     return claim instanceof OpenTransaction && this.open.get(claim.name) === claim
   }
 
-  private abort(attempt: Attempt): void {
-    this.write({ _tag: "Aborted", attempt })
+  private get latestDeadlineMs(): number {
+    return this.followsOldRules ? Infinity : this.effects.nowMs() + maxDeadlineMs
+  }
+
+  /** An attempt that has not called yet needs a record too if it is aborted, and that takes the sender's room. */
+  private refusalOf({ attempts }: Ask, session: string): string | undefined {
+    const { length } = attempts.filter(({ aborts, attempt }) =>
+      aborts && !this.open.has(nameOf(attempt)) && this.decisions.fateOf(attempt, this.effects.nowMs()) === "open"
+    )
+    return length === 0 || this.decisions.roomForAborts.admits([session], length - 1) ? undefined : tooManyAborts
+  }
+
+  private answer({ attempts }: Ask, sender?: string): ReadonlyArray<Fate> {
+    return attempts.map(({ aborts, attempt }) => {
+      const [found, open] = [this.decisions.fateOf(attempt, this.effects.nowMs()), this.open.get(nameOf(attempt))]
+      const ends = found === "aborted" ? open !== undefined || this.followsOldRules : found === "open" && aborts
+      if (ends) this.abort(attempt, open?.session ?? sender)
+      return found
+    })
+  }
+
+  /** A record that ends before its deadline still outlasts the attempt at its client several times over. */
+  private abort(attempt: Attempt, session: string | undefined): void {
+    const deadlineMs = Math.min(attempt.deadlineMs, this.latestDeadlineMs)
+    this.write({ _tag: "Aborted", attempt: { ...attempt, deadlineMs }, ...session && { session } })
     this.end(nameOf(attempt), "here", false)
   }
 

@@ -154,6 +154,15 @@ export class UncommittedWrites {
     this.length += JsonLength.of(published.encoded)
   }
 
+  /** The length of its rows that a later call writes again. */
+  lengthReplacedBy(later: UncommittedWrites): number {
+    let sum = 0
+    for (const [place, rows] of later.tables) {
+      for (const key of rows.keys()) sum += lengthOf(this.tables.get(place)?.get(key))
+    }
+    return sum
+  }
+
   /** Adds what a later call has changed. */
   merge(later: UncommittedWrites): void {
     for (const [place, rows] of later.tables) for (const written of rows.values()) this.write(place, written)

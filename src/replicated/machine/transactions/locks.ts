@@ -37,7 +37,10 @@ const WriteLock = Schema.TaggedStruct("Write", {
 /** On a row that was set or removed. `indexed` has its keys in the indexes, before the change and after it. */
 export type WriteLock = typeof WriteLock.Type
 
-export const Lock = Schema.Union([ServiceLock, ReadLock, RangeLock, WriteLock])
+/** Beside a shared lock whose owner may go on to write. It conflicts only with another update lock on the same thing. */
+const UpdateLock = Schema.TaggedStruct("Update", { service: Schema.String, on: Schema.String })
+
+export const Lock = Schema.Union([ServiceLock, ReadLock, RangeLock, WriteLock, UpdateLock])
 export type Lock = typeof Lock.Type
 
 const rangeFields = Object.keys(Range.fields)
@@ -75,6 +78,7 @@ export class LockSet {
   readonly suspect: Set<string> = new Set()
   /** The length of the locks' JSON, roughly. */
   length = 0
+  private updates = 0
   private readonly byName = new Map<string, Lock>()
   private readonly scans: Array<Scan> = []
   private readonly writes: Array<WriteLock> = []
@@ -83,8 +87,9 @@ export class LockSet {
     for (const lock of locks) this.add(lock)
   }
 
+  /** Update locks count neither here nor in `length`, so a retry fits wherever its first attempt did. */
   get size(): number {
-    return this.byName.size
+    return this.byName.size - this.updates
   }
 
   get locks(): ReadonlyArray<Lock> {
@@ -95,6 +100,7 @@ export class LockSet {
     const { _tag, service } = lock
     if (lock._tag === "Read" || lock._tag === "Write") return this.addRow(lock)
     if (lock._tag === "Range") return this.addRange(lock)
+    if (lock._tag === "Update") return this.addUpdate(lock)
     const name = `${_tag} ${service}`
     if (!this.isNew(name, lock)) return
     this.marks.add(name)
@@ -104,6 +110,23 @@ export class LockSet {
   /** Adds all locks of another lock set. */
   merge(other: LockSet): void {
     for (const [name, lock] of other.byName) if (!this.byName.has(name)) this.add(lock)
+  }
+
+  /** Adds an update lock for each key and range that it reads, and for each service of which it touches no table. */
+  addUpdates(): void {
+    for (const [service, locks] of Map.groupBy(this.locks, ({ service }) => service)) {
+      const add = (...on: ReadonlyArray<unknown>) => this.add({ _tag: "Update", service, on: JSON.stringify(on) })
+      if (locks.length === 1) add()
+      for (const lock of locks) {
+        if (lock._tag === "Read") add(lock.table, lock.key)
+        if (lock._tag === "Range") add(lock.table, lock.range)
+      }
+    }
+  }
+
+  /** Its locks that another lock set lacks. */
+  difference({ byName: held }: LockSet): LockSet {
+    return new LockSet(this.byName.entries().filter(([name]) => !held.has(name)).map(([, lock]) => lock))
   }
 
   /** Its locks, apart from those that these cover. */
@@ -142,6 +165,14 @@ export class LockSet {
     this.scans.push({ lock, side: sideOf(lock.range) })
     this.marks.add(`Ranges ${table}`)
     this.suspect.add(`Writes ${table}`)
+  }
+
+  private addUpdate(lock: typeof UpdateLock.Type): void {
+    const name = `Update ${lock.service} ${lock.on}`
+    if (!this.byName.has(name)) this.updates++
+    this.byName.set(name, lock)
+    this.marks.add(name)
+    this.opposed.add(name)
   }
 
   private isNew(name: string, lock: Lock): boolean {

@@ -7,6 +7,7 @@ import { Cause, Effect, Exit, Result, type Schema } from "effect"
 import * as JsonLength from "../../../model/JsonLength.ts"
 import type { SchemaCodec } from "../../../runtime/SchemaCodec.ts"
 import * as ClusterVersion from "../../machine/ClusterVersion.ts"
+import { digestOf } from "../../machine/IdempotencyCache.ts"
 import { OpenTransaction, type TransactionRecords, type Waiter } from "../../machine/transactions/Transactions.ts"
 import type * as messages from "../../wire/messages.ts"
 import * as Wire from "../../wire/transactions.ts"
@@ -19,7 +20,7 @@ import type { Reads } from "../Reads.ts"
 import type { CommonRules } from "../versions.ts"
 import type { Clusters, CommitCoordinator, Unreachable } from "./CommitCoordinator.ts"
 
-interface Dependencies extends Pick<Core, "self" | "origin" | "machine" | "fork"> {
+interface Dependencies extends Pick<Core, "self" | "origin" | "seed" | "machine" | "fork"> {
   readonly proposer: Proposer
   readonly reads: Reads
   readonly leaders: Leaders
@@ -45,6 +46,9 @@ const invalid = (problem: string): Outcome => ({ _tag: "Invalid", problem })
 /** The client of an aborted attempt makes another. */
 const outcomeOf = ({ isFinal, problem }: Unreachable): Outcome =>
   isFinal ? invalid(problem) : { _tag: "Invalid", problem, reason: "Aborted" }
+
+/** In hexadecimal digits. It leaves an id nine characters for its counter. */
+const prefixLength = 22
 
 const alone = "this replica is no deployed node, so it has no transactions with other clusters; use Server.layer"
 
@@ -93,7 +97,8 @@ export class TransactionRequests {
   }
 
   private nextPrefix(): string {
-    return `${this.with.origin}_${(this.prefixes++).toString(36)}`
+    const { origin, seed } = this.with
+    return digestOf([origin, this.prefixes++, seed(), seed()]).slice(0, prefixLength)
   }
 
   private get nowMs(): number {
@@ -168,11 +173,16 @@ export class TransactionRequests {
 // ---------------------------------------------------------------------------------------------------------------------
 // Shows an operator the transactions of a cluster.
 
+/** Any client may list transactions. So the list hides their ids, which are enough to settle them. */
+const listedNameOf = (name: string): string => name.replace(/^\w+/, (id) => digestOf(id).slice(0, 16))
+
 const nameOfClaim = (claim: OpenTransaction | Waiter): string => {
-  if (claim instanceof OpenTransaction) return claim.name
+  if (claim instanceof OpenTransaction) return listedNameOf(claim.name)
   const { job } = claim
   if (job._tag !== "Call") return job._tag === "Read" ? "a read" : `due work of ${job.name}`
-  return job.transaction === undefined ? `a call of ${job.service}.${job.procedure}` : Wire.nameOf(job.transaction)
+  return job.transaction === undefined
+    ? `a call of ${job.service}.${job.procedure}`
+    : listedNameOf(Wire.nameOf(job.transaction))
 }
 
 /** For a call that waits, the list names at most so many of those that it waits for. */
@@ -190,7 +200,7 @@ const listOf = (
   const open = Array.from(
     transactions.open.values(),
     ({ lockSet, name, rank, sinceMs, ticket: { home } }): Wire.Listed => ({
-      name,
+      name: listedNameOf(name),
       state: "open",
       home,
       ageMs: ageOf(sinceMs),
@@ -202,7 +212,7 @@ const listOf = (
     }),
   )
   const committed = Array.from(transactions.decisions.committed, ([name, { clusters, sinceMs }]): Wire.Listed => ({
-    name,
+    name: listedNameOf(name),
     state: "committed",
     home: null,
     ageMs: ageOf(sinceMs),
@@ -247,9 +257,15 @@ const endCommitted = Effect.fnUntraced(
   function* (clusters: Clusters, untold: ReadonlyArray<Wire.Cluster>, end: Wire.End) {
     if (end.outcome === "aborted") return "it is committed, and cannot be aborted any more"
     yield* Effect.forEach(untold, (cluster) =>
-      Effect.andThen(
+      Effect.flatMap(
         answerOf(clusters, cluster, finishOrder(end)),
-        clusters.send(null, { _tag: "Forget", cluster: cluster.id, names: [end.name] }),
+        (receipt) =>
+          clusters.send(null, {
+            _tag: "Forget",
+            cluster: cluster.id,
+            names: [end.name],
+            isAbandoned: receipt === undefined,
+          }),
       ), { concurrency: "unbounded" })
     return undefined
   },
@@ -257,13 +273,20 @@ const endCommitted = Effect.fnUntraced(
 
 /** Returns the reason if the transaction has not ended as the operator asked. */
 const endByOperator = (
-  { decisions, open }: TransactionRecords,
+  { decisions, open, waiters }: TransactionRecords,
   clusters: Clusters,
   ending: Wire.End,
 ): Effect.Effect<string | undefined, Unreachable> => {
-  const ticket = open.get(ending.name)?.ticket
-  if (ticket !== undefined) return endOpen(clusters, ticket, ticket.home, ending)
-  const untold = decisions.committed.get(ending.name)
-  if (untold !== undefined) return endCommitted(clusters, untold.clusters, ending)
+  // A cluster of an older version lists the name itself.
+  const isMeant = (name: string) => name === ending.name || listedNameOf(name) === ending.name
+  for (const { name, rank, ticket } of open.values()) {
+    if (!isMeant(name)) continue
+    return ending.outcome === "committed" && waiters.of(rank).length > 0
+      ? Effect.succeed("one of its calls still waits here, so its client cannot have committed it; abort it")
+      : endOpen(clusters, ticket, ticket.home, { ...ending, name })
+  }
+  for (const [name, untold] of decisions.committed) {
+    if (isMeant(name)) return endCommitted(clusters, untold.clusters, { ...ending, name })
+  }
   return Effect.succeed("this cluster has no such transaction; synod transactions lists those that it has")
 }

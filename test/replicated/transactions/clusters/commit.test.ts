@@ -2,6 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Clock, Effect, Fiber, Stream } from "effect"
 import { Transaction } from "../../../../src/mod.ts"
+import { identify, send } from "../../../../src/replicated/client/transactions/requests.ts"
 import type { ReplicatedClientService } from "../../../../src/replicated/mod.ts"
 import { Bank } from "../services.ts"
 import { bankOf, clusters, pair, type Side } from "./pair.ts"
@@ -126,6 +127,18 @@ describe.each(["paris", "tokyo"] as const)("if the leader of %s crashes", (victi
   })
 })
 
+test("a name from the list settles no transaction", function* (both) {
+  const name = yield* abandoned(both, "1 minute")
+  for (const { client } of [both.paris, both.tokyo]) {
+    const { cluster, nowMs } = yield* identify(client)
+    const attempt = { id: name.replace(".1", ""), number: 1, deadlineMs: nowMs + 1000 }
+    yield* send(client, cluster.id, { _tag: "Commit", attempt, others: [] })
+    yield* send(client, cluster.id, { _tag: "Ask", attempts: [{ attempt, aborts: true }] })
+    yield* send(client, cluster.id, { _tag: "Finish", committed: [name], aborted: [] })
+  }
+  expect(yield* records(both)).toMatchObject([[{ name, state: "open" }], [{ name, state: "open" }]])
+})
+
 describe("an operator", () => {
   const refusal = (ending: Effect.Effect<void, Error>) => Effect.map(Effect.flip(ending), ({ message }) => message)
 
@@ -142,6 +155,21 @@ describe("an operator", () => {
     yield* Effect.all([tokyo.end(name, "committed"), paris.end(name, "committed")])
     expect([yield* balances(both), yield* records(both)]).toEqual([[2, 2], [[], []]])
     expect(yield* refusal(tokyo.end(name, "committed"))).toContain("no such transaction")
+  })
+
+  test("loses no commit by giving up a cluster that returns after all", function* (both) {
+    yield* both.paris.end(yield* untold(both), "committed")
+    yield* Effect.delay(both.tokyo.nodes.heal, "10 seconds")
+    expect([yield* balances(both), yield* records(both)]).toEqual([[2, 2], [[], []]])
+  })
+
+  test("cannot commit a transaction whose call still waits", function* (both) {
+    const { paris, tokyo } = both
+    yield* abandoned(both, "1 minute")
+    yield* Effect.forkChild(Transaction.run(Effect.andThen(paris.bank.Name(), pay(tokyo))))
+    yield* Effect.delay(tokyo.nodes.isolate, "100 millis")
+    const { name } = yield* Effect.fromNullishOr((yield* tokyo.list)[1])
+    expect(yield* refusal(tokyo.end(name, "committed"))).toContain("one of its calls still waits")
   })
 
   test("cannot overrule a home that answers, but can have it abort", function* (both) {
