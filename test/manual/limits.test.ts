@@ -67,6 +67,8 @@ const inCode = {
   "open transactions": [machine.maxOpenTransactions],
   "length of all open transactions": [machine.maxOpenLength],
   "aborts that a home remembers": [machine.maxAbortedTransactions],
+  "time for which it remembers one": [wire.maxDeadlineMs],
+  "commits kept for clusters that were given up": [machine.maxAbandonedCommits],
   "calls and reads that wait for locks": [machine.maxWaiters],
   "length of those that wait": [machine.maxWaitersLength],
   "a message, question or answer": [groups.maxMessageLength],

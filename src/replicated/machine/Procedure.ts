@@ -91,7 +91,11 @@ export interface Compiled {
   /** Turns a frozen state back into an ordinary one. */
   readonly thaw: (state: unknown) => unknown
   readonly layout: () => Layout
-  readonly stamp: { readonly rows: unknown; readonly change: (change: unknown, index: number) => unknown } | undefined
+  readonly stamp: {
+    readonly rows: unknown
+    readonly change: (change: unknown, index: number) => unknown
+    readonly isProvisional?: { readonly [tag: string]: ((payload: unknown) => boolean) | undefined }
+  } | undefined
   readonly initial: unknown
   readonly change: SchemaCodec.JsonCodec<unknown>
   readonly topics: ((change: unknown) => ReadonlyArray<string>) | undefined

@@ -161,9 +161,14 @@ export type RowStamps<Part> = Part extends Table<infer Row> ? (row: Row, index: 
   : never
 
 /** Writes the index of a transaction into its rows and its changes, when it commits. A row must keep its keys. */
-export interface Stamp<State, Change> {
+export interface Stamp<State, Change, Rpcs extends Rpc.Any = never> {
   readonly rows: RowStamps<State>
   readonly change: (change: Change, index: number) => Change
+  /**
+   * Whether a payload holds a provisional index, as the service reports them within a transaction. Outside any, such a
+   * call is `Rejected`. Default: none does.
+   */
+  readonly isProvisional?: { readonly [R in Rpcs as R["_tag"]]?: (payload: Rpc.Payload<R>) => boolean }
 }
 
 /** The present, in milliseconds since 1970: by the service's time, and by the node's date. */
@@ -232,7 +237,7 @@ export interface Definition<Rpcs extends Rpc.Any, State, Change, Used extends st
    * For a service that stores `call.index` in its rows, and whose transactions should not lock it whole. In a transaction,
    * `call.index` is then only the least that the index can be. Default: none.
    */
-  readonly stamp?: NoInfer<Stamp<State, Change>>
+  readonly stamp?: NoInfer<Stamp<State, Change, Rpcs>>
   /** Metrics of the state. Default: none. */
   readonly gauges?: NoInfer<Gauges<State>>
   /**

@@ -20,7 +20,7 @@ import type { ReadClock } from "./clocks.ts"
 import type { Identification, Leaders, LeaderWaiter, ViewRequests, ViewWaiter } from "./cluster.ts"
 import type { Core } from "./core.ts"
 import { maxWatches } from "./limits.ts"
-import { type Accepted, checkPayload, keysOf, refusalOfGrowth, responseTo } from "./payloads.ts"
+import { type Accepted, checkPayload, keysOf, problemWithIndexes, refusalOfGrowth, responseTo } from "./payloads.ts"
 import type { Outcome } from "./Pipeline.ts"
 import type { Proposer } from "./Proposer.ts"
 import type { LiveQueries, LiveQuery, Queries, Reading } from "./Queries.ts"
@@ -168,6 +168,8 @@ export class ClientConnection implements Connection {
     const { id, procedure, request, service, session, settled, transaction } = call
     const checked = checkPayload(this.with.machine, call)
     if (checked.problem !== undefined) return this.refuse(id, checked.problem)
+    const problem = problemWithIndexes(call, checked)
+    if (problem !== undefined) return this.refuse(id, problem)
     const { json } = checked
     const length = (json === call.payload ? payloadLength(call) : JsonLength.of(json)) +
       (this.fromMiddleware === undefined ? 0 : JsonLength.of(this.fromMiddleware.values))

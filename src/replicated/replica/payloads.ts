@@ -71,6 +71,22 @@ export const checkPayload = (
   }
 }
 
+const provisional = "it names a provisional revision or index, which was valid only within its transaction; " +
+  "read the real one after Transaction.run"
+
+/** Refuses a plain call that names what only a transaction could see. */
+export const problemWithIndexes = (
+  { procedure, transaction }: Enlisted,
+  { located, payload }: Accepted,
+): string | undefined => {
+  if (transaction !== undefined) return undefined
+  try {
+    return located.service.service.stamp?.isProvisional?.[procedure]?.(payload) === true ? provisional : undefined
+  } catch (error) {
+    return `its isProvisional threw: ${messageOf(error)}`
+  }
+}
+
 /** Why a call must not grow the state. It has an `error` if its procedure names one. */
 export const Growth = Schema.Struct({ why: Schema.String, error: Schema.optionalKey(CheckedJson) })
 export type Growth = typeof Growth.Type

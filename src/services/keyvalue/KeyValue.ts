@@ -36,6 +36,8 @@ import {
 const revisionFor = ({ index, pendingCalls }: ReplicatedService.Call): number =>
   pendingCalls === undefined ? index : uncommitted + pendingCalls
 
+const isProvisional = ({ modRevision = 0 }: { readonly modRevision?: number }): boolean => modRevision >= uncommitted
+
 /** The store's revision after a call with these changes. */
 const revisionOf = (changes: ReadonlyArray<Change>, call: ReplicatedService.Call): number =>
   changes.length > 0 ? revisionFor(call) : call.index - 1
@@ -143,6 +145,10 @@ export const KeyValue: ReplicatedService.ReplicatedService<Procedures, Store, Ch
       rows: { entries: committedAt },
       change: (change, index) =>
         change._tag === "Put" ? { ...change, entry: committedAt(change.entry, index) } : change,
+      isProvisional: {
+        CompareAndSwap: ({ expected }) => isProvisional(expected),
+        Transact: ({ conditions }) => conditions.some(isProvisional),
+      },
     },
     whenFull: {
       Put: (_, full) => noRoom(full),

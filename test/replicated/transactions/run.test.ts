@@ -56,6 +56,16 @@ describe("Transaction.run", () => {
     expect(yield* store.Get({ key: "k" })).toMatchObject({ value: "new", createRevision: 1, modRevision: 1 })
   })
 
+  test("returns revisions that no plain call can compare with", function* () {
+    const [store, key] = [yield* KeyValue.client, "k"]
+    const { revision: modRevision } = yield* Transaction.run(store.Put({ key, value: "1" }))
+    const refusal = { _tag: "Rejected", problem: expect.stringContaining("provisional") }
+    expect(yield* Effect.flip(store.CompareAndSwap({ key, value: "2", expected: { modRevision } }))).toMatchObject(
+      refusal,
+    )
+    expect(yield* Effect.flip(store.Transact({ conditions: [{ key, modRevision }], then: [] }))).toMatchObject(refusal)
+  })
+
   test("says so if it gets a generator in place of an effect", function* () {
     expect(() => Transaction.run(function* () {} as never)).toThrow("wrap a generator in Effect.gen")
   })

@@ -42,6 +42,8 @@ export type Late = readonly [job: string, answer: Answer]
 
 const aborted = (problem: string): Answer => ({ _tag: "Invalid", problem, reason: "Aborted" })
 
+const abortedInQueue = "it waited for a lock until its timeout, or until it had to give way; see synod transactions"
+
 const queueIsFull: Answer = { _tag: "Unavailable", why: "too many calls wait for locks; try again later" }
 
 /** The job has a place in the queue, so it may take effect later. */
@@ -72,7 +74,7 @@ export class Scheduler {
       commit: (uncommitted) => Iterator.from(uncommitted).forEach((writes) => runner.commit(writes, "committed")),
       dismiss: ({ job, name }) => {
         const isOfTransaction = job._tag === "Call" && job.transaction !== undefined
-        this.late.push([name, isOfTransaction ? aborted("it was aborted while it waited for a lock") : waiting])
+        this.late.push([name, isOfTransaction ? aborted(abortedInQueue) : waiting])
       },
     }
     this.transactions = new Transactions(effects, installed)
