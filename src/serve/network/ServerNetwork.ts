@@ -134,7 +134,7 @@ const roomForClients = Effect.fnUntraced(function* (maxClients: number) {
 
 /** The options of the node's port for clients, except for its address. */
 const optionsOf = Effect.fnUntraced(function* (settings: Settings) {
-  const { allowOrigin, listen, node, operatorToken, token } = settings
+  const { allowOrigin, listen, node, operatorToken, token, trustedProxies } = settings
   const tls = yield* Certificates.ofClients(settings)
   const options: Server.Options = {
     node,
@@ -143,6 +143,7 @@ const optionsOf = Effect.fnUntraced(function* (settings: Settings) {
     limits: { connections: yield* roomForClients(Server.maxConnections) },
     ...Option.isSome(token) ? { token: token.value } : {},
     ...Option.isSome(operatorToken) ? { operatorToken: operatorToken.value } : {},
+    ...Option.isSome(trustedProxies) ? { trustedProxies: trustedProxies.value.split(",") } : {},
     nodePaths: [backupPath, snapshotPath, "/metrics"],
     operatorPaths: [backupPath, snapshotPath, "/v1/members/"],
     ...tls === undefined ? {} : { tls: { ...tls, optional: settings.tls === "optional" } },

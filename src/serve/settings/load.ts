@@ -229,6 +229,7 @@ export const parse: (values: Given) => Effect.Effect<Settings, InvalidSetting> =
       token: read("token"),
       operatorToken: read("operatorToken"),
       allowOrigin: read("allowOrigin"),
+      trustedProxies: read("trustedProxies"),
       log: read("log"),
       traceDirectory: read("traceDirectory"),
     })

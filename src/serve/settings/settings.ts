@@ -58,6 +58,7 @@ export interface Settings {
   readonly token: Option.Option<Redacted.Redacted>
   readonly operatorToken: Option.Option<Redacted.Redacted>
   readonly allowOrigin: Option.Option<string>
+  readonly trustedProxies: Option.Option<string>
   readonly log: "text" | "json"
   readonly traceDirectory: Option.Option<string>
 }
@@ -305,6 +306,12 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
     "The origins of web pages that may use this node from a browser, separated by commas",
     "ORIGINS",
     Config.NonEmptyString("allowOrigin"),
+  ),
+  trustedProxies: optional(
+    "none",
+    "The proxies whose header X-Forwarded-For names the client: IP addresses or ranges such as 10.0.0.0/24, separated by commas",
+    "ADDRESSES",
+    Config.NonEmptyString("trustedProxies"),
   ),
   log: otherwise(
     "text",
