@@ -152,7 +152,9 @@ const scalar = {
 
   defaultOpenAllTags: true,
   authentication: { preferredSecurityScheme: "token" },
-  customFetch: `async (...request) => fetch(await (${prepare})(new Request(...request)))`,
+  // Scalar would resolve the server against the origin, without a proxy's path. Only this option may contain code.
+  customFetch: `async (...request) => fetch(await (${prepare})(new Request(...request))),
+    servers: [{ url: new URL(".", location.href).href.slice(0, -1) }]`,
 }
 
 const path = "/docs"

@@ -55,7 +55,9 @@ const watch: (
       Stream.catchTag("ChangesCompacted", (error) => Stream.succeed(compacted(error))),
       Stream.provideService(ReplicatedClient, client),
     )
-    return respond(given === undefined ? Stream.concat(Stream.succeed({ id: eventIdOf(after) }), changes) : changes)
+    // By the HTML standard, an EventSource forgets its id at the first heartbeat of a stream that has not repeated it.
+    const hasId = given === undefined || last !== undefined
+    return respond(hasId ? Stream.concat(Stream.succeed({ id: eventIdOf(after) }), changes) : changes)
   },
 )
 

@@ -1,8 +1,12 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Fiber, Schema, Stream } from "effect"
 import { TestClock } from "effect/testing"
+import { Unavailable } from "../../../src/replicated/client/errors.ts"
+import * as Client from "../../../src/replicated/client/ReplicatedClient.ts"
 import { EventId, eventIdOf, textOf } from "../../../src/services/http/events.ts"
-import { eventsOf, served } from "./fixture.ts"
+import { make } from "../../../src/services/http/mod.ts"
+import { KeyValue } from "../../../src/services/keyvalue/mod.ts"
+import { eventsOf, requestOf, served } from "./fixture.ts"
 
 const bodyOf = (event: Record<string, string> | undefined) => JSON.parse(event?.["data"] ?? "null")
 const idOf = (event: Record<string, string> | undefined) => event?.["id"] ?? "none"
@@ -137,3 +141,23 @@ describe("the id of an event", () => {
     }
   })
 })
+
+it.live("in an outage, an EventSource gets the status 200 and keeps its id, and other clients get 503", () =>
+  Effect.gen(function* () {
+    const client = { ...yield* Client.make([]), watch: () => Stream.fail(new Unavailable({ problem: "no majority" })) }
+    const handle = yield* Effect.provideService(
+      make({ readyMade: [KeyValue], own: [] }),
+      Client.ReplicatedClient,
+      client,
+    )
+    const accept = "text/event-stream"
+    for (const what of ["GET /v1/watch", "GET /v1/services/KeyValue/watch"]) {
+      expect((yield* Effect.promise(() => handle(requestOf(what)))).status).toBe(503)
+      const { headers, status } = yield* Effect.promise(() => handle(requestOf(what, undefined, { accept })))
+      expect([status, headers.get("content-type")]).toEqual([200, accept])
+      expect(yield* eventsOf(handle, what, 1, { accept, "last-event-id": "7" })).toMatchObject([{
+        id: "7",
+        event: "ended",
+      }])
+    }
+  }))
