@@ -10,6 +10,7 @@ const packages = {
   chromium: "chromium",
   curl: "curl",
   git: "git",
+  nginx: "nginx",
   prlimit: "util-linux",
   promtool: "prometheus",
   ps: "procps",

@@ -24,7 +24,7 @@ export interface Tls {
 export interface Options extends ClientOptions {
   /**
    * The nodes' addresses for clients, at least one: `ws://host:port`, or `wss:` with TLS. `http:` and `https:` mean the
-   * same.
+   * same. The URL of a balancer or a proxy is enough, and may have a path.
    */
   readonly urls: ReadonlyArray<string>
   /** The token of the nodes, if they require one. `Redacted` keeps it out of logs. */
