@@ -65,17 +65,19 @@ const redirected: Pipe = {
   sync: writing(stdout, () => fsyncSync(1)),
 }
 
-/** Standard output as a pipe. Unlike the sink of `Stdio`, it waits for the outcome of each write. */
+/** Unlike the sink of `Stdio`, this waits for the outcome of the write. Deno throws its error, and Node also emits it. */
+const send = (bytes: Uint8Array): Promise<void> =>
+  new Promise((resolve, reject) =>
+    process.stdout.once("error", reject).write(bytes, (cause) => {
+      if (cause) return reject(cause)
+      process.stdout.off("error", reject)
+      resolve()
+    })
+  )
+
+/** Standard output as a pipe. */
 const streamed: Pipe = {
-  append: (bytes) =>
-    Effect.callback((resume) => {
-      const fail = (cause: unknown) => resume(notWritten(stdout)(cause))
-      process.stdout.once("error", fail).write(bytes, (cause) => {
-        if (cause) return fail(cause)
-        process.stdout.off("error", fail)
-        resume(Effect.void)
-      })
-    }),
+  append: (bytes) => Effect.tryPromise({ try: () => send(bytes), catch: notWritten(stdout) }),
   sync: Effect.void,
 }
 
