@@ -4,6 +4,7 @@ import { spawn } from "node:child_process"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import process from "node:process"
+import { parseEnv } from "node:util"
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest"
 import { addressesAt, execute, follow, freePorts, run, temporaryDirectory } from "./cli/program.ts"
 import { blocksOf } from "./manual/page.ts"
@@ -129,6 +130,35 @@ describe("the project of synod init", () => {
     await cluster.printed(/leads, /)
     expect(await sh(`${client}`, { SYNOD_NODES: addressesAt(port) })).toMatchObject({ out: "2 chairs are left" })
     expect(await cluster.stop()).toBe(130)
+  })
+
+  it("keeps secrets, keys and disks out of git", async () => {
+    const paths = [".env", "keys/a.key", ".synod/a/synod.db", "data/synod.db"]
+    const { out } = await sh(`git init -q && git check-ignore ${paths.join(" ")} *.tgz main.ts src/data/prices.ts`)
+    expect(out.split("\n")).toEqual(paths)
+  })
+
+  it("has a command for containers that makes a disk only when told to, and stops in order", async () => {
+    const port = freePorts()
+    const read = (name: string) => readFileSync(`${cwd}/${name}`, "utf8")
+    const [, script = ""] = /- \|\n(.*?exec [^\n]*)/s.exec(read("compose.yaml").replaceAll("$$", "$")) ?? []
+    const settings = {
+      ...parseEnv(read(".env")),
+      NODE_OPTIONS: /NODE_OPTIONS=(.*)/.exec(read("Dockerfile"))?.[1],
+      SYNOD_NODE: "a",
+      SYNOD_MEMBERS: `a=127.0.0.1:${port}:${port + 100}`,
+      SYNOD_DIRECTORY: `${temporaryDirectory()}/synod`,
+    }
+    expect(await sh(script, { ...settings, EMPTY_VOLUME: "existing" })).toMatchObject({ code: 1 })
+    // A container restarts with the variables of its first start.
+    const first = { ...env, ...settings, EMPTY_VOLUME: "new" }
+    for (const left of [2, 4]) {
+      const node = follow(spawn("sh", ["-c", script], { cwd, env: first, stdio: ["ignore", "pipe", "pipe"] }))
+      await node.printed(/leads, /)
+      expect(await sh("node --env-file=.env client.ts", { SYNOD_NODES: `127.0.0.1:${port + 100}` }))
+        .toMatchObject({ out: `${left} chairs are left` })
+      expect(await node.stop("SIGTERM")).toBe(130)
+    }
   })
 })
 

@@ -1,4 +1,4 @@
-/** A client of the cluster that `main.ts start` runs. Set SYNOD_NODES to reach other nodes. */
+/** A client of the cluster that `main.ts start` runs. Set SYNOD_NODES to reach other nodes, and SYNOD_TOKEN if they need one. */
 import { Config, Console, Effect } from "effect"
 import { WebSocketClient } from "@synod/synod"
 import { Stock } from "./service.ts"
@@ -13,5 +13,6 @@ const visit = Effect.gen(function* () {
 await Effect.runPromise(Effect.gen(function* () {
   const nodes = yield* Config.withDefault(Config.String("SYNOD_NODES"), "localhost:7200,localhost:7201,localhost:7202")
   const urls = nodes.split(",").map((node) => node.includes("://") ? node : `ws://${node}`)
-  yield* Effect.provide(visit, WebSocketClient.layer({ urls }))
+  const token = yield* Config.withDefault(Config.Redacted("SYNOD_TOKEN"), undefined)
+  yield* Effect.provide(visit, WebSocketClient.layer({ urls, ...token && { token } }))
 }))

@@ -6,10 +6,12 @@
 import { basename, join, relative, resolve } from "node:path"
 import { fileURLToPath } from "node:url"
 import { Console, Effect, FileSystem, Schema } from "effect"
+import * as Durable from "../internal/durable.ts"
 import { escape } from "../internal/escape.ts"
-import { problemOf } from "../internal/files.ts"
+import { type NotWritten, problemOf, writing } from "../internal/files.ts"
 import * as Process from "../internal/Process.ts"
 import { release } from "../serve/version.ts"
+import * as Containers from "./containers.ts"
 
 /** Texts, by the names of their files. */
 interface Files {
@@ -51,11 +53,45 @@ const lines = (rows: ReadonlyArray<readonly [command: string, comment: string]>)
 
 const block = (commands: string): string => `\`\`\`sh\n${commands}\n\`\`\`\n`
 
-const common = (name: string, ...paragraphs: ReadonlyArray<string>): Files => ({
-  "README.md": [`# ${name}\n`, "A replicated service, made with Synod. Begin with `service.ts`.\n", ...paragraphs].join(
-    "\n",
-  ),
-  ".gitignore": "node_modules\n.synod\n*.trace.json\n",
+/** What belongs neither in git nor in an image: packages, disks, secrets, keys, and files with the clients' data. */
+const ignored = {
+  anywhere: [
+    "node_modules",
+    ".synod",
+    ".env",
+    "*.key",
+    "*.pem",
+    "*.backup",
+    "*.partial",
+    "*.trace.json",
+    "*.trace.html",
+  ],
+  atTheTop: ["keys", "data"],
+}
+
+const patterns = (anywhere: string, atTheTop: string): string =>
+  [...ignored.anywhere.map((name) => `${anywhere}${name}\n`), ...ignored.atTheTop.map((name) => `${atTheTop}${name}\n`)]
+    .join("")
+
+const common = (name: string, image: Containers.Image, ...paragraphs: ReadonlyArray<string>): Files => ({
+  "README.md": [
+    `# ${name}\n`,
+    "A replicated service, made with Synod. Begin with `service.ts`.\n",
+    ...paragraphs,
+    "## In containers\n",
+    "The file `.env` has the nodes' secret and the clients' token. Git ignores it.\n",
+    block(lines([
+      ["EMPTY_VOLUME=new docker compose up --build --wait", "the first start"],
+      [`${image.run.join(" ")} --env-file=.env client.ts`, "calls the cluster"],
+      ["docker compose up --build --wait a", "deploys your changes to a; then do b and c"],
+      ["docker compose down", "stops the nodes, and keeps their volumes"],
+      ["docker compose up --wait", "starts them again"],
+      ["EMPTY_VOLUME=replaced docker compose up --wait b", "if b has lost its volume"],
+    ])),
+  ].join("\n"),
+  ".gitignore": patterns("", "/"),
+  ".dockerignore": `.git\n${patterns("**/", "")}`,
+  ...Containers.filesOf(image),
 })
 
 const compilerOptions = {
@@ -94,6 +130,7 @@ const withTarball = (name: string): Starter => {
       "tsconfig.json": json({ compilerOptions }),
       ...common(
         name,
+        Containers.onNode,
         "On Node 24.3 or later:\n",
         block(commands),
         "On Deno, after `npm install`:\n",
@@ -114,7 +151,10 @@ const withClone = (name: string, clone: string): Starter => {
   }
   const manual =
     `The manual is in \`${clone}/docs\`. For Node, run \`synod init\` from the tarball, as \`installing.md\` there says.\n`
-  return { commands, files: { "deno.json": json(config), ...common(name, block(commands), manual) } }
+  return {
+    commands,
+    files: { "deno.json": json(config), ...common(name, Containers.onDeno(clone), block(commands), manual) },
+  }
 }
 
 /** The project cannot be written. */
@@ -167,11 +207,14 @@ const write = Effect.fnUntraced(function* (directory: string) {
   for (const file of sources) yield* add(file, yield* files.readFileString(join(code, file)))
   for (const [file, text] of Object.entries(starter.files)) yield* add(file, text)
   if (packed !== undefined) yield* files.writeFile(join(directory, tarball), packed, { flag: "wx" })
+  yield* writing(join(directory, ".env"), (path) => Durable.write(path, Containers.makeSecrets()))
   return starter.commands
 })
 
 /** Writes the project to a new or an empty directory, and prints what to do next. */
-export const init = (directory: string): Effect.Effect<void, NoProject, FileSystem.FileSystem | Process.Spawner> =>
+export const init = (
+  directory: string,
+): Effect.Effect<void, NoProject | NotWritten, FileSystem.FileSystem | Process.Spawner> =>
   write(directory).pipe(
     Effect.catchTags({
       PlatformError: (error) => new NoProject({ directory, problem: `${problemOf(error)}; choose another path` }),

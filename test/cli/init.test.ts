@@ -1,5 +1,5 @@
 /** `synod init` from a clone. test/package.system.test.ts runs the project that the package writes. */
-import { readdirSync, readFileSync, writeFileSync } from "node:fs"
+import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import { resolve } from "node:path"
 import { expect, it } from "vitest"
 import { command } from "./inProcess.ts"
@@ -9,8 +9,9 @@ it("writes a project that links this clone, and says how to run it", async () =>
   const directory = `${temporaryDirectory()}/new/shop`
   expect(await command("init", directory)).toMatchObject({ code: 0, out: expect.stringContaining("deno task start") })
   expect(readdirSync(directory).toSorted().join(" ")).toBe(
-    ".gitignore README.md client.ts deno.json main.ts service.test.ts service.ts",
+    ".dockerignore .env .gitignore Dockerfile README.md client.ts compose.yaml deno.json main.ts service.test.ts service.ts",
   )
+  expect(statSync(`${directory}/.env`).mode & 0o777).toBe(0o600)
   const { links: [clone] } = JSON.parse(readFileSync(`${directory}/deno.json`, "utf8"))
   expect(resolve(directory, clone)).toBe(resolve("."))
 })

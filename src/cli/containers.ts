@@ -1,0 +1,129 @@
+/**
+ * The files with which a new project runs in containers.
+ *
+ * @module
+ */
+import { randomBytes } from "node:crypto"
+import { posix } from "node:path"
+
+/** What differs between the images for Node and for Deno. */
+export interface Image {
+  readonly base: string
+  /** The id of the base image's ordinary user. Kubernetes cannot tell by a name that it is not root. */
+  readonly user: number
+  /** The instructions that install the project. */
+  readonly install: string
+  /** The commands that run a module, and a line of code. */
+  readonly run: ReadonlyArray<string>
+  readonly evaluate: ReadonlyArray<string>
+  /** Compose's setting `build`. */
+  readonly build: string
+}
+
+const workdir = "/srv/synod/project"
+
+/** The image of a project that installs the tarball. */
+export const onNode: Image = {
+  base: "node:24-slim",
+  user: 1000,
+  install: `COPY --chown=node package*.json *.tgz ./
+RUN npm install --omit=dev --no-audit --no-fund
+COPY --chown=node . .
+# The heap takes three quarters of the container's memory.
+ENV NODE_OPTIONS=--max-old-space-size-percentage=75`,
+  run: ["node"],
+  evaluate: ["node", "--input-type=module", "--eval"],
+  build: ".",
+}
+
+const list = (words: ReadonlyArray<string>): string => `[${words.map((word) => JSON.stringify(word)).join(", ")}]`
+
+/** The image of a project that links the clone at this relative path. */
+export const onDeno = (clone: string): Image => {
+  const inClone = (name: string) => posix.join(workdir, clone, name)
+  return {
+    base: "denoland/deno:2.9.6",
+    user: 1993,
+    install: `# The context "synod" is the clone that deno.json links. Without Compose, pass it by --build-context.
+COPY --chown=deno --from=synod ${list(["deno.json", "deno.lock", "package.json", inClone("./")])}
+RUN ${list(["deno", "install", "--config", inClone("deno.json")])}
+COPY --chown=deno --from=synod ${list(["src", inClone("src")])}
+COPY --chown=deno . .
+RUN ${list(["deno", "cache", "main.ts", inClone("src/**/*.ts")])}
+RUN chown -R deno . "$DENO_DIR"`,
+    run: ["deno", "run", "-A"],
+    evaluate: ["deno", "eval", "--no-config"],
+    build: `{ context: ., additional_contexts: { synod: ${JSON.stringify(clone.replaceAll("$", "$$$$"))} } }`,
+  }
+}
+
+const probe = "process.exit((await fetch('http://127.0.0.1:7200/ready?vote')).ok ? 0 : 1)"
+
+const dockerfile = ({ base, evaluate, install, run, user }: Image): string =>
+  `FROM ${base}
+WORKDIR ${workdir}
+${install}
+
+RUN install -d -m 700 -o ${user} -g ${user} /data
+USER ${user}:${user}
+VOLUME /data
+ENV SYNOD_DIRECTORY=/data/synod SYNOD_LISTEN=0.0.0.0
+EXPOSE 7100 7200
+# A node checks its whole disk before it serves.
+HEALTHCHECK --interval=10s --timeout=5s --start-period=10m \\
+  CMD ${list([...evaluate, probe])}
+ENTRYPOINT ${list([...run, "main.ts"])}
+CMD ["serve"]
+`
+
+const nodes = ["a", "b", "c"]
+
+/** Compose would take a volume named by one letter for a drive of Windows. */
+const service = (node: string, index: number): string =>
+  `  ${node}:
+    <<: *node
+    environment:
+      <<: *settings
+      SYNOD_NODE: ${node}
+    ports: ["127.0.0.1:${7200 + index}:7200"]
+    volumes: ["disk-${node}:/data"]
+`
+
+const compose = ({ build, run }: Image): string =>
+  `# Three nodes on one machine. README.md says how to start them.
+x-node: &node
+  build: ${build}
+  entrypoint: [sh, -c]
+  command:
+    - |
+      disk="$$EMPTY_VOLUME"
+      if [ -e "$$SYNOD_DIRECTORY/synod.db" ]; then disk=existing; fi
+      exec ${run.join(" ")} main.ts serve --disk "$$disk"
+  # As process 1, a node would miss a signal that comes while its program loads.
+  init: true
+  restart: unless-stopped
+  stop_grace_period: 1m
+  mem_limit: 2g
+  ulimits: { nofile: 65536 }
+
+x-settings: &settings
+  # new for the first start, and replaced after the loss of a volume. Otherwise a node refuses an empty one.
+  EMPTY_VOLUME: \${EMPTY_VOLUME:-existing}
+  SYNOD_MEMBERS: ${nodes.map((node) => `${node}=${node}:7100:7200`).join()}
+  SYNOD_SECRET: \${SYNOD_SECRET:?set it in .env, for example by openssl rand -hex 32}
+  SYNOD_TOKEN: \${SYNOD_TOKEN:?set it in .env, for example by openssl rand -hex 32}
+
+services:
+${nodes.map(service).join("")}
+volumes:
+${nodes.map((node) => `  disk-${node}: {}\n`).join("")}`
+
+/** The files that build the image and run three nodes of it, by their names. */
+export const filesOf = (image: Image): { readonly [name: string]: string } => ({
+  Dockerfile: dockerfile(image),
+  "compose.yaml": compose(image),
+})
+
+/** The file `.env`, with a new secret and token. */
+export const makeSecrets = (): string =>
+  ["SYNOD_SECRET", "SYNOD_TOKEN"].map((name) => `${name}=${randomBytes(32).toString("hex")}\n`).join("")
