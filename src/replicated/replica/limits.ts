@@ -53,6 +53,9 @@ export const maxRepliesLength: number = 2 ** 22
 /** The requests of a connection's open watches, together. A faulty node can connect too. */
 export const maxWatchesLength: number = 2 ** 24
 
+/** The watches and the waiting requests of all connections, with an allowance for each. */
+export const maxHeldLength: number = 2 ** 26
+
 /** The answers to the reads of one batch. Its bundles share that. All nodes need the same, or their answers differ. */
 export const maxReadLength: number = 2 ** 23
 

@@ -6,6 +6,7 @@
 import { Cause, Clock, Context, Effect, FiberSet, Layer, Metric, type Scope } from "effect"
 import { bindMetric, type Update } from "../../internal/bindMetric.ts"
 import { InFlight } from "../../internal/InFlight.ts"
+import { SharedRoom } from "../../internal/SharedRoom.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
@@ -25,6 +26,7 @@ import { riskOf } from "../wire/token.ts"
 import * as Transactions from "../wire/transactions.ts"
 import { isLast, isLive } from "../wire/watches.ts"
 import type { GuestConnection } from "./Guests.ts"
+import { maxFullSockets } from "./limits.ts"
 import { listen, type OperatorCheck } from "./listener.ts"
 import * as metrics from "./metrics.ts"
 import { type Flow, type Job, Scheduler } from "./Scheduler.ts"
@@ -55,6 +57,7 @@ export const make: (
       timers,
       clock,
       scheduler,
+      unread: new SharedRoom(maxFullSockets * settings.unsentBytes),
       replica: yield* Replica,
       count: {
         framesIn: bindMetric(metrics.frames("in"), context),
@@ -112,6 +115,8 @@ interface Dependencies {
   readonly replica: ReplicaService
   readonly count: Counters
   readonly scheduler: Scheduler
+  /** For the bytes that wait for their readers. */
+  readonly unread: SharedRoom
 }
 
 /** The metrics that each frame updates. */
@@ -134,6 +139,7 @@ class ClientSocket {
   private readonly open = new InFlight<number, Job | undefined>()
   /** Watches, and live queries that are answered. They may last for ever, so the replica limits them separately. */
   private readonly watches = new Set<number>()
+  private releaseUnread: (() => void) | undefined
   private readonly outbox: Outbox
   private readonly replica: ReturnType<ReplicaService["connect"]>
   private readonly connection: Connection
@@ -171,6 +177,7 @@ class ClientSocket {
       this.open.clear()
       this.watches.clear()
       heartbeat.stop()
+      this.releaseUnread?.()
       this.replica.close()
       this.guest?.end()
     })
@@ -259,7 +266,7 @@ class ClientSocket {
     const { connection, with: { count, settings: { unsentBytes } } } = this
     count.framesOut(1)
     count.bytesOut(frame.length)
-    const isCounted = frame.length >= longFrameLength || this.guest !== undefined
+    const isCounted = frame.length + connection.unsentBytes >= longFrameLength || this.guest !== undefined
     connection.send(frame, isCounted ? this.noteUnread : undefined)
     if (isCounted) this.noteUnread()
     if (connection.unsentBytes > unsentBytes) {
@@ -268,9 +275,18 @@ class ClientSocket {
   }
 
   private readonly noteUnread = (): void => {
-    this.with.scheduler.setUnread(this.flow, this.connection.unsentBytes)
-    this.guest?.keeps(this.flow.kept)
+    const { connection: { unsentBytes }, flow, with: { scheduler, unread } } = this
+    this.releaseUnread?.()
+    this.releaseUnread = unsentBytes > 0 && flow.isOpen ? unread.take(this, unsentBytes, this.onEvicted) : undefined
+    scheduler.setUnread(flow, unsentBytes)
+    this.guest?.keeps(flow.kept)
   }
+
+  private readonly onEvicted = (): void =>
+    this.close(
+      "Backlog",
+      "too much waits for all readers, and most for this one: connect again and continue from there",
+    )
 
   private close(end: "Malformed" | "TooFast" | "Backlog" | "Silent", problem: string): void {
     this.connection.close(new Closed({ end, problem }))

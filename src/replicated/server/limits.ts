@@ -43,6 +43,9 @@ export const bytesBesideBody: number = 64 * 2 ** 10
  */
 export const maxKeptLength = 67_108_864
 
+/** All WebSockets together may have so many times `unsentBytes` unread. Beyond that, the fullest are closed. */
+export const maxFullSockets = 16
+
 /** The unread HTTP answers of all clients together. Beyond that, the slowest readers are disconnected. */
 export const maxUnreadBytes: number = 64 * 2 ** 20
 

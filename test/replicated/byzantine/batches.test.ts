@@ -3,6 +3,7 @@ import { Clock, Effect, Fiber, Random, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { ReplicatedClient, ReplicatedService } from "../../../src/replicated/mod.ts"
 import type { Proposal } from "../../../src/replicated/replica/byzantine/Proposal.ts"
+import { maxHeldLength } from "../../../src/replicated/replica/limits.ts"
 import type { Response } from "../../../src/replicated/wire/messages.ts"
 import type { Bundle } from "../../../src/replicated/wire/signed.ts"
 import { KeyValue } from "../../../src/services/keyvalue/mod.ts"
@@ -134,6 +135,53 @@ it.effect("a primary that serves everybody but one client is replaced", () =>
     yield* Effect.forkScoped(Effect.provideService(busy, ReplicatedClient, yield* cluster.client))
     expect([yield* add(1000), cluster.view]).toEqual([1000, 1])
     expect(cluster.complaints[0]).toContain("does not order the requests of a client")
+  }))
+
+it.effect("a primary that serves nobody is replaced, although it has a stock of old ticks decided", () =>
+  inCluster(function* (cluster) {
+    const tick = yield* tickOf(cluster)
+    yield* Effect.sleep("20 seconds")
+    cluster.proposes = () => undefined
+    const decideOne = Effect.sync(() => (cluster.decided.push(tick), cluster.deliver()))
+    yield* Effect.forkScoped(Effect.forever(Effect.delay(decideOne, 100)))
+    expect([yield* add(1), cluster.view]).toEqual([1, 1])
+  }))
+
+/** A bundle of about this length. */
+const fillerOf = (key: string, length: number): Bundle =>
+  bundleOf(key, 1, [
+    { _tag: "Query", id: 1, service: "Counter", procedure: "Get", consistency: "stale", payload: "x".repeat(length) },
+  ])
+
+it.effect("a primary that serves only an accomplice, whose bundles keep the backups waiting, is replaced", () =>
+  inCluster(function* (cluster) {
+    cluster.proposes = () => undefined
+    const stock = Array.from({ length: 12 }, (_, index) => fillerOf(`eve-${index}`, 180_000))
+    const connections = [b, c, d].map((node) => cluster.replicas.get(node)!.connect(() => {}))
+    const submitToBackups = (bundle: Bundle) =>
+      connections.forEach((one) => one.request({ _tag: "Submit", id: 1, bundle }))
+    stock.slice(0, 4).forEach(submitToBackups)
+    yield* Effect.forkScoped(
+      Effect.forEach(stock.slice(4), (bundle, index) =>
+        Effect.flatMap(Effect.delay(tickOf(cluster), 1500), (tick) => {
+          submitToBackups(bundle)
+          return cluster.offer(holding(tick, stock[index]!))
+        })),
+    )
+    expect([yield* Effect.timeout(add(1), "5 seconds"), cluster.view]).toEqual([1, 1])
+  }))
+
+it.effect("connections share one limit of memory, and those that hold most give way", () =>
+  inCluster(function* (cluster) {
+    const ended: Array<string> = []
+    const watch = (name: string, nonce: string) =>
+      cluster.replicas.get(a)!.connect(({ _tag }) => _tag === "Unavailable" && ended.push(name))
+        .request({ _tag: "Watch", id: 1, service: "KeyValue", from: 1_000_000, nonce })
+    watch("modest", "1")
+    const long = "x".repeat(maxHeldLength / 8)
+    for (let count = 0; count < 9; count++) watch("greedy", long)
+    watch("modest", "2")
+    expect([ended, yield* add(1)]).toEqual([["greedy", "greedy"], 1])
   }))
 
 it.effect("a primary that withholds its ticks is replaced, and the lease ends", () =>

@@ -8,6 +8,7 @@
  * @module
  */
 import { Predicate } from "effect"
+import { SharedRoom } from "../../../internal/SharedRoom.ts"
 import type { Keys } from "../../../model/Keys.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { Key } from "../../machine/IdempotencyCache.ts"
@@ -209,14 +210,17 @@ const lengthOf = ({ bundle }: Verified): number => bundle.text.length + lengthPe
 
 interface Waiting {
   readonly verified: Verified
+  /** Since when its client has had no bundle applied, and when this one came. */
   readonly sinceMs: number
+  readonly cameMs: number
+  readonly release: () => void
 }
 
 /** Holds the latest bundle of each client, and the latest relay of each node. */
 export class Pool {
   /** By signer, the oldest first. */
   private readonly waiting = new Map<string, Waiting>()
-  private length = 0
+  private readonly room = new SharedRoom(maxPoolLength)
   /** Each node has room of its own. Otherwise a client could fill the primary's pool, and have the backups suspect it. */
   private readonly relayed = new Map<NodeId, ReadonlyArray<Verified>>()
   private readonly signers: Signers
@@ -229,36 +233,44 @@ export class Pool {
     return this.waiting.size === 0
   }
 
-  /** Adds a bundle, if there is room and it can still take effect. */
-  add(verified: Verified, nowMs: number): void {
+  /**
+   * Adds a bundle from a connection or a node, if it can still take effect. A client that tries again keeps its place.
+   * Otherwise a primary could starve it by keeping the line long.
+   */
+  add(verified: Verified, from: object | NodeId, nowMs: number): void {
     const { number, signer } = verified
-    if (this.signers.isSpent(verified) || number <= (this.waiting.get(signer)?.verified.number ?? -1)) return
-    this.delete(signer)
-    if (this.length + lengthOf(verified) > maxPoolLength) return
-    this.waiting.set(signer, { verified, sinceMs: nowMs })
-    this.length += lengthOf(verified)
+    const earlier = this.waiting.get(signer)
+    if (this.signers.isSpent(verified) || number <= (earlier?.verified.number ?? -1)) return
+    earlier?.release()
+    const release = this.room.take(from, lengthOf(verified), () => this.waiting.delete(signer))
+    this.waiting.set(signer, { verified, sinceMs: earlier?.sinceMs ?? nowMs, cameMs: nowMs, release })
   }
 
   /** Takes the bundles that a node relays, in place of its earlier ones. */
   relay(from: NodeId, bundles: ReadonlyArray<Verified>, nowMs: number): void {
     this.relayed.set(from, bundles)
-    for (const verified of bundles) this.add(verified, nowMs)
+    for (const verified of bundles) this.add(verified, from, nowMs)
   }
 
-  /** Call it after a bundle of this client has been applied. */
-  applied(signer: string): void {
+  /** Call it after a bundle of this client has been applied. It has had its turn, so a later one goes to the back. */
+  applied(signer: string, nowMs: number): void {
     const waiting = this.waiting.get(signer)
-    if (waiting !== undefined && this.signers.isSpent(waiting.verified)) this.delete(signer)
+    if (waiting === undefined) return
+    this.waiting.delete(signer)
+    if (this.signers.isSpent(waiting.verified)) waiting.release()
+    else this.waiting.set(signer, { ...waiting, sinceMs: nowMs })
   }
 
   /** Drops the bundles that are spent, and those that came before this time. A client that still waits has sent another. */
   sweep(beforeMs: number): void {
-    for (const [signer, { sinceMs, verified }] of this.waiting) {
-      if (sinceMs < beforeMs || this.signers.isSpent(verified)) this.delete(signer)
+    for (const [signer, { cameMs, release, verified }] of this.waiting) {
+      if (cameMs >= beforeMs && !this.signers.isSpent(verified)) continue
+      this.waiting.delete(signer)
+      release()
     }
   }
 
-  /** The bundles that came no later than this time, the oldest first. */
+  /** The bundles of the clients that have waited since this time, the oldest first. */
   *since(untilMs: number): Generator<Verified> {
     for (const { sinceMs, verified } of this.waiting.values()) {
       if (sinceMs > untilMs) return
@@ -279,12 +291,6 @@ export class Pool {
   /** Whether a relay waits for its turn. */
   get hasRelays(): boolean {
     return this.relayed.size > 0
-  }
-
-  private delete(signer: string): void {
-    const waiting = this.waiting.get(signer)
-    if (waiting !== undefined) this.length -= lengthOf(waiting.verified)
-    this.waiting.delete(signer)
   }
 }
 

@@ -6,6 +6,7 @@
  */
 import { Deferred, Effect, type Scope } from "effect"
 import { invariant } from "../../../internal/invariant.ts"
+import { SharedRoom } from "../../../internal/SharedRoom.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { type CommandCheck, type Dissent, ReplicatedLog } from "../../../protocols/ReplicatedLog.ts"
 import type { Batch } from "../../machine/Batch.ts"
@@ -18,6 +19,7 @@ import { Applier } from "../Applier.ts"
 import { Compactor } from "../Compactor.ts"
 import { type Core, Machine, makeCore, supervise } from "../core.ts"
 import * as Gauges from "../gauges.ts"
+import { maxHeldLength } from "../limits.ts"
 import { compileAll, InvalidReplica, type Options as ReplicaOptions, settle } from "../options.ts"
 import type { RunningReplica } from "../Replica.ts"
 import { makeStatus } from "../status.ts"
@@ -148,6 +150,7 @@ class Parts {
     const { bundles, core, earlyWatches, executor, onWaiting, options: { keys }, pool, replies, wallMs } = this
     return {
       ...{ ...core, keys, bundles, pool, replies, executor, earlyWatches, onWaiting, askStatus, wallMs },
+      room: new SharedRoom(maxHeldLength),
       soon: (task) => core.forkSoon(Effect.sync(task)),
       stopped: () => this.stopped,
     }
@@ -173,14 +176,14 @@ class Parts {
   }
 
   private readonly onApplied = (batch: Batch, evaluation: Evaluation | undefined): void => {
-    const { core: { backlogs, machine }, executor } = this
+    const { core: { backlogs, machine, nowMs }, executor } = this
     invariant(evaluation !== undefined, "the machine has ignored a batch that has seen all others")
     invariant(machine.commands !== undefined, "a machine whose peers may lie has stopped running commands")
     const isOld = batch.nowMs < this.wallMs() - oldMs
-    if (isOld) this.watchdog.reset()
+    if (isOld) this.watchdog.noteLag()
     backlogs.observe(machine.commands)
     for (const applied of executor.applied) {
-      this.pool.applied(applied.signer)
+      this.pool.applied(applied.signer, nowMs())
       this.primary.applied(applied.signer, applied.number)
       this.replies.applied(applied, isOld ? undefined : executor.responsesTo(applied, batch, evaluation.answers))
     }
@@ -194,7 +197,7 @@ class Parts {
   private readonly onRestored = (): void => {
     const { machine, watches } = this.core
     this.replies.restored()
-    this.watchdog.reset()
+    this.watchdog.noteLag()
     for (const [name, { history }] of machine.records) watches.replaced(name, history)
   }
 

@@ -145,6 +145,11 @@ const checksPerTimeout = 8
 /** A bundle is dropped after this many times the timeout. So one that other versions refuse causes few view changes. */
 const timeoutsPerBundle = 4
 
+/** How many checks per view a backup skips because it seems to lag. A faulty primary can make it seem so for ever. */
+const maxSkippedChecks = 2 * checksPerTimeout
+
+const shortestFirst = (one: Verified, other: Verified): number => one.bundle.text.length - other.bundle.text.length
+
 /**
  * A client may have sent its bundle to this node alone. So the node first relays it to all others, and blames the primary
  * only for a bundle that it has relayed. It counts checks rather than time, so a pause of its own blames nobody.
@@ -156,6 +161,9 @@ export class Watchdog {
   private relayChecks = 0
   private dueChecks = 0
   private overdueMs = Infinity
+  private relays = 0
+  private seemsToLag = false
+  private skippedChecks = 0
   private armedMs = Infinity
   private isStopped = false
   private cancel: () => void = () => {}
@@ -168,12 +176,13 @@ export class Watchdog {
   /** Notes whether this node follows the primary of a new view. */
   follow(follows: boolean): void {
     this.follows = follows
-    this.reset()
+    this.relayChecks = this.dueChecks = this.skippedChecks = 0
+    this.arm()
   }
 
-  /** Starts to count again, for example because this node lags behind the log. */
-  reset(): void {
-    this.relayChecks = this.dueChecks = 0
+  /** Notes a sign that this node lags behind the log, which may already hold what it waits for. */
+  noteLag(): void {
+    this.seemsToLag = true
     this.arm()
   }
 
@@ -198,17 +207,21 @@ export class Watchdog {
     this.armedMs = Infinity
     pool.sweep(nowMs() - timeoutsPerBundle * timeoutMs)
     this.relayed = this.follows ? this.relayed.filter((verified) => !signers.isSpent(verified)) : []
-    if (this.follows) {
+    if (this.seemsToLag && this.skippedChecks < maxSkippedChecks) this.skippedChecks++
+    else if (this.follows) {
       this.checkBundles()
       this.checkTime()
     }
+    this.seemsToLag = false
     this.arm()
   }
 
   private checkBundles(): void {
     const { nowMs, timeoutMs, pool, relay, suspect } = this.with
     if (this.relayed.length === 0) {
-      this.relayed = Proposal.fitting(pool.since(nowMs() - timeoutMs / checksPerTimeout), safeLength)
+      const waiting = Array.from(pool.since(nowMs() - timeoutMs / checksPerTimeout))
+      // Every other relay serves as many clients as it can, so that a few long bundles do not hide all the others.
+      this.relayed = Proposal.fitting(this.relays++ % 2 === 0 ? waiting : waiting.sort(shortestFirst), safeLength)
       this.relayChecks = 0
     }
     if (this.relayed.length === 0) return

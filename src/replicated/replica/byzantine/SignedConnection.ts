@@ -4,6 +4,7 @@
  *
  * @module
  */
+import type { SharedRoom } from "../../../internal/SharedRoom.ts"
 import type { ChangeHistory } from "../../machine/Changes.ts"
 import type { Connection } from "../../wire/Connection.ts"
 import { maxAheadMs, maxSharedFrameLength } from "../../wire/limits.ts"
@@ -32,6 +33,8 @@ export interface Dependencies extends SignedWatchDependencies, Pick<Core, "machi
   readonly pool: Pool
   readonly replies: Replies
   readonly executor: Executor
+  /** For the watches and the waiters of all connections. */
+  readonly room: SharedRoom
   /** The watches that wait for this replica to catch up. Each function begins one, or returns false. */
   readonly earlyWatches: Map<SignedWatch, () => boolean>
   /** Called after bundles have entered the pool. */
@@ -46,6 +49,11 @@ const needsKeys =
   "the nodes of this cluster may lie, and a client without their public keys would trust one of them: " +
   'give it the keys (option "keys"; synod: SYNOD_KEYS or --keys)'
 
+const noRoom = "the node's memory for watches and waiting requests is full, and this connection holds most of it"
+
+/** What a watch or a waiter counts besides its text. */
+const lengthPerRequest = 512
+
 /** The responses to a bundle that cannot enter the log. Its sound requests come again in another one. */
 const refusalOf = ({ problems, requests }: Verified): ReadonlyArray<messages.Response> =>
   requests.map(({ id }, index) => {
@@ -59,8 +67,8 @@ const refusalOf = ({ problems, requests }: Verified): ReadonlyArray<messages.Res
 export class SignedConnection implements Connection {
   private isClosed = false
   /** By signer. A client waits only for its latest bundle. */
-  private readonly waiters = new Map<string, Waiter>()
-  private readonly watches = new Map<number, SignedWatch>()
+  private readonly waiters = new Map<string, { readonly waiter: Waiter; readonly release: () => void }>()
+  private readonly watches = new Map<number, { readonly watch: SignedWatch; readonly release: () => void }>()
   private watchesLength = 0
   private readonly with: Dependencies
   private readonly respond: (response: messages.Response) => void
@@ -97,29 +105,34 @@ export class SignedConnection implements Connection {
   close(): void {
     this.isClosed = true
     for (const id of this.watches.keys()) this.unwatch(id)
-    for (const waiter of this.waiters.values()) this.with.replies.forget(waiter)
+    for (const signer of this.waiters.keys()) this.dismiss(signer)
   }
 
   private submit({ bundle, id }: Submit): void {
-    const { bundles, nowMs, onWaiting, pool, replies } = this.with
+    const { bundles, nowMs, onWaiting, pool, replies, room } = this.with
     const verified = bundles.verify(bundle)
     if (typeof verified === "string") return this.refuse(id, verified)
     const { key, number, signer } = verified
-    const respond = (response: messages.Response) => {
-      if (this.waiters.get(signer) === waiter) this.waiters.delete(signer)
-      this.respond(response)
+    const waiter: Waiter = { id, key, number, signer, respond: (response) => this.dismiss(signer, response) }
+    if (verified.problems.size > 0) {
+      return replies.send({ ...waiter, respond: this.respond }, JSON.stringify(refusalOf(verified)))
     }
-    const waiter: Waiter = { id, key, number, signer, respond }
-    if (verified.problems.size > 0) return replies.send(waiter, JSON.stringify(refusalOf(verified)))
-    const earlier = this.waiters.get(signer)
-    this.waiters.set(signer, waiter)
-    if (earlier !== undefined) {
-      replies.forget(earlier)
-      this.respond(messages.Unknown({ id: earlier.id }))
-    }
+    this.dismiss(signer)
+    const release = room.take(this, key.length + lengthPerRequest, () => this.dismiss(signer))
+    this.waiters.set(signer, { waiter, release })
     replies.await(waiter)
-    pool.add(verified, nowMs())
+    pool.add(verified, this, nowMs())
     onWaiting()
+  }
+
+  /** Ends the wait of a client, if it waits. Without a response, the outcome of its bundle is unknown. */
+  private dismiss(signer: string, response?: Attested): void {
+    const held = this.waiters.get(signer)
+    if (held === undefined) return
+    this.waiters.delete(signer)
+    held.release()
+    this.with.replies.forget(held.waiter)
+    this.respond(response ?? messages.Unknown({ id: held.waiter.id }))
   }
 
   private relay({ bundles, from, id, signature }: Relay): void {
@@ -158,14 +171,20 @@ export class SignedConnection implements Connection {
       return this.refuse(id, "the topics of this connection's watches are too long: end some, or use another client")
     }
     this.watchesLength += watch.requestLength
-    this.watches.set(id, watch)
+    const release = this.with.room.take(this, watch.requestLength + lengthPerRequest, () => {
+      this.unwatch(id)
+      this.respond(messages.Unavailable({ id, why: noRoom }))
+    })
+    this.watches.set(id, { watch, release })
     const begin = () => watch.begin(this.with.machine.recordOf(instance.service.name).history)
     if (!begin()) this.with.earlyWatches.set(watch, begin)
   }
 
   private unwatch(id: number): void {
-    const watch = this.watches.get(id)
-    if (watch === undefined) return
+    const held = this.watches.get(id)
+    if (held === undefined) return
+    const { release, watch } = held
+    release()
     this.watches.delete(id)
     this.watchesLength -= watch.requestLength
     this.with.earlyWatches.delete(watch)
