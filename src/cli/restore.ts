@@ -345,8 +345,10 @@ export const recover = Effect.fnUntraced(function* ({ isAgreed, ...options }: Re
     })
   }
   yield* create({ cluster, directory, node }, prepared)
+  const known = yield* Protocols.including(yield* Logs)
+  const views = Protocols.needsViewService(known, protocol) ? " --view-service ADDRESSES" : ""
   yield* Console.error(
     `Start it alone, and then add members:\n  synod serve --cluster ${cluster} --node ${node} --directory ${directory} ` +
-      `--protocol ${protocol} --members ${node}=HOST:PEER-PORT:CLIENT-PORT`,
+      `--protocol ${protocol}${views} --members ${node}=HOST:PEER-PORT:CLIENT-PORT`,
   )
 })
