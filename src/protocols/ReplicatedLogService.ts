@@ -233,6 +233,11 @@ export interface ReplicatedLogService extends TypedReplicatedLog<Schema.Json> {
   readonly follow: (from: Slot, take: Take) => Effect.Effect<never, NodeFailed | Compacted>
   /** Like `resign`, with the member that should lead next. A protocol that cannot choose its leader takes any. */
   readonly handOver?: (to: NodeId) => Effect.Effect<void>
+  /**
+   * Tells a leader that waits for every member to go on without this one, which must then stop. Returns when a new
+   * leadership begins, or after 0.3 seconds.
+   */
+  readonly leave?: Effect.Effect<void>
   /** Set if `propose` returns before the command is safe, so that a fail-over may lose it. Replicated services refuse such a log. */
   readonly acksEarly?: boolean
   /** Set if the log tolerates Byzantine members. */

@@ -61,12 +61,17 @@ const logLeaders = Effect.fnUntraced(function* ({ node }: Checked) {
 const supervise = Effect.fnUntraced(function* (settings: Checked, protocols: Protocols.Protocols) {
   const { failure } = yield* Replica
   const { book, conflict, noteViolation } = yield* NodeIdentity
-  const { leader, resign } = yield* ReplicatedLog
+  const { leader, leave = Effect.void, resign } = yield* ReplicatedLog
   // A leader that is stopped hands over before it disconnects its clients.
   const handOver = Effect.gen(function* () {
     const { members, protocol } = book.view
-    if (!protocols.some(({ handOver, name }) => name === protocol && handOver)) return
-    if (members.length === 1 || !Option.contains(yield* leader, settings.node)) return
+    const claims = protocols.find(({ name }) => name === protocol)
+    if (claims?.handOver !== true || members.length === 1) return
+    if (!Option.contains(yield* leader, settings.node)) {
+      // Such a leader would wait for this node until it takes it for dead.
+      if (claims.nodesThatMayFail(Math.max(members.length, 3)) === 0) yield* leave
+      return
+    }
     // Logging fails if the terminal has been closed.
     yield* Effect.ignoreCause(Effect.logInfo("stops, and hands over to another leader"))
     yield* resign

@@ -56,6 +56,43 @@ it.effect.each([["the members", {}], ["a view service", { viewService }]] as con
     })),
 )
 
+const leave = Effect.flatMap(ReplicatedLog, ({ leave }) => Effect.flatten(Effect.fromNullishOr(leave)))
+
+it.effect.each([["the members", {}], ["a view service", { viewService }]] as const)(
+  "with views from %s, no write waits for a backup that has left and stopped",
+  ([, settings]) =>
+    simulate(Effect.gen(function* () {
+      const { on, put, restart, site, status } = yield* machines({ ...group("abc", settings), v })
+      const primary = `${(yield* status("a")).leader}`
+      const backup = primary === "c" ? "b" : "c"
+      yield* on(backup)(leave)
+      expect((yield* status(primary)).reign).not.toContain(`backup ${backup}`)
+      yield* site.crash(id(backup))
+      const [took] = yield* Effect.timed(put(primary, "after"))
+      expect(Duration.toMillis(took)).toBeLessThan(50)
+      yield* restart(backup)
+      expect((yield* status(primary)).reign).toContain(`backup ${backup}`)
+    })),
+)
+
+it.effect("backups that leave together do not vote for a view with a single copy", () =>
+  simulate(Effect.gen(function* () {
+    const { on, status } = yield* machines(group("abc"))
+    yield* Effect.forEach("bc", (backup) => on(backup)(leave), { concurrency: 2 })
+    expect((yield* status("a")).reign).toContain("backup")
+  })))
+
+it.effect("a primary that has lost the only copy is not told to have itself replaced", () =>
+  simulate(Effect.gen(function* () {
+    const { restart, site, status } = yield* machines({ ...group("ab", { viewService }), v })
+    const [primary, backup] = (yield* status("a")).leader === "a" ? ["a", "b"] as const : ["b", "a"] as const
+    yield* Effect.andThen(site.crash(id(backup)), Effect.sleep("2 seconds"))
+    yield* Effect.all([site.loseDisk(id(primary)), restart(backup), restart(primary)])
+    const warnings = (yield* status(primary)).warnings.join()
+    expect(warnings).toContain("put it back, or see synod members recover")
+    expect(warnings).not.toContain("members replace")
+  })))
+
 it.effect("the status names the backups, and warns of a primary without one", () =>
   simulate(Effect.gen(function* () {
     const { site, status } = yield* machines({ ...group("ab", { viewService }), v })
@@ -113,6 +150,7 @@ it.effect("with a view service, two nodes survive the loss of one with its disk,
     yield* site.loseDisk(id(lost))
     yield* put(survivor, "after")
     yield* restart(lost)
+    expect((yield* status(lost)).warnings.join()).toContain("members replace")
     const replace = { _tag: "Replace", old: id(lost), node: id(lost), address: addressOf(lost) } as const
     yield* Effect.provide(Stream.runDrain(Members.progress(replace)), client(survivor))
     yield* Effect.sleep("1 second")

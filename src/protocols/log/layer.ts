@@ -371,8 +371,10 @@ const serviceOf = (
     Effect.suspend(() => {
       if (isAlone()) return Effect.void
       client.send(replica.name, "", request)
-      const next = Stream.runHead(Stream.filter(feed.leaderChanges, (leader) => isOther(leader, self)))
-      return Effect.asVoid(Effect.timeoutOption(Effect.ignore(next), resignTimeout))
+      const next = request.leaves === true
+        ? Stream.drop(feed.leaderChanges, 1)
+        : Stream.filter(feed.leaderChanges, (leader) => isOther(leader, self))
+      return Effect.asVoid(Effect.timeoutOption(Effect.ignore(Stream.runHead(next)), resignTimeout))
     })
   return {
     propose,
@@ -388,6 +390,7 @@ const serviceOf = (
     leaderChanges: feed.leaderChanges,
     resign: resign(Resign({})),
     handOver: (to) => resign(Resign({ to })),
+    leave: resign(Resign({ leaves: true })),
   }
 }
 

@@ -39,6 +39,8 @@ export type Suspect = typeof Suspect.Type
 export const Resign = Message.make("Resign", {
   /** The successor that the node would prefer. */
   to: Schema.optionalKey(NodeId),
+  /** Set if the node does not lead, and stops. A leader that waits for every member should go on without it. */
+  leaves: Schema.optionalKey(Schema.Boolean),
 })
 export type Resign = typeof Resign.Type
 

@@ -79,7 +79,8 @@ function* propose(state: MemberState, ping: Ping, context: StepContext, parts: P
     const founds = context.self.node === context.members[0] && !parts.options.rejoin
     return founds ? yield* enter(state, next, context, parts) : state
   }
-  if (!hearsMajority(state)) return state
+  // Members that leave still vote, but must not leave a single copy behind.
+  if (!hearsMajority(state) || (next.backups.length === 0 && roster.some((one) => one.ping.leaves))) return state
   return { ...state, decree: yield* Decree.handle(decree, view, Decree.proposal(next), context) }
 }
 

@@ -8,7 +8,16 @@ import { violated } from "../../internal/invariant.ts"
 import type { Ballot } from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import { Slot } from "../../model/Slot.ts"
-import { become, broadcast, broadcastToPeers, randomInt, reply, send, setTimer } from "../../role/Command.ts"
+import {
+  become,
+  broadcast,
+  broadcastToPeers,
+  cancelTimer,
+  randomInt,
+  reply,
+  send,
+  setTimer,
+} from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
 import * as Role from "../../role/Role.ts"
 import type { Program, StepContext } from "../../role/Step.ts"
@@ -271,6 +280,16 @@ function* resign(
   return yield* ping(waiting, context, pings, { leaves: true })
 }
 
+/** A backup that stops says so in its last ping. It still answers the primary, so no write waits for the next view. */
+function* leave(
+  state: ServerState,
+  context: StepContext,
+  pings: PingTarget,
+): Program<ServerState, Common | Own | Answer, typeof timers[number], Event> {
+  yield* cancelTimer("Ping")
+  return yield* ping(state, context, pings, { leaves: true })
+}
+
 /** A server that pings the view service, all members, or a role around it. */
 export const makeServer = (
   options: ServerOptions,
@@ -301,6 +320,7 @@ export const makeServer = (
       Part: fromPrimary(takePart, rules),
       Appended: Role.ignore,
       Ping: Role.ignore,
+      Resign: (state, { leaves }, context) => leaves === true ? leave(state, context, pings) : Role.ignore(state),
       NewView: (state, { view }, context) => enter(state, view, context, rules),
       StartView: (state, message, context) => started(state, message, context, rules),
       WrongView: (state, message, context) => refused(state, message, context, rules),

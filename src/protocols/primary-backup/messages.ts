@@ -22,7 +22,7 @@ export const Ping = Message.make("Ping", {
   viewstamp: Viewstamp,
   /** Whether it serves as primary. A primary that restarts or steps down never serves in that view again. */
   serves: Schema.Boolean,
-  /** Set by a primary that hands over, and may be about to stop. The next view does without it. */
+  /** Set by a primary that hands over, and by a backup that stops. The next view does without it. */
   leaves: Schema.optionalKey(Schema.Boolean),
 })
 export type Ping = typeof Ping.Type

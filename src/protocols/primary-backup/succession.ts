@@ -26,6 +26,7 @@ export const nextView = (view: View, ping: Ping, roster: Roster, wanted: number)
   // state. So no view is left before it is acknowledged, and no backup is promoted while it copies.
   const isInStep = ({ viewstamp }: Ping) => viewstamp.view === view.number
   if (!isInStep(ping)) return undefined
+  if (ping.leaves === true && !isSame(ping.server, view.primary)) return undefined
   if (view.primary === null) return { number: 1, primary: ping.server, backups: [] }
 
   const alive = roster.map((one) => one.ping)
@@ -37,7 +38,7 @@ export const nextView = (view: View, ping: Ping, roster: Roster, wanted: number)
   // Without such a backup, the group waits until the primary is back.
   const [successor] = [
     ...primary.filter((last) => last.serves || !isInStep(last)),
-    ...backups.filter(isInStep).toSorted(highestFirst),
+    ...backups.filter((last) => isInStep(last) && last.leaves !== true).toSorted(highestFirst),
     ...primary,
   ]
   if (successor === undefined || !isSame(successor.server, ping.server)) return undefined

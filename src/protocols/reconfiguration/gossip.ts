@@ -55,7 +55,7 @@ export function* report(state: State, poll: Poll, context: StepContext, setup: S
   }
   const copied = incoming && Math.floor(100 * Image.arrived(state) / incoming.image.length)
   const votes = whole && mode._tag !== "Standby"
-  const own = { view: view.number, chosen, disk, votes, address: setup.address, copied }
+  const own = { view: view.number, chosen, disk, votes, leads: mode._tag === "Leader", address: setup.address, copied }
   yield* send(poll.client, Report({ nonce: poll.nonce, ...own, ...uncommon(setup) }))
   return state
 }

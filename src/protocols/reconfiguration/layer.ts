@@ -13,7 +13,6 @@ import type { Slot } from "../../model/Slot.ts"
 import * as View from "../../model/View.ts"
 import type { Network } from "../../network/Network.ts"
 import * as Message from "../../role/Message.ts"
-import type { InvalidNode } from "../../runtime/Node.ts"
 import { Storage } from "../../storage/Storage.ts"
 import * as LogLayer from "../log/layer.ts"
 import { Notice } from "../log/Notice.ts"
@@ -67,6 +66,10 @@ const sidelined = ({ address, id, protocols }: Options, { members, protocol }: V
         `If they cannot serve without ${id}, see synod members recover --help`)
 }
 
+const stranded = (id: NodeId): string =>
+  `${id} has lost its disk. All other members run, and none leads. If this lasts, they cannot go on without that disk: ` +
+  "put it back, or see synod members recover --help"
+
 /** Follows the events of a replica: which view it is in, and what its operator should know. */
 class ViewTracker {
   view: View.View
@@ -109,10 +112,21 @@ class ViewTracker {
     return { ...status, reign: notice?.text ?? status.reign, votes }
   }
 
-  warningsWith(outside: string | undefined): ReadonlyArray<string> {
+  /** `outside` is a warning about something outside the node. That may be why nobody leads. */
+  warningsWith(
+    outside: string | undefined,
+    survey: Effect.Effect<Option.Option<Survey>>,
+  ): Effect.Effect<ReadonlyArray<string>> {
     const { isSidelined, notice, options, view } = this
-    const warnings = [isSidelined ? sidelined(options, view) : undefined, notice?.warning, outside]
-    return warnings.filter((one) => one !== undefined)
+    const others = [notice?.warning, outside].filter((one) => one !== undefined)
+    if (!isSidelined) return Effect.succeed(others)
+    const { nodesThatMayFail } = protocolOf({ protocols: knownTo(options) }, view.protocol)
+    const mayBeNeeded = outside === undefined && nodesThatMayFail(view.members.length) === 0
+    const hasNoLeader = ({ reports }: Survey) => view.members.every(({ node }) => reports.get(node)?.leads === false)
+    return Effect.map(
+      mayBeNeeded ? survey : Effect.succeedNone,
+      (found) => [Option.exists(found, hasNoLeader) ? stranded(options.id) : sidelined(options, view), ...others],
+    )
   }
 }
 
@@ -159,8 +173,14 @@ export const make: (
         protocolOf({ protocols: known }, tracker.view.protocol).handOver ? log.resign : Effect.void
       ),
     }
-    const views = yield* serveChanges(running, { current, changes }, known, { objectionTo, obstacleOf })
-    const warnings = Effect.map(Effect.andThen(current, warning), (outside) => tracker.warningsWith(outside))
+    const survey = yield* makeSurvey(running, { current, changes }, known)
+    const views = yield* serveChanges(running, { current, changes }, survey, { objectionTo, obstacleOf })
+    // A status must not wait for members that are down.
+    const briefSurvey = Effect.timeoutOption(survey, settings.heartbeatMs)
+    const warnings = Effect.flatMap(
+      Effect.andThen(current, warning),
+      (outside) => tracker.warningsWith(outside, briefSurvey),
+    )
     return Context.make(ReplicatedLog, joined).pipe(Context.add(Views, { ...views, warnings }))
   })
 
@@ -244,12 +264,11 @@ const toleranceOf = (survey: Survey): Pick<Roster, "tolerance"> => {
 const serveChanges: (
   running: LogLayer.Running,
   views: Followed,
-  protocols: Survey["protocols"],
+  survey: Effect.Effect<Survey>,
   checks: Checks,
-) => Effect.Effect<ViewsService, InvalidNode, Scope.Scope> = Effect.fnUntraced(
-  function* (running, views, protocols, checks) {
+) => Effect.Effect<ViewsService, never, Scope.Scope> = Effect.fnUntraced(
+  function* (running, views, survey, checks) {
     const { log, node, settings } = running
-    const survey = yield* makeSurvey(running, views, protocols)
     const waitMs = settings.electionTimeout.minMs
 
     /** Proposes a view. Whatever becomes of the proposal, the next survey shows it. */

@@ -84,6 +84,8 @@ export const Report = Message.make("Report", {
   chosen: Slot,
   disk: Schema.Natural,
   votes: Schema.Boolean,
+  /** Older versions do not say. */
+  leads: Schema.optionalKey(Schema.Boolean),
   /** The address at which the node runs, by its own settings. */
   address: Schema.String,
   /** How much of a snapshot the node has copied, in percent; `null` unless it is copying one. */
