@@ -3,10 +3,11 @@
  *
  * @module
  */
-import { Effect, Option, Schema } from "effect"
+import { Effect, Option, Record, Schema } from "effect"
 import { counted } from "../internal/counted.ts"
 import { write } from "../internal/files.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
+import { defaultGuidedStates } from "../testing/explore/limits.ts"
 import { type Counterexample, draw, Explore, Report } from "../testing/explore/mod.ts"
 import * as Stepper from "../testing/stepper/Stepper.ts"
 import { allWorlds, NotExplorable } from "../testing/worlds/standard/standardWorlds.ts"
@@ -27,7 +28,9 @@ export interface Selection {
 
 /** What to explore, and how far. */
 export interface Options extends Selection {
-  readonly maxStates: number
+  readonly search: "exhaustive" | "guided"
+  readonly seed: Option.Option<number>
+  readonly maxStates: Option.Option<number>
   readonly trace: Option.Option<string>
 }
 
@@ -98,23 +101,31 @@ const caveatsOf = ({ ignored, world: { leftOut } }: Selected): ReadonlyArray<str
   ...ignored.length === 0 ? [] : [`This world ignores ${ignored.join(" and ")}.`],
 ]
 
+/** The options of the library for these flags. */
+const searchOf = ({ maxStates, search, seed }: Options): Explore.Options & { readonly maxStates: number } => ({
+  search,
+  ...Option.isSome(seed) && { seed: seed.value },
+  maxStates: Option.getOrElse(maxStates, () => search === "guided" ? defaultGuidedStates : 5_000_000),
+})
+
 /** The report on a world. If no run goes on after a restart, that is a goal which it has not reached. */
-const reportOn = Effect.fnUntraced(function* ({ protocol, world }: Selected, maxStates: number) {
-  const report = yield* Explore.check({ ...world, name: `${protocol}, ${world.name}` }, { maxStates })
+const reportOn = Effect.fnUntraced(function* ({ protocol, world }: Selected, search: Explore.Options) {
+  const report = yield* Explore.check({ ...world, name: `${protocol}, ${world.name}` }, search)
   if (report.verdict !== "holds" || world.resumption === undefined) return report
-  const { bound, unreached, verdict } = yield* Explore.check(world.resumption, { maxStates })
+  const { bound, unreached, verdict } = yield* Explore.check(world.resumption, search)
   return { ...report, bound, unreached, verdict }
 })
 
-const check = Effect.fnUntraced(function* (selected: Selected, maxStates: number) {
+const check = Effect.fnUntraced(function* (selected: Selected, search: Explore.Options) {
   const { ignored, protocol, world } = selected
-  const report = yield* reportOn(selected, maxStates)
+  const report = yield* reportOn(selected, search)
   const isTooSmall = report.verdict === "violated" && report.counterexamples.length === 0 && world.untilReached !== true
   const verdict: Verdict = isTooSmall ? "too small" : report.verdict
   const [usual, ...figures] = Report.format(report).split("\n")
   const goals = report.unreached.map((goal) => `"${goal}"`).join(" or ")
   const title = isTooSmall ? `${report.model}: too small to reach ${goals}, so it proves little` : usual
-  const properties = [...world.properties, ...world.resumption?.properties ?? []].map(({ name }) => name)
+  const models = world.resumption === undefined || search.search === "guided" ? [world] : [world, world.resumption]
+  const properties = models.flatMap(({ properties }) => properties.map(({ name }) => name))
   yield* print(
     {
       protocol,
@@ -144,40 +155,66 @@ const adviceOn = Effect.fnUntraced(function* (counterexample: Counterexample | u
 })
 
 const cures = {
-  "not exhausted": "Raise --max-states, or lower --nodes, --commands or --crashes.",
+  "not exhausted": "Raise --max-states, or lower --nodes, --commands or --crashes. Or try --search guided.",
   "too small": "Simulate the protocol, or write a world of your own.",
+}
+
+/** A guided search takes the endless worlds, or any one by name. */
+const offerFor = ({ search, world }: Options): Offer => ({ endless = [], free, standard }) =>
+  search === "exhaustive" ? standard : [...endless, free, ...Option.isSome(world) ? standard : []]
+
+/** The flags that repeat the guided search of one world. */
+const flagsToRepeat = ({ protocol, world }: Selected, options: Options, { seed }: Report.Guided): string => {
+  const { commands, crashes, maxStates, nodes } = options
+  const given = Record.getSomes({ nodes, commands, crashes, "max-states": maxStates })
+  return Object.entries({ search: "guided", protocol, world: world.name, seed, ...given })
+    .map(([flag, value]) => `--${flag} ${value}`)
+    .join(" ")
 }
 
 /** Explores one world after the other, up to the first violation. Returns the verdict on all of them. */
 export const explore = Effect.fnUntraced(function* (options: Options) {
-  const selected = yield* select(options, ({ standard }) => standard)
+  const selected = yield* select(options, offerFor(options))
   const unproven: Array<{ readonly model: string; readonly verdict: keyof typeof cures }> = []
-  const end = (verdict: Verdict, explored: number, ...lines: ReadonlyArray<string>) =>
-    Effect.as(print({ verdict, worlds: selected.length, explored, unproven }, lines.join("\n")), verdict)
+  const end = (verdict: Verdict, explored: number, lines: ReadonlyArray<string>, repeat?: string) =>
+    Effect.as(
+      print(
+        { verdict, worlds: selected.length, explored, unproven, ...repeat !== undefined && { repeat } },
+        lines.join("\n"),
+      ),
+      verdict,
+    )
   for (const [i, one] of selected.entries()) {
-    const { counterexamples, model, verdict } = yield* check(one, options.maxStates)
+    const { counterexamples, guided, model, verdict } = yield* check(one, searchOf(options))
     if (verdict === "violated") {
       const left = selected.length - i - 1
       const rest = left === 0 ? "" : ` That leaves ${counted(left, "world")} unexplored.`
       const advice = yield* adviceOn(counterexamples[0], options.trace)
-      return yield* end(verdict, i + 1, `Violated in ${model}.${rest}`, advice)
+      const repeat = guided && `explore ${flagsToRepeat(one, options, guided)}`
+      const again = repeat === undefined ? [] : [`To find it again, run this program with: ${repeat}`]
+      return yield* end(verdict, i + 1, [`Violated in ${model}.${rest}`, ...again, advice], repeat)
     }
     if (verdict !== "holds") unproven.push({ model, verdict })
   }
+  if (options.search === "guided") {
+    return yield* end("not exhausted", selected.length, [
+      `No violation was found in ${counted(selected.length, "world")}, but a guided search proves nothing.`,
+      "To search further, raise --max-states or choose another --seed.",
+    ])
+  }
   const [first] = unproven
   return yield* first === undefined
-    ? end("holds", selected.length, `Every property holds in ${counted(selected.length, "world")}.`)
-    : end(
-      first.verdict,
-      selected.length,
+    ? end("holds", selected.length, [`Every property holds in ${counted(selected.length, "world")}.`])
+    : end(first.verdict, selected.length, [
       "No violation was found, but these worlds are not proven:",
       ...unproven.map(({ model, verdict }) => `  ${model}: ${verdict}. ${cures[verdict]}`),
-    )
+    ])
 })
 
 /** Serves the page on which a reader steps through the worlds, until it is interrupted. */
-export const serve = Effect.fnUntraced(function* ({ maxStates, ...selection }: Options, port: Option.Option<number>) {
-  const worlds = (yield* select(selection, ({ free, standard }) => [free, ...standard])).map((one) => ({
+export const serve = Effect.fnUntraced(function* (options: Options, port: Option.Option<number>) {
+  const { maxStates } = searchOf(options)
+  const worlds = (yield* select(options, ({ free, standard }) => [free, ...standard])).map((one) => ({
     ...one.world,
     name: `${one.protocol}, ${one.world.name}`,
     about: [one.world.about, ...caveatsOf(one)].join(" "),

@@ -50,6 +50,7 @@ export { offer as offerPicture, printReport } from "./pictures/mod.ts"
 export * as Stepper from "./stepper/Stepper.ts"
 export {
   CommitWorlds,
+  endlessWorlds,
   FailureDetectorWorlds,
   MultiPaxosWorlds,
   NotExplorable,

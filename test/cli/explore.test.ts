@@ -109,6 +109,41 @@ it.effect("a world says which of the given flags it ignores", () =>
     )
   }))
 
+it.effect("a guided search prints the flags that find its violation again, and draws it", () =>
+  Effect.gen(function* () {
+    const files = yield* FileSystem.FileSystem
+    const file = `${yield* files.makeTempDirectoryScoped()}/found.json`
+    const first = yield* explore([careless], "--search", "guided", "--seed", "7", "--commands", "1", "--trace", file)
+    const flags = "--search guided --protocol careless --world elections --seed 7 --commands 1"
+    expect(first).toMatchObject({ code: 1, out: expect.stringContaining(`with: explore ${flags}\n`) })
+    expect((yield* Trace.decode(yield* files.readFileString(file))).verdict?.title).toContain("durability")
+    const { out } = yield* explore([careless], ...flags.split(" "))
+    const transcripts = out.match(/is violated after .*?Violated in/gs)
+    expect(transcripts).toEqual([expect.any(String), transcripts?.[0]])
+  }).pipe(Effect.provide(platform)))
+
+it.effect("a guided search that finds nothing proves nothing, and says what it has reached", () =>
+  Effect.gen(function* () {
+    const flags = ["--search", "guided", "--max-states", "200"]
+    const json = yield* explore([mine], ...flags, "--json")
+    const verdict = "not exhausted"
+    expect(json.out.split("\n").map((line) => JSON.parse(line))).toMatchObject([
+      ...["elections", "mixed", "free"].map((world) => ({ world, verdict, states: 200, guided: { seed: 0 } })),
+      { verdict, worlds: 3, unproven: { length: 3 } },
+    ])
+    const { code, out } = yield* explore([mine], ...flags, "--world", "timers")
+    expect(out).toContain("  reached: a command is decided")
+    expect(out).toContain("No violation was found in 1 world, but a guided search proves nothing.")
+    expect(code).toBe(2)
+  }))
+
+it.each([
+  [["--seed", "1"], "--seed needs --search guided"],
+  [["--search", "guided", "--serve"], "Leave out --search guided"],
+])("the flags %j do not go together", async (args, problem) => {
+  expect((await command("explore", "--protocol", "raft", ...args)).err).toContain(problem)
+})
+
 it.each([
   [[], "choose a protocol with --protocol: paxos, multi-paxos"],
   [["--protocol", "zab"], 'this program has no protocol "zab"'],

@@ -75,9 +75,9 @@ export const rooms: ReadonlyArray<Room> = [
   room("serve", [...services, ...protocols, "trace", "internal"]),
   room("testing/checking", ["model"], { pure: true }),
   room("testing/faults", ["replicated/wire", "model"], { pure: true }),
-  room("status line", [], { files: /^src\/testing\/explore\/terminal\.ts$/ }),
   room("testing/search", ["testing/faults", "model"], { pure: true }),
-  room("testing/explore", ["status line", "trace", "role", "model"], { pure: true }),
+  room("status line", [], { files: /^src\/testing\/explore\/terminal\.ts$/ }),
+  room("testing/explore", ["status line", "testing/search", "testing/faults", "trace", "role", "model"], { pure: true }),
   room("testing/pictures", ["testing/explore", "trace"]),
   room("testing/stepper", ["testing/explore", "trace", "network", "encodings"]),
   room("testing/worlds", [

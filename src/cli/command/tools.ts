@@ -127,7 +127,20 @@ export const exploreCommand = Command.make(
       Flag.optional,
     ),
     crashes: integer("crashes", "COUNT", "How often a node may crash and restart (default: 1)").pipe(Flag.optional),
-    maxStates: countOr(5_000_000, "max-states", "COUNT", "Give up a world after this many states"),
+    search: Flag.Literals("search", ["exhaustive", "guided"]).pipe(
+      Flag.withMetavar("KIND"),
+      Flag.withDescription(
+        "A guided search finds deep bugs in endless worlds, and proves nothing (default: exhaustive)",
+      ),
+      Flag.withDefault("exhaustive"),
+    ),
+    seed: integer("seed", "SEED", withDefaultText("With --search guided: the seed of its runs", 0)).pipe(Flag.optional),
+    maxStates: count(
+      "max-states",
+      "COUNT",
+      "Give up a world after this many states (default: 5000000, or 200000 if guided)",
+    )
+      .pipe(Flag.optional),
     trace: text("trace", "FILE", "Where to write the steps to a violation, for synod trace").pipe(Flag.optional),
     serve: boolean("serve", "Serve a page on which you choose each step, instead of checking every behaviour"),
     port: integer("port", "PORT", "With --serve: the port on 127.0.0.1, or 0 for any free one (default: 7300)").pipe(
@@ -139,6 +152,12 @@ export const exploreCommand = Command.make(
     if (!serve && Option.isSome(port)) return yield* usageError("synod explore", "--port needs --serve")
     if (serve && Option.isSome(options.trace)) {
       return yield* usageError("synod explore", "--serve writes no trace. Leave out --trace, and share the page's link")
+    }
+    if (options.search !== "guided" && Option.isSome(options.seed)) {
+      return yield* usageError("synod explore", "--seed needs --search guided")
+    }
+    if (options.search === "guided" && serve) {
+      return yield* usageError("synod explore", "--serve lets you choose each step. Leave out --search guided")
     }
     const Explore = yield* runCommand(Modules.explore)
     if (serve) return yield* runCommand(Explore.serve(options, port))

@@ -10,13 +10,13 @@ import * as Transcript from "./Transcript.ts"
 export interface Progress {
   /** The model's name. */
   readonly model: string
-  /** The distinct states found; with symmetry, only representatives. */
+  /** The distinct states found; with symmetry, only representatives. A guided search counts every visit. */
   readonly states: number
   /** The transitions found, including those to known states. Steps that change nothing do not count. */
   readonly transitions: number
   /** The number of transitions from a start to the states that are being explored. */
   readonly depth: number
-  /** The states that were found but not yet explored. */
+  /** The states that were found but not yet explored. In a guided search, those from which it branches off. */
   readonly frontier: number
   /** Milliseconds since the start. */
   readonly elapsedMs: number
@@ -36,12 +36,26 @@ export interface Growth {
   readonly latest: string
 }
 
+/** What a guided search has reached. */
+export interface Guided {
+  /** The seed that repeats it. */
+  readonly seed: number
+  /** How many runs it has drawn. Most branch off from an earlier one. */
+  readonly runs: number
+  /** How many ways it has seen in which the roles stand to each other, such as who has the higher ballot. */
+  readonly abstractStates: number
+  /** The value of `states` when it found the last of those. If that is near the end, a longer search finds more. */
+  readonly lastNewAt: number
+  /** The `sometimes` properties that held in some state. */
+  readonly reached: ReadonlyArray<string>
+}
+
 /** The result of an exploration. */
 export interface Report extends Progress {
   /**
    * - `"holds"`: every behaviour was explored and every property holds.
    * - `"violated"`: a counterexample was found, or a `sometimes` property holds in no reachable state.
-   * - `"not exhausted"`: a bound was reached before either, so nothing is proved.
+   * - `"not exhausted"`: a bound was reached before either, or the search was guided, so nothing is proved.
    */
   readonly verdict: "holds" | "violated" | "not exhausted"
   /** The bound that was reached, if any. */
@@ -63,15 +77,18 @@ export interface Report extends Progress {
    * they could.
    */
   readonly unreached: ReadonlyArray<string>
-  /** A counterexample for each broken property. That of an invariant is a shortest one. */
+  /** A counterexample for each broken property. That of an invariant is a shortest one, or if guided a shrunk one. */
   readonly counterexamples: ReadonlyArray<Counterexample>
+  /** Set if the search was guided. */
+  readonly guided?: Guided
 }
 
 const count = (n: number): string => n.toLocaleString("en-US")
 
 const seconds = (ms: number): string => ms < 1000 ? `${ms} ms` : `${(ms / 1000).toFixed(1)} s`
 
-const verdict = ({ beyond, bound, counterexamples, endedEarly, unreached, verdict }: Report): string => {
+const verdict = ({ beyond, bound, counterexamples, endedEarly, guided, unreached, verdict }: Report): string => {
+  if (guided !== undefined && verdict !== "violated") return "a guided search found no violation, which proves nothing"
   if (verdict === "not exhausted") return `not exhausted: ${bound} was reached, so nothing is proved`
   if (verdict === "holds" && endedEarly) return "every goal is reached, and the search ends there"
   if (verdict === "holds") return `every property holds ${beyond > 0 ? "within the constraint" : "in every behaviour"}`
@@ -79,22 +96,37 @@ const verdict = ({ beyond, bound, counterexamples, endedEarly, unreached, verdic
   return `violated: no reachable state satisfies ${unreached.map((name) => `"${name}"`).join(" or ")}`
 }
 
-/** Formats the result in a few lines, followed by the transcripts of the counterexamples. */
-export const format = (report: Report): string => {
-  const { bytes, counterexamples, depth, elapsedMs, fullStates, model, states, statesPerSecond, symmetric } = report
+const guidedFigures = (
+  { depth, elapsedMs, states, unreached }: Report,
+  { abstractStates, lastNewAt, reached, runs, seed }: Guided,
+): ReadonlyArray<string> => [
+  `  seed ${seed}: ${count(states)} states visited in ${count(runs)} runs, depth ${depth}, ${seconds(elapsedMs)}`,
+  `  ${count(abstractStates)} abstract states, the last new one after ${count(lastNewAt)} visits`,
+  ...reached.map((goal) => `  reached: ${goal}`),
+  ...unreached.map((goal) => `  not reached: ${goal}`),
+]
+
+const exhaustiveFigures = (report: Report): ReadonlyArray<string> => {
+  const { bytes, depth, elapsedMs, fullStates, states, statesPerSecond, symmetric } = report
   const inFull = symmetric ? ` up to symmetry, ${count(fullStates)} in full` : ""
   return [
-    `${model}: ${verdict(report)}`,
     `  ${count(states)} distinct states${inFull}, ${count(report.transitions)} transitions, depth ${depth}`,
     `  ${seconds(elapsedMs)}, ${count(statesPerSecond)} states per second, ${
       Math.round(bytes / Math.max(1, states))
     } bytes per state`,
     ...report.growth.map(({ latest, part, values }) => `  ${count(values)} values of ${part}, such as ${latest}`),
     ...(report.bound === "maxBytes" ? ["  Bound what grows with a `constraint`, or raise `maxBytes`."] : []),
-    ...report.warnings.map((warning) => `  warning: ${warning}`),
-    ...counterexamples.map((counterexample) => `\n${Transcript.format(counterexample)}`),
-  ].join("\n")
+  ]
 }
+
+/** Formats the result in a few lines, followed by the transcripts of the counterexamples. */
+export const format = (report: Report): string =>
+  [
+    `${report.model}: ${verdict(report)}`,
+    ...report.guided === undefined ? exhaustiveFigures(report) : guidedFigures(report, report.guided),
+    ...report.warnings.map((warning) => `  warning: ${warning}`),
+    ...report.counterexamples.map((counterexample) => `\n${Transcript.format(counterexample)}`),
+  ].join("\n")
 
 /** Formats the progress as one line. */
 export const formatProgress = ({ bytes, depth, frontier, model, states, statesPerSecond }: Progress): string =>

@@ -243,14 +243,15 @@ export interface Outcomes {
 /** Stores events under ids. */
 interface EventTable {
   readonly events: ReadonlyArray<Event>
-  /** Stores an event and returns its id. */
-  event(event: Event): number
+  /** Stores an event in which these packets leave, and returns its id. */
+  event(event: Event, sends: ReadonlyArray<number>): number
 }
 
 /** Interned values of the history variable. */
 export class Histories<H> implements EventTable {
   readonly events: Array<Event> = []
   readonly values: Array<H> = []
+  private readonly sends: Array<ReadonlyArray<number>> = []
   private readonly history: History<H> | undefined
   private readonly ids = new Map<string, number>()
   private readonly next = new Pairs()
@@ -273,8 +274,14 @@ export class Histories<H> implements EventTable {
     return this.events.length + this.next.count
   }
 
-  event(event: Event): number {
+  event(event: Event, sends: ReadonlyArray<number> = []): number {
+    this.sends.push(sends)
     return this.events.push(event) - 1
+  }
+
+  /** The packets that leave in an event. */
+  sentIn(event: number): ReadonlyArray<number> {
+    return this.sends[event] ?? violated(`no event has the id ${event}`)
   }
 
   value(value: H): number {
@@ -425,14 +432,14 @@ class Runner {
     const isSame = after === known?.state && timers.join() === known.timers.join()
     const next = isSame ? id : this.parts.local(actor, after, timers, false, before)
     const { self } = actor
-    const event = this.histories.event({ _tag: "Handled", self, from, stimulus, before, after, sent, emitted })
-    const cut = (sent: ReadonlyArray<Envelope>) =>
-      this.histories.event({ _tag: "Torn", self, from, stimulus, before, sent })
+    const event = this.histories.event({ _tag: "Handled", self, from, stimulus, before, after, sent, emitted }, packets)
+    const cut = ({ packets, sent }: Outgoing) =>
+      this.histories.event({ _tag: "Torn", self, from, stimulus, before, sent }, packets)
     const isEarly = beforeSync.sent.length > 0
     let torn: TornStep | undefined
     if (inBatch || (isEarly && this.disks.durable(actor, before) !== this.disks.durable(actor, after))) {
-      const event = cut(beforeSync.sent)
-      torn = { sends: beforeSync.packets, event, held: inBatch && isEarly ? cut([]) : event }
+      const event = cut(beforeSync)
+      torn = { sends: beforeSync.packets, event, held: inBatch && isEarly ? cut({ packets: [], sent: [] }) : event }
     }
     const idle = next === id && sent.length === 0 && emitted.length === 0
     return { local: next, sends: packets, event, idle, torn }

@@ -208,6 +208,16 @@ class Batches<H> {
     }
   }
 
+  /** Visits those that begin with this message. */
+  beginWith(visitor: Visitor, choice: Choice): void {
+    const { draft, tables: { budget, budgets, layout, sites } } = this
+    const actor = layout.actors[choice.actor]
+    if (this.maxLength === 1 || actor?.role.handlesDrained !== true) return
+    this.visitor = visitor
+    const site = sites.minus(at(draft.row, actor.index), choice.consumes)
+    this.take(actor, draft.local(actor.index), choice, site, budgets.spend(at(draft.row, budget), choice.column))
+  }
+
   /** Extends the batch by each message that the role may take, given its state, the inbox of a site and the budgets. */
   private extend(actor: Actor, local: number, site: number, budget: number): void {
     const { budgets, sites } = this.tables
@@ -406,6 +416,33 @@ export class Successors<H> {
     if (hasOthers) this.takeOthers(row, visitor)
   }
 
+  /**
+   * The choices in a state, for a search that takes only one of them. It runs only the handlers that decide whether a
+   * message must go first, so some of the choices may have no transition.
+   */
+  choicesIn(row: Int32Array): ReadonlyArray<Choice> {
+    const { budget, layout } = this.tables
+    this.draft.row.set(row)
+    const all: Array<Choice> = []
+    for (const actor of layout.actors) all.push(...this.choices.all(actor, at(row, actor.index), at(row, budget)))
+    const arrives = (choice: Choice) => choice.kind === "delivery" && this.moves.ofChoice(row, choice).length > 0
+    const urgent = all.filter((choice) => choice.isUrgent === true && arrives(choice))
+    if (urgent.length > 0) return this.due(urgent)
+    for (const { choice, guard } of this.guarded) {
+      if (this.draft.has(choice.column) && guard.holds(row)) all.push(choice)
+    }
+    return this.isTimely && all.some(arrives) ? all.filter(({ kind }) => kind !== "timer") : all
+  }
+
+  /** Visits the transitions that begin with one of `choicesIn`, also those that only send a message again. */
+  by(row: Int32Array, choice: Choice, visitor: Visitor): void {
+    this.draft.row.set(row)
+    for (const move of this.moves.ofChoice(row, choice)) this.take(row, move, visitor)
+    const isMessage = choice.kind === "request" || choice.kind === "delivery" || choice.kind === "duplicate"
+    const isAlone = choice.isUrgent === true || this.guarded.some((guarded) => guarded.choice === choice)
+    if (isMessage && !isAlone) this.batches.beginWith(visitor, choice)
+  }
+
   /** The names of the timers that could fire in this state if they had not used up their budgets. */
   withheld(row: Int32Array): ReadonlyArray<string> {
     const { budget, layout } = this.tables
@@ -418,16 +455,22 @@ export class Successors<H> {
     return this.gathered.slice(0, count).some(goesFirst) ? [] : names
   }
 
-  /** Delivers the urgent messages of the first role that has any among the gathered moves. Returns whether one has. */
+  /** Delivers the urgent messages that are due among the gathered moves. Returns whether there are any. */
   private takeUrgent(row: Int32Array, count: number, visitor: Visitor): boolean {
     const urgent = this.gathered.filter(({ choice }, i) => i < count && choice.isUrgent === true)
+    const due = this.due(urgent.map(({ choice }) => choice))
+    for (const move of urgent) if (due.includes(move.choice)) this.take(row, move, visitor)
+    return urgent.length > 0
+  }
+
+  /** The urgent messages that may arrive next: those of the first role that has any. */
+  private due(urgent: ReadonlyArray<Choice>): ReadonlyArray<Choice> {
     const first = Math.min(...urgent.map(({ actor }) => actor))
     const due = urgent.filter(({ actor }) => actor === first)
     const { layout, parts } = this.tables
-    const senderOf = ({ choice }: Move) => parts.packets[choice.subject]?.envelope.from.node
+    const senderOf = ({ subject }: Choice) => parts.packets[subject]?.envelope.from.node
     const [next] = layout.world.inTurn === true ? due.map(senderOf).sort() : []
-    for (const move of due) if (next === undefined || senderOf(move) === next) this.take(row, move, visitor)
-    return urgent.length > 0
+    return next === undefined ? due : due.filter((choice) => senderOf(choice) === next)
   }
 
   /** Gathers the moves that change the state, sorted by rank, and returns their number. */

@@ -81,6 +81,24 @@ const messageSnapshot = ({ from, to }: Envelope, message: Schema.Json): MessageS
   message,
 })
 
+/** The transition with these events, to the state with this row. */
+export const transitionOf = <H>(tables: Tables<H>, events: ReadonlyArray<number>, row: Int32Array): Transition => ({
+  happenings: events.map((event) => happeningOf(tables, event)),
+  state: snapshotOf(tables, row),
+})
+
+/** The counterexample with these transitions. The first is its start, unless a handler fails even in that. */
+export const counterexampleOf = <H>(
+  tables: Tables<H>,
+  unstarted: Int32Array,
+  property: string,
+  [start = transitionOf(tables, [], unstarted), ...transitions]: ReadonlyArray<Transition>,
+  ending: Ending,
+): Counterexample => {
+  const { members, name } = tables.layout.world
+  return { model: name, ...(members && { members }), property, ending, start, transitions }
+}
+
 const none = -1
 
 /** Chooses among the transitions that lead to the same state. */
@@ -135,17 +153,12 @@ export class Tracer<H> {
   }
 
   private counterexample(property: string, all: ReadonlyArray<Transition>, ending: Ending): Counterexample {
-    // A handler may fail in the very first step.
-    const unstarted = { happenings: [], state: snapshotOf(this.tables, this.search.successors.unstarted()) }
-    const [start = unstarted, ...transitions] = all
-    const { members, name } = this.tables.layout.world
-    return { model: name, ...(members && { members }), property, ending, start, transitions }
+    return counterexampleOf(this.tables, this.search.successors.unstarted(), property, all, ending)
   }
 
   private follow(walk: PathReplay<H>, id: number, fits: Fits = () => true): Transition {
     const events = walk.goTo(id, fits)
-    const { tables } = this
-    return { happenings: events.map((event) => happeningOf(tables, event)), state: snapshotOf(tables, walk.row) }
+    return transitionOf(this.tables, events, walk.row)
   }
 }
 

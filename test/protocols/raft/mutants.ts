@@ -34,7 +34,7 @@ const generous = meddle((handle, state, stimulus, context) => {
 })
 
 /** Decides an entry of an earlier term as soon as a quorum holds it. */
-const counting = meddle((handle, state, stimulus, context) => {
+export const counting = meddle((handle, state, stimulus, context) => {
   const { mode } = state
   const leading = mode._tag === "Leader" ? { ...state, mode: { ...mode, from: Slot.Slot.make(0) } } : state
   return handle(leading, stimulus, context)

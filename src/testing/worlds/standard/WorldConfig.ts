@@ -163,8 +163,10 @@ export const freeOf = <H>(
 export interface Worlds {
   /** Small enough to be explored. */
   readonly standard: ReadonlyArray<StandardWorld>
-  /** Endless, so only for stepping through. */
+  /** Endless, so only for stepping through and for a guided search. */
   readonly free: StandardWorld
+  /** More endless worlds for a guided search, which reach sooner what is rare in the free one. Default: none. */
+  readonly endless?: ReadonlyArray<StandardWorld>
   /** Why these worlds do not fit the protocol, with the cure. It runs the roles, so it is an effect. Default: they fit. */
   readonly problem?: Effect.Effect<string | undefined>
 }

@@ -15,7 +15,7 @@ import { CachedPredicate } from "../../explore/CachedPredicate.ts"
 import * as Layout from "../../explore/Layout.ts"
 import { InvalidModel } from "../../explore/Layout.ts"
 import * as Model from "../../explore/Model.ts"
-import type { View } from "../../explore/Property.ts"
+import { sometimes, type View } from "../../explore/Property.ts"
 import { Walker } from "../../explore/Walker.ts"
 import {
   again,
@@ -378,6 +378,49 @@ const free = (protocol: LogProtocol, config: WorldConfig): StandardWorld => {
   })
 }
 
+/** Leaders without end. A message holds one slot, so a leader may be replaced when it has copied a part of its log. */
+const endless = (protocol: LogProtocol, config: WorldConfig): ReadonlyArray<StandardWorld> => {
+  const { claims, crashes, members, values } = config
+  const options = { ...small, maxPending: values.length + 1, maxTransfer: 1, quorums: majority(members.length) }
+  const engine = protocol.engineOf(options)
+  const { role } = engine
+  const skipsPreVotes = protocol.failOver && hasPreVotes(role)
+  const leftOut = ["forwarded requests", ...skipsPreVotes ? ["pre-votes"] : []]
+  const common = {
+    ...worstNetwork(claims),
+    takesCommands: true,
+    nodes: Model.everywhere(members, confined(skipsPreVotes ? skippingPreVotes(role) : role, () => true, () => false)),
+    clients: members.flatMap((node) => proposersAt(node, role, values)),
+    history: logHistory,
+    properties: [
+      ...ofDecisions(engine, values, copiesOf(protocol, members.length)),
+      ...protocol.failOver && members.length > 1 ? [takesOver] : [],
+    ],
+  }
+  const readers = (protocol.reads === "none" ? [] : [...members, ...members]).map((node, request) =>
+    Model.client(`read ${request + 1}`, { node, role, message: ReadIndex({ client, request, askedMs: 0 }) })
+  )
+  return [
+    world("Any node may time out again and again, and each message holds one slot.", {
+      ...common,
+      name: "elections",
+    }, [...leftOut, "crashes"]),
+    world("Any node may time out, compact its log and restart again and again, while clients ask any node.", {
+      ...common,
+      name: "mixed",
+      faults: crashes === 0 ? {} : { restarts: Infinity },
+      clients: [...common.clients, ...readers],
+      actions: [compaction(role, Object.fromEntries(members.map((node) => [node, Infinity])))],
+      properties: [
+        ...common.properties,
+        ...readers.length > 0 ? ofReads : [],
+        ...ofSnapshots(role),
+        sometimes("a node makes a snapshot", ({ states }) => states(role).some(({ snapshot }) => snapshot.end > 0)),
+      ],
+    }, leftOut),
+  ]
+}
+
 /** The members that lead in every way in which the world can start. */
 const leadersAtStart = (walker: Walker<LogHistory>, members: ReadonlyArray<string>): ReadonlyArray<string> => {
   const { steps } = walker.starts()
@@ -418,6 +461,7 @@ export const ofLog = (protocol: LogProtocol, config: WorldConfig): Worlds => {
   return {
     standard: [opening, ...Array.from(scenariosOf(protocol, config), (scenario) => staged(protocol, config, scenario))],
     free: free(protocol, config),
+    endless: endless(protocol, config),
     problem: problemWithLeader(opening, config),
   }
 }

@@ -87,3 +87,10 @@ export const standardWorlds = (
   size: { readonly [K in keyof Size]?: Size[K] | undefined } = {},
 ): Effect.Effect<ReadonlyArray<StandardWorld>, NotExplorable> =>
   Effect.map(allWorlds(withClaims<Protocol>(protocol), size), ({ standard }) => standard)
+
+/** The worlds of a protocol that have no end, for `Explore.check(world, { search: "guided" })`. */
+export const endlessWorlds = (
+  protocol: Protocol,
+  size: { readonly [K in keyof Size]?: Size[K] | undefined } = {},
+): Effect.Effect<ReadonlyArray<StandardWorld>, NotExplorable> =>
+  Effect.map(allWorlds(protocol, size), ({ endless = [], free }) => [...endless, free])
