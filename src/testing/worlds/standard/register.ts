@@ -76,13 +76,20 @@ const callHistory: Model.History<CallHistory> = {
  * Whether these calls can take effect one after the other on a register with this value. It tries every order. A client
  * never learns what a write has found.
  */
-const isLinearizable = (open: Calls, value: Schema.Json = null): boolean =>
-  answered(open).length === 0 ||
-  open.some((call) =>
-    (call.operation._tag === "Write" || call.found.every(Equal.equals(value))) &&
-    open.every(({ request }) => !call.after.includes(request)) &&
-    isLinearizable(open.filter((other) => other !== call), apply(call.operation, value))
-  )
+const isLinearizable = (open: Calls, value: Schema.Json = null, tried = new Set<string>()): boolean => {
+  if (answered(open).length === 0) return true
+  const key = JSON.stringify([value, open.map(({ request }) => request)])
+  if (tried.has(key)) return false
+  tried.add(key)
+  return open.some((call) => {
+    const next = apply(call.operation, value)
+    // A call without an answer matters only if it changes the value.
+    return (call.found.length > 0 || !Equal.equals(next, value)) &&
+      (call.operation._tag === "Write" || call.found.every(Equal.equals(value))) &&
+      open.every(({ request }) => !call.after.includes(request)) &&
+      isLinearizable(open.filter((other) => other !== call), next, tried)
+  })
+}
 
 const isAnswered = ({ history }: View<CallHistory>): boolean => answered(history.calls).length > 0
 
