@@ -66,7 +66,7 @@ it.effect.each<[string, Partial<Model.Model>]>([
       const nodes = { s: [makeSource(1, 2)], r: [Diary] }
       return Effect.as(Explore.check({ ...listing(notes), nodes, ...world }, options), seen)
     }
-    expect(yield* seenBy({ ...guided, maxStates: 2000 })).toEqual(yield* seenBy({}))
+    expect(yield* seenBy({ ...guided, maxStates: 10_000 })).toEqual(yield* seenBy({}))
   }))
 
 it.effect.each([0, 1, 2, 3])(

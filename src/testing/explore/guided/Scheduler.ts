@@ -32,8 +32,16 @@ const weights: Record<Choice["kind"], number> = {
   stop: 1,
 }
 
-/** The likelihoods that a chain misses a node, that a message is late, and that a crash interrupts a step if it can. */
-const likelihoods = { missed: 0.5, late: 0.1, torn: 0.1 }
+const likelihoods = {
+  /** A chain misses a node. */
+  missed: 0.5,
+  /** Any other message is late. */
+  late: 0.1,
+  /** A late message is lost, if the model allows that. */
+  lost: 0.3,
+  /** A crash interrupts a step, if it can. */
+  torn: 0.1,
+}
 
 const pick = <A>(dice: Dice, all: ReadonlyArray<A>): A => all[dice.below(all.length)] ?? violated("nothing to pick")
 
@@ -105,6 +113,8 @@ export class Scheduler<H> {
       if (dice.isDrawn(this.interruptions)) return undefined
       if (layout.actors[choice.actor]?.node !== this.missed && !dice.isDrawn(likelihoods.late)) return choice
       this.delay(choice.subject)
+      const loss = choices.find(({ kind, subject }) => kind === "loss" && subject === choice.subject)
+      if (loss !== undefined && dice.isDrawn(likelihoods.lost)) return loss
     }
     return undefined
   }
