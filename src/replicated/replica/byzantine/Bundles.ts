@@ -8,7 +8,6 @@
  * @module
  */
 import { Predicate } from "effect"
-import { SharedRoom } from "../../../internal/SharedRoom.ts"
 import type { Keys } from "../../../model/Keys.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { Key } from "../../machine/IdempotencyCache.ts"
@@ -24,6 +23,7 @@ import { type Bundle, fits, publicKeyIn, statements } from "../../wire/signed.ts
 import * as Transactions from "../../wire/transactions.ts"
 import { maxPoolLength, maxVerifiedLength } from "../limits.ts"
 import { checkPayload, keysOf } from "../payloads.ts"
+import { SharedRoom } from "../SharedRoom.ts"
 
 /** The keys with which a replica checks clients and other nodes, and signs its answers. */
 export interface NodeKeys extends Keys {

@@ -4,7 +4,6 @@
  *
  * @module
  */
-import type { SharedRoom } from "../../../internal/SharedRoom.ts"
 import type { ChangeHistory } from "../../machine/Changes.ts"
 import type { Connection } from "../../wire/Connection.ts"
 import { maxAheadMs, maxSharedFrameLength } from "../../wire/limits.ts"
@@ -13,6 +12,7 @@ import { Attested, noResponses, type Relay, safeLength, statements, type Submit 
 import { isLast } from "../../wire/watches.ts"
 import type { Core } from "../core.ts"
 import { maxRepliesLength, maxWatches, maxWatchesLength } from "../limits.ts"
+import type { SharedRoom } from "../SharedRoom.ts"
 import type { Watcher, Watches } from "../Watches.ts"
 import {
   type Bundles,

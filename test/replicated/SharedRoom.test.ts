@@ -1,6 +1,6 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Number, Random } from "effect"
-import { SharedRoom } from "../../src/internal/SharedRoom.ts"
+import { SharedRoom } from "../../src/replicated/replica/SharedRoom.ts"
 
 it.effect.each([1, 2, 3])(
   "a room keeps its limit, and evicts only when full, from the largest owner: seed %i",
