@@ -11,7 +11,10 @@ import * as WebSocketClient from "../../../src/replicated/client/mod.ts"
 import { Replica } from "../../../src/replicated/replica/Replica.ts"
 import { nameOf } from "../../../src/replicated/server/Guests.ts"
 import * as Server from "../../../src/replicated/server/mod.ts"
+import { makeAuthority, makeIdentity } from "../../network/websocket/certificates.ts"
+import { Counter } from "../client/counter.ts"
 import { FakeCluster } from "../client/FakeCluster.ts"
+import { serve } from "./fixture.ts"
 
 const token = "correct horse battery staple"
 const authorization = `Bearer ${token}`
@@ -109,6 +112,19 @@ it.live("a guest whose proxy drops a part of the upgrade is told so, and reaches
         expect(yield* ask("b", path, headers)).toMatch(/^426 .*a proxy must forward the header Upgrade/)
       }
     }
+  }))
+
+it.live.each(["required", "optional"])("a node forwards while TLS is %s", (mode) =>
+  Effect.gen(function* () {
+    const issuer = yield* Effect.promise(() => makeAuthority())
+    const { certificate, key } = yield* Effect.promise(() => makeIdentity("a.test", issuer))
+    const [authority, tls] = [issuer.certificate, { certificate, key, optional: mode === "optional" }]
+    const cluster = yield* FakeCluster.make("a", "b")
+    const leader = new URL(yield* serve(cluster, NodeId.make("a"), tls.optional ? {} : { tls }))
+    const peers = { addressOf: () => leader.host, secret: Redacted.make("the nodes' secret"), authority }
+    const urls = [yield* serve(cluster, NodeId.make("b"), { tls, peers })]
+    const increment = Effect.flatMap(Counter.client, (counter) => counter.Increment({ by: 1 }))
+    expect(yield* Effect.provide(increment, WebSocketClient.layer({ urls, tls: { authority } }))).toBe(1)
   }))
 
 it.live("a client shows no token at an address that has not named its cluster", () =>
