@@ -178,7 +178,7 @@ const makeRoutes = Effect.fnUntraced(function* ({ node, token }: Settings) {
   const all = yield* NodeServices
   const own = all.filter((service) => !builtIn.includes(service))
   const readyMade = all.filter((service) => builtIn.includes(service))
-  const api = yield* Http.make({ readyMade, own, replica })
+  const api = yield* Http.make({ readyMade, own, replica, port: (yield* NodeIdentity).self.clientPort })
   const accessOf = (guest: string | undefined) => ({ guest, showsToken: Option.isSome(token) && guest === undefined })
   const services: Handler = (request, guest) => api(request, accessOf(guest))
   // The first description of the API blocks the node for about 30 ms, and up to 15 ms more for each of the author's

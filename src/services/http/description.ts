@@ -178,8 +178,6 @@ export const completeDescription = ({ components, paths, ...spec }: Described): 
   const schema = { $ref: `#/components/schemas/${name}` }
   return {
     ...spec,
-    // Relative to the document, because a node does not know the address and the path that a proxy gives it.
-    servers: [{ url: "." }],
     components: { ...Object(components), schemas: { ...schemas, [name]: Problem }, securitySchemes: { token } },
     paths: Record.map(
       Object(paths),

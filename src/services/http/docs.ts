@@ -152,7 +152,7 @@ const scalar = {
 
   defaultOpenAllTags: true,
   authentication: { preferredSecurityScheme: "token" },
-  // Scalar would resolve the server against the origin, without a proxy's path. Only this option may contain code.
+  // Scalar would send requests to the origin, without a proxy's path. Only this option may contain code.
   customFetch: `async (...request) => fetch(await (${prepare})(new Request(...request))),
     servers: [{ url: new URL(".", location.href).href.slice(0, -1) }]`,
 }
@@ -189,18 +189,49 @@ const render = (described: Described) =>
     return body._tag === "Uint8Array" ? body : violated(`the page has a body of kind ${body._tag}`)
   }).pipe(Effect.scoped, Effect.orDie)
 
+const proxyHeaders = ["forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-real-ip"]
+
+/**
+ * The URL of the API for the sender of a request. Behind a proxy that does not name its path, it is relative to the
+ * document. That is always right, but some generators ignore it.
+ */
+const serverFor = (
+  { headers, originalUrl }: HttpServerRequest.HttpServerRequest,
+  ownPort: number | undefined,
+): string => {
+  const { host, origin, port, protocol } = new URL(originalUrl)
+  const first = (name: string) => headers[`x-forwarded-${name}`]?.split(",")[0]
+  const prefix = first("prefix")
+  if (prefix !== undefined) {
+    const url = URL.parse(`${first("proto") ?? protocol.slice(0, -1)}://${first("host") ?? host}${prefix}`)
+    return url?.href.replace(/\/$/, "") ?? "."
+  }
+  // By default, nginx shows itself only by the header Connection.
+  const isProxied = proxyHeaders.some((name) => name in headers) || /close|upgrade/i.test(headers["connection"] ?? "")
+  return Number(port) === ownPort && !isProxied ? origin : "."
+}
+
 /** The page is made for its first reader, because its script takes 40 MiB of memory that most nodes never need. */
-export const layer = (services: ReadonlyArray<Any>): Layer.Layer<never, never, HttpRouter.HttpRouter> =>
+export const layer = (
+  services: ReadonlyArray<Any>,
+  port: number | undefined,
+): Layer.Layer<never, never, HttpRouter.HttpRouter> =>
   HttpRouter.use(
     Effect.fnUntraced(function* (router) {
       const described = yield* apiWith(services)
-      const spec = yield* Effect.cached(Effect.sync(() => HttpServerResponse.jsonUnsafe(OpenApi.fromApi(described))))
-      yield* router.add("GET", "/openapi.json", Effect.uninterruptible(spec))
+      const members = yield* Effect.cached(Effect.sync(() => JSON.stringify(OpenApi.fromApi(described)).slice(1)))
+      yield* router.add("GET", "/openapi.json", (request) =>
+        Effect.map(Effect.uninterruptible(members), (rest) =>
+          HttpServerResponse.text(`{"servers":${JSON.stringify([{ url: serverFor(request, port) }])},${rest}`, {
+            contentType: "application/json",
+            headers: { "cache-control": "no-store" },
+          })))
       const page = yield* Effect.cached(Effect.setContext(render(described), Context.empty()))
       const answer = Effect.map(
         // A reader who leaves must not leave an interruption in the cache.
         Effect.uninterruptible(page),
-        ({ body, contentType }) => HttpServerResponse.raw(streamOf(body), { contentType, headers }),
+        ({ body, contentType }) =>
+          HttpServerResponse.raw(streamOf(body), { contentType, headers }),
       )
       yield* router.add("GET", path, answer)
     }),

@@ -31,9 +31,11 @@ export interface Options {
   readonly own: ReadonlyArray<Any>
   /** Says whether the cluster can take calls with a key. Default: it can. */
   readonly replica?: Versions | undefined
+  /** The node's own port. A request that names another has passed a proxy. Default: any request may have. */
+  readonly port?: number
 }
 
-const routesOf = ({ own, readyMade, replica = {} }: Options, client: ReplicatedClientService) =>
+const routesOf = ({ own, port, readyMade, replica = {} }: Options, client: ReplicatedClientService) =>
   Layer.mergeAll(
     HttpApiBuilder.layer(api).pipe(
       Layer.provide(handlers),
@@ -42,7 +44,7 @@ const routesOf = ({ own, readyMade, replica = {} }: Options, client: ReplicatedC
       Layer.provide(Layer.succeed(ReplicatedClient, keyedOnceUpgraded(client, replica))),
     ),
     Procedures.layer([...readyMade, ...own], { client, versions: replica }),
-    Docs.layer(own),
+    Docs.layer(own, port),
     Refusals.layer,
   ).pipe(Layer.provide(HttpServer.layerServices))
 

@@ -147,12 +147,18 @@ it.live("a page calls through a follower, as a guest or with the token, and lear
     yield* eventually(stranded, expect.stringContaining("a proxy must forward the header Upgrade"))
   }))
 
-it.live("the API's page works below the path, and an EventSource misses nothing while all nodes are down", () =>
+it.live("the API's document and page work below the path, and an EventSource misses nothing while all nodes are down", () =>
   Effect.gen(function* () {
     const port = freePorts()
     const { all, start, stop } = yield* cluster(port, {})
     yield* nginx(port + 5, all)
     const url = urlAt(port + 5)
+    yield* nginx(port + 6, all.slice(2), /proxy_set_header.*/g)
+    const own = `http://127.0.0.1:${all[0]}`
+    for (const [at, server] of [[url, url.slice(0, -1)], [urlAt(port + 6), "."], [`${own}/`, own]]) {
+      const document = yield* Effect.promise(async () => (await fetch(`${at}openapi.json`)).json())
+      expect(document).toHaveProperty("servers", [{ url: server }])
+    }
     const { page } = yield* Effect.promise(() => open(new URL(`${url}docs`)))
     yield* Effect.promise(async () => {
       await page.getByRole("link", { name: "Read a key" }).first().click()
