@@ -154,7 +154,8 @@ export interface Caller {
 
 /** Whether the other side seems not to use TLS: it answers in plaintext, or hangs up, as nodes do to each other. */
 export const isPlain = ({ code, message }: Failure): boolean =>
-  code === "ERR_SSL_WRONG_VERSION_NUMBER" || message.includes("before secure TLS connection was established")
+  code === "ERR_SSL_WRONG_VERSION_NUMBER" ||
+  /wrong version number|before secure TLS connection was established/.test(message)
 
 const isDistrust = ({ code = "" }: Failure): boolean => /^UNABLE_TO_|^CERT_|SELF_SIGNED_CERT/.test(code)
 
