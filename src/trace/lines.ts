@@ -32,8 +32,11 @@ export const headOf = (node: string, members?: ReadonlyArray<string>): string =>
 /** Encodes a note as a line. */
 export const lineOf = (note: Note): string => `${JSON.stringify(note)}\n`
 
+/** The start of a header, also after a tool for JSON has added spaces or reordered its keys. */
+const startOfHead = new RegExp(`^\\s*\\{[^{\\n]*"format"\\s*:\\s*"${format}"`)
+
 /** Whether a text consists of such lines, and is not a trace. */
-export const isLines = (text: string): boolean => text.trimStart().startsWith(`{"format":"${format}"`)
+export const isLines = (text: string): boolean => startOfHead.test(text)
 
 const Head: Schema.Codec<Omit<NodeNotes, "notes">, unknown> = Schema.Struct({
   node: NodeId,
@@ -61,7 +64,7 @@ const noteOf = (json: unknown): Effect.Effect<Note, Schema.SchemaError> =>
  */
 export const decodeLines: (text: string) => Effect.Effect<NodeNotes, InvalidTrace> = Effect.fnUntraced(
   function* (text) {
-    const lines = text.split("\n").filter((line) => line !== "")
+    const lines = text.split("\n").filter((line) => line.trim() !== "")
     const notes: Array<Note> = []
     let node = ""
     let members: NodeNotes["members"]

@@ -50,6 +50,15 @@ describe("Lines", () => {
   const life = (...notes: ReadonlyArray<Note>) => Lines.headOf("a") + notes.map(Lines.lineOf).join("")
   const decode = (text: string) => Effect.map(Lines.decodeLines(text), ({ notes }) => notes)
 
+  it.effect("may have spaces, blank lines and keys in another order", () =>
+    Effect.gen(function* () {
+      const reversed = Object.fromEntries(Object.entries(JSON.parse(Lines.headOf("a"))).reverse())
+      const head = JSON.stringify(reversed).replaceAll(":", ": ")
+      expect([Lines.isLines(head), Lines.isLines(`{"message":${head}}`)]).toEqual([true, false])
+      const note = { _tag: "Stopped", at: 1, node: "a" } as const
+      expect(yield* decode(`${head}\n  \n${Lines.lineOf(note)}`)).toEqual([note])
+    }))
+
   it.effect("are refused if the header was cut short", () =>
     Effect.gen(function* () {
       expect(Lines.isLines(Lines.headOf("a").slice(0, -10))).toBe(true)
