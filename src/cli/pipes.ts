@@ -10,12 +10,24 @@ import process from "node:process"
 import * as NodeStream from "@effect/platform-node-shared/NodeStream"
 import { Console, Effect, FileSystem, Option, PlatformError, type Scope, Stdio, Stream } from "effect"
 import { NotWritten, notWritten, ReadFile, write as writeFile, writing } from "../internal/files.ts"
+import { once } from "../internal/memoize.ts"
 
 // The paths of the standard streams are never opened. That fails for a socket, and for the pipe of another user.
 const isStandardInput = (file: string): boolean => ["-", "/dev/stdin", "/dev/fd/0"].includes(file)
 
 /** Whether a name stands for standard output. */
 export const isStandardOutput = (file: string): boolean => ["-", "/dev/stdout", "/dev/fd/1"].includes(file)
+
+/**
+ * Node exits only once each call to the file system has returned, and one on a named pipe waits for the other end. So if a
+ * signal has ended the command meanwhile, this ends the process.
+ */
+const abandonAtExit = once(() =>
+  process.once("exit", (code) => {
+    if (code !== 130 || "Deno" in globalThis) return
+    if (process.getActiveResourcesInfo().some((name) => name.startsWith("FSReq"))) process.kill(process.pid, "SIGTERM")
+  })
+)
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Reading.
@@ -31,7 +43,10 @@ export const typeOf = (
 /** The bytes of an input. `FileSystem.stream` reads at positions, which a pipe does not have. */
 export const bytesOf = (file: string): Stream.Stream<Uint8Array, PlatformError.PlatformError, Stdio.Stdio> =>
   isStandardInput(file) ? Stream.unwrap(Effect.map(Stdio.Stdio, ({ stdin }) => stdin)) : NodeStream.fromReadable({
-    evaluate: () => createReadStream(file),
+    evaluate: () => {
+      abandonAtExit()
+      return createReadStream(file)
+    },
     onError: (cause) => PlatformError.systemError({ _tag: "Unknown", module: "FileSystem", method: "read", cause }),
   })
 
@@ -92,6 +107,7 @@ export const openPipe: (
     const { stat } = yield* FileSystem.FileSystem
     if (!Option.exists(yield* Effect.option(stat(file)), ({ type }) => type === "FIFO")) return undefined
     const attempt = <A>(run: () => Promise<A>) => Effect.tryPromise({ try: run, catch: notWritten(file) })
+    abandonAtExit()
     // Opening and closing may wait for the reader. With `FileSystem.open`, no signal would end that wait.
     const pipe = yield* attempt(() => open(file, "w"))
     yield* Effect.addFinalizer(() => Effect.sync(() => void pipe.close()))
@@ -100,8 +116,10 @@ export const openPipe: (
 )
 
 /** Writes an output. Only its owner can read a new file. */
-export const write = (file: string, text: string): Effect.Effect<void, NotWritten, FileSystem.FileSystem> =>
-  isStandardOutput(file) ? standardOutput().append(Buffer.from(text)) : writeFile(file, text)
+export const write = Effect.fnUntraced(function* (file: string, text: string) {
+  const pipe = yield* openPipe(file)
+  yield* pipe === undefined ? writeFile(file, text) : pipe.append(Buffer.from(text))
+}, Effect.scoped)
 
 /** Runs a command that may write this file. If that is standard output, all that it prints goes to standard error. */
 export const withOutput = Effect.fnUntraced(

@@ -12,6 +12,8 @@ it("writes a project that links this clone, and says how to run it", async () =>
     ".dockerignore .env .gitignore Dockerfile README.md client.ts compose.yaml deno.json main.ts service.test.ts service.ts",
   )
   expect(statSync(`${directory}/.env`).mode & 0o777).toBe(0o600)
+  // Compose takes a shorter name for a drive, and then mounts no named volume.
+  expect(new Set(readFileSync(`${directory}/compose.yaml`, "utf8").match(/"[\w-]{2,}:\/data"/g)).size).toBe(3)
   const { links: [clone] } = JSON.parse(readFileSync(`${directory}/deno.json`, "utf8"))
   expect(resolve(directory, clone)).toBe(resolve("."))
 })
