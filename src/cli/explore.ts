@@ -5,7 +5,6 @@
  */
 import { Effect, Option, Record, Schema } from "effect"
 import { counted } from "../internal/counted.ts"
-import { write } from "../internal/files.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import { defaultGuidedStates } from "../testing/explore/limits.ts"
 import { type Counterexample, draw, Explore, Report } from "../testing/explore/mod.ts"
@@ -15,6 +14,7 @@ import { follows, type StandardWorld, type Worlds } from "../testing/worlds/stan
 import { Trace } from "../trace/mod.ts"
 import { Extensions } from "./Extensions.ts"
 import { print } from "./output.ts"
+import { write } from "./pipes.ts"
 import { protocolNamed, Protocols } from "./protocols.ts"
 
 /** Which worlds to explore. */

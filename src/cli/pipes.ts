@@ -9,7 +9,7 @@ import { open } from "node:fs/promises"
 import process from "node:process"
 import * as NodeStream from "@effect/platform-node-shared/NodeStream"
 import { Console, Effect, FileSystem, Option, PlatformError, type Scope, Stdio, Stream } from "effect"
-import { NotWritten, notWritten, ReadFile, write as writeFile, writing } from "../internal/files.ts"
+import { fileMode, NotWritten, notWritten, ReadFile, writing } from "../internal/files.ts"
 import { once } from "../internal/memoize.ts"
 
 // The paths of the standard streams are never opened. That fails for a socket, and for the pipe of another user.
@@ -118,7 +118,9 @@ export const openPipe: (
 /** Writes an output. Only its owner can read a new file. */
 export const write = Effect.fnUntraced(function* (file: string, text: string) {
   const pipe = yield* openPipe(file)
-  yield* pipe === undefined ? writeFile(file, text) : pipe.append(Buffer.from(text))
+  if (pipe !== undefined) return yield* pipe.append(Buffer.from(text))
+  const { writeFileString } = yield* FileSystem.FileSystem
+  yield* Effect.mapError(writeFileString(file, text, { mode: fileMode }), notWritten(file))
 }, Effect.scoped)
 
 /** Runs a command that may write this file. If that is standard output, all that it prints goes to standard error. */

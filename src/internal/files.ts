@@ -62,12 +62,6 @@ export const writing = <A>(file: string, run: (file: string) => A): Effect.Effec
 /** The mode of files that may contain the clients' data: only the owner can use them. */
 export const fileMode = 0o600
 
-/** Writes a file. Only its owner can read it, unless it existed before. */
-export const write = Effect.fnUntraced(function* (file: string, text: string) {
-  const { writeFileString } = yield* FileSystem.FileSystem
-  yield* Effect.mapError(writeFileString(file, text, { mode: fileMode }), notWritten(file))
-})
-
 /**
  * Makes a directory for the data of nodes, which only its owner can use. An existing one keeps its mode. If the
  * directory contains nothing but data, a `.gitignore` keeps it out of a git repository.

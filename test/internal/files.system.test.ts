@@ -4,7 +4,8 @@ import { chmodSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs
 import { describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
-import { makeDataDirectory, write } from "../../src/internal/files.ts"
+import { write } from "../../src/cli/pipes.ts"
+import { makeDataDirectory } from "../../src/internal/files.ts"
 import { temporaryDirectory } from "../storage/sqlite/fixture.ts"
 import { needs } from "../support/programs.ts"
 

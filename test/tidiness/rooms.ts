@@ -131,6 +131,7 @@ export const rooms: ReadonlyArray<Room> = [
     ...protocols,
     "trace",
     "internal",
+    "durable files",
   ]),
   room("effect", [...tools("campaign", "simulation"), "serve", ...services, ...protocols]),
 ]
