@@ -74,6 +74,11 @@ export const Lie = Schema.Union([
   /** With some of its messages, the node also sends an earlier one: its own, or one that it has received. */
   Schema.TaggedStruct("Resend", likely),
   /**
+   * The node sends proofs that it has put together from the signatures that it has seen. Each `selection` stands for some
+   * kinds of messages, or for one goal if the simulation knows the protocol.
+   */
+  Schema.TaggedStruct("Forge", { ...likely, selection: Schema.Natural }),
+  /**
    * A second copy of the node runs, with the same key and a copy of its disk. These peers talk to the twin, and the others
    * to the node. With `"all"`, everybody talks to both. Here and in a `Partition`, the twin of `a` is `a.twin`.
    */
@@ -178,6 +183,7 @@ const classes: { readonly [Tag in Fault["_tag"]]: FaultClass } = {
   Misanswer: "response",
   Equivocate: "arbitrary",
   Resend: "arbitrary",
+  Forge: "arbitrary",
   Twin: "arbitrary",
 }
 
@@ -233,6 +239,8 @@ const formatLie = (fault: Lie): string => {
       return `${percent(fault.likelihood)} of the answers of ${fault.node} to clients have one value changed`
     case "Resend":
       return `${fault.node} sends an earlier message with ${percent(fault.likelihood)} of its messages`
+    case "Forge":
+      return `${fault.node} forges proofs (selection ${fault.selection}), ${percent(fault.likelihood)} of the time`
     case "Twin":
       return `${fault.node} has a twin, which ${
         fault.seenBy === "all" ? "everybody sees too" : `${fault.seenBy.join(", ") || "nobody"} can see in its place`

@@ -203,7 +203,7 @@ export const amongPeers: ReadonlyArray<Lie["_tag"]> = ["Twin", "Equivocate", "Mi
 const [minEpisodeMs, maxEpisodeMs] = [1000, 15_000]
 
 /** Draws a kind of lie. Returns it for any liar. */
-const drawLie = (
+export const drawLie = (
   dice: Dice,
   tag: Lie["_tag"],
   liars: ReadonlyArray<NodeId>,
@@ -217,22 +217,37 @@ const drawLie = (
       return { _tag: tag, node, seenBy: isSeenByAll ? "all" : [...side, ...twins] }
     }
   }
+  if (tag === "Forge") {
+    const [likelihood, selection] = [dice.oneOf(0.2, 0.6, 1, 1), dice.below(1000)]
+    return (node) => ({ _tag: tag, node, likelihood, selection })
+  }
   // A node that lies all the time is soon ignored. One that repeats too much only floods the network.
   const likelihood = tag === "Resend" ? dice.oneOf(0.05, 0.2) : dice.oneOf(0.02, 0.1, 0.3, 1)
   return (node) => ({ _tag: tag, node, likelihood })
 }
 
-/** Faulty nodes that do not lie may be down instead, so not all of them lie on every run. */
-const drawLiars = (dice: Dice, { faulty }: Schedule, { liars, nodes }: LyingOptions): ReadonlyArray<NodeId> =>
-  liars === undefined
+/** Those of these lies that may occur in the run. */
+export const toleratedOf = (
+  lies: ReadonlyArray<Lie["_tag"]>,
+  { bears, liars }: LyingOptions,
+): ReadonlyArray<Lie["_tag"]> => lies.filter((tag) => liars !== undefined || bears.includes(classOf(tag)))
+
+/**
+ * Faulty nodes that do not lie may be down instead, so not all of them lie on every run. It draws nothing if the subject
+ * tolerates no lies, and none are asked for.
+ */
+export const drawLiars = (dice: Dice, faulty: ReadonlyArray<NodeId>, options: LyingOptions): ReadonlyArray<NodeId> => {
+  const { liars, lies = amongPeers, nodes } = options
+  if (liars === 0 || toleratedOf(lies, options).length === 0) return []
+  return liars === undefined
     ? faulty.slice(0, dice.isDrawn(7 / 8) ? faulty.length : dice.below(faulty.length))
     : [...new Set([...faulty, ...dice.shuffled(nodes)])].slice(0, liars)
+}
 
-/** The schedule with liars and their lies. It draws nothing if the subject tolerates no lies, and none are asked for. */
+/** The schedule with liars and their lies. */
 export const addLies = (dice: Dice, schedule: Schedule, options: LyingOptions): Schedule => {
-  const { bears, canLoseForEver = true, durationMs, lies = amongPeers, nodes } = options
-  const tags = lies.filter((tag) => options.liars !== undefined || bears.includes(classOf(tag)))
-  const liars = tags.length === 0 || options.liars === 0 ? [] : drawLiars(dice, schedule, options)
+  const { canLoseForEver = true, durationMs, lies = amongPeers, nodes } = options
+  const [tags, liars] = [toleratedOf(lies, options), drawLiars(dice, schedule.faulty, options)]
   if (liars.length === 0) return schedule
   const correct = nodes.filter((node) => !liars.includes(node))
   const strikes: Array<Strike> = []

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Predicate, Schema } from "effect"
+import { Context, Option, Predicate, Schema } from "effect"
 import type { Address } from "../../model/Address.ts"
 import type { Keys } from "../../model/Keys.ts"
 import type { NodeId } from "../../model/NodeId.ts"
@@ -13,6 +13,7 @@ import type { Request, Response } from "../../replicated/wire/messages.ts"
 import { statements } from "../../replicated/wire/signed.ts"
 import type { Dice } from "./Dice.ts"
 import type { Fault } from "./Fault.ts"
+import { isCertificate, Signatures } from "./Signatures.ts"
 
 /** Who forges, and among whom. */
 export interface LiarOptions {
@@ -34,6 +35,18 @@ const farStep = 1000
 /** The fields that may change. Another kind or a broken signature would only get the message dropped. */
 const fieldsOf = (value: object): ReadonlyArray<readonly [string, unknown]> =>
   Object.entries(value).filter(([key]) => !key.startsWith("_") && !(key === "signature" && Signed.is(value)))
+
+const parse = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Unknown))
+
+/** The object in a text of JSON, such as a request that a client has signed. */
+const objectIn = (value: unknown): unknown =>
+  typeof value === "string" && value.startsWith("{") ? Option.getOrUndefined(parse(value)) : undefined
+
+/** How many parts of a value may change, itself included. */
+const sizeOf = (value: unknown): number => {
+  const whole = objectIn(value) ?? value
+  return Predicate.isObjectKeyword(whole) ? fieldsOf(whole).reduce((sum, [, part]) => sum + sizeOf(part), 1) : 1
+}
 
 /**
  * Changes one value in a message of any protocol, and signs the result. As in ByzzFuzz (Winter and others, OOPSLA
@@ -69,13 +82,32 @@ export class Forger {
    */
   forge(message: unknown): unknown {
     const changes: Array<Change> = []
-    const changed = this.#change(message, "", changes)
+    return this.#mended(this.#change(message, "", changes), changes)
+  }
+
+  /**
+   * As `forge`, but deep values change as often as shallow ones, and a certificate is built anew for what it then says.
+   * Now and then digests and signatures stay as they were, for a peer that does not check them.
+   */
+  rebuild(message: unknown, signatures: Signatures): unknown {
+    const changes: Array<Change> = []
+    const changed = this.#changeEvenly(message, "", changes, signatures)
+    return this.#options.dice.isDrawn(1 / 3) ? changed : this.#mended(changed, changes, signatures)
+  }
+
+  #mended(changed: unknown, changes: ReadonlyArray<Change>, signatures?: Signatures): unknown {
     const { keys } = this.#options
     if (keys === undefined) return changed
     const digests = new Map<unknown, string>(
       changes.map(([before, after]) => [Signed.digestOf(keys, before), Signed.digestOf(keys, after)]),
     )
     const mend = (value: unknown): unknown => {
+      if (signatures !== undefined && isCertificate(value)) {
+        const [{ statement }] = value
+        if (Object.values(statement).some((part) => digests.has(part))) {
+          return signatures.restated(value, mend(statement))
+        }
+      }
       if (Array.isArray(value)) return value.map(mend)
       if (!Predicate.isObject(value)) return digests.get(value) ?? value
       if (Signed.is(value) && value.signer !== keys.node) return value
@@ -89,6 +121,28 @@ export class Forger {
   #change(value: unknown, field: string, changes: Array<Change>): unknown {
     const changed = this.#earlierThan(value, field) ?? this.#near(value, changes)
     if (value !== undefined) changes.push([value, changed])
+    return changed
+  }
+
+  #changeEvenly(value: unknown, field: string, changes: Array<Change>, signatures: Signatures): unknown {
+    const { dice } = this.#options
+    const within = (part: unknown, name: string) => this.#changeEvenly(part, name, changes, signatures)
+    if (Signed.is(value) && dice.isDrawn(1 / 3)) return signatures.falsified(value)
+    if (isCertificate(value) && dice.isDrawn(1 / 2)) {
+      const [{ statement }] = value
+      return dice.isDrawn(1 / 3) ? signatures.weakened(value) : signatures.restated(value, within(statement, ""))
+    }
+    if (typeof value === "number" && dice.isDrawn(1 / 3)) return Math.max(0, value + dice.oneOf(-3, 1, 3) * farStep)
+    const whole = objectIn(value) ?? value
+    if (!Predicate.isObjectKeyword(whole)) return this.#change(value, field, changes)
+    let drawn = dice.below(sizeOf(whole))
+    const [name, part] = fieldsOf(whole).find(([, part]) => (drawn -= sizeOf(part)) < 0) ?? []
+    if (name === undefined) return this.#change(value, field, changes)
+    const inner = Array.isArray(whole)
+      ? whole.with(Number(name), within(part, ""))
+      : { ...whole, [name]: within(part, name) }
+    const changed = whole === value ? inner : JSON.stringify(inner)
+    changes.push([value, changed])
     return changed
   }
 
@@ -130,7 +184,10 @@ export class Forger {
 }
 
 /** A lie in the messages of a node. */
-export type MessageLie = Extract<Fault, { readonly _tag: "Misreport" | "Equivocate" | "Resend" | "Misanswer" }>
+export type MessageLie = Extract<
+  Fault,
+  { readonly _tag: "Misreport" | "Equivocate" | "Resend" | "Forge" | "Misanswer" }
+>
 
 /** A message in its encoded form, and its two ends. */
 export interface Datagram {
@@ -138,6 +195,32 @@ export interface Datagram {
   readonly to: Address
   readonly message: unknown
 }
+
+/** What a strategy works with. */
+export interface Means extends LiarOptions {
+  readonly keys: Keys
+  readonly signatures: Signatures
+  /** Changes one part of a value. */
+  readonly forge: (value: unknown) => unknown
+}
+
+/** The goals of a liar that understands its protocol. */
+export interface Strategy {
+  /** Sees a message from this node. */
+  readonly note: (from: NodeId, message: unknown) => void
+  /** What to send in place of a message. Any whole number names a goal. */
+  readonly pursue: (goal: number, to: NodeId, truth: unknown) => ReadonlyArray<unknown>
+}
+
+type MakeStrategy = (means: Means) => Strategy
+
+/** Makes the strategy of each liar in a simulated network. Default: they have none. */
+export const Strategy: Context.Reference<MakeStrategy | undefined> = Context.Reference<MakeStrategy | undefined>(
+  "@synod/synod/testing/Strategy",
+  { defaultValue: () => undefined },
+)
+
+const kindOf = (message: unknown): unknown => Predicate.hasProperty(message, "_tag") ? message._tag : undefined
 
 /** How many earlier messages of each kind to keep. */
 const maxEarlierMessages = 4
@@ -152,34 +235,58 @@ export class Liar {
   readonly #reports = new WeakMap<object, unknown>()
   /** Earlier messages, its own and those of others, by kind. Rare kinds stay longest. */
   readonly #earlier = new Map<unknown, Array<Datagram>>()
+  /** `undefined` without keys. */
+  readonly #means: Means | undefined
+  readonly #strategy: Strategy | undefined
 
-  constructor(options: LiarOptions) {
-    this.#dice = options.dice
+  constructor(options: LiarOptions, makeStrategy?: MakeStrategy) {
+    const { dice, keys, nodes } = options
+    this.#dice = dice
     this.#forger = new Forger(options)
+    if (keys === undefined) return
+    const signatures = new Signatures(keys, nodes, dice)
+    this.#means = { ...options, keys, signatures, forge: (value) => this.#forger.rebuild(value, signatures) }
+    this.#strategy = makeStrategy?.(this.#means)
   }
 
   /** Sees a datagram that the node receives. */
   hears(datagram: Datagram): void {
     const { message } = datagram
-    const kind = Predicate.hasProperty(message, "_tag") ? message._tag : undefined
+    const kind = kindOf(message)
     const same = this.#earlier.get(kind)
     if (same === undefined) this.#earlier.set(kind, [datagram])
     else same[Math.min(same.length, this.#dice.below(maxEarlierMessages))] = datagram
     this.#forger.note(message)
+    this.#means?.signatures.note(message)
+    this.#strategy?.note(datagram.from.node, message)
   }
 
-  /** What the node sends in place of a datagram: that one or a changed one, and then perhaps an earlier one. */
-  says(datagram: Datagram): readonly [Datagram, ...ReadonlyArray<Datagram>] {
+  /** What the node sends in place of a datagram: that one or changed ones, and then perhaps an earlier one. */
+  says(datagram: Datagram): ReadonlyArray<Datagram> {
     const report = this.#report(datagram)
     const message = this.#tells("Equivocate") ? this.#forger.forge(report) : report
-    const said = message === datagram.message ? datagram : { ...datagram, message }
-    return this.#tells("Resend") ? [said, ...this.#again(datagram)] : [said]
+    const said = this.#forged(datagram.to.node, message)
+      .map((message) => message === datagram.message ? datagram : { ...datagram, message })
+    return this.#tells("Resend") ? [...said, ...this.#again(datagram)] : said
   }
 
   /** What the node tells a client in place of this JSON: the same value, or a changed one. */
   answers(truth: unknown): unknown {
     this.#forger.note(truth)
     return this.#tells("Misanswer") ? this.#forger.forge(truth) : truth
+  }
+
+  /** A selection spares most kinds of messages. Otherwise peers would catch the liar before it sends a rare one. */
+  #forged(to: NodeId, message: unknown): ReadonlyArray<unknown> {
+    const lie = this.lies.findLast((lie) => lie._tag === "Forge")
+    if (lie === undefined || this.#means === undefined || !this.#dice.isDrawn(lie.likelihood)) return [message]
+    const { forge, keys } = this.#means
+    if (this.#strategy !== undefined && lie.selection % 3 > 0) return this.#strategy.pursue(lie.selection, to, message)
+    const isSelected = keys.digest(`${lie.selection} ${kindOf(message)}`).charCodeAt(0) % 3 === 0
+    if (!isSelected) return [message]
+    const forged = forge(message)
+    // A peer may count one sender twice.
+    return this.#dice.oneOf([forged], [forged, forged], [forged, message, message])
   }
 
   #report(datagram: Datagram): unknown {

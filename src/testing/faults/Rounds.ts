@@ -12,8 +12,8 @@ import type { NodeId } from "../../model/NodeId.ts"
 import { Dice } from "./Dice.ts"
 import type { Options } from "./Draw.ts"
 import { episodeWithin } from "./episodes.ts"
-import { type Fault, isLie } from "./Fault.ts"
-import { addLies, isTolerated, type Kind, kinds, withholding } from "./Kinds.ts"
+import type { Fault } from "./Fault.ts"
+import { amongPeers, drawLiars, drawLie, isTolerated, type Kind, kinds, toleratedOf, withholding } from "./Kinds.ts"
 import { idleAt, isIdle, type Schedule, type Strike } from "./Schedule.ts"
 
 interface Round {
@@ -40,6 +40,29 @@ const drawRound = (dice: Dice, mix: ReadonlyArray<Kind>, faulty: ReadonlyArray<N
   return { faults, forMs: dice.isDrawn(1 / 2) ? dice.spread(5, 300) : dice.spread(600, 2000) }
 }
 
+/** The lies of a round. Peers soon ignore a node that they have caught, so it tells few kinds at once. */
+const drawLies = (dice: Dice, liars: ReadonlyArray<NodeId>, options: Options): ReadonlyArray<Fault> => {
+  const { lies = amongPeers, nodes } = options
+  const others = dice.shuffled(toleratedOf(lies, options)).slice(0, dice.oneOf(0, 1, 1, 2))
+  const tags = others.length === 0 || dice.isDrawn(2 / 3) ? [...toleratedOf(["Forge"], options), ...others] : others
+  const correct = nodes.filter((node) => !liars.includes(node))
+  return tags.flatMap((tag) => liars.map(drawLie(dice, tag, liars, correct)))
+}
+
+/** Lies that change together with some of the rounds. The last ones go on while the others must make progress. */
+const withLies = (dice: Dice, schedule: Schedule, fromMs: number, options: Options): Schedule => {
+  const [{ liars, strikes }, { canLoseForEver = true, durationMs }] = [schedule, options]
+  if (liars === undefined || fromMs >= durationMs) return schedule
+  const changes = [...new Set(strikes.map(({ atMs }) => atMs))]
+    .filter((atMs) => atMs > fromMs && atMs < durationMs && dice.isDrawn(1 / 2))
+  const lies = [fromMs, ...changes].flatMap((atMs, index) => {
+    const endMs = changes[index] ?? durationMs
+    const time = endMs === durationMs && canLoseForEver ? { atMs } : { atMs, forMs: endMs - atMs }
+    return drawLies(dice, liars, options).map((fault) => ({ ...time, fault }))
+  })
+  return { ...schedule, strikes: [...strikes, ...lies].sort((one, other) => one.atMs - other.atMs) }
+}
+
 /** The strikes of the rounds between two times. */
 const drawStrikes = (dice: Dice, faulty: ReadonlyArray<NodeId>, fromMs: number, options: Options): Array<Strike> => {
   const [mix, aimedShare] = [drawMix(dice, options), dice.oneOf(0, 0.2, 1)]
@@ -61,16 +84,18 @@ export const schedule = (random: Random.Random, options: Options): Schedule => {
   const dice = new Dice(random)
   const faulty = dice.shuffled(nodes).filter((node) => !needed.includes(node)).slice(0, canLose)
   const calmMs = dice.isDrawn(1 / 10) ? durationMs : dice.oneOf(0, dice.below(durationMs / 4))
-  return addLies(dice, { faulty, strikes: drawStrikes(dice, faulty, calmMs, options) }, options)
+  const [strikes, liars] = [drawStrikes(dice, faulty, calmMs, options), drawLiars(dice, faulty, options)]
+  if (liars.length === 0) return { faulty, strikes }
+  return withLies(dice, { faulty: [...new Set([...faulty, ...liars])], liars, strikes }, 0, options)
 }
 
-/** A schedule of rounds that is the same until `fromMs`, and has new rounds from then on. Its lies stay. */
+/** A schedule of rounds that is the same until `fromMs`, and has new rounds and lies from then on. */
 export const vary = (random: Random.Random, original: Schedule, fromMs: number, options: Options): Schedule => {
   const kept = original.strikes.flatMap((strike) => {
-    const { atMs, fault, forMs = Infinity } = strike
-    if (isLie(fault)) return [strike]
+    const { atMs, forMs = Infinity } = strike
     return atMs < fromMs && !isIdle(strike) ? [{ ...strike, forMs: Math.min(forMs, fromMs - atMs) }] : []
   })
-  const strikes = [...kept, ...drawStrikes(new Dice(random), original.faulty, fromMs, options)]
-  return { ...original, strikes: strikes.sort((one, other) => one.atMs - other.atMs) }
+  const dice = new Dice(random)
+  const strikes = [...kept, ...drawStrikes(dice, original.faulty, fromMs, options)]
+  return withLies(dice, { ...original, strikes }, fromMs, options)
 }

@@ -19,7 +19,7 @@ import {
 } from "../../network/Network.ts"
 import { Dice } from "../faults/Dice.ts"
 import { type Fault, isLie } from "../faults/Fault.ts"
-import { Liar, type MessageLie } from "../faults/Liar.ts"
+import { Liar, type MessageLie, Strategy } from "../faults/Liar.ts"
 import { ActiveSet } from "./ActiveSet.ts"
 import { Events, type Listen, notSimulated } from "./Events.ts"
 import { isSelected, kindOf } from "./TriggeredFault.ts"
@@ -333,7 +333,9 @@ export const makeFaultyNetwork: (
   const liars = new Map<NodeId, Liar>()
   const lies = new ActiveSet<MessageLie>((all) => {
     for (const { node } of all) {
-      if (!liars.has(node)) liars.set(node, new Liar({ nodes, keys: keyring(node), dice }))
+      if (!liars.has(node)) {
+        liars.set(node, new Liar({ nodes, keys: keyring(node), dice }, Context.get(context, Strategy)))
+      }
     }
     for (const [node, liar] of liars) liar.lies = all.filter((lie) => lie.node === node)
   })
@@ -348,7 +350,7 @@ export const makeFaultyNetwork: (
   const send = (envelope: Envelope) => {
     const said = liars.get(twins.nodeOf(envelope.from.node))?.says(envelope)
     if (said === undefined) return route(envelope)
-    if (said[0] !== envelope) lose(envelope, "its sender lied instead")
+    if (!said.includes(envelope)) lose(envelope, "its sender lied instead")
     for (const datagram of said) {
       if (datagram !== envelope) recorder?.({ _tag: "Sent", ...datagram })
       route(datagram)

@@ -95,6 +95,13 @@ const mutePrimary: Schedule.Schedule = {
   strikes: [{ atMs: 500, fault: { _tag: "OmitSends", node: a, likelihood: 1 } }],
 }
 
+/** The first primary pursues the goal with this selection. */
+const forging = (selection: number): Schedule.Schedule => ({
+  faulty: [a],
+  liars: [a],
+  strikes: during(0, 1500, { _tag: "Forge", node: a, likelihood: 1, selection }),
+})
+
 /** Planted bugs that a day among liars finds. */
 export const simulated: ReadonlyArray<Bug> = [
   campaigning("PBFT with two liars among four nodes", {
@@ -181,6 +188,23 @@ export const simulated: ReadonlyArray<Bug> = [
   planted("a state transfer that counts answers, equal or not", {
     rules: () => ({ certifies: (votes, { members, rules }) => votes.length >= rules.quorum(members.length) }),
   }, { source: "bft-smart/library#62", from: 45, violation: disagreement, schedule: fetchingFromLiar }),
+  planted("a forged certificate that passes with one signer three times", {
+    rules: () => ({ certifies: (votes, { members, rules }) => votes.length >= rules.quorum(members.length) }),
+  }, { source: "Castro and Liskov 1999, 4.2", violation: /without the commits of a quorum/, schedule: forging(8) }),
+  planted("a forged certificate that passes with one prepare too few", {
+    rules: ({ certifies, quorum }) => ({
+      certifies: (votes, context) =>
+        certifies(votes, { ...context, rules: { ...context.rules, quorum: (members) => quorum(members) - 1 } }),
+    }),
+  }, { source: "Castro and Liskov 1999, 4.4", violation: /that has no valid certificate/, schedule: forging(4) }),
+  planted("a forged status that takes all replicas to another view", { rules: () => ({ joinAt: maxLiars }) }, {
+    source: "Castro and Liskov 1999, 4.5.2",
+    violation: /which only a liar has asked for/,
+    schedule: forging(22),
+  }),
+  planted("a view change that leaves out the decided slots", {
+    rules: ({ brings }) => ({ brings: (state) => brings(state).filter(([one]) => one.statement.slot >= state.chosen) }),
+  }, { source: "Castro and Liskov 1999, 4.4", violation: /out of a view change/, schedule: missedByNextPrimary }),
   planted("a commit rule that decides a batch once it is prepared", {
     on: {
       *Prepare(state, message, _, { original }) {

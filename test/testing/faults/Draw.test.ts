@@ -8,7 +8,7 @@ const all = (options: Partial<Draw.Options> = {}): ReadonlyArray<Schedule.Schedu
 
 const schedules = all()
 
-const faults = allFaults.filter((fault) => !aimedFaults.includes(fault) && fault._tag !== "Withhold")
+const faults = allFaults.filter((fault) => !aimedFaults.includes(fault) && !["Withhold", "Forge"].includes(fault._tag))
 
 const tagsOf = (schedules: ReadonlyArray<Schedule.Schedule>): ReadonlySet<string> =>
   new Set(schedules.flatMap(({ strikes }) => strikes.map(({ fault }) => fault._tag)))

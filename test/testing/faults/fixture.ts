@@ -61,6 +61,7 @@ const oneOfEach: { readonly [Tag in Fault.Fault["_tag"]]: Fault.Fault & { readon
   SkipWrites: { _tag: "SkipWrites", node: a, likelihood: 1 },
   Equivocate: { _tag: "Equivocate", node: a, likelihood: 1 },
   Misanswer: { _tag: "Misanswer", node: a, likelihood: 1 },
+  Forge: { _tag: "Forge", node: a, likelihood: 1, selection: 3 },
   Resend: { _tag: "Resend", node: a, likelihood: 0.2 },
   Twin: { _tag: "Twin", node: a, seenBy: [b] },
   Withhold: { _tag: "Withhold", directions: [[a, b]], selection: 3, afterwards: "delivered" },

@@ -16,8 +16,10 @@ import type { Cluster } from "../../simulation/mod.ts"
 import { between, calm, oneOf, sleepAbout } from "../chance.ts"
 import type { Stage, Tampering } from "../Subject.ts"
 import { combineWatchers, names, restarts, watchedCluster } from "../watchedCluster.ts"
+import { withAttackers } from "./Attacker.ts"
 import { LogChecker } from "./Checker.ts"
 import { electionTimeoutMs, lease, leaseOf, type LogConfig } from "./config.ts"
+import { Evidence } from "./Evidence.ts"
 import { appliedAfter, type ClientConfig, fromParts, isDue, nothingApplied, toParts } from "./LogClients.ts"
 import { Confirmations, Copies, quorumsOf, vocabularyOf, Votes } from "./replicaChecks.ts"
 import { Statements } from "./Statements.ts"
@@ -120,9 +122,10 @@ export const startCluster = (
     const watcher = combineWatchers(
       new LogChecker(stage, protocol, own),
       ...isCommon && liars.length === 0 ? amongCorrect() : [],
-      ...signs ? [new Statements(stage, members, liars)] : [],
+      ...signs ? [new Statements(stage, members, liars), new Evidence(stage, protocol, members, liars)] : [],
     )
-    return watchedCluster({ nodes: members, layer, links: calm, syncTime, defects, traffic, liars }, watcher, tampering)
+    const cluster = { nodes: members, layer, links: calm, syncTime, defects, traffic, liars }
+    return withAttackers(protocol, watchedCluster(cluster, watcher, tampering))
   })
 }
 

@@ -93,7 +93,12 @@ export const withWrongAnswers = (
     return connect({
       ...listener,
       opened: (node, send, cluster) => listener.opened(node, noting(send), cluster),
-      responded: (response) => listener.responded(answer(response)),
+      responded: (response) => {
+        const told = answer(response)
+        // A client may count one node twice.
+        if (told !== response && told._tag === "Attested" && !told.isLive) listener.responded({ ...told, isLive: true })
+        listener.responded(told)
+      },
     })
   },
 })

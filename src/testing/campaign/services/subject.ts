@@ -25,9 +25,11 @@ import * as SimulatedKeys from "../../cluster/keys.ts"
 import * as Site from "../../cluster/Site.ts"
 import { awaitBusy, calm, oneOf } from "../chance.ts"
 import { ignoringUndeclared, logFaultSituations, nodeSituations, reachable, serviceClaims } from "../claims.ts"
+import { withAttackers } from "../log/Attacker.ts"
 import { LogChecker } from "../log/Checker.ts"
 import { drawResignEveryMs, startHandovers } from "../log/cluster.ts"
 import { boundMs, boundMsOf, drawLogConfig } from "../log/config.ts"
+import { Evidence } from "../log/Evidence.ts"
 import { vocabularyOf } from "../log/replicaChecks.ts"
 import { signingSituations, Statements } from "../log/Statements.ts"
 import { type DeploymentConfig, drawDeploymentConfig, limitsOf, machinesOf } from "../node/config.ts"
@@ -38,6 +40,7 @@ import { type Load, start } from "../node/trial.ts"
 import { spareOf } from "../sizes.ts"
 import type { Setup, Stage, Subject, Tampering, Trial } from "../Subject.ts"
 import { combineWatchers, names, watchedCluster } from "../watchedCluster.ts"
+import { checkApprovals } from "./approvals.ts"
 import { Audit } from "./audit/Audit.ts"
 import { Calls } from "./audit/Calls.ts"
 import { Journal, writingTo } from "./audit/Journal.ts"
@@ -226,7 +229,9 @@ const startSite = ({ liars, config, workload, protocol, suite, stage, tampering 
   }
   const watcher = combineWatchers(
     new LogChecker(stage, protocol),
-    ...vocabularyOf(protocol).signs ? [new Statements(stage, nodes, liars)] : [],
+    ...vocabularyOf(protocol).signs
+      ? [new Statements(stage, nodes, liars), new Evidence(stage, protocol, nodes, liars)]
+      : [],
   )
   return Site.make({
     ...{ nodes, links: calm, syncTime: config.syncMs },
@@ -239,7 +244,7 @@ const startSite = ({ liars, config, workload, protocol, suite, stage, tampering 
       Effect.sync(() => {
         if (!hasDiskFailed && !liars.includes(node)) stage.violated(`${node} stopped: ${error.message}`)
       }),
-  }, (options) => watchedCluster({ ...options, defects: 0, liars }, watcher, tampering))
+  }, (options) => withAttackers(protocol, watchedCluster({ ...options, defects: 0, liars }, watcher, tampering)))
 }
 
 /** Clients talk to all nodes, liars included. */
@@ -281,6 +286,7 @@ const drawAmongLiars: (base: Base, suite: Suite) => Effect.Effect<Setup> = Effec
         const calling = yield* Effect.forEach(callers, (caller) => Effect.forkScoped(caller))
         const handovers = yield* startHandovers(site, config.resignEveryMs)
         const correct = site.nodes.filter((node) => !liars.includes(node))
+        for (const node of correct) yield* checkApprovals(site, node, stage)
         const catchUp = Effect.flatMap(Effect.forEach(correct, site.statusOf), (all) => {
           const end = Math.max(...all.map((status) => status?.decided ?? 0))
           return site.until(() => correct, ({ decided }) => decided >= end)

@@ -128,7 +128,7 @@ export const lyingNetwork = (
       liar.lies = faults.filter((fault) =>
         fault._tag === "Misreport" || fault._tag === "Equivocate" || fault._tag === "Resend"
       )
-      const [said, ...again] = liar.says(envelope)
+      const [said = envelope, ...again] = liar.says(envelope)
       if (isTwin && heard.has(to.node)) count("ofTwins")
       if (said.message !== message && JSON.stringify(said.message) !== JSON.stringify(message)) count("changed")
       network.send(said)
