@@ -3,6 +3,7 @@ import { expect, it } from "@effect/vitest"
 import { Effect, Exit, Layer, References, Schema, Scope, Stream } from "effect"
 import { spawn } from "node:child_process"
 import { readFileSync, writeFileSync } from "node:fs"
+import process from "node:process"
 import { KeyValue, LockServer, ProcessGroup, Transaction, WebSocketClient } from "../../../src/mod.ts"
 import type { Server } from "../../../src/serve/mod.ts"
 import { follow, freePorts, synod, temporaryDirectory } from "../../cli/program.ts"
@@ -37,7 +38,9 @@ const nginx = Effect.fnUntraced(function* (port: number, nodes: ReadonlyArray<nu
     `daemon off; master_process off; pid pid; error_log stderr; events {}
     http { access_log off; root .; types { text/html html; text/javascript js; } ${paths.join(" ")}\n${block} }`,
   )
-  follow(spawn(pathOf("nginx"), ["-e", "stderr", "-p", directory, "-c", "nginx.conf"]))
+  // On Debian, only root has this directory on its PATH.
+  const program = pathOf("nginx", { PATH: `${process.env.PATH}:/usr/sbin` })
+  follow(spawn(program, ["-e", "stderr", "-p", directory, "-c", "nginx.conf"]))
   yield* eventually(async () => (await fetch(`${urlAt(port)}health`)).text(), "running\n")
   return directory
 })
