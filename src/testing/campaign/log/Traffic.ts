@@ -28,8 +28,11 @@ const maxRepeats = 4
 /** The data that a node may send or get without learning from it. */
 const slackBytes = 20_000
 
-/** What a node of an idle cluster may send per second: heartbeats and their answers, and the ticks that end leases. */
-const idleBytesPerSecond = 10_000
+/**
+ * What a node of an idle cluster may send per second: heartbeats and their answers, and the ticks that end leases. In
+ * some protocols each node pings all others.
+ */
+const idleBytesPerSecond = (nodes: number): number => Math.max(2500 * (nodes - 1), 10_000)
 
 /** The traffic since the count began. Lengths of JSON stand for bytes. */
 export class Traffic implements Watcher {
@@ -82,7 +85,7 @@ export class Traffic implements Watcher {
   /** The violation, if this many idle nodes have sent too much within this time. */
   excessWhileIdle(nodes: number, seconds: number): string | undefined {
     const { all, learned } = this.#counted()
-    if (all <= maxRepeats * learned + nodes * seconds * idleBytesPerSecond) return undefined
+    if (all <= maxRepeats * learned + nodes * seconds * idleBytesPerSecond(nodes)) return undefined
     return `without faults and without calls, the nodes sent each other ${all} bytes in ${seconds} seconds`
   }
 
