@@ -122,7 +122,7 @@ export const simulated: ReadonlyArray<Bug> = [
   }),
   campaigning("Multi-Paxos with one liar among four nodes", {
     source: "Winter et al., OOPSLA 2023",
-    from: 11,
+    from: 34,
     seeds: 20,
     violation: disagreement,
     right: sized(ofProtocol(multiPaxos), 4, 0),
@@ -165,7 +165,7 @@ export const simulated: ReadonlyArray<Bug> = [
   }, { source: "hyperledger-archives/fabric#1111", violation: noProgress, schedule: mutePrimary }),
   planted("a view change that drops its prepared certificates, among twins", { rules: () => ({ brings: () => [] }) }, {
     source: "johnhenry/raijin#8",
-    from: 134,
+    from: 27_134,
     violation: /but another was committed/,
   }),
   planted("an invalid certificate that hides the valid ones", {
@@ -196,7 +196,12 @@ export const simulated: ReadonlyArray<Bug> = [
       certifies: (votes, context) =>
         certifies(votes, { ...context, rules: { ...context.rules, quorum: (members) => quorum(members) - 1 } }),
     }),
-  }, { source: "Castro and Liskov 1999, 4.4", violation: /that has no valid certificate/, schedule: forging(4) }),
+  }, {
+    source: "Castro and Liskov 1999, 4.4",
+    from: 9,
+    violation: /that has no valid certificate/,
+    schedule: forging(4),
+  }),
   planted("a forged status that takes all replicas to another view", { rules: () => ({ joinAt: maxLiars }) }, {
     source: "Castro and Liskov 1999, 4.5.2",
     violation: /which only a liar has asked for/,

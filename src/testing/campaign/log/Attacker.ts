@@ -25,6 +25,7 @@ type Occasion = typeof Occasion.Type
 const isOccasion = Schema.is(Occasion)
 const isBatch = Schema.is(M.Batch)
 const isAccepted = Schema.is(M.Accepted.schema)
+const isReached = Schema.is(M.Reached.schema)
 const isChange = Schema.is(Signed.schema(M.Left.schema))
 
 /** The messages to send in place of a true one, given the latest status of its receiver. */
@@ -102,9 +103,8 @@ class Attacker implements Strategy {
     if (truth._tag === "ViewChange") {
       const change = this.#falseChange(truth.change.statement, peer)
       const open = change.statement.prepared.filter(([{ statement }]) => statement.slot >= peer.chosen)
-      const batches = open.map(([{ statement }]) => this.#batches.get(statement.digest)).filter(
-        Predicate.isNotUndefined,
-      )
+      const batches = open.map(([{ statement }]) => this.#batches.get(statement.digest))
+        .filter(Predicate.isNotUndefined)
       return [M.ViewChange({ change }), ...batches.map((batch) => M.FetchedBatch({ batch }))]
     }
     if (truth._tag !== "NewView") return [truth]
@@ -146,9 +146,11 @@ class Attacker implements Strategy {
     return truth._tag === "Status" ? [{ ...truth, wish, suspects: wish, chosen: Slot.make(peer.chosen + step) }] : []
   }
 
-  /** A peer that catches up takes other data than the true proofs name. */
-  readonly #poison: Goal = (truth) => {
-    const { dice, keys } = this.#with
+  /** A peer that catches up takes other data than the true proofs name. As the primary, the liar makes one lag. */
+  readonly #poison: Goal = (truth, { begun }, to) => {
+    const { dice, keys, nodes: members } = this.#with
+    if (truth._tag === "PrePrepare") return primaryOf(begun + 2, { members }) === to ? [] : [truth]
+    if (truth._tag === "Status") return [{ ...truth, chosen: Slot.make(truth.chosen + 1) }]
     if (truth._tag === "Manifest") {
       const parts = truth.digests.map(() => "forged")
       const digests = dice.oneOf(truth.digests, parts.map((part) => Signed.digestOf(keys, part)))
@@ -178,12 +180,27 @@ class Attacker implements Strategy {
     this.#poison,
   ]
 
-  /** Asks for the next view. As the primary, the liar first gets a vote for a batch that no other peer sees. */
+  /**
+   * Asks for the next view. As the primary, the liar first gets its successor's vote for a batch that nobody else sees.
+   * It claims to have prepared that, in a view change that comes before all others.
+   */
   #provoke(truth: M.Status, to: NodeId): ReadonlyArray<Between> {
-    const [{ keys, nodes: members }, { begun, chosen }] = [this.#with, truth]
+    const [{ keys, nodes: members, signatures }, { begun, chosen }] = [this.#with, truth]
     const status = { ...truth, wish: Math.max(truth.wish, begun + 1) }
-    const isVictim = primaryOf(begun, { members }) === keys.node && primaryOf(begun + 2, { members }) === to
-    return isVictim ? [...this.#propose(this.#rivalVote(begun, Slot.make(chosen + 2))), status] : [status]
+    if (primaryOf(begun, { members }) !== keys.node) return [status]
+    const claim = this.#accepted().findLast(({ digest, slot, view }) =>
+      view === begun && slot >= chosen && this.#rivals.has(slot) && this.#rivalVote(view, slot).digest === digest
+    )
+    if (claim === undefined) {
+      const isVictim = primaryOf(begun + 1, { members }) === to
+      return isVictim ? [truth, ...this.#propose(this.#rivalVote(begun, Slot.make(chosen + 8)))] : [truth]
+    }
+    const reached = signatures.all.map(({ statement }) => statement).filter(isReached).find(({ end }) =>
+      end === truth.stable
+    )
+    const stable = reached === undefined ? null : this.#certificate(reached)
+    const change = Signed.make(keys, M.Left({ view: begun + 1, stable, prepared: [this.#certificate(claim)] }))
+    return [status, M.ViewChange({ change })]
   }
 
   /** A view change that hides all certificates, or has one that the true one lacks. */
