@@ -32,5 +32,7 @@ export const edited = (file: string, text: string, edits: ReadonlyArray<Edit>): 
   edits.filter((edit) => edit.file === file).reduce((before, { from, to }) => {
     const parts = before.split(from)
     if (parts.length === 2) return parts.join(to)
-    throw new Error(`${file} has the text of an edit ${parts.length - 1} times; make the same slip in today's code`)
+    throw new Error(
+      `the text of an edit occurs ${parts.length - 1} times in its file; make the same slip in today's code`,
+    )
   }, text)

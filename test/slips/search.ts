@@ -9,17 +9,19 @@ const cores = 2
 
 const ticksPerSecond = 100
 
-/** The processor time of a group of processes, in ticks. */
-const ticksOf = (group: number): number =>
-  readdirSync("/proc").filter(Number).reduce((sum, pid) => {
+/** A process and its workers, with the processor time of each in ticks. */
+const familyOf = (parent: number): ReadonlyArray<{ readonly pid: number; readonly ticks: number }> =>
+  readdirSync("/proc").map(Number).filter(Boolean).flatMap((pid) => {
     try {
       const fields = readFileSync(`/proc/${pid}/stat`, "utf8").replace(/.*\) /s, "").split(" ").map(Number)
-      return fields[2] === group ? fields.slice(11, 15).reduce((a, b) => a + b, sum) : sum
+      return pid === parent || fields[1] === parent
+        ? [{ pid, ticks: fields.slice(11, 15).reduce((a, b) => a + b) }]
+        : []
     } catch (error) {
       if (existsSync(`/proc/${pid}`)) throw error
-      return sum
+      return []
     }
-  }, 0)
+  })
 
 export interface Finding {
   readonly seconds: number
@@ -38,10 +40,10 @@ export const denoRun = ["run", "-qA", "--node-modules-dir=manual"]
 export const search = (cwd: string, hint: Slip["hint"], options: Options): Promise<Finding | undefined> => {
   const { program = "src/cli/main.ts", ...names } = hint
   const flags = Object.entries({ ...names, from: options.from, minutes: 1000 }).map(([flag, own]) => `--${flag}=${own}`)
-  const child = spawn(process.execPath, [...denoRun, program, "simulate", ...flags], { cwd, detached: true })
-  const group = Number(child.pid)
+  const child = spawn(process.execPath, [...denoRun, program, "simulate", ...flags], { cwd })
+  const family = () => familyOf(Number(child.pid))
   const { promise, reject, resolve } = Promise.withResolvers<Finding | undefined>()
-  const spent = () => ticksOf(group) / ticksPerSecond / cores
+  const spent = () => family().reduce((sum, { ticks }) => sum + ticks, 0) / ticksPerSecond / cores
   const timer = setInterval(() => spent() > options.seconds && resolve(undefined), 500)
   const interrupt = () => reject(new Error("interrupted"))
   let output = ""
@@ -54,6 +56,7 @@ export const search = (cwd: string, hint: Slip["hint"], options: Options): Promi
   return promise.finally(() => {
     clearInterval(timer)
     process.off("SIGINT", interrupt).off("SIGTERM", interrupt)
-    if (child.exitCode === null) process.kill(-group, "SIGKILL")
+    // A stopped parent starts no worker, and collects none.
+    if (child.kill("SIGSTOP")) { for (const { pid } of family().toReversed()) process.kill(pid, "SIGKILL") }
   })
 }
