@@ -12,8 +12,9 @@ export const slip: Slip = {
     to: "Log.endIndex(mode.rounds)",
   }, {
     file: "src/protocols/log/reading.ts",
-    from: "const { ballot, round } = message",
-    to: "const { ballot } = message\n  const round = Math.min(message.round, Log.endIndex(state.mode.rounds) - 1)",
+    from: "const { ballot, leaseMs = 0, round } = message",
+    to:
+      "const { ballot, leaseMs = 0 } = message\n  const round = Math.min(message.round, Log.endIndex(state.mode.rounds) - 1)",
   }],
   witness: Effect.sync(() => {
     const run = new LogScript("abc", makeReplica)
