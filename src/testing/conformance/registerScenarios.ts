@@ -114,7 +114,11 @@ export const registerScenarios = ({ swaps }: RegisterClaims): ReadonlyArray<Scen
   }),
   ...swaps ? [swapping] : [],
   scenario("conflicts: calls of all nodes at the same time are linearizable", [], function* ({ nodes }, calls) {
-    yield* compete(calls, nodes, "x", swaps)
+    // Whether calls overlap is a matter of luck, so they get several registers.
+    for (const name of ["x", "y", "z"]) {
+      if (swaps) yield* Effect.forEach(nodes, (node) => calls.swap(node, name, null, node.id), atOnce)
+      yield* compete(calls, nodes, name, swaps)
+    }
   }),
   scenario("retries: calls complete although messages are lost and repeated", ["omission"], function* (cluster, calls) {
     cluster.faults.isUnreliable = true
