@@ -48,6 +48,8 @@ export const forgetting = (protocol: CommitProtocol): void =>
       const { cluster, commit, replay, states } = yield* start(protocol)
       yield* cluster.crash(z)
       expect(yield* commit("t")).toBe("aborted")
+      // A repeated request may still be on its way.
+      yield* Effect.sleep(2 * delayMs)
       yield* Effect.andThen(cluster.restart(z), settle)
       expect(leftovers(cluster, names)).toEqual([])
       yield* replay

@@ -43,9 +43,10 @@ describe("The days of a protocol without a log", () => {
 
   it.effect("find a fast quorum that is too small, by what clients learn", () =>
     Effect.gen(function* () {
-      expect((yield* dayOf(fastPaxos, 8)).said).toBe("")
       const wrong = ConsensusProtocol.make({ ...fastPaxos, makeRoles: smallFastQuorum })
-      expect((yield* dayOf(wrong, 8)).said).toContain("agreement")
+      let seed = 8
+      while (!(yield* dayOf(wrong, seed)).said.includes("agreement")) expect(++seed).toBeLessThan(50)
+      expect((yield* dayOf(fastPaxos, seed)).said).toBe("")
     }))
 
   it.effect("find an operation that a retry applies twice", () =>

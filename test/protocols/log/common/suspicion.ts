@@ -1,5 +1,6 @@
 import { expect, it } from "@effect/vitest"
 import { Clock, Effect, Option } from "effect"
+import { Link } from "../../../../src/network/mod.ts"
 import { heartbeat, phiAccrual } from "../../../../src/protocols/failure-detector/mod.ts"
 import type { Options } from "../../../../src/protocols/log/layer.ts"
 import type { Tuning } from "../../../../src/protocols/log/settings.ts"
@@ -9,6 +10,9 @@ import { decided, elected, machines, type Running, startAll } from "../machines.
 /** Election timeouts so long that only a detector can have reported the leader sooner. */
 const pace: Tuning = { heartbeat: 50, electionTimeout: ["10 seconds", "10.1 seconds"] }
 const silenceMs = 20_200
+
+/** Far shorter than the random part of those timeouts, so that candidates do not split the vote. */
+const links = { ...Link.perfect, delay: Link.constant(0.1) }
 
 const started = (detector: Pick<Options, "detector">) =>
   Effect.flatMap(startAll(machines(["a", "b", "c"], { pace, ...detector })), elected)
@@ -27,16 +31,19 @@ const electionMs = <const Nodes extends ReadonlyArray<Running>>(nodes: Nodes) =>
 
 /** How long three nodes have no leader after it crashed. Also checks that the log continues where it ended. */
 const failOverMs = (detector: Pick<Options, "detector">) =>
-  simulate(Effect.gen(function* () {
-    const [leader, ...others] = yield* started(detector)
-    yield* leader.log.propose("before")
-    yield* leader.machine.crash
-    const ms = yield* electionMs(others)
-    const [next] = others
-    yield* next.log.propose("after")
-    expect((yield* decided(next.log, 2)).map(({ command }) => command)).toEqual(["before", "after"])
-    return ms
-  }))
+  simulate(
+    Effect.gen(function* () {
+      const [leader, ...others] = yield* started(detector)
+      yield* leader.log.propose("before")
+      yield* leader.machine.crash
+      const ms = yield* electionMs(others)
+      const [next] = others
+      yield* next.log.propose("after")
+      expect((yield* decided(next.log, 2)).map(({ command }) => command)).toEqual(["before", "after"])
+      return ms
+    }),
+    { links },
+  )
 
 const detectors = [
   ["phi-accrual", phiAccrual({ every: 50 })],
