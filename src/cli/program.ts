@@ -11,7 +11,7 @@ import * as NodeRuntime from "@effect/platform-node-shared/NodeRuntime"
 import * as NodeStdio from "@effect/platform-node-shared/NodeStdio"
 import * as NodeTerminal from "@effect/platform-node-shared/NodeTerminal"
 import { Console, Effect, Layer } from "effect"
-import { unknownOptionIn } from "../internal/options.ts"
+import { type Forms, problemWithOptions } from "../internal/options.ts"
 import type * as Literal from "../protocols/log/LiteralProtocol.ts"
 import { type Protocol, withClaims } from "../protocols/Protocol.ts"
 import type { Invariant } from "../replicated/Invariant.ts"
@@ -72,6 +72,16 @@ export interface Options extends Application {
   readonly subjects?: ReadonlyArray<Subject>
 }
 
+const forms: Forms<Options> = {
+  services: "array",
+  protocols: "any",
+  invariants: "array",
+  subjects: "array",
+  singletons: "any",
+  routes: "any",
+  openRoutes: "any",
+}
+
 /**
  * Runs the command line of this process like `synod`, with services of your own. The program has all commands and
  * settings of `synod`. Call this once, in the program's main module: `if (import.meta.main) main({ services })`. `synod
@@ -93,17 +103,7 @@ export interface Options extends Application {
 export const main = (options: Options = {}): void => {
   if (!isInvoked()) return
   const { invariants, openRoutes, protocols: listed = [], routes, services = [], singletons, subjects = [] } = options
-  // Only a warning, because programs that pass further fields have always run.
-  const unknown = unknownOptionIn(options, [
-    "services",
-    "protocols",
-    "invariants",
-    "subjects",
-    "singletons",
-    "routes",
-    "openRoutes",
-  ])
-  if (unknown !== undefined) process.stderr.write(`main: ${unknown}\n`)
+  const ofOptions = problemWithOptions("main", options, forms)
   // The fibers of a node live for as long as it does.
   leaveAsyncContext()
   Self.stopAtHangup()
@@ -120,7 +120,7 @@ export const main = (options: Options = {}): void => {
             Console.error(`Warning: ${warning}.\n`))
           : Effect.void))
   ofProtocols.pipe(
-    Effect.map((problem) => problem ?? problemWithArguments(args)),
+    Effect.map((problem) => ofOptions ?? problem ?? problemWithArguments(args)),
     Effect.flatMap((problem) => problem === undefined ? run(args) : refuse(problem)),
     Effect.provideService(Extensions, { services, protocols, invariants, subjects, singletons, routes, openRoutes }),
     Effect.provide(platform),

@@ -6,6 +6,7 @@
 import { Duration, Effect, Layer } from "effect"
 import { CircuitBreaker } from "effect/persistence"
 import { messageOf } from "../internal/messageOf.ts"
+import { checkOptions } from "../internal/options.ts"
 import type { ReplicatedClient } from "../replicated/mod.ts"
 import { foreverMs } from "../services/limits.ts"
 import { Circuits } from "../services/stores/circuitBreaker.ts"
@@ -75,5 +76,7 @@ const make = Effect.fnUntraced(function* ({ idleTimeToLive = "1 hour", probeLeas
 /** Keeps circuits in the group. A circuit opens for all processes, and one of them probes it. */
 export const layer = (
   options: Options = {},
-): Layer.Layer<CircuitBreaker.CircuitBreakerStore, never, ReplicatedClient> =>
-  Layer.effect(CircuitBreaker.CircuitBreakerStore, make(options))
+): Layer.Layer<CircuitBreaker.CircuitBreakerStore, never, ReplicatedClient> => {
+  checkOptions("CircuitBreakerStore.layer", options, { probeLease: "duration", idleTimeToLive: "duration" })
+  return Layer.effect(CircuitBreaker.CircuitBreakerStore, make(options))
+}

@@ -5,6 +5,7 @@
  */
 import process from "node:process"
 import { Effect, Layer, Predicate, Record, Schema } from "effect"
+import { checkOptions } from "../internal/options.ts"
 import { ReplicatedClient, type ReplicatedService } from "../replicated/mod.ts"
 import { Server, ServerDisk, ServerNetwork } from "../serve/mod.ts"
 
@@ -45,8 +46,10 @@ const serverOf = Effect.fnUntraced(function* (options: EmbeddedOptions) {
  * Runs one node of the group in this process, and provides a client of the group. It is the node of `synod serve`, so the
  * commands of `synod` work on it.
  */
-export const layerEmbedded = (options: EmbeddedOptions = {}): Layer.Layer<ReplicatedClient, NodeFailed> =>
-  Layer.unwrap(serverOf(options)).pipe(
+export const layerEmbedded = (options: EmbeddedOptions = {}): Layer.Layer<ReplicatedClient, NodeFailed> => {
+  checkOptions("Group.layerEmbedded", options, { settings: "object", services: "array", onFailure: "function" })
+  return Layer.unwrap(serverOf(options)).pipe(
     Layer.provide([ServerNetwork.layerWebSocket, ServerDisk.layerSqlite]),
     Layer.catchTag("ServerFailed", (cause) => Layer.effect(ReplicatedClient, failed(cause))),
   )
+}

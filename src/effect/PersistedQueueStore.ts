@@ -6,6 +6,7 @@
 import { Cause, type Duration, Effect, Exit, Layer, Predicate, RcMap, Semaphore } from "effect"
 import { PersistedQueue } from "effect/persistence"
 import { messageOf } from "../internal/messageOf.ts"
+import { checkOptions } from "../internal/options.ts"
 import type { ReplicatedClient } from "../replicated/mod.ts"
 import { maxReasonLength, maxRowsPerCall } from "../services/limits.ts"
 import { type Failure, isDurable, nameOf, type Outcome } from "../services/stores/queue/procedures.ts"
@@ -123,5 +124,7 @@ const make = Effect.fnUntraced(function* ({ lease = "2 minutes" }: Options) {
 /** Keeps queues in the group. An offer wakes a waiting worker in any process. Each element is handled at least once. */
 export const layer = (
   options: Options = {},
-): Layer.Layer<PersistedQueue.PersistedQueueStore, never, ReplicatedClient> =>
-  Layer.effect(PersistedQueue.PersistedQueueStore, make(options))
+): Layer.Layer<PersistedQueue.PersistedQueueStore, never, ReplicatedClient> => {
+  checkOptions("PersistedQueueStore.layer", options, { lease: "duration" })
+  return Layer.effect(PersistedQueue.PersistedQueueStore, make(options))
+}

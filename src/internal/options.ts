@@ -1,11 +1,161 @@
 /**
- * Finds misspelled options. Node and Deno run TypeScript without a type check, so types alone do not catch them.
+ * Checks the options of public functions. Node and Deno run TypeScript without a type check, so types alone do not catch
+ * a misspelled name or a value of the wrong form.
  *
  * @module
  */
+import { Duration, Option, Predicate } from "effect"
 
-/** The first option that is not among the known ones, as a problem with its cure; `undefined` if there is none. */
-export const unknownOptionIn = (options: object, known: ReadonlyArray<string>): string | undefined => {
-  const unknown = Object.keys(options).find((name) => !known.includes(name))
-  return unknown === undefined ? undefined : `there is no option "${unknown}": use ${known.join(", ")}`
+const units = ["weeks", "days", "hours", "minutes", "seconds", "milliseconds", "microseconds", "nanoseconds"]
+
+/** Effect takes any object for a duration, and ignores the fields that it does not know. */
+const isDuration = (value: unknown): boolean =>
+  Predicate.isObject(value) && !Duration.isDuration(value)
+    ? Object.keys(value).some((unit) => units.includes(unit))
+    : Option.isSome(Duration.fromInput(value as Duration.Input))
+
+const kinds = {
+  any: { is: () => true, words: "anything" },
+  array: { is: Array.isArray, words: "an array" },
+  boolean: { is: Predicate.isBoolean, words: "true or false" },
+  duration: { is: isDuration, words: `a duration, such as "10 seconds" or "500 millis"` },
+  function: { is: Predicate.isFunction, words: "a function" },
+  number: { is: Predicate.isNumber, words: "a number" },
+  object: { is: (value: unknown) => Predicate.isObject(value) || Predicate.isFunction(value), words: "an object" },
+  string: { is: Predicate.isString, words: "a string" },
 }
+
+type Form = keyof typeof kinds | ReadonlyArray<string> | Table
+type Table = { readonly [name: string]: Form }
+
+type FormOf<A> = [A] extends [boolean] ? "boolean"
+  : [A] extends [number] ? "number"
+  : [A] extends [string] ? "string" | ReadonlyArray<A>
+  : [A] extends [ReadonlyArray<unknown>] ? "array"
+  : [A] extends [(...args: never) => unknown] ? "function"
+  : [A] extends [object] ? "object" | Forms<A>
+  : [A] extends [Duration.Input] ? "duration"
+  : never
+
+/**
+ * The form of each option of `O`: a kind of value, the strings to choose from, or the forms of nested options. "any" is for
+ * an option that has several forms, or whose function has more to say about it.
+ */
+export type Forms<O> = { readonly [Name in keyof O & string]: FormOf<Exclude<O[Name], undefined>> | "any" }
+
+/**
+ * Which faults a function refuses. It warns of the others. "evident" are a wrong form and a misspelling: any other unknown
+ * name may come from the spread of a larger object, which the types allow.
+ */
+export type Refuses = "all" | "evident" | "none"
+
+type Report = (problem: string, isEvident: boolean) => void
+
+/** Whether one character is added, lost or changed, or two neighbours are swapped. */
+const isOneTypoApart = (one: string, other: string): boolean => {
+  let same = 0
+  while (same < one.length && one[same] === other[same]) same++
+  const [a, b] = [one.slice(same), other.slice(same)]
+  return a.slice(1) === b || a === b.slice(1) || a.slice(1) === b.slice(1) || a === `${b[1]}${b[0]}${b.slice(2)}`
+}
+
+const plain = (name: string): string => name.toLowerCase().replace(/[-_]/g, "")
+
+/** Short names such as `id` and `ip` are one typo apart by chance. */
+const misspells = (name: string, known: string): boolean =>
+  plain(name) === plain(known) || (Math.max(name.length, known.length) > 3 && isOneTypoApart(plain(name), plain(known)))
+
+/** As `timeoutMs` resembles `timeout`, and `ttl` resembles `timeToLive`. */
+const resembles = (name: string, known: string): boolean =>
+  Math.min(name.length, known.length) > 2 &&
+  (name.startsWith(known) || plain(known).includes(plain(name)) || plain(known.replace(/\B[a-z]/g, "")) === name)
+
+/** The problem with a name that is not among the known ones, and its cure. `path` leads to it, as in "tls.". */
+export const noOption = (name: string, known: ReadonlyArray<string>, path = ""): string => {
+  const meant = known.find((one) => misspells(name, one)) ?? known.find((one) => resembles(name, one))
+  const hint = meant === undefined ? "" : `. Did you mean "${path}${meant}"?`
+  return `no option ${JSON.stringify(path + name)}: use ${known.join(", ")}${hint}`
+}
+
+/** Shows a value only where it cannot be a secret. */
+const describe = (value: unknown, form: Form): string => {
+  if (value === null) return "null"
+  if (Predicate.isString(value) && (form === "duration" || isChoice(form))) return JSON.stringify(value)
+  return Array.isArray(value) ? "an array" : Predicate.isObject(value) ? "an object" : `a ${typeof value}`
+}
+
+const isChoice = (form: Form): form is ReadonlyArray<string> => Array.isArray(form)
+
+const fits = (value: unknown, form: Form): boolean => {
+  if (Predicate.isString(form)) return kinds[form].is(value)
+  return isChoice(form) ? form.some((one) => one === value) : Predicate.isObject(value) && !Duration.isDuration(value)
+}
+
+const mustBe = (form: Form, value: unknown): string => {
+  const words = Predicate.isString(form)
+    ? kinds[form].words
+    : isChoice(form)
+    ? form.map((one) => `"${one}"`).join(" or ")
+    : `an object such as { ${Object.keys(form).join(", ")} }`
+  return `must be ${words}, but got ${Duration.isDuration(value) ? "a duration" : describe(value, form)}`
+}
+
+const visit = (options: unknown, table: Table, path: string, report: Report): void => {
+  if (!Predicate.isObject(options)) return
+  for (const name of Object.keys(options)) {
+    const value = options[name]
+    if (value === undefined) continue
+    const form = Object.hasOwn(table, name) ? table[name] : undefined
+    if (form === undefined) {
+      const known = Object.keys(table)
+      report(`there is ${noOption(name, known, path)}`, known.some((one) => !(one in options) && misspells(name, one)))
+    } else if (!fits(value, form)) report(`the option "${path}${name}" ${mustBe(form, value)}`, true)
+    else if (!Predicate.isString(form) && !isChoice(form)) visit(value, form, `${path}${name}.`, report)
+  }
+}
+
+const warned = new Set<string>()
+
+/** Names may come from a program's data, so there may be no end to them. */
+const maxWarnings = 100
+
+const warnOnce = (warning: string): void => {
+  if (warned.has(warning) || warned.size === maxWarnings) return
+  warned.add(warning)
+  console.warn(warning)
+}
+
+/** The first fault that the function named `subject` refuses in its options. It warns once of each that it tolerates. */
+export const problemWithOptions = <O extends object>(
+  subject: string,
+  options: O | undefined,
+  forms: NoInfer<Forms<O>>,
+  refuses: Refuses = "evident",
+): string | undefined => {
+  if (options === undefined) return undefined
+  // The compiler cannot reduce `Forms` while `O` is unknown.
+  const table = forms as Table
+  let refusal: string | undefined
+  const report: Report = (problem, isEvident) => {
+    if (refuses === "all" || (refuses === "evident" && isEvident)) refusal ??= `${subject}: ${problem}`
+    else warnOnce(`${subject}: ${problem}`)
+  }
+  if (fits(options, table)) visit(options, table, "", report)
+  else report(`the options ${mustBe(table, options)}`, true)
+  return refusal
+}
+
+/** Throws what `problemWithOptions` finds. */
+export const checkOptions = <O extends object>(
+  subject: string,
+  options: O | undefined,
+  forms: NoInfer<Forms<O>>,
+  refuses?: Refuses,
+): void => {
+  const problem = problemWithOptions(subject, options, forms, refuses)
+  if (problem !== undefined) throw new TypeError(problem)
+}
+
+/** The part of its options that one public function passes on to another, which would warn of the rest. */
+export const only = <O extends object, F extends object>(forms: F, options: O): Pick<O, keyof F & keyof O> =>
+  Object.fromEntries(Object.entries(options).filter(([name]) => name in forms)) as Pick<O, keyof F & keyof O>

@@ -21,6 +21,7 @@
  * @module
  */
 import { Function, Iterable, Option, Result, type Schema } from "effect"
+import { checkOptions, type Forms } from "../internal/options.ts"
 import { DuplicateKey } from "./table/Definition.ts"
 import { type AnyRange, checked, compare, type Cursor, type Key, type Range, spanOf } from "./table/Key.ts"
 import { definedBy } from "./table/schema.ts"
@@ -126,8 +127,27 @@ export const getBy: {
     Option.fromUndefinedOr(open(self).getBy(index, checked(key, "the key"))),
 )
 
-const rowsOf = (self: Table<unknown>, query: AnyRange = {}): Iterable<unknown> =>
-  Iterable.map(open(self).within(query), ([, row]) => row)
+const queryForms: Forms<AnyRange> = {
+  index: "string",
+  equals: "any",
+  prefix: "any",
+  gt: "any",
+  gte: "any",
+  lt: "any",
+  lte: "any",
+  reverse: "boolean",
+  after: "any",
+}
+const pageForms: Forms<AnyRange & { readonly limit: number }> = { ...queryForms, limit: "any" }
+
+/** Only warns: handlers make queries, and an entry of an old log must keep its outcome. */
+const queryOf = (subject: string, query: AnyRange | undefined): AnyRange => {
+  checkOptions(subject, query, queryForms, "none")
+  return query === undefined ? {} : query
+}
+
+const rowsOf = (self: Table<unknown>, query?: AnyRange): Iterable<unknown> =>
+  Iterable.map(open(self).within(queryOf("Table.range", query)), ([, row]) => row)
 
 /**
  * The rows of a range, in order. They are read lazily, so taking a few costs O(log n) each.
@@ -158,14 +178,14 @@ export const keys: {
   <K extends Key, I extends Indexes>(self: Table<unknown, K, I>, query?: NoInfer<Query<K, I>>): Iterable<K>
 } = Function.dual(
   isDataFirst,
-  (self: Table<unknown>, query: AnyRange = {}) => open(self).keysWithin(query),
+  (self: Table<unknown>, query?: AnyRange) => open(self).keysWithin(queryOf("Table.keys", query)),
 )
 
 /** The number of rows in a range. O(log n), however many there are. */
 export const count: {
   <K extends Key, I extends Indexes>(query: NoInfer<Query<K, I>>): (self: Table<unknown, K, I>) => number
   <K extends Key, I extends Indexes>(self: Table<unknown, K, I>, query: NoInfer<Query<K, I>>): number
-} = Function.dual(2, (self: Table<unknown>, query: AnyRange) => open(self).count(query))
+} = Function.dual(2, (self: Table<unknown>, query: AnyRange) => open(self).count(queryOf("Table.count", query)))
 
 /** The first row of a table, or of a range. */
 export const first: {
@@ -173,7 +193,7 @@ export const first: {
   <Row, K extends Key, I extends Indexes>(self: Table<Row, K, I>, query?: NoInfer<Query<K, I>>): Option.Option<Row>
 } = Function.dual(
   isDataFirst,
-  (self: Table<unknown>, query: AnyRange = {}) => Option.fromUndefinedOr(open(self).first(query)),
+  (self: Table<unknown>, query?: AnyRange) => Option.fromUndefinedOr(open(self).first(queryOf("Table.first", query))),
 )
 
 /** The first `limit` rows of a range, and where to continue. The limit must be at least 1. */
@@ -186,6 +206,7 @@ export const page: {
     query: NoInfer<Query<K, I>> & { readonly limit: number },
   ): Page<Row>
 } = Function.dual(2, (self: Table<unknown>, query: AnyRange & { readonly limit: number }): Page<unknown> => {
+  checkOptions("Table.page", query, pageForms, "none")
   const { limit } = query
   if (!Number.isInteger(limit) || limit < 1) {
     throw new RangeError(`the limit of a page is ${limit}; use a whole number from 1 on`)

@@ -7,6 +7,7 @@
 import { type Duration, Effect, Schema, type Scope } from "effect"
 import { invariant } from "../internal/invariant.ts"
 import { messageOf } from "../internal/messageOf.ts"
+import { checkOptions, type Forms, only } from "../internal/options.ts"
 import * as Configuration from "../model/Configuration.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import { InvalidQuorums, majority, type Quorums, type Sets } from "../model/Quorum.ts"
@@ -15,6 +16,7 @@ import type * as Message from "../role/Message.ts"
 import { throwFirst } from "../role/mistakes.ts"
 import type { Role } from "../role/Role.ts"
 import * as Node from "../runtime/Node.ts"
+import { hostForms } from "../runtime/options.ts"
 import { isDiskLost, type Storage } from "../storage/Storage.ts"
 import { type Claims, problemWithSize, usual } from "./Claims.ts"
 import { defaultTimeouts, type Timeouts } from "./Timeouts.ts"
@@ -70,6 +72,13 @@ export interface Options extends Omit<Node.Options, "roles"> {
   readonly timeout?: Duration.Input
 }
 
+const forms: Forms<Options> = {
+  ...hostForms,
+  quorums: { phase1: "number", phase2: "number" },
+  patience: { timeout: "duration", backoff: "duration", poll: "duration" },
+  timeout: "duration",
+}
+
 /** Why a node cannot take part. */
 export type Refused = Configuration.InvalidConfiguration | InvalidQuorums | Node.InvalidNode | NodeIdTaken
 
@@ -110,7 +119,8 @@ export const start: (
   options: Options,
 ) => Effect.Effect<Started, Refused, Network | Storage | Scope.Scope> = Effect.fnUntraced(
   function* (protocol, messages, options) {
-    const { patience = defaultTimeouts, quorums: _, timeout: __, ...ofNode } = options
+    checkOptions(protocol.name, options, forms)
+    const { patience = defaultTimeouts } = options
     const { members, quorums } = yield* configure(protocol, options.members, options.quorums)
     const roles = yield* Effect.try({
       try: () => rolesOf(protocol, { size: members.length, quorums, patience }, messages),
@@ -121,6 +131,6 @@ export const start: (
         `its disk is lost, and ${protocol.name} cannot recover what the node has promised; put that disk back, or leave the node off`
       return yield* new Node.InvalidNode({ node: options.id, problem })
     }
-    return { roles, node: yield* Node.make({ ...ofNode, roles }) }
+    return { roles, node: yield* Node.make({ ...only(hostForms, options), roles }) }
   },
 )

@@ -5,6 +5,7 @@
  */
 import { type Layer, Schema } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
+import { checkOptions } from "../internal/options.ts"
 import type { ReplicatedClient } from "./client/ReplicatedClient.ts"
 import * as TypedClient from "./client/TypedClient.ts"
 import * as Local from "./machine/Local.ts"
@@ -80,6 +81,26 @@ const programsOf = <Rpcs extends Rpc.Any, State, Change, Used extends string>(
   return Object.fromEntries(programs)
 }
 
+const forms = {
+  rpcs: "object",
+  version: "string",
+  state: "object",
+  initial: "any",
+  migrations: "any",
+  changes: "object",
+  topics: "function",
+  uses: "array",
+  handlers: "any",
+  onDue: "any",
+  deadlines: "any",
+  whenFull: "any",
+  stamp: "any",
+  gauges: "object",
+  provided: "any",
+  watchMiddleware: "array",
+  open: "boolean",
+} as const
+
 /**
  * Defines a service. It does not compile if a handler fails with an error that its procedure does not declare, calls a
  * service that is not in `uses`, or requires an Effect service that no middleware of its procedure provides.
@@ -112,6 +133,7 @@ export const make = <
   name: Name,
   definition: Definition<Rpcs, State, Change, Used>,
 ): ReplicatedService<Rpcs, State, Change, Name, Used> => {
+  checkOptions(`the service "${name}"`, definition, forms)
   const { deadlines, rpcs } = definition
   const whole = { changes: Schema.Never, topics: undefined, uses: [], whenFull: {}, ...definition, name }
   const service: ReplicatedService<Rpcs, State, Change, Name, Used> = {

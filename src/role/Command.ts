@@ -7,6 +7,7 @@
  * @module
  */
 import { Duration, Effect, Effectable } from "effect"
+import { checkOptions, type Forms } from "../internal/options.ts"
 import type { Address } from "../model/Address.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import type * as Message from "./Message.ts"
@@ -70,6 +71,8 @@ export interface SendOptions {
   readonly whenQuiet?: boolean
 }
 
+const sendForms: Forms<SendOptions> = { beforeSync: "boolean", whenQuiet: "boolean" }
+
 /** When a broadcast message may leave the node. */
 export interface BroadcastOptions extends SendOptions {
   /**
@@ -79,6 +82,8 @@ export interface BroadcastOptions extends SendOptions {
   readonly unhurried?: ReadonlyArray<NodeId>
 }
 
+const broadcastForms: Forms<BroadcastOptions> = { ...sendForms, unhurried: "array" }
+
 const nobody: ReadonlyArray<NodeId> = []
 
 /**
@@ -87,8 +92,12 @@ const nobody: ReadonlyArray<NodeId> = []
 export const send = <M extends Message.Any>(
   to: Address,
   message: M,
-  { beforeSync = false, whenQuiet = false }: SendOptions = {},
-): Command<void, Sends<M>> => new Put({ _tag: "Send", to, message, beforeSync, whenQuiet })
+  options?: SendOptions,
+): Command<void, Sends<M>> => {
+  checkOptions("send", options, sendForms)
+  const { beforeSync = false, whenQuiet = false } = options ?? {}
+  return new Put({ _tag: "Send", to, message, beforeSync, whenQuiet })
+}
 
 /** Replies to the sender of the message being handled. */
 export const reply = <M extends Message.Any>(message: M): Command<void, Sends<M>> => new Reply(message)
@@ -97,9 +106,12 @@ const toMembers = <M extends Message.Any>(
   role: string,
   message: M,
   includeSelf: boolean,
-  { beforeSync = false, unhurried = nobody, whenQuiet = false }: BroadcastOptions = {},
-): Command<void, Sends<M>> =>
-  new Put({ _tag: "Broadcast", role, message, includeSelf, beforeSync, whenQuiet, unhurried })
+  options?: BroadcastOptions,
+): Command<void, Sends<M>> => {
+  checkOptions("broadcast", options, broadcastForms)
+  const { beforeSync = false, unhurried = nobody, whenQuiet = false } = options ?? {}
+  return new Put({ _tag: "Broadcast", role, message, includeSelf, beforeSync, whenQuiet, unhurried })
+}
 
 /**
  * Sends a message to the named role on every member, including this node. It goes to the same instance as the sender's.

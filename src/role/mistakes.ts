@@ -6,6 +6,7 @@
  * @module
  */
 import { Predicate, type Schema, SchemaAST } from "effect"
+import { noOption } from "../internal/options.ts"
 
 type Names = ReadonlyArray<string>
 
@@ -24,7 +25,7 @@ export const unknownNames = (subject: string, what: string, names: Names, known:
 /** The unknown keys of an object of options. `path` leads to it, as in "modes.Leader.". */
 export const unknownOptions = (subject: string, options: object, known: Names, path = ""): Names =>
   Object.keys(options).filter((key) => !known.includes(key))
-    .map((key) => `${subject} has no option "${path}${key}": ${oneOf(known)}`)
+    .map((key) => `${subject} has ${noOption(key, known, path)}`)
 
 /** The names in `durable` or `lazy` that are no fields of the state. */
 export const unknownFields = (subject: string, names: Names, fields: object): Names =>

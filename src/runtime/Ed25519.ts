@@ -6,6 +6,7 @@
 import type { KeyObject } from "node:crypto"
 import { Effect, Redacted, Schema } from "effect"
 import { builtin } from "../internal/builtin.ts"
+import { checkOptions } from "../internal/options.ts"
 import type { Keyring, Keys, Verifier } from "../model/Keys.ts"
 import type { NodeId } from "../model/NodeId.ts"
 
@@ -82,7 +83,14 @@ export const verifier: (cluster: Cluster) => Effect.Effect<Verifier, InvalidKeys
 /** The keys of one node. Fails unless the private key belongs to the node's public key. */
 export const keys: (
   options: Cluster & { readonly node: NodeId; readonly privateKey: Pair["privateKey"] },
-) => Effect.Effect<Keys, InvalidKeys> = Effect.fnUntraced(function* ({ node, privateKey, ...known }) {
+) => Effect.Effect<Keys, InvalidKeys> = Effect.fnUntraced(function* (options) {
+  checkOptions("Ed25519.keys", options, {
+    cluster: "string",
+    publicKeys: "object",
+    node: "string",
+    privateKey: "object",
+  })
+  const { node, privateKey, ...known } = options
   const { verify } = yield* verifier(known)
   const der = Buffer.from(Redacted.value(privateKey), "base64")
   const create = () => crypto.createPrivateKey({ key: der, type: "pkcs8", format: "der" })

@@ -4,6 +4,7 @@
  * @module
  */
 import { Deferred, Effect, Exit, Schema, Scope, Stream } from "effect"
+import { checkOptions } from "../internal/options.ts"
 import { Keyring, type Keys } from "../model/Keys.ts"
 import { NodeId } from "../model/NodeId.ts"
 import { Recorder } from "../model/Trace.ts"
@@ -16,6 +17,7 @@ import * as Durable from "./Durable.ts"
 import * as GroupCommit from "./GroupCommit.ts"
 import { defaultMailboxCapacity } from "./limits.ts"
 import { Mailbox } from "./Mailbox.ts"
+import { nodeForms } from "./options.ts"
 import * as RestartPolicy from "./RestartPolicy.ts"
 import * as Router from "./Router.ts"
 import { NodeFailed, supervise } from "./Supervisor.ts"
@@ -172,6 +174,7 @@ export const make: (
   options: Options,
 ) => Effect.Effect<Node, InvalidNode | NodeIdTaken, Network | Storage | Scope.Scope> = Effect.fnUntraced(
   function* (options) {
+    checkOptions("Node.make", options, nodeForms)
     const { admitsAll = false, id, members } = options
     const invalid = (problem: string) => new InvalidNode({ node: id, problem })
     const problem = problemWith(options)
@@ -219,12 +222,14 @@ export const make: (
     return {
       id,
       members,
-      endpoint: (endpoint) =>
-        Effect.filterOrFail(
+      endpoint: (endpoint) => {
+        checkOptions("endpoint", endpoint, { name: "string", receives: "any", onMessage: "function" })
+        return Effect.filterOrFail(
           router.endpoint(endpoint),
           (opened) => opened !== undefined,
           () => invalid(`the name "${endpoint.name}" is taken; give each endpoint its own name`),
-        ),
+        )
+      },
       onEvent: router.onEvent,
       failure: Deferred.await(failure),
     }

@@ -87,9 +87,6 @@ export interface Application {
   readonly openRoutes?: Routes | undefined
 }
 
-/** The names of these options. */
-export const names: ReadonlyArray<keyof Application> = ["singletons", "routes", "openRoutes"]
-
 /** The election that decides where a singleton runs. */
 const electionOf = (singleton: string): string => `singleton/${singleton}`
 

@@ -20,7 +20,7 @@ import {
   Stream,
 } from "effect"
 import { messageOf } from "../internal/messageOf.ts"
-import { unknownOptionIn } from "../internal/options.ts"
+import { type Forms, problemWithOptions } from "../internal/options.ts"
 import { Entropy } from "../model/Entropy.ts"
 import { toleratesByzantine } from "../protocols/Claims.ts"
 import type * as Literal from "../protocols/log/LiteralProtocol.ts"
@@ -118,6 +118,17 @@ export interface Options extends Application.Application {
   readonly onFailure?: (error: ServerFailed) => Effect.Effect<void>
 }
 
+const forms: Forms<Options> = {
+  settings: "object",
+  services: "array",
+  protocols: "array",
+  spans: "boolean",
+  onFailure: "function",
+  singletons: "any",
+  routes: "any",
+  openRoutes: "any",
+}
+
 const failed = (cause: unknown) => new ServerFailed({ cause })
 
 const exit = ({ message }: ServerFailed) => Effect.andThen(Effect.logFatal(message), Effect.sync(() => process.exit(1)))
@@ -163,20 +174,10 @@ const start = Effect.fnUntraced(
 )
 
 const problemWith = (options: Options): string | undefined => {
-  const unknown = unknownOptionIn(options, [
-    "settings",
-    "services",
-    "protocols",
-    "spans",
-    "onFailure",
-    ...Application.names,
-  ])
-  if (unknown !== undefined) return unknown
+  const problem = problemWithOptions("Server.layer", options, forms, "all")
+  if (problem !== undefined) return problem
   if (!Predicate.isObject(options.settings)) return `the option "settings" must be an object, such as { node: "a", … }`
-  const single = (["services", "protocols"] as const).find((name) => !Array.isArray(options[name] ?? []))
-  return single === undefined
-    ? Application.problemWith(options)
-    : `the option "${single}" must be an array, even for one`
+  return Application.problemWith(options)
 }
 
 const make = Effect.fnUntraced(function* (options: Options) {

@@ -4,6 +4,7 @@
  * @module
  */
 import { Context, type Duration, Effect, Layer, Schema } from "effect"
+import { checkOptions } from "../internal/options.ts"
 import * as Log from "../model/Log.ts"
 import type { RowStores } from "../model/RowStore.ts"
 import type { LongText } from "../model/Text.ts"
@@ -201,6 +202,7 @@ export const makeDiskWith = ({ settle, wait }: Behaviour): BehavingDisk => {
 
 /** Makes an empty disk. Each sync takes `syncTime` (default: no time). */
 export const makeDisk = (options?: { readonly syncTime?: Duration.Input }): MemoryDisk => {
+  checkOptions("makeDisk", options, { syncTime: "duration" })
   const wait = options?.syncTime === undefined ? Effect.void : Effect.sleep(options.syncTime)
   const { crash, storage } = makeDiskWith({ wait, settle: (writes) => ({ durable: writes, told: Effect.void }) })
   return { storage, crash: Effect.sync(crash) }

@@ -5,6 +5,7 @@
  * @module
  */
 import type { Schema } from "effect"
+import { checkOptions, type Forms } from "../internal/options.ts"
 import type { TraceEvent } from "../model/Trace.ts"
 import { withoutTwin } from "../model/twin.ts"
 import type { Event } from "./Event.ts"
@@ -143,6 +144,15 @@ export interface About
   readonly members?: ReadonlyArray<string>
 }
 
+const forms: Forms<About> = {
+  members: "array",
+  title: "string",
+  faults: "array",
+  operations: "array",
+  clock: ["steps", "virtual", "real"],
+  verdict: "object",
+}
+
 const isEndOf = (fault: string) => ({ event }: Entry): boolean =>
   (event._tag === "FaultEnded" || event._tag === "FaultBegan") && event.fault === fault
 
@@ -167,8 +177,10 @@ const faultsOf = (entries: ReadonlyArray<Entry>): ReadonlyArray<Fault> =>
  */
 export const fromEntries = (
   entries: ReadonlyArray<Entry>,
-  { clock = "virtual", members = [], ...about }: About,
+  options: About,
 ): Trace => {
+  checkOptions("traceOf", options, forms)
+  const { clock = "virtual", members = [], ...about } = options
   const notes = new Notes()
   const matcher = new MessageMatcher("any")
   const events = entries.flatMap(({ atMs, event }) => notes.take(atMs, event)).map((note) => matcher.match(note))

@@ -26,11 +26,8 @@ it("the commands work if the main module only imports the one that calls main", 
   expect(await run("launcher", "serve", "--help")).toMatchObject({ code: 0, out: expect.stringContaining("--members") })
 })
 
-it("main reports an option that it does not know, and goes on", async () => {
-  expect(await run("misspelled", "--version")).toEqual({
-    code: 0,
-    out: "synod v0.1.0",
-    err:
-      `main: there is no option "service": use services, protocols, invariants, subjects, singletons, routes, openRoutes`,
-  })
+it("main refuses a misspelled option, and warns of a spare one", async () => {
+  const { code, err } = await run("misspelled", "--version")
+  expect(code).toBe(1)
+  expect(err).toMatch(/^main: there is no option "title".*ERROR.*no option "service".*Did you mean "services"\?$/s)
 })

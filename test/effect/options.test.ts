@@ -18,7 +18,8 @@ const durations: ReadonlyArray<readonly [store: string, option: string, WithDura
 
 it.effect.each(durations)("%s refuse a %s that is no duration", ([, option, layerWith]) =>
   alone(function* () {
-    for (const [given, shown] of [["30d" as Duration.Input, '"30d"'], [NaN, "NaN"], [-1, "-1"]] as const) {
+    expect(() => layerWith("30d" as Duration.Input)).toThrow(`"${option}" must be a duration, such as "10 seconds"`)
+    for (const [given, shown] of [[NaN, "NaN"], [-1, "-1"]] as const) {
       const cause = yield* Effect.flip(Effect.sandbox(Layer.build(layerWith(given))))
       expect(Cause.pretty(cause)).toContain(`"${option}" is ${shown}: set a duration, such as "2 minutes"`)
     }
@@ -36,5 +37,7 @@ it.effect.each(["ws://127.0.0.1:7", undefined])(
 it.effect("a client refuses a timeout that is no duration", () =>
   Effect.gen(function* () {
     const client = Synod.Group.layerClient({ urls: ["ws://127.0.0.1:7"], timeout: "5s" as never })
-    expect(Cause.pretty(yield* Effect.flip(Effect.sandbox(Layer.build(client))))).toContain('"timeout" is "5s": set a')
+    expect(Cause.pretty(yield* Effect.flip(Effect.sandbox(Layer.build(client))))).toMatch(
+      /"timeout" must be a duration.*"5s"/,
+    )
   }))

@@ -34,6 +34,8 @@ export const groups: Rule = {
     return perFile(groups.name, covers, function* (file) {
       for (const { line, name, target } of takenBy(file)) {
         if (/^effect(\/|$)/.test(target) || target.startsWith(folder)) continue
+        // The check of options gives no power, and every public function uses it.
+        if (target === "src/internal/options.ts") continue
         if (exported.some((one) => one.target === target && [name, everything].includes(one.name))) continue
         yield {
           line,

@@ -5,6 +5,7 @@
  */
 import { Effect, Exit, Layer, Option } from "effect"
 import { type Workflow, WorkflowEngine } from "effect/workflow"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import { type ReplicatedClient, Unavailable } from "../../replicated/mod.ts"
 import { isDurable } from "../../services/stores/queue/procedures.ts"
 import { keyOf, toMs } from "../../services/stores/rows.ts"
@@ -148,11 +149,20 @@ const make = Effect.fnUntraced(function* (options: SharedOptions) {
   return engine
 })
 
+const forms: Forms<SharedOptions> = {
+  lease: "duration",
+  retention: "duration",
+  concurrency: "number",
+  terminationTimeout: "duration",
+}
+
 /**
  * Keeps the progress of workflows in the group. Every process that registers a workflow runs its executions. An execution
  * ends once. An activity runs again only if its result was not saved.
  */
 export const layer = (
   options: SharedOptions = {},
-): Layer.Layer<WorkflowEngine.WorkflowEngine, never, ReplicatedClient> =>
-  Layer.effect(WorkflowEngine.WorkflowEngine, make(options))
+): Layer.Layer<WorkflowEngine.WorkflowEngine, never, ReplicatedClient> => {
+  checkOptions("WorkflowEngine.layer", options, forms)
+  return Layer.effect(WorkflowEngine.WorkflowEngine, make(options))
+}

@@ -5,6 +5,7 @@
  */
 import { Effect, Schema, SchemaGetter, SchemaIssue, SchemaTransformation } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import { Definition, definitionMark, definitionOf, DuplicateKey, type Options as AnyOptions } from "./Definition.ts"
 import type { Key } from "./Key.ts"
 import { typed } from "./opening.ts"
@@ -73,6 +74,15 @@ const fromRows = <Row, K extends Key, I extends Indexes>(
   return transformation
 }
 
+const forms: Forms<AnyOptions> = {
+  key: "function",
+  indexes: "object",
+  unique: "object",
+  due: "function",
+  dueDate: "function",
+  weight: "function",
+}
+
 /**
  * Defines a table: the Schema of its rows, their key, and its indexes.
  *
@@ -106,7 +116,9 @@ export const schema = <
   type I = IndexesOf<Plain, Unique, Due, DueDate>
   type T = Table<Row["Type"], K, I>
   // The functions get only rows of this Schema.
-  const definition = new Definition(row.ast, options as AnyOptions)
+  const erased = options as AnyOptions
+  checkOptions("Table.schema", erased, forms)
+  const definition = new Definition(row.ast, erased)
   const transformation = fromRows<Row["Type"], K, I>(definition)
   const declared = Schema.declare((u): u is T => u instanceof TableValue && u.definition === definition, {
     representation: { id: "synod/Table", payload: null },

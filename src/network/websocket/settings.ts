@@ -4,6 +4,7 @@
  * @module
  */
 import { Duration, Effect, Predicate, Redacted, Schema } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import { redacted } from "../../internal/redacted.ts"
 import type { Keys } from "../../model/Keys.ts"
 import type { Introduction } from "../../model/Membership.ts"
@@ -96,6 +97,33 @@ export interface Options {
   readonly admission?: Admission
 }
 
+const forms: Forms<Options> = {
+  self: "string",
+  peers: "object",
+  listen: { hostname: "string", port: "number" },
+  cluster: "string",
+  secret: "any",
+  tls: {
+    certificate: "string",
+    key: "object",
+    authority: "string",
+    mutual: "boolean",
+    names: "function",
+    optional: "boolean",
+  },
+  limits: {
+    frameBytes: "number",
+    queuedBytes: "number",
+    queuedDatagrams: "number",
+    framesPerSecond: "number",
+    pendingHandshakes: "number",
+    strangers: "number",
+    handshake: "duration",
+  },
+  pace: { heartbeat: "duration", reconnect: "array" },
+  admission: "object",
+}
+
 /** Options with every default filled in. Durations are in milliseconds. */
 export interface Settings extends Pick<Options, "self" | "listen" | "cluster"> {
   readonly secret: Redacted.Redacted<string> | Keys
@@ -156,7 +184,9 @@ function* problems({ cluster, heartbeatMs, listen, peers, reconnectMs, secret, t
 
 /** Fills in the defaults, and checks the options. */
 export const resolveOptions: (options: Options) => Effect.Effect<Settings, InvalidNetwork> = Effect.fnUntraced(
-  function* ({ limits = {}, pace = {}, peers, tls, ...options }) {
+  function* (given) {
+    checkOptions("WebSocketNetwork", given, forms)
+    const { limits = {}, pace = {}, peers, tls, ...options } = given
     const [first, max] = pace.reconnect ?? ["50 millis", "5 seconds"]
     const settings: Settings = {
       ...options,

@@ -17,10 +17,12 @@ import {
   Schema,
   type Scope,
 } from "effect"
+import { type Forms, only } from "../../internal/options.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Network, NodeIdTaken } from "../../network/Network.ts"
 import * as GroupCommit from "../../runtime/GroupCommit.ts"
 import * as Node from "../../runtime/Node.ts"
+import { memberForms, nodeForms } from "../../runtime/options.ts"
 import { isDiskLost, Storage, type StorageError, type StorageService } from "../../storage/Storage.ts"
 import {
   type AtomicCommitService,
@@ -64,6 +66,15 @@ export interface Options extends Omit<Node.Options, "roles" | "onEvent" | "retir
    * later call with the same name begins a new transaction. Default: for ever, at the cost of one small cell each.
    */
   readonly keepOutcomes?: Duration.Input
+}
+
+/** The forms of `Options`. */
+export const commitForms: Forms<Options> = {
+  ...memberForms,
+  stepTimeout: "duration",
+  timeout: "duration",
+  keepOutcomes: "duration",
+  admitsAll: "boolean",
 }
 
 /** The options of a node, checked. */
@@ -520,7 +531,9 @@ export const startNode: (options: Node.Options, settings: Settings) => Effect.Ef
   const ledger = yield* onDisk(openLedger)
   const { retirement } = ledger
   const recovered = yield* recover(id, ledger)
-  const node = yield* onDisk(Node.make({ ...options, roles: [...options.roles, Forwarder], retirement }))
+  const node = yield* onDisk(
+    Node.make({ ...only(nodeForms, options), roles: [...options.roles, Forwarder], retirement }),
+  )
   const participation = yield* serveResource(node, ledger, recovered, stepMs)
 
   const initiator = new Initiator(ledger, keepMs, yield* Clock.Clock)

@@ -4,6 +4,7 @@
  * @module
  */
 import { type Duration, Schema } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { broadcastToPeers, emit, reply, setTimer } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
@@ -80,6 +81,13 @@ export interface DetectorOptions<Memory> {
   readonly criterion: Criterion<Memory>
 }
 
+const forms: Forms<DetectorOptions<unknown>> = {
+  hearing: ["push", "pull"],
+  every: "duration",
+  tick: "duration",
+  criterion: "object",
+}
+
 type State = DetectorState<unknown>
 
 const suspectsOf = ({ watches }: State, members: ReadonlyArray<NodeId>): ReadonlyArray<NodeId> =>
@@ -87,9 +95,10 @@ const suspectsOf = ({ watches }: State, members: ReadonlyArray<NodeId>): Readonl
 
 /** Makes a detector with this criterion. */
 export const makeDetector = <Memory>(
-  { criterion, every, hearing, tick }: DetectorOptions<Memory>,
+  options: DetectorOptions<Memory>,
 ): Role.Role<DetectorState<Memory>, Alive | AreYouAlive> => {
-  const { heard, initial, limitTicks, memory } = criterion
+  checkOptions("Detectors.makeDetector", options, forms)
+  const { criterion: { heard, initial, limitTicks, memory }, every, hearing, tick } = options
   const unheard: PeerRecord<Memory> = { silentTicks: 0, isSuspected: false, memory: initial }
   const PeerRecord: Schema.Codec<PeerRecord<Memory>, unknown> = Schema.Struct({
     silentTicks: Schema.Natural,
@@ -97,10 +106,7 @@ export const makeDetector = <Memory>(
     memory,
   })
 
-  /**
-   * Counts one more tick of silence. The silence may have begun within a tick, so one tick more than the limit must
-   * pass.
-   */
+  /** Counts a tick of silence. The silence may have begun within a tick, so one more than the limit must pass. */
   const afterTick = (peer: PeerRecord<Memory>): PeerRecord<Memory> => {
     if (peer.isSuspected) return peer
     const silentTicks = peer.silentTicks + 1

@@ -4,8 +4,10 @@
  * @module
  */
 import { Effect, Layer, type Scope } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import type { Network, NodeIdTaken } from "../../network/Network.ts"
 import * as Node from "../../runtime/Node.ts"
+import { memberForms } from "../../runtime/options.ts"
 import type { Storage } from "../../storage/Storage.ts"
 import type { Detector, InvalidDetector } from "../DetectorRole.ts"
 import { FailureDetector, type FailureDetectorService, observe } from "../FailureDetector.ts"
@@ -18,6 +20,8 @@ export interface NodeOptions extends Omit<Node.Options, "roles" | "onEvent"> {
   readonly detector: Effect.Effect<Detector, InvalidDetector>
 }
 
+const forms: Forms<NodeOptions> = { ...memberForms, detector: "object", admitsAll: "boolean", retirement: "object" }
+
 /** Why a node cannot take part. */
 export type Refused = InvalidDetector | Node.InvalidNode | NodeIdTaken
 
@@ -25,7 +29,9 @@ export type Refused = InvalidDetector | Node.InvalidNode | NodeIdTaken
 export const make: (
   options: NodeOptions,
 ) => Effect.Effect<FailureDetectorService, Refused, Network | Storage | Scope.Scope> = Effect.fnUntraced(
-  function* ({ detector, ...options }) {
+  function* (given) {
+    checkOptions("Detectors.make", given, forms)
+    const { detector, ...options } = given
     const role = yield* detector
     return yield* observe(yield* Node.make({ ...options, roles: [role] }), role)
   },

@@ -4,6 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import * as Log from "../../model/Log.ts"
 import type { Criterion } from "./Detector.ts"
 
@@ -106,12 +107,21 @@ export interface PhiOptions {
   readonly everyTicks: number
 }
 
+const forms: Forms<PhiOptions> = {
+  threshold: "number",
+  window: "number",
+  minDeviationTicks: "number",
+  everyTicks: "number",
+}
+
 /**
  * Suspects a member whose heartbeat is later than expected. It assumes that intervals are normally distributed, with
  * the mean and deviation of the latest ones. These do not change while a member is silent, so it is known in advance
  * when φ reaches the threshold.
  */
-export const phiAccrual = ({ everyTicks, minDeviationTicks, threshold, window }: PhiOptions): Criterion<Arrivals> => {
+export const phiAccrual = (options: PhiOptions): Criterion<Arrivals> => {
+  checkOptions("Detectors.Phi.phiAccrual", options, forms)
+  const { everyTicks, minDeviationTicks, threshold, window } = options
   const deviations = deviationsAt(threshold)
   return {
     memory: Arrivals,

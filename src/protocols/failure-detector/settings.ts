@@ -4,6 +4,7 @@
  * @module
  */
 import { Duration, Effect } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import { type Detector, InvalidDetector } from "../DetectorRole.ts"
 import { makeDetector, timeout as timeoutCriterion } from "./Detector.ts"
 import { maxThreshold, phiAccrual as phiCriterion } from "./phi.ts"
@@ -29,6 +30,13 @@ export interface HeartbeatOptions extends Options {
   readonly growth?: Duration.Input
 }
 
+const heartbeatForms: Forms<HeartbeatOptions> = {
+  timeout: "duration",
+  growth: "duration",
+  every: "duration",
+  hearing: ["push", "pull"],
+}
+
 /** The options of a phi-accrual detector. */
 export interface PhiAccrualOptions extends Options {
   /**
@@ -40,6 +48,14 @@ export interface PhiAccrualOptions extends Options {
   readonly window?: number
   /** The minimum for the standard deviation of these intervals. Default: a quarter of `every`. */
   readonly minDeviation?: Duration.Input
+}
+
+const phiForms: Forms<PhiAccrualOptions> = {
+  threshold: "number",
+  window: "number",
+  minDeviation: "duration",
+  every: "duration",
+  hearing: ["push", "pull"],
 }
 
 /** The number of ticks between two heartbeats. It determines how exact a detector is. */
@@ -58,8 +74,10 @@ const unless = (problems: Iterable<string>, make: () => Detector): Effect.Effect
 
 /** A detector with a timeout: suspects a member that is silent for longer. */
 export const heartbeat = (
-  { every = "100 millis", growth = 0, hearing = "push", timeout = "500 millis" }: HeartbeatOptions = {},
+  options: HeartbeatOptions = {},
 ): Effect.Effect<Detector, InvalidDetector> => {
+  checkOptions("Detectors.heartbeat", options, heartbeatForms)
+  const { every = "100 millis", growth = 0, hearing = "push", timeout = "500 millis" } = options
   const everyMs = Duration.toMillis(every)
   const timeoutMs = Duration.toMillis(timeout)
   const growthMs = Duration.toMillis(growth)
@@ -78,8 +96,10 @@ export const heartbeat = (
 
 /** A phi-accrual detector: suspects a member whose heartbeat is unusually late. */
 export const phiAccrual = (
-  { every = "100 millis", hearing = "push", minDeviation, threshold = 8, window = 200 }: PhiAccrualOptions = {},
+  options: PhiAccrualOptions = {},
 ): Effect.Effect<Detector, InvalidDetector> => {
+  checkOptions("Detectors.phiAccrual", options, phiForms)
+  const { every = "100 millis", hearing = "push", minDeviation, threshold = 8, window = 200 } = options
   const everyMs = Duration.toMillis(every)
   const minDeviationMs = minDeviation === undefined ? everyMs / 4 : Duration.toMillis(minDeviation)
   function* problems() {

@@ -5,6 +5,7 @@
  */
 import { Clock, Duration, Effect, Option, Random, type Schema, type Scope, Stream } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
+import { checkOptions, type Forms, only } from "../../internal/options.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { longRest } from "../../internal/time/rest.ts"
 import { Timers } from "../../internal/time/Timers.ts"
@@ -20,6 +21,7 @@ import type { Network, NodeIdTaken } from "../../network/Network.ts"
 import * as Message from "../../role/Message.ts"
 import type { Role } from "../../role/Role.ts"
 import * as Node from "../../runtime/Node.ts"
+import { memberForms, nodeForms } from "../../runtime/options.ts"
 import type { Endpoint } from "../../runtime/Router.ts"
 import { type Contents, Storage, StorageError, type StorageService } from "../../storage/Storage.ts"
 import type { Detector, InvalidDetector } from "../DetectorRole.ts"
@@ -94,6 +96,20 @@ export interface Options extends Omit<Node.Options, "roles" | "onEvent" | "admit
   readonly checkCommand?: CommandCheck
   /** How long a proposal or a read waits before it fails with `ProposalTimeout` or `NotConfirmed`. Default: 5 seconds. */
   readonly timeout?: Duration.Input
+}
+
+/** The forms of `Options`. */
+export const logForms: Forms<Options> = {
+  ...memberForms,
+  quorums: { phase1: "number", phase2: "number" },
+  pace: "object",
+  lease: { duration: "duration", maxClockDrift: "number" },
+  rejoin: "boolean",
+  founds: "boolean",
+  detector: "object",
+  checkCommand: "function",
+  timeout: "duration",
+  retirement: "object",
 }
 
 /** Options with which no node can take part. */
@@ -187,6 +203,7 @@ const feedEvent = (
 
 /** Checks the options and fills in the defaults. */
 const settled = Effect.fnUntraced(function* (protocol: Protocol, options: Options) {
+  checkOptions(protocol.name, options, logForms)
   const { detector, founds = false, lease, members, pace, quorums, rejoin = false } = options
   if (options.checkCommand !== undefined) {
     const problem = `${protocol.name} trusts its members, and checks no commands: remove the option checkCommand`
@@ -295,7 +312,7 @@ export const run: (
       void runFork(level(`${name()} at ${options.id}: ${message}`))
     const logs = { info: say(Effect.logInfo), warn: say(Effect.logWarning) }
     const node = yield* Node.make({
-      ...options,
+      ...only(nodeForms, options),
       roles: [replica, ...Option.toArray(detecting)],
       onEvent: {
         [replica.name]: (event) => {
@@ -457,6 +474,7 @@ const makeCompaction = (
     },
     compact: (snapshot, options) =>
       Effect.suspend(() => {
+        checkOptions("compact", options, { dropsAll: "boolean" })
         const draft = drafts.get(snapshot)
         checkSnapshot(draft ?? snapshot, feed.decidedEnd)
         return draft === undefined

@@ -4,6 +4,7 @@
  * @module
  */
 import { Duration, Effect, Schema } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import type { Quorums } from "../../model/Quorum.ts"
 import type { Delay } from "../../role/Step.ts"
 
@@ -87,6 +88,19 @@ export interface Tuning {
   readonly keep?: number
 }
 
+/** The forms of `Tuning`. */
+export const tuningForms: Forms<Tuning> = {
+  heartbeat: "duration",
+  electionTimeout: "array",
+  window: "number",
+  maxBatch: "number",
+  maxPending: "number",
+  maxTransfer: "number",
+  maxMessageLength: "number",
+  maxParts: "number",
+  keep: "number",
+}
+
 /** A lease lets a leader answer reads without asking a quorum each time. */
 export interface LeaseOptions {
   /** How long a replica that confirms a leader votes for nobody else. At most the shortest election timeout. */
@@ -152,6 +166,7 @@ export const settle = (
   tuning: Tuning = {},
   { founds = false, isTold = false, lease, rejoin = false }: Member = {},
 ): Effect.Effect<ReplicaOptions, InvalidPace> => {
+  checkOptions("pace", tuning, tuningForms)
   const [min, max] = tuning.electionTimeout ?? ["500 millis", "1 second"]
   const electionTimeout = { minMs: Duration.toMillis(min), maxMs: Duration.toMillis(max) }
   const options: ReplicaOptions = {

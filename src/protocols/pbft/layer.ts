@@ -5,6 +5,7 @@
  */
 import { Cause, Effect, Layer, Queue, type Schema, type Scope } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
+import { checkOptions } from "../../internal/options.ts"
 import * as ThrottledLog from "../../internal/time/ThrottledLog.ts"
 import { InvalidConfiguration } from "../../model/Configuration.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
@@ -20,7 +21,7 @@ import { type LogClaims, maxLiars, namesOfLog, usualOfLog } from "../Claims.ts"
 import { maxCommandDepth, maxUncheckedSlots, maxWaitingFullMessages, maxWaitingMessages } from "../limits.ts"
 import { checkCommand } from "../log/client/Requests.ts"
 import { Snapshotted } from "../log/events.ts"
-import { type Invalid, type Options, type Refused, run } from "../log/layer.ts"
+import { type Invalid, logForms, type Options, type Refused, run } from "../log/layer.ts"
 import type { LogProtocol } from "../log/LogProtocol.ts"
 import { settle } from "../log/settings.ts"
 import { type CommandCheck, type Dissent, ReplicatedLog, type ReplicatedLogService } from "../ReplicatedLog.ts"
@@ -104,6 +105,7 @@ function* problems({ detector, founds, lease, rejoin }: Options): Generator<stri
 /** Checks the options and fills in the defaults. */
 const settled: (protocol: Protocol, options: Options) => Effect.Effect<Settings, Invalid> = Effect.fnUntraced(
   function* ({ name, sizes }, options) {
+    checkOptions(name, options, logForms)
     const { checkCommand, members, pace } = options
     const usual = majority(members.length)
     yield* configure({ name, sizes }, members, usual)

@@ -4,11 +4,13 @@
  * @module
  */
 import { Duration, Effect, Layer, Option, Schema, Stream } from "effect"
+import { checkOptions, type Forms, only } from "../../internal/options.ts"
 import type { Network } from "../../network/Network.ts"
 import type { Role } from "../../role/Role.ts"
 import { Storage } from "../../storage/Storage.ts"
 import { maxMissedPings } from "../limits.ts"
 import * as Log from "../log/layer.ts"
+import { logForms } from "../log/layer.ts"
 import type { ReplicaOptions } from "../log/settings.ts"
 import { ReplicatedLog, type ReplicatedLogService } from "../ReplicatedLog.ts"
 import { makeMember } from "./Member.ts"
@@ -31,6 +33,14 @@ export interface Options extends Omit<Log.Options, "quorums" | "lease" | "detect
    * refuse such a log, because they would wait for the lost command. Default: false.
    */
   readonly ackEarly?: boolean
+}
+
+const forms: Forms<PaxosOptions> = {
+  ...logForms,
+  backups: "number",
+  pingInterval: "duration",
+  missedPings: "number",
+  ackEarly: "boolean",
 }
 
 /** How a node takes part in a group whose members decide the views. */
@@ -97,16 +107,20 @@ const layerOf = (makeRole: (options: ServerOptions & Policy) => Role, options: P
       }
       // A write reaches all servers, so one of them can take over.
       const quorums = { phase1: 1, phase2: options.members.length }
-      const log = yield* Log.make({ name: "primary-backup", makeReplica }, { ...common, quorums })
+      const log = yield* Log.make({ name: "primary-backup", makeReplica }, { ...only(logForms, common), quorums })
       yield* Effect.forkScoped(logPrimaries(log, options))
       return ackEarly ? { ...log, acksEarly: true } : log
     }),
   )
 
 /** A server whose views come from a view service. */
-export const layer = (options: Options): Layer.Layer<ReplicatedLog, Refused, Network | Storage | ViewSource> =>
-  Layer.provide(layerOf(makeNewcomer, options), gateway(policyOf(options)))
+export const layer = (options: Options): Layer.Layer<ReplicatedLog, Refused, Network | Storage | ViewSource> => {
+  checkOptions("PrimaryBackup.layer", options, forms)
+  return Layer.provide(layerOf(makeNewcomer, options), gateway(policyOf(options)))
+}
 
 /** A server that decides the views with the other members, by Paxos. The first of `members` founds the group. */
-export const layerPaxos = (options: PaxosOptions): Layer.Layer<ReplicatedLog, Refused, Network | Storage> =>
-  layerOf(makeMember, options)
+export const layerPaxos = (options: PaxosOptions): Layer.Layer<ReplicatedLog, Refused, Network | Storage> => {
+  checkOptions("PrimaryBackup.layerPaxos", options, forms)
+  return layerOf(makeMember, options)
+}

@@ -5,6 +5,7 @@
  */
 import { Context, Effect, Layer, Option, Random, type Scope, Stream } from "effect"
 import { violated } from "../../internal/invariant.ts"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import { InvalidConfiguration } from "../../model/Configuration.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { majority } from "../../model/Quorum.ts"
@@ -15,6 +16,7 @@ import type { Network } from "../../network/Network.ts"
 import * as Message from "../../role/Message.ts"
 import { Storage } from "../../storage/Storage.ts"
 import * as LogLayer from "../log/layer.ts"
+import { logForms } from "../log/layer.ts"
 import { Notice } from "../log/Notice.ts"
 import { settle } from "../log/settings.ts"
 import { type LogStatus, ReplicatedLog, type ReplicatedLogService } from "../ReplicatedLog.ts"
@@ -38,6 +40,18 @@ export interface Options extends Cluster, Omit<LogLayer.Options, "members" | "qu
   readonly objectionTo?: (next: View.Proposal) => Effect.Effect<string | undefined>
   /** A warning about something outside the node that a protocol needs. Default: none. */
   readonly warning?: Effect.Effect<string | undefined>
+}
+
+const forms: Forms<Options> = {
+  ...logForms,
+  obstacleOf: "function",
+  objectionTo: "function",
+  warning: "object",
+  protocols: "array",
+  first: "object",
+  address: "string",
+  common: "array",
+  problemWith: "function",
 }
 
 const problemWith = ({ first: { founders, protocol }, protocols }: Cluster): string | undefined => {
@@ -135,6 +149,7 @@ export const make: (
   options: Options,
 ) => Effect.Effect<Context.Context<ReplicatedLog | Views>, LogLayer.Refused, Network | Storage | Scope.Scope> = Effect
   .fnUntraced(function* (options) {
+    checkOptions("Reconfiguration", options, forms)
     const { first, id, pace, warning = Effect.undefined } = options
     const { objectionTo = () => Effect.undefined, obstacleOf = () => Effect.undefined } = options
     const problem = problemWith(options)

@@ -4,9 +4,11 @@
  * @module
  */
 import { Effect, Layer } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { AtomicCommit } from "../AtomicCommit.ts"
 import * as Commit from "../commit/layer.ts"
+import { commitForms } from "../commit/layer.ts"
 import { makeCoordinator, makeParticipant } from "./roles.ts"
 
 /** The options of a node of two-phase commit. */
@@ -15,9 +17,12 @@ export interface Options extends Commit.Options {
   readonly coordinator: NodeId
 }
 
+const forms: Forms<Options> = { ...commitForms, coordinator: "string" }
+
 /** Starts a node of two-phase commit. Participants that have voted yes wait for as long as the coordinator is down. */
-export const layer = (options: Options): Layer.Layer<AtomicCommit, Commit.Refused, Commit.Needs> =>
-  Layer.effect(AtomicCommit)(Effect.gen(function* () {
+export const layer = (options: Options): Layer.Layer<AtomicCommit, Commit.Refused, Commit.Needs> => {
+  checkOptions("TwoPhaseCommit.layer", options, forms)
+  return Layer.effect(AtomicCommit)(Effect.gen(function* () {
     const { coordinator, id } = options
     const settings = yield* Commit.check(options, [coordinator])
     yield* Commit.claimDisk(id, "two-phase commit", [coordinator])
@@ -25,3 +30,4 @@ export const layer = (options: Options): Layer.Layer<AtomicCommit, Commit.Refuse
     const roles = [makeParticipant(coordinator, settings.stepMs), ...coordinating]
     return yield* Commit.start({ ...options, roles }, settings)
   }))
+}

@@ -5,14 +5,17 @@
  * @module
  */
 import { Effect, Equal, Fiber, Layer, Option, Schema, type Scope, Stream } from "effect"
+import { checkOptions, type Forms, only } from "../../internal/options.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { advance, Slot } from "../../model/Slot.ts"
 import { type Envelope, Network, type NetworkService, type NodeIdTaken } from "../../network/Network.ts"
 import * as Node from "../../runtime/Node.ts"
+import { nodeForms } from "../../runtime/options.ts"
 import { Storage, StorageError, type StorageService, type Write } from "../../storage/Storage.ts"
 import { AtomicCommit } from "../AtomicCommit.ts"
 import * as Commit from "../commit/layer.ts"
-import type { Refused } from "../log/layer.ts"
+import { commitForms } from "../commit/layer.ts"
+import { logForms, type Refused } from "../log/layer.ts"
 import type { LogProtocol } from "../log/LiteralProtocol.ts"
 import type { Tuning } from "../log/settings.ts"
 import { type DecidedSlot, maxPartLength, type NodeFailed, type ReplicatedLogService } from "../ReplicatedLog.ts"
@@ -191,6 +194,8 @@ export interface ReplicatedOptions extends Commit.FaultTolerantOptions {
   readonly pace?: Tuning
 }
 
+const forms: Forms<ReplicatedOptions> = { ...commitForms, log: "object", pace: "object", faults: "number" }
+
 /** Keeps this node's replica of the coordinator's disk, and runs the coordinator whenever this node leads the log. */
 const coordinate = (
   options: Omit<Node.Options, "roles">,
@@ -198,7 +203,7 @@ const coordinate = (
   stepMs: number,
 ): Effect.Effect<never, Node.NodeFailed, Network> => {
   const disk = new ReplicatedDisk(log)
-  const life = Node.make({ ...options, id: coordinator, roles: [makeCoordinator(stepMs)] }).pipe(
+  const life = Node.make({ ...only(nodeForms, options), id: coordinator, roles: [makeCoordinator(stepMs)] }).pipe(
     Effect.flatMap(({ failure }) => failure),
     Effect.scoped,
     Effect.provideServiceEffect(Storage, Effect.sync(() => disk.open())),
@@ -223,9 +228,11 @@ const coordinate = (
 
 /** Starts a node of two-phase commit. Transactions end as long as a majority of the coordinators is up and connected. */
 export const layerReplicated = (
-  { log: protocol, ...options }: ReplicatedOptions,
-): Layer.Layer<AtomicCommit, Commit.Refused | Refused, Commit.Needs> =>
-  Layer.effect(AtomicCommit)(Effect.gen(function* () {
+  given: ReplicatedOptions,
+): Layer.Layer<AtomicCommit, Commit.Refused | Refused, Commit.Needs> => {
+  checkOptions("TwoPhaseCommit.layerReplicated", given, forms)
+  const { log: protocol, ...options } = given
+  return Layer.effect(AtomicCommit)(Effect.gen(function* () {
     const { id, members } = options
     if (members.includes(coordinator)) {
       return yield* new Node.InvalidNode({
@@ -245,9 +252,10 @@ export const layerReplicated = (
       .pipe(onDisk, Effect.provideService(Network, networkOf("Participant")))
     if (!replicas.includes(id)) return participant
 
-    const log = yield* protocol.make({ ...options, members: replicas, timeout: 5 * settings.stepMs })
+    const log = yield* protocol.make({ ...only(logForms, options), members: replicas, timeout: 5 * settings.stepMs })
       .pipe(onDisk, Effect.provideService(Network, networkOf("log")))
     const coordinating = yield* coordinate({ ...withCoordinator, retirement }, log, settings.stepMs)
       .pipe(Effect.provideService(Network, networkOf("Coordinator")), Effect.forkScoped)
     return { ...participant, failure: Effect.raceFirst(participant.failure, Fiber.join(coordinating)) }
   }))
+}

@@ -9,7 +9,6 @@ import {
   Duration,
   Effect,
   Exit,
-  Formatter,
   Layer,
   Metric,
   Option,
@@ -19,6 +18,7 @@ import {
   Stream,
   SubscriptionRef,
 } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import { Deadlines } from "../../internal/time/Deadlines.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
@@ -68,6 +68,15 @@ export interface Options {
   readonly cluster?: string
 }
 
+/** The forms of `Options`. */
+export const clientForms: Forms<Options> = {
+  timeout: "duration",
+  metrics: "boolean",
+  isFirstNearest: "boolean",
+  transportTo: "function",
+  cluster: "string",
+}
+
 /** The client that gives access to all services. */
 export class ReplicatedClient
   extends Context.Service<ReplicatedClient, ReplicatedClientService>()("@synod/synod/replicated/ReplicatedClient") {
@@ -75,7 +84,10 @@ export class ReplicatedClient
   static readonly layer = (
     transports: ReadonlyArray<Transport>,
     options?: Options,
-  ): Layer.Layer<ReplicatedClient> => Layer.effect(ReplicatedClient, make(transports, options))
+  ): Layer.Layer<ReplicatedClient> => {
+    checkOptions("ReplicatedClient.layer", options, clientForms)
+    return Layer.effect(ReplicatedClient, make(transports, options))
+  }
 
   /** A client of replicas in this process, by the names of their nodes. */
   static readonly layerMemory = (
@@ -97,10 +109,6 @@ export const make: (
 ) => Effect.Effect<ReplicatedClientService, never, Scope.Scope> = Effect.fnUntraced(
   function* (transports, options = {}) {
     const { isFirstNearest = false, metrics = false, timeout = "10 seconds" } = options
-    if (Option.isNone(Duration.fromInput(timeout))) {
-      const problem = `"timeout" is ${Formatter.format(timeout)}: set a duration, such as "10 seconds"`
-      return yield* Effect.die(new RangeError(problem))
-    }
     releaseAsyncResources()
     const clock = yield* Clock.Clock
     const { after } = yield* Timers

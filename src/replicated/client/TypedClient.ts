@@ -10,6 +10,7 @@ import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import type { Request, RequestId } from "effect/rpc/RpcMessage"
 import { messageOf } from "../../internal/messageOf.ts"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import {
   attributesOf,
@@ -126,6 +127,18 @@ export interface WatchOptions extends ReadOptions {
   readonly atLeader?: boolean | undefined
 }
 
+const callForms: Forms<CallOptions> = { headers: "any", discard: "boolean" }
+
+/** The forms of `WatchOptions`. */
+export const watchForms: Forms<WatchOptions> = {
+  from: "number",
+  after: "object",
+  topics: "any",
+  progress: "boolean",
+  atLeader: "boolean",
+  headers: "any",
+}
+
 /** The part of a service's definition that its clients need. */
 export interface Definition<Rpcs extends Rpc.Any, Change> extends Middleware.Guarded {
   readonly name: string
@@ -159,7 +172,14 @@ export const make = <Rpcs extends Rpc.Any, Change>(definition: Definition<Rpcs, 
   const { name: service, rpcs } = definition
   const procedures = Array.from(rpcs.requests.values(), (rpc) => makeStub(service, rpc))
   const each = (of: (procedure: Stub) => (payload: unknown, options?: CallOptions) => unknown): object =>
-    Object.fromEntries(procedures.map((procedure) => [procedure.name, of(procedure)]))
+    Object.fromEntries(procedures.map((procedure) => {
+      const [subject, method] = [`${service}.${procedure.name}`, of(procedure)]
+      return [procedure.name, (payload: unknown, options?: CallOptions) => {
+        // `Effect.forEach(payloads, client.Put)` passes an index.
+        if (typeof options === "object") checkOptions(subject, options, callForms)
+        return method(payload, options)
+      }]
+    }))
   const notReadOnly = (name: string, kind: string) =>
     new Error(`${service}.${name} has no ${kind} answer: it is not annotated as ReadOnly`)
 
@@ -229,8 +249,10 @@ const watching = <Rpcs extends Rpc.Any, Change>(definition: Definition<Rpcs, Cha
       ? Effect.flip(stub.decode({ _tag: "Failure", error: error.denial }))
       : Effect.succeed(error)
   return (
-    { after, from, headers, ...options }: WatchOptions = {},
+    given: WatchOptions = {},
   ): Stream.Stream<Changes<Change>, unknown, ReplicatedClient> => {
+    checkOptions(`${service}.watch`, given, watchForms)
+    const { after, from, headers, ...options } = given
     const { progress = false, topics } = options
     const start = after === undefined ? from ?? null : after.index + 1
     const concerns = (change: Change) => topics === undefined || concern(topics, topicsOf?.(change))

@@ -7,16 +7,17 @@ import { Effect, Layer, Redacted } from "effect"
 import { hasBuiltins } from "../../internal/builtin.ts"
 import { violated } from "../../internal/invariant.ts"
 import { lazy } from "../../internal/lazy.ts"
+import { checkOptions, only } from "../../internal/options.ts"
 import { redacted } from "../../internal/redacted.ts"
 import * as Token from "../wire/token.ts"
 import * as BrowserSockets from "./browserSockets.ts"
 import { atClientPort } from "./Discovery.ts"
 import * as InClear from "./inClear.ts"
 import * as NodeSockets from "./nodeSockets.ts"
-import { ReplicatedClient } from "./ReplicatedClient.ts"
+import { clientForms, ReplicatedClient } from "./ReplicatedClient.ts"
 import { warningOfCuts } from "./SocketProtocol.ts"
 import type { Transport } from "./Transport.ts"
-import { InvalidUrls, isSecure, type Options } from "./webSocketOptions.ts"
+import { InvalidUrls, isSecure, type Options, webSocketForms } from "./webSocketOptions.ts"
 
 const Quorum = lazy<typeof import("./quorum/QuorumClient.ts")>(() =>
   import("./quorum/QuorumClient.ts" satisfies string)
@@ -49,6 +50,7 @@ export const connector = (
 
 /** Makes a transport for each URL. */
 export const transports = (options: Options): Effect.Effect<ReadonlyArray<Transport>, InvalidUrls> => {
+  checkOptions("WebSocketClient", options, webSocketForms)
   const problem = problemWith(options.urls)
   if (problem !== undefined) return Effect.fail(new InvalidUrls({ problem }))
   return Effect.map(connector(options), (transportOf) => options.urls.map(transportOf))
@@ -67,5 +69,5 @@ export const layer = (options: Options): Layer.Layer<ReplicatedClient, InvalidUr
     const transportOf = yield* connector(options)
     const { protocol } = new URL(urls.find(isSecure) ?? urls[0] ?? violated("a client has no URL"))
     const transportTo = atClientPort((address) => transportOf(`${protocol}//${address}`))
-    return ReplicatedClient.layer(given, { transportTo, ...options })
+    return ReplicatedClient.layer(given, { transportTo, ...only(clientForms, options) })
   }))

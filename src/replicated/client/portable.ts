@@ -6,8 +6,9 @@
  */
 import { Effect, Layer } from "effect"
 import { lazy } from "../../internal/lazy.ts"
+import { checkOptions } from "../../internal/options.ts"
 import type { ReplicatedClient } from "./ReplicatedClient.ts"
-import type { InvalidUrls, Options } from "./webSocketOptions.ts"
+import { type InvalidUrls, type Options, webSocketForms } from "./webSocketOptions.ts"
 
 export { InvalidUrls, type Options, type Tls } from "./webSocketOptions.ts"
 
@@ -27,5 +28,7 @@ const Sockets = lazy<typeof import("./WebSocketClient.ts")>(() => import("./WebS
  * await Effect.runPromise(Effect.provide(put, WebSocketClient.layer({ urls })))
  * ```
  */
-export const layer = (options: Options): Layer.Layer<ReplicatedClient, InvalidUrls> =>
-  Layer.unwrap(Effect.map(Sockets, (sockets) => sockets.layer(options)))
+export const layer = (options: Options): Layer.Layer<ReplicatedClient, InvalidUrls> => {
+  checkOptions("WebSocketClient", options, webSocketForms)
+  return Layer.unwrap(Effect.map(Sockets, (sockets) => sockets.layer(options)))
+}

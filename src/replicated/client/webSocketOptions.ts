@@ -4,7 +4,8 @@
  * @module
  */
 import { type Redacted, Schema } from "effect"
-import type { Options as ClientOptions } from "./ReplicatedClient.ts"
+import type { Forms } from "../../internal/options.ts"
+import { clientForms, type Options as ClientOptions } from "./ReplicatedClient.ts"
 
 /** TLS settings of a client. */
 export interface Tls {
@@ -39,6 +40,16 @@ export interface Options extends ClientOptions {
   readonly signingKey?: string | Redacted.Redacted<string> | undefined
   /** Not in a browser, which has its own settings for TLS. */
   readonly tls?: Tls
+}
+
+/** The forms of `Options`. */
+export const webSocketForms: Forms<Options> = {
+  ...clientForms,
+  urls: "any",
+  token: "any",
+  keys: "any",
+  signingKey: "any",
+  tls: { authority: "string", certificate: "string", key: "any", optional: "boolean" },
 }
 
 /** The options of a client are invalid: no URL, a wrong one, or a token, key or certificate that cannot be used. */

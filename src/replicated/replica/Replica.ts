@@ -10,6 +10,7 @@
  * @module
  */
 import { Context, Deferred, Effect, Layer, Option, type Scope } from "effect"
+import { checkOptions } from "../../internal/options.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import type { Batch, Call } from "../machine/Batch.ts"
@@ -33,7 +34,7 @@ import { Gate } from "./Gate.ts"
 import * as Gauges from "./gauges.ts"
 import * as Guards from "./Guards.ts"
 import { defaultMaxPayloadLength } from "./limits.ts"
-import { compileAll, InvalidReplica, type Options, settle } from "./options.ts"
+import { compileAll, InvalidReplica, type Options, replicaForms, settle } from "./options.ts"
 import * as PeerMonitor from "./PeerMonitor.ts"
 import { Proposer } from "./Proposer.ts"
 import { LiveQueries, Queries } from "./Queries.ts"
@@ -60,8 +61,10 @@ export class Replica extends Context.Service<Replica, RunningReplica>()("@synod/
    * that the snapshot lacks starts with its initial state. A snapshot that is damaged, or contains a service that this
    * replica lacks, is refused.
    */
-  static readonly layer = (options: Options): Layer.Layer<Replica, InvalidReplica | InvalidImage, ReplicatedLog> =>
-    Layer.effect(Replica, makeReplica(options))
+  static readonly layer = (options: Options): Layer.Layer<Replica, InvalidReplica | InvalidImage, ReplicatedLog> => {
+    checkOptions("Replica.layer", options, replicaForms)
+    return Layer.effect(Replica, makeReplica(options))
+  }
 }
 
 /** Starts the replica of a node. */

@@ -5,6 +5,7 @@
  */
 import { Effect, Result, Schema } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
+import type { Forms } from "../../internal/options.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import type { RowStores } from "../../model/RowStore.ts"
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
@@ -66,6 +67,34 @@ export interface Options {
   readonly version?: string
   /** Warnings for the node's operator, for `Status`. Default: none. */
   readonly warnings?: Effect.Effect<ReadonlyArray<string>>
+}
+
+/** The forms of `Options`. */
+export const replicaForms: Forms<Options> = {
+  id: "string",
+  services: "array",
+  limits: {
+    sessionTimeToLiveMs: "number",
+    sessions: "number",
+    answersPerSession: "number",
+    answersLength: "number",
+    historyCalls: "number",
+    historyLength: "number",
+  },
+  maxPayloadLength: "number",
+  compactAfterLength: "number",
+  mostBytes: "number",
+  others: "object",
+  host: "object",
+  rules: "number",
+  results: "object",
+  clusters: "object",
+  diskBytes: "object",
+  mostDiskBytes: "object",
+  rows: "object",
+  diskFormat: "number",
+  version: "string",
+  warnings: "object",
 }
 
 /** The options of a replica are invalid. */

@@ -5,6 +5,7 @@
  */
 import { BlockList, isIP } from "node:net"
 import { Duration, Effect, Redacted, Schema } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import { redacted } from "../../internal/redacted.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { problemWithTls } from "../../network/websocket/tls.ts"
@@ -114,6 +115,31 @@ export interface Options {
   readonly limits?: Limits
 }
 
+const forms: Forms<Options> = {
+  node: "string",
+  listen: { hostname: "string", port: "number" },
+  token: "any",
+  operatorToken: "any",
+  operatorPaths: "array",
+  names: "array",
+  origins: "array",
+  trustedProxies: "array",
+  peers: "object",
+  nodePaths: "array",
+  tls: { certificate: "string", key: "any", authority: "string", optional: "boolean" },
+  routes: "function",
+  directRoutes: "function",
+  isOpen: "function",
+  limits: {
+    connections: "number",
+    frameBytes: "number",
+    framesPerSecond: "number",
+    inFlight: "number",
+    unsentBytes: "number",
+    handshake: "duration",
+  },
+}
+
 /** Options with every default filled in. */
 export interface Settings extends Pick<Options, "node" | "listen"> {
   readonly token: Redacted.Redacted<string> | undefined
@@ -187,7 +213,9 @@ const nothing = () => Promise.resolve(new Response("not found\n", { status: 404 
 
 /** Fills in the defaults, and checks the settings. */
 export const settle: (options: Options) => Effect.Effect<Settings, InvalidServer> = Effect.fnUntraced(
-  function* ({ limits = {}, listen, names = [], node, origins = [], routes = nothing, tls, ...access }) {
+  function* (options) {
+    checkOptions("ReplicaServer", options, forms)
+    const { limits = {}, listen, names = [], node, origins = [], routes = nothing, tls, ...access } = options
     const { directRoutes = () => undefined, isOpen = () => false, operatorPaths = [], operatorToken, token } = access
     const { nodePaths = [], peers, trustedProxies } = access
     const { frameBytes = maxFrameBytes } = limits

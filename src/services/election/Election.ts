@@ -7,6 +7,7 @@
 import { Duration, Effect, Schema, type Scope, Stream } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
+import { checkOptions } from "../../internal/options.ts"
 import type { CallError, WatchError } from "../../replicated/client/errors.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { NonTransactional } from "../../replicated/machine/annotations.ts"
@@ -118,7 +119,9 @@ export interface Election extends ReplicatedService.ReplicatedService<Procedures
 }
 
 const office: Election["office"] = Effect.fnUntraced(
-  function* (election, candidate, { timeToLive = "10 seconds" } = {}) {
+  function* (election, candidate, options = {}) {
+    checkOptions("Election", options, { timeToLive: "duration" })
+    const { timeToLive = "10 seconds" } = options
     const client = yield* service.client
     const asked = { election, candidate, timeToLiveMs: Duration.toMillis(timeToLive) }
     return yield* hold({

@@ -4,6 +4,7 @@
  * @module
  */
 import { Context, Duration, Effect, Exit, Layer, Scope, Stream } from "effect"
+import { checkOptions } from "../../internal/options.ts"
 import type { QueryError } from "../../replicated/client/errors.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type * as ReplicatedService from "../../replicated/ReplicatedService.ts"
@@ -17,19 +18,6 @@ import { ProcessGroups } from "./service.ts"
 
 export * from "./errors.ts"
 export * from "./Member.ts"
-
-/** Throws if an option is misspelled. Node and Deno run TypeScript without a type check. */
-const checkOptions = (of: string, options: object, known: ReadonlyArray<string>): void => {
-  const unknown = Object.keys(options).find((name) => !known.includes(name))
-  if (unknown !== undefined) throw new TypeError(`${of}: there is no option "${unknown}": use ${known.join(", ")}`)
-}
-
-/** The same for the options of a member. It also throws if it gets a name instead of options. */
-const checkJoinOptions = (group: string, options: object | string): void => {
-  const of = `a member of "${group}"`
-  if (typeof options === "string") throw new TypeError(`${of}: pass an object of options, such as { name: "Ada" }`)
-  checkOptions(of, options, ["name", "answer", "capacity"])
-}
 
 /** The work of a coordinator, or a defect if it is not an effect. */
 const checkedWork = <A, E, R>(work: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
@@ -56,7 +44,7 @@ export interface ProcessOptions {
 
 /** Provide it once per process. All members under it share one lease, one watch and one order of events. */
 export const layer = (options: ProcessOptions = {}): Layer.Layer<Process, never, ReplicatedClient> => {
-  checkOptions("ProcessGroup.layer", options, ["timeToLive"])
+  checkOptions("ProcessGroup.layer", options, { timeToLive: "duration" }, "all")
   const { timeToLive = "10 seconds" } = options
   return Layer.effect(ThisProcess, makeConnector(Math.round(Duration.toMillis(timeToLive))))
 }
@@ -114,17 +102,24 @@ export const make = <const Name extends string, Message = never, State = undefin
   name: Name,
   definition: Definition<Message, State, Question, Answer>,
 ): Group<Name, Message, State, Question, Answer> => {
-  checkOptions(`the group "${name}"`, definition, ["message", "state", "question", "answer"])
-  if (definition.state !== undefined) {
-    checkOptions(`the state of the group "${name}"`, definition.state, ["schema", "initial", "apply"])
-  }
+  checkOptions(`the group "${name}"`, definition, {
+    message: "object",
+    state: "object",
+    question: "object",
+    answer: "object",
+  }, "all")
+  checkOptions(`the state of the group "${name}"`, definition.state, {
+    schema: "object",
+    initial: "any",
+    apply: "function",
+  }, "all")
   const compiled = compile(name, definition)
   const as = <R>(
     role: Pick<Role<State, Question, Answer, R>, "listens" | "coordinates">,
     options: JoinOptions<State, Question, Answer, R> = {},
   ) =>
     ThisProcess.use(({ connect, order }) => {
-      checkJoinOptions(name, options)
+      checkOptions(`a member of "${name}"`, options, { name: "string", answer: "function", capacity: "number" }, "all")
       return Effect.flatMap(
         connect,
         (connection) => inOwnScope(enter(connection, order, compiled, { ...options, ...role })),

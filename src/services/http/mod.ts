@@ -9,6 +9,7 @@ import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder"
 import { layerProblemDetails } from "effect/http-api/HttpApiMiddleware"
 import * as HttpRouter from "effect/http/HttpRouter"
 import * as HttpServer from "effect/http/HttpServer"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
 import type { Any } from "../../replicated/machine/Service.ts"
@@ -35,6 +36,8 @@ export interface Options {
   readonly port?: number
 }
 
+const forms: Forms<Options> = { readyMade: "array", own: "array", replica: "object", port: "number" }
+
 const routesOf = ({ own, port, readyMade, replica = {} }: Options, client: ReplicatedClientService) =>
   Layer.mergeAll(
     HttpApiBuilder.layer(api).pipe(
@@ -57,6 +60,7 @@ export type Handler = (request: Request, access?: Access) => Promise<Response>
  */
 export const make: (options: Options) => Effect.Effect<Handler, never, ReplicatedClient | Scope.Scope> = Effect
   .fnUntraced(function* (options) {
+    checkOptions("the HTTP API", options, forms)
     const client = yield* ReplicatedClient
     const loggers = Layer.succeed(Logger.CurrentLoggers, yield* Logger.CurrentLoggers)
     const build = () =>

@@ -5,10 +5,11 @@
  */
 import { Clock, Option, Stream } from "effect"
 import { violated } from "../../internal/invariant.ts"
+import { checkOptions } from "../../internal/options.ts"
 import * as Table from "../../model/Table.ts"
 import type { WatchError } from "../../replicated/client/errors.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
-import type { WatchOptions } from "../../replicated/client/TypedClient.ts"
+import { watchForms, type WatchOptions } from "../../replicated/client/TypedClient.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import { freshId, keepAlive } from "../Leases.ts"
 import { check, noRoom } from "../LimitExceeded.ts"
@@ -181,13 +182,17 @@ export type Watched = Change & { readonly revision: number }
 
 /** Like `watchKeys`, but groups changes by revision. Revisions that do not change any of these keys are left out. */
 export const watchRevisions = (
-  { key, ...keys }: WatchedKeys,
+  watched: WatchedKeys,
   options?: Omit<WatchOptions, "topics">,
-): Stream.Stream<Revision, WatchError, ReplicatedClient> =>
-  Stream.map(
+): Stream.Stream<Revision, WatchError, ReplicatedClient> => {
+  checkOptions("the keys of a watch", watched, { key: "string", from: "string", to: "string", prefix: "string" })
+  const { key, ...keys } = watched
+  checkOptions("KeyValue.watch", options, watchForms)
+  return Stream.map(
     KeyValue.watch({ ...options, topics: key ?? keys }),
     ({ index: revision, ...changes }) => ({ revision, ...changes }),
   )
+}
 
 /**
  * Streams the changes of these keys, each exactly once and in order, from a given revision or from now on. To miss

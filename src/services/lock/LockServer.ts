@@ -6,6 +6,7 @@
 import { Duration, Effect, Schema, type Scope } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
+import { checkOptions } from "../../internal/options.ts"
 import type { CallError, WatchError } from "../../replicated/client/errors.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { NonTransactional } from "../../replicated/machine/annotations.ts"
@@ -113,7 +114,9 @@ export interface LockServer extends ReplicatedService.ReplicatedService<Procedur
 }
 
 const lock: LockServer["lock"] = Effect.fnUntraced(
-  function* (name, { owner, timeToLive = "10 seconds", wait = Duration.infinity } = {}) {
+  function* (name, options = {}) {
+    checkOptions("LockServer.lock", options, { timeToLive: "duration", wait: "duration", owner: "string" })
+    const { owner, timeToLive = "10 seconds", wait = Duration.infinity } = options
     const client = yield* service.client
     const waits = Duration.toMillis(wait) > 0
     const asked = { name, timeToLiveMs: Duration.toMillis(timeToLive), wait: waits, owner }

@@ -4,6 +4,7 @@
  * @module
  */
 import type { Effect, Scope } from "effect"
+import type { Forms } from "../../internal/options.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { NetworkService } from "../../network/Network.ts"
 import type { Protocol } from "../../protocols/Protocol.ts"
@@ -124,3 +125,6 @@ export interface Tampering {
   readonly network?: (network: NetworkService) => NetworkService
   readonly storage?: (storage: StorageService) => StorageService
 }
+
+/** The forms of `Tampering`. */
+export const tamperingForms: Forms<Tampering> = { network: "function", storage: "function" }

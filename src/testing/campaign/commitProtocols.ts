@@ -34,7 +34,8 @@ export const twoPhase: CommitProtocol = {
   bears,
   isFaultTolerant: false,
   deletesRecords: true,
-  layer: (options) => TwoPhaseCommit.layer({ ...options, coordinator: options.members[0] ?? options.id }),
+  layer: ({ faults: _, ...options }) =>
+    TwoPhaseCommit.layer({ ...options, coordinator: options.members[0] ?? options.id }),
 }
 
 /** Two-phase commit, with its coordinator on this log. */
@@ -53,7 +54,7 @@ export const threePhase: CommitProtocol = {
   bears: ["crash"],
   isFaultTolerant: false,
   deletesRecords: true,
-  layer: ThreePhaseCommit.layer,
+  layer: ({ faults: _, ...options }) => ThreePhaseCommit.layer(options),
 }
 
 /** Paxos Commit. */

@@ -4,6 +4,7 @@
  * @module
  */
 import { Deferred, Effect, Fiber, Option, Random } from "effect"
+import { checkOptions } from "../../internal/options.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import type { NodeId } from "../../model/NodeId.ts"
@@ -257,14 +258,17 @@ const start = Effect.fnUntraced(function* (config: RolloutConfig, protocol: LogP
 })
 
 /** Deploys of one service's versions as a subject. `bug` can plant a bug. */
-export const deploys = (bug: Bug = {}): Subject => ({
-  name: "deploys",
-  takesProtocol: true,
-  needsWriteSets: true,
-  ...serviceClaims([...rolloutSituations, ...machineSituations, ...logFaultSituations, ...depotSituations]),
-  draw: Effect.gen(function* () {
-    const protocol = yield* UnderlyingProtocol
-    const config = yield* drawConfig(protocol)
-    return setupOf(config, (stage) => start(config, protocol, bug, ignoringUndeclared(stage)))
-  }),
-})
+export const deploys = (bug: Bug = {}): Subject => {
+  checkOptions("deploys", bug, { machine: "object" })
+  return {
+    name: "deploys",
+    takesProtocol: true,
+    needsWriteSets: true,
+    ...serviceClaims([...rolloutSituations, ...machineSituations, ...logFaultSituations, ...depotSituations]),
+    draw: Effect.gen(function* () {
+      const protocol = yield* UnderlyingProtocol
+      const config = yield* drawConfig(protocol)
+      return setupOf(config, (stage) => start(config, protocol, bug, ignoringUndeclared(stage)))
+    }),
+  }
+}

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { checkOptions } from "../../internal/options.ts"
 import type * as Literal from "../../protocols/log/LiteralProtocol.ts"
 import * as MultiPaxos from "../../protocols/multipaxos/layer.ts"
 import * as Paxos from "../../protocols/paxos/layer.ts"
@@ -12,10 +13,11 @@ import * as Viewstamped from "../../protocols/viewstamped/layer.ts"
 import { ofRegister } from "./consensus/register.ts"
 import { ofConsensus } from "./consensus/subject.ts"
 import { ofLog } from "./log/subject.ts"
-import type { Subject, Tampering } from "./Subject.ts"
+import { type Subject, type Tampering, tamperingForms } from "./Subject.ts"
 
 /** A protocol as a subject, whose days are drawn and judged by its claims. `tampering` can plant a bug. */
 export const ofProtocol = (given: Protocol | Literal.LogProtocol, tampering?: Tampering): Subject => {
+  checkOptions("ofProtocol", tampering, tamperingForms)
   const protocol = withClaims<Protocol>(given)
   switch (protocol.kind) {
     case "log":

@@ -5,6 +5,7 @@
  * @module
  */
 import { Effect, Equal, Fiber, Layer, Random, Schema, type Scope } from "effect"
+import { checkOptions } from "../../internal/options.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import type { TraceEvent } from "../../model/Trace.ts"
@@ -28,7 +29,7 @@ import { drawResignEveryMs, startHandovers } from "./log/cluster.ts"
 import { boundMs, drawLogConfig, electionTimeoutMs } from "./log/config.ts"
 import { LogClients, logClientSituations } from "./log/LogClients.ts"
 import { drawNodeCount } from "./sizes.ts"
-import type { Stage, Subject, Tampering } from "./Subject.ts"
+import { type Stage, type Subject, type Tampering, tamperingForms } from "./Subject.ts"
 import { combineTargets, names, restarts, watchedCluster, type Watcher } from "./watchedCluster.ts"
 
 /** The situations that a campaign of primary/backup should reach. */
@@ -210,11 +211,14 @@ const subject = (
 })
 
 /** Primary/backup with a view service as a subject. `tampering` can plant a bug. */
-export const primaryBackup = (tampering?: Tampering): Subject =>
-  subject("primary-backup", viewNodes, fromService, tampering)
+export const primaryBackup = (tampering?: Tampering): Subject => {
+  checkOptions("primaryBackup", tampering, tamperingForms)
+  return subject("primary-backup", viewNodes, fromService, tampering)
+}
 
 /** Primary/backup whose members decide the views as a subject. `tampering` can plant a bug. */
 export const primaryBackupPaxos = (tampering?: Tampering): Subject => {
+  checkOptions("primaryBackupPaxos", tampering, tamperingForms)
   const views: Views = { layer: PrimaryBackup.layerPaxos, target: (servers) => servers }
   return subject("primary-backup-paxos", [], Effect.succeed(views), tampering)
 }

@@ -4,6 +4,7 @@
  * @module
  */
 import { Clock, Effect } from "effect"
+import { checkOptions } from "../../internal/options.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Shrink } from "../faults/mod.ts"
 import { endOf, idleAt, isIdle, type Schedule } from "../faults/Schedule.ts"
@@ -56,6 +57,7 @@ export const shrink: <E = never, R = never>(
   pool: WorkerPool,
   options?: ShrinkOptions<E, R>,
 ) => Effect.Effect<Shrunk, Failure | E, R> = Effect.fnUntraced(function* (failed, durationMs, pool, options = {}) {
+  checkOptions("shrink", options, { maxTrials: "number", withinMs: "number", told: "function" })
   const { maxTrials = 400, told = () => Effect.void, withinMs = Infinity } = options
   const clock = yield* Clock.Clock
   const endsAtMs = monotonicMs(clock) + withinMs

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import type { Forms } from "../../internal/options.ts"
 
 /** The limits of one search. This folder is pure and has no clock: to limit the time, pass `isOver`. */
 export interface Budget {
@@ -14,6 +15,9 @@ export interface Budget {
   /** Called now and then; the search stops once it returns true. Default: never. */
   readonly isOver?: () => boolean
 }
+
+/** The forms of `Budget`. */
+export const budgetForms: Forms<Budget> = { maxSteps: "number", maxBytes: "number", isOver: "function" }
 
 /** The limit that was reached. */
 export type Spent = "steps" | "memory" | "time"

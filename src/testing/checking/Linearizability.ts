@@ -4,7 +4,8 @@
  *
  * @module
  */
-import { type Budget, Meter } from "./Budget.ts"
+import { checkOptions } from "../../internal/options.ts"
+import { type Budget, budgetForms, Meter } from "./Budget.ts"
 import type { History } from "./History.ts"
 import type { Model } from "./Model.ts"
 import { RealTime, refute, search, type Span, spansOf } from "./search.ts"
@@ -20,6 +21,7 @@ export const checkSpans = <S, I, O>(
   criterion: string,
   budget?: Budget,
 ): Verdict => {
+  checkOptions("Linearizability", budget, budgetForms)
   const meter = new Meter(budget)
   const { partition } = model
   const parts = Map.groupBy(spans, ({ operation }) => partition?.(operation.input) ?? null)
@@ -50,5 +52,7 @@ export const checkSpans = <S, I, O>(
  * An operation with an unknown outcome may take effect at any time after its invocation, or never. A failed operation
  * never takes effect.
  */
-export const check = <S, I, O>(model: Model<S, I, O>, history: History<I, O>, budget?: Budget): Verdict =>
-  checkSpans(model, spansOf(history), "linearizable", budget)
+export const check = <S, I, O>(model: Model<S, I, O>, history: History<I, O>, budget?: Budget): Verdict => {
+  checkOptions("Linearizability", budget, budgetForms)
+  return checkSpans(model, spansOf(history), "linearizable", budget)
+}

@@ -5,7 +5,8 @@
  *
  * @module
  */
-import { type Budget, Meter } from "./Budget.ts"
+import { checkOptions } from "../../internal/options.ts"
+import { type Budget, budgetForms, Meter } from "./Budget.ts"
 import type { History } from "./History.ts"
 import type { Model } from "./Model.ts"
 import { ProgramOrder, refute, search, spansOf } from "./search.ts"
@@ -19,6 +20,7 @@ export type Verdict = SequentiallyConsistent | NotSequentiallyConsistent | Unkno
  * do not imply a sequentially consistent whole. This costs more than linearizability, so keep histories short.
  */
 export const check = <S, I, O>(model: Model<S, I, O>, history: History<I, O>, budget?: Budget): Verdict => {
+  checkOptions("SequentialConsistency", budget, budgetForms)
   const meter = new Meter(budget)
   const spans = spansOf(history)
   const found = search(model, spans, new ProgramOrder(spans), meter)

@@ -6,7 +6,8 @@
  * @module
  */
 import { Array, Option, Schema } from "effect"
-import { type Budget, Meter } from "./Budget.ts"
+import { checkOptions } from "../../internal/options.ts"
+import { type Budget, budgetForms, Meter } from "./Budget.ts"
 import type { Operation } from "./History.ts"
 import type { Model } from "./Model.ts"
 import { type Found, Likeliest, search, type Span, spansOf, type Way } from "./search.ts"
@@ -113,7 +114,10 @@ export const checkStrict = <S, I, O>(
   model: Model<S, I, O>,
   history: Transactions.History<I, O>,
   budget?: Budget,
-): Verdict => decide(model, spansOf(history), "strictly serializable", new Meter(budget))
+): Verdict => {
+  checkOptions("Serializability", budget, budgetForms)
+  return decide(model, spansOf(history), "strictly serializable", new Meter(budget))
+}
 
 /**
  * Searches for any order of the transactions that the model allows, even one that swaps two of the same process. The
@@ -124,6 +128,7 @@ export const check = <S, I, O>(
   history: Transactions.History<I, O>,
   budget?: Budget,
 ): Verdict => {
+  checkOptions("Serializability", budget, budgetForms)
   const meter = new Meter(budget)
   const spans = spansOf(history)
   // An order in real time is much easier to find, and it will do.

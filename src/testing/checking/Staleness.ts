@@ -5,7 +5,8 @@
  *
  * @module
  */
-import type { Budget } from "./Budget.ts"
+import { checkOptions } from "../../internal/options.ts"
+import { type Budget, budgetForms } from "./Budget.ts"
 import type { History } from "./History.ts"
 import { checkSpans, type Verdict } from "./Linearizability.ts"
 import type { Model } from "./Model.ts"
@@ -32,6 +33,7 @@ export const check = <S, I, O>(
   byMs: number,
   budget?: Budget,
 ): Verdict => {
+  checkOptions("Staleness", budget, budgetForms)
   if (!(byMs >= 0)) throw new RangeError(`\`byMs\` is ${byMs}; pass 0 or more milliseconds`)
   const spans = spansOf(history)
     .map((span): Span<I, O> => {

@@ -4,7 +4,7 @@
  * @module
  */
 import { Clock, Context, Effect, Layer, Random, References, Schedule, Scheduler } from "effect"
-import { unknownOptionIn } from "../../internal/options.ts"
+import { type Forms, problemWithOptions } from "../../internal/options.ts"
 import { Entropy } from "../../model/Entropy.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { toleratesByzantine } from "../../protocols/Claims.ts"
@@ -335,17 +335,24 @@ const startAll = Effect.fnUntraced(function* (first: OneCluster, others: Readonl
   return other(firstName)
 })
 
-const ofEach = ["services", "singletons", "routes", "openRoutes", "protocols", "protocol"] as const
+const ofEach: Forms<OneCluster> = {
+  protocol: "string",
+  services: "array",
+  protocols: "array",
+  singletons: "any",
+  routes: "any",
+  openRoutes: "any",
+}
 
 const problemWithOther = ([name, options]: readonly [string, OneCluster]): string | undefined => {
   if (name === firstName) return `the first cluster is named "${firstName}"; give the others different names`
   if (!/^[\w-]+$/.test(name)) return `"${name}" is no name for a test cluster; use letters, digits and hyphens`
-  return unknownOptionIn(options, ofEach)
+  return problemWithOptions(`the test cluster "${name}"`, options, ofEach, "all")
 }
 
 const make = Effect.fnUntraced(function* (given: TestClusterOptions) {
   const { others = {}, seed, ...first } = given
-  const problem = unknownOptionIn(given, [...ofEach, "seed", "others"]) ??
+  const problem = problemWithOptions("TestCluster.layer", given, { ...ofEach, seed: "any", others: "object" }, "all") ??
     Object.entries(others).map(problemWithOther).find((problem) => problem !== undefined)
   if (problem !== undefined) return yield* refused(problem)
   const all = startAll(first, Object.entries(others))

@@ -6,6 +6,7 @@
  */
 import { Array, Clock, DateTime, Effect, type FileSystem, Schema } from "effect"
 import { lazy } from "../../internal/lazy.ts"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import type { Protocol } from "../../protocols/Protocol.ts"
 import { hasLeader } from "./cluster.ts"
 import { attempt, notesOn } from "./LeftOut.ts"
@@ -109,9 +110,20 @@ const inRealTime = ({ live, onStep = silent, protocols, quick = false }: Options
     ? Effect.succeed<Timed>({ live: [], sections: [], leftOut: [] })
     : Effect.flatMap(timing, ({ timed }) => timed({ ...live, protocols, nodes, quick }, onStep))
 
+const forms: Forms<Options> = {
+  protocols: "array",
+  regions: "object",
+  leader: "string",
+  nodes: "number",
+  live: "object",
+  quick: "boolean",
+  onStep: "function",
+}
+
 /** Measures the protocols. One that cannot run or never commits is named in the notes, and the others are shown. */
 export const run: (options: Options) => Effect.Effect<Comparison, InvalidComparison, FileSystem.FileSystem> = Effect
   .fnUntraced(function* (options) {
+    checkOptions("Compare.run", options, forms)
     const planned = yield* plan(options)
     const { leader, nodes, worldwide } = planned
     const machine = yield* currentMachine

@@ -9,6 +9,7 @@
  * @module
  */
 import { Clock, Console, Duration, Effect, Random, type Scope } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import { Dice } from "../faults/Dice.ts"
 import { type Counts, exploration } from "./exploration.ts"
 import { guidedSearch } from "./guided/search.ts"
@@ -56,6 +57,17 @@ export interface Options {
   readonly progressEvery?: Duration.Input
 }
 
+const forms: Forms<Options> = {
+  search: ["exhaustive", "guided"],
+  seed: "number",
+  maxStates: "number",
+  maxDepth: "number",
+  maxBytes: "number",
+  keepGoing: "boolean",
+  onProgress: "function",
+  progressEvery: "duration",
+}
+
 /** Runs code that calls the model's own functions, which may throw `InvalidModel`. */
 const guarded = <A>(run: () => A): Effect.Effect<A, InvalidModel> =>
   Effect.suspend(() => {
@@ -100,6 +112,7 @@ const searchOf = Effect.fnUntraced(function* <H>(model: Model<H>, options: Optio
  */
 export const check: <H>(model: Model<H>, options?: Options) => Effect.Effect<Report, InvalidModel> = Effect.fnUntraced(
   function* <H>(model: Model<H>, options: Options = {}): Effect.fn.Return<Report, InvalidModel, Scope.Scope> {
+    checkOptions("Explore.check", options, forms)
     const { onProgress } = options
     const search = yield* searchOf(model, options)
     const show = yield* statusLine()

@@ -10,6 +10,7 @@
  *
  * @module
  */
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import type * as Message from "../../role/Message.ts"
 import type * as Role from "../../role/Role.ts"
@@ -83,7 +84,17 @@ export const client = <State extends object, Receives extends Message.Any>(
     readonly optional?: boolean
     when?(view: View): boolean
   },
-): Client => ({ ...request, name })
+): Client => {
+  checkOptions("Model.client", request, {
+    node: "string",
+    role: "object",
+    message: "any",
+    times: "number",
+    optional: "boolean",
+    when: "function",
+  })
+  return { ...request, name }
+}
 
 /** When an action can happen, and whether it has to. */
 export interface ActionOptions<State> {
@@ -110,6 +121,7 @@ export const action = <State extends object, Receives extends Message.Any, const
   run: (state: State, situation: StepContext) => AnyProgram<Next>,
   options: ActionOptions<State> = {},
 ): Action => {
+  checkOptions("Model.action", options, { when: "function", optional: "boolean" })
   const erased: { run(state: State, situation: StepContext): AnyProgram<State> } = { run }
   return { ...options, name, role, run: erased.run }
 }
@@ -233,11 +245,37 @@ export interface Definition<H> extends Omit<Model<H>, "constraint" | "properties
   readonly properties: Model<H>["properties"] | ((makers: Makers<NoInfer<H>>) => Model<H>["properties"])
 }
 
+const forms: Forms<Definition<unknown>> = {
+  constraint: "function",
+  properties: "any",
+  name: "string",
+  members: "array",
+  nodes: "object",
+  history: "object",
+  batch: "number",
+  faults: { loss: "number", duplication: "number", restarts: "any", stops: "any" },
+  untilReached: "boolean",
+  network: ["set", "multiset", "ordered"],
+  timers: "object",
+  timely: "boolean",
+  urgent: "function",
+  inTurn: "boolean",
+  fairness: { actions: "any", timers: "any", messages: "any", clients: "any" },
+  distinctOrders: "boolean",
+  clients: "array",
+  actions: "array",
+  symmetry: "array",
+}
+
 /** Makes a model, and infers the type of its history. */
-export const make = <H = undefined>({ properties, ...rest }: Definition<H>): Model<H> => ({
-  ...rest,
-  properties: typeof properties === "function" ? properties({ always, sometimes, eventually, leadsTo }) : properties,
-})
+export const make = <H = undefined>(options: Definition<H>): Model<H> => {
+  checkOptions("Model.make", options, forms)
+  const { properties, ...rest } = options
+  return {
+    ...rest,
+    properties: typeof properties === "function" ? properties({ always, sometimes, eventually, leadsTo }) : properties,
+  }
+}
 
 /** The same model without the type of its history, so that it can stand in a list with other models. */
 // The explorer shows the properties only values of the model's own history.

@@ -5,10 +5,12 @@
  * @module
  */
 import type { Random } from "effect"
+import { checkOptions } from "../../internal/options.ts"
 import { Dice } from "./Dice.ts"
 import * as Draw from "./Draw.ts"
 import { episodeWithin } from "./episodes.ts"
 import { classOf, isLie } from "./Fault.ts"
+import { drawForms } from "./Kinds.ts"
 import type { Schedule, Strike } from "./Schedule.ts"
 
 /** The share of all runs that have aimed faults. */
@@ -18,6 +20,7 @@ const [minEpisodeMs, maxEpisodeMs] = [5000, 15_000]
 
 /** Draws a schedule as `Draw.schedule` does, and on most runs replaces most of its strikes with aimed ones. Lies stay. */
 export const schedule = (random: Random.Random, options: Draw.Options): Schedule => {
+  checkOptions("Aim.schedule", options, drawForms)
   const { durationMs, maxDown, nodes } = options
   const unaimed = Draw.schedule(random, options)
   const { faulty } = unaimed

@@ -8,8 +8,9 @@
  * @module
  */
 import type { Random } from "effect"
+import { checkOptions } from "../../internal/options.ts"
 import { Dice } from "./Dice.ts"
-import { addLies, isTolerated, type Kind, kinds, type Options } from "./Kinds.ts"
+import { addLies, drawForms, isTolerated, type Kind, kinds, type Options } from "./Kinds.ts"
 import { beginnings, type Schedule, type Strike } from "./Schedule.ts"
 
 export type { Options }
@@ -55,6 +56,7 @@ const downAtOnce = (down: ReadonlyArray<Strike>, strike: Strike): number => {
 
 /** Draws a schedule; the same random source gives the same schedule. */
 export const schedule = (random: Random.Random, options: Options): Schedule => {
+  checkOptions("Draw.schedule", options, drawForms)
   const { canLose, canLoseForEver = true, durationMs, maxDown, needed = [], nodes } = options
   const dice = new Dice(random)
   const faulty = dice.shuffled(nodes).filter((node) => !needed.includes(node)).slice(0, canLose)

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { Forms } from "../../internal/options.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { twinOf } from "../../model/twin.ts"
 import type { Dice } from "./Dice.ts"
@@ -159,6 +160,21 @@ export interface Options extends LyingOptions {
   readonly maxDown: number
   /** How far a clock's rate may differ from 1. Must be below 1; 0 turns drift off. */
   readonly maxDrift: number
+}
+
+/** The forms of `Options`. */
+export const drawForms: Forms<Options> = {
+  canLose: "number",
+  needed: "array",
+  canLoseDisks: "boolean",
+  maxDown: "number",
+  maxDrift: "number",
+  nodes: "array",
+  durationMs: "number",
+  bears: "array",
+  canLoseForEver: "boolean",
+  liars: "number",
+  lies: "array",
 }
 
 /** Whether this kind of fault may occur in the run at all. */

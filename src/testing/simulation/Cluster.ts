@@ -4,6 +4,7 @@
  * @module
  */
 import { Clock, Context, Deferred, type Duration, Effect, Exit, Layer, Schema, Scope, Semaphore, Struct } from "effect"
+import { checkOptions } from "../../internal/options.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { Recorder } from "../../model/Trace.ts"
 import { withoutTwin } from "../../model/twin.ts"
@@ -268,8 +269,9 @@ class Supervisor<R, E> {
 }
 
 /** Starts a cluster, and returns once all its nodes have started. They stop when the scope closes. */
-export const make = <R, E>(options: Options<R, E>): Effect.Effect<Cluster<R, E>, E | NodeDown, Scope.Scope> =>
-  Effect.gen(function* () {
+export const make = <R, E>(options: Options<R, E>): Effect.Effect<Cluster<R, E>, E | NodeDown, Scope.Scope> => {
+  checkOptions("Cluster.make", options, { nodes: "array", layer: "function", links: "any", syncTime: "duration" })
+  return Effect.gen(function* () {
     const { links, nodes, syncTime = 0 } = options
     const outer = yield* Effect.scope
     const scope = yield* Scope.fork(outer)
@@ -296,3 +298,4 @@ export const make = <R, E>(options: Options<R, E>): Effect.Effect<Cluster<R, E>,
       ...Struct.pick(network, ["hinder", "liar", "partition", "cut", "heal", "setLinks"]),
     }
   })
+}

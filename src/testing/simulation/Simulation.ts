@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect, type Scope } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import { type Report, type Result, Run } from "./Run.ts"
 import type { InvalidOptions, SimulationError } from "./SimulationError.ts"
 import { settle, type SimulationOptions } from "./World.ts"
@@ -15,6 +16,14 @@ export type { TraceEntry } from "./World.ts"
 
 /** How many steps run at once before the host gets a turn. */
 const stepsAtOnce = 10_000
+
+const forms: Forms<SimulationOptions> = {
+  seed: "any",
+  duration: "duration",
+  record: "boolean",
+  preemptEvery: "number",
+  maxStepsAtOneTime: "number",
+}
 
 /**
  * Runs a program in a world of its own and reports what was observed, however the program ended.
@@ -30,6 +39,7 @@ export const runExit: <A, E>(
   program: Effect.Effect<A, E, Scope.Scope>,
   options: SimulationOptions,
 ) => Effect.Effect<Report<A, E>, InvalidOptions> = Effect.fnUntraced(function* (program, options) {
+  checkOptions("Simulation.run", options, forms)
   const run = new Run(program, yield* settle(options))
   while (true) {
     const report = run.advance(stepsAtOnce)

@@ -4,6 +4,7 @@
  * @module
  */
 import { Console, Effect, Schema, type Scope, Semaphore } from "effect"
+import { checkOptions } from "../../internal/options.ts"
 import * as Layout from "../explore/Layout.ts"
 import { InvalidModel } from "../explore/Layout.ts"
 import type { History, Model } from "../explore/Model.ts"
@@ -88,7 +89,9 @@ export const listen: (
   models: ReadonlyArray<AnyModel>,
   options?: Options,
 ) => Effect.Effect<string, InvalidModel | NotServed, Scope.Scope> = Effect.fnUntraced(
-  function* (models, { maxStates = 1_000_000, port = 7300 } = {}) {
+  function* (models, options = {}) {
+    checkOptions("Stepper.listen", options, { port: "number", maxStates: "number" })
+    const { maxStates = 1_000_000, port = 7300 } = options
     const [first] = models
     if (first === undefined) return yield* new NotServed({ problem: "there is no model; pass at least one" })
     const problem = problemWith(models, { maxStates, port })

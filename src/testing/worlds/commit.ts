@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { BeginCommit, Vote } from "../../protocols/commit/messages.ts"
 import type { State } from "../../protocols/commit/participating.ts"
@@ -32,6 +33,15 @@ export interface World extends Pick<Model.World, "faults" | "timers"> {
   readonly live?: boolean
   /** Whether every resource votes yes, and at once. Default: false. */
   readonly unanimous?: boolean
+}
+
+const forms: Forms<World> = {
+  participants: "number",
+  network: ["timely", "unreliable", "lossy"],
+  live: "boolean",
+  unanimous: "boolean",
+  faults: "object",
+  timers: "object",
 }
 
 /** The node that has just crashed, and whether only crashes have lost messages so far. */
@@ -136,8 +146,12 @@ export interface TwoPhaseWorld extends World {
 /** Two-phase commit, with its coordinator on `c1`. */
 export const twoPhase = (
   name: string,
-  { coordinator = makeCoordinator, participant = makeParticipant, ...world }: TwoPhaseWorld = {},
-): Model.Model<Losses> => modelOf(name, world, participant(NodeId.make("c1"), timeout), { c1: [coordinator(timeout)] })
+  options: TwoPhaseWorld = {},
+): Model.Model<Losses> => {
+  checkOptions("CommitWorlds.twoPhase", options, { ...forms, coordinator: "function", participant: "function" })
+  const { coordinator = makeCoordinator, participant = makeParticipant, ...world } = options
+  return modelOf(name, world, participant(NodeId.make("c1"), timeout), { c1: [coordinator(timeout)] })
+}
 
 /** A world for three-phase commit. A role that you give replaces the real one. */
 export interface ThreePhaseWorld extends World {
@@ -145,8 +159,11 @@ export interface ThreePhaseWorld extends World {
 }
 
 /** Three-phase commit, which `p1` coordinates. */
-export const threePhase = (name: string, { site = makeSite, ...world }: ThreePhaseWorld = {}): Model.Model<Losses> =>
-  modelOf(name, world, site(timeout), {})
+export const threePhase = (name: string, options: ThreePhaseWorld = {}): Model.Model<Losses> => {
+  checkOptions("CommitWorlds.threePhase", options, { ...forms, site: "function" })
+  const { site = makeSite, ...world } = options
+  return modelOf(name, world, site(timeout), {})
+}
 
 /** A world for Paxos Commit. A role that you give replaces the real one. */
 export interface PaxosWorld extends World {
@@ -154,7 +171,9 @@ export interface PaxosWorld extends World {
 }
 
 /** Paxos Commit, with the coordinators `c1`, `c2` and `c3`. */
-export const paxos = (name: string, { acceptor = makeAcceptor, ...world }: PaxosWorld = {}): Model.Model<Losses> => {
+export const paxos = (name: string, options: PaxosWorld = {}): Model.Model<Losses> => {
+  checkOptions("CommitWorlds.paxos", options, { ...forms, acceptor: "function" })
+  const { acceptor = makeAcceptor, ...world } = options
   const coordinators = names("c", 3)
   const nodes = Model.everywhere(coordinators, makeLeader(coordinators, timeout), acceptor(coordinators))
   return modelOf(name, world, makePaxosParticipant(coordinators, timeout), nodes)

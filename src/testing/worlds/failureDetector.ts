@@ -4,6 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { Suspecting } from "../../protocols/DetectorRole.ts"
 import {
@@ -49,6 +50,14 @@ export interface World {
   readonly detector?: typeof makeDetector<number>
 }
 
+const forms: Forms<World> = {
+  hearing: ["push", "pull"],
+  timeoutTicks: "number",
+  growthTicks: "number",
+  beats: "number",
+  detector: "function",
+}
+
 type Detecting = Role<DetectorState<number>, Alive | AreYouAlive>
 
 const roleOf = ({ detector = makeDetector, growthTicks = 0, hearing, timeoutTicks = 1 }: World): Detecting =>
@@ -67,6 +76,7 @@ const nodes = ["a", "b"] as const
  * suspects, and that a suspicion may be right or wrong.
  */
 export const doubt = (name: string, world: World): Model.Model<Suspicions> => {
+  checkOptions("FailureDetectorWorlds.doubt", world, forms)
   const role = roleOf(world)
   const isSuspectedBy = (view: View<unknown>, isDown: boolean) =>
     suspects(view, role, "a", "b") && view.down("b") === isDown
@@ -99,6 +109,7 @@ export const doubt = (name: string, world: World): Model.Model<Suspicions> => {
  * from each other.
  */
 export const silence = (name: string, world: World): Model.Model<undefined> => {
+  checkOptions("FailureDetectorWorlds.silence", world, forms)
   const role = roleOf(world)
   return Model.make({
     name,

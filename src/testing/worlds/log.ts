@@ -5,6 +5,7 @@
  * @module
  */
 import type { Schema } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import * as Address from "../../model/Address.ts"
 import * as Log from "../../model/Log.ts"
 import { majority, type Quorums } from "../../model/Quorum.ts"
@@ -114,6 +115,25 @@ export interface World<State extends Replaceable, Own extends Message.Any> {
   readonly replica?: Subject<State, Own>["makeReplica"]
 }
 
+const forms: Forms<World<Replaceable, never>> = {
+  size: "number",
+  commands: "object",
+  requests: "object",
+  resigns: "string",
+  batch: "number",
+  mayStand: "object",
+  elections: "number",
+  preVotes: "boolean",
+  faults: "object",
+  wiped: "string",
+  founds: "boolean",
+  isLost: "function",
+  maxTransfer: "number",
+  quorums: "object",
+  reaches: "object",
+  replica: "function",
+}
+
 /** The requests that propose these commands, numbered from 0. */
 export const proposalsOf = (commands: ReadonlyArray<Schema.Json>): ReadonlyArray<Propose> =>
   commands.map((command, request) => Propose({ client, request, command }))
@@ -221,7 +241,10 @@ export const small: ReplicaOptions = {
 /** Sets up the replicas, clients and faults of a world. */
 export const stage = <State extends Replaceable, Own extends Message.Any>(
   subject: Subject<State, Own>,
-  {
+  options: World<State, Own>,
+): Stage<State, Own> => {
+  checkOptions("a world of a log", options, forms)
+  const {
     size = 3,
     batch = 1,
     commands = { a: ["x"], b: ["y"] },
@@ -237,8 +260,7 @@ export const stage = <State extends Replaceable, Own extends Message.Any>(
     requests = {},
     resigns,
     wiped,
-  }: World<State, Own>,
-): Stage<State, Own> => {
+  } = options
   const role = replica({ ...small, founds, quorums, maxBatch: batch, maxTransfer })
   const at = (node: string) => {
     const asked = commands[node] ?? []
@@ -316,8 +338,10 @@ export interface Readers {
 export const readsOn = <State extends object, Own extends Message.Any>(
   { role, world }: Stage<State, Own>,
   name: string,
-  { reaches = {}, readers }: Readers,
+  options: Readers,
 ): Model.Model<Readings> => {
+  checkOptions("a world with readers", options, { readers: "object", reaches: "object" })
+  const { reaches = {}, readers } = options
   const nodes = Object.entries(readers).flatMap(([node, count]) => Array.from({ length: count }, () => node))
   const asked = nodes.map((node, request) =>
     Model.client(`read ${request}`, { node, role, message: ReadIndex({ client: reader, request, askedMs: 0 }) })

@@ -15,5 +15,5 @@ export { linearizableReads, type Read, type Readings, readings } from "./logProp
 export interface ReadWorld extends Omit<World, "reaches">, Readers {}
 
 /** Replicas that take over from each other while clients read. Checks that no read returns a stale slot. */
-export const reads = (name: string, world: ReadWorld): Model.Model<Readings> =>
-  readsOn(stage({ ...world, reaches: {} }), name, world)
+export const reads = (name: string, { reaches = {}, readers, ...world }: ReadWorld): Model.Model<Readings> =>
+  readsOn(stage(world), name, { reaches, readers })

@@ -4,6 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import { majority, type Quorums } from "../../model/Quorum.ts"
 import {
   type Acceptances,
@@ -58,21 +59,33 @@ export interface World {
   readonly proposer?: typeof makeProposer
 }
 
+const forms: Forms<World> = {
+  acceptors: "number",
+  quorums: "object",
+  proposals: "array",
+  retries: "number",
+  faults: "object",
+  acceptor: "object",
+  proposer: "function",
+}
+
 const names = (letter: string, count: number) => Array.from({ length: count }, (_, index) => `${letter}${index + 1}`)
 
 /**
  * Duelling proposers, on a network that loses, duplicates and reorders messages. Checks that at most one value is
  * chosen, and only a proposed one.
  */
-export const duel = (name: string, {
-  acceptor = Acceptor,
-  acceptors = 3,
-  faults = { restarts: 1 },
-  proposals = [{ to: "p1", value: "x" }, { to: "p2", value: "y" }],
-  proposer = makeProposer,
-  quorums = majority(acceptors),
-  retries = 0,
-}: World = {}): Model.Model<Acceptances> => {
+export const duel = (name: string, options: World = {}): Model.Model<Acceptances> => {
+  checkOptions("PaxosWorlds.duel", options, forms)
+  const {
+    acceptor = Acceptor,
+    acceptors = 3,
+    faults = { restarts: 1 },
+    proposals = [{ to: "p1", value: "x" }, { to: "p2", value: "y" }],
+    proposer = makeProposer,
+    quorums = majority(acceptors),
+    retries = 0,
+  } = options
   const role = proposer(quorums, defaultTimeouts)
   return Model.make({
     name,

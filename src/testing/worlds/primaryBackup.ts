@@ -5,6 +5,7 @@
  * @module
  */
 import { Equal } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import * as Log from "../../model/Log.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { Slot } from "../../model/Slot.ts"
@@ -63,6 +64,20 @@ export interface World {
   readonly ackEarly?: boolean
   /** Plants a mistake in the servers. */
   readonly mistake?: (server: Server) => Server
+}
+
+const forms: Forms<World> = {
+  backups: "array",
+  idle: "array",
+  writes: "object",
+  reads: "array",
+  changes: "number",
+  suspects: "object",
+  faults: "object",
+  wiped: "string",
+  lost: "array",
+  ackEarly: "boolean",
+  mistake: "function",
 }
 
 /** Everything that the servers have said. */
@@ -178,6 +193,7 @@ const safety = (server: Server, commands: ReadonlyArray<string>): ReadonlyArray<
 
 /** Servers that take over from each other while clients write and read. */
 export const failOver = (name: string, world: World = {}): Model.Model<History> => {
+  checkOptions("PrimaryBackupWorlds.failOver", world, forms)
   const { ackEarly = false, backups = ["b"], changes = 1, faults = {}, idle = [], lost = [], reads = [] } = world
   const { mistake = (same) => same, suspects, wiped, writes = { a: "x", b: "y" } } = world
   const members = ["a", ...backups, ...idle]

@@ -5,6 +5,7 @@
  * @module
  */
 import { Equal, type Schema } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import * as Log from "../../model/Log.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import * as View from "../../model/View.ts"
@@ -51,6 +52,19 @@ export interface World {
   readonly isLive?: boolean
   /** Replaces the real replica of a node. */
   readonly meddle?: (replica: Role<State>, node: string) => Role<State>
+}
+
+const forms: Forms<World> = {
+  protocols: "array",
+  founders: "string",
+  commands: "object",
+  stands: "object",
+  faults: "object",
+  wiped: "string",
+  lost: "array",
+  network: ["set", "multiset", "ordered"],
+  isLive: "boolean",
+  meddle: "function",
 }
 
 /** Everything that nodes have reported. */
@@ -121,6 +135,7 @@ const holdsState = ({ current, log }: State, decisions: Decisions): boolean =>
 
 /** Nodes that go from view to view. Checks that they agree on every slot and every view. */
 export const succession = (name: string, world: World): Model.Model<History> => {
+  checkOptions("ViewWorlds.succession", world, forms)
   const {
     faults = {},
     founders,

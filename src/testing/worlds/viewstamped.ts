@@ -35,8 +35,8 @@ export const stage = (options: World = {}): Log.Stage<ViewstampedState, Internal
 export interface ReadWorld extends Omit<World, "reaches">, Log.Readers {}
 
 /** Replicas that take over from each other while clients read. Checks that no read returns a stale slot. */
-export const reads = (name: string, world: ReadWorld): Model.Model<Readings> =>
-  Log.readsOn(stage({ ...world, reaches: {} }), name, world)
+export const reads = (name: string, { reaches = {}, readers, ...world }: ReadWorld): Model.Model<Readings> =>
+  Log.readsOn(stage(world), name, { reaches, readers })
 
 /** A small world in which replicas make snapshots. */
 export interface SnapshotWorld extends World, Log.Compactions {}

@@ -204,7 +204,8 @@ describe("Transaction.run", () => {
   it.effect.each(
     [
       [{ timeout: "2 minutes" }, `"timeout" of a transaction is "2 minutes"`],
-      [{ retryFor: "soon" }, `"retryFor" of a transaction is "soon"`],
+      [{ retryFor: "soon" }, `"retryFor" must be a duration, such as "10 seconds" or "500 millis", but got "soon"`],
+      [10_000, "the options must be an object such as { timeout, retryFor }, but got a number"],
       [{ retries: 3 }, "retries"],
     ] as const,
   )("refuses the options %j", ([options, problem]) =>

@@ -203,7 +203,7 @@ describe("Bad input", () => {
   })
 
   test("in place of the options is a defect that shows how to give a name", function* () {
-    expect(String(yield* Effect.exit(member(Chat.join("Ada" as never))))).toContain('such as { name: "Ada" }')
+    expect(String(yield* Effect.exit(member(Chat.join("Ada" as never))))).toContain("an object such as { name,")
   })
 
   test("in place of a coordinator's effect is a defect that names Effect.gen", function* () {

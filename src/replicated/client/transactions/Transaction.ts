@@ -13,12 +13,11 @@ import {
   Exit,
   Formatter,
   Function,
-  Option,
   type Request,
   RequestResolver,
 } from "effect"
 import { violated } from "../../../internal/invariant.ts"
-import { unknownOptionIn } from "../../../internal/options.ts"
+import { checkOptions } from "../../../internal/options.ts"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import { maxAttemptMs } from "../../wire/limits.ts"
 import type { Listed } from "../../wire/transactions.ts"
@@ -42,14 +41,12 @@ export interface Options {
 }
 
 const millisOf = (name: string, input: Duration.Input, [min, max]: readonly [number, number], cure: string) => {
-  const ms = Option.getOrUndefined(Option.map(Duration.fromInput(input), Duration.toMillis))
-  if (ms !== undefined && ms >= min && ms <= max) return Math.ceil(ms)
+  const ms = Duration.toMillis(input)
+  if (ms >= min && ms <= max) return Math.ceil(ms)
   throw new RangeError(`the option "${name}" of a transaction is ${Formatter.format(input)}: ${cure}`)
 }
 
 const settle = (options: Options): { readonly timeoutMs: number; readonly retryForMs: number } => {
-  const unknown = unknownOptionIn(options, ["timeout", "retryFor"])
-  if (unknown !== undefined) throw new TypeError(`Transaction.run: ${unknown}`)
   const { retryFor = 30_000, timeout = 5000 } = options
   return {
     timeoutMs: millisOf(
@@ -137,6 +134,7 @@ export const run: {
   <A, E, R>(body: Effect.Effect<A, E, R>, options: Options = {}) => {
     if (!Effect.isEffect(body)) throw new TypeError("Transaction.run takes an effect: wrap a generator in Effect.gen")
     return Effect.withFiber((fiber) => {
+      checkOptions("Transaction.run", options, { timeout: "duration", retryFor: "duration" }, "all")
       const outer = fiber.getRef(Current)
       return outer === undefined ? attempts(body, options) : within(outer, body)
     })

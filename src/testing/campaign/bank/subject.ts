@@ -4,6 +4,7 @@
  * @module
  */
 import { Clock, Effect, Fiber, FiberSet, Random, type Scope } from "effect"
+import { checkOptions } from "../../../internal/options.ts"
 import * as Table from "../../../model/Table.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
@@ -305,20 +306,23 @@ const start: (
 })
 
 /** Two banks, each in a cluster of its own, and transactions over both. `bug` can plant a bug. */
-export const bank = (bug: Bug = {}): Subject => ({
-  name: "bank",
-  kind: "service",
-  bears: ["crash", "omission", "timing"],
-  situations: [...logSituations, "a call that a node passed on", ...bankSituations],
-  draw: Effect.gen(function* () {
-    const protocols = yield* drawProtocols
-    const config = yield* drawBankConfig(protocols)
-    return {
-      mix: config,
-      ...faultsOf(config),
-      boundMs: recoveryMs + answerMs,
-      restoreMs: recoveryMs + answerMs + cleanupMs,
-      start: (stage) => start(config, protocols, bug, ignoringUndeclared(stage)),
-    }
-  }),
-})
+export const bank = (bug: Bug = {}): Subject => {
+  checkOptions("bank", bug, { machine: "object", client: "function" })
+  return {
+    name: "bank",
+    kind: "service",
+    bears: ["crash", "omission", "timing"],
+    situations: [...logSituations, "a call that a node passed on", ...bankSituations],
+    draw: Effect.gen(function* () {
+      const protocols = yield* drawProtocols
+      const config = yield* drawBankConfig(protocols)
+      return {
+        mix: config,
+        ...faultsOf(config),
+        boundMs: recoveryMs + answerMs,
+        restoreMs: recoveryMs + answerMs + cleanupMs,
+        start: (stage) => start(config, protocols, bug, ignoringUndeclared(stage)),
+      }
+    }),
+  }
+}

@@ -4,6 +4,7 @@
  * @module
  */
 import { Clock, Effect, Predicate, Random, Schedule, type Schema } from "effect"
+import { checkOptions } from "../../../internal/options.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { RegisterClaims } from "../../../protocols/Claims.ts"
 import { Register, type RegisterService } from "../../../protocols/Register.ts"
@@ -12,7 +13,7 @@ import { Models } from "../../checking/mod.ts"
 import type { Cluster } from "../../simulation/mod.ts"
 import { oneOf, pick } from "../chance.ts"
 import { Operations } from "../services/Workload.ts"
-import type { ClientOperations, Stage, Subject, Tampering } from "../Subject.ts"
+import { type ClientOperations, type Stage, type Subject, type Tampering, tamperingForms } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
 import { type Clients, currentInstances, ofRoles, type RolesConfig } from "./ofRoles.ts"
 
@@ -170,8 +171,9 @@ class RegisterClients implements Clients {
 }
 
 /** A protocol for registers as a subject. What its clients observe must be linearizable. `tampering` can plant a bug. */
-export const ofRegister = (protocol: RegisterProtocol, tampering?: Tampering): Subject =>
-  ofRoles(
+export const ofRegister = (protocol: RegisterProtocol, tampering?: Tampering): Subject => {
+  checkOptions("ofRegister", tampering, tamperingForms)
+  return ofRoles(
     protocol,
     {
       layer: protocol.layer,
@@ -180,3 +182,4 @@ export const ofRegister = (protocol: RegisterProtocol, tampering?: Tampering): S
     },
     tampering,
   )
+}

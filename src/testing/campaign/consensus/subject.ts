@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect, Random } from "effect"
+import { checkOptions } from "../../../internal/options.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { majority } from "../../../model/Quorum.ts"
 import { nearestSize } from "../../../protocols/Claims.ts"
@@ -12,7 +13,7 @@ import type { ConsensusProtocol } from "../../../protocols/consensus/ConsensusPr
 import { ConsensusHistory } from "../../checking/mod.ts"
 import type { Cluster } from "../../simulation/mod.ts"
 import { sleepAbout } from "../chance.ts"
-import type { Stage, Subject, Tampering } from "../Subject.ts"
+import { type Stage, type Subject, type Tampering, tamperingForms } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
 import { type Clients, currentInstances, ofRoles, type RolesConfig } from "./ofRoles.ts"
 import { followsPaxos, PaxosChecker, paxosSituations } from "./PaxosChecker.ts"
@@ -110,6 +111,7 @@ class ConsensusClients implements Clients, ConsensusHistory.ConsensusHistory {
  * messages and disks are checked too. `tampering` can plant a bug.
  */
 export const ofConsensus = (protocol: ConsensusProtocol, tampering?: Tampering): Subject => {
+  checkOptions("ofConsensus", tampering, tamperingForms)
   const size = nearestSize(protocol, 3)
   const isPaxos = followsPaxos(protocol, size, majority(size))
   return ofRoles(protocol, {

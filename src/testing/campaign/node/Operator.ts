@@ -107,7 +107,7 @@ export class Operator {
   /** Runs an effect with a new client, as the command line does. */
   asClient<A, E>(effect: Effect.Effect<A, E, ReplicatedClient>): Effect.Effect<A, E> {
     return Effect.suspend(() => {
-      const { transports, ...options } = this.deployment.route()
+      const { makeClient: _, transports, ...options } = this.deployment.route()
       return Effect.provide(effect, ReplicatedClient.layer(transports, { ...options, timeout: "3 seconds" }), {
         local: true,
       })

@@ -4,6 +4,7 @@
  * @module
  */
 import { Clock, Effect, Fiber, Layer, Option, Random, Schema, Semaphore, Stream } from "effect"
+import { checkOptions } from "../../../internal/options.ts"
 import { OutcomeUnknown } from "../../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
@@ -415,14 +416,17 @@ export const multicast = (
     readonly service?: ReplicatedService.Any
     readonly client?: (client: ReplicatedClientService) => ReplicatedClientService
   } = {},
-): Subject => ({
-  ...ofService(bug.service ?? ProcessGroups, {
-    situations,
-    maxDrift,
-    workload: (stage) => {
-      const clients = new GroupClients(stage, bug.client ?? ((same) => same))
-      return { act: () => clients.act, look: () => clients.look, verdict: () => clients.verdict() }
-    },
-  }),
-  name: "multicast",
-})
+): Subject => {
+  checkOptions("multicast", bug, { service: "object", client: "function" })
+  return {
+    ...ofService(bug.service ?? ProcessGroups, {
+      situations,
+      maxDrift,
+      workload: (stage) => {
+        const clients = new GroupClients(stage, bug.client ?? ((same) => same))
+        return { act: () => clients.act, look: () => clients.look, verdict: () => clients.verdict() }
+      },
+    }),
+    name: "multicast",
+  }
+}

@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect, Fiber, Queue, Random } from "effect"
+import { checkOptions } from "../../../internal/options.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { majority } from "../../../model/Quorum.ts"
 import * as View from "../../../model/View.ts"
@@ -19,7 +20,7 @@ import { boundMs, drawLogConfig, electionTimeoutMs, lease } from "../log/config.
 import { LogClients, logClientSituations } from "../log/LogClients.ts"
 import { checkCalm, Traffic } from "../log/Traffic.ts"
 import { drawNodeCount } from "../sizes.ts"
-import type { Stage, Subject, Tampering, Trial } from "../Subject.ts"
+import { type Stage, type Subject, type Tampering, tamperingForms, type Trial } from "../Subject.ts"
 import { names, restarts, watchedCluster } from "../watchedCluster.ts"
 import { BareViewChecker, situations } from "./Checker.ts"
 import * as Operator from "./operator.ts"
@@ -106,24 +107,27 @@ const start = Effect.fnUntraced(
 )
 
 /** Views over Multi-Paxos, Raft and Viewstamped Replication. `tampering` can plant a bug. */
-export const views = (tampering?: Tampering): Subject => ({
-  name: "views",
-  kind: "protocol",
-  bears: ["crash", "omission", "timing"],
-  situations: [...situations, ...Operator.situations, ...logClientSituations],
-  draw: Effect.map(drawConfig, (config) => ({
-    mix: config,
-    nodes: names(config.nodes),
-    limits: {
-      canLose: config.canLoseDisks ? 1 : 0,
-      canLoseDisks: config.canLoseDisks,
-      maxDown: config.maxDown,
-      maxDrift: config.maxDrift,
-    },
-    // A majority of the nodes need not be a majority of the members.
-    minority: "recovers too",
-    boundMs,
-    restoreMs: boundMs,
-    start: (stage) => start(config, stage, tampering),
-  })),
-})
+export const views = (tampering?: Tampering): Subject => {
+  checkOptions("views", tampering, tamperingForms)
+  return {
+    name: "views",
+    kind: "protocol",
+    bears: ["crash", "omission", "timing"],
+    situations: [...situations, ...Operator.situations, ...logClientSituations],
+    draw: Effect.map(drawConfig, (config) => ({
+      mix: config,
+      nodes: names(config.nodes),
+      limits: {
+        canLose: config.canLoseDisks ? 1 : 0,
+        canLoseDisks: config.canLoseDisks,
+        maxDown: config.maxDown,
+        maxDrift: config.maxDrift,
+      },
+      // A majority of the nodes need not be a majority of the members.
+      minority: "recovers too",
+      boundMs,
+      restoreMs: boundMs,
+      start: (stage) => start(config, stage, tampering),
+    })),
+  }
+}

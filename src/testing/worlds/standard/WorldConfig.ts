@@ -66,13 +66,18 @@ function* reductionsOf(definition: WorldDefinition): Generator<string> {
   if (inTurn === true) yield "other orders of the senders"
 }
 
+const modelOf = <H>(definition: Model.Definition<H> & WorldDefinition): Model.Model<H> => {
+  const { resumption: _, takesCommands: __, urgentOnes: ___, ...model } = definition
+  return Model.make(model)
+}
+
 /** Makes a standard world. `leftOut` names the reductions that are hidden in its roles or its constraint. */
 export const world = <H>(
   about: string,
   definition: Model.Definition<H> & WorldDefinition,
   leftOut: ReadonlyArray<string> = [],
 ): StandardWorld => ({
-  ...Model.erase(Model.make(definition)),
+  ...Model.erase(modelOf(definition)),
   about,
   takesCommands: definition.takesCommands === true,
   ...definition.resumption && { resumption: definition.resumption },
@@ -294,7 +299,7 @@ export const restarting = <H extends object>(
 ): WorldDefinition & Model.Model<H> => {
   if (times === 0) return base
   const world = { ...base, faults: { restarts: { times, nodes: [node] } } }
-  const resumption = Model.make<H & { readonly stage: RestartPhase }>({
+  const resumption = modelOf<H & { readonly stage: RestartPhase }>({
     ...world,
     untilReached: true,
     history: {

@@ -5,6 +5,7 @@
  */
 import { Effect, Schema } from "effect"
 import { messageOf } from "../../../internal/messageOf.ts"
+import { checkOptions } from "../../../internal/options.ts"
 import { nearestSize, problemWithSize, toleratesByzantine } from "../../../protocols/Claims.ts"
 import type * as Literal from "../../../protocols/log/LiteralProtocol.ts"
 import { type Protocol, withClaims } from "../../../protocols/Protocol.ts"
@@ -85,12 +86,16 @@ export const allWorlds = (
 export const standardWorlds = (
   protocol: Protocol | Literal.LogProtocol,
   size: { readonly [K in keyof Size]?: Size[K] | undefined } = {},
-): Effect.Effect<ReadonlyArray<StandardWorld>, NotExplorable> =>
-  Effect.map(allWorlds(withClaims<Protocol>(protocol), size), ({ standard }) => standard)
+): Effect.Effect<ReadonlyArray<StandardWorld>, NotExplorable> => {
+  checkOptions("standardWorlds", size, { nodes: "number", commands: "number", crashes: "number" })
+  return Effect.map(allWorlds(withClaims<Protocol>(protocol), size), ({ standard }) => standard)
+}
 
 /** The worlds of a protocol that have no end, for `Explore.check(world, { search: "guided" })`. */
 export const endlessWorlds = (
   protocol: Protocol,
   size: { readonly [K in keyof Size]?: Size[K] | undefined } = {},
-): Effect.Effect<ReadonlyArray<StandardWorld>, NotExplorable> =>
-  Effect.map(allWorlds(protocol, size), ({ endless = [], free }) => [...endless, free])
+): Effect.Effect<ReadonlyArray<StandardWorld>, NotExplorable> => {
+  checkOptions("endlessWorlds", size, { nodes: "number", commands: "number", crashes: "number" })
+  return Effect.map(allWorlds(protocol, size), ({ endless = [], free }) => [...endless, free])
+}
