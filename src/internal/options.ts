@@ -117,7 +117,7 @@ const visit = (options: unknown, table: Table, path: string, report: Report): vo
 const warned = new Set<string>()
 
 /** Names may come from a program's data, so there may be no end to them. */
-const maxWarnings = 100
+const maxWarnings = 1000
 
 const warnOnce = (warning: string): void => {
   if (warned.has(warning) || warned.size === maxWarnings) return

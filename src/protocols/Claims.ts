@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { Forms } from "../internal/options.ts"
 import type { FaultClass } from "../model/FaultClass.ts"
 
 /** The numbers of members with which a protocol works. */
@@ -34,6 +35,26 @@ export interface Claims {
   /** Whether the others go on without the leader. If not, the first leader must always come back. Default: true. */
   readonly failOver: boolean
 }
+
+const claimForms: Forms<Claims> = {
+  sizes: { least: "number", most: "number" },
+  flexibleQuorums: "boolean",
+  bears: "array",
+  nodesThatMayFail: "function",
+  disksThatMayBeLost: "function",
+  firstLeader: "any",
+  failOver: "boolean",
+}
+
+/** The forms that the definitions of all protocols share. A definition may spread a protocol that is already made. */
+export const protocolForms = {
+  ...claimForms,
+  name: "string",
+  kind: "any",
+  madeOf: "any",
+  make: "any",
+  layer: "any",
+} as const
 
 /** The claims of a protocol for a replicated log. */
 export interface LogClaims extends Claims {

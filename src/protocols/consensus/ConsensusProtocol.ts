@@ -4,10 +4,11 @@
  * @module
  */
 import { Effect, Layer, type Schema, type Scope } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import type { Network } from "../../network/Network.ts"
 import type { Storage } from "../../storage/Storage.ts"
-import { usual } from "../Claims.ts"
+import { protocolForms, usual } from "../Claims.ts"
 import { Consensus, type ConsensusService, Timeout } from "../Consensus.ts"
 import {
   type ClientMessages,
@@ -134,8 +135,11 @@ export interface ConsensusProtocol extends Roles {
   readonly layer: (options: Options) => Layer.Layer<Consensus, Refused, Network | Storage>
 }
 
+const forms: Forms<Definition> = { ...protocolForms, makeRoles: "function", setsOf: "function" }
+
 /** The protocol that these roles speak. */
 export const make = (definition: Definition): ConsensusProtocol => {
+  checkOptions("ConsensusProtocol.make", definition, forms)
   const roles = { ...usual, ...definition }
   return {
     ...roles,

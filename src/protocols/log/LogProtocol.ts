@@ -4,11 +4,12 @@
  * @module
  */
 import { Effect, Layer, type Scope } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import type { Network } from "../../network/Network.ts"
 import type * as Message from "../../role/Message.ts"
 import type { Role } from "../../role/Role.ts"
 import { isDiskLost, Storage } from "../../storage/Storage.ts"
-import { type LogClaims, usualOfLog } from "../Claims.ts"
+import { type LogClaims, protocolForms, usualOfLog } from "../Claims.ts"
 import { ReplicatedLog, type ReplicatedLogService } from "../ReplicatedLog.ts"
 import type { LogRules } from "./Action.ts"
 import type { Engine, Replaceable } from "./Engine.ts"
@@ -42,6 +43,19 @@ export interface Definition<State extends Replaceable, Receives extends Message.
   readonly rulesOf: (options: ReplicaOptions) => Pick<LogRules<State>, "isOrdered" | "ballotOf" | "enter">
 }
 
+const forms: Forms<Definition<Replaceable, never> & Record<"check" | "engineOf" | "variant", unknown>> = {
+  ...protocolForms,
+  makeReplica: "function",
+  rulesOf: "function",
+  latest: "string",
+  leastToElect: "function",
+  handOver: "boolean",
+  reads: ["leased", "confirmed", "custom", "none"],
+  check: "any",
+  engineOf: "any",
+  variant: "any",
+}
+
 /** On a replaced disk, the node rejoins. If its quorums rule that out, it is refused, unless it has run on that disk before. */
 const start = Effect.fnUntraced(function* (protocol: Protocol, options: Options) {
   const { isReplaced = false } = yield* Storage
@@ -52,18 +66,22 @@ const start = Effect.fnUntraced(function* (protocol: Protocol, options: Options)
 
 /** The protocol that these replicas speak. */
 export const make = <State extends Replaceable, Receives extends Message.Any>(
-  { makeReplica, rulesOf, ...protocol }: Definition<State, Receives>,
-): LogProtocol => ({
-  ...usualOfLog(protocol),
-  ...protocol,
-  kind: "log",
-  madeOf: makeReplica,
-  makeReplica,
-  check: (options) => check({ ...protocol, makeReplica }, options),
-  make: (options) => start({ ...protocol, makeReplica }, options),
-  layer: (options) => Layer.effect(ReplicatedLog, start({ ...protocol, makeReplica }, options)),
-  engineOf: (options) => {
-    if (typeof rulesOf === "function") return { ...rulesOf(options), role: makeReplica(options) }
-    throw new TypeError(`${protocol.name}: rulesOf must be a function that returns isOrdered, ballotOf and enter`)
-  },
-})
+  definition: Definition<State, Receives>,
+): LogProtocol => {
+  checkOptions("LogProtocol.make", definition, forms)
+  const { makeReplica, rulesOf, ...protocol } = definition
+  return {
+    ...usualOfLog(protocol),
+    ...protocol,
+    kind: "log",
+    madeOf: makeReplica,
+    makeReplica,
+    check: (options) => check({ ...protocol, makeReplica }, options),
+    make: (options) => start({ ...protocol, makeReplica }, options),
+    layer: (options) => Layer.effect(ReplicatedLog, start({ ...protocol, makeReplica }, options)),
+    engineOf: (options) => {
+      if (typeof rulesOf === "function") return { ...rulesOf(options), role: makeReplica(options) }
+      throw new TypeError(`${protocol.name}: rulesOf must be a function that returns isOrdered, ballotOf and enter`)
+    },
+  }
+}

@@ -4,9 +4,10 @@
  * @module
  */
 import { Effect, Equal, Formatter, Layer, Option, Random, Schema, type Scope } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import type { Network } from "../../network/Network.ts"
 import type { Storage } from "../../storage/Storage.ts"
-import { type RegisterClaims, usualOfRegister } from "../Claims.ts"
+import { protocolForms, type RegisterClaims, usualOfRegister } from "../Claims.ts"
 import { Register, type RegisterService, UnknownOutcome } from "../Register.ts"
 import {
   type ClientMessages,
@@ -94,8 +95,11 @@ export interface RegisterProtocol extends Roles, RegisterClaims {
 /** What makes such a protocol. */
 export interface Definition extends Common, Partial<RegisterClaims> {}
 
+const forms: Forms<Definition> = { ...protocolForms, makeRoles: "function", setsOf: "function", swaps: "boolean" }
+
 /** The protocol that these roles speak. */
 export const make = (definition: Definition): RegisterProtocol => {
+  checkOptions("RegisterProtocol.make", definition, forms)
   const roles = { ...usualOfRegister, ...definition }
   return {
     ...roles,

@@ -30,13 +30,13 @@ export const ofProtocol = (given: Protocol | Literal.LogProtocol, tampering?: Ta
 }
 
 /** Paxos as a subject. `tampering` can plant a bug. */
-export const paxos = (tampering?: Tampering): Subject => ofConsensus(Paxos.paxos, tampering)
+export const paxos = (tampering?: Tampering): Subject => ofProtocol(Paxos.paxos, tampering)
 
 /** Multi-Paxos as a subject. `tampering` can plant a bug. */
-export const multiPaxos = (tampering?: Tampering): Subject => ofLog(MultiPaxos.multiPaxos, tampering)
+export const multiPaxos = (tampering?: Tampering): Subject => ofProtocol(MultiPaxos.multiPaxos, tampering)
 
 /** Raft as a subject. `tampering` can plant a bug. */
-export const raft = (tampering?: Tampering): Subject => ofLog(Raft.raft, tampering)
+export const raft = (tampering?: Tampering): Subject => ofProtocol(Raft.raft, tampering)
 
 /** Viewstamped Replication as a subject. `tampering` can plant a bug. */
-export const viewstamped = (tampering?: Tampering): Subject => ofLog(Viewstamped.viewstamped, tampering)
+export const viewstamped = (tampering?: Tampering): Subject => ofProtocol(Viewstamped.viewstamped, tampering)
