@@ -7,7 +7,7 @@ import { Effect } from "effect"
 import { majority } from "../../../model/Quorum.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { builtIn } from "../../../serve/protocols.ts"
-import { oneOf, pick } from "../chance.ts"
+import { bySize, oneOf, pick } from "../chance.ts"
 import { type DeploymentConfig, drawDeploymentConfig, machinesOf } from "../node/config.ts"
 import type { Situations } from "../Situations.ts"
 import type { Setup, Stage } from "../Subject.ts"
@@ -59,12 +59,12 @@ export const drawBankConfig = (protocols: Both<LogProtocol>): Effect.Effect<Bank
   Effect.all({
     ...both((city) => drawCluster(city, protocols[city])),
     clients: oneOf(2, 3, 5),
-    thinkMs: oneOf(300, 1000, 2000),
-    pauseMs: oneOf(0, 100, 500),
-    timeoutMs: oneOf(1000, 2000, 5000),
+    thinkMs: bySize(oneOf(300, 1000, 2000), oneOf(50, 150, 500)),
+    pauseMs: bySize(oneOf(0, 100, 500), oneOf(0, 20, 150)),
+    timeoutMs: bySize(oneOf(1000, 2000, 5000), oneOf(300, 1000, 2000)),
     frailty: oneOf(0, 0.05, 0.15),
-    latencyMs: oneOf(10, 100, 400),
-    troubleEveryMs: oneOf(null, 3000, 10_000, 10_000),
+    latencyMs: bySize(oneOf(10, 100, 400), oneOf(10, 30, 150)),
+    troubleEveryMs: bySize(oneOf(null, 3000, 10_000, 10_000), oneOf(null, 1000, 3000, 6000)),
   })
 
 /** The nodes of both clusters, and the faults that each of the two bears, wherever they strike. */

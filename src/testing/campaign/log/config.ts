@@ -80,9 +80,15 @@ const withinLease = (protocol: LogProtocol, config: LogConfig): LogConfig => {
     : { ...config, maxDrift: allowed / (2 - allowed) }
 }
 
+/** The numbers of nodes to draw from, unless some may lie. */
+type NodeCounts = readonly [number, ...ReadonlyArray<number>]
+
 /** Draws settings that this protocol takes. Over good links, the nodes can handle the load. */
-export const drawLogConfig = (protocol: LogProtocol): Effect.Effect<LogConfig> =>
-  Effect.map(draw(protocol), (drawn) => {
+export const drawLogConfig = (
+  protocol: LogProtocol,
+  small: NodeCounts = usualNodeCounts.small,
+): Effect.Effect<LogConfig> =>
+  Effect.map(draw(protocol, small), (drawn) => {
     const config = withinLease(protocol, drawn)
     const phase1 = protocol.leastToElect?.(config.nodes) ?? 1
     return phase1 <= config.quorums.phase1
@@ -90,11 +96,9 @@ export const drawLogConfig = (protocol: LogProtocol): Effect.Effect<LogConfig> =
       : { ...config, quorums: { phase1, phase2: config.nodes + 1 - phase1 } }
   })
 
-const draw: (claims: LogClaims) => Effect.Effect<LogConfig> = Effect.fnUntraced(function* (claims) {
-  const { minority, nodes, quorums } = yield* drawSizes(
-    claims,
-    (toleratesByzantine(claims) ? nodeCountsWithLiars : usualNodeCounts)[(yield* IsSmallDay) ? "small" : "long"],
-  )
+const draw = Effect.fnUntraced(function* (claims: LogClaims, small: NodeCounts): Effect.fn.Return<LogConfig> {
+  const counts = toleratesByzantine(claims) ? nodeCountsWithLiars : { ...usualNodeCounts, small }
+  const { minority, nodes, quorums } = yield* drawSizes(claims, (yield* IsSmallDay) ? counts.small : counts.long)
   return {
     nodes,
     quorums,

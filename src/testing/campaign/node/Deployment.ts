@@ -206,11 +206,15 @@ const timersOf = ({ within }: Software): Layer.Layer<never> =>
   within === undefined ? Layer.empty : Layer.effect(Timers, Effect.map(Timers, (timers) => ({ ...timers, within })))
 
 /** The parts of each node. */
-const partsOf = (software: Software, { pace, sessionTimeToLiveMs }: DeploymentConfig): ServeParts => ({
+const partsOf = (software: Software, { keptChanges, pace, sessionTimeToLiveMs }: DeploymentConfig): ServeParts => ({
   protocols: () => pace === "tight" ? allTightened(protocolsOf(software)) : protocolsOf(software),
   replica: (options) =>
     Layer.provide(
-      Replica.layer({ ...options, services: servicesOf(software), limits: { sessionTimeToLiveMs } }),
+      Replica.layer({
+        ...options,
+        services: servicesOf(software),
+        limits: { sessionTimeToLiveMs, ...keptChanges !== undefined && { historyCalls: keptChanges } },
+      }),
       Layer.effect(ReplicatedLog, Effect.map(ReplicatedLog, software.log)),
     ).pipe(Layer.provide(timersOf(software))),
 })
@@ -246,19 +250,20 @@ class Inventory {
   programOf(node: NodeId, isReplaced: boolean): Site.Program | undefined {
     const { founders, members, number } = this.checker.latest
     const { lease: leased } = lease(this.#config)
+    const { compactAfterLength, heapLength } = this.#config
     const joins = !founders.includes(node) || (isReplaced && number > 1)
     const settings = {
       ...joins ? { join: View.namesOf(members).map(Site.clientPortOf).join() } : { members: Site.membersOf(founders) },
       ...leased && { lease: `${this.#config.leaseMs} millis`, leaseClockDrift: leased.maxClockDrift },
       protocol: this.#software.protocol.name,
-      snapshotBytes: this.#config.compactAfterLength,
+      snapshotBytes: compactAfterLength,
       ...this.#software.neighbours?.settings,
     }
     const software = { ...this.#software, services: this.#software.servicesAt?.(node) ?? this.#software.services }
     const references = Context.make(ServeParts, partsOf(software, this.#config)).pipe(
       Context.add(Machine, this.#software.machine),
       // The tables of a day are tiny. On days with many snapshots, they still move into the store.
-      Context.add(HeapShare, 0.05),
+      Context.add(HeapShare, heapLength === undefined ? 0.05 : heapLength / compactAfterLength),
     )
     return this.installed.get(node)?.({ node, settings, references, admission: announcing(software) })
   }

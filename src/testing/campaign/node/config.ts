@@ -3,12 +3,12 @@
  *
  * @module
  */
-import { Effect, Random } from "effect"
+import { Context, Effect, Random } from "effect"
 import { NodeId } from "../../../model/NodeId.ts"
 import { majority } from "../../../model/Quorum.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { problemWithFounders } from "../../../serve/protocols.ts"
-import { oneOf, pick } from "../chance.ts"
+import { bySize, IsSmallDay, oneOf, pick } from "../chance.ts"
 import { drawResignEveryMs } from "../log/cluster.ts"
 import { drawLogConfig, type LogConfig } from "../log/config.ts"
 import { neededOf, spareOf } from "../sizes.ts"
@@ -55,6 +55,12 @@ export interface DeploymentConfig extends Pick<LogConfig, OfLog | "canLoseDisks"
   readonly forwarded: number
   readonly compactAfterLength: number
   readonly sessionTimeToLiveMs: number
+  /** The limit `historyCalls` of the nodes, if it is not the default. */
+  readonly keptChanges?: number
+  /** Tables move into the row store beyond this length. Default: a twentieth of `compactAfterLength`. */
+  readonly heapLength?: number
+  /** Set if each client has a link of its own, which is slow or fails while faults strike. */
+  readonly clientLinks?: { readonly latencyMs: number; readonly faultEveryMs: number }
   readonly resignEveryMs: number
   /** The average time between two changes of the members or the protocol; `null` for none. */
   readonly changeEveryMs: number | null
@@ -128,17 +134,44 @@ const foundedUnderFaults = {
   minority: "recovers too",
 } as const
 
+/** The `keptChanges` of a small day. Only a workload that expects `ChangesCompacted` sets it. */
+export const KeptChanges: Context.Reference<number | null> = Context.Reference("synod/campaign/KeptChanges", {
+  defaultValue: (): number | null => null,
+})
+
+/** Most bugs of services need no second node, and a day of one node is the cheapest. */
+const smallNodeCounts = [1, 1, 1, 1, 2, 3, 3, 3, 3] as const
+
+/** Limits that a few seconds of calls reach. */
+const drawSmallLimits = Effect.gen(function* () {
+  const keptChanges = yield* KeptChanges
+  const clientLinks = { latencyMs: yield* oneOf(5, 30, 100), faultEveryMs: yield* oneOf(1000, 4000) }
+  return {
+    compactAfterLength: yield* oneOf(1000, 5000, 20_000, 1_000_000),
+    heapLength: yield* oneOf(20, 200, 1000, 50_000),
+    sessionTimeToLiveMs: yield* oneOf(1500, 10_000, 60_000),
+    ...keptChanges !== null && { keptChanges },
+    ...(yield* Random.nextBoolean) && { clientLinks },
+  }
+})
+
+const drawWork = oneOf<"none" | "changes" | "accident">("none", "none", "changes", "accident", "accident")
+
+/** The operator's work outlasts a small day, so few of those have any. */
+const drawRareWork = Effect.flatMap(Random.next, (drawn) => drawn < 1 / 5 ? drawWork : Effect.succeed("none" as const))
+
 /**
- * Draws the settings. Two days in five have an accident, and one in five has orderly changes. One in three of the days
+ * Draws the settings. Two long days in five have an accident, and one in five has orderly changes. One in three of the days
  * without an accident founds its cluster under faults.
  */
 export const drawDeploymentConfig: (protocol: LogProtocol) => Effect.Effect<DeploymentConfig> = Effect.fnUntraced(
   function* (protocol) {
     const { defects, leaseMs, maxDown, maxDrift, minority, nodes, rhythm, syncMs, thinkMs } = yield* drawLogConfig(
       protocol,
+      smallNodeCounts,
     )
-    const work = yield* oneOf<"none" | "changes" | "accident">("none", "none", "changes", "accident", "accident")
-    const clients = yield* oneOf(1, 3, 5)
+    const work = yield* bySize(drawWork, drawRareWork)
+    const clients = yield* bySize(oneOf(1, 3, 5), oneOf(1, 2, 2, 3))
     // An accident is the one thing that may go wrong for good, and its cure needs all nodes.
     const claimed = spareOf(protocol, { nodes, quorums: majority(nodes) })
     const needed = neededOf(protocol, membersOf({ nodes }))
@@ -161,8 +194,10 @@ export const drawDeploymentConfig: (protocol: LogProtocol) => Effect.Effect<Depl
       changeEveryMs: work === "changes" ? yield* oneOf(1000, 5000) : null,
       accident: work === "accident" ? yield* drawAccident(protocol, nodes) : null,
       founding: "calm",
+      ...(yield* IsSmallDay) && (yield* drawSmallLimits),
     }
-    return work !== "accident" && (yield* oneOf(true, false, false)) ? { ...config, ...foundedUnderFaults } : config
+    const isEarly = bySize(oneOf(true, false, false), Effect.map(Random.next, (drawn) => drawn < 1 / 10))
+    return work !== "accident" && (yield* isEarly) ? { ...config, ...foundedUnderFaults } : config
   },
 )
 

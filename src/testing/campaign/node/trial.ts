@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Deferred, Effect, Fiber, Random, type Schema, type Scope } from "effect"
+import { Array, Deferred, Effect, Fiber, Random, type Schema, type Scope } from "effect"
 import type { NodeId } from "../../../model/NodeId.ts"
 import {
   LeaderChanged,
@@ -22,6 +22,7 @@ import { happen, lastRelease } from "./accidents.ts"
 import { type DeploymentConfig, foundersOf, membersOf } from "./config.ts"
 import { deploy, type Deployment, type Installation, type Software, usualProgram } from "./Deployment.ts"
 import { add, change, Operator, Recovery } from "./Operator.ts"
+import { FaultyTransport } from "./transports.ts"
 
 const [refused, lost, overtaken, repeated, late, deposed] = logFaultSituations
 
@@ -144,6 +145,30 @@ const work = (operator: Operator, software: Software): Effect.Effect<void> => {
   })
 }
 
+/** The deployment as clients see it. Each new one takes the next of some faulty links, until faults end. */
+const overLinks = Effect.fnUntraced(function* (
+  { config, deployment, faultsEnded }: Operator,
+  { faultEveryMs, latencyMs }: NonNullable<DeploymentConfig["clientLinks"]>,
+): Effect.fn.Return<Deployment, never, Scope.Scope> {
+  const links = yield* Effect.all(
+    Array.makeBy(config.clients, (index) => FaultyTransport.make(`client ${index}`, "the cluster", latencyMs)),
+  )
+  for (const link of links) {
+    yield* Effect.forkScoped(Effect.raceFirst(link.injectFaults(faultEveryMs), Deferred.await(faultsEnded)))
+  }
+  let turn = 0
+  const route = () => {
+    const [direct, link] = [deployment.route(), Array.getUnsafe(links, turn++ % links.length)]
+    if (Deferred.isDoneUnsafe(faultsEnded)) return direct
+    const transportTo: typeof direct.transportTo = (contact) => {
+      const transport = direct.transportTo(contact)
+      return transport && link.carrying(transport)
+    }
+    return { transports: direct.transports.map((transport) => link.carrying(transport)), transportTo }
+  }
+  return { ...deployment, route }
+})
+
 /** Starts the nodes, their operator and their load. */
 export const start = Effect.fnUntraced(function* (
   config: DeploymentConfig,
@@ -161,7 +186,9 @@ export const start = Effect.fnUntraced(function* (
   const founding = yield* Effect.forkScoped(found(operator))
   const setUp = yield* Effect.cached(Effect.andThen(Fiber.join(founding), grow(operator, initial)))
   if (config.founding === "calm") yield* setUp
-  const { callers, insist, look } = loadOf(deployment)
+  const { callers, insist, look } = loadOf(
+    config.clientLinks ? yield* overLinks(operator, config.clientLinks) : deployment,
+  )
   const calling = yield* Effect.forEach(callers, (caller) => Effect.forkScoped(caller))
   const stopLoad = Fiber.interruptAll([...calling, ...yield* startHandovers(site, config.resignEveryMs)])
   const working = yield* Effect.forkScoped(

@@ -8,6 +8,9 @@ import { type Expectation, KeyValue } from "../../../services/keyvalue/mod.ts"
 import { Models } from "../../checking/mod.ts"
 import { oneOf } from "../chance.ts"
 import type { Stage, Subject } from "../Subject.ts"
+import { drawDayOfKeys } from "./small/keys.ts"
+import { drawDayOfRows } from "./small/rows.ts"
+import { withSmallDays } from "./small/shape.ts"
 import { ofService, type Options } from "./subject.ts"
 import { Operations, type Workload } from "./Workload.ts"
 
@@ -146,4 +149,4 @@ const workload = (stage: Stage): Workload => {
 
 /** The key-value store as a subject. `bug` can plant a bug. */
 export const keyValue = (bug?: Pick<Options, "tampering" | "log" | "protocol">): Subject =>
-  ofService(KeyValue, { ...bug, workload, situations })
+  withSmallDays(ofService(KeyValue, { ...bug, workload, situations }), drawDayOfKeys(bug), drawDayOfRows("call", bug))
