@@ -19,12 +19,14 @@ import { depot } from "../deploys/Depot.ts"
 import { DepotClients, depotSituations, type TableSize } from "../deploys/DepotClients.ts"
 import { generationOf, perGeneration } from "../deploys/orders.ts"
 import { Rollouts, rolloutSituations } from "../deploys/Rollouts.ts"
-import { between, oneOf } from "./chance.ts"
+import { between, bySize, IsSmallDay, oneOf } from "./chance.ts"
 import { ignoringUndeclared, logFaultSituations, serviceClaims } from "./claims.ts"
 import { type DeploymentConfig, drawDeploymentConfig, foundersOf, machinesOf } from "./node/config.ts"
 import type { Deployment, Software } from "./node/Deployment.ts"
 import * as Node from "./node/trial.ts"
 import { defectInWords } from "./services/audit/Journal.ts"
+import { drawDayOfRows } from "./services/small/rows.ts"
+import { withSmallDays } from "./services/small/shape.ts"
 import { loadOn, setupOf, UnderlyingProtocol } from "./services/subject.ts"
 import { Clients } from "./services/Workload.ts"
 import type { Stage, Subject, Trial } from "./Subject.ts"
@@ -157,6 +159,8 @@ interface RolloutConfig extends DeploymentConfig {
   readonly maxLength: number | null
   /** The likelihood that a batch runs out of time, so that its leader asks for a hold. */
   readonly slowBatches: number
+  /** The share of operations that are transactions, besides the usual ones. */
+  readonly transactions?: number
 }
 
 /** A table that gets new indexes at once, one of three slices, and one that does not fit into a command. */
@@ -164,7 +168,10 @@ const [small, large, heavy] = [{ count: 12, padding: 0 }, { count: 1100, padding
 
 const drawConfig: (protocol: LogProtocol) => Effect.Effect<RolloutConfig> = Effect.fnUntraced(function* (protocol) {
   const usual = yield* drawDeploymentConfig(protocol)
-  const stock = yield* oneOf(small, small, small, small, small, large, large, heavy)
+  const stock = yield* bySize(
+    oneOf(small, small, small, small, small, large, large, heavy),
+    oneOf(small, small, small, small, small, large),
+  )
   return {
     ...usual,
     stock,
@@ -173,9 +180,10 @@ const drawConfig: (protocol: LogProtocol) => Effect.Effect<RolloutConfig> = Effe
     thinkMs: Math.min(usual.thinkMs, 300),
     rhythm: { ...usual.rhythm, quietMs: Math.min(usual.rhythm.quietMs, 2000) },
     mishaps: yield* oneOf(0, 0.03, 0.1, 0.25),
-    deployEveryMs: yield* oneOf(3000, 6000, 12_000),
+    deployEveryMs: yield* bySize(oneOf(3000, 6000, 12_000), oneOf(700, 1500, 3000)),
     maxLength: stock === small ? yield* oneOf(null, null, 500) : null,
     slowBatches: yield* oneOf(0, 0, 0, 0.02),
+    ...(yield* IsSmallDay) && { transactions: yield* oneOf(0, 0.2, 0.6) },
   }
 })
 
@@ -193,7 +201,11 @@ const slowIf = (isSlow: () => boolean): NonNullable<Timers["within"]> => (limitM
 
 /** Each client begins a few operations shortly after one another, so that several batches are under way. */
 const loadOf = (clients: DepotClients, config: RolloutConfig, stage: Stage, deployment: Deployment): Node.Load => {
-  const one = Effect.flatMap(between(0, 20), (ms) => Effect.delay(Effect.ignore(clients.act), ms))
+  const { transactions = 0 } = config
+  const act = transactions === 0
+    ? clients.act
+    : Effect.flatMap(Random.next, (drawn) => drawn < transactions ? clients.transact : clients.act)
+  const one = Effect.flatMap(between(0, 20), (ms) => Effect.delay(Effect.ignore(act), ms))
   const burst = Effect.flatMap(oneOf(1, 2, 4), (count) => Effect.replicateEffect(one, count, { concurrency: count }))
   const of = (act: typeof clients.look) =>
     loadOn(deployment, { act: () => act, look: () => clients.look, recording: (same) => same }, config, stage)
@@ -260,7 +272,7 @@ const start = Effect.fnUntraced(function* (config: RolloutConfig, protocol: LogP
 /** Deploys of one service's versions as a subject. `bug` can plant a bug. */
 export const deploys = (bug: Bug = {}): Subject => {
   checkOptions("deploys", bug, { machine: "object" })
-  return {
+  const subject: Subject = {
     name: "deploys",
     takesProtocol: true,
     needsWriteSets: true,
@@ -271,4 +283,5 @@ export const deploys = (bug: Bug = {}): Subject => {
       return setupOf(config, (stage) => start(config, protocol, bug, ignoringUndeclared(stage)))
     }),
   }
+  return withSmallDays(subject, subject.draw, subject.draw, subject.draw, drawDayOfRows("call"))
 }

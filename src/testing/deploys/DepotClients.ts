@@ -92,6 +92,12 @@ export class DepotClients {
     else yield* this.#ask(yield* drawQuestion)
   })
 
+  /** One random transaction. */
+  readonly transact: Calls = Effect.flatMap(
+    Effect.all([drawOrder, drawId]),
+    ([order, id]) => this.#transact([order, { _tag: "Add", id, amount: 1 }]),
+  )
+
   /** A write, and a read of each index. */
   readonly probe: Calls = Effect.gen({ self: this }, function* () {
     yield* this.#call({ _tag: "Add", id: 2, amount: 1 })

@@ -19,13 +19,24 @@ import type { Deployment } from "../node/Deployment.ts"
 import { FaultyTransport, forwarding, scattering } from "../node/transports.ts"
 import { mayBeDone } from "../services/Workload.ts"
 import type { Stage } from "../Subject.ts"
-import { type BankConfig, type BankStage, type Both, both, cities, type City, otherThan } from "./config.ts"
+import {
+  at,
+  type BankConfig,
+  type BankStage,
+  type Both,
+  cities,
+  citiesOf,
+  type City,
+  inEach,
+  otherThan,
+} from "./config.ts"
 import {
   allOf,
   cityOf,
   drawAudit,
   drawDeadlock,
   drawPlain,
+  drawTour,
   drawTransfer,
   inCoins,
   type Input,
@@ -55,7 +66,7 @@ const outcomeOf = (exit: Exit.Exit<unknown, { readonly _tag: string }>, { mayCom
   return mayCommit && (error === undefined || mayBeDone(error)) ? "unknown" : "failed"
 }
 
-/** A client of both banks. It makes one operation at a time, and writes what it asks and hears into the ledger. */
+/** A client of all banks. It makes one operation at a time, and writes what it asks and hears into the ledger. */
 class BankClient {
   readonly #name: string
   readonly #banks: Both<TypedClient<Procedures>>
@@ -108,8 +119,8 @@ class BankClient {
     function* ({ isAudit, steps }: TransactionPlan, operation: Operation, pause: Effect.Effect<void>) {
       const call = (input: Input) =>
         Effect.filterOrFail(this.#call(input, operation), (output) => output !== false, () => new Rollback())
-      for (const [at, step] of steps.entries()) {
-        if (at > 0) yield* pause
+      for (const [index, step] of steps.entries()) {
+        if (index > 0) yield* pause
         yield* Effect.forEach(step, call, { concurrency: "unbounded", discard: true })
       }
       const reads = [{ seenBy: operation.memo, balances: inCoins(balancesIn(operation)) }]
@@ -152,7 +163,7 @@ class BankClient {
   }
 
   #send(input: Input, memo: string): Effect.Effect<Models.BankOutput, CallError> {
-    const bank = this.#banks[cityOf(input)]
+    const bank = at(this.#banks, cityOf(input))
     switch (input._tag) {
       case "Deposit":
         return Effect.as(bank.Deposit({ ...input, memo }), null)
@@ -179,7 +190,7 @@ export interface Dependencies {
   /** Gives a link its faults, until faults end. */
   readonly expose: (link: FaultyTransport) => Effect.Effect<void>
   readonly isCalm: () => boolean
-  /** Stands between a client of the banks and each of its two connections. */
+  /** Stands between a client of the banks and each of its connections. */
   readonly client: (own: ReplicatedClientService) => ReplicatedClientService
 }
 
@@ -192,23 +203,25 @@ const again = Schedule.spaced("100 millis")
 /** The clients of a day. */
 export class BankClients {
   readonly #dependencies: Dependencies
+  readonly #cities: ReadonlyArray<City>
   #count = 0
 
   constructor(dependencies: Dependencies) {
     this.#dependencies = dependencies
+    this.#cities = citiesOf(dependencies.config)
   }
 
   /** Works until it is interrupted. When its client dies, a new one takes over. */
   readonly work: (index: number) => Effect.Effect<never> = Effect.fnUntraced({ self: this }, function* (index) {
     const { clusters, expose, config, stage } = this.#dependencies
-    const links = yield* Effect.all(both((city) => FaultyTransport.make(`customer ${index}`, city, config.latencyMs)))
-    yield* Effect.forEach(cities, (city) => expose(links[city]))
+    const links = yield* inEach(config, (city) => FaultyTransport.make(`customer ${index}`, city, config.latencyMs))
+    yield* Effect.forEach(this.#cities, (city) => expose(at(links, city)))
     const life = Effect.gen({ self: this }, function* () {
       let isDead = false
       const via = Effect.fnUntraced({ self: this }, function* (city: City) {
-        const own = yield* this.#connect(city, (transport) => links[city].carrying(transport, () => isDead))
-        if (index === 0 && config[city].forwarded > 0) return forwarding(own, clusters[city], stage, index)
-        return this.#lagging(index === 1 ? scattering(own, clusters[city]) : own)
+        const own = yield* this.#connect(city, (transport) => at(links, city).carrying(transport, () => isDead))
+        if (index === 0 && at(config, city).forwarded > 0) return forwarding(own, at(clusters, city), stage, index)
+        return this.#lagging(index === 1 ? scattering(own, at(clusters, city)) : own)
       })
       const bankClient = yield* this.#bankClientWith(via)
       while (!isDead) yield* this.#act(bankClient, () => isDead = true)
@@ -226,7 +239,7 @@ export class BankClients {
     )
   }
 
-  /** Returns once both banks answer, and transactions that contend with each other and with the load are through. */
+  /** Returns once all banks answer, and transactions that contend with each other and with the load are through. */
   get contend(): Effect.Effect<void> {
     const { dice, config: { pauseMs }, stage } = this.#dependencies
     const compete = (plan: TransactionPlan) =>
@@ -238,8 +251,8 @@ export class BankClients {
         )
       )
     return Effect.gen({ self: this }, function* () {
-      yield* Effect.forEach(cities, (city) => this.#insist((bankClient) => bankClient.plain(allOf(city))))
-      const plans = [drawAudit(dice), ...cities.map((city) => drawTransfer(dice, city, otherThan(city)))]
+      yield* Effect.forEach(this.#cities, (city) => this.#insist((bankClient) => bankClient.plain(allOf(city))))
+      const plans = [drawAudit(dice, this.#cities), ...cities.map((city) => drawTransfer(dice, city, otherThan(city)))]
       yield* Effect.forEach(plans, compete, { concurrency: "unbounded" })
     })
   }
@@ -248,8 +261,8 @@ export class BankClients {
   get close(): Effect.Effect<void> {
     const { dice, ledger } = this.#dependencies
     return Effect.gen({ self: this }, function* () {
-      yield* this.#insist((bankClient) => bankClient.transact(drawAudit(dice), { pause: Effect.void }))
-      for (const city of cities) {
+      yield* this.#insist((bankClient) => bankClient.transact(drawAudit(dice, this.#cities), { pause: Effect.void }))
+      for (const city of this.#cities) {
         const last = yield* this.#insist((bankClient) =>
           bankClient.plain({ _tag: "Deposit", account: `${city}/a`, amount: 1 })
         )
@@ -275,6 +288,7 @@ export class BankClients {
     }
     const plain = Effect.suspend(() => Effect.ignore(bankClient.plain(drawPlain(dice))))
     const next = Effect.suspend(() => {
+      if (this.#cities.length > 2 && dice.isDrawn(1 / 2)) return transact(drawTour(dice, this.#cities))
       const payer = dice.oneOf(...cities)
       switch (dice.oneOf("abroad", "abroad", "deadlock", "at home", "audit", "plain", "plain", "plain")) {
         case "abroad":
@@ -290,7 +304,7 @@ export class BankClients {
         case "at home":
           return transact(drawTransfer(dice, payer, payer))
         case "audit":
-          return transact(drawAudit(dice))
+          return transact(drawAudit(dice, this.#cities))
         default:
           return plain
       }
@@ -314,16 +328,17 @@ export class BankClients {
   #bankClientWith(
     connect: (city: City) => Effect.Effect<ReplicatedClientService, never, Scope.Scope>,
   ): Effect.Effect<BankClient, never, Scope.Scope> {
-    const { client, ledger, stage } = this.#dependencies
-    const banks = both((city) =>
-      Effect.provideServiceEffect(Bank.client, ReplicatedClient, Effect.map(connect(city), client))
+    const { client, config, ledger, stage } = this.#dependencies
+    const banks = inEach(
+      config,
+      (city) => Effect.provideServiceEffect(Bank.client, ReplicatedClient, Effect.map(connect(city), client)),
     )
-    return Effect.map(Effect.all(banks), (banks) => new BankClient(`c${this.#count++}`, banks, ledger, stage))
+    return Effect.map(banks, (banks) => new BankClient(`c${this.#count++}`, banks, ledger, stage))
   }
 
   /** A client knows all machines, because the members may all change while it is cut off. */
   #connect(city: City, over = (same: Transport) => same): Effect.Effect<ReplicatedClientService, never, Scope.Scope> {
-    const { nodes, reach } = this.#dependencies.clusters[city].site
+    const { nodes, reach } = at(this.#dependencies.clusters, city).site
     return make(nodes.map((node) => over(reach(clientPortOf(node)))), { timeout: callTimeout })
   }
 }

@@ -21,9 +21,9 @@ const coin = 10_000
 const accountsOf = (city: City, letters: string): ReadonlyArray<string> =>
   Array.from(letters, (letter) => `${city}/${letter}`)
 
-/** The accounts with which a bank starts. */
+/** The accounts with which a bank starts. The third has none. */
 export const openingOf = (city: City): Balances =>
-  Object.fromEntries(accountsOf(city, "ae").map((account) => [account, 5 * coin]))
+  Object.fromEntries(accountsOf(city, city === "lima" ? "" : "ae").map((account) => [account, 5 * coin]))
 
 /** Those of both banks. */
 const opening: Balances = { ...openingOf("paris"), ...openingOf("tokyo") }
@@ -36,7 +36,7 @@ export const total: number = Object.values(inCoins(opening)).reduce((sum, coins)
 
 /** The bank that a call goes to. */
 export const cityOf = (input: Input): City =>
-  (input._tag === "Range" ? input.from : input.account)?.startsWith("paris") === true ? "paris" : "tokyo"
+  cities.find((city) => (input._tag === "Range" ? input.from : input.account)?.startsWith(city)) ?? "lima"
 
 /** Reads all accounts of a bank. */
 export const allOf = (city: City): Input => ({ _tag: "Range", from: `${city}/`, to: `${city}/~` })
@@ -66,9 +66,9 @@ const paying = (from: string, to: string, amount: number): ReadonlyArray<Input> 
 const inAnyOrder = (dice: Dice, calls: ReadonlyArray<Input>): TransactionPlan["steps"] =>
   dice.isDrawn(1 / 2) ? [dice.shuffled(calls)] : dice.shuffled(calls).map((call) => [call])
 
-/** An audit of both banks. */
-export const drawAudit = (dice: Dice): TransactionPlan => ({
-  steps: inAnyOrder(dice, cities.map(allOf)),
+/** An audit of all banks. */
+export const drawAudit = (dice: Dice, all: ReadonlyArray<City>): TransactionPlan => ({
+  steps: inAnyOrder(dice, all.map(allOf)),
   isAudit: true,
 })
 
@@ -83,6 +83,13 @@ export const drawTransfer = (dice: Dice, payer: City, payee: City): TransactionP
       { _tag: "Balance", account: to },
     ]])
   return { steps: [...reads(), ...payments, ...reads()], isAudit: false }
+}
+
+/** Pays a cent at each bank, or only reads there. */
+export const drawTour = (dice: Dice, all: ReadonlyArray<City>): TransactionPlan => {
+  const visit = (city: City): Input =>
+    dice.isDrawn(3 / 4) ? { _tag: "Deposit", account: drawAccount(dice, city), amount: 1 } : drawRange(dice, city)
+  return { steps: inAnyOrder(dice, all.map(visit)), isAudit: false }
 }
 
 /** Opposite transfers between two accounts. The first begins with a read elsewhere, so it comes late to its locks. */

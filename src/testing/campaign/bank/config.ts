@@ -3,7 +3,8 @@
  *
  * @module
  */
-import { Effect } from "effect"
+import { Effect, Random } from "effect"
+import { violated } from "../../../internal/invariant.ts"
 import { majority } from "../../../model/Quorum.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { builtIn } from "../../../serve/protocols.ts"
@@ -12,19 +13,40 @@ import { type DeploymentConfig, drawDeploymentConfig, machinesOf } from "../node
 import type { Situations } from "../Situations.ts"
 import type { Setup, Stage } from "../Subject.ts"
 
-/** The names of the clusters. */
+/** The names of the clusters that every day has. */
 export const cities = ["paris", "tokyo"] as const
 
-/** One of them. */
-export type City = typeof cities[number]
+/** One of them, or the third cluster of some small days. With that, a home must wait for more than one other cluster. */
+export type City = typeof cities[number] | "lima"
 
 /** Something of each cluster. */
-export type Both<A> = { readonly [city in City]: A }
+export type Both<A> = { readonly paris: A; readonly tokyo: A; readonly lima?: A }
+
+/** The clusters of a day. */
+export const citiesOf = ({ lima }: Both<unknown>): ReadonlyArray<City> =>
+  lima === undefined ? cities : [...cities, "lima"]
+
+/** The part of one cluster. */
+export const at = <A>(all: Both<A>, city: City): A => all[city] ?? violated(`the day has no cluster ${city}`)
 
 /** Makes something for each cluster. */
-export const both = <A>(of: (city: City) => A): Both<A> => ({ paris: of("paris"), tokyo: of("tokyo") })
+export const perCity = <A, B>({ lima, paris, tokyo }: Both<A>, of: (city: City, own: A) => B): Both<B> => ({
+  paris: of("paris", paris),
+  tokyo: of("tokyo", tokyo),
+  ...lima !== undefined && { lima: of("lima", lima) },
+})
 
-/** The cluster that is not this one. */
+/** Runs an effect for each cluster. */
+export const inEach = <A, B, R>(
+  all: Both<A>,
+  of: (city: City, own: A) => Effect.Effect<B, never, R>,
+  options?: { readonly concurrency: "unbounded" },
+): Effect.Effect<Both<B>, never, R> => {
+  const { lima, ...two } = perCity(all, of)
+  return lima === undefined ? Effect.all(two, options) : Effect.all({ ...two, lima }, options)
+}
+
+/** A cluster that is not this one. */
 export const otherThan = (city: City): City => city === "paris" ? "tokyo" : "paris"
 
 /** The settings of a day. Times are in milliseconds. */
@@ -52,34 +74,38 @@ const drawCluster = Effect.fnUntraced(function* (cluster: City, protocol: LogPro
 })
 
 /** Draws the protocols with which the clusters start. */
-export const drawProtocols: Effect.Effect<Both<LogProtocol>> = Effect.all(both(() => pick(builtIn)))
+export const drawProtocols: Effect.Effect<Both<LogProtocol>> = Effect.flatMap(
+  bySize(Effect.succeed(false), Random.nextBoolean),
+  (hasThird) => inEach({ paris: builtIn, tokyo: builtIn, ...hasThird && { lima: builtIn } }, (_, all) => pick(all)),
+)
 
 /** Draws the other settings. */
 export const drawBankConfig = (protocols: Both<LogProtocol>): Effect.Effect<BankConfig> =>
-  Effect.all({
-    ...both((city) => drawCluster(city, protocols[city])),
-    clients: oneOf(2, 3, 5),
-    thinkMs: bySize(oneOf(300, 1000, 2000), oneOf(50, 150, 500)),
-    pauseMs: bySize(oneOf(0, 100, 500), oneOf(0, 20, 150)),
-    timeoutMs: bySize(oneOf(1000, 2000, 5000), oneOf(300, 1000, 2000)),
-    frailty: oneOf(0, 0.05, 0.15),
-    latencyMs: bySize(oneOf(10, 100, 400), oneOf(10, 30, 150)),
-    troubleEveryMs: bySize(oneOf(null, 3000, 10_000, 10_000), oneOf(null, 1000, 3000, 6000)),
-  })
+  Effect.zipWith(inEach(protocols, drawCluster), drawLoad, (clusters, load) => ({ ...clusters, ...load }))
 
-/** The nodes of both clusters, and the faults that each of the two bears, wherever they strike. */
+const drawLoad = Effect.all({
+  clients: oneOf(2, 3, 5),
+  thinkMs: bySize(oneOf(300, 1000, 2000), oneOf(50, 150, 500)),
+  pauseMs: bySize(oneOf(0, 100, 500), oneOf(0, 20, 150)),
+  timeoutMs: bySize(oneOf(1000, 2000, 5000), oneOf(300, 1000, 2000)),
+  frailty: oneOf(0, 0.05, 0.15),
+  latencyMs: bySize(oneOf(10, 100, 400), oneOf(10, 30, 150)),
+  troubleEveryMs: bySize(oneOf(null, 3000, 10_000, 10_000), oneOf(null, 1000, 3000, 6000)),
+})
+
+/** The nodes of all clusters, and the faults that each bears, wherever they strike. */
 export const faultsOf = (config: BankConfig): Pick<Setup, "away" | "limits" | "minority" | "nodes"> => {
-  const { paris, tokyo } = config
-  const min = (of: (cluster: DeploymentConfig) => number) => Math.min(of(paris), of(tokyo))
+  const all = citiesOf(config).map((city) => at(config, city))
+  const min = (of: (cluster: DeploymentConfig) => number) => Math.min(...all.map(of))
   return {
-    nodes: cities.flatMap((city) => machinesOf(config[city])),
+    nodes: all.flatMap(machinesOf),
     limits: {
       canLose: min(({ canLose }) => canLose),
-      canLoseDisks: paris.canLoseDisks && tokyo.canLoseDisks,
-      maxDown: Math.max(paris.maxDown, tokyo.maxDown),
+      canLoseDisks: all.every(({ canLoseDisks }) => canLoseDisks),
+      maxDown: Math.max(...all.map(({ maxDown }) => maxDown)),
       maxDrift: min(({ maxDrift }) => maxDrift),
     },
-    minority: tokyo.minority === "recovers too" ? tokyo.minority : paris.minority,
+    minority: all.some(({ minority }) => minority === "recovers too") ? "recovers too" : config.paris.minority,
     away: min(({ nodes }) => nodes - majority(nodes).phase1),
   }
 }

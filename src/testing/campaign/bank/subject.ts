@@ -26,22 +26,25 @@ import { recoveryMs } from "../node/Operator.ts"
 import { FaultyTransport } from "../node/transports.ts"
 import * as Node from "../node/trial.ts"
 import { orderIn } from "../services/audit/Failure.ts"
+import { drawDayOfRows } from "../services/small/rows.ts"
+import { withSmallDays } from "../services/small/shape.ts"
 import { answerMs } from "../services/subject.ts"
 import type { Stage, Subject, Trial } from "../Subject.ts"
 import { combineTargets } from "../watchedCluster.ts"
 import { BankClients } from "./BankClients.ts"
 import {
+  at,
   type BankConfig,
   bankSituations,
   type BankStage,
   type Both,
-  both,
-  cities,
+  citiesOf,
   type City,
   drawBankConfig,
   drawProtocols,
   faultsOf,
-  otherThan,
+  inEach,
+  perCity,
 } from "./config.ts"
 import { Ledger, openingOf } from "./Ledger.ts"
 
@@ -193,39 +196,49 @@ const all = { concurrency: "unbounded", discard: true } as const
 
 const idle: Node.Load = { callers: [], insist: Effect.void, look: Effect.void }
 
-const banks = both((city) => {
+const bankOf = (city: City) => {
   const accounts = Object.entries(openingOf(city)).map(([account, balance]) => ({ account, balance }))
   return { ...Bank, initial: Table.setMany(Bank.initial, accounts) }
-})
+}
 
-/** Starts both clusters, each with a link to the other. */
+const banks = { paris: bankOf("paris"), tokyo: bankOf("tokyo"), lima: bankOf("lima") }
+
+/** Starts the clusters, each with a link to every other. */
 const deploy = Effect.fnUntraced(function* (config: BankConfig, protocols: Both<LogProtocol>, bug: Bug, stage: Stage) {
   const deployed = new Map<City, Deployment>()
+  const portsOf = (city: City) => machinesOf(at(config, city)).map(clientPortOf)
   const start = Effect.fnUntraced(function* (city: City) {
-    const other = otherThan(city)
-    const link = yield* FaultyTransport.make(city, other, config.latencyMs)
+    const others = citiesOf(config).filter((other) => other !== city)
+    const links = new Map<City, FaultyTransport>()
+    for (const other of others) links.set(other, yield* FaultyTransport.make(city, other, config.latencyMs))
     const checker = new TransactionChecker(city, () => deployed.get(city)?.checker.latest.number ?? 1, stage)
     const software: Software = {
       services: [banks[city]],
       machine: checker.machine(bug.machine ?? StateMachine),
-      protocol: protocols[city],
+      protocol: at(protocols, city),
       tampering: undefined,
       log: (same) => same,
       neighbours: {
-        settings: { cluster: city, clusters: `${other}=${machinesOf(config[other]).map(clientPortOf).join()}` },
+        settings: { cluster: city, clusters: others.map((other) => `${other}=${portsOf(other)}`).join(";") },
         reach: (address) => {
-          const site = deployed.get(other)?.site
-          return site && link.carrying(site.reach(address))
+          const other = others.find((one) => address.includes(one))
+          const site = other && deployed.get(other)?.site
+          return site && links.get(other)?.carrying(site.reach(address))
         },
       },
     }
-    const trial = yield* Node.start(config[city], software, stage, (deployment) => {
+    const trial = yield* Node.start(at(config, city), software, stage, (deployment) => {
       deployed.set(city, deployment)
       return idle
     })
-    return { link, checker, trial, deployment: yield* Effect.orDie(Effect.fromNullishOr(deployed.get(city))) }
+    return {
+      links: [...links.values()],
+      checker,
+      trial,
+      deployment: yield* Effect.orDie(Effect.fromNullishOr(deployed.get(city))),
+    }
   })
-  return yield* Effect.all(both(start), { concurrency: "unbounded" })
+  return yield* inEach(config, start, { concurrency: "unbounded" })
 })
 
 /**
@@ -235,18 +248,19 @@ const deploy = Effect.fnUntraced(function* (config: BankConfig, protocols: Both<
  */
 const awaitCleanup = (checkers: Both<TransactionChecker>, { violated }: Stage): Effect.Effect<void> =>
   Effect.gen(function* () {
-    const withLeftovers = () => cities.filter((city) => checkers[city].leftovers !== undefined)
+    const cities = citiesOf(checkers)
+    const withLeftovers = () => cities.filter((city) => at(checkers, city).leftovers !== undefined)
     const wait = Effect.fnUntraced(function* (ms: number) {
       for (let waitedMs = 0; waitedMs < ms && withLeftovers().length > 0; waitedMs += 100) yield* Effect.sleep(100)
     })
     yield* wait(cleanupMs)
     const aheadMs = Math.min(
-      Math.max(...cities.map((city) => checkers[city].expiresInMs)),
+      Math.max(...cities.map((city) => at(checkers, city).expiresInMs)),
       yield* Clock.currentTimeMillis,
     )
     if (aheadMs > 0) yield* wait(aheadMs + answerMs)
     for (const city of withLeftovers()) {
-      violated(`long after the last transaction, ${city} still keeps ${checkers[city].leftovers}`, "liveness")
+      violated(`long after the last transaction, ${city} still keeps ${at(checkers, city).leftovers}`, "liveness")
     }
   })
 
@@ -257,7 +271,8 @@ const start: (
   stage: Stage,
 ) => Effect.Effect<Trial, never, Scope.Scope> = Effect.fnUntraced(function* (config, protocols, bug, stage) {
   const sites = yield* deploy(config, protocols, bug, stage)
-  const trials = cities.map((city) => sites[city].trial)
+  const cities = citiesOf(config)
+  const trials = cities.map((city) => at(sites, city).trial)
   const ledger = new Ledger(yield* Clock.Clock, stage)
   const linkFaults = yield* FiberSet.make<never>()
   const { troubleEveryMs } = config
@@ -271,7 +286,7 @@ const start: (
     ledger,
     stage,
     expose,
-    clusters: both((city) => sites[city].deployment),
+    clusters: perCity(sites, (_, { deployment }) => deployment),
     dice: new Dice(yield* Random.Random),
     isCalm: () => isCalm,
     client: bug.client ?? ((same) => same),
@@ -280,9 +295,13 @@ const start: (
     Effect.forkScoped(
       Effect.catchDefect(client, (defect) => Effect.sync(() => stage.violated(`a client died: ${defect}`, "defect"))),
     )
-  yield* Effect.forEach(cities, (city) => Effect.andThen(expose(sites[city].link), fork(clients.watch(city))))
+  yield* Effect.forEach(
+    cities,
+    (city) =>
+      at(sites, city).links.reduceRight((rest, link) => Effect.andThen(expose(link), rest), fork(clients.watch(city))),
+  )
   const load = yield* Effect.all(Array.from({ length: config.clients }, (_, index) => fork(clients.work(index))))
-  const cleanup = awaitCleanup(both((city) => sites[city].checker), stage)
+  const cleanup = awaitCleanup(perCity(sites, (_, { checker }) => checker), stage)
   const calm = Effect.andThen(Effect.sync(() => isCalm = true), FiberSet.clear(linkFaults))
   const contend = yield* Effect.cached(clients.contend)
   return {
@@ -308,7 +327,7 @@ const start: (
 /** Two banks, each in a cluster of its own, and transactions over both. `bug` can plant a bug. */
 export const bank = (bug: Bug = {}): Subject => {
   checkOptions("bank", bug, { machine: "object", client: "function" })
-  return {
+  const subject: Subject = {
     name: "bank",
     kind: "service",
     bears: ["crash", "omission", "timing"],
@@ -325,4 +344,5 @@ export const bank = (bug: Bug = {}): Subject => {
       }
     }),
   }
+  return withSmallDays(subject, subject.draw, drawDayOfRows("transaction"))
 }

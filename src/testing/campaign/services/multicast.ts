@@ -3,18 +3,21 @@
  *
  * @module
  */
-import { Clock, Effect, Fiber, Layer, Option, Random, Schema, Semaphore, Stream } from "effect"
+import { Array, Clock, Effect, Fiber, Layer, Option, Random, Scheduler, Schema, Semaphore, Stream } from "effect"
 import { checkOptions } from "../../../internal/options.ts"
 import { OutcomeUnknown } from "../../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
 import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
+import { maxMessageLength } from "../../../services/groups/limits.ts"
 import type { Event, View } from "../../../services/groups/Member.ts"
 import * as ProcessGroup from "../../../services/groups/ProcessGroup.ts"
 import { ProcessGroups } from "../../../services/groups/service.ts"
 import { LockHistory } from "../../checking/mod.ts"
+import type { Dice } from "../../faults/Dice.ts"
 import { between, oneOf, pick } from "../chance.ts"
 import type { Stage, Subject } from "../Subject.ts"
+import { drawKeptChanges, drawShaped, type Shape, someOf, withDice, withSmallDays } from "./small/shape.ts"
 import { ofService } from "./subject.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -25,7 +28,11 @@ export const Message = Schema.Struct({ sender: Schema.String, count: Schema.Int 
 export type Message = typeof Message.Type
 
 /** The state of a group: the process that began it, and all messages since. */
-const State = Schema.Struct({ founder: Schema.String, messages: Schema.Array(Schema.String) })
+const State = Schema.Struct({
+  founder: Schema.String,
+  messages: Schema.Array(Schema.String),
+  padding: Schema.optionalKey(Schema.String),
+})
 type State = typeof State.Type
 
 /** One process. It is in each group at most once. */
@@ -39,8 +46,8 @@ export interface ProcessHistory {
 
 const textOf = ({ count, sender }: Message): string => `${sender}#${count}`
 
-const stateAfter = ({ founder, messages }: State, message: Message): State => ({
-  founder,
+const stateAfter = ({ messages, ...rest }: State, message: Message): State => ({
+  ...rest,
   messages: [...messages, textOf(message)],
 })
 
@@ -124,6 +131,19 @@ function* wrongViews(histories: ReadonlyArray<ProcessHistory>): Generator<string
     }
   }
   yield* agreement.conflicts
+}
+
+/** A view names its difference from the one before. */
+function* wrongDifferences(histories: ReadonlyArray<ProcessHistory>): Generator<string> {
+  const idsOf = (peers: View["members"]) => peers.map(({ id }) => id)
+  for (const { events, name } of membershipsOf(histories)) {
+    for (const [before, next] of pairsOf(events.filter((event) => event._tag === "View"))) {
+      const due = [...Array.difference(idsOf(before.members), idsOf(next.left)), ...idsOf(next.joined)]
+      if (`${due}` !== `${idsOf(next.members)}`) {
+        yield `views: ${name} was not told who joined or left in ${keyOf(next)}`
+      }
+    }
+  }
 }
 
 /** In each view, a newcomer has the state that the older members have computed, unless the state began anew. */
@@ -217,10 +237,14 @@ const timeToLiveMs = 2000
 const schemas = { message: Message, question: Schema.Null, answer: State }
 
 /** Each process brings an initial state with its own name, so the checks can tell where a state began. */
-const groupOf = (name: string, founder: string) =>
+const groupOf = (name: string, founder: string, isLarge = false) =>
   ProcessGroup.make(name, {
     ...schemas,
-    state: { schema: State, initial: { founder, messages: [] }, apply: stateAfter },
+    state: {
+      schema: State,
+      initial: { founder, messages: [], ...isLarge && { padding: "x".repeat(maxMessageLength) } },
+      apply: stateAfter,
+    },
   })
 
 type Member = ProcessGroup.Member<Message, State, null, State>
@@ -229,6 +253,48 @@ const Work = ProcessGroup.make("work", { question: Schema.Null, answer: Schema.N
 
 /** Three pairs of groups, so that processes can form a cycle although no two share more than one group. */
 const overlaps = [["a", "b"], ["b", "c"], ["c", "a"], ["a"], ["a", "b", "c"]] as const
+
+/** What the processes of a day do. Times are in milliseconds, and each is the longest of its kind. */
+interface GroupShape extends Shape {
+  readonly overlaps: Array.NonEmptyReadonlyArray<ReadonlyArray<string>>
+  /** How many processes of a round are in each of their groups once, and how many are `crowded`. */
+  readonly plain: number
+  readonly crowded: number
+  readonly pauseMs: number
+  readonly staysMs: Array.NonEmptyReadonlyArray<number>
+  /** How many more messages a member sends at once. */
+  readonly burst: number
+  /** Whether the state takes several letters. */
+  readonly isLarge: boolean
+}
+
+const usualShape: GroupShape = {
+  keptChanges: null,
+  overlaps,
+  plain: 4,
+  crowded: 0,
+  pauseMs: 100,
+  // Some stay long enough to see a silent member expelled.
+  staysMs: [300, 2 * timeToLiveMs, 2 * timeToLiveMs],
+  burst: 0,
+  isLarge: false,
+}
+
+const drawShape = (dice: Dice): GroupShape => {
+  const isLarge = dice.isDrawn(1 / 16)
+  return {
+    keptChanges: isLarge ? 10 : drawKeptChanges(dice),
+    overlaps: isLarge || dice.isDrawn(2 / 3) ? [["a"]] : someOf<ReadonlyArray<string>>(dice, ...overlaps),
+    plain: dice.oneOf(1, 1, 2),
+    crowded: isLarge ? 1 : dice.oneOf(1, 1, 2),
+    pauseMs: dice.oneOf(5, 30, 100),
+    staysMs: [2 * timeToLiveMs, ...someOf(dice, 0, 50, 300)],
+    burst: dice.oneOf(0, 0, 2, 5),
+    isLarge,
+  }
+}
+
+const all = { concurrency: "unbounded", discard: true } as const
 
 const upTo = (ms: number) => Effect.flatMap(Random.next, (drawn) => Effect.sleep(drawn * ms))
 
@@ -242,8 +308,10 @@ class GroupClients {
   private readonly turns = Semaphore.makeUnsafe(1)
   private readonly stage: Stage
   private readonly tamper: (client: ReplicatedClientService) => ReplicatedClientService
+  private readonly shape: GroupShape
 
-  constructor(stage: Stage, tamper: GroupClients["tamper"]) {
+  constructor(stage: Stage, tamper: GroupClients["tamper"], shape: GroupShape) {
+    this.shape = shape
     this.stage = stage
     this.tamper = tamper
   }
@@ -253,11 +321,37 @@ class GroupClients {
     const number = ++this.rounds
     const member = Effect.isSuccess(this.process((name, connection) => this.takePart(name, connection)))
     const candidate = Effect.as(Effect.ignore(this.process((name, connection) => this.lead(name, connection))), false)
-    const processes = [...Effect.replicate(member, 4), ...Effect.replicate(candidate, yield* oneOf(0, 0, 3))]
+    const processes = [
+      ...Effect.replicate(member, this.shape.plain),
+      ...Effect.replicate(Effect.isSuccess(this.crowded), this.shape.crowded),
+      ...Effect.replicate(candidate, yield* oneOf(0, 0, 3)),
+    ]
     const ended = yield* Effect.all(processes, { concurrency: "unbounded" })
     if (!ended.includes(true)) return yield* Effect.fail("no process did all its work")
     this.lastGoodRound = number
   })
+
+  /**
+   * A process with several members in the same groups, some without a state. They come and go, and may be interrupted
+   * at any point. Its layer may close before they have left, so that they leave in one view.
+   */
+  private readonly crowded = withDice(Effect.fnUntraced({ self: this }, function* (dice) {
+    const [outer, { pauseMs }] = [yield* Effect.scope, this.shape]
+    const briefly = <E, R>(effect: Effect.Effect<unknown, E, R>) =>
+      Effect.timeoutOption(effect, dice.isDrawn(1 / 3) ? dice.spread(5, 1000) : Infinity)
+    const bystander = Effect.scoped(Effect.andThen(ProcessGroup.make("a", schemas).enlist(), upTo(1000)))
+    yield* this.process(Effect.fnUntraced({ self: this }, function* (name, connection) {
+      const members = Array.makeBy(2 + dice.below(3), (seat) =>
+        Effect.delay(
+          dice.isDrawn(1 / 5) ? bystander : briefly(this.takePart(`${name}.${seat}`, connection)),
+          dice.oneOf(0, dice.below(5 * pauseMs)),
+        ))
+      const working = yield* Effect.forkIn(Effect.all(members, all), outer)
+      // A silent process would wait for a new lease for ever.
+      const silence = Effect.repeat(Effect.sleep(timeToLiveMs), { until: () => connection.isCut })
+      yield* briefly(Effect.raceFirst(Fiber.join(working), silence))
+    }))
+  }, Effect.scoped))
 
   /** Returns once a new round has succeeded. Clients that wait share it, which keeps a day short. */
   readonly act = Effect.suspend(() => {
@@ -272,7 +366,11 @@ class GroupClients {
   ).pipe(Effect.andThen(this.act))
 
   verdict(): ReadonlyArray<string> {
-    return [...violations(this.histories), ...LockHistory.violations({ held: this.offices, accepted: [] })]
+    return [
+      ...violations(this.histories),
+      ...wrongDifferences(this.histories),
+      ...LockHistory.violations({ held: this.offices, accepted: [] }),
+    ]
   }
 
   private reached(situation: typeof situations[number]): void {
@@ -291,12 +389,15 @@ class GroupClients {
         ProcessGroup.layer({ timeToLive: timeToLiveMs }),
         Layer.succeed(ReplicatedClient, connection.client),
       )
-      yield* upTo(200)
+      yield* upTo(2 * this.shape.pauseMs)
       yield* run(name, connection).pipe(
         Effect.tapError(({ _tag }) =>
           Effect.sync(() => {
             if (_tag === "Expelled") this.reached("a member that learned of its expulsion")
             if (_tag === "TooSlow") this.reached("a member that left because it was too slow")
+            if (_tag === "NoAnswer") {
+              this.stage.violated(`answers: ${name} got none, although no member fails a question`)
+            }
             if (_tag === "Undecodable") this.stage.violated(`state transfer: ${name} could not decode what it got`)
           })
         ),
@@ -322,7 +423,7 @@ class GroupClients {
       this.histories.push(history)
       const isSlow = (yield* between(1, 10)) === 1
       const members = yield* Effect.forEach(
-        yield* oneOf<ReadonlyArray<string>>(...overlaps),
+        yield* oneOf<ReadonlyArray<string>>(...this.shape.overlaps),
         (group) => this.join(history, group, isSlow),
         {
           concurrency: "unbounded",
@@ -340,13 +441,16 @@ class GroupClients {
       )
       const steps = yield* between(1, 5)
       const work = Effect.gen({ self: this }, function* () {
-        for (let count = 1; count <= steps; count++) {
-          const member = yield* Effect.andThen(upTo(100), pick(members))
+        const { burst, pauseMs, staysMs } = this.shape
+        for (let step = 0, count = 1; step < steps; step++, count += 1 + burst) {
+          const member = yield* Effect.andThen(upTo(pauseMs), pick(members))
           yield* member.send({ sender: name, count })
           if (yield* Random.nextBoolean) yield* this.ask(member, { sender: name, count })
+          if (burst > 0) {
+            yield* this.sendAtOnce(member, Array.makeBy(burst, (at) => ({ sender: name, count: count + 1 + at })))
+          }
         }
-        // Some stay long enough to see a silent member expelled.
-        yield* upTo(yield* oneOf(300, 2 * timeToLiveMs, 2 * timeToLiveMs))
+        yield* upTo(yield* oneOf(...staysMs))
         if (connection.isCut) return yield* Effect.never
       })
       yield* Effect.raceAllFirst([work, Fiber.join(reading), this.mayGoSilent(name, connection, yield* pick(members))])
@@ -355,23 +459,48 @@ class GroupClients {
 
   private join({ members, name }: ProcessHistory, group: string, isSlow: boolean) {
     return Effect.gen({ self: this }, function* () {
-      const answer = (_: null, { state }: ProcessGroup.Asked<State>) => Effect.as(upTo(20), state)
-      const member = yield* groupOf(group, name).join({ name, answer, capacity: isSlow ? 4 : undefined })
+      const answer = (_: null, { state: { founder, messages } }: ProcessGroup.Asked<State>) =>
+        Effect.as(upTo(20), { founder, messages })
+      const member = yield* groupOf(group, name, this.shape.isLarge).join({
+        name,
+        answer,
+        capacity: isSlow ? 4 : undefined,
+      })
       const { inherited, self } = member
       members.set(group, { id: self.id, state: Option.getOrElse(inherited, () => ({ founder: name, messages: [] })) })
-      const [oldest] = (yield* member.view).members
+      const oldest = (yield* member.view).members.find(({ hasState }) => hasState)
       if (Option.isSome(inherited)) this.reached("a newcomer that inherited a state")
       else if (oldest?.id !== self.id) this.stage.violated(`state transfer: ${name} got no state from ${oldest?.name}`)
       return member
     })
   }
 
+  /** Some senders are interrupted. The others must find their messages, in their own state or in an answer. */
+  private sendAtOnce(member: Member, messages: ReadonlyArray<Message>) {
+    const send = Effect.fnUntraced({ self: this }, function* (message: Message, dice: Dice) {
+      const sending = yield* Effect.forkChild(member.send(message), { startImmediately: true })
+      const limitMs = dice.isDrawn(1 / 5) ? dice.spread(1, 50) : Infinity
+      if (Option.isNone(yield* Effect.timeoutOption(Fiber.join(sending), limitMs))) return
+      const byMajority = Effect.catchTag(member.askMajority(null), "NoAnswer", () => member.state)
+      const state = yield* dice.isDrawn(3 / 4) ? member.state : dice.oneOf(member.askFirst(null), byMajority)
+      if (state.messages.includes(textOf(message))) return
+      this.stage.violated(`answers: after ${textOf(message)}, a member has the state [${state.messages.join(" ")}]`)
+    })
+    // The sends must start in the order of their counts.
+    return withDice((dice) => Effect.forEach(messages, (message) => send(message, dice), all)).pipe(
+      Effect.provideService(Scheduler.PreventSchedulerYield, true),
+    )
+  }
+
   /** Every member answers with its state. All must be equal, and have the asker's last message. */
   private ask(member: Member, sent: Message) {
     return Effect.gen({ self: this }, function* () {
-      const before = (yield* member.view).members.length
+      const before = (yield* member.view).members.filter(({ answers }) => answers)
       const replies = yield* member.askAll(null)
-      if (replies.length < before) this.reached("a question whose member left without an answer")
+      if (replies.length < before.length) this.reached("a question whose member left without an answer")
+      const silent = before.filter(({ id }) => !replies.some(({ from }) => from.id === id))
+      const missed = this.shape.crowded > 0 ? Array.intersection(silent, (yield* member.view).members) : []
+      for (const { name } of missed) this.stage.violated(`answers: ${sent.sender} did not wait for ${name}`)
       const { founder } = yield* member.state
       const states = replies.filter(({ answer }) => answer.founder === founder).map(({ answer }) => answer.messages)
       if (new Set(states.map(String)).size === 1 && states[0]?.includes(textOf(sent))) return
@@ -418,15 +547,14 @@ export const multicast = (
   } = {},
 ): Subject => {
   checkOptions("multicast", bug, { service: "object", client: "function" })
-  return {
-    ...ofService(bug.service ?? ProcessGroups, {
+  const of = (shape: GroupShape) =>
+    ofService(bug.service ?? ProcessGroups, {
       situations,
       maxDrift,
       workload: (stage) => {
-        const clients = new GroupClients(stage, bug.client ?? ((same) => same))
+        const clients = new GroupClients(stage, bug.client ?? ((same) => same), shape)
         return { act: () => clients.act, look: () => clients.look, verdict: () => clients.verdict() }
       },
-    }),
-    name: "multicast",
-  }
+    })
+  return { ...withSmallDays(of(usualShape), drawShaped(drawShape, of)), name: "multicast" }
 }
