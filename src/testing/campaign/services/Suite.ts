@@ -68,6 +68,8 @@ export interface Suite {
   readonly invariants: ReadonlyArray<Invariant>
   /** `undefined` for random calls. */
   readonly workload: MakeWorkload | undefined
+  /** How many short runs of random calls follow the day, each on a new machine without a cluster. */
+  readonly shortRuns: number
   /** The parts of the program that the days leave out. */
   readonly omitted: ReadonlyArray<string>
 }
@@ -80,6 +82,7 @@ export const suiteOf = (
   subject: ReplicatedService.Any,
   workload: MakeWorkload | undefined,
   program: ProgramUnderTest,
+  isSmallDay = false,
 ): Suite => {
   const byName = new Map([[subject.name, subject]])
   const invariants = new Set<Invariant>()
@@ -100,6 +103,7 @@ export const suiteOf = (
     called: services.filter((service) => service === subject || !readyMade.includes(service)),
     invariants: [...invariants],
     workload,
+    shortRuns: isSmallDay ? 60 : 10,
     omitted: [
       ...application.map((part) => `${part}, which only a test cluster runs`),
       ...skipped.values().map((key) =>

@@ -3,7 +3,8 @@
  *
  * @module
  */
-import { Arbitrary, Context, Effect, Exit, Predicate, type Random, Schema } from "effect"
+import { Arbitrary, Context, Effect, Exit, Predicate, Random, Result, Schema } from "effect"
+import { invariant } from "../../../internal/invariant.ts"
 import { NodeId } from "../../../model/NodeId.ts"
 import type { Procedure } from "../../../replicated/client/calls.ts"
 import { Unavailable } from "../../../replicated/client/errors.ts"
@@ -13,7 +14,9 @@ import { compile, type Compiled, type Procedure as Handled } from "../../../repl
 import type { Values } from "../../../replicated/machine/Provided.ts"
 import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import type * as messages from "../../../replicated/wire/messages.ts"
+import type { Services } from "../../../serve/services.ts"
 import { isArray } from "../../../trace/words.ts"
+import { Dice } from "../../faults/Dice.ts"
 import { providing } from "./Suite.ts"
 import type { Workload } from "./Workload.ts"
 
@@ -22,6 +25,8 @@ import type { Workload } from "./Workload.ts"
 
 /** A value that may be an id. */
 export type Leaf = string | number
+
+type Leaves = ReadonlyArray<readonly [leaf: Leaf, field: string]>
 
 /** Replaces each leaf but tags. `field` is the name under which it stands, or "". */
 export const mapLeaves = (json: Schema.Json, replace: (leaf: Leaf, field: string) => Leaf, field = ""): Schema.Json => {
@@ -32,7 +37,7 @@ export const mapLeaves = (json: Schema.Json, replace: (leaf: Leaf, field: string
 }
 
 /** The leaves in their order, each with its field. */
-export const leavesOf = (json: Schema.Json): ReadonlyArray<readonly [leaf: Leaf, field: string]> => {
+export const leavesOf = (json: Schema.Json): Leaves => {
   const leaves: Array<readonly [Leaf, string]> = []
   mapLeaves(json, (leaf, field) => {
     leaves.push([leaf, field])
@@ -42,7 +47,7 @@ export const leavesOf = (json: Schema.Json): ReadonlyArray<readonly [leaf: Leaf,
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Chooses calls of any services: payloads that match their Schemas, mixed with values from earlier calls.
+// What the Schemas and the initial states of services say about their calls.
 
 /** A call that clients may make. */
 interface Input {
@@ -54,39 +59,33 @@ interface Input {
 }
 
 /** How many payloads to draw for each procedure, and how large their strings and collections may be. */
-export interface SampleOptions {
-  readonly count: number
-  readonly size: number
-}
+const sampling = { count: 24, size: 4 }
 
-const sample = (schema: Schema.Top, sampling: SampleOptions, what: string) =>
+const sample = (schema: Schema.Top, count: number, what: string) =>
   Effect.catchCause(
-    Effect.suspend(() => Arbitrary.sampleEffect(Arbitrary.schema(schema), sampling)),
+    Effect.suspend(() => Arbitrary.sampleEffect(Arbitrary.schema(schema), { ...sampling, count })),
     () => Effect.die(new Error(`no ${what} can be drawn from its Schema; give the service a workload`)),
   )
 
 /** Draws a few callers: what the middleware of a service might provide. */
-const drawCallers = ({ name, provided = {} }: ReplicatedService.Any, service: Compiled, { size }: SampleOptions) => {
+const drawCallers = ({ name, provided = {} }: ReplicatedService.Any, service: Compiled) => {
   const schemas = Object.fromEntries(Object.entries(provided).filter(([, schema]) => schema !== null))
   return Effect.map(
-    sample(Schema.Struct(schemas), { count: 3, size }, `provided service of ${name}`),
+    sample(Schema.Struct(schemas), 3, `provided service of ${name}`),
     (drawn) =>
       drawn.map((services) => service.provided.encode(Context.makeUnsafe(new Map(Object.entries(Object(services)))))),
   )
 }
 
 /** Draws random requests to a service. */
-export const drawInputs: (
-  service: ReplicatedService.Any,
-  sampling: SampleOptions,
-) => Effect.Effect<ReadonlyArray<Input>> = Effect.fnUntraced(function* (definition, sampling) {
+const drawInputs = Effect.fnUntraced(function* (definition: ReplicatedService.Any) {
   const service = compile(definition)
-  const callers = yield* drawCallers(definition, service, sampling)
+  const callers = yield* drawCallers(definition, service)
   const inputs: Array<Input> = []
   for (const [name, rpc] of definition.rpcs.requests) {
     const [procedure, { middlewares, payloadSchema }] = [service.procedures.get(name), propsOf(rpc)]
     if (procedure === undefined) throw new Error(`${service.name}.${name} was not compiled`)
-    for (const payload of yield* sample(payloadSchema, sampling, `payload of ${service.name}.${name}`)) {
+    for (const payload of yield* sample(payloadSchema, sampling.count, `payload of ${service.name}.${name}`)) {
       const call = { service: service.name, procedure: name, payload: procedure.payload.encode(payload) }
       const provided = middlewares.size > 0 ? callers[inputs.length % callers.length] : undefined
       inputs.push({ call, service, procedure, provided })
@@ -95,52 +94,158 @@ export const drawInputs: (
   return inputs
 })
 
+/** A larger bound is that of a type, and sums near it would overflow. A longer string would only slow a day down. */
+const [maxBound, maxLength] = [2 ** 32, 1024]
+
+/** The values at the bounds that a JSON Schema declares, and beside them. */
+const boundsIn = (schema: unknown, field = ""): Leaves =>
+  !Predicate.isObjectKeyword(schema) ? [] : Object.entries(schema).flatMap(([keyword, value]): Leaves => {
+    if (keyword === "properties") return Object.entries(Object(value)).flatMap(([name, part]) => boundsIn(part, name))
+    if (typeof value !== "number") return boundsIn(value, field)
+    if (keyword.endsWith("Length")) return value <= maxLength ? [["a".repeat(value), field]] : []
+    const isBound = /(min|max)imum$/i.test(keyword) && Math.abs(value) <= maxBound
+    return isBound ? [value, value, value - 1, value + 1].map((bound) => [bound, field]) : []
+  })
+
+/** Not every Schema has a JSON Schema. */
+const boundsOf = ({ rpcs }: ReplicatedService.Any): Leaves =>
+  [...rpcs.requests.values()].flatMap((rpc) =>
+    boundsIn(Result.getOrUndefined(Result.try(() => Schema.toJsonSchemaDocument(propsOf(rpc).payloadSchema))))
+  )
+
 /** Values that go back into calls must not grow with each round, or they would overflow. */
-const isSmall = (leaf: Leaf): boolean => typeof leaf === "string" ? leaf.length <= 64 : Math.abs(leaf) <= 1000
+const isSmall = ([leaf]: Leaves[number]): boolean =>
+  typeof leaf === "string" ? leaf.length <= 64 : Math.abs(leaf) <= 100_000
 
-/** How many values to remember of each field, and of answers. */
-const remembered = 6
-
-/** Remembers the values in the latest calls that succeeded, because no Schema can draw an id that the service chose. */
-export class RandomCaller {
+/** What callers choose from. */
+export interface Samples {
   readonly inputs: ReadonlyArray<Input>
-  readonly random: Random.Random
-  readonly #ofFields = new Map<string, ReadonlyArray<Leaf>>()
-  /** One list, or none if the services have no callers. */
-  readonly #ofCallers: ReadonlyArray<ReadonlyArray<Leaf>>
-  #ofAnswers: ReadonlyArray<Leaf> = []
+  readonly bounds: Leaves
+  /** The values in the initial states, and in what middleware provides. */
+  readonly known: Leaves
+  /** Callers have random numbers of their own, so that the faults of the day do not change them. */
+  readonly dice: Dice
+}
 
-  constructor(inputs: ReadonlyArray<Input>, random: Random.Random) {
-    this.inputs = inputs
-    this.random = random
-    const ofCallers = inputs.flatMap(({ provided = null }) => leavesOf(provided).map(([leaf]) => leaf))
-    this.#ofCallers = ofCallers.length === 0 ? [] : [[...new Set(ofCallers)]]
+/** Draws calls of these services. */
+export const drawSamples: (services: Services) => Effect.Effect<Samples> = Effect.fnUntraced(function* (services) {
+  const inputs = (yield* Effect.forEach(services, drawInputs)).flat()
+  const states = services.map((service) => compile(service)).map(({ initial, state }) => state.encode(initial))
+  return {
+    inputs,
+    bounds: services.flatMap(boundsOf),
+    known: leavesOf([...states, ...new Set(inputs.map(({ provided = null }) => provided))]).filter(isSmall),
+    dice: new Dice(yield* Random.withSeed(Effect.service(Random.Random), yield* Random.nextInt)),
   }
+})
 
-  /** Each value of the call stays, or comes from a field of the same name, an answer or a caller. */
-  next(): Input {
-    const input = this.#pick(this.inputs)
-    if (input === undefined) throw new Error("the service has no procedure to call")
-    const payload = mapLeaves(input.call.payload, (drawn, field) => {
-      const source = this.#pick([[drawn], this.#ofFields.get(field), this.#ofAnswers, ...this.#ofCallers]) ?? [drawn]
-      return this.#pick(source.filter((leaf) => typeof leaf === typeof drawn)) ?? drawn
-    })
-    return Exit.isSuccess(input.procedure.payload.decode(payload))
-      ? { ...input, call: { ...input.call, payload } }
-      : input
-  }
+// ---------------------------------------------------------------------------------------------------------------------
+// Chooses calls that meet on the same few rows. Each caller has its own values and its own mix of procedures, since one
+// procedure may undo what a bug in another needs (Groce et al., "Swarm testing", ISSTA 2012).
 
-  learn({ call, procedure: { isReadOnly } }: Input, exit: messages.Exit): void {
-    if (exit._tag !== "Success") return
-    const answered = leavesOf(exit.value).filter(([leaf]) => isSmall(leaf))
-    for (const [leaf, field] of [...isReadOnly ? [] : leavesOf(call.payload), ...answered]) {
-      this.#ofFields.set(field, [...this.#ofFields.get(field) ?? [], leaf].slice(-remembered))
+/** A call that has been answered. No Schema can draw an id that the service chose, or the amount that is left. */
+interface Exchange extends Pick<Input, "provided" | "service"> {
+  readonly asked: Leaves
+  readonly answered: Leaves
+}
+
+/** How many exchanges a caller remembers, and how many values it tries for a field before it keeps the drawn one. */
+const [remembered, maxTries] = [8, 3]
+
+/** The leaves that could stand in the place of this one: those of its type, and of its field if that is given. */
+const like = (leaves: Leaves, drawn: Leaf, field?: string): ReadonlyArray<Leaf> =>
+  leaves.filter(([leaf, own]) => typeof leaf === typeof drawn && own === (field ?? own)).map(([leaf]) => leaf)
+
+/** Chooses one call after another, and learns from their answers. */
+export class RandomCaller {
+  readonly samples: Samples
+  /** The inputs of each procedure, as often as its weight says. */
+  readonly #mix: ReadonlyArray<ReadonlyArray<Input>>
+  /** How many values a field has. */
+  readonly #width: number
+  /** How likely a value is new, a call follows up on an earlier one, and a field takes the string of another. */
+  readonly #likelihoods: { readonly fresh: number; readonly followUp: number; readonly shared: number }
+  readonly #values: Array<Leaves[number]> = []
+  #exchanges: ReadonlyArray<Exchange> = []
+
+  constructor(samples: Samples, procedures: "all" | "some") {
+    const { dice, inputs } = this.samples = samples
+    const all = [...Map.groupBy(inputs, ({ procedure }) => procedure).values()]
+    const kept = procedures === "all" ? all.length : 2 + dice.below(all.length)
+    this.#mix = dice.shuffled(all).slice(0, kept).flatMap((own) =>
+      Array.from({ length: dice.oneOf(1, 1, 3) }, () => own)
+    )
+    this.#width = dice.oneOf(1, 2, 2, 3, 5)
+    this.#likelihoods = {
+      fresh: procedures === "all" ? dice.oneOf(0.1, 0.3) : dice.oneOf(0, 0, 0.1, 0.5),
+      followUp: dice.oneOf(0.3, 0.5, 0.8),
+      shared: dice.oneOf(0.2, 0.9),
     }
-    if (!isReadOnly) this.#ofAnswers = [...this.#ofAnswers, ...answered.map(([leaf]) => leaf)].slice(-remembered)
   }
 
-  #pick<A>(all: ReadonlyArray<A>): A | undefined {
-    return all[Math.floor(this.random.nextDoubleUnsafe() * all.length)]
+  /** Fills an input with this caller's values, as far as its Schema allows. */
+  next(input: Input | undefined = this.#pickFrom(...this.#mix)): Input {
+    invariant(input !== undefined, "the service has no procedure to call")
+    const { call, procedure, service } = input
+    const { dice } = this.samples
+    const earlier = dice.isDrawn(this.#likelihoods.followUp) ? this.#pickFrom(this.#exchanges) : undefined
+    let { payload } = call
+    for (const [place, [drawn, field]] of leavesOf(payload).entries()) {
+      for (let tries = dice.isDrawn(this.#likelihoods.fresh) ? 0 : maxTries; tries > 0; tries--) {
+        const value = (earlier && this.#takenFrom(earlier, drawn, field)) ?? this.#usual(drawn, field)
+        let index = 0
+        const changed = mapLeaves(payload, (leaf) => index++ === place ? value : leaf)
+        if (Exit.isFailure(procedure.payload.decode(changed))) continue
+        if (like(this.#values, drawn, field).length < this.#width) this.#values.push([value, field])
+        payload = changed
+        break
+      }
+    }
+    const sameCaller = earlier?.service === service && dice.isDrawn(0.8) ? earlier.provided : undefined
+    return { ...input, call: { ...call, payload }, provided: input.provided && (sameCaller ?? input.provided) }
+  }
+
+  learn({ call, procedure, provided, service }: Input, exit: messages.Exit): void {
+    if (exit._tag === "Died") return
+    // Reads and refusals are many, and must not push out the call that made a row.
+    if ((exit._tag === "Failure" || procedure.isReadOnly) && this.samples.dice.isDrawn(0.7)) return
+    const answered = leavesOf(exit._tag === "Success" ? exit.value : exit.error).filter(isSmall)
+    const exchange = { service, provided, asked: leavesOf(call.payload), answered }
+    this.#exchanges = [...this.#exchanges, exchange].slice(-remembered)
+  }
+
+  /** Mostly a value of the same field. A number may be off by one. */
+  #takenFrom({ answered, asked }: Exchange, drawn: Leaf, field: string): Leaf | undefined {
+    const { dice } = this.samples
+    const [named, other] = [like([...asked, ...answered], drawn, field), like(answered, drawn)]
+    const value = this.#pickFrom(
+      named,
+      named,
+      named,
+      other,
+      dice.isDrawn(0.3) ? like(asked.filter(isSmall), drawn) : [],
+    )
+    return typeof value === "number" && dice.isDrawn(0.15) ? value + dice.oneOf(-1, 1) : value
+  }
+
+  /** One of the few values of a field, or a candidate while it has too few. */
+  #usual(drawn: Leaf, field: string): Leaf {
+    const { bounds, dice, known } = this.samples
+    const own = like(this.#values, drawn, field)[dice.below(this.#width)]
+    if (own !== undefined) return own
+    const named = [known, known, bounds].map((leaves) => like(leaves, drawn, field))
+    if (typeof drawn === "number") return this.#pickFrom(...named, [drawn], [1, 2], [-1, 0, 1, 2, 3]) ?? drawn
+    const ofOthers = like(this.#values.filter(([, other]) => other !== field), drawn)
+    const isShared = ofOthers.length > 0 && dice.isDrawn(this.#likelihoods.shared)
+    return this.#pickFrom(...named, like(known, drawn), isShared ? ofOthers : [drawn]) ?? drawn
+  }
+
+  /** Picks a list that is not empty, and then one of its elements. */
+  #pickFrom<A>(...lists: ReadonlyArray<ReadonlyArray<A>>): A | undefined {
+    const { dice } = this.samples
+    const filled = lists.filter(({ length }) => length > 0)
+    const list = filled[dice.below(filled.length)]
+    return list?.[dice.below(list.length)]
   }
 }
 
@@ -177,6 +282,7 @@ export const randomCalls = (caller: RandomCaller): Workload => {
     caller.learn(input, exit)
   })
   const act = Effect.suspend(() => ask(caller.next()))
-  const readAll = Effect.forEach(caller.inputs.filter(({ procedure }) => procedure.isReadOnly), ask)
+  const reads = caller.samples.inputs.filter(({ procedure }, index) => procedure.isReadOnly && index % 4 === 0)
+  const readAll = Effect.forEach(reads, (read) => ask(caller.next(read)))
   return { act: () => act, look: () => Effect.andThen(act, readAll), verdict: () => [] }
 }

@@ -23,7 +23,7 @@ import type * as ReplicatedService from "../../../replicated/ReplicatedService.t
 import { readyMade } from "../../../serve/services.ts"
 import * as SimulatedKeys from "../../cluster/keys.ts"
 import * as Site from "../../cluster/Site.ts"
-import { awaitBusy, calm, oneOf } from "../chance.ts"
+import { awaitBusy, calm, IsSmallDay, oneOf } from "../chance.ts"
 import { ignoringUndeclared, logFaultSituations, nodeSituations, reachable, serviceClaims } from "../claims.ts"
 import { withAttackers } from "../log/Attacker.ts"
 import { LogChecker } from "../log/Checker.ts"
@@ -44,7 +44,7 @@ import { checkApprovals } from "./approvals.ts"
 import { Audit } from "./audit/Audit.ts"
 import { Calls } from "./audit/Calls.ts"
 import { Journal, writingTo } from "./audit/Journal.ts"
-import { drawInputs, RandomCaller, randomCalls, type SampleOptions } from "./randomCalls.ts"
+import { drawSamples, RandomCaller, randomCalls, type Samples } from "./randomCalls.ts"
 import { ProgramUnderTest, type Suite, suiteOf } from "./Suite.ts"
 import { Clients, type MakeWorkload, type Route, timeoutMs, type Workload } from "./Workload.ts"
 
@@ -57,31 +57,22 @@ interface AuditedWorkload extends Pick<Workload, "act" | "look"> {
   readonly judges: Pick<Trial, "judged" | "told" | "verdict">
 }
 
-/** Clients have few payloads, so that their calls meet on the same objects. The calls without a cluster are many more. */
-const [ofClients, ofMachine] = [{ count: 6, size: 2 }, { count: 24, size: 4 }]
-
-/** A caller has random numbers of its own, so that the faults of the day do not change them. */
-const drawCaller = Effect.fnUntraced(function* ({ called }: Suite, sampling: SampleOptions) {
-  const inputs = yield* Effect.forEach(called, (service) => drawInputs(service, sampling))
-  return new RandomCaller(inputs.flat(), yield* Random.withSeed(Effect.service(Random.Random), yield* Random.nextInt))
-})
-
-const workloadOf = (suite: Suite, stage: Stage): Effect.Effect<readonly [Workload, RandomCaller | undefined]> =>
+const workloadOf = (suite: Suite, stage: Stage): Effect.Effect<readonly [Workload, Samples | undefined]> =>
   suite.workload === undefined
     ? Effect.zipWith(
-      drawCaller(suite, ofClients),
-      drawCaller(suite, ofMachine),
-      (clients, alone) => [randomCalls(clients), alone],
+      drawSamples(suite.called),
+      drawSamples(suite.called),
+      (clients, alone) => [randomCalls(new RandomCaller(clients, "all")), alone],
     )
     : Effect.succeed([suite.workload(stage), undefined])
 
 /** Begins a day. */
 const startAudited: (suite: Suite, stage: Stage) => Effect.Effect<AuditedWorkload> = Effect.fnUntraced(
   function* (suite, stage) {
-    const [{ act, look, told, verdict }, caller] = yield* workloadOf(suite, stage)
+    const [{ act, look, told, verdict }, samples] = yield* workloadOf(suite, stage)
     // The journal knows the services only once a node has started.
     let made: Audit | undefined
-    const makeAudit = (): Audit => new Audit({ suite, journal, calls, caller }, stage)
+    const makeAudit = (): Audit => new Audit({ suite, journal, calls, samples }, stage)
     const audit = () => made ??= makeAudit()
     // A defect may end the day, so its audit cannot wait.
     const explain = (where: string): boolean => {
@@ -404,7 +395,12 @@ export const ofService = (
     ...serviceClaims([...nodeSituations, ...logFaultSituations, ...situations]),
     draw: Effect.gen(function* () {
       const [program, base] = [yield* ProgramUnderTest, { protocol: yield* UnderlyingProtocol, tampering, log }]
-      const suite = suiteOf(service, workload, { ...program, invariants: [...program.invariants, ...invariants] })
+      const suite = suiteOf(
+        service,
+        workload,
+        { ...program, invariants: [...program.invariants, ...invariants] },
+        yield* IsSmallDay,
+      )
       const idle = invariants.find((invariant) => !suite.invariants.includes(invariant))
       if (idle !== undefined) {
         return yield* Effect.die(

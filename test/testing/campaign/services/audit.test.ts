@@ -312,3 +312,20 @@ it.effect("a defect in a primary key, or in the answer of a full node, fails the
     expect((yield* dayOf({ ...Till, rpcs })).said).toContain("no key")
     expect((yield* dayOf({ ...Till, whenFull: { Ring: () => assert.fail("no room") } })).said).toContain("no room")
   }))
+
+it.effect("random calls combine a name from the initial state, a bound of a Schema, and a literal", () =>
+  Effect.gen(function* () {
+    const grams = Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 987_654 }))
+    const Scales = ReplicatedService.make("Scales", {
+      rpcs: RpcGroup.make(Rpc.make("Weigh", { payload: { name: Schema.String, grams, pan: Schema.Literal("left") } })),
+      state: Schema.Struct({ name: Schema.String }),
+      initial: { name: "the old scales" },
+      handlers: {
+        *Weigh(state, { grams, name }) {
+          assert.ok(name !== state.name || grams < 987_654, "too heavy")
+          return [state, undefined]
+        },
+      },
+    })
+    expect((yield* dayOf(Scales)).said).toContain("too heavy")
+  }))

@@ -12,11 +12,12 @@ import { timeOf } from "../../../../replicated/machine/Timestamp.ts"
 import { isWaiting } from "../../../../replicated/machine/transactions/Scheduler.ts"
 import { nameOfJob } from "../../../../replicated/machine/transactions/Transactions.ts"
 import type * as messages from "../../../../replicated/wire/messages.ts"
+import type { Dice } from "../../../faults/Dice.ts"
 import { drop } from "../../../faults/drop.ts"
 import { localeUsedBy } from "../../../simulation/RealWorldTraps.ts"
 import type { ClientOperations, Stage } from "../../Subject.ts"
 import type { Judged } from "../../Verdict.ts"
-import { type Leaf, leavesOf, mapLeaves, mayBeRefusal, type RandomCaller } from "../randomCalls.ts"
+import { type Leaf, leavesOf, mapLeaves, mayBeRefusal, RandomCaller, type Samples } from "../randomCalls.ts"
 import type { Suite } from "../Suite.ts"
 import { type Calls, type ClientCall, type HandlerAnswer, isSame, matchCalls, matchReads } from "./Calls.ts"
 import {
@@ -39,8 +40,8 @@ import { checkOf, commits, dueWorkOf, type Program, Replay, requestOf, successOf
 // Tests services on one state machine, without a cluster. That is quick enough for long chains of calls, and it can skip
 // the time until a deadline.
 
-/** How many calls to make on each day. */
-const calls = 500
+/** How many calls make a long run, which uses all procedures, and a short one. */
+const [longRun, shortRun] = [500, 30]
 
 /** How many deadlines to reach after the last call, and how far ahead one may be. */
 const [maxDeadlines, horizonMs] = [100, 366 * 86_400_000]
@@ -60,14 +61,21 @@ const reachDeadlines = (replay: Replay, last: Batch): void => {
   }
 }
 
-/** Makes random calls until one fails, and returns how many. Now and then it waits for the next deadline. */
-const callAtRandom = (replay: Replay, last: Batch, caller: RandomCaller): number => {
-  const { random } = caller
+/** The time after a long wait. That ends around the next deadline at the latest. */
+const afterWait = (replay: Replay, dice: Dice): number => {
+  const [nextMs, laterMs] = [dueMs(replay), replay.nowMs + dice.spread(1000, 7 * 86_400_000)]
+  if (nextMs === undefined) return laterMs
+  return Math.max(replay.nowMs, dice.oneOf(nextMs, nextMs, nextMs - 1, nextMs + 1000, Math.min(nextMs, laterMs)))
+}
+
+/** Makes random calls until one fails, and returns how many. Each run has its own pace. */
+const callAtRandom = (replay: Replay, last: Batch, caller: RandomCaller, calls: number): number => {
+  const { dice } = caller.samples
+  const [waits, maxPauseMs] = [dice.oneOf(0.01, 0.03, 0.1, 0.3), dice.oneOf(2, 1000, 1000)]
   let request = 0
   while (request < calls && replay.failure === undefined) {
-    const soonMs = replay.nowMs + Math.floor(random.nextDoubleUnsafe() ** 4 * 1000)
-    const nowMs = random.nextDoubleUnsafe() < 0.03 ? dueMs(replay) ?? soonMs : soonMs
-    const batch = { ...last, nowMs, seed: random.nextIntUnsafe() }
+    const nowMs = dice.isDrawn(waits) ? afterWait(replay, dice) : replay.nowMs + dice.spread(1, maxPauseMs) - 1
+    const batch = { ...last, nowMs, seed: dice.below(Number.MAX_SAFE_INTEGER) }
     const input = caller.next()
     const exit = replay.perform(batch, withoutSession(input.call, input.provided, request++))
     if (exit === undefined) throw new Error("a call has met a lock, although there are no transactions")
@@ -151,8 +159,8 @@ export interface Evidence {
   readonly suite: Suite
   readonly journal: Journal
   readonly calls: Calls
-  /** Chooses further calls for a machine without a cluster; `undefined` if the suite has a workload. */
-  readonly caller: RandomCaller | undefined
+  /** Further calls for a machine without a cluster; `undefined` if the suite has a workload. */
+  readonly samples: Samples | undefined
 }
 
 const exitOf = (answer: Answer | undefined): messages.Exit | undefined =>
@@ -224,7 +232,7 @@ export class Audit {
 
   /** What the audit has judged, and how often. */
   get judged(): Judged {
-    const { caller, calls, suite: { called, invariants } } = this.#evidence
+    const { calls, samples, suite: { called, invariants } } = this.#evidence
     const services = this.#program.services.filter(({ name }) => called.some((service) => service.name === name))
     const expected = [
       ...invariants.map(checkOf),
@@ -238,7 +246,7 @@ export class Audit {
     return {
       "an answer to a client, against the log and the handlers": this.#heard,
       ...this.#locale && { [`other locales: ${this.#locale.message}. ${harm}`]: 0 },
-      ...caller && { "a further call without a cluster": this.#madeAlone },
+      ...samples && { "a further call without a cluster": this.#madeAlone },
       ...Object.fromEntries(expected.map((what) => [what, this.#counts.get(what) ?? 0])),
       ...Object.fromEntries(this.#guarded.values().map((name) => [`an answer of ${name} after its middleware`, 0])),
       ...Object.fromEntries(
@@ -331,14 +339,16 @@ export class Audit {
 
   /** A day is shorter than most deadlines. The further calls start anew, so that they do not depend on its faults. */
   #goOnAlone(): void {
-    const { caller, journal } = this.#evidence
+    const { journal, samples, suite } = this.#evidence
     const last = journal.log.at(-1)?.batch
     if (last === undefined) return
     reachDeadlines(this.#replay, last)
     let { failure } = this.#replay
-    if (failure === undefined && caller !== undefined) {
+    for (let run = 0; run <= suite.shortRuns && failure === undefined && samples !== undefined; run++) {
+      const isLong = run === suite.shortRuns
       const replay = new Replay({ ...this.#program, limits: this.#replay.limits }, this.#counts)
-      this.#madeAlone = callAtRandom(replay, last, caller)
+      const caller = new RandomCaller(samples, isLong ? "all" : "some")
+      this.#madeAlone += callAtRandom(replay, last, caller, isLong ? longRun : shortRun)
       reachDeadlines(replay, last)
       failure = replay.failure
     }
