@@ -6,6 +6,7 @@
 import { availableParallelism } from "node:os"
 import { Effect, Option, Schema, Stdio } from "effect"
 import { counted } from "../internal/counted.ts"
+import { invariant } from "../internal/invariant.ts"
 import * as Claims from "../protocols/Claims.ts"
 import {
   Campaign,
@@ -23,6 +24,7 @@ import { endOf, isIdle, Schedule } from "../testing/faults/Schedule.ts"
 import { Extensions } from "./Extensions.ts"
 import { print, printNotice, type ProgressReporter, progressReporter, showProgress } from "./output.ts"
 import { write } from "./pipes.ts"
+import { isSandboxed, undisturbed, withSandbox, workers } from "./sandbox.ts"
 import * as Self from "./self.ts"
 import { named, type Names, problemWithInvariants, Subjects } from "./subjects.ts"
 
@@ -111,12 +113,18 @@ const seedsOf = Effect.fnUntraced(
   },
 )
 
-/** Simulates a day again, and writes its trace. */
-const traced = Effect.fnUntraced(function* (file: string, plan: Plan.Plan) {
-  const [verdict, trace] = yield* Finding.trace(plan)
-  yield* write(file, trace)
-  return verdict
-})
+/** Simulates one day, and writes its trace if there is a file for it. */
+const simulateDay = Effect.fnUntraced(function* (plan: Plan.Plan, file?: string) {
+  const { durationMs, schedule, seed, small = false, subject } = plan
+  const { liarCount: liars, name, nodeCount: nodes } = subject
+  const sizes = { ...nodes !== undefined && { nodes }, ...liars !== undefined && { liars } }
+  const task = { ...sizes, subject: name, seed, small, durationMs, schedule, traces: file !== undefined }
+  const pool = yield* withSandbox(WorkerPool.alone([subject]), [subject])
+  const { trace, ...verdict } = yield* pool.live(task)
+  if (file === undefined) return verdict
+  invariant(trace !== undefined, "a worker has left out the trace")
+  return yield* Effect.as(write(file, trace), verdict)
+}, Effect.scoped)
 
 /** The command that draws a trace. */
 const picture = (file: string) => Finding.shell([...Self.typed(), "trace", file])
@@ -176,7 +184,7 @@ const report = Effect.fnUntraced(
     const file = Option.getOrElse(trace, () => `${failed.subject}-${failed.seed}.trace.json`)
     const plan = yield* Plan.plan(subject, verdict.seed, verdict)
     // Report the failure even if its trace cannot be written.
-    const traceProblem = yield* Effect.matchEffect(traced(file, plan), {
+    const traceProblem = yield* Effect.matchEffect(simulateDay(plan, file), {
       onSuccess: () => Effect.undefined,
       onFailure: ({ message }) => Effect.succeed(message),
     })
@@ -209,10 +217,9 @@ const report = Effect.fnUntraced(
 /** Simulates the days of a campaign on all cores, and returns whether all of them passed. */
 export const campaign = Effect.fnUntraced(function* (options: CampaignOptions) {
   const subjects = yield* chosen(options)
-  const { args, command } = Self.command()
-  const workers = yield* WorkerPool.processes(availableParallelism(), { command, args: [...args, Self.workerName] })
+  const all = yield* withSandbox(yield* workers(availableParallelism()), subjects)
   const stdio = yield* Effect.context<Stdio.Stdio>()
-  const pool = WorkerPool.withDeadline(workers, (notice) => Effect.provideContext(printNotice(notice), stdio))
+  const pool = WorkerPool.withDeadline(all, (notice) => Effect.provideContext(printNotice(notice), stdio))
   const seeds = yield* seedsOf(options, subjects)
   const lived = Campaign.run(
     { ...options, subjects, seeds, isGuided: seeds === Infinity },
@@ -259,16 +266,14 @@ const wordsOf = (verdict: Verdict.Verdict, picture: Option.Option<string>, isGiv
   ].join("\n")
 }
 
-/** Simulates one day of each subject in this process, with a trace on request. Returns whether all of them passed. */
+/** Simulates one day of each subject, with a trace on request. Returns whether all of them passed. */
 export const day = Effect.fnUntraced(function* (options: DayOptions) {
   const { durationMs, schedule, seed, small = false, trace } = options
   const given = { durationMs, small, ...Option.isSome(schedule) && { schedule: schedule.value } }
   let hasPassed = true
   for (const subject of yield* chosen(options)) {
     const plan = yield* Plan.plan(subject, seed, given)
-    const verdict = Option.isSome(trace)
-      ? yield* traced(trace.value, plan)
-      : yield* WorkerPool.alone([subject]).live({ ...given, subject: subject.name, seed })
+    const verdict = yield* simulateDay(plan, Option.getOrUndefined(trace))
     hasPassed &&= Verdict.isPassed(verdict)
     yield* print(
       verdict,
@@ -282,5 +287,6 @@ export const day = Effect.fnUntraced(function* (options: DayOptions) {
 /** Simulates the days that another process asks for. */
 export const worker = Effect.gen(function* () {
   const { stdin } = yield* Stdio.Stdio
-  yield* WorkerPool.serve(yield* Subjects, stdin)
+  const serve = WorkerPool.serve(yield* Subjects, stdin)
+  yield* isSandboxed() ? undisturbed(serve) : serve
 })

@@ -30,6 +30,7 @@ import {
 import { ProgramUnderTest } from "../testing/campaign/services/Suite.ts"
 import { Extensions } from "./Extensions.ts"
 import { Protocols } from "./protocols.ts"
+import { isSandboxed } from "./sandbox.ts"
 
 /** The protocol on which a service runs unless another is chosen. */
 const [usual] = inEveryNode
@@ -76,7 +77,7 @@ export const Choice: Effect.Effect<Choice> = Effect.gen(function* () {
     protocols: ownProtocols = [],
     routes,
     services,
-    singletons = {},
+    singletons,
     subjects: own,
   } = yield* Extensions
   const protocols = yield* Protocols
@@ -100,13 +101,11 @@ export const Choice: Effect.Effect<Choice> = Effect.gen(function* () {
     ...[...own, ...ofServices, ...readyMade].flatMap((service) => onEach(service, protocols)),
     ...protocols.flatMap((protocol) => protocol.kind === "log" ? [ofTwins(protocol)] : []),
   ]
-  const application = [
-    ...Object.keys(singletons).map((name) => `the singleton "${name}"`),
-    ...(routes ?? openRoutes) === undefined ? [] : ["the program's routes"],
-  ]
+  const application = { singletons, routes, openRoutes }
+  const obstacle = isSandboxed() ? undefined : "such code runs only in a sandbox of Deno"
   const surround = (subject: Subject): Subject => ({
     ...subject,
-    draw: Effect.provideService(subject.draw, ProgramUnderTest, { services, invariants, application }),
+    draw: Effect.provideService(subject.draw, ProgramUnderTest, { services, invariants, application, obstacle }),
   })
   return { usual: distinct(usual).map(surround), all: distinct([...usual, ...others]).map(surround) }
 })

@@ -182,7 +182,8 @@ const platform = Layer.mergeAll(HttpPlatform.layer, NodePath.layer, Etag.layerWe
   Layer.provideMerge(NodeFileSystem.layer),
 )
 
-interface Address {
+/** Where a route answers. */
+export interface Address {
   readonly method: string
   readonly path: string
 }
@@ -213,8 +214,8 @@ const RemoteAddress = Context.Reference<Option.Option<string>>("@synod/synod/ser
   defaultValue: Option.none,
 })
 
-/** Builds routes. Returns their handler and their addresses. */
-const buildRoutes = Effect.fnUntraced(function* (routes: Routes) {
+/** Builds routes. Returns their addresses and their handler, which runs `routed` with `services`. */
+export const buildRoutes = Effect.fnUntraced(function* (routes: Routes) {
   const addresses: Array<Address> = []
   const router = yield* HttpRouter.make
   const services = Context.merge(yield* Effect.context<ReplicatedClient>(), yield* Layer.build(platform))
@@ -233,7 +234,7 @@ const buildRoutes = Effect.fnUntraced(function* (routes: Routes) {
   const handle = HttpEffect.toWebHandlerWith<never, HttpRouter.GlobalProvided>(all)(answer)
   const handler: OwnRoute["handler"] = (request, address) =>
     handle(request, Context.make(RemoteAddress, Option.fromUndefinedOr(address)))
-  return { addresses, handler }
+  return { addresses, handler, routed, services: all }
 })
 
 const withoutSlash = (path: string): string => path.replace(/^\//, "")

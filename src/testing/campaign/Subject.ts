@@ -8,6 +8,9 @@ import type { Forms } from "../../internal/options.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { NetworkService } from "../../network/Network.ts"
 import type { Protocol } from "../../protocols/Protocol.ts"
+import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import type { Invariant } from "../../replicated/Invariant.ts"
+import type * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import type { StorageService } from "../../storage/Storage.ts"
 import type { Trace } from "../../trace/mod.ts"
 import type * as Draw from "../faults/Draw.ts"
@@ -32,6 +35,12 @@ export interface Subject {
   readonly takesProtocol?: boolean
   /** Whether only the leader may run its handlers, which rules out a protocol that bears lies. Default: false. */
   readonly needsWriteSets?: boolean
+  /** What `ofService` has made it from. */
+  readonly tested?: {
+    readonly service: ReplicatedService.Any
+    readonly invariants: ReadonlyArray<Invariant>
+    readonly workload: ((stage: Stage) => Workload) | undefined
+  }
   /** Draws the sizes, settings and load of a day. */
   readonly draw: Effect.Effect<Setup>
   /** The number of nodes on every day, if `withNodeCount` has fixed it. */
@@ -85,6 +94,18 @@ export interface Stage {
   readonly violated: (violation: string, kind?: Violation["kind"], atMs?: number) => void
   /** Reports that a bound on cost is exceeded. Without it, report that as a violation of liveness. */
   readonly exceeded?: (bound: string) => void
+}
+
+/** The behaviour of clients. */
+export interface Workload {
+  /** One operation of a client, which repeats it. Fails if it gets no answer, or not the one that it needs. */
+  readonly act: (client: string) => Effect.Effect<unknown, unknown, ReplicatedClient | Scope.Scope>
+  /** Called after all nodes have restarted. Reads everything that must still be there, and fails without an answer. */
+  readonly look: (client: string) => Effect.Effect<unknown, unknown, ReplicatedClient | Scope.Scope>
+  /** The violations in everything that clients observed. */
+  readonly verdict: () => ReadonlyArray<string>
+  /** The operations of clients, if they can be drawn. */
+  readonly told?: () => ClientOperations
 }
 
 /** A running subject. */

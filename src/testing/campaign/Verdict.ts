@@ -51,6 +51,8 @@ export const Verdict = Schema.Struct({
   digest: Schema.Int,
   /** If they were asked for: the signature of each abstract state, and how many milliseconds of faults led to it. */
   states: Schema.optionalKey(Schema.Array(Schema.Tuple([Schema.Int, Schema.Finite]))),
+  /** If it was asked for: the text of the day's trace. */
+  trace: Schema.optionalKey(Schema.String),
 })
 export type Verdict = typeof Verdict.Type
 

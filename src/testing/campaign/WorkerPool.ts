@@ -7,6 +7,7 @@ import { Console, Effect, Exit, Queue, Schema, type Scope, Stream } from "effect
 import * as Process from "../../internal/Process.ts"
 import { Schedule } from "../faults/Schedule.ts"
 import { live } from "./Day.ts"
+import * as Finding from "./Finding.ts"
 import { plan } from "./Plan.ts"
 import { withLiars, withNodeCount, type WrongLiars, type WrongNodeCount } from "./sizes.ts"
 import type { Subject } from "./Subject.ts"
@@ -29,6 +30,8 @@ export const Task = Schema.Struct({
   variation: Schema.optionalKey(Schema.Struct({ number: Schema.Int, fromMs: Schema.Finite })),
   /** As in `Day.Options`. */
   observes: Schema.optionalKey(Schema.Boolean),
+  /** Whether the verdict includes the trace. */
+  traces: Schema.optionalKey(Schema.Boolean),
 })
 export type Task = typeof Task.Type
 
@@ -85,9 +88,11 @@ export const alone = (subjects: ReadonlyArray<Subject>): WorkerPool => ({
   live: Effect.fnUntraced(function* ({ liars, nodes, seed, subject: name, ...options }) {
     const found = yield* find(subjects, name)
     const sized = nodes === undefined || nodes === found.nodeCount ? found : yield* withNodeCount(found, nodes)
-    const subject = liars === undefined ? sized : yield* withLiars(sized, liars)
-    const { verdict } = yield* Effect.orDie(live(yield* plan(subject, seed, options), options))
-    return verdict
+    const subject = liars === undefined || liars === sized.liarCount ? sized : yield* withLiars(sized, liars)
+    const planned = yield* plan(subject, seed, options)
+    if (!options.traces) return (yield* Effect.orDie(live(planned, options))).verdict
+    const [verdict, trace] = yield* Finding.trace(planned)
+    return { ...verdict, trace }
   }),
 })
 

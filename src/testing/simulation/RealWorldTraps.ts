@@ -7,6 +7,7 @@
  *
  * @module
  */
+import { Context } from "effect"
 import { RealWorld } from "./SimulationError.ts"
 
 const useClock = "read the time from Effect's Clock or DateTime.now"
@@ -232,13 +233,28 @@ export const localeUsedBy = (body: () => void): RealWorld | undefined => {
   }
 }
 
+/** Hears when a fiber uses the real world. Default: nothing does, and such a use ends the run. */
+export const OnRealWorld: Context.Reference<TrapListener["caught"] | undefined> = Context.Reference<
+  TrapListener["caught"] | undefined
+>(
+  "synod/simulation/OnRealWorld",
+  { defaultValue: () => undefined },
+)
+
+let runningWorlds = 0
+
+/** False in a callback from the real world, since those come between the steps of a simulated one. */
+export const areTrapsSet = (): boolean => runningWorlds > 0
+
 /** Runs `body`, which must be synchronous, with the traps set. Removes them however it ends. */
 export const withTraps = <A>(listener: TrapListener, body: () => A): A => {
   const traps = new Traps(listener)
   try {
+    runningWorlds++
     traps.set()
     return body()
   } finally {
+    runningWorlds--
     traps.unset()
   }
 }

@@ -5,13 +5,13 @@
  * @module
  */
 import { setImmediate } from "node:timers"
-import { Cause, Clock, Context, Duration, Effect, Exit, type Fiber, Option, Scheduler, type Scope } from "effect"
+import { Cause, Clock, Context, Duration, Effect, Exit, Fiber, Option, Scheduler, type Scope } from "effect"
 import type { TestClock } from "effect/testing"
 import { Timers } from "../../internal/time/Timers.ts"
 import { Recorder } from "../../model/Trace.ts"
 import { withoutAsyncContext } from "../../runtime/AsyncContext.ts"
 import { Events } from "./Events.ts"
-import { withTraps } from "./RealWorldTraps.ts"
+import { OnRealWorld, withTraps } from "./RealWorldTraps.ts"
 import { type RealWorld, type SimulationError, Stalled } from "./SimulationError.ts"
 import * as VirtualClock from "./VirtualClock.ts"
 import { type Settings, type TraceEntry, World } from "./World.ts"
@@ -74,7 +74,9 @@ export class Run<A, E> {
   /** Makes up to this many steps, synchronously. Returns the report once the run has ended. */
   advance(steps: number): Report<A, E> | undefined {
     const world = this.#world
-    const listener = { caught: (use: RealWorld) => this.#endBy(use), identity: () => world.identity() }
+    const end = (use: RealWorld) => this.#endBy(use)
+    const caught = (use: RealWorld) => (Fiber.getCurrent()?.getRef(OnRealWorld) ?? end)(use)
+    const listener = { caught, identity: () => world.identity() }
     return withoutAsyncContext(() => withTraps(listener, () => this.#proceed(steps)))
   }
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Context, Effect, Layer, Schema } from "effect"
+import { Context, Effect, Layer, PrimaryKey, Schema } from "effect"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import type { Procedure } from "../../../replicated/client/calls.ts"
 import type { Invariant } from "../../../replicated/Invariant.ts"
@@ -11,7 +11,8 @@ import { propsOf } from "../../../replicated/machine/annotations.ts"
 import { compile } from "../../../replicated/machine/Procedure.ts"
 import { Values } from "../../../replicated/machine/Provided.ts"
 import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
-import { readyMade, type Services } from "../../../serve/services.ts"
+import type { Application } from "../../../serve/Application.ts"
+import { including, readyMade, type Services } from "../../../serve/services.ts"
 import type { MakeWorkload } from "./Workload.ts"
 
 /** Middleware would deny all random calls, so they bypass it. This header holds what the middleware would provide. */
@@ -23,6 +24,13 @@ const middlewareOf = ({ rpcs, watchMiddleware = [] }: ReplicatedService.Any): Re
   const all = [...rpcs.requests.values().flatMap((rpc) => propsOf(rpc).middlewares), ...watchMiddleware]
   return [...new Set(all.map(({ key }) => key))]
 }
+
+/** Whether the entries of a service name their callers, or have primary keys. */
+export const needsCallers = (service: ReplicatedService.Any): boolean =>
+  middlewareOf(service).length > 0 ||
+  service.rpcs.requests.values().some((rpc) =>
+    PrimaryKey.isPrimaryKey(Reflect.get(propsOf(rpc).payloadSchema, "prototype"))
+  )
 
 /** The same service with a stand-in for each of its middleware. */
 const bypassed = (service: ReplicatedService.Any): ReplicatedService.Any => {
@@ -47,17 +55,27 @@ export const providing = (call: Procedure, values: Values | undefined): Procedur
 export interface ProgramUnderTest {
   readonly services: Services
   readonly invariants: ReadonlyArray<Invariant>
-  /** Its singletons and routes, in words. Simulated nodes do not run them. */
-  readonly application: ReadonlyArray<string>
+  readonly application: Application
+  /** Why its singletons and routes cannot run here; `undefined` if they can. */
+  readonly obstacle?: string | undefined
 }
 
 /** Those of the subject that is being drawn. Default: none. */
 export const ProgramUnderTest: Context.Reference<ProgramUnderTest> = Context.Reference(
   "@synod/synod/testing/ProgramUnderTest",
   {
-    defaultValue: (): ProgramUnderTest => ({ services: [], invariants: [], application: [] }),
+    defaultValue: (): ProgramUnderTest => ({ services: [], invariants: [], application: {} }),
   },
 )
+
+/** The parts of an application, as the report names them. */
+export const routesInWords = "the program's routes"
+export const singletonInWords = (name: string): string => `the singleton "${name}"`
+export const callFrom = (part: string): string => `a call from ${part}`
+export const partsOf = ({ openRoutes, routes, singletons = {} }: Application): ReadonlyArray<string> => [
+  ...Object.keys(singletons).map(singletonInWords),
+  ...(routes ?? openRoutes) === undefined ? [] : [routesInWords],
+]
 
 /** The services of a day, and what their clients do. */
 export interface Suite {
@@ -68,9 +86,13 @@ export interface Suite {
   readonly invariants: ReadonlyArray<Invariant>
   /** `undefined` for random calls. */
   readonly workload: MakeWorkload | undefined
+  /** The singletons and routes that the nodes may run. */
+  readonly application: Application
+  /** Those may call any service of a deployed node, so the nodes then run these. */
+  readonly deployed: Services
   /** How many short runs of random calls follow the day, each on a new machine without a cluster. */
   readonly shortRuns: number
-  /** The parts of the program that the days leave out. */
+  /** The parts of the program that are not judged, unless the day says otherwise. */
   readonly omitted: ReadonlyArray<string>
 }
 
@@ -96,16 +118,20 @@ export const suiteOf = (
   }
   const services = [...byName.values()]
   const isOwn = program.services.some(({ name }) => name === subject.name)
-  const application = isOwn ? program.application : []
+  const application = isOwn ? program.application : {}
+  const obstacle = workload === undefined ? program.obstacle : "a workload does not expect other callers"
+  const deployed = [...services, ...including(program.services).filter(({ name }) => !byName.has(name))]
   const skipped = new Set(workload === undefined ? services.flatMap(middlewareOf) : [])
   return {
     services: workload === undefined ? services.map(bypassed) : services,
     called: services.filter((service) => service === subject || !readyMade.includes(service)),
     invariants: [...invariants],
     workload,
+    application: obstacle === undefined ? application : {},
+    deployed: workload === undefined ? deployed.map(bypassed) : deployed,
     shortRuns: isSmallDay ? 60 : 10,
     omitted: [
-      ...application.map((part) => `${part}, which only a test cluster runs`),
+      ...partsOf(application).map((part) => obstacle === undefined ? callFrom(part) : `${part}, because ${obstacle}`),
       ...skipped.values().map((key) =>
         `the middleware "${key}": random calls bypass it, with random values for what it provides`
       ),

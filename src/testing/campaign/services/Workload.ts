@@ -9,19 +9,9 @@ import { make, ReplicatedClient } from "../../../replicated/client/ReplicatedCli
 import type { Transport } from "../../../replicated/client/Transport.ts"
 import type { Request } from "../../../replicated/wire/messages.ts"
 import { format, History, Linearizability, type Model, Recorder } from "../../checking/mod.ts"
-import type { ClientOperations, Stage } from "../Subject.ts"
+import type { ClientOperations, Stage, Workload } from "../Subject.ts"
 
-/** The behaviour of clients. */
-export interface Workload {
-  /** One operation of a client, which repeats it. Fails if it gets no answer, or not the one that it needs. */
-  readonly act: (client: string) => Effect.Effect<unknown, unknown, ReplicatedClient | Scope.Scope>
-  /** Called after all nodes have restarted. Reads everything that must still be there, and fails without an answer. */
-  readonly look: (client: string) => Effect.Effect<unknown, unknown, ReplicatedClient | Scope.Scope>
-  /** The violations in everything that clients observed. */
-  readonly verdict: () => ReadonlyArray<string>
-  /** The operations of clients, if they can be drawn. */
-  readonly told?: () => ClientOperations
-}
+export type { Workload }
 
 /**
  * Makes the workload of a day. The workload reports situations and violations to `stage` as soon as it observes them.

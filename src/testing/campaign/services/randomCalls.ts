@@ -167,6 +167,8 @@ export class RandomCaller {
   readonly #likelihoods: { readonly fresh: number; readonly followUp: number; readonly shared: number }
   readonly #values: Array<Leaves[number]> = []
   #exchanges: ReadonlyArray<Exchange> = []
+  /** The last two writes that returned something, which is often the id of a new row. */
+  #results: ReadonlyArray<Exchange> = []
 
   constructor(samples: Samples, procedures: "all" | "some") {
     const { dice, inputs } = this.samples = samples
@@ -188,7 +190,9 @@ export class RandomCaller {
     invariant(input !== undefined, "the service has no procedure to call")
     const { call, procedure, service } = input
     const { dice } = this.samples
-    const earlier = dice.isDrawn(this.#likelihoods.followUp) ? this.#pickFrom(this.#exchanges) : undefined
+    const earlier = dice.isDrawn(this.#likelihoods.followUp)
+      ? this.#pickFrom(this.#exchanges, this.#results)
+      : undefined
     let { payload } = call
     for (const [place, [drawn, field]] of leavesOf(payload).entries()) {
       for (let tries = dice.isDrawn(this.#likelihoods.fresh) ? 0 : maxTries; tries > 0; tries--) {
@@ -207,11 +211,11 @@ export class RandomCaller {
 
   learn({ call, procedure, provided, service }: Input, exit: messages.Exit): void {
     if (exit._tag === "Died") return
-    // Reads and refusals are many, and must not push out the call that made a row.
-    if ((exit._tag === "Failure" || procedure.isReadOnly) && this.samples.dice.isDrawn(0.7)) return
     const answered = leavesOf(exit._tag === "Success" ? exit.value : exit.error).filter(isSmall)
     const exchange = { service, provided, asked: leavesOf(call.payload), answered }
     this.#exchanges = [...this.#exchanges, exchange].slice(-remembered)
+    if (exit._tag === "Failure" || procedure.isReadOnly || answered.length === 0) return
+    this.#results = [...this.#results, exchange].slice(-2)
   }
 
   /** Mostly a value of the same field. A number may be off by one. */

@@ -4,6 +4,7 @@
  * @module
  */
 import { Clock, Context, Effect, Fiber, Random, Schedule } from "effect"
+import { invariant } from "../../../internal/invariant.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import { Keyring } from "../../../model/Keys.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
@@ -45,7 +46,8 @@ import { Audit } from "./audit/Audit.ts"
 import { Calls } from "./audit/Calls.ts"
 import { Journal, writingTo } from "./audit/Journal.ts"
 import { drawSamples, RandomCaller, randomCalls, type Samples } from "./randomCalls.ts"
-import { ProgramUnderTest, type Suite, suiteOf } from "./Suite.ts"
+import { SimulatedApplication } from "./SimulatedApplication.ts"
+import { needsCallers, partsOf, ProgramUnderTest, type Suite, suiteOf } from "./Suite.ts"
 import { Clients, type MakeWorkload, type Route, timeoutMs, type Workload } from "./Workload.ts"
 
 /** The workload of a suite on one day, and all that judges it. */
@@ -54,22 +56,24 @@ interface AuditedWorkload extends Pick<Workload, "act" | "look"> {
   readonly machine: typeof StateMachine
   /** Records the calls of a client under this name. */
   readonly recording: (own: ReplicatedClientService, client: string) => ReplicatedClientService
+  /** Chooses the calls of the clients; `undefined` under a workload. */
+  readonly caller: RandomCaller | undefined
   readonly judges: Pick<Trial, "judged" | "told" | "verdict">
 }
 
-const workloadOf = (suite: Suite, stage: Stage): Effect.Effect<readonly [Workload, Samples | undefined]> =>
+const workloadOf = (suite: Suite, stage: Stage): Effect.Effect<readonly [Workload, RandomCaller?, Samples?]> =>
   suite.workload === undefined
     ? Effect.zipWith(
+      Effect.map(drawSamples(suite.called), (samples) => new RandomCaller(samples, "all")),
       drawSamples(suite.called),
-      drawSamples(suite.called),
-      (clients, alone) => [randomCalls(new RandomCaller(clients, "all")), alone],
+      (caller, alone) => [randomCalls(caller), caller, alone],
     )
-    : Effect.succeed([suite.workload(stage), undefined])
+    : Effect.succeed([suite.workload(stage)])
 
 /** Begins a day. */
 const startAudited: (suite: Suite, stage: Stage) => Effect.Effect<AuditedWorkload> = Effect.fnUntraced(
   function* (suite, stage) {
-    const [{ act, look, told, verdict }, samples] = yield* workloadOf(suite, stage)
+    const [{ act, look, told, verdict }, caller, samples] = yield* workloadOf(suite, stage)
     // The journal knows the services only once a node has started.
     let made: Audit | undefined
     const makeAudit = (): Audit => new Audit({ suite, journal, calls, samples }, stage)
@@ -87,6 +91,7 @@ const startAudited: (suite: Suite, stage: Stage) => Effect.Effect<AuditedWorkloa
     return {
       act,
       look,
+      caller,
       machine: writingTo(journal),
       recording: (own, client) => calls.recording(own, client),
       judges: {
@@ -342,10 +347,38 @@ export const setupOf = (config: DeploymentConfig, start: Setup["start"]): Setup 
   start,
 })
 
+/** The nodes also run the program's singletons and routes. No bound on traffic allows for those. */
+const startWithApplication = Effect.fnUntraced(
+  function* (base: Base, suite: Suite, config: DeploymentConfig, stage: Stage) {
+    const [workload, own] = [yield* startAudited(suite, stage), { ...ignoringUndeclared(stage), exceeded: () => {} }]
+    const { caller, judges, machine, recording } = workload
+    invariant(caller !== undefined, "singletons and routes run only beside random calls")
+    const application = new SimulatedApplication(suite, caller, recording)
+    const trial = yield* start(config, { ...base, services: suite.deployed, machine }, own, (deployment) => {
+      const [load, { site }] = [loadOn(deployment, workload, config, own), deployment]
+      return { ...load, callers: [...load.callers, ...site.nodes.map((node) => application.on(site, node))] }
+    })
+    return { ...trial, ...judges, judged: () => ({ ...judges.judged?.(), ...application.judged }) }
+  },
+)
+
 const drawDeployed: (base: Base, suite: Suite, maxDrift: number) => Effect.Effect<Setup> = Effect
   .fnUntraced(function* (base, suite, maxDrift) {
     const drawn = yield* drawDeploymentConfig(base.protocol)
-    const config = { ...drawn, maxDrift: Math.min(drawn.maxDrift, maxDrift), mishaps: yield* oneOf(0, 0, 0.1) }
+    // The release of that accident could not run such a service.
+    const accident = drawn.accident?.kind === "last release" && suite.services.some(needsCallers)
+      ? null
+      : drawn.accident
+    const config = {
+      ...drawn,
+      accident,
+      maxDrift: Math.min(drawn.maxDrift, maxDrift),
+      mishaps: yield* oneOf(0, 0, 0.1),
+    }
+    // Some accidents put a node of another cluster or release on a machine.
+    if (partsOf(suite.application).length > 0 && config.accident === null) {
+      return setupOf(config, (stage) => startWithApplication(base, suite, config, stage))
+    }
     return setupOf(
       config,
       Effect.fnUntraced(function* (stage) {
@@ -392,6 +425,7 @@ export const ofService = (
   const subject: Subject = {
     name: kebab(service.name),
     takesProtocol: true,
+    tested: { service, workload, invariants },
     ...serviceClaims([...nodeSituations, ...logFaultSituations, ...situations]),
     draw: Effect.gen(function* () {
       const [program, base] = [yield* ProgramUnderTest, { protocol: yield* UnderlyingProtocol, tampering, log }]

@@ -329,3 +329,12 @@ it.effect("random calls combine a name from the initial state, a bound of a Sche
     })
     expect((yield* dayOf(Scales)).said).toContain("too heavy")
   }))
+
+it.effect("no day starts a service with middleware or primary keys on a release that had neither", () =>
+  Effect.gen(function* () {
+    const keyed = { ...Till, rpcs: RpcGroup.make(Rpc.make("Ring", { payload: {}, primaryKey: () => "key" })) }
+    for (const service of [Till, Guestbook, keyed]) {
+      const setups = yield* Random.withSeed(Effect.replicateEffect(ofService(service).draw, 200), 1)
+      expect(JSON.stringify(setups.map(({ mix }) => mix)).includes("last release")).toBe(service === Till)
+    }
+  }))

@@ -71,7 +71,7 @@ const afterWait = (replay: Replay, dice: Dice): number => {
 /** Makes random calls until one fails, and returns how many. Each run has its own pace. */
 const callAtRandom = (replay: Replay, last: Batch, caller: RandomCaller, calls: number): number => {
   const { dice } = caller.samples
-  const [waits, maxPauseMs] = [dice.oneOf(0.01, 0.03, 0.1, 0.3), dice.oneOf(2, 1000, 1000)]
+  const [waits, maxPauseMs] = [dice.oneOf(0.01, 0.03, 0.03, 0.2), dice.oneOf(2, 1000, 1000)]
   let request = 0
   while (request < calls && replay.failure === undefined) {
     const nowMs = dice.isDrawn(waits) ? afterWait(replay, dice) : replay.nowMs + dice.spread(1, maxPauseMs) - 1
