@@ -10,7 +10,9 @@ import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { builtIn } from "../serve/protocols.ts"
 import { publicName, readPublic } from "../serve/settings/keyFiles.ts"
 import { namesOf } from "../testing/chaos/Addresses.ts"
-import { format, type Options as Chaos, run } from "../testing/chaos/Chaos.ts"
+import { format, type Options as Chaos, run, serviceNames } from "../testing/chaos/Chaos.ts"
+import { scenarioNamed } from "./chaosService.ts"
+import { Extensions } from "./Extensions.ts"
 import * as Keys from "./keys.ts"
 import { maxChaosNodes } from "./limits.ts"
 import { type ClusterFlags, clusterOf, logNamed, NotDeployable } from "./logs.ts"
@@ -18,7 +20,9 @@ import { Json, print } from "./output.ts"
 import * as Self from "./self.ts"
 
 /** What to run, and for how long. */
-export interface Options extends Pick<Chaos, "seconds" | "service">, ClusterFlags {
+export interface Options extends Pick<Chaos, "seconds">, ClusterFlags {
+  /** The name of a ready-made scenario, or of one of the program's services. */
+  readonly service: string
   /** The seconds between two changes of the members or the protocol. Default: no changes. */
   readonly changeEvery: Option.Option<number>
   /** How many nodes lie. Default: as many as the protocol tolerates. */
@@ -107,6 +111,18 @@ const problemWith = ({ changeEvery, service }: Options, protocol: LogProtocol, n
   }
 }
 
+/** A ready-made name keeps its meaning. A program's own `Bank` goes by that spelling. */
+const serviceNamed = Effect.fnUntraced(function* (name: string, liars: number) {
+  const readyMade = serviceNames.find((known) => known === name)
+  if (readyMade !== undefined) return readyMade
+  if (liars > 0 && Object.keys({ ...(yield* Extensions).singletons }).length > 0) {
+    return yield* new NotDeployable({
+      problem: "a liar would run your singletons on the data of a test; pass --liars 0",
+    })
+  }
+  return yield* scenarioNamed(name)
+})
+
 /** Makes the keys of the nodes. */
 const keysIn = Effect.fnUntraced(function* (directory: string, nodes: number) {
   yield* Keys.write(directory, namesOf(nodes))
@@ -115,12 +131,13 @@ const keysIn = Effect.fnUntraced(function* (directory: string, nodes: number) {
 
 /** Runs the cluster, and fails if there were violations. */
 export const chaos = Effect.fnUntraced(function* (options: Options) {
-  const { keepData, seconds, seed: given, service } = options
+  const { keepData, seconds, seed: given } = options
   const { nodes, protocol: claims } = yield* clusterOf(yield* sized(options))
   const protocol = claims.name
   const liars = Option.getOrElse(options.liars, () => toleratesByzantine(claims) ? maxLiars(nodes) : 0)
   const problem = problemWith(options, claims, nodes, liars)
   if (problem !== undefined) return yield* new NotDeployable({ problem })
+  const service = yield* serviceNamed(options.service, liars)
   const console = yield* Console.Console
   const json = yield* Json
   const seed = Option.isSome(given) ? given.value : yield* Random.nextIntBetween(0, 2 ** 31)

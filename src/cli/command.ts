@@ -16,6 +16,7 @@ import { membersCommand, protocolCommand } from "./command/members.ts"
 import { initCommand, keysCommand, serveCommand, startCommand } from "./command/nodes.ts"
 import {
   chaosCommand,
+  checkingCommand,
   compareCommand,
   depotCommand,
   exploreCommand,
@@ -55,6 +56,7 @@ export const synod = Command.make("synod").pipe(
         chaosCommand,
         liarCommand,
         depotCommand,
+        checkingCommand,
         workerCommand,
         traceCommand,
       ],

@@ -6,6 +6,7 @@ it.each([
   ["--liars 3", "no correct node is left among 3"],
   ["--protocol pbft --liars 7", "no correct node is left among 7"],
   ["--protocol pbft --nodes 4 --liars 4", "no correct node is left among 4"],
+  ["--service nothing", "choose one of key-value, lock-server, bank, deploys"],
   ["--liars=-1", "a whole number, 0 or more"],
   ["--service bank --protocol pbft", "needs transactions, which pbft does not offer"],
   ["--service deploys --protocol pbft", "which every replica of pbft runs"],

@@ -77,7 +77,9 @@ export const rooms: ReadonlyArray<Room> = [
   room("testing/faults", ["replicated/wire", "model"], { pure: true }),
   room("testing/search", ["testing/faults", "model"], { pure: true }),
   room("status line", [], { files: /^src\/testing\/explore\/terminal\.ts$/ }),
-  room("testing/explore", ["status line", "testing/search", "testing/faults", "trace", "role", "model"], { pure: true }),
+  room("testing/explore", ["status line", "testing/search", "testing/faults", "trace", "role", "model"], {
+    pure: true,
+  }),
   room("testing/pictures", ["testing/explore", "trace"]),
   room("testing/stepper", ["testing/explore", "trace", "network", "encodings"]),
   room("testing/worlds", [
@@ -104,7 +106,7 @@ export const rooms: ReadonlyArray<Room> = [
     "internal",
   ]),
   room("testing/chaos", [
-    ...tools("faults", "checking", "simulation", "deploys"),
+    ...tools("faults", "checking", "simulation", "deploys", "campaign"),
     "serve",
     ...services,
     "detector role",

@@ -14,6 +14,9 @@ export const backup = lazy<typeof import("../backup.ts")>(() => import("../backu
 export const call = lazy<typeof import("../call.ts")>(() => import("../call.ts" satisfies string))
 export const chaos = lazy<typeof import("../chaos.ts")>(() => import("../chaos.ts" satisfies string))
 export const chaosDepot = lazy<typeof import("../chaosDepot.ts")>(() => import("../chaosDepot.ts" satisfies string))
+export const chaosService = lazy<typeof import("../chaosService.ts")>(() =>
+  import("../chaosService.ts" satisfies string)
+)
 export const chaosLiar = lazy<typeof import("../chaosLiar.ts")>(() => import("../chaosLiar.ts" satisfies string))
 export const compare = lazy<typeof import("../compare.ts")>(() => import("../compare.ts" satisfies string))
 export const explore = lazy<typeof import("../explore.ts")>(() => import("../explore.ts" satisfies string))

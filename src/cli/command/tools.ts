@@ -218,11 +218,14 @@ export const chaosCommand = Command.make(
       seed: integer("seed", "SEED", "Draw the same faults again. Their effects still depend on timing").pipe(
         Flag.optional,
       ),
-      service: Flag.Literals("service", ["key-value", "lock-server", "bank", "deploys"]).pipe(
-        Flag.withMetavar("NAME"),
-        Flag.withDescription(withDefaultText("Which service the clients use. The bank has two clusters", "key-value")),
-        Flag.withDefault("key-value" as const),
-      ),
+      service: text(
+        "service",
+        "NAME",
+        withDefaultText(
+          "Which service the clients use: your own, key-value, lock-server, bank or deploys",
+          "key-value",
+        ),
+      ).pipe(Flag.withDefault("key-value")),
       protocol,
       liars: integer("liars", "COUNT", withDefaultText("How many nodes lie", "as many as the protocol tolerates")).pipe(
         Flag.filter((value) => value >= 0, () => "a whole number, 0 or more"),
@@ -263,6 +266,13 @@ export const depotCommand = Command.make(
   "chaos-depot",
   { number: Argument.Int("number") },
   ({ number }) => runCommand(Effect.flatMap(Modules.chaosDepot, ({ serveDepot }) => serveDepot(number))),
+).pipe(Command.unlisted)
+
+/** A node that checks one of the program's own services. Only `chaos` starts it. */
+export const checkingCommand = Command.make(
+  "chaos-service",
+  { name: Argument.String("name") },
+  ({ name }) => runCommand(Effect.flatMap(Modules.chaosService, ({ serveChecking }) => serveChecking(name))),
 ).pipe(Command.unlisted)
 
 /** A node that lies. Only `chaos` starts it. */

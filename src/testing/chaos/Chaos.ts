@@ -5,7 +5,7 @@
  */
 import { randomBytes } from "node:crypto"
 import { writeFileSync } from "node:fs"
-import { Clock, Context, Effect, Fiber, Layer, Random, Result, type Scope } from "effect"
+import { Clock, Context, Effect, Fiber, Layer, Random, Result, type Scope, Struct } from "effect"
 import { counted } from "../../internal/counted.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import type { NodeId } from "../../model/NodeId.ts"
@@ -36,7 +36,7 @@ import {
   onlyCluster,
   overloadedMs,
   type RunReporter,
-  type Start,
+  type Scenario,
   timeout,
   type Urls,
   waitUntil,
@@ -124,7 +124,7 @@ const withoutViolations = (reporter: RunReporter): RunReporter => ({ ...reporter
 
 /** Starts everything. It ends when the scope closes. */
 export const startNodes: (
-  options: NodeOptions & Pick<LiveNode.Options, "command">,
+  options: NodeOptions & Pick<LiveNode.Options, "command" | "line">,
   clusters: ReadonlyArray<Cluster>,
   liars: ReadonlyArray<NodeId>,
   reporter: RunReporter,
@@ -158,6 +158,7 @@ export const startNodes: (
       log: `${directory}/${node}.log`,
       env: envOf(node),
       ...options.command && { command: options.command },
+      ...options.line && { line: options.line },
       ...lying.includes(node) ? { ...liars.processOf(node), reporter: withoutViolations(reporter) } : { reporter },
     })
     nodes.set(node, started)
@@ -182,7 +183,7 @@ export interface Options extends NodeOptions {
   readonly seconds: number
   /** The same seed draws the same faults and requests. Their effects still depend on timing. */
   readonly seed: number
-  readonly service: keyof typeof services
+  readonly service: keyof typeof services | Scenario
   /** The claims of the protocol. They limit the faults and the changes. Default: those of the built-in protocols. */
   readonly claims?: Claims
   /** How many nodes lie in a drawn schedule, whatever the protocol tolerates. Default: none. */
@@ -210,7 +211,7 @@ export interface Report {
   readonly clusters: number
   /** How many nodes a cluster has. */
   readonly nodes: number
-  readonly service: Options["service"]
+  readonly service: string
   readonly seconds: number
   /** How often each fault struck. */
   readonly faults: { readonly [tag: string]: number }
@@ -240,13 +241,16 @@ const workMs = 1000
 /** The number of clients. */
 const clients = 6
 
-/** The clients of each service, and the names of the clusters that they use. */
+/** The ready-made scenarios. */
 const services = {
   "key-value": { start: KeyValueLoad.start, clusters: [onlyCluster] },
   "lock-server": { start: LockLoad.start, clusters: [onlyCluster] },
   bank: { start: BankLoad.start, clusters: BankLoad.branches },
-  deploys: { start: DeployLoad.start, clusters: [onlyCluster] },
-} satisfies { readonly [service: string]: { readonly start: Start; readonly clusters: ReadonlyArray<string> } }
+  deploys: { start: DeployLoad.start, clusters: [onlyCluster], command: DeployLoad.commandOf(0) },
+} satisfies { readonly [service: string]: Omit<Scenario, "name"> }
+
+/** Their names. */
+export const serviceNames: ReadonlyArray<keyof typeof services> = Struct.keys(services)
 
 const limits = { withinMs: recoveryMs, maxMs: maxRecoveryMs, overloadedMs }
 
@@ -374,7 +378,8 @@ type NotStarted = NotLive | PortTaken | WebSocketClient.InvalidUrls
 /** Runs a schedule against new clusters and checks the result. Everything that it starts has ended when it returns. */
 export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effect.fnUntraced(function* (options) {
   const { claims = ofBuiltIn, connect = byWebSocket(options), directory, nodes, seconds, seed, service } = options
-  const clusters = clustersOf(services[service].clusters, nodes)
+  const scenario: Scenario = typeof service === "string" ? { ...services[service], name: service } : service
+  const clusters = clustersOf(scenario.clusters, nodes)
   const clock = yield* Clock.Clock
   const { elections, reporter, violations } = reporterOf(options.print, () => monotonicMs(clock))
   const schedule = options.schedule ?? (yield* drawFor(options, clusters))
@@ -383,16 +388,15 @@ export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effe
   const liars = liarsOf(schedule)
   const tolerated = toleratesByzantine(claims) ? maxLiars(nodes) : 0
 
-  const depot = service === "deploys" ? { command: DeployLoad.commandOf(0) } : undefined
-  const live = yield* startNodes({ ...options, ...depot }, clusters, liars, reporter)
+  const live = yield* startNodes({ ...options, ...scenario }, clusters, liars, reporter)
   const nemesis = yield* LiveNemesis.make(live)
   const health = yield* awaitStart(live, clusters)
   reporter.happened(`${live.nodes.size} nodes are running; starting ${clients} clients and the faults`)
   const { urlsOf } = live
-  const load = yield* services[service].start({ clients, connect, urlsOf, limits, violated: reporter.violated })
+  const load = yield* scenario.start({ clients, connect, urlsOf, limits, violated: reporter.violated })
   const endMs = monotonicMs(clock) + seconds * 1000
   const operator = options.changes && (yield* Operator.start({ ...live, claims }, options.changes))
-  const deployer = depot && (yield* DeployLoad.startDeployer(live))
+  const deployer = service === "deploys" ? yield* DeployLoad.startDeployer(live) : undefined
   const running = { live, health, load, nemesis, operator, deployer }
 
   yield* nemesis.run(schedule)
@@ -408,7 +412,7 @@ export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effe
     seed,
     clusters: clusters.length,
     nodes,
-    service,
+    service: scenario.name,
     seconds,
     faults,
     ...operator && { changes: operator.changes },

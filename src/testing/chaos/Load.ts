@@ -152,6 +152,17 @@ export const onlyCluster = "synod"
 /** Starts the clients of a service. They end when the scope closes. */
 export type Start = (options: Options) => Effect.Effect<Load, InvalidUrls, Scope.Scope>
 
+/** A service under test: its clients, and the names of the clusters that they use. */
+export interface Scenario {
+  readonly name: string
+  readonly start: Start
+  readonly clusters: ReadonlyArray<string>
+  /** The command of the correct nodes. Default: `serve`. */
+  readonly command?: ReadonlyArray<string>
+  /** Called for each line that one of them prints. */
+  readonly line?: (line: string) => void
+}
+
 /** The timeout of a call. */
 export const timeout: Duration.Input = "2 seconds"
 /**

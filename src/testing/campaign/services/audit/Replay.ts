@@ -142,7 +142,7 @@ export const withoutSession = (call: Procedure, provided: Call["provided"], requ
 export const requestOf = ({ request, session }: Call): string => `${session} ${request}`
 
 /** Why an invariant does not hold; `undefined` if it does. */
-const problemWith = ({ holds, name }: Invariant, states: ReadonlyArray<unknown>): string | undefined => {
+export const problemWith = ({ holds, name }: Invariant, states: ReadonlyArray<unknown>): string | undefined => {
   try {
     const verdict: unknown = holds(states)
     if (verdict === true) return undefined

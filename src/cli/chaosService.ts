@@ -1,0 +1,58 @@
+/**
+ * Finds a program's own service for `chaos`, and runs the nodes that check it.
+ *
+ * @module
+ */
+import process from "node:process"
+import { Console, Effect, Struct } from "effect"
+import { Machine } from "../replicated/replica/core.ts"
+import { builtIn } from "../serve/services.ts"
+import { suiteOf } from "../testing/campaign/services/Suite.ts"
+import { ofService } from "../testing/campaign/services/subject.ts"
+import { serviceNames } from "../testing/chaos/Chaos.ts"
+import { checking, scenarioOf } from "../testing/chaos/ServiceLoad.ts"
+import { Extensions } from "./Extensions.ts"
+import { NotDeployable } from "./logs.ts"
+import { serve } from "./serve.ts"
+import { problemWithInvariants, subjectName } from "./subjects.ts"
+
+/** The subject that `simulate` takes for this name, and its suite. */
+const find = Effect.fnUntraced(function* (name: string) {
+  const program = yield* Extensions
+  const { invariants = [], services, subjects } = program
+  const problem = problemWithInvariants(program)
+  if (problem !== undefined) return yield* new NotDeployable({ problem })
+  const ofServices = services.map((service) => ofService(service))
+  const all = [...subjects, ...ofServices.filter((one) => !subjects.some(({ name }) => name === one.name))]
+    .filter(({ protocol, tested }) => tested !== undefined && protocol === undefined)
+  const subject = all.find((one) => one.name === subjectName(name, all))
+  if (subject?.tested === undefined) {
+    const known = new Set([...all.map(({ name }) => name), ...serviceNames])
+    return yield* new NotDeployable({
+      problem: `--service: chaos has no clients for "${name}"; choose one of ${[...known].join(", ")}`,
+    })
+  }
+  const { invariants: own, service, workload } = subject.tested
+  const obstacle = "such code would act on the outside with the data of a test"
+  const suite = suiteOf(service, workload, {
+    services,
+    invariants: [...invariants, ...own],
+    application: program,
+    obstacle,
+  })
+  return { subject, suite }
+})
+
+/** What `chaos` runs for one of the program's services. */
+export const scenarioNamed = (name: string) =>
+  Effect.map(find(name), ({ subject, suite }) => scenarioOf(subject, suite))
+
+/** Runs the node that the environment describes, without singletons and routes. */
+export const serveChecking = Effect.fnUntraced(function* (name: string) {
+  const [{ suite }, program, console] = [yield* find(name), yield* Extensions, yield* Console.Console]
+  const services = suite.deployed.filter((service) => !builtIn.includes(service))
+  return yield* serve({ flags: {}, environment: process.env }).pipe(
+    Effect.provideService(Extensions, { ...Struct.omit(program, ["singletons", "routes", "openRoutes"]), services }),
+    Effect.provideService(Machine, checking(suite.invariants, (line) => console.log(line))),
+  )
+})

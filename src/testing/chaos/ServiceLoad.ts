@@ -1,0 +1,149 @@
+/**
+ * Loads a program's own service with the clients of its simulated days. The nodes check its invariants themselves.
+ *
+ * @module
+ */
+import { Deferred, Effect, Option, Predicate, Result, Schedule, Schema } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
+import type { Invariant } from "../../replicated/Invariant.ts"
+import { StateMachine } from "../../replicated/machine/StateMachine.ts"
+import { ReplicatedClient } from "../../replicated/mod.ts"
+import { warningOf } from "../../replicated/replica/divergence.ts"
+import { defectInWords } from "../campaign/services/audit/Journal.ts"
+import { checkOf, problemWith } from "../campaign/services/audit/Replay.ts"
+import { drawSamples, RandomCaller, randomCalls } from "../campaign/services/randomCalls.ts"
+import type { Suite } from "../campaign/services/Suite.ts"
+import { Situations } from "../campaign/Situations.ts"
+import type { Subject, Workload } from "../campaign/Subject.ts"
+import {
+  combineVerdicts,
+  holdsUnless,
+  onlyCluster,
+  type Scenario,
+  type Start,
+  startWorkers,
+  timeout,
+  undecided,
+  type Verdict,
+} from "./Load.ts"
+
+/** A line in which a node says that it has made a check, and what is wrong. */
+const Checked = Schema.fromJsonString(Schema.Struct({ check: Schema.String, problem: Schema.NullOr(Schema.String) }))
+
+const noDefect = "no handler or due work had a defect"
+
+/** After checking the invariants, a node does other work for this many times as long. */
+const restFactor = 4
+
+/** A state machine that prints the first success and the first failure of each check. */
+export const checking = (invariants: ReadonlyArray<Invariant>, print: (line: string) => void): typeof StateMachine => {
+  const said = new Set<string>()
+  const say = (check: string, problem: string | null = null) => {
+    const key = `${check} ${problem === null}`
+    if (!said.has(key)) print(Schema.encodeSync(Checked)({ check, problem }))
+    said.add(key)
+  }
+  let nextMs = 0
+  return class extends StateMachine {
+    constructor(...[services, onDefect, ...rest]: ConstructorParameters<typeof StateMachine>) {
+      super(services, (where, defect) => {
+        say(noDefect, defectInWords(where, defect))
+        onDefect(where, defect)
+      }, ...rest)
+      say(noDefect)
+    }
+
+    override install(...parts: Parameters<StateMachine["install"]>): void {
+      super.install(...parts)
+      const beganMs = performance.now()
+      if (beganMs < nextMs) return
+      for (const invariant of invariants) {
+        const states = invariant.services.map(({ name }) => this.services.get(name)?.value)
+        say(checkOf(invariant), problemWith(invariant, states))
+      }
+      nextMs = performance.now() + restFactor * (performance.now() - beganMs)
+    }
+  }
+}
+
+/** Replicas compare their digests while they run. */
+const divergences = Effect.map(
+  ReplicatedClient.use(({ status }) => status),
+  (nodes) => nodes.flatMap(({ status }) => Result.getOrUndefined(status)?.divergences ?? []).map(warningOf),
+)
+
+/** A workload may fail with any error, and only this one says that nothing has happened. */
+const outcomeOf = (error: unknown) => Predicate.isTagged(error, "Unavailable") ? "refused" as const : "unknown" as const
+
+const startClients = ({ situations: declared }: Subject, suite: Suite, ofNodes: () => Verdict): Start =>
+  Effect.fnUntraced(function* (options) {
+    const { all: urls, alone, correct } = options.urlsOf(onlyCluster)
+    const violations = new Set<string>()
+    const stage = {
+      situations: new Situations<string>(declared),
+      violated: (what: string) => void violations.add(what),
+    }
+    const workload = suite.workload?.(stage) ?? randomCalls(new RandomCaller(yield* drawSamples(suite.called), "all"))
+    const attempt = (act: Workload["act"], client: string) =>
+      Effect.catchDefect(
+        Effect.scoped(Effect.suspend(() => act(client))),
+        (defect) => Effect.sync(() => stage.violated(`a client died: ${messageOf(defect)}`)),
+      )
+    // An operation may wait for another client, which has stopped.
+    const stopped = yield* Deferred.make<never, "stopped">()
+    const workers = yield* startWorkers(
+      options,
+      urls,
+      alone,
+      (client) =>
+        Effect.raceFirst(attempt(workload.act, `c${client}`), Deferred.await(stopped)).pipe(
+          Effect.match({ onSuccess: () => "answered" as const, onFailure: outcomeOf }),
+        ),
+    )
+    const look = Effect.retry(
+      attempt(workload.look, `c${options.clients + alone.length}`),
+      Schedule.spaced("200 millis"),
+    )
+    return {
+      ...workers,
+      stop: Effect.raceFirst(
+        workers.stop,
+        Effect.andThen(Effect.delay(Deferred.fail(stopped, "stopped"), timeout), Effect.never),
+      ),
+      seen: () => ({ ...workload.told?.(), situations: stage.situations.counts }),
+      judge: Effect.gen(function* () {
+        const hasLooked = Effect.isSuccess(Effect.timeout(look, options.limits.maxMs))
+        if (!(yield* Effect.provide(hasLooked, options.connect(urls, timeout)))) {
+          stage.violated("the reads after the restart of all nodes did not succeed")
+        }
+        return combineVerdicts([
+          ofNodes(),
+          holdsUnless([...violations, ...workload.verdict()], ...suite.workload ? ["the workload's own checks"] : []),
+          holdsUnless(yield* Effect.provide(divergences, options.connect(correct, timeout))),
+          undecided("whether each answer matches the log, which only simulate checks"),
+          ...suite.omitted.map(undecided),
+        ])
+      }),
+    }
+  })
+
+/** One run of a subject. Its nodes must use the machine of `checking`. */
+export const scenarioOf = (subject: Subject, suite: Suite): Scenario => {
+  const problems = new Map<string, string | null>()
+  const verdictOn = (check: string): Verdict => {
+    const problem = problems.get(check)
+    if (problem === undefined) return undecided(`${check}, which no node has checked`)
+    return holdsUnless(problem === null ? [] : [problem], check)
+  }
+  const ofNodes = () => combineVerdicts([noDefect, ...suite.invariants.map(checkOf)].map(verdictOn))
+  return {
+    name: subject.name,
+    clusters: [onlyCluster],
+    command: ["chaos-service", subject.name],
+    line: (line) => {
+      const said = Option.getOrUndefined(Schema.decodeOption(Checked)(line))
+      if (said !== undefined) problems.set(said.check, problems.get(said.check) ?? said.problem)
+    },
+    start: startClients(subject, suite, ofNodes),
+  }
+}
