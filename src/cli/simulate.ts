@@ -4,7 +4,7 @@
  * @module
  */
 import { availableParallelism } from "node:os"
-import { Effect, Option, Schema, Stdio } from "effect"
+import { Effect, Option, Schema, Stdio, Struct } from "effect"
 import { counted } from "../internal/counted.ts"
 import { invariant } from "../internal/invariant.ts"
 import * as Claims from "../protocols/Claims.ts"
@@ -182,7 +182,7 @@ const report = Effect.fnUntraced(
     yield* showProgress("")
     const subject = yield* WorkerPool.find(subjects, failed.subject)
     const file = Option.getOrElse(trace, () => `${failed.subject}-${failed.seed}.trace.json`)
-    const plan = yield* Plan.plan(subject, verdict.seed, verdict)
+    const plan = yield* Plan.plan(subject, verdict.seed, Struct.pick(verdict, ["schedule", "small"]))
     // Report the failure even if its trace cannot be written.
     const traceProblem = yield* Effect.matchEffect(simulateDay(plan, file), {
       onSuccess: () => Effect.undefined,
@@ -222,7 +222,12 @@ export const campaign = Effect.fnUntraced(function* (options: CampaignOptions) {
   const pool = WorkerPool.withDeadline(all, (notice) => Effect.provideContext(printNotice(notice), stdio))
   const seeds = yield* seedsOf(options, subjects)
   const lived = Campaign.run(
-    { ...options, subjects, seeds, isGuided: seeds === Infinity },
+    {
+      ...Struct.pick(options, ["from", "withinMs", "durationMs", "keepsGoing"]),
+      subjects,
+      seeds,
+      isGuided: seeds === Infinity,
+    },
     pool,
     reportDay(yield* progressReporter),
   )

@@ -4,6 +4,7 @@
  * @module
  */
 import { Clock, Effect, Random, Struct } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Dice } from "../faults/Dice.ts"
 import * as Coverage from "./Coverage.ts"
@@ -31,6 +32,16 @@ export interface Options {
    * mean number of days of a subject. Default: false.
    */
   readonly isGuided?: boolean
+}
+
+const forms: Forms<Options> = {
+  subjects: "array",
+  from: "number",
+  seeds: "number",
+  withinMs: "number",
+  durationMs: "number",
+  keepsGoing: "boolean",
+  isGuided: "boolean",
 }
 
 /** The progress of a campaign, or its result. */
@@ -72,6 +83,7 @@ export const run: <E = never, R = never>(
   pool: WorkerPool,
   onProgress: (progress: Progress, latest: Verdict) => Effect.Effect<void, E, R>,
 ) => Effect.Effect<Progress, Failure | E, R> = Effect.fnUntraced(function* (options, pool, onProgress) {
+  checkOptions("Campaign.run", options, forms)
   const clock = yield* Clock.Clock
   const beganMs = monotonicMs(clock)
   const elapsedMs = () => monotonicMs(clock) - beganMs

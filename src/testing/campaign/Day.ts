@@ -5,6 +5,7 @@
  * @module
  */
 import { Cause, Clock, Deferred, Effect, Exit, Option, Random, References, type Scope } from "effect"
+import { checkOptions } from "../../internal/options.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { majority } from "../../model/Quorum.ts"
 import { withoutTwin } from "../../model/twin.ts"
@@ -221,6 +222,7 @@ export const live: (
   plan: Plan,
   options?: Options,
 ) => Effect.Effect<Lived, Simulation.InvalidOptions> = Effect.fnUntraced(function* (plan, options = {}) {
+  checkOptions("Day.live", options, { record: "boolean", endsAtViolation: "any", observes: "boolean" })
   const { record = false } = options
   const { durationMs, schedule, seed, setup, subject } = plan
   let day: Day | undefined

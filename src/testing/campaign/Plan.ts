@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect, Random } from "effect"
+import { checkOptions, type Forms } from "../../internal/options.ts"
 import { Aim } from "../faults/mod.ts"
 import * as Rounds from "../faults/Rounds.ts"
 import type { Schedule } from "../faults/Schedule.ts"
@@ -40,11 +41,15 @@ export interface Options {
   readonly variation?: { readonly number: number; readonly fromMs: number }
 }
 
+const forms: Forms<Options> = { durationMs: "number", schedule: "object", small: "boolean", variation: "object" }
+
 const seeded = (seed: string): Effect.Effect<Random.Random> => Random.withSeed(Effect.service(Random.Random), seed)
 
 /** Plans a day. The setup does not depend on the schedule, so a day can be repeated with a smaller one. */
 export const plan: (subject: Subject, seed: number, options?: Options) => Effect.Effect<Plan> = Effect.fnUntraced(
-  function* (subject, seed, { durationMs: longMs = usualDurationMs, schedule: given, small = false, variation } = {}) {
+  function* (subject, seed, chosen = {}) {
+    checkOptions("Plan.plan", chosen, forms)
+    const { durationMs: longMs = usualDurationMs, schedule: given, small = false, variation } = chosen
     const name = `${small ? "small " : ""}${subject.name} ${seed}`
     const setup = yield* Random.withSeed(Effect.provideService(subject.draw, IsSmallDay, small), `mix of ${name}`)
     const { bears, liarCount: liars } = subject

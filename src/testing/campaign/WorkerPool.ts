@@ -4,6 +4,7 @@
  * @module
  */
 import { Console, Effect, Exit, Queue, Schema, type Scope, Stream } from "effect"
+import { checkOptions } from "../../internal/options.ts"
 import * as Process from "../../internal/Process.ts"
 import { Schedule } from "../faults/Schedule.ts"
 import { live } from "./Day.ts"
@@ -85,12 +86,13 @@ export type Team = WorkerPool
 /** A pool that consists of this process. */
 export const alone = (subjects: ReadonlyArray<Subject>): WorkerPool => ({
   size: 1,
-  live: Effect.fnUntraced(function* ({ liars, nodes, seed, subject: name, ...options }) {
+  live: Effect.fnUntraced(function* ({ liars, nodes, seed, subject: name, ...task }) {
     const found = yield* find(subjects, name)
     const sized = nodes === undefined || nodes === found.nodeCount ? found : yield* withNodeCount(found, nodes)
     const subject = liars === undefined || liars === sized.liarCount ? sized : yield* withLiars(sized, liars)
+    const { observes = false, traces, ...options } = task
     const planned = yield* plan(subject, seed, options)
-    if (!options.traces) return (yield* Effect.orDie(live(planned, options))).verdict
+    if (!traces) return (yield* Effect.orDie(live(planned, { observes }))).verdict
     const [verdict, trace] = yield* Finding.trace(planned)
     return { ...verdict, trace }
   }),
@@ -102,6 +104,7 @@ export const processes: (
   command: Process.Options,
 ) => Effect.Effect<WorkerPool, Process.ProcessFailed, Process.Spawner | Scope.Scope> = Effect.fnUntraced(
   function* (size, command) {
+    checkOptions("WorkerPool.processes", command, { command: "string", args: "array", env: "object" })
     const start = Effect.provideContext(Process.start(command), yield* Effect.context<Process.Spawner | Scope.Scope>())
     /** Each place holds an idle worker, or starts a new one. */
     const places = yield* Queue.unbounded<typeof start>()

@@ -6,6 +6,7 @@
 import { Clock, Context, Effect, Fiber, Random, Schedule } from "effect"
 import { invariant } from "../../../internal/invariant.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
+import { checkOptions, type Forms } from "../../../internal/options.ts"
 import { Keyring } from "../../../model/Keys.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { twinOf } from "../../../model/twin.ts"
@@ -39,7 +40,7 @@ import { recoveryMs } from "../node/Operator.ts"
 import { forwarding, scattering, withTwin, withWrongAnswers } from "../node/transports.ts"
 import { type Load, start } from "../node/trial.ts"
 import { spareOf } from "../sizes.ts"
-import type { Setup, Stage, Subject, Tampering, Trial } from "../Subject.ts"
+import { type Setup, type Stage, type Subject, type Tampering, tamperingForms, type Trial } from "../Subject.ts"
 import { combineWatchers, names, watchedCluster } from "../watchedCluster.ts"
 import { checkApprovals } from "./approvals.ts"
 import { Audit } from "./audit/Audit.ts"
@@ -321,6 +322,16 @@ export interface Options {
   readonly log?: (log: ReplicatedLogService) => ReplicatedLogService
 }
 
+const forms: Forms<Options> = {
+  workload: "function",
+  invariants: "array",
+  situations: "array",
+  maxDrift: "number",
+  protocol: "object",
+  tampering: tamperingForms,
+  log: "function",
+}
+
 const kebab = (name: string): string => name.replace(/(?<=[a-z0-9])[A-Z]/g, (letter) => `-${letter}`).toLowerCase()
 
 /** The clients of a workload on deployed nodes. */
@@ -420,8 +431,10 @@ export const onProtocol = (subject: Subject, given: Literal.LogProtocol): Subjec
  */
 export const ofService = (
   service: ReplicatedService.Any,
-  { invariants = [], log = (same) => same, maxDrift, protocol, situations = [], tampering, workload }: Options = {},
+  options: Options = {},
 ): Subject => {
+  checkOptions("ofService", options, forms)
+  const { invariants = [], log = (same) => same, maxDrift, protocol, situations = [], tampering, workload } = options
   const subject: Subject = {
     name: kebab(service.name),
     takesProtocol: true,
