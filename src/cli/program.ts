@@ -13,7 +13,7 @@ import * as NodeTerminal from "@effect/platform-node-shared/NodeTerminal"
 import { Console, Effect, Layer } from "effect"
 import { type Forms, problemWithOptions } from "../internal/options.ts"
 import type * as Literal from "../protocols/log/LiteralProtocol.ts"
-import { type Protocol, withClaims } from "../protocols/Protocol.ts"
+import type { Protocol } from "../protocols/Protocol.ts"
 import type { Invariant } from "../replicated/Invariant.ts"
 import { leaveAsyncContext } from "../runtime/AsyncContext.ts"
 import type { Application } from "../serve/Application.ts"
@@ -22,7 +22,7 @@ import type { Services } from "../serve/services.ts"
 import type { Subject } from "../testing/campaign/mod.ts"
 import { run, synod } from "./command.ts"
 import { logUnreported, refuse, skipTeardown } from "./command/ending.ts"
-import { checkProtocols } from "./command/modules.ts"
+import * as Modules from "./command/modules.ts"
 import { Extensions } from "./Extensions.ts"
 import { problemWithArguments } from "./garbled.ts"
 import * as Self from "./self.ts"
@@ -82,6 +82,21 @@ const forms: Forms<Options> = {
   openRoutes: "any",
 }
 
+/** A program without protocols loads none of their code. Anything but a list is left for `checkProtocols` to refuse. */
+const protocolsOf = (listed: Options["protocols"]): Effect.Effect<ReadonlyArray<Protocol>> =>
+  listed === undefined
+    ? Effect.succeed([])
+    : Effect.map(Modules.protocol, ({ withClaims }) =>
+      listed instanceof Array ? listed.map(withClaims<Protocol>) : listed)
+
+/** Returns what is wrong with the program's protocols, or else prints the warnings about them. */
+const checkProtocols = Effect.fnUntraced(function* (args: ReadonlyArray<string>) {
+  const { problemWithProtocols, warningsAbout } = yield* Modules.checkProtocols
+  const [problem, { protocols = [] }] = [yield* problemWithProtocols, yield* Extensions]
+  if (problem !== undefined) return problem
+  for (const warning of warningsAbout(protocols, args)) yield* Console.error(`Warning: ${warning}.\n`)
+})
+
 /**
  * Runs the command line of this process like `synod`, with services of your own. The program has all commands and
  * settings of `synod`. Call this once, in the program's main module: `if (import.meta.main) main({ services })`. `synod
@@ -102,27 +117,22 @@ const forms: Forms<Options> = {
  */
 export const main = (options: Options = {}): void => {
   if (!isInvoked()) return
-  const { invariants, openRoutes, protocols: listed = [], routes, services = [], singletons, subjects = [] } = options
+  const { invariants, openRoutes, protocols: listed, routes, services = [], singletons, subjects = [] } = options
   const ofOptions = problemWithOptions("main", options, forms)
   // The fibers of a node live for as long as it does.
   leaveAsyncContext()
   Self.stopAtHangup()
   skipTeardown()
   const args = process.argv.slice(2)
-  // Anything but a list is refused below.
-  const protocols = listed instanceof Array ? listed.map(withClaims<Protocol>) : listed
-  const ofProtocols = options.protocols === undefined
-    ? Effect.undefined
-    : Effect.flatMap(checkProtocols, ({ problemWithProtocols, warningsAbout }) =>
-      Effect.tap(problemWithProtocols, (problem) =>
-        problem === undefined
-          ? Effect.forEach(warningsAbout(protocols, args), (warning) =>
-            Console.error(`Warning: ${warning}.\n`))
-          : Effect.void))
+  const extensions = Effect.map(
+    protocolsOf(listed),
+    (protocols) => ({ services, protocols, invariants, subjects, singletons, routes, openRoutes }),
+  )
+  const ofProtocols = listed === undefined ? Effect.undefined : checkProtocols(args)
   ofProtocols.pipe(
     Effect.map((problem) => ofOptions ?? problem ?? problemWithArguments(args)),
     Effect.flatMap((problem) => problem === undefined ? run(args) : refuse(problem)),
-    Effect.provideService(Extensions, { services, protocols, invariants, subjects, singletons, routes, openRoutes }),
+    Effect.provideServiceEffect(Extensions, extensions),
     Effect.provide(platform),
     Effect.tapCause(logUnreported),
     logAs("text"),

@@ -50,3 +50,6 @@ export const workflows = lazy<typeof import("../work/workflows.ts")>(() =>
 export const checkProtocols = lazy<typeof import("../checkProtocols.ts")>(() =>
   import("../checkProtocols.ts" satisfies string)
 )
+export const protocol = lazy<typeof import("../../protocols/Protocol.ts")>(() =>
+  import("../../protocols/Protocol.ts" satisfies string)
+)
