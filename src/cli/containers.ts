@@ -27,7 +27,8 @@ export const onNode: Image = {
   base: "node:24-slim",
   user: 1000,
   install: `COPY --chown=node package*.json *.tgz ./
-RUN npm install --omit=dev --no-audit --no-fund
+RUN if [ -e package-lock.json ]; then npm ci --omit=dev --no-audit --no-fund; \\
+  else npm install --omit=dev --no-audit --no-fund; fi
 COPY --chown=node . .
 # The heap takes three quarters of the container's memory.
 ENV NODE_OPTIONS=--max-old-space-size-percentage=75`,
@@ -57,7 +58,10 @@ RUN chown -R deno . "$DENO_DIR"`,
   }
 }
 
-const probe = "process.exit((await fetch('http://127.0.0.1:7200/ready?vote')).ok ? 0 : 1)"
+/** Asks with TLS, and then without. The certificate need not name the loopback address, and the probe has no secret. */
+const probe = "const ask = (scheme) => process.getBuiltinModule(scheme).get(scheme + '://127.0.0.1:7200/ready?vote', " +
+  "{ rejectUnauthorized: false }, ({ statusCode }) => process.exit(statusCode === 200 ? 0 : 1)); " +
+  "ask('https').on('error', () => ask('http'))"
 
 const dockerfile = ({ base, evaluate, install, run, user }: Image): string =>
   `FROM ${base}
@@ -109,6 +113,9 @@ x-node: &node
 x-settings: &settings
   # new for the first start, and replaced after the loss of a volume. Otherwise a node refuses an empty one.
   EMPTY_VOLUME: \${EMPTY_VOLUME:-existing}
+  # A restored cluster has a new name, and its directory lies beside the old one.
+  SYNOD_CLUSTER: \${SYNOD_CLUSTER:-synod}
+  SYNOD_DIRECTORY: /data/\${SYNOD_CLUSTER:-synod}
   SYNOD_MEMBERS: ${nodes.map((node) => `${node}=${node}:7100:7200`).join()}
   SYNOD_SECRET: \${SYNOD_SECRET:?set it in .env, for example by openssl rand -hex 32}
   SYNOD_TOKEN: \${SYNOD_TOKEN:?set it in .env, for example by openssl rand -hex 32}

@@ -62,6 +62,7 @@ const ignored = {
     "*.key",
     "*.pem",
     "*.backup",
+    "*.backup.gz",
     "*.partial",
     "*.trace.json",
     "*.trace.html",
@@ -73,21 +74,38 @@ const patterns = (anywhere: string, atTheTop: string): string =>
   [...ignored.anywhere.map((name) => `${anywhere}${name}\n`), ...ignored.atTheTop.map((name) => `${atTheTop}${name}\n`)]
     .join("")
 
+/** The README's paragraphs about Compose. `run` is the command that runs a module. */
+const inContainers = (run: string): ReadonlyArray<string> => [
+  "## In containers\n",
+  "The file `.env` has the nodes' secret and the clients' token. Git ignores it.\n",
+  block(lines([
+    ["EMPTY_VOLUME=new docker compose up --build --wait", "the first start"],
+    ["docker compose up --wait", "right after it, so that a lost volume cannot pass for a new one"],
+    [`${run} --env-file=.env client.ts`, "calls the cluster"],
+    ["docker compose down", "stops the nodes, and keeps their volumes"],
+    ["docker compose up --wait", "starts them again"],
+    ["EMPTY_VOLUME=replaced docker compose up --wait b", "if b has lost its volume"],
+  ])),
+  "To deploy your changes, check them against the data, and replace a. Then do b and c:\n",
+  block(`${run} --env-file=.env main.ts preflight && docker compose up --build --wait a`),
+  "To back up:\n",
+  block(`${run} --env-file=.env main.ts backup today.backup`),
+  "To restore, choose a name that no cluster has had, here `synod-2`. The old data stays in the volumes.\n",
+  block(`docker compose down
+for node in a b c; do
+  docker compose run --rm -T --entrypoint "${run} main.ts" $node \\
+    restore --from - --cluster synod-2 --node $node --directory /data/synod-2 < today.backup
+done
+echo SYNOD_CLUSTER=synod-2 >> .env
+docker compose up --wait`),
+]
+
 const common = (name: string, image: Containers.Image, ...paragraphs: ReadonlyArray<string>): Files => ({
   "README.md": [
     `# ${name}\n`,
     "A replicated service, made with Synod. Begin with `service.ts`.\n",
     ...paragraphs,
-    "## In containers\n",
-    "The file `.env` has the nodes' secret and the clients' token. Git ignores it.\n",
-    block(lines([
-      ["EMPTY_VOLUME=new docker compose up --build --wait", "the first start"],
-      [`${image.run.join(" ")} --env-file=.env client.ts`, "calls the cluster"],
-      ["docker compose up --build --wait a", "deploys your changes to a; then do b and c"],
-      ["docker compose down", "stops the nodes, and keeps their volumes"],
-      ["docker compose up --wait", "starts them again"],
-      ["EMPTY_VOLUME=replaced docker compose up --wait b", "if b has lost its volume"],
-    ])),
+    ...inContainers(image.run.join(" ")),
   ].join("\n"),
   ".gitignore": patterns("", "/"),
   ".dockerignore": `.git\n${patterns("**/", "")}`,

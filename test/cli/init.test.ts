@@ -1,9 +1,14 @@
 /** `synod init` from a clone. test/package.system.test.ts runs the project that the package writes. */
+import { once } from "node:events"
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
+import * as http from "node:http"
+import * as https from "node:https"
 import { resolve } from "node:path"
 import { expect, it } from "vitest"
+import { filesOf, onDeno, onNode } from "../../src/cli/containers.ts"
+import { makeAuthority, makeIdentity } from "../network/websocket/certificates.ts"
 import { command } from "./inProcess.ts"
-import { temporaryDirectory } from "./program.ts"
+import { execute, temporaryDirectory } from "./program.ts"
 
 it("writes a project that links this clone, and says how to run it", async () => {
   const directory = `${temporaryDirectory()}/new/shop`
@@ -27,4 +32,28 @@ it("takes an empty directory, but refuses one that is not, and a file", async ()
   expect(await refusalOf(`${directory}/service.ts`)).toContain("it is a file")
   expect(await refusalOf(`${directory}/service.ts/below`)).toContain("its path leads through a file")
   expect(readFileSync(`${directory}/service.ts`, "utf8")).toBe("mine")
+})
+
+it("covers the life of a cluster in containers: first start, deploy, backup and restore", async () => {
+  const directory = temporaryDirectory()
+  await command("init", directory)
+  const read = (name: string) => readFileSync(`${directory}/${name}`, "utf8")
+  expect(read("README.md")).toMatch(/=new [^\n]*\ndocker compose up .* preflight && .* backup .* restore /s)
+  expect(read("compose.yaml")).toContain("SYNOD_CLUSTER: ${SYNOD_CLUSTER:-synod}")
+  for (const name of [".gitignore", ".dockerignore"]) expect(read(name)).toContain("*.backup.gz\n")
+  expect(onNode.install).toContain("then npm ci ")
+})
+
+it.each([onNode, onDeno(".")])("the health check of $base works with and without TLS", async (image) => {
+  const { certificate: cert, key } = await makeIdentity("a.test", await makeAuthority())
+  const [, check = ""] = /^ +CMD (.*)/m.exec(`${filesOf(image).Dockerfile}`) ?? []
+  const codeAt = async (server: http.Server, status: number) => {
+    server.on("request", (_, answer) => answer.writeHead(status).end())
+    await once(server.listen(0, "127.0.0.1"), "listening")
+    const [program, ...args] = JSON.parse(check.replace("7200", Object(server.address()).port))
+    return (await execute(program, args).finally(() => server.close())).code
+  }
+  const secure = https.createServer({ cert, key })
+  expect(await Promise.all([codeAt(secure, 200), codeAt(http.createServer(), 200), codeAt(http.createServer(), 503)]))
+    .toEqual([0, 0, 1])
 })
