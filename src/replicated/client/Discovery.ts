@@ -3,13 +3,14 @@
  *
  * @module
  */
-import { Clock, Effect, Result } from "effect"
+import { Clock, Effect, Result, Schedule } from "effect"
 import type { Deadlines } from "../../internal/time/Deadlines.ts"
 import * as Location from "../../model/Location.ts"
 import * as View from "../../model/View.ts"
 import { AskStatus, type Request, type Response, type Status } from "../wire/messages.ts"
 import { nodeIn } from "../wire/urls.ts"
 import { Unavailable } from "./errors.ts"
+import { balancerRetryMs, maxBalancerRetries } from "./limits.ts"
 import { type Expiring, InternalRequest, type PendingRequest } from "./PendingRequest.ts"
 import type { NodeStatus } from "./ReplicatedClientService.ts"
 import type { Link, LinkUser, Route } from "./Route.ts"
@@ -233,6 +234,16 @@ const behindProxy = (found: ReadonlyMap<Link, NodeStatus>, discovery: Discovery)
   return []
 }
 
+/** A balancer may choose a dead node. The pauses vary, so that attempts do not fall into step with a round robin. */
+const askBalancer = Effect.fnUntraced(function* (link: Link, { ask, isRefused }: Prober) {
+  const endMs = (yield* Clock.currentTimeMillis) + balancerRetryMs
+  return yield* Effect.retry(ask(link), {
+    schedule: Schedule.jittered(Schedule.spaced("20 millis")),
+    times: maxBalancerRetries,
+    while: () => Effect.map(Clock.currentTimeMillis, (nowMs) => nowMs < endMs && !link.isOpen && !isRefused(link)),
+  })
+})
+
 /** The status of every node, including those that the answers reveal, and those that turn out to have left but still run. */
 export const probeAll = (
   links: ReadonlyArray<Link>,
@@ -243,9 +254,12 @@ export const probeAll = (
     const { ask, askAnyway, isRefused } = prober
     const found = new Map<Link, NodeStatus>()
     const missing = () => links.filter((link) => !found.has(link))
+    const mayBeBalanced = (link: Link) =>
+      nodeIn(link.address) !== undefined ||
+      (discovery !== undefined && links.length === 1 && link.transport.forwardedTo !== undefined)
     const note = Effect.fnUntraced(function* (link: Link) {
       const askedMs = yield* Clock.currentTimeMillis
-      const status = yield* Effect.result(ask(link))
+      const status = yield* Effect.result(mayBeBalanced(link) ? askBalancer(link, prober) : ask(link))
       const [clockMs, answeredMs] = [Result.getOrUndefined(status)?.clockMs, yield* Clock.currentTimeMillis]
       const again = Result.isFailure(status) ? askAnyway(link) : undefined
       const shown = again === undefined ? status : yield* Effect.result(again)

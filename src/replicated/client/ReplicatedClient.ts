@@ -32,7 +32,7 @@ import { Lanes, PendingCall, PendingQuery, type Procedure, Sessions } from "./ca
 import { ClusterGuard } from "./ClusterGuard.ts"
 import { Discovery, probe, probeAll, type Prober, type TransportTo } from "./Discovery.ts"
 import { clientClosed, type TokenRefused } from "./errors.ts"
-import { indirect } from "./indirect.ts"
+import { balanced, indirect } from "./indirect.ts"
 import { expireAll, type Expiring, InFlightLimiter } from "./PendingRequest.ts"
 import type { ReplicatedClientService } from "./ReplicatedClientService.ts"
 import { type Fork, Link, type LinkUser, Route } from "./Route.ts"
@@ -206,7 +206,9 @@ const nodesOf = (
 ): Nodes => {
   const addresses = () => links.map(({ address }) => address)
   const guard: ClusterGuard = new ClusterGuard(cluster, after, addresses, () => discovery?.startOver())
-  const links: Array<Link> = transports.map((transport) => new Link(guard.guarded(transport), after))
+  const links: Array<Link> = transports.map((transport) =>
+    new Link(guard.guarded(balanced(transport, transports.length === 1, after)), after)
+  )
   const unlisted: TransportTo = (contact) => {
     const transport = transportTo?.(contact)
     return transport && addresses().includes(transport.address) ? undefined : transport

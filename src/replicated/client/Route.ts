@@ -120,6 +120,9 @@ export class Route implements LinkUser {
     const { by, leader } = referral
     if ([...links, this.indirect].some((link) => link?.isOpen && link.node === leader)) return latestProblem
     const claim = `${by.address}: "${leader}" leads, it says`
+    if (this.indirect?.isSlow) {
+      return `${claim}, but the connection to it hangs: look for a hung node, or a firewall between the nodes' ports for clients`
+    }
     return this.helper === undefined && links.every(({ node }) => node !== undefined && node !== leader)
       ? `${claim}, and is none of the nodes given: add its URL`
       : `${claim}, and answers at none of the URLs given: if it runs at another one, add its URL` +

@@ -9,6 +9,9 @@ import { Position } from "../wire/watches.ts"
 /** A problem begins with the address of its node. That is no URL if the node runs in this process, as in a test. */
 const isAboutUrl = (problem: string): boolean => /^\w+:\/\//.test(problem)
 
+/** A wrong path, or a proxy that drops the upgrade. Waiting cures neither. */
+const isAboutSetup = (problem: string): boolean => /answered 404: |must forward the header Upgrade/.test(problem)
+
 /**
  * No replica did it in time, and none will do it later, so you can safely try again. `problem` is the latest obstacle.
  *
@@ -29,6 +32,7 @@ export class Unavailable extends Schema.TaggedError<Unavailable>()("Unavailable"
         `whether it has: then repeat the change, or ask for the opposite (${this.problem})`
     }
     if (this.isRefused === true) return `the call was refused, and nothing was done: ${this.problem}`
+    if (isAboutSetup(this.problem)) return `the call was not carried out, and never will be: ${this.problem}`
     const elsewhere = isAboutUrl(this.problem)
       ? `, or at other nodes (option "urls"; synod: SYNOD_NODES or --nodes)`
       : ""

@@ -1,5 +1,6 @@
 /**
- * Reaches a node that is at none of the client's addresses, with the help of one that is.
+ * Reaches a node that is at none of the client's addresses, with the help of one that is, and gets past a hung node
+ * behind a balancer.
  *
  * @module
  */
@@ -9,11 +10,12 @@ import type { NodeId } from "../../model/NodeId.ts"
 import * as View from "../../model/View.ts"
 import { AskStatus, type Response } from "../wire/messages.ts"
 import type { TransportTo } from "./Discovery.ts"
+import { maxSpareAttempts } from "./limits.ts"
 import { InternalRequest } from "./PendingRequest.ts"
 import type { Link } from "./Route.ts"
 import type { Listener, Transport } from "./Transport.ts"
 
-/** How long the node's own address has a head start. A firewall may drop the attempt without an answer. */
+/** The head start of an attempt over the next. A firewall or a hung node may leave it without an answer. */
 const headStartMs = 250
 
 /** The transport to a node, given an open link that can forward. It prefers the node's own address. */
@@ -84,5 +86,55 @@ const race = (first: Connect, second: Connect, after: Timers["after"]): Connect 
   }
   const cancelHeadStart = after(headStartMs, startSecond)
   start(first)
+  return () => keepOnly()
+}
+
+/** The same transport, with overlapping attempts where the client has no other address to turn to. */
+export const balanced = (transport: Transport, isOnly: boolean, after: Timers["after"]): Transport => {
+  const { address, connect, forwardedTo } = transport
+  if (forwardedTo === undefined) return transport
+  return {
+    address,
+    connect: isOnly ? overlapping(connect, after) : connect,
+    forwardedTo: (node) => {
+      const { address, connect } = forwardedTo(node)
+      return { address, connect: overlapping(connect, after) }
+    },
+  }
+}
+
+/**
+ * Adds spare attempts while the first one hangs, since a balancer gives each to another node. Keeps the one that opens
+ * first. It fails when the first attempt does, so spare ones never delay or replace an error.
+ */
+const overlapping = (connect: Connect, after: Timers["after"]): Connect => (listener) => {
+  const running = new Map<number, () => void>()
+  let decisive = 0
+  let cancelNext = () => {}
+  const keepOnly = (winner?: number) => {
+    cancelNext()
+    for (const [attempt, close] of running) if (attempt !== winner && running.delete(attempt)) close()
+  }
+  const start = (attempt: number) => {
+    if (attempt < maxSpareAttempts) cancelNext = after(headStartMs, () => start(attempt + 1))
+    running.set(attempt, () => {})
+    const close = connect({
+      ...listener,
+      opened: (...welcome) => {
+        if (!running.has(attempt)) return
+        decisive = attempt
+        keepOnly(attempt)
+        listener.opened(...welcome)
+      },
+      lost: (problem) => {
+        if (!running.delete(attempt) || attempt !== decisive) return
+        keepOnly()
+        listener.lost(problem)
+      },
+    })
+    if (running.has(attempt)) running.set(attempt, close)
+    else close()
+  }
+  start(0)
   return () => keepOnly()
 }

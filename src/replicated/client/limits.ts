@@ -30,3 +30,12 @@ export const maxResponseBytes: number = 64 * 2 ** 20
  * whole history at once.
  */
 export const maxUnconfirmedLength: number = 2 ** 25
+
+/** The most further attempts to connect through a balancer, while the first one hangs. */
+export const maxSpareAttempts = 7
+
+/** How often to repeat a request for one node, if it fails at an address that may be a balancer's. */
+export const maxBalancerRetries = 10
+
+/** After this time, a request for a status is not repeated. */
+export const balancerRetryMs = 2000

@@ -69,6 +69,8 @@ interface Dependencies {
 class SocketTransport implements Transport {
   readonly address: string
   #isWarned = false
+  /** The socket that followed the latest probe. */
+  #probed: WebSocket | undefined
   // These hold secrets, so they must not show when a transport is logged.
   readonly #url: string
   readonly #with: Dependencies
@@ -83,15 +85,20 @@ class SocketTransport implements Transport {
 
   readonly forwardedTo = (node: NodeId): Transport => new SocketTransport(forwardedTo(this.#url, node), this.#with)
 
-  /** Without TLS, the client sends no secret before the node has shown that it speaks plain HTTP. */
+  /**
+   * Without TLS, the client sends no secret before the node has shown that it speaks plain HTTP. Overlapping attempts share
+   * that answer. Otherwise a round robin could give every probe to a sound node, and every handshake to a hung one.
+   */
   private probe(listener: Listener, at: string, clusterId: string | undefined): () => void {
     const hasSecret = this.#with.token !== undefined || this.address !== this.#url
-    if (!hasSecret || isSecure(at)) return this.open(listener, at, clusterId)
+    const isProbed = clusterId === undefined && this.#probed?.readyState === WebSocket.CONNECTING
+    if (!hasSecret || isSecure(at) || isProbed) return this.open(listener, at, clusterId)
     let close = InClear.ask(at, SocketProtocol.welcomeMs, {
       plain: (ends, named) => {
         if (clusterId !== undefined && named !== clusterId) return listener.lost("it is not a node of this cluster")
         this.warn(ends)
-        close = this.open(listener, at, clusterId)
+        this.#probed = this.dial(at)
+        close = this.open(listener, at, clusterId, this.#probed)
       },
       secured: (status) => listener.lost(`it answered ${status}, perhaps because it talks TLS: ${cures.toTls}`),
       failed: (failure) => listener.lost(this.explain(failure, at)),
@@ -99,10 +106,13 @@ class SocketTransport implements Transport {
     return () => close()
   }
 
+  private dial(at: string): WebSocket {
+    return new WebSocket(routeAt(at, path), this.#with.options)
+  }
+
   /** Makes the WebSocket's handshake. */
-  private open(listener: Listener, at: string, clusterId: string | undefined): () => void {
-    const [{ address }, { options, tls, token }] = [this, this.#with]
-    const socket = new WebSocket(routeAt(at, path), options)
+  private open(listener: Listener, at: string, clusterId: string | undefined, socket = this.dial(at)): () => void {
+    const [{ address }, { tls, token }] = [this, this.#with]
     let close = () => socket.terminate()
     const failed = (failure: Failure) => {
       if (tls.optional !== true || !isPlain(failure)) return listener.lost(this.explain(failure, at))

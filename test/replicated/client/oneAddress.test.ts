@@ -87,6 +87,53 @@ it.effect("it stops being forwarded once a slow address of the leader opens", ()
     expect(ways).toEqual(["forwarded a", "given a"])
   })))
 
+/** Takes turns among its nodes, of which the first is faulty. As with a token, a connection takes two turns. */
+const roundRobin = (
+  length: number,
+  turn: number,
+  faulty: Transport,
+  { forwardedTo, ...front }: Transport,
+): Transport => {
+  const isFaulty = () => turn++ % length === 0
+  const through = (to: Transport): Transport => ({
+    address: to.address,
+    connect: (listener) => (isFaulty() || isFaulty() ? faulty : to).connect(listener),
+  })
+  return {
+    ...through(front),
+    forwardedTo: forwardedTo && ((node) => through({ ...forwardedTo(node), address: `balancer?node=${node}` })),
+  }
+}
+
+const cycles = [3, 4, 5, 7].flatMap((length) => Array.from({ length }, (_, turn) => ({ length, turn })))
+
+it.effect("it gets past a hung node within a second, at any turn of a round robin", () =>
+  simulate(Effect.forEach(
+    cycles,
+    Effect.fnUntraced(function* ({ length, turn }) {
+      const front = roundRobin(length, turn, dropped, (yield* scripted).sticky)
+      expect(yield* Effect.provide(increment, ReplicatedClient.layer([front], { timeout: "1 second" }))).toBe(1)
+    }),
+  )))
+
+it.effect("it gets every status, although the balancer also chooses a dead node", () =>
+  simulate(Effect.forEach(
+    cycles,
+    Effect.fnUntraced(function* ({ length, turn }) {
+      const front = roundRobin(length, turn, refused, (yield* scripted).sticky)
+      const client = ReplicatedClient.layer([front], { transportTo: () => refused })
+      expect(yield* Effect.provide(ReplicatedClient.use(({ status }) => status), client))
+        .toMatchObject([c, a, b].map((node) => ({ status: { success: { node } } })))
+    }),
+  )))
+
+it.effect("it asks for no further URL if the forwarded connection hangs", () =>
+  simulate(Effect.gen(function* () {
+    const front = { ...(yield* scripted).sticky, forwardedTo: () => dropped }
+    const { message } = yield* Effect.flip(Effect.provide(increment, ReplicatedClient.layer([front], { timeout: 900 })))
+    expect(message).toMatch(/"a" leads, it says, but the connection to it hangs/)
+  })))
+
 for (const seed of [1, 2, 3, 4]) {
   it.effect(`each call counts once while every node in turn crashes or is cut off (seed ${seed})`, () =>
     simulate(
