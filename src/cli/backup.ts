@@ -31,6 +31,7 @@ import * as Identity from "../model/Identity.ts"
 import * as View from "../model/View.ts"
 import { secured } from "../network/websocket/tls.ts"
 import { withoutSecrets } from "../replicated/client/inClear.ts"
+import { maxBalancerRetries } from "../replicated/client/limits.ts"
 import * as Members from "../replicated/client/Members.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import type { Status } from "../replicated/wire/messages.ts"
@@ -68,7 +69,7 @@ export interface Route {
 
 const ofBackups: Route = { method: "GET", path, lack: "makes no backups" }
 
-/** Sends the request. The connection ends with the scope. */
+/** Sends the request, and again if it fails, since a balancer may have chosen a dead node. The connection ends with the scope. */
 const ask = Effect.fnUntraced(
   function* (address: string, { method, path }: Route, { authority, token: given }: DownloadOptions) {
     const url = routeAt(address, path)
@@ -87,14 +88,24 @@ const ask = Effect.fnUntraced(
       request.on("error", (failure) => resume(broken(failure)))
     })
   },
+  Effect.retry({ times: maxBalancerRetries }),
 )
 
 const decodeProblem = Schema.decodeOption(Schema.fromJsonString(Schema.Struct({ detail: Schema.String })))
 
+/** The path below which a proxy serves a node. It is empty if there is none. */
+const prefixOf = (address: string): string => routeAt(address, "/").pathname.slice(0, -1)
+
+/** A node takes WebSockets below any prefix, so its status does not show that the proxy is right. */
+const whyNotFound = (prefix: string, { lack }: Route): string =>
+  prefix === ""
+    ? `it runs a version that ${lack}: upgrade it`
+    : `it answered 404: the proxy must remove ${prefix} from the path. If it does, this version ${lack}`
+
 /** Why a node refused. Nodes send a short problem (RFC 9457); a proxy in between may send anything. */
 const refusalOf = Effect.fnUntraced(
-  function* (status: number, { lack }: Route, body: Stream.Stream<Uint8Array, NoBackup>) {
-    if (status === 404) return new NoBackup({ status, problem: `it runs a version that ${lack}: upgrade it` })
+  function* (status: number, address: string, route: Route, body: Stream.Stream<Uint8Array, NoBackup>) {
+    if (status === 404) return new NoBackup({ status, problem: whyNotFound(prefixOf(address), route) })
     const text = Buffer.concat(yield* Stream.runCollect(Stream.take(body, 8))).toString()
     const problem = Option.match(decodeProblem(text), {
       onNone: () => `it answered ${status}`,
@@ -115,7 +126,7 @@ export const download = (
     const body = NodeStream.fromReadable({ evaluate: () => response, onError: broken })
     return statusCode === 200
       ? body
-      : Stream.fromEffect(Effect.flatMap(refusalOf(statusCode, route, body), Effect.fail))
+      : Stream.fromEffect(Effect.flatMap(refusalOf(statusCode, address, route, body), Effect.fail))
   })).pipe(
     Stream.timeoutOrElse({
       duration: options.timeout,
@@ -340,7 +351,8 @@ const copyFromAny = Effect.fnUntraced(
     const said = new Set<string>()
     while (true) {
       const failures: Array<NoBackup> = []
-      for (const source of yield* sourcesOf(access)) {
+      const sources = yield* sourcesOf(access)
+      for (const source of sources) {
         const outcome = yield* Effect.catchTag(copyTo(target, source, options), "NoBackup", Effect.succeed)
         if (!(outcome instanceof NoBackup)) return yield* Effect.as(warnOfDifferences(source.status), outcome)
         const { problem, status } = outcome
@@ -351,7 +363,10 @@ const copyFromAny = Effect.fnUntraced(
         said.add(line)
       }
       if (Array.isArrayNonEmpty(failures) && failures.every(({ status }) => status === 404)) {
-        return yield* new NotBackedUp({ file, problem: "upgrade the nodes, or copy a stopped one (docs/backup.md)" })
+        const problem = sources.some(({ url }) => prefixOf(url) !== "")
+          ? "correct the proxy (docs/proxies.md), or give a node's own address"
+          : "upgrade the nodes, or copy a stopped one (docs/backup.md)"
+        return yield* new NotBackedUp({ file, problem })
       }
       if (monotonicMs(clock) >= deadlineMs) {
         return yield* new NotBackedUp({ file, problem: `no node gave one. ${cure}` })

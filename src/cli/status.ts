@@ -148,7 +148,7 @@ const mebibytes = (bytes: number): string => `${(bytes / 1024 / 1024).toFixed(1)
 
 /** The row of a node. `lag` is the number of slots that are decided somewhere but not applied here. */
 const rowOf = ({ address, isRefused, status }: NodeStatus, decided: number): ReadonlyArray<string> => {
-  if (Result.isFailure(status)) return [isRefused === true ? "refused" : "no answer", address, status.failure.problem]
+  if (Result.isFailure(status)) return [isRefused === true ? "refused" : "no answer", address]
   const { applied, diskBytes, first, keptBytes, leader, mostBytes, mostDiskBytes = Infinity, node, reign, sessions } =
     status.success
   const { cluster, formats, rules, snapshotEnd, snapshotLength, version, view, votes } = status.success
@@ -188,10 +188,12 @@ export const status = Effect.gen(function* () {
   const answers = nodes.flatMap(({ status }) => Result.isSuccess(status) ? [status.success] : [])
   const versions = rowsOfVersions(answers)
   const tables = [[head, ...nodes.map((node) => rowOf(node, decided))], versions, rowsOfProgress(answers)]
+  const problems = nodes.flatMap(({ status }) => Result.isFailure(status) ? [status.failure.problem] : [])
   yield* print(
     data,
     ({ part }) =>
-      tables.flatMap((rows) => rows.length === 0 ? [] : [markdownTable(rows.map((row) => row.map(part)))]).join("\n\n"),
+      tables.flatMap((rows) => rows.length === 0 ? [] : [markdownTable(rows.map((row) => row.map(part)))])
+        .toSpliced(1, 0, ...problems.map(part)).join("\n\n"),
   )
   for (const { diskBytes, keptBytes, mostBytes, mostDiskBytes = Infinity, node, warnings } of answers) {
     if (mostBytes > 0 && keptBytes >= mostBytes) yield* printError(`${node}: it is full; ${lackOf({}).cure}`)

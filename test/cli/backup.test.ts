@@ -1,6 +1,8 @@
 /** `synod backup` with nodes and disks that fail, and `synod restore` with files that it must refuse. */
 import { execFileSync } from "node:child_process"
 import { lstatSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs"
+import { once } from "node:events"
+import { createServer } from "node:http"
 import { readFile, writeFile } from "node:fs/promises"
 import { Deferred, Duration, Effect, Fiber, FileSystem, Option, PlatformError, Stream } from "effect"
 import { describe, expect, it } from "vitest"
@@ -93,6 +95,24 @@ describe("synod backup", () => {
     expect((await backUp(file, whole, whole)).err).not.toContain("differs")
     expect((await backUp(file, refuses(503, "it is busy"), whole)).err)
       .toMatch(/^node a gave no backup.*node b differs from another replica/s)
+  })
+
+  it("blames a proxy that keeps its prefix, and not the node's version", () =>
+    run(Effect.gen(function* () {
+      const routes = () => Promise.resolve(refuses(404, "")())
+      const url = yield* serve(yield* FakeCluster.make("a"), NodeId.make("a"), { routes })
+      const { err } = yield* Effect.promise(() => command("backup", withEarlier().file, "--nodes", `${url}/synod/`))
+      expect(err).toContain("the proxy must remove /synod from")
+      expect(err).not.toContain("upgrade")
+    })))
+
+  it("connects again if a balancer has chosen a dead node", async () => {
+    let turn = 0
+    await using front = createServer(({ socket }, answer) => turn++ === 0 ? socket.destroy() : answer.end("whole"))
+    await once(front.listen(0, "127.0.0.1"), "listening")
+    const options = { token: Option.none(), authority: Option.none(), timeout: Duration.minutes(1) }
+    const bytes = download(`http://127.0.0.1:${Object(front.address()).port}`, options)
+    expect(await run(Stream.mkString(Stream.decodeText(bytes)))).toBe("whole")
   })
 
   it("gives up on a node that falls silent", () =>

@@ -142,7 +142,9 @@ describe("synod, as a client of a cluster", () => {
       const some = await status("--nodes", `${node},127.0.0.1:1`)
       expect(some).toMatchObject({ code: 0, err: "" })
       expect(some.out).toMatch(new RegExp(`^\\| a +\\| http://${node} `, "m"))
-      expect(some.out).toMatch(/^\| no answer +\| http:\/\/127.0.0.1:1 +\| .*ECONNREFUSED/m)
+      expect(some.out).toMatch(
+        /^\| no answer +\| http:\/\/127.0.0.1:1 +\|.*^http:\/\/127.0.0.1:1: [^\n]*ECONNREFUSED/ms,
+      )
       const none = await status("--nodes", "127.0.0.1:1,127.0.0.1:2", "--json")
       expect(none.code).toBe(1)
       expect(JSON.parse(none.out)).toEqual([

@@ -32,6 +32,13 @@ const stuckFounders = Effect.gen(function* () {
 })
 
 describe("synod status", () => {
+  it.effect("says below the table why a node gives no answer", () =>
+    simulate(Effect.gen(function* () {
+      const { client, site } = yield* three
+      yield* site.crash(id("c"))
+      expect(yield* output(status, client("abc"))).toMatch(/\| leader +\|.*\| no answer +\| (\S+)[ |]+\n\n\1: \w/s)
+    })))
+
   it.effect("lists a removed node that it was given for as long as that node runs", () =>
     simulate(Effect.gen(function* () {
       const { client, site } = yield* three
