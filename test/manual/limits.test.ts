@@ -30,6 +30,7 @@ const inCode = {
   "kept changes per service": [standard.historyLength],
   "topics of dropped changes": [standard.historyLength],
   "connections of clients per node": [server.maxConnections],
+  "probes that a node forwards at once": [server.maxForwardedProbes],
   "wait for the first request": [server.handshakeTimeoutMs],
   "wait for a further request": [server.idleTimeoutMs],
   "wait for a request's body": [server.handshakeTimeoutMs],

@@ -15,6 +15,7 @@ import {
   clusterHeadersOf,
   isForSocket,
   isGuest,
+  isOpenToAll,
   isPreflight,
   noUpgrade,
   shareWithOrigin,
@@ -22,7 +23,7 @@ import {
   type Verdict,
   verdictOn,
 } from "./admission.ts"
-import { forwardRequest, isForOtherNode } from "./forwarding.ts"
+import { type ForwardProbe, forwardRequest, isForOtherNode } from "./forwarding.ts"
 import { type Guests, nameOf } from "./Guests.ts"
 import { maxPipelinedRequests, unreadTimeoutMs } from "./limits.ts"
 import type { Refusal } from "./metrics.ts"
@@ -47,6 +48,7 @@ export interface Dependencies extends Admission {
   readonly deadlines: SocketDeadlines<OpenSocket>
   readonly unread: Unread<OpenSocket>
   readonly guests: Guests
+  readonly forwardProbe: ForwardProbe
   /** Reports a refused request. */
   readonly refused: (why: Refusal, problem: string, from: string) => void
   /** Reports a route that threw. */
@@ -115,7 +117,9 @@ export class Exchange implements Job {
     if (isPreflight(incoming)) return answerPreflight(incoming, outgoing)
     if (isForSocket(incoming)) return this.refuse(noUpgrade)
     if (isForOtherNode(incoming, settings)) {
-      return forwardRequest(outgoing, settings, clusterHeadersOf(this.with.identity()))
+      const more = clusterHeadersOf(this.with.identity())
+      if (isOpenToAll(incoming)) return this.with.forwardProbe(outgoing, more)
+      return void forwardRequest(outgoing, settings, more)
     }
     if (guest !== undefined && hasBody(incoming)) guests.hold(client, length > 0 ? length : settings.bodyBytes)
     if (!scheduler.submit(this.flow, this)) this.refuse(noMemory)

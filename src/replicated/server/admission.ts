@@ -13,7 +13,7 @@ import { printable } from "../../network/websocket/throttledWarnings.ts"
 import { path } from "../wire/frames.ts"
 import { clusterHeader, type HeaderFields } from "../wire/http.ts"
 import { headerIn, isShownBy } from "../wire/token.ts"
-import { withoutQuery } from "../wire/urls.ts"
+import { withoutNode, withoutQuery } from "../wire/urls.ts"
 import { addressOf } from "./forwarding.ts"
 import { maxAddresses, maxDelayedGuesses, maxPromptGuesses } from "./limits.ts"
 import type { Refusal } from "./metrics.ts"
@@ -45,7 +45,10 @@ export interface Admission {
  * These paths need no token. Probes have none, and learn only whether the node is healthy. Browsers cannot send one
  * when they load a page, and learn only the API, which is the same for every node of this version.
  */
-const isOpenToAll = new Set(["/health", "/ready", "/ready?vote", "/docs", "/openapi.json"])
+const openPaths = new Set(["/health", "/ready", "/ready?vote", "/docs", "/openapi.json"])
+
+/** Whether a request needs no token, whichever node it names. */
+export const isOpenToAll = ({ url = "/" }: IncomingMessage): boolean => openPaths.has(withoutNode(url))
 
 /**
  * Whether a request comes in as that of a guest. On an open route the token is not even compared: the header
@@ -84,7 +87,7 @@ const onRequestLine = (incoming: IncomingMessage): Verdict | undefined => {
 
 const onRequest = (incoming: IncomingMessage, admission: Admission, isOfGuest: boolean): Verdict | undefined => {
   const { guesses, onGuest, settings } = admission
-  const { headers, headers: { host, origin }, httpVersion, url = "/" } = incoming
+  const { headers, headers: { host, origin }, httpVersion } = incoming
   const { bodyBytes, names, token } = settings
   if (host === undefined && httpVersion === "1.1") {
     return { why: "Malformed", status: 400, problem: "the request has no header Host" }
@@ -101,7 +104,7 @@ const onRequest = (incoming: IncomingMessage, admission: Admission, isOfGuest: b
   }
   const malformed = onRequestLine(incoming)
   if (malformed !== undefined) return malformed
-  if (isOpenToAll.has(url) || isPreflight(incoming)) return undefined
+  if (isOpenToAll(incoming) || isPreflight(incoming)) return undefined
   if (isOfGuest) return onGuest(incoming)
   if (token !== undefined) return onClient(credentialsOf(incoming, settings), settings, guesses)
   // A web page can make its own site's name resolve to this node (DNS rebinding), and its browser then treats the node
@@ -136,7 +139,10 @@ export const noUpgrade: Verdict = {
 /** Only one path takes WebSockets. */
 const onPath = (incoming: IncomingMessage): Verdict | undefined => {
   if (!wantsWebSocket(incoming) || isAtSocketPath(incoming)) return undefined
-  const problem = `this node accepts clients only at ${path}, not at ${printable(incoming.url ?? "")}`
+  const { url = "" } = incoming
+  const problem = `/synod${withoutQuery(url)}` === path
+    ? "a proxy serves this node below /synod/, and has removed that from the path: end the client's URL with /synod/"
+    : `this node accepts clients only at ${path}, not at ${printable(url)}`
   return { why: "Path", status: 404, problem }
 }
 

@@ -13,10 +13,12 @@ import * as https from "node:https"
 import { type BlockList, isIP, isIPv6, type Socket } from "node:net"
 import { Redacted } from "effect"
 import { violated } from "../../internal/invariant.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 import * as Port from "../../network/websocket/port.ts"
 import { isPlain, secured } from "../../network/websocket/tls.ts"
 import type { HeaderFields } from "../wire/http.ts"
-import { nodeIn, withoutQuery } from "../wire/urls.ts"
+import { nodeIn, withoutNode, withoutQuery } from "../wire/urls.ts"
+import { forwardTimeoutMs, maxForwardedProbes } from "./limits.ts"
 import type { Peers, Settings } from "./settings.ts"
 import { headersOf, problemText, sendProblem } from "./web.ts"
 
@@ -68,6 +70,10 @@ export const isForOtherNode = (incoming: http.IncomingMessage, settings: Setting
 /** This node has checked `Host` and `Origin`, which mean nothing to the other one. */
 const isPassedOn = ([name]: readonly [string, string]): boolean => /^(authorization$|sec-websocket-)/.test(name)
 
+/** Node's client throws at some characters that its server lets through. */
+const encodedTarget = ({ url = "" }: http.IncomingMessage): string =>
+  withoutNode(url).toWellFormed().replace(/[^!-~]+/g, encodeURIComponent)
+
 /** Receives the outcome of a forwarded request. */
 interface Outcomes {
   readonly answered: (answer: http.IncomingMessage) => void
@@ -81,7 +87,7 @@ const send = (incoming: http.IncomingMessage, settings: Settings, more: HeaderFi
   const node = otherNodeIn(incoming, settings) ?? violated("a forwarded request names no other node")
   const address = peers?.addressOf(node)
   if (peers === undefined || address === undefined) {
-    on.failed(421, `node "${self}" forwards to no node "${node}": use that node's own address`)
+    on.failed(421, `node "${self}" forwards to no node "${node}": check the name, or use that node's own address`)
     return () => {}
   }
   const headers = {
@@ -89,7 +95,7 @@ const send = (incoming: http.IncomingMessage, settings: Settings, more: HeaderFi
     ...more,
     [addressHeader]: signed(addressOf(incoming, settings), peers),
   }
-  const options = { method: incoming.method, path: withoutQuery(incoming.url ?? ""), headers, agent: false }
+  const options = { method: incoming.method, path: encodedTarget(incoming), headers, agent: false }
   let isOver = false
   const start = (isSecure: boolean): http.ClientRequest => {
     const started = isSecure
@@ -110,8 +116,8 @@ const send = (incoming: http.IncomingMessage, settings: Settings, more: HeaderFi
   }
 }
 
-/** Forwards an HTTP request, with further headers. */
-export const forwardRequest = (outgoing: http.ServerResponse, settings: Settings, more: HeaderFields): void => {
+/** Forwards an HTTP request, with further headers. Returns a function that cancels it. */
+export const forwardRequest = (outgoing: http.ServerResponse, settings: Settings, more: HeaderFields): () => void => {
   const cancel = send(outgoing.req, settings, more, {
     answered: (answer) => {
       outgoing.writeHead(answer.statusCode ?? 502, answer.headers)
@@ -120,6 +126,32 @@ export const forwardRequest = (outgoing: http.ServerResponse, settings: Settings
     failed: (status, problem) => sendProblem(outgoing, status, problem),
   })
   outgoing.on("close", cancel)
+  return cancel
+}
+
+/** Forwards a request that needs no token. */
+export type ForwardProbe = (outgoing: http.ServerResponse, more: HeaderFields) => void
+
+/** Anybody may send probes, so their number and their time are limited. */
+export const probeForwarder = (settings: Settings, after: Timers["after"]): ForwardProbe => {
+  let running = 0
+  return (outgoing, more) => {
+    if (running >= maxForwardedProbes) {
+      return sendProblem(outgoing, 503, "too many probes wait for other nodes: ask again")
+    }
+    running++
+    const cancel = forwardRequest(outgoing, settings, more)
+    const cancelTimeout = after(forwardTimeoutMs, () => {
+      cancel()
+      // The answer would wait for the rest of the request, and keep its place.
+      if (!outgoing.req.complete) return void outgoing.destroy()
+      sendProblem(outgoing, 504, `the node gave no answer within ${forwardTimeoutMs} ms`)
+    })
+    outgoing.on("close", () => {
+      running--
+      cancelTimeout()
+    })
+  }
 }
 
 const headOf = (answer: http.IncomingMessage): string => {

@@ -55,8 +55,11 @@ export const unreadTimeoutMs = 15_000
 /** How long an HTTP connection may wait for its next request. Most proxies keep theirs for a minute. */
 export const idleTimeoutMs = 75_000
 
-/** How long another node may take to accept a forwarded WebSocket. Its client waits no longer. */
+/** How long another node may take to answer a forwarded probe, or accept a WebSocket, whose client waits no longer. */
 export const forwardTimeoutMs = 3000
+
+/** The most requests for `/health` and `/ready` that a node forwards at once. They need no token. */
+export const maxForwardedProbes = 32
 
 /** While this many HTTP requests of a connection wait for their turn, the node does not read from it. */
 export const maxPipelinedRequests = 64

@@ -27,7 +27,7 @@ import {
   wantsWebSocket,
 } from "./admission.ts"
 import { type Dependencies, Exchange, HttpConnection } from "./Exchange.ts"
-import { addressOf, forwardWebSocket, otherNodeIn } from "./forwarding.ts"
+import { addressOf, forwardWebSocket, otherNodeIn, probeForwarder } from "./forwarding.ts"
 import { GuestConnection, Guests } from "./Guests.ts"
 import { forwardTimeoutMs, idleTimeoutMs, maxRefusedConnections } from "./limits.ts"
 import { type OpenSocket, OpenSockets, SocketDeadlines, Unread } from "./OpenSockets.ts"
@@ -160,6 +160,7 @@ class Connections {
       deadlines: new SocketDeadlines(nowMs, after, settings.handshakeMs),
       guesses: new Guesses(nowMs, after),
       guests: new Guests(settings.connections, onDropped),
+      forwardProbe: probeForwarder(settings, after),
       onGuest: ({ socket }) => this.admitGuest(socket),
       unread: new Unread(),
       ...events,

@@ -144,7 +144,7 @@ const optionsOf = Effect.fnUntraced(function* (settings: Settings) {
     ...Option.isSome(token) ? { token: token.value } : {},
     ...Option.isSome(operatorToken) ? { operatorToken: operatorToken.value } : {},
     ...Option.isSome(trustedProxies) ? { trustedProxies: trustedProxies.value.split(",") } : {},
-    nodePaths: [backupPath, snapshotPath, "/metrics"],
+    nodePaths: [backupPath, snapshotPath, "/health", "/ready", "/metrics"],
     operatorPaths: [backupPath, snapshotPath, "/v1/members/"],
     ...tls === undefined ? {} : { tls: { ...tls, optional: settings.tls === "optional" } },
   }

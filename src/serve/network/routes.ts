@@ -48,6 +48,13 @@ const text = (body: string, status = 200, type = "text/plain; charset=utf-8"): R
   return new Response(bytes, { status, headers: { "content-type": type, "content-length": `${bytes.length}` } })
 }
 
+/** The answer to a request that names another node, on a route that the port does not forward. */
+const notForwarded = (): Response => {
+  const detail = `this route is not forwarded: remove the parameter "node", or use that node's own address`
+  const problem = { type: "about:blank", title: "Misdirected Request", status: 421, detail }
+  return text(JSON.stringify(problem), problem.status, "application/problem+json")
+}
+
 /** How long a node may take to show that it can serve. */
 const readyTimeout = "2 seconds"
 
@@ -82,6 +89,10 @@ export const routes = (
   return async (request, guest, address) => {
     const url = new URL(request.url)
     const { pathname, searchParams } = url
+    const named = searchParams.get("node")
+    if (named !== null && isReserved(pathname) && !Option.exists(members, ({ self }) => self.id === named)) {
+      return notForwarded()
+    }
     switch (pathname) {
       case "/health":
         return text("running\n")

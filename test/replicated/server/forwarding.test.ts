@@ -3,13 +3,17 @@ import { expect, it } from "@effect/vitest"
 import { Effect, Redacted, References } from "effect"
 import { once } from "node:events"
 import { get, type IncomingMessage } from "node:http"
+import { connect, createServer, type Socket } from "node:net"
 import { text } from "node:stream/consumers"
 // @ts-types="@types/ws"
 import { WebSocket } from "ws"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import * as WebSocketClient from "../../../src/replicated/client/mod.ts"
+import { Unavailable } from "../../../src/replicated/client/errors.ts"
+import { refusalOf } from "../../../src/replicated/client/SocketProtocol.ts"
 import { Replica } from "../../../src/replicated/replica/Replica.ts"
 import { nameOf } from "../../../src/replicated/server/Guests.ts"
+import { maxForwardedProbes } from "../../../src/replicated/server/limits.ts"
 import * as Server from "../../../src/replicated/server/mod.ts"
 import { makeAuthority, makeIdentity } from "../../network/websocket/certificates.ts"
 import { Counter } from "../client/counter.ts"
@@ -31,7 +35,7 @@ const start = Effect.fnUntraced(function* (ofBoth: Partial<Server.Options> = {},
       token,
       operatorToken: `${token} of the operator`,
       peers: { addressOf: (node) => addresses.get(node), secret: Redacted.make("the nodes' secret") },
-      nodePaths: ["/who"],
+      nodePaths: ["/who", "/ready"],
       routes: (_request, _guest, address) => Promise.resolve(new Response(`${node} serves ${address}`)),
       ...node === "b" && { trustedProxies: ["127.0.0.0/8"] },
       ...ofBoth,
@@ -62,6 +66,14 @@ const start = Effect.fnUntraced(function* (ofBoth: Partial<Server.Options> = {},
       return `${(await once(socket, "message"))[0]}`
     })
   return { addresses, ask, cluster, forward }
+})
+
+/** Listens until the scope closes, and returns the address. */
+const tcp = Effect.fnUntraced(function* (accept: (socket: Socket) => void) {
+  const server = createServer((socket) => accept(socket.on("error", () => {}).resume())).listen(0, listen.hostname)
+  yield* Effect.addFinalizer(() => Effect.sync(() => server.close()))
+  yield* Effect.promise(() => once(server, "listening"))
+  return `${listen.hostname}:${Object(server.address()).port}`
 })
 
 const handshake = { "sec-websocket-key": "AAAAAAAAAAAAAAAAAAAAAA==", "sec-websocket-version": "13" }
@@ -102,6 +114,50 @@ it.live("only nodes and trusted proxies can report an address, and only listed r
     expect(yield* ask("b", "/who?node=a", {})).toMatch(/^401/)
     expect(yield* ask("b", "/who?node=z", headers)).toMatch(/^421 .*forwards to no node/)
     expect(yield* ask("b", "/synod/v1?node=z", upgrade)).toMatch(/^421 .*forwards to no node/)
+  }))
+
+it.live("a probe without a token gets the answer of the node that it names, and no address", () =>
+  Effect.gen(function* () {
+    const { addresses, ask } = yield* start({ routes: ({ url }) => Promise.resolve(new Response(url)) })
+    for (const query of ["vote&node=a", "node=a&vote", "node=%61&vote&node=b"]) {
+      expect(yield* ask("b", `/ready?${query}`, {})).toBe(`200 http://${addresses.get("a")}/ready?vote`)
+    }
+    for (const name of ["zz", "", "a%20"]) expect(yield* ask("b", `/ready?node=${name}`, {})).toMatch(/^421/)
+    addresses.set("a", yield* tcp((socket) => socket.destroy()))
+    expect(yield* ask("b", "/ready?node=a", {})).toMatch(/^502 (?!.*127)/)
+  }))
+
+it.live("only so many probes wait for a hung node", () =>
+  Effect.gen(function* () {
+    const { addresses, ask } = yield* start()
+    const held: Array<Socket> = []
+    addresses.set("hung", yield* tcp((socket) => held.push(socket)))
+    const probes = Array.from({ length: maxForwardedProbes + 1 }, () => ask("b", "/ready?node=hung", {}))
+    expect(yield* Effect.raceAll(probes)).toMatch(/^503 .*probes/)
+    yield* Effect.promise(() => expect.poll(() => held.length).toBeGreaterThan(0))
+    for (const socket of held) socket.destroy()
+    yield* Effect.repeat(ask("b", "/ready?node=a", {}), { until: (answer) => answer.startsWith("200 a") })
+  }))
+
+it.live("a client with a token gets through a balancer at which every second connection hangs", () =>
+  Effect.gen(function* () {
+    const { hostname, port } = new URL(`http://${(yield* start()).addresses.get("a")}`)
+    let turn = 0
+    const front = yield* tcp((socket) => {
+      if (turn++ % 2 === 0) socket.pipe(connect(Number(port), hostname).on("error", () => {})).pipe(socket)
+    })
+    const increment = Effect.flatMap(Counter.client, (counter) => counter.Increment({ by: 1 }))
+    expect(yield* Effect.provide(increment, WebSocketClient.layer({ urls: [`http://${front}`], token }))).toBe(1)
+  }))
+
+it.live("a client whose URL or proxy is wrong learns the cure, and is not told to wait", () =>
+  Effect.gen(function* () {
+    const { ask } = yield* start()
+    const errorOf = (answer: string) =>
+      new Unavailable({ problem: refusalOf(parseInt(answer), answer.slice(4)) }).message
+    const errors = [yield* ask("b", "/v1", upgrade), yield* ask("b", "/synod/v1", handshake)].map(errorOf)
+    expect(errors[0]).toContain("end the client's URL with /synod/")
+    expect(errors.join()).not.toContain("try again later")
   }))
 
 it.live("a guest whose proxy drops a part of the upgrade is told so, and reaches no route", () =>

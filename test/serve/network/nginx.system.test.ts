@@ -118,6 +118,12 @@ it.live("programs and commands do everything by addresses that lead to followers
           )
         )
       yield* Effect.all([work("before"), paris.stop(paris.leader), tokyo.stop(tokyo.leader), work("after")])
+      for (const node of names) {
+        for (const path of ["health?", "ready?vote&"]) {
+          const probe = async () => (await fetch(`${urlAt(one + 5)}${path}node=${node}`)).status
+          yield* eventually(probe, node === paris.leader ? 502 : 200)
+        }
+      }
       expect(yield* there.Get({ key: "after" })).toMatchObject({ value: "after" })
       const changes = yield* Stream.runCollect(Stream.take(KeyValue.watch({ from: 0 }), 3))
       expect(JSON.stringify(changes)).toMatch(/green.*before.*after/)

@@ -64,3 +64,12 @@ it.effect("/ready at a node that was removed says so", () =>
       ),
     ]).toEqual([503, expect.stringContaining("was removed")])
   }).pipe(Effect.provide(follower(false))))
+
+it.effect("a built-in route does not answer in the place of another node", () =>
+  Effect.gen(function* () {
+    const context = Context.make(NodeIdentity, { self: { id: NodeId.NodeId.make("b") } } as NodeIdentityService)
+    const answer = routes(yield* ReplicatedLog, yield* Replica, context, () => Promise.resolve(new Response()))
+    const statusOf = (path: string) => Effect.promise(async () => (await answer(new Request(`http://b${path}`))).status)
+    const paths = ["/v1/kv/k?node=c", "/docs?node=c", "/v1/kv/k?node=b", "/own?node=c"]
+    expect(yield* Effect.forEach(paths, statusOf)).toEqual([421, 421, 200, 200])
+  }).pipe(Effect.provide(follower(true))))
