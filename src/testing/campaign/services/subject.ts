@@ -369,7 +369,8 @@ const startWithApplication = Effect.fnUntraced(
       const [load, { site }] = [loadOn(deployment, workload, config, own), deployment]
       return { ...load, callers: [...load.callers, ...site.nodes.map((node) => application.on(site, node))] }
     })
-    return { ...trial, ...judges, judged: () => ({ ...judges.judged?.(), ...application.judged }) }
+    const unjudged = { "the amount of traffic, on days with singletons or routes": 0 }
+    return { ...trial, ...judges, judged: () => ({ ...judges.judged?.(), ...application.judged, ...unjudged }) }
   },
 )
 
