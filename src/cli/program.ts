@@ -11,7 +11,7 @@ import * as NodeRuntime from "@effect/platform-node-shared/NodeRuntime"
 import * as NodeStdio from "@effect/platform-node-shared/NodeStdio"
 import * as NodeTerminal from "@effect/platform-node-shared/NodeTerminal"
 import { Console, Effect, Layer } from "effect"
-import { type Forms, problemWithOptions } from "../internal/options.ts"
+import { checkOptions, type Forms } from "../internal/options.ts"
 import type * as Literal from "../protocols/log/LiteralProtocol.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import type { Invariant } from "../replicated/Invariant.ts"
@@ -118,7 +118,8 @@ const checkProtocols = Effect.fnUntraced(function* (args: ReadonlyArray<string>)
 export const main = (options: Options = {}): void => {
   if (!isInvoked()) return
   const { invariants, openRoutes, protocols: listed, routes, services = [], singletons, subjects = [] } = options
-  const ofOptions = problemWithOptions("main", options, forms)
+  // Only warnings, because released programs may pass further fields, such as `protocol`.
+  checkOptions("main", options, forms, "none")
   // The fibers of a node live for as long as it does.
   leaveAsyncContext()
   Self.stopAtHangup()
@@ -130,7 +131,7 @@ export const main = (options: Options = {}): void => {
   )
   const ofProtocols = listed === undefined ? Effect.undefined : checkProtocols(args)
   ofProtocols.pipe(
-    Effect.map((problem) => ofOptions ?? problem ?? problemWithArguments(args)),
+    Effect.map((problem) => problem ?? problemWithArguments(args)),
     Effect.flatMap((problem) => problem === undefined ? run(args) : refuse(problem)),
     Effect.provideServiceEffect(Extensions, extensions),
     Effect.provide(platform),

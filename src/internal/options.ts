@@ -52,7 +52,7 @@ export type Refuses = "all" | "evident" | "none"
 type Report = (problem: string, isEvident: boolean) => void
 
 /** Whether one character is added, lost or changed, or two neighbours are swapped. */
-const isOneTypoApart = (one: string, other: string): boolean => {
+export const isOneTypoApart = (one: string, other: string): boolean => {
   let same = 0
   while (same < one.length && one[same] === other[same]) same++
   const [a, b] = [one.slice(same), other.slice(same)]

@@ -26,8 +26,8 @@ it("the commands work if the main module only imports the one that calls main", 
   expect(await run("launcher", "serve", "--help")).toMatchObject({ code: 0, out: expect.stringContaining("--members") })
 })
 
-it("main refuses a misspelled option, and warns of a spare one", async () => {
+it("main names each option that it does not know, and goes on", async () => {
   const { code, err } = await run("misspelled", "--version")
-  expect(code).toBe(1)
-  expect(err).toMatch(/^main: there is no option "title".*ERROR.*no option "service".*Did you mean "services"\?$/s)
+  expect(code).toBe(0)
+  expect(err).toMatch(/^main: there is no option "title".*no option "service".*Did you mean "services"\?$/s)
 })

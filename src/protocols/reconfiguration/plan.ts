@@ -11,6 +11,7 @@
  */
 import { counted } from "../../internal/counted.ts"
 import { violated } from "../../internal/invariant.ts"
+import { isOneTypoApart } from "../../internal/options.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Change, Health } from "../../model/Reconfiguration.ts"
 import type { Slot } from "../../model/Slot.ts"
@@ -373,14 +374,6 @@ export const plan = (survey: Survey, change: Change): Plan => {
 
 /** Shorter names differ by one character without any mistake, like `a` and `b`. */
 const minTypoLength = 3
-
-/** Whether one character was added, dropped or changed, or two neighbours were swapped. */
-const isOneTypoApart = (one: string, other: string): boolean => {
-  const at = Array.from({ length: one.length + 1 }).findIndex((_, index) => one[index] !== other[index])
-  const [rest, otherRest] = [one.slice(at), other.slice(at)]
-  const swapped = rest.slice(1, 2) + rest.slice(0, 1) + rest.slice(2)
-  return [rest.slice(1), swapped].includes(otherRest) || [rest, rest.slice(1)].includes(otherRest.slice(1))
-}
 
 /** The nodes that have this name in another case, or as their host. If there are none, those that are one typo away. */
 export const meantBy = (name: string, nodes: ReadonlyArray<View.Contact>): ReadonlyArray<View.Contact> => {
