@@ -92,10 +92,10 @@ export class DepotClients {
     else yield* this.#ask(yield* drawQuestion)
   })
 
-  /** One random transaction. */
+  /** One random transaction, which may outlast a deploy. */
   readonly transact: Calls = Effect.flatMap(
     Effect.all([drawOrder, drawId]),
-    ([order, id]) => this.#transact([order, { _tag: "Add", id, amount: 1 }]),
+    ([order, id]) => this.#transact([order, { _tag: "Add", id, amount: 1 }], [0, 20, 1000, 3000]),
   )
 
   /** A write, and a read of each index. */
@@ -177,8 +177,11 @@ export class DepotClients {
   }
 
   /** Some transactions are slow, so that they outlast a leader. */
-  #transact(orders: ReadonlyArray<Order>): Calls {
-    const pause = Effect.flatMap(Random.choice([0, 0, 0, 20, 400, 1000] as const), Effect.sleep)
+  #transact(
+    orders: ReadonlyArray<Order>,
+    pausesMs: readonly [number, ...Array<number>] = [0, 0, 0, 20, 400, 1000],
+  ): Calls {
+    const pause = Effect.flatMap(Random.choice(pausesMs), Effect.sleep)
     const count = (receipts: ReadonlyArray<Receipt>) => {
       this.#listener.reached("a committed transaction")
       if (receipts[0]?.version !== receipts[1]?.version) {
@@ -190,7 +193,7 @@ export class DepotClients {
       orders,
       (serial) =>
         Effect.forEach(orders, (order) => Effect.tap(this.#send(serial, order), pause)).pipe(
-          Transaction.run({ timeout: "3 seconds", retryFor: "2 seconds" }),
+          Transaction.run({ timeout: 3 * Math.max(...pausesMs), retryFor: "2 seconds" }),
           Effect.map(count),
         ),
     )

@@ -60,7 +60,13 @@ export interface DeploymentConfig extends Pick<LogConfig, OfLog | "canLoseDisks"
   /** Tables move into the row store beyond this length. Default: a twentieth of `compactAfterLength`. */
   readonly heapLength?: number
   /** Set if each client has a link of its own, which is slow or fails while faults strike. */
-  readonly clientLinks?: { readonly latencyMs: number; readonly faultEveryMs: number }
+  readonly clientLinks?: {
+    readonly latencyMs: number
+    /** Below 1, faults are shorter and more frequent. */
+    readonly scale: number
+    /** The timeout of those clients' calls. */
+    readonly timeoutMs: number
+  }
   readonly resignEveryMs: number
   /** The average time between two changes of the members or the protocol; `null` for none. */
   readonly changeEveryMs: number | null
@@ -145,13 +151,17 @@ const smallNodeCounts = [1, 1, 1, 1, 2, 3, 3, 3, 3] as const
 /** Limits that a few seconds of calls reach. */
 const drawSmallLimits = Effect.gen(function* () {
   const keptChanges = yield* KeptChanges
-  const clientLinks = { latencyMs: yield* oneOf(5, 30, 100), faultEveryMs: yield* oneOf(1000, 4000) }
+  const clientLinks = yield* Effect.all({
+    latencyMs: oneOf(5, 30, 100),
+    scale: oneOf(1 / 8, 1 / 4, 1),
+    timeoutMs: oneOf(400, 1000, 5000),
+  })
   return {
     compactAfterLength: yield* oneOf(1000, 5000, 20_000, 1_000_000),
     heapLength: yield* oneOf(20, 200, 1000, 50_000),
     sessionTimeToLiveMs: yield* oneOf(1500, 10_000, 60_000),
     ...keptChanges !== null && { keptChanges },
-    ...(yield* Random.nextBoolean) && { clientLinks },
+    ...(yield* oneOf(true, true, false)) && { clientLinks, forwarded: 0 },
   }
 })
 

@@ -185,6 +185,7 @@ export class FaultyTransport {
   #fault: LinkFault | undefined
   /** The longest delay while the fault is one. */
   #delayMs = 0
+  #scale = 1
   #onCall: (() => void) | undefined
 
   private constructor(name: string, latencyMs: number, world: World) {
@@ -203,27 +204,31 @@ export class FaultyTransport {
       },
     )
 
-  /** Has faults until it is interrupted. Each begins with one of the next few calls, so that it hits every step. */
-  readonly injectFaults: (everyMs: number) => Effect.Effect<never> = Effect.fnUntraced(
+  /**
+   * Has faults until it is interrupted. Each begins with one of the next few calls, so that it hits every step.
+   * `scale` multiplies all their times.
+   */
+  readonly injectFaults: (everyMs: number, scale?: number) => Effect.Effect<never> = Effect.fnUntraced(
     { self: this },
-    function* (everyMs) {
+    function* (everyMs, scale = 1) {
+      this.#scale = scale
       const [{ dice }, recorder] = [this.#world, yield* Recorder]
       const name = this.#name
       yield* Effect.addFinalizer(() => Effect.sync(() => this.#onCall = undefined))
       while (true) {
-        yield* Effect.sleep(dice.below(2 * everyMs))
+        yield* Effect.sleep(scale * dice.below(2 * everyMs))
         const [fault, hasBegun] = [dice.oneOf<LinkFault>(...linkFaults), yield* Deferred.make<void>()]
         let calls = dice.below(4)
         this.#onCall = () => {
           if (calls-- > 0) return
           this.#onCall = undefined
           this.#fault = fault
-          this.#delayMs = dice.spread(300, maxFaultMs)
+          this.#delayMs = scale * dice.spread(300, maxFaultMs)
           recorder?.({ _tag: "FaultBegan", fault: name, label: `${name} ${fault}`, nodes: [] })
           Deferred.doneUnsafe(hasBegun, Effect.void)
         }
         yield* Effect.ensuring(
-          Effect.andThen(Deferred.await(hasBegun), Effect.sleep(dice.spread(500, maxFaultMs))),
+          Effect.andThen(Deferred.await(hasBegun), Effect.sleep(scale * dice.spread(500, maxFaultMs))),
           Effect.sync(() => {
             if (this.#fault !== undefined) recorder?.({ _tag: "FaultEnded", fault: name })
             this.#fault = undefined
@@ -252,7 +257,7 @@ export class FaultyTransport {
         }
         const passes = (...fatal: ReadonlyArray<LinkFault>): boolean => {
           const isFatal = isDead() || fatal.some((fault) => fault === this.#fault)
-          if (isFatal) lose(dice.below(noticeMs), "it has fallen silent")
+          if (isFatal) lose(this.#scale * dice.below(noticeMs), "it has fallen silent")
           return !isBroken
         }
         const close = connect({
@@ -260,6 +265,8 @@ export class FaultyTransport {
             const carry: typeof send = (request) => {
               if (request._tag === "Call") this.#onCall?.()
               if (passes("is cut")) out(delayBy("delays requests"), () => send(request))
+              // Among brief faults, a client may give a connection up while its requests are still on their way.
+              if (this.#scale < 1 && request._tag === "Call" && dice.isDrawn(1 / 2)) passes("delays requests")
             }
             if (passes("is cut")) tell(delayBy("delays answers"), () => opened(node, carry, cluster))
           },

@@ -11,6 +11,7 @@ import {
   ProposalTimeout,
   type ReplicatedLogService,
 } from "../../../protocols/ReplicatedLog.ts"
+import { make } from "../../../replicated/client/ReplicatedClient.ts"
 import { toPart } from "../../../replicated/machine/Chain.ts"
 import { isFounded } from "../../cluster/Site.ts"
 import { oneOf, pick } from "../chance.ts"
@@ -145,17 +146,20 @@ const work = (operator: Operator, software: Software): Effect.Effect<void> => {
   })
 }
 
+const linkFaultEveryMs = 2000
+
 /** The deployment as clients see it. Each new one takes the next of some faulty links, until faults end. */
 const overLinks = Effect.fnUntraced(function* (
   { config, deployment, faultsEnded }: Operator,
-  { faultEveryMs, latencyMs }: NonNullable<DeploymentConfig["clientLinks"]>,
+  { latencyMs, scale, timeoutMs }: NonNullable<DeploymentConfig["clientLinks"]>,
 ): Effect.fn.Return<Deployment, never, Scope.Scope> {
   const links = yield* Effect.all(
     Array.makeBy(config.clients, (index) => FaultyTransport.make(`client ${index}`, "the cluster", latencyMs)),
   )
   for (const link of links) {
-    yield* Effect.forkScoped(Effect.raceFirst(link.injectFaults(faultEveryMs), Deferred.await(faultsEnded)))
+    yield* Effect.forkScoped(Effect.raceFirst(link.injectFaults(linkFaultEveryMs, scale), Deferred.await(faultsEnded)))
   }
+  const makeClient: typeof make = (transports, options) => make(transports, { ...options, timeout: timeoutMs })
   let turn = 0
   const route = () => {
     const [direct, link] = [deployment.route(), Array.getUnsafe(links, turn++ % links.length)]
@@ -164,7 +168,7 @@ const overLinks = Effect.fnUntraced(function* (
       const transport = direct.transportTo(contact)
       return transport && link.carrying(transport)
     }
-    return { transports: direct.transports.map((transport) => link.carrying(transport)), transportTo }
+    return { transports: direct.transports.map((transport) => link.carrying(transport)), transportTo, makeClient }
   }
   return { ...deployment, route }
 })

@@ -4,7 +4,9 @@
  * @module
  */
 import { Clock, Duration, Effect, Random, Stream } from "effect"
-import type { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
+import { Unavailable } from "../../../replicated/client/errors.ts"
+import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
+import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
 import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import { ofThing } from "../../../services/claims/Claims.ts"
 import { Election, type Master } from "../../../services/election/mod.ts"
@@ -92,6 +94,8 @@ const drawShape = (dice: Dice) => ({
   usesMs: someOf(dice, 0, 50, 500, 3000),
   /** The likelihood that a caller waits only briefly, and that it is interrupted early. */
   impatience: dice.oneOf(0, 0.3),
+  /** The likelihood that a caller is `fading`. */
+  frailty: dice.oneOf(0, 0.2, 0.5),
   /** How many plain calls a client makes on each name of its own. */
   steps: dice.oneOf(0, 12),
 })
@@ -103,6 +107,18 @@ const maxTurnMs = 4000
 const promptMs = 1000
 
 const all = { concurrency: "unbounded", discard: true } as const
+
+/** A client that hears its answers late, and is cut off after a few calls. */
+const fading = (dice: Dice) => (own: ReplicatedClientService): ReplicatedClientService => {
+  let left = dice.spread(1, 8)
+  const lagMs = dice.spread(20, 1000)
+  const cutOff = Effect.delay(Effect.fail(new Unavailable({ problem: "the simulation has cut it off" })), lagMs)
+  return {
+    ...own,
+    call: (call) =>
+      Effect.suspend(() => left-- > 0 ? Effect.tap(own.call(call), Effect.sleep(dice.below(lagMs))) : cutOff),
+  }
+}
 
 const contending = (claims: ClaimService, shape: ReturnType<typeof drawShape>): MakeWorkload => (stage) => {
   const { held, look, use, verdict } = holdersOf(claims, stage)
@@ -118,6 +134,10 @@ const contending = (claims: ClaimService, shape: ReturnType<typeof drawShape>): 
       const limitMs = dice.isDrawn(impatience) ? dice.spread(1, 300) : maxTurnMs
       return Effect.ignore(Effect.timeout(use(`o${count++}`, thing, terms), limitMs))
     })
+  const claim = withDice((dice) => {
+    const usual = contend("a", shape.impatience)
+    return dice.isDrawn(shape.frailty) ? Effect.updateService(usual, ReplicatedClient, fading(dice)) : usual
+  })
   const observe = Stream.runFold(claims.observe("a"), () => 0, (before, holder) => {
     if (holder === null) return before
     if (holder.token < before) stage.violated(`an observer saw the token ${holder.token} after ${before}`)
@@ -137,7 +157,7 @@ const contending = (claims: ClaimService, shape: ReturnType<typeof drawShape>): 
   return {
     act: Effect.fnUntraced(function* (client) {
       yield* Effect.forkScoped(observe)
-      yield* Effect.all([callPlainly, ...Effect.replicate(contend("a", shape.impatience), shape.lanes)], all)
+      yield* Effect.all([callPlainly, ...Effect.replicate(claim, shape.lanes)], all)
       yield* use(client, "b", { ...usualTerms, useMs: 0 })
     }),
     look: (client) => Effect.andThen(look(client), giveUp),

@@ -171,10 +171,11 @@ export class Contenders<State, Call, Read extends Call, Change> implements Workl
   #watchSome(dice: Dice): Calls {
     const from = Math.max(1, this.#timeline.latest + 2 - dice.spread(1, 30))
     return Stream.runDrain(this.#watch({
-      ...dice.oneOf<WatchOptions>({ from }, { from }, { after: this.#position }, {}),
       topics: this.#driver.drawTopics(dice),
       progress: dice.isDrawn(1 / 2),
       atLeader: dice.isDrawn(1 / 2),
+      // Only its progress tells where a watch of new changes has begun.
+      ...dice.oneOf<WatchOptions>({ from }, { after: this.#position }, { progress: true }),
     }))
   }
 
