@@ -9,7 +9,8 @@ import type { LogProtocol as Whole } from "./LogProtocol.ts"
 
 export { type Definition, make } from "./LogProtocol.ts"
 
-type Optional = Exclude<keyof LogClaims, "disksThatMayBeLost"> | "kind" | "madeOf"
+/** The fields that a literal may leave out. */
+export type Optional = Exclude<keyof LogClaims, "disksThatMayBeLost"> | "kind" | "madeOf"
 
 /** A protocol for a replicated log. The claims that it leaves out have their defaults. */
 export interface LogProtocol extends Omit<Whole, Optional>, Partial<Pick<Whole, Optional>> {}

@@ -9,11 +9,27 @@
  */
 import type { Random } from "effect"
 import { checkOptions } from "../../internal/options.ts"
+import type { NodeId } from "../../model/NodeId.ts"
 import { Dice } from "./Dice.ts"
-import { addLies, drawForms, isTolerated, type Kind, kinds, type Options } from "./Kinds.ts"
+import { addLies, drawForms, isTolerated, type Kind, kinds, type LyingOptions } from "./Kinds.ts"
 import { beginnings, type Schedule, type Strike } from "./Schedule.ts"
 
-export type { Options }
+/** The nodes, the length of the run, and the faults that the subject claims to tolerate. */
+export interface Options extends LyingOptions {
+  /**
+   * How many nodes may suffer faults that only a minority may have: faults that never end, lost or damaged disks, and
+   * lies.
+   */
+  readonly canLose: number
+  /** The nodes that are never among them, such as a leader that nobody replaces. Default: none. */
+  readonly needed?: ReadonlyArray<NodeId>
+  /** Whether a node can rejoin after losing its disk. */
+  readonly canLoseDisks: boolean
+  /** How many nodes may be down at once. */
+  readonly maxDown: number
+  /** How far a clock's rate may differ from 1. Must be below 1; 0 turns drift off. */
+  readonly maxDrift: number
+}
 
 /** A kind of fault that is on in this run, with its relative frequency and its longest duration. */
 interface Rated {

@@ -3,7 +3,6 @@
  *
  * @module
  */
-import type { Forms } from "../../internal/options.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { twinOf } from "../../model/twin.ts"
 import type { Dice } from "./Dice.ts"
@@ -145,25 +144,15 @@ export const withholding: Kind = between("Withhold", (dice, node, nodes) => ({
   afterwards: dice.oneOf("delivered", "lost"),
 }))
 
-/** The nodes, the length of the run, and the faults that the subject claims to tolerate. */
-export interface Options extends LyingOptions {
-  /**
-   * How many nodes may suffer faults that only a minority may have: faults that never end, lost or damaged disks, and
-   * lies.
-   */
+/** What the subject tolerates, as in `Draw.Options`. */
+interface Tolerance extends Setting, Pick<LyingOptions, "bears"> {
   readonly canLose: number
-  /** The nodes that are never among them, such as a leader that nobody replaces. Default: none. */
-  readonly needed?: ReadonlyArray<NodeId>
-  /** Whether a node can rejoin after losing its disk. */
   readonly canLoseDisks: boolean
-  /** How many nodes may be down at once. */
   readonly maxDown: number
-  /** How far a clock's rate may differ from 1. Must be below 1; 0 turns drift off. */
-  readonly maxDrift: number
 }
 
 /** The forms of `Options`. */
-export const drawForms: Forms<Options> = {
+export const drawForms = {
   canLose: "number",
   needed: "array",
   canLoseDisks: "boolean",
@@ -175,10 +164,10 @@ export const drawForms: Forms<Options> = {
   canLoseForEver: "boolean",
   liars: "number",
   lies: "array",
-}
+} as const
 
 /** Whether this kind of fault may occur in the run at all. */
-export const isTolerated = ({ isLocal, tag, takes }: Kind, options: Options): boolean => {
+export const isTolerated = ({ isLocal, tag, takes }: Kind, options: Tolerance): boolean => {
   const { bears, canLose, canLoseDisks, maxDown, maxDrift, nodes } = options
   if (tag === "Drift" && maxDrift === 0) return false
   if (!isLocal && nodes.length < 2) return false

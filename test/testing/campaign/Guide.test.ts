@@ -53,7 +53,11 @@ describe("a guided campaign", () => {
       const live = (options: Plan.Options, observes = true) =>
         Effect.flatMap(Plan.plan(raft(), 1, options), (plan) => Day.live(plan, { observes }))
       const { verdict: first } = yield* live({ small: true })
-      const { verdict: varied } = yield* live({ ...first, variation: { number: 0, fromMs: 2000 } })
+      const { verdict: varied } = yield* live({
+        small: true,
+        schedule: first.schedule,
+        variation: { number: 0, fromMs: 2000 },
+      })
       const early = ({ states }: Verdict.Verdict) => states!.filter(([, atMs]) => atMs <= 2000)
       expect(early(first).length).toBeGreaterThan(5)
       expect(early(varied)).toEqual(early(first))
