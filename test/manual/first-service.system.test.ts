@@ -29,22 +29,26 @@ const deno = async (cwd: string, ...args: ReadonlyArray<string>) => {
   return { code, out: decoder.decode(stdout), err: decoder.decode(stderr) }
 }
 
-it("everything that the package exports has types in a project of your own, and the service's tests pass there", async () => {
-  const directory = project()
-  const { exports } = JSON.parse(readFileSync("deno.json", "utf8"))
-  const imports = Object.keys(exports).map((path) => `import "@synod/synod${path.slice(1)}"\n`)
-  writeFileSync(`${directory}/all.ts`, imports.join(""))
-  expect(await deno(directory, "check", "-q", ".")).toMatchObject({
-    code: 0,
-    err: expect.not.stringContaining("ERROR"),
-  })
+it(
+  "everything that the package exports has types in a project of your own, and the service's tests pass there",
+  async () => {
+    const directory = project()
+    const { exports } = JSON.parse(readFileSync("deno.json", "utf8"))
+    const imports = Object.keys(exports).map((path) => `import "@synod/synod${path.slice(1)}"\n`)
+    writeFileSync(`${directory}/all.ts`, imports.join(""))
+    expect(await deno(directory, "check", "-q", ".")).toMatchObject({
+      code: 0,
+      err: expect.not.stringContaining("ERROR"),
+    })
 
-  expect(commandsOf("docs/testing.md")).toContain("deno test -A service.test.ts")
-  expect(await deno(directory, "test", "-A", "--no-check", "service.test.ts")).toMatchObject({
-    code: 0,
-    out: expect.stringMatching(/4 passed \| 0 failed/),
-  })
-})
+    expect(commandsOf("docs/testing.md")).toContain("deno test -A service.test.ts")
+    expect(await deno(directory, "test", "-A", "--no-check", "service.test.ts")).toMatchObject({
+      code: 0,
+      out: expect.stringMatching(/4 passed \| 0 failed/),
+    })
+  },
+  360_000,
+)
 
 it("a client that imports only the root has types too, although nothing else brings those of ws", async () => {
   const directory = project()

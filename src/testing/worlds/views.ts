@@ -157,7 +157,7 @@ export const succession = (name: string, world: World): Model.Model<History> => 
     "the reader at every node gets beyond the old logs",
     ({ history }) => Object.values(history.next).every((slot) => slot >= lastStart(history)),
   )
-  const wipes = world.wiped === undefined ? {} : { Wipe: 1 }
+  const wipes: Record<string, number> = world.wiped === undefined ? {} : { Wipe: 1 }
   return Model.make({
     name,
     nodes: { a: [a], b: [b], c: [c] },

@@ -55,7 +55,7 @@ class Attacker implements Strategy {
 
   pursue(number: number, to: NodeId, truth: unknown): ReadonlyArray<unknown> {
     const [peer, goal] = [this.#peers.get(to), this.#goals[number % this.#goals.length]]
-    return peer && goal && isOccasion(truth) ? goal(truth, peer, to) : [truth]
+    return peer && goal !== undefined && isOccasion(truth) ? goal(truth, peer, to) : [truth]
   }
 
   /** A peer decides a slot, or takes a checkpoint, that no quorum has signed. */
