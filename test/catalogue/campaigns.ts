@@ -122,7 +122,7 @@ export const campaigns: ReadonlyArray<Bug> = [
   ofKeyValue("a snapshot that loses the answers of sessions", forgetful, {
     source: "Ongaro 2014, 6.3",
     seeds: 100,
-    from: 1,
+    from: 69,
     violation: /applied state|not linearizable|differs? (from the majority .* )?in service/,
   }),
   ofCounter("a repeated call that the next leader runs again", { log: undistinguished }, {

@@ -9,10 +9,10 @@ type Log = ReplicatedLogService
 /** Snapshots whose sessions have lost their answers. */
 export const forgetful = (log: Log): Log => ({
   ...log,
-  compact: ({ end, parts }) => {
+  compact: ({ parts, ...snapshot }) => {
     const { sessions, ...image } = Image.decode(parts)
     const forgotten = sessions.map((session) => ({ ...session, answers: [] }))
-    return log.compact({ end, parts: Image.encode({ ...image, sessions: forgotten }) })
+    return log.compact({ ...snapshot, parts: Image.encode({ ...image, sessions: forgotten }) })
   },
 })
 

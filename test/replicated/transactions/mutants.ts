@@ -164,7 +164,7 @@ export const mutants: ReadonlyArray<Bug> = [
   }),
   ofBank("a rollback overtakes the first call, and leaves no record", overtaken, {
     source: "vitessio/vitess#20647",
-    from: 14,
+    from: 37,
     violation: partly,
   }),
   ofBank("a plain read does not wait for a lagging participant", impatient, {
