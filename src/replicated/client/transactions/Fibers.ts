@@ -11,6 +11,11 @@ import { Current, type Enclosing, plainCalls } from "./Current.ts"
 
 type AnyFiber = Fiber.Fiber<unknown, unknown>
 
+/** Effect has supervisors from version 4.1.2 on, and this file must also compile with an older one. */
+interface AnyVersion extends Pick<typeof Effect, "void"> {
+  readonly withSupervisor?: <A, E, R>(effect: Effect.Effect<A, E, R>, supervisor: Fibers) => Effect.Effect<A, E, R>
+}
+
 const resolverCure = "wrap the resolver in Transaction.resolver, or the request in Transaction.outside"
 
 const inBatch = ({ procedure, service }: Procedure): string =>
@@ -43,8 +48,8 @@ export class Fibers {
 
   /** Runs an effect within the attempt, and then logs the warnings about it. */
   run<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
-    // Effect has supervisors from version 4.1.2 on.
-    const supervised = Effect.withSupervisor === undefined ? effect : Effect.withSupervisor(effect, this)
+    const withSupervisor = (Effect as AnyVersion).withSupervisor
+    const supervised = withSupervisor === undefined ? effect : withSupervisor(effect, this)
     return plainCalls.during(supervised).pipe(
       Effect.provideService(Current, this.attempt),
       Effect.onExit(() => Effect.forEach(this.warnings, (warning) => Effect.logWarning(warning), { discard: true })),
