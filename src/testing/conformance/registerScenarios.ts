@@ -5,20 +5,15 @@
  * @module
  */
 import assert from "node:assert/strict"
-import { Effect, Predicate, type Schema } from "effect"
+import { Effect, type Schema } from "effect"
+import { sortedTextOf } from "../../model/Json.ts"
 import type { RegisterClaims } from "../../protocols/Claims.ts"
 import type { RegisterService } from "../../protocols/Register.ts"
 import { format, Linearizability, Models, Recorder } from "../checking/mod.ts"
 import { atOnce, type Need, type Node, retrying, type RoleCluster, type Scenario } from "./Cluster.ts"
 
-const sorted = (_: string, value: unknown): unknown =>
-  Predicate.isObject(value) ? Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => a < b ? -1 : 1)) : value
-
-/** A text that is the same for equal values. */
-const textOf = (value: Schema.Json): string => JSON.stringify(value, sorted)
-
 /** An empty register holds `null`, also for the checker. */
-const heldAs = (value: Schema.Json): string | null => value === null ? null : textOf(value)
+const heldAs = (value: Schema.Json): string | null => value === null ? null : sortedTextOf(value)
 
 /** Repeats each call until it completes, and records every attempt. */
 class Calls {
@@ -30,7 +25,12 @@ class Calls {
   }
 
   write(node: Node<RegisterService>, name: string, value: NonNullable<Schema.Json>): Effect.Effect<void, unknown> {
-    return this.#call(node, { _tag: "Put", name, value: textOf(value) }, node.service.write(name, value), () => null)
+    return this.#call(
+      node,
+      { _tag: "Put", name, value: sortedTextOf(value) },
+      node.service.write(name, value),
+      () => null,
+    )
   }
 
   swap(
@@ -39,7 +39,7 @@ class Calls {
     expected: Schema.Json,
     value: NonNullable<Schema.Json>,
   ): Effect.Effect<boolean, unknown> {
-    const input = { _tag: "CompareAndSwap", name, expected: heldAs(expected), value: textOf(value) } as const
+    const input = { _tag: "CompareAndSwap", name, expected: heldAs(expected), value: sortedTextOf(value) } as const
     return this.#call(node, input, node.service.compareAndSwap(name, expected, value), (isDone) => isDone)
   }
 
