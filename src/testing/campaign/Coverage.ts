@@ -89,7 +89,7 @@ const line = (name: string, { days, times }: Count): string =>
 const formatSearched = ({ lateStates, smallDays, states, variedDays }: Searched): ReadonlyArray<string> => [
   `  ${counted(smallDays, "small day")}, and ${counted(variedDays, "variation")} of those that reached a rare state`,
   `  ${counted(states, "abstract state")}; the last tenth of the days added ` +
-  (lateStates === 0 ? "none" : `${lateStates}, so more time would reach more`),
+  (lateStates === 0 ? "none" : `${lateStates}, so a longer search may reach more`),
 ]
 
 /** Formats the coverage, one line for each situation. Situations that never occurred come last, marked NEVER. */

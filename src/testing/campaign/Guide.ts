@@ -25,7 +25,7 @@ const maxStartMs = 12_000
 /** The part of the time that is shared equally. A bug may lie where signatures see nothing. */
 const equalShare = 1 / 2
 
-/** After so much of a source's own real time, what it has found counts half. */
+/** The half-life of a source's results, in the real time that its days take. */
 const halfLifeMs = 10_000
 
 /** One kind of day of one subject. */

@@ -25,7 +25,7 @@ describe("a guided campaign", () => {
       expect(poor).toBeLessThan(200)
     }).pipe(Random.withSeed(1)))
 
-  it.effect("says whether more time would reach more", () =>
+  it.effect("says whether new states still turn up", () =>
     Effect.gen(function* () {
       let day = 0
       const [growing, spent] = [yield* run(() => ({ states: [[day++, 0]] })), yield* run(() => ({ states: [[0, 0]] }))]

@@ -146,7 +146,7 @@ export const outside = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<
   Effect.provideService(effect, Current, undefined)
 
 /**
- * Makes a resolver fit for transactions. It splits each batch by the transactions of its callers, and runs each part in
+ * Makes a resolver safe to use in transactions. It splits each batch by the transactions of its callers, and runs each part in
  * its own. Otherwise Effect runs a whole batch in the context of one caller.
  */
 export const resolver = <A extends Request.Any>(
