@@ -11,6 +11,7 @@ import * as ClusterVersion from "../machine/ClusterVersion.ts"
 import type { Key } from "../machine/IdempotencyCache.ts"
 import type * as Provided from "../machine/Provided.ts"
 import type { Fullness } from "../machine/Service.ts"
+import { nonceOfConnection } from "../machine/transactions/Room.ts"
 import { nonceOf } from "../wire/calls.ts"
 import type { Connection } from "../wire/Connection.ts"
 import { payloadLength } from "../wire/frames.ts"
@@ -77,7 +78,10 @@ export interface FromMiddleware {
 
 /** The requests of one connection. They have passed its `Gate`. */
 export class ClientConnection implements Connection {
+  readonly address: string | undefined
   private isClosed = false
+  /** That of its first session. All later ones have it too, and so count for the same shares. */
+  private nonce: string | undefined
   private readonly watches = new Map<number, Watcher>()
   private readonly live = new Map<number, LiveQuery>()
   private readonly leaderWaiters = new Set<LeaderWaiter>()
@@ -92,10 +96,12 @@ export class ClientConnection implements Connection {
     dependencies: ClientParts,
     respond: (response: messages.Response) => void,
     onParked: (id: number) => void,
+    address: string | undefined,
     fromMiddleware?: FromMiddleware,
   ) {
     this.with = dependencies
     this.onParked = onParked
+    this.address = address
     this.fromMiddleware = fromMiddleware
     this.respond = (response) => {
       if (!this.isClosed) respond(response)
@@ -158,7 +164,11 @@ export class ClientConnection implements Connection {
   }
 
   private open({ guest, id }: messages.Open): void {
-    if (guest === undefined) return this.propose(id, Open({ nonce: Math.abs(this.with.seed()).toString(36) }))
+    if (guest === undefined) {
+      const random = this.with.seed()
+      this.nonce ??= nonceOfConnection(random, this.address)
+      return this.propose(id, Open({ nonce: this.nonce }))
+    }
     const why = this.with.rules.need(ClusterVersion.withCallers)
     if (why !== undefined) return this.respond(messages.Unavailable({ id, why }))
     this.propose(id, Open({ nonce: nonceOf(guest), guest: guest.address }))

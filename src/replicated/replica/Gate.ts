@@ -61,11 +61,12 @@ export class Gate implements Connection {
     dependencies: Dependencies,
     respond: (response: messages.Response) => void,
     onParked: (id: number) => void,
+    address: string | undefined,
   ) {
     this.with = dependencies
     this.respond = respond
     this.onParked = onParked
-    this.direct = new ClientConnection(dependencies.parts, respond, onParked)
+    this.direct = new ClientConnection(dependencies.parts, respond, onParked, address)
   }
 
   request(request: messages.Request): void {
@@ -123,7 +124,7 @@ export class Gate implements Connection {
       guard,
       client: this.client ??= new Rpc.ServerClient(nextClient()),
       connect: ({ context }, respond) =>
-        new ClientConnection(parts, respond, this.onParked, providedIn(read.service, context)),
+        new ClientConnection(parts, respond, this.onParked, this.direct.address, providedIn(read.service, context)),
       respond: this.respond,
       onEnd: () => this.middlewareCalls.delete(id),
     }, this.with)

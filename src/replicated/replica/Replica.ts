@@ -99,7 +99,7 @@ export const makeReplica: (
     let clients = 0
     const gates = { ...core, parts: parts.forClients(), guards, nextClient: () => ++clients }
     return {
-      connect: (respond, onParked = () => {}) => new Gate(gates, respond, onParked),
+      connect: (respond, onParked = () => {}, address) => new Gate(gates, respond, onParked, address),
       isOpen: guards.values().some(({ isOpen }) => isOpen),
       obstacle: () => rules.obstacleTo(ClusterVersion.withCallers),
       hasOlderMember: () => rules.areUnknown(ClusterVersion.withCallers),

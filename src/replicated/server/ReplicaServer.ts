@@ -135,6 +135,7 @@ const longFrameLength = 16_384
 
 /** Passes the requests on a WebSocket to the replica, and its responses back. */
 class ClientSocket {
+  readonly address: string
   /** Requests without an answer. Calls and queries are jobs. */
   private readonly open = new InFlight<number, Job | undefined>()
   /** Watches, and live queries that are answered. They may last for ever, so the replica limits them separately. */
@@ -150,10 +151,11 @@ class ClientSocket {
   constructor(connection: Connection, flow: Flow, guest: GuestConnection | undefined, dependencies: Dependencies) {
     this.connection = connection
     this.flow = flow
+    this.address = flow.source.address
     this.guest = guest
     this.with = dependencies
     this.outbox = new Outbox(this.sendFrame)
-    this.replica = dependencies.replica.connect(this.onResponse, this.onParked)
+    this.replica = dependencies.replica.connect(this.onResponse, this.onParked, this.address)
   }
 
   /**
@@ -315,8 +317,8 @@ const refusalOf = ({ id, service }: Query, problem: string): Response => {
 /** The replica as one client sees it. */
 const restricted = (replica: ReplicaService, isOperator: OperatorCheck): ReplicaService => ({
   identity: replica.identity,
-  connect: (respond, onParked) => {
-    const connection = replica.connect(respond, onParked)
+  connect: (respond, onParked, address) => {
+    const connection = replica.connect(respond, onParked, address)
     return {
       request: (request) => {
         if (!isReserved(request) || isOperator((problem) => respond(refusalOf(request, problem)))) {

@@ -20,8 +20,13 @@ export interface ReplicaService {
   /**
    * Connects a client. The replica calls `respond` for each response, at once or later. `respond` must return at once, and
    * must not throw. The same holds for `onParked`, which gets the id of each request that has to wait for locks.
+   * Connections from one `address` count together for the limits that clients share.
    */
-  readonly connect: (respond: (response: Response) => void, onParked?: (id: number) => void) => Connection
+  readonly connect: (
+    respond: (response: Response) => void,
+    onParked?: (id: number) => void,
+    address?: string,
+  ) => Connection
   /** The cluster that the replica belongs to. Only that of a deployed node knows it. */
   readonly identity?: (() => Identity) | undefined
   /** Whether one of its services is open to callers without the node's token. Default: no. */

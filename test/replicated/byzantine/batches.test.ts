@@ -184,6 +184,17 @@ it.effect("connections share one limit of memory, and those that hold most give 
     expect([ended, yield* add(1)]).toEqual([["greedy", "greedy"], 1])
   }))
 
+it.effect("the address that holds most gives way, although each of its connections holds little", () =>
+  inCluster(function* (cluster) {
+    const ended = new Set<string>()
+    const watch = (address: string, length: number) =>
+      cluster.replicas.get(a)!.connect(({ _tag }) => _tag === "Unavailable" && ended.add(address), undefined, address)
+        .request({ _tag: "Watch", id: 1, service: "KeyValue", from: 1_000_000, nonce: "x".repeat(length) })
+    watch("10.0.0.1", maxHeldLength / 100)
+    for (let count = 0; count < 2000; count++) watch("10.0.0.2", maxHeldLength / 2000)
+    expect([[...ended], yield* add(1)]).toEqual([["10.0.0.2"], 1])
+  }))
+
 it.effect("a primary that withholds its ticks is replaced, and the lease ends", () =>
   inCluster(function* (cluster) {
     const { Get, Grant, Put } = yield* KeyValue.client

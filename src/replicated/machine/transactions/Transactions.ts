@@ -35,7 +35,7 @@ import {
   maxWaitersLength,
 } from "../limits.ts"
 import { bounded, byAge, type Claim, Lock, LockSet, LockTable, Rank } from "./locks.ts"
-import { Room } from "./Room.ts"
+import { ownersOfSession, Room } from "./Room.ts"
 import { UncommittedImage, UncommittedWrites } from "./UncommittedWrites.ts"
 
 /** Rounds a time up, so that many things expire together. */
@@ -44,9 +44,9 @@ export const onGrid = (ms: number): number => Math.ceil(ms / expiryGridMs) * exp
 /** The session that has caused a record. Records from a log of commands name none, and count for nobody's share. */
 const session = Schema.optionalKey(Schema.String)
 
-/** Whose shares the record of an attempt counts for. A client may have several sessions, but its ids have one prefix. */
-const ownersOf = (name: string, session: string | undefined): ReadonlyArray<string> =>
-  session === undefined ? [] : [session, name.replace(/_[^_]*$/, "")]
+/** Whose shares the record of an attempt counts for. A client may have several connections, but its ids have one prefix. */
+export const ownersOf = (name: string, session: string | undefined): ReadonlyArray<string> =>
+  session === undefined ? [] : [...ownersOfSession(session), name.replace(/_[^_]*$/, "")]
 
 // ---------------------------------------------------------------------------------------------------------------------
 // What a cluster keeps of an attempt until it ends: its locks, and its changes.
@@ -323,7 +323,7 @@ export class Waiter implements Claim {
   }
 }
 
-const ownersOfJob = (job: Job): ReadonlyArray<string> => job._tag === "Call" ? [job.session] : []
+const ownersOfJob = (job: Job): ReadonlyArray<string> => job._tag === "Call" ? ownersOfSession(job.session) : []
 
 /** A queue of waiters. */
 class Waiters {
@@ -541,7 +541,8 @@ export interface Effects {
   readonly dismiss: (waiter: Waiter) => void
 }
 
-const tooManyAborts = "its client had too many aborted attempts lately; each counts until its timeout is over"
+/** Why an attempt may not begin. */
+export const tooManyAborts = "its client had too many aborted attempts lately; each counts until its timeout is over"
 
 /** The records of an evaluator. It notes each change to them for the write set. */
 export class Transactions extends TransactionRecords {
@@ -694,7 +695,9 @@ export class Transactions extends TransactionRecords {
     const { length } = attempts.filter(({ aborts, attempt }) =>
       aborts && !this.open.has(nameOf(attempt)) && this.decisions.fateOf(attempt, this.effects.nowMs()) === "open"
     )
-    return length === 0 || this.decisions.roomForAborts.admits([session], length - 1) ? undefined : tooManyAborts
+    return length === 0 || this.decisions.roomForAborts.admits(ownersOfSession(session), length - 1)
+      ? undefined
+      : tooManyAborts
   }
 
   private answer({ attempts }: Ask, sender?: string): ReadonlyArray<Fate> {

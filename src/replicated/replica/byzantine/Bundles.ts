@@ -23,7 +23,7 @@ import { type Bundle, fits, publicKeyIn, statements } from "../../wire/signed.ts
 import * as Transactions from "../../wire/transactions.ts"
 import { maxPoolLength, maxVerifiedLength } from "../limits.ts"
 import { checkPayload, keysOf } from "../payloads.ts"
-import { SharedRoom } from "../SharedRoom.ts"
+import { type Owner, SharedRoom } from "../SharedRoom.ts"
 
 /** The keys with which a replica checks clients and other nodes, and signs its answers. */
 export interface NodeKeys extends Keys {
@@ -234,10 +234,10 @@ export class Pool {
   }
 
   /**
-   * Adds a bundle from a connection or a node, if it can still take effect. A client that tries again keeps its place.
+   * Adds a bundle from a connection, if it can still take effect. A client that tries again keeps its place.
    * Otherwise a primary could starve it by keeping the line long.
    */
-  add(verified: Verified, from: object | NodeId, nowMs: number): void {
+  add(verified: Verified, from: Owner, nowMs: number): void {
     const { number, signer } = verified
     const earlier = this.waiting.get(signer)
     if (this.signers.isSpent(verified) || number <= (earlier?.verified.number ?? -1)) return
@@ -247,9 +247,9 @@ export class Pool {
   }
 
   /** Takes the bundles that a node relays, in place of its earlier ones. */
-  relay(from: NodeId, bundles: ReadonlyArray<Verified>, nowMs: number): void {
+  relay(from: NodeId, bundles: ReadonlyArray<Verified>, connection: Owner, nowMs: number): void {
     this.relayed.set(from, bundles)
-    for (const verified of bundles) this.add(verified, from, nowMs)
+    for (const verified of bundles) this.add(verified, connection, nowMs)
   }
 
   /** Call it after a bundle of this client has been applied. It has had its turn, so a later one goes to the back. */

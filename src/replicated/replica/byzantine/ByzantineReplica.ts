@@ -93,7 +93,7 @@ export const make: (
       fork(Effect.map(statusFor(request), (status) => respond(complete(status))))
     )
     return {
-      connect: (respond) => new SignedConnection(forClients, respond),
+      connect: (respond, _onParked, address) => new SignedConnection(forClients, respond, address),
       identity: () => cluster,
       gauges: Gauges.make(machine, () => ({ nowMs: wallMs(), dateMs: wallMs() }), onDefect),
       applied: Effect.sync(() => applier.end),

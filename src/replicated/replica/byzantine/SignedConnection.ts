@@ -49,7 +49,7 @@ const needsKeys =
   "the nodes of this cluster may lie, and a client without their public keys would trust one of them: " +
   'give it the keys (option "keys"; synod: SYNOD_KEYS or --keys)'
 
-const noRoom = "the node's memory for watches and waiting requests is full, and this connection holds most of it"
+const noRoom = "the node's memory for watches and waiting requests is full, and this client holds most of it"
 
 /** What a watch or a waiter counts besides its text. */
 const lengthPerRequest = 512
@@ -65,6 +65,7 @@ const refusalOf = ({ problems, requests }: Verified): ReadonlyArray<messages.Res
 
 /** The requests of one connection. */
 export class SignedConnection implements Connection {
+  readonly address: string | undefined
   private isClosed = false
   /** By signer. A client waits only for its latest bundle. */
   private readonly waiters = new Map<string, { readonly waiter: Waiter; readonly release: () => void }>()
@@ -73,7 +74,8 @@ export class SignedConnection implements Connection {
   private readonly with: Dependencies
   private readonly respond: (response: messages.Response) => void
 
-  constructor(dependencies: Dependencies, respond: (response: messages.Response) => void) {
+  constructor(dependencies: Dependencies, respond: (response: messages.Response) => void, address?: string) {
+    this.address = address
     this.with = dependencies
     this.respond = (response) => {
       if (!this.isClosed) respond(response)
@@ -142,7 +144,7 @@ export class SignedConnection implements Connection {
     }
     const sound = bundles.values().map((bundle) => this.with.bundles.verify(bundle))
       .flatMap((verified) => typeof verified === "string" || verified.problems.size > 0 ? [] : [verified])
-    pool.relay(from, fitting(sound, safeLength), nowMs())
+    pool.relay(from, fitting(sound, safeLength), this, nowMs())
     onWaiting()
     this.respond(messages.Answered({ id, exit: { _tag: "Success", value: null }, ageMs: 0 }))
   }

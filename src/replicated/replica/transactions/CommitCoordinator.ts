@@ -7,9 +7,17 @@
  */
 import { Effect } from "effect"
 import type { Timers } from "../../../internal/time/Timers.ts"
+import { maxAbortedTransactions } from "../../machine/limits.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
-import type { OpenTransaction, TransactionRecords } from "../../machine/transactions/Transactions.ts"
-import type { Cluster, Order, Receipt } from "../../wire/transactions.ts"
+import { Room } from "../../machine/transactions/Room.ts"
+import {
+  onGrid,
+  type OpenTransaction,
+  ownersOf,
+  type TransactionRecords,
+} from "../../machine/transactions/Transactions.ts"
+import { maxDeadlineMs } from "../../wire/limits.ts"
+import { type Cluster, nameOf, type Order, type Receipt, type Ticket } from "../../wire/transactions.ts"
 import type { ServiceClock } from "../clocks.ts"
 
 /** Why a cluster cannot be reached. */
@@ -34,9 +42,9 @@ export interface Clusters {
 }
 
 interface Dependencies {
-  readonly machine: StateMachine
+  readonly machine: Pick<StateMachine, "transactions">
   readonly clusters: Clusters
-  readonly clock: ServiceClock
+  readonly clock: Pick<ServiceClock, "nowMs">
   readonly after: Timers["after"]
   readonly fork: (effect: Effect.Effect<void>) => void
 }
@@ -65,6 +73,8 @@ export class CommitCoordinator {
   /** The transactions with another home that were open in the last round. */
   private seen: ReadonlySet<OpenTransaction> = new Set()
   private readonly remotes = new Map<string, RemoteCluster>()
+  /** The aborts that homes remember at this node's request. A home gives it at most twice this room, for all its clients. */
+  private readonly aborts = new Room(maxAbortedTransactions / 4)
   private readonly with: Dependencies
 
   constructor(dependencies: Dependencies) {
@@ -81,6 +91,12 @@ export class CommitCoordinator {
   /** Why the latest order to a cluster has failed, if it has. */
   problemWith({ id }: Cluster): string | undefined {
     return this.remotes.get(id)?.problem
+  }
+
+  /** Whether an attempt may call. A new one with another home needs room for its abort there. */
+  admits(ticket: Ticket, session: string): boolean {
+    const name = nameOf(ticket)
+    return ticket.home === null || this.transactions.open.has(name) || this.aborts.admits(ownersOf(name, session))
   }
 
   /** Call it after the state machine has changed. */
@@ -146,12 +162,20 @@ export class CommitCoordinator {
       attempt: ticket,
       aborts: isWounded || nowMs >= sinceMs + ticket.timeoutMs,
     }))
-    return Effect.flatMap(send(home, { _tag: "Ask", attempts }), ({ found }) => {
+    return Effect.flatMap(send(home, { _tag: "Ask", attempts }), ({ found, nowMs: homeMs }) => {
       const fates = found.map((fate, at) => fate === "open" && attempts[at]?.aborts === true ? "aborted" : fate)
+      for (const open of asked.filter((_, at) => fates[at] !== found[at])) this.countAbort(open, homeMs)
       const namesOf = (fate: string) => asked.filter((_, at) => fates[at] === fate).map(({ name }) => name)
       const [committed, aborted] = [namesOf("committed"), namesOf("aborted")]
       return committed.length + aborted.length === 0 ? Effect.void : send(null, { _tag: "Finish", committed, aborted })
     })
+  }
+
+  /** Counts an abort for its client, for as long as its home remembers it. */
+  private countAbort({ owners, ticket }: OpenTransaction, homeMs: number): void {
+    if (owners.length === 0) return
+    this.aborts.take(owners, 1)
+    this.with.after(Math.min(onGrid(ticket.deadlineMs) - homeMs, maxDeadlineMs), () => this.aborts.take(owners, -1))
   }
 
   /** Runs a task in the background. After a failure it stays busy for a round, so the next try waits. */

@@ -8,7 +8,12 @@ import * as JsonLength from "../../../model/JsonLength.ts"
 import type { SchemaCodec } from "../../../runtime/SchemaCodec.ts"
 import * as ClusterVersion from "../../machine/ClusterVersion.ts"
 import { digestOf } from "../../machine/IdempotencyCache.ts"
-import { OpenTransaction, type TransactionRecords, type Waiter } from "../../machine/transactions/Transactions.ts"
+import {
+  OpenTransaction,
+  tooManyAborts,
+  type TransactionRecords,
+  type Waiter,
+} from "../../machine/transactions/Transactions.ts"
 import type * as messages from "../../wire/messages.ts"
 import * as Wire from "../../wire/transactions.ts"
 import type { ServiceClock } from "../clocks.ts"
@@ -119,6 +124,9 @@ export class TransactionRequests {
   ) {
     const { payload, procedure, service, ticket, to } = call
     if (to !== own) return resolve(this.misdirected(to))
+    if (this.with.coordinator?.admits(ticket, request.session) === false) {
+      return resolve({ _tag: "Invalid", problem: tooManyAborts, reason: "Aborted" })
+    }
     const enlisted = { ...request, service, procedure, payload, transaction: ticket }
     this.whenKnown(request, ticket.home === null ? [] : [ticket.home], resolve, () => proceed(enlisted))
   }
