@@ -12,7 +12,7 @@ import { ReplicatedClient, type ReplicatedClientService } from "../../replicated
 import { type Entry, KeyValue } from "../../services/keyvalue/mod.ts"
 import { BankHistory, type Models } from "../checking/mod.ts"
 import { Dice } from "../faults/Dice.ts"
-import { agree, sameData } from "./KeyValueLoad.ts"
+import { sameData } from "./workloads.ts"
 import {
   combineVerdicts,
   holdsUnless,
@@ -275,7 +275,7 @@ const openIn = (clients: Clients, branch: Branch): Effect.Effect<ReadonlyArray<s
 
 /** Starts the clients. */
 export const start: Start = Effect.fnUntraced(function* (options) {
-  const { connect, limits, urlsOf, violated } = options
+  const { limits, violated } = options
   const dice = new Dice(yield* Random.Random)
   const transfers: Array<Ordered> = []
   const audits: Array<Evidence["audits"][number]> = []
@@ -336,11 +336,9 @@ export const start: Start = Effect.fnUntraced(function* (options) {
         Effect.retry(read, { times: 2 }),
         (cause) => Effect.succeed(Cause.pretty(cause)),
       )
-      const agreed = yield* Effect.forEach(
-        branches,
-        (branch) => agree(connect, urlsOf(branch).correct, prefix),
-      )
-      return combineVerdicts([judge({ transfers, audits, open, books }), sameData(agreed.every((isSame) => isSame))])
+      const held = Effect.flatMap(KeyValue.stale, ({ Range }) => Range({ prefix: ofBalances }))
+      const same = yield* sameData(options, branches, Effect.map(held, ({ value }) => value))
+      return combineVerdicts([judge({ transfers, audits, open, books }), same])
     })),
   }
 })

@@ -22,7 +22,6 @@ import { Addresses, type Cluster, clustersOf, freePorts, portsFrom, type PortTak
 import * as BankLoad from "./BankLoad.ts"
 import * as DeployLoad from "./DeployLoad.ts"
 import { check, draw, drawAcross, type NotLive, ofBuiltIn, withLies } from "./draw.ts"
-import * as KeyValueLoad from "./KeyValueLoad.ts"
 import * as Liars from "./lies/Liars.ts"
 import type * as Orders from "./lies/orders.ts"
 import { maxLag, maxRecoveryMs, maxViolations, perLiarMs, recoveryMs } from "./limits.ts"
@@ -41,8 +40,8 @@ import {
   type Urls,
   waitUntil,
 } from "./Load.ts"
-import * as LockLoad from "./LockLoad.ts"
 import * as Operator from "./operator.ts"
+import { startKeyValue, startLocks } from "./workloads.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Checks whether a cluster is healthy, by the status of its nodes and the progress of its clients.
@@ -243,8 +242,8 @@ const clients = 6
 
 /** The ready-made scenarios. */
 const services = {
-  "key-value": { start: KeyValueLoad.start, clusters: [onlyCluster] },
-  "lock-server": { start: LockLoad.start, clusters: [onlyCluster] },
+  "key-value": { start: startKeyValue, clusters: [onlyCluster] },
+  "lock-server": { start: startLocks, clusters: [onlyCluster] },
   bank: { start: BankLoad.start, clusters: BankLoad.branches },
   deploys: { start: DeployLoad.start, clusters: [onlyCluster], command: DeployLoad.commandOf(0) },
 } satisfies { readonly [service: string]: Omit<Scenario, "name"> }

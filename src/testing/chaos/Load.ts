@@ -246,10 +246,10 @@ export const startWorkers = (
     return Effect.map(Effect.orDie(Layer.build(layer)), (context) => Effect.provideContext(operation(client), context))
   })
 
-/** An error with a tag and a message. */
-export interface Failure {
+/** An error with a tag. */
+interface Failure {
   readonly _tag: string
-  readonly message: string
+  readonly message?: string
 }
 
 /**
@@ -262,9 +262,11 @@ export const outcomeOf = (exit: Exit.Exit<unknown, Failure>, violated: (violatio
   switch (failure?._tag) {
     case "Unavailable":
     case "TransactionAborted":
+    case "LockBusy":
       return "refused"
     case "OutcomeUnknown":
     case "SessionExpired":
+    case "LeaseLost":
       return "unknown"
     case undefined:
       violated(`a client failed with a defect: ${Cause.pretty(exit.cause)}`)

@@ -12,7 +12,6 @@ import { Attested, statements, Submit } from "../../../src/replicated/wire/signe
 import { Addresses, clustersOf, freePorts, hostname } from "../../../src/testing/chaos/Addresses.ts"
 import { format, type Report } from "../../../src/testing/chaos/Chaos.ts"
 import { refusal, withLies } from "../../../src/testing/chaos/draw.ts"
-import { uncontradicted } from "../../../src/testing/chaos/KeyValueLoad.ts"
 import { undecidedBy } from "../../../src/testing/chaos/lies/Liars.ts"
 import { lyingConnect, lyingNetwork } from "../../../src/testing/chaos/lies/network.ts"
 import * as Orders from "../../../src/testing/chaos/lies/orders.ts"
@@ -191,13 +190,6 @@ it("A run is undecided about lies if none was told, and about twins if none of t
     undecidedBy({ ...some, ofTwins: 1 }, twins),
   ])
     .toEqual([[expect.stringContaining("none was told")], [expect.stringContaining("twins")], [], []])
-})
-
-it("A wrong revision is found, although the value is right", () => {
-  const [put, got] = [{ value: "1.7", modRevision: 4 }, { value: "1.7", key: "soup", modRevision: 4 }]
-  expect(uncontradicted([put, got, { value: "2.8", modRevision: 5 }]).violations).toEqual([])
-  expect(uncontradicted([put, { ...got, modRevision: 6 }]).violations)
-    .toEqual(['the modRevision of the write of "1.7" was reported as 4 and as 6'])
 })
 
 describe("The report", () => {

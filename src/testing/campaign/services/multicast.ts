@@ -17,7 +17,7 @@ import { LockHistory } from "../../checking/mod.ts"
 import type { Dice } from "../../faults/Dice.ts"
 import { between, oneOf, pick } from "../chance.ts"
 import type { Stage, Subject } from "../Subject.ts"
-import { drawKeptChanges, drawShaped, type Shape, someOf, withDice, withSmallDays } from "./small/shape.ts"
+import { drawKeptChanges, drawShaped, type Shape, someOf, withDice, withSmallDays } from "../workloads/shape.ts"
 import { ofService } from "./subject.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------

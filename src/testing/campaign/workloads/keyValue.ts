@@ -1,19 +1,21 @@
 /**
- * All procedures of the key-value store on a few keys, and their model.
+ * The workload of the key-value store: all its procedures on a few keys, and their model.
  *
  * @module
  */
 import { Array, Clock, Effect, Equal, Record, Schedule, type Stream } from "effect"
-import type { ReplicatedClient } from "../../../../replicated/client/ReplicatedClient.ts"
-import type { Topics } from "../../../../replicated/wire/watches.ts"
-import type * as Store from "../../../../services/keyvalue/mod.ts"
-import { KeyValue } from "../../../../services/keyvalue/mod.ts"
-import { uncommitted } from "../../../../services/keyvalue/model.ts"
-import type { Dice } from "../../../faults/Dice.ts"
-import type { Setup, Stage } from "../../Subject.ts"
-import { ofService, type Options } from "../subject.ts"
-import { type Calls, Contenders, drawContention, type Driver } from "./Contenders.ts"
-import { drawShaped, someOf } from "./shape.ts"
+import type { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
+import { standard } from "../../../replicated/machine/limits.ts"
+import type { Topics } from "../../../replicated/wire/watches.ts"
+import type * as Store from "../../../services/keyvalue/mod.ts"
+import { KeyValue } from "../../../services/keyvalue/mod.ts"
+import { uncommitted } from "../../../services/keyvalue/model.ts"
+import type { Dice } from "../../faults/Dice.ts"
+import type { Stage, Subject } from "../Subject.ts"
+import { ofService, type Options } from "../services/subject.ts"
+import { type Calls, Contenders, type Contention, drawContention, type Driver } from "./Contenders.ts"
+import { drawDayOfRows } from "./rows.ts"
+import { drawShaped, someOf, withSmallDays } from "./shape.ts"
 import { isAmong, type Specification, type Step } from "./Timeline.ts"
 
 type Read = { readonly _tag: "Get"; readonly key: string } | { readonly _tag: "Range" } & Store.RangeOf
@@ -84,14 +86,17 @@ const step = (entries: Entries, call: Call, index: number, heard: unknown): Step
   }
 }
 
-/** What the store promises. */
-export const keyValueModel: Specification<Entries, Call, Store.Change> = {
+/** What the store promises of the keys with this prefix. Others may write the rest. */
+const modelOf = (prefix: string): Specification<Entries, Call, Store.Change> => ({
   initial: {},
   step,
   topicOf: keyOf,
-  apply: (entries, change) =>
-    change._tag === "Put" ? { ...entries, [change.entry.key]: change.entry } : Record.remove(entries, change.key),
+  apply: (entries, change) => {
+    if (change._tag !== "Put") return Record.remove(entries, change.key)
+    return change.entry.key.startsWith(prefix) ? { ...entries, [change.entry.key]: change.entry } : entries
+  },
   isDue: (entries, changes) => {
+    if (!changes.some((change) => keyOf(change).startsWith(prefix))) return true
     const leases = new Set(Array.flatMapNullishOr(changes, (change) => entries[keyOf(change)]?.lease))
     return Equal.equals(changes, [...leases].flatMap((lease) => endOf(entries, lease)))
   },
@@ -101,7 +106,7 @@ export const keyValueModel: Specification<Entries, Call, Store.Change> = {
       JSON.stringify(output),
       (field, value) => field === "revision" ? 0 : field.endsWith("Revision") && value >= uncommitted ? index : value,
     ),
-}
+})
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The calls.
@@ -109,7 +114,36 @@ export const keyValueModel: Specification<Entries, Call, Store.Change> = {
 /** Some are prefixes of others. The last two sort differently in UTF-8 and in UTF-16. */
 const allKeys = ["a", "a\0", "a/", "a/b", "ab", "b", "c", "a\u{1f600}", "a\uffff"] as const
 
-const drawShape = (dice: Dice) => ({
+interface KeyValueShape extends Contention {
+  /** The beginning of all keys and ranges. */
+  readonly prefix?: string
+  readonly keys: Array.NonEmptyReadonlyArray<string>
+  readonly procedures: Array.NonEmptyReadonlyArray<"read" | "Put" | "Delete" | "CompareAndSwap" | "Transact">
+  /** The time to live of leases; 0 for none. */
+  readonly leaseMs: number
+  /** The least length of a value. */
+  readonly padding: number
+}
+
+/** The shape of long days and live runs: mostly single calls, which every protocol and release takes. */
+export const steadyShape = (prefix: string): KeyValueShape => ({
+  ...{ keptChanges: standard.historyCalls, kinds: ["call"], bursts: 0.05, keyed: 0.1, lanes: 3, pauseMs: 5 },
+  ...{ interruptions: 0.2, rereads: false, watches: 0, leaseMs: 0, padding: 0, prefix },
+  keys: Array.map(Array.make("a", "a/b", "ab", "b"), (key) => prefix + key),
+  procedures: ["read", "read", "read", "read", "Put", "Put", "Delete", "CompareAndSwap", "Transact"],
+})
+
+/** The situations that the workload reports. */
+export const situations = [
+  "a swap that found the expected value",
+  "a swap that found another value",
+  "a transaction whose conditions held",
+  "a transaction whose conditions no longer held",
+] as const
+
+const [swapped, notSwapped, held, notHeld] = situations
+
+const drawShape = (dice: Dice): KeyValueShape => ({
   ...drawContention(dice),
   keys: someOf(dice, ...allKeys),
   procedures: someOf(dice, "read", "read", "Put", "Delete", "Delete", "CompareAndSwap", "Transact"),
@@ -121,9 +155,9 @@ const drawShape = (dice: Dice) => ({
 const trustedShare = 3 / 4
 
 class KeyValueDriver implements Driver<Call, Read, Store.Change> {
-  readonly readsOfAll = [{ _tag: "Range" }] as const
+  readonly readsOfAll: ReadonlyArray<Read>
   readonly watch = KeyValue.watch
-  readonly #shape: ReturnType<typeof drawShape>
+  readonly #shape: KeyValueShape
   readonly #stage: Stage
   /** Until when each lease must last, unless it is revoked. */
   readonly #leases = new Map<string, number>()
@@ -133,12 +167,13 @@ class KeyValueDriver implements Driver<Call, Read, Store.Change> {
   readonly #revisions = new Map<string, number>()
   #count = 0
 
-  constructor(shape: ReturnType<typeof drawShape>, stage: Stage) {
+  constructor(shape: KeyValueShape, stage: Stage) {
+    this.readsOfAll = [{ _tag: "Range", prefix: shape.prefix }]
     this.#shape = shape
     this.#stage = stage
   }
 
-  readonly settle: Calls<number> = Effect.flatMap(KeyValue.client, (store) => store.Range({})).pipe(
+  readonly settle: Calls<number> = Effect.flatMap(KeyValue.client, (store) => store.Range({ prefix: this.#shape.prefix })).pipe(
     Effect.repeat({ until: ({ entries }) => entries.every(({ lease }) => !lease), schedule: Schedule.spaced(300) }),
     Effect.map(({ revision }) => revision),
   )
@@ -166,13 +201,14 @@ class KeyValueDriver implements Driver<Call, Read, Store.Change> {
   }
 
   drawTopics(dice: Dice): Topics {
-    const bound = () => dice.isDrawn(1 / 3) ? dice.oneOf(...allKeys) : undefined
-    return dice.isDrawn(1 / 3) ? dice.oneOf(...this.#shape.keys) : { prefix: bound(), from: bound(), to: bound() }
+    const { keys, prefix } = this.#shape
+    const bound = () => dice.isDrawn(1 / 3) ? (prefix ?? "") + dice.oneOf(...allKeys) : undefined
+    return dice.isDrawn(1 / 3) ? dice.oneOf(...keys) : { prefix: bound() ?? prefix, from: bound(), to: bound() }
   }
 
   send(call: Call): Calls {
     return Effect.catchTags(this.#send(call), {
-      CompareFailed: ({ found }) => Effect.succeed(found),
+      CompareFailed: ({ found }) => Effect.as(this.#reached(notSwapped), found),
       KeyWrittenTwice: Effect.die,
       LeaseNotFound: ({ lease }) =>
         Effect.map(Clock.currentTimeMillis, (nowMs) => {
@@ -209,9 +245,9 @@ class KeyValueDriver implements Driver<Call, Read, Store.Change> {
       case "Delete":
         return yield* store.Delete(call)
       case "CompareAndSwap":
-        return yield* store.CompareAndSwap(call)
+        return yield* Effect.tap(store.CompareAndSwap(call), this.#reached(swapped))
       case "Transact":
-        return yield* store.Transact(call)
+        return yield* Effect.tap(store.Transact(call), ({ succeeded }) => this.#reached(succeeded ? held : notHeld))
       case "Revoke":
         this.#revoked.add(call.lease)
         return yield* store.Revoke(call)
@@ -223,6 +259,10 @@ class KeyValueDriver implements Driver<Call, Read, Store.Change> {
       }
     }
   })
+
+  #reached(situation: typeof situations[number]): Effect.Effect<void> {
+    return Effect.sync(() => this.#stage.situations.reached(situation))
+  }
 
   #drawOfKeys(dice: Dice): Call {
     const { keys, procedures } = this.#shape
@@ -261,10 +301,12 @@ class KeyValueDriver implements Driver<Call, Read, Store.Change> {
   }
 }
 
-/** Draws a small day of the key-value store. */
-export const drawDayOfKeys = (options?: Options): Effect.Effect<Setup> =>
-  drawShaped(drawShape, (shape) =>
-    ofService(KeyValue, {
-      ...options,
-      workload: (stage) => new Contenders(keyValueModel, new KeyValueDriver(shape, stage), shape, stage),
-    }))
+/** The clients of one day or run. */
+export const clientsOf = (shape: KeyValueShape, stage: Stage): Contenders<Entries, Call, Read, Store.Change> =>
+  new Contenders(modelOf(shape.prefix ?? ""), new KeyValueDriver(shape, stage), shape, stage)
+
+/** The key-value store as a subject. `bug` can plant a bug. */
+export const keyValue = (bug?: Pick<Options, "tampering" | "log" | "protocol">): Subject => {
+  const of = (shape: KeyValueShape) => ofService(KeyValue, { ...bug, situations, workload: (stage) => clientsOf(shape, stage) })
+  return withSmallDays(of(steadyShape("")), drawShaped(drawShape, of), drawDayOfRows("call", bug))
+}

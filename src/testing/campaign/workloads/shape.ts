@@ -5,10 +5,10 @@
  * @module
  */
 import { Array, Effect, Random } from "effect"
-import { Dice } from "../../../faults/Dice.ts"
-import { bySize } from "../../chance.ts"
-import { KeptChanges } from "../../node/config.ts"
-import type { Setup, Subject } from "../../Subject.ts"
+import { Dice } from "../../faults/Dice.ts"
+import { bySize } from "../chance.ts"
+import { KeptChanges } from "../node/config.ts"
+import type { Setup, Subject } from "../Subject.ts"
 
 /** What all shapes have. */
 export interface Shape {

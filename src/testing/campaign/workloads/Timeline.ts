@@ -4,8 +4,8 @@
  *
  * @module
  */
-import { Equal } from "effect"
-import type { Topics } from "../../../../replicated/wire/watches.ts"
+import { Array, Equal } from "effect"
+import type { Topics } from "../../../replicated/wire/watches.ts"
 
 /** What a call returns and changes. */
 export type Step<Change> = readonly [output: unknown, changes?: ReadonlyArray<Change>]
@@ -74,10 +74,22 @@ export class Timeline<State, Call, Change> {
 
   delivered(delivery: Delivery<Change>): void {
     const { changes, index, topics } = delivery
+    if (topics === undefined && delivery.from === index && Equal.equals(changes, this.#changes.get(index))) return
     this.#deliveries.push(delivery)
     if (topics !== undefined || changes.length === 0) return
     this.#changes.set(index, changes)
     this.latest = Math.max(this.latest, index)
+  }
+
+  /** Whether the watches have missed changes, because those were no longer kept. */
+  get hasGaps(): boolean {
+    return this.#changes.size < this.latest
+  }
+
+  /** The operations that may have had an effect, and the changes by index. */
+  get seen(): { readonly history: ReadonlyArray<object>; readonly changes: ReadonlyArray<object> } {
+    const all = [...this.#ended, ...this.#inDoubt.values().map((operation) => [operation, "unknown"] as const)]
+    return { history: all.map(([operation, outcome]) => ({ ...operation, outcome })), changes: [...this.#changes] }
   }
 
   /** The deliveries that repeat, skip or alter changes. */
@@ -96,7 +108,7 @@ export class Timeline<State, Call, Change> {
 
   /** Why the operations are not strictly serializable. It can tell only if the watches have seen all changes. */
   *wrongOperations(): Generator<string> {
-    if (this.#changes.size < this.latest) return
+    if (this.hasGaps) return
     const states = this.#states
     const unexplained = new Map(this.#changes)
     const floors = [0]
@@ -105,8 +117,8 @@ export class Timeline<State, Call, Change> {
       const place = this.#place(operation, outcome === "committed", states, floor, unexplained)
       if (place === undefined) {
         const calls = operation.calls.map((call, at) => `${json(call)}: ${json(operation.outputs[at])}`).join("; ")
-        return yield `no state from change ${floor} on explains a ${operation.kind} (${outcome}): ${calls}. ` +
-          `That state is ${json(states[floor])}`
+        return yield `not linearizable: no state from change ${floor} on explains a ${operation.kind} (${outcome}): ` +
+          `${calls}. That state is ${json(states[floor])}`
       }
       floors.push(Math.max(place, ...floors.slice(-1)))
     }
@@ -134,8 +146,8 @@ export class Timeline<State, Call, Change> {
     floor: number,
     unexplained: Map<number, ReadonlyArray<Change>>,
   ): number | undefined {
-    for (const [at, state] of states.entries().drop(floor)) {
-      const changes = this.#run(operation, state, at + 1)
+    for (let at = floor; at < states.length; at++) {
+      const changes = this.#run(operation, Array.getUnsafe(states, at), at + 1)
       if (changes === undefined) continue
       if (changes.length === 0 || !hasEffect) return at
       if (Equal.equals(changes, unexplained.get(at + 1)) && unexplained.delete(at + 1)) return at + 1

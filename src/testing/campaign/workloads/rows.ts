@@ -4,9 +4,9 @@
  * @module
  */
 import { Array, Effect, Schedule } from "effect"
-import type { Dice } from "../../../faults/Dice.ts"
-import type { Setup } from "../../Subject.ts"
-import { ofService, type Options } from "../subject.ts"
+import type { Dice } from "../../faults/Dice.ts"
+import type { Setup } from "../Subject.ts"
+import { ofService, type Options } from "../services/subject.ts"
 import { Contenders, type Contention, drawContention, type Driver } from "./Contenders.ts"
 import { drawShaped, someOf } from "./shape.ts"
 import { type Query, type Read, type Row, Tables, tablesModel, type Write } from "./Tables.ts"

@@ -5,9 +5,9 @@
  * @module
  */
 import { Clock, Effect } from "effect"
-import type { Claimed, Standing } from "../../../../services/claims/Claims.ts"
-import type { Dice } from "../../../faults/Dice.ts"
-import type { Stage } from "../../Subject.ts"
+import type { Claimed, Standing } from "../../../services/claims/Claims.ts"
+import type { Dice } from "../../faults/Dice.ts"
+import type { Stage } from "../Subject.ts"
 import type { Calls } from "./Contenders.ts"
 
 /** The procedures that locks and elections share. A claim's owner has the name of the claim. */

@@ -4,15 +4,16 @@
  * @module
  */
 import { type Array, Effect, Equal, Schedule, Stream } from "effect"
-import type { WatchError } from "../../../../replicated/client/errors.ts"
-import type { ReplicatedClient } from "../../../../replicated/client/ReplicatedClient.ts"
-import * as Transaction from "../../../../replicated/client/transactions/Transaction.ts"
-import type { Changes, WatchOptions } from "../../../../replicated/client/TypedClient.ts"
-import type { Position, Topics } from "../../../../replicated/wire/watches.ts"
-import type { Dice } from "../../../faults/Dice.ts"
-import { boundMs } from "../../log/config.ts"
-import type { Stage } from "../../Subject.ts"
-import { mayBeDone, type Workload } from "../Workload.ts"
+import type { WatchError } from "../../../replicated/client/errors.ts"
+import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
+import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
+import * as Transaction from "../../../replicated/client/transactions/Transaction.ts"
+import type { Changes, WatchOptions } from "../../../replicated/client/TypedClient.ts"
+import type { Position, Topics } from "../../../replicated/wire/watches.ts"
+import type { Dice } from "../../faults/Dice.ts"
+import { boundMs } from "../log/config.ts"
+import type { Stage } from "../Subject.ts"
+import { mayBeDone, type Workload } from "../services/Workload.ts"
 import { drawKeptChanges, type Shape, someOf, withDice } from "./shape.ts"
 import { type Operation, type Specification, Timeline } from "./Timeline.ts"
 
@@ -41,7 +42,11 @@ export interface Driver<Call, Read extends Call, Change> {
 /** How the clients of a day contend. Times are in milliseconds. */
 export interface Contention extends Shape {
   readonly kinds: Array.NonEmptyReadonlyArray<Operation<never>["kind"]>
-  /** How many operations a client has under way. */
+  /** The likelihood that a client makes a burst of operations, and not a single call. */
+  readonly bursts: number
+  /** The likelihood that a call has an idempotency key. */
+  readonly keyed: number
+  /** How many operations of a burst are under way. */
   readonly lanes: number
   /** The longest pause before a call or a commit. */
   readonly pauseMs: number
@@ -57,6 +62,8 @@ export interface Contention extends Shape {
 export const drawContention = (dice: Dice, ...kinds: ReadonlyArray<Operation<never>["kind"]>): Contention => ({
   keptChanges: drawKeptChanges(dice),
   kinds: ["call", ...kinds, ...someOf(dice, "call", "call", "transaction", "stale read")],
+  bursts: 1,
+  keyed: dice.oneOf(0, 0, 0.5),
   lanes: dice.oneOf(1, 2, 4),
   pauseMs: dice.oneOf(0, 5, 30, 150),
   interruptions: dice.oneOf(0, 0, 0.2),
@@ -68,15 +75,25 @@ const rollback = { _tag: "Rollback" } as const
 
 const all = { concurrency: "unbounded", discard: true } as const
 
-/** The clients of one day. */
+/** A client that gives its call a key, and makes it once more if the outcome is unknown. */
+const withKey = (idempotencyKey: string) => (own: ReplicatedClientService): ReplicatedClientService => ({
+  ...own,
+  call: (procedure) => {
+    const call = Effect.suspend(() => own.call({ ...procedure, idempotencyKey }))
+    return Effect.catchIf(call, mayBeDone, (doubt) => Effect.mapError(call, () => doubt))
+  },
+})
+
+/** The clients of one day, or of one run on a live cluster. */
 export class Contenders<State, Call, Read extends Call, Change> implements Workload {
-  readonly #timeline: Timeline<State, Call, Change>
+  readonly timeline: Timeline<State, Call, Change>
   readonly #driver: Driver<Call, Read, Change>
   readonly #shape: Contention
   readonly #stage: Stage
   /** Where a watch with `progress` has last been. */
   #position: Position | undefined
   #hasLooked = false
+  #keys = 0
 
   constructor(
     model: Specification<State, Call, Change>,
@@ -84,22 +101,27 @@ export class Contenders<State, Call, Read extends Call, Change> implements Workl
     shape: Contention,
     stage: Stage,
   ) {
-    this.#timeline = new Timeline(model)
+    this.timeline = new Timeline(model)
     this.#driver = driver
     this.#shape = shape
     this.#stage = stage
   }
 
-  /** A burst of operations, while watches are open. */
   readonly act = (): Calls =>
-    withDice(Effect.fnUntraced({ self: this }, function* (dice) {
+    withDice((dice) => dice.isDrawn(this.#shape.bursts) ? this.#burst(dice) : this.#callAny(dice))
+
+  /** Watches all changes that no watch has delivered yet. */
+  readonly watchAll: Effect.Effect<void, WatchError, ReplicatedClient> = Effect.suspend(() => Stream.runDrain(this.#watch({ from: this.timeline.latest + 1 })))
+
+  /** Many operations, while watches are open. */
+  readonly #burst: (dice: Dice) => Calls = Effect.fnUntraced({ self: this }, function* (dice) {
       const [{ lanes, rereads, watches }, read] = [this.#shape, this.#driver.drawRead(dice)]
       const step = Effect.andThen(this.#operate, () => rereads ? Effect.ignore(this.#call(read)) : Effect.void)
-      yield* Effect.forkScoped(Stream.runDrain(this.#watch({ from: this.#timeline.latest + 1 })))
+      yield* Effect.forkScoped(this.watchAll)
       for (let count = 0; count < watches; count++) yield* Effect.forkScoped(this.#watchSome(dice))
       yield* Effect.replicateEffect(Effect.replicateEffect(step, 3), lanes, all)
       yield* this.#call(this.#driver.drawWrite(dice))
-    }, Effect.scoped))
+    }, Effect.scoped)
 
   readonly look = (): Calls =>
     withDice(Effect.fnUntraced({ self: this }, function* (dice) {
@@ -112,8 +134,8 @@ export class Contenders<State, Call, Read extends Call, Change> implements Workl
     }))
 
   readonly verdict = (): ReadonlyArray<string> => [
-    ...this.#timeline.wrongDeliveries().take(1),
-    ...this.#hasLooked ? this.#timeline.wrongOperations().take(1) : [],
+    ...this.timeline.wrongDeliveries().take(1),
+    ...this.#hasLooked ? this.timeline.wrongOperations().take(1) : [],
   ]
 
   readonly #operate: Calls = withDice((dice) => {
@@ -121,7 +143,7 @@ export class Contenders<State, Call, Read extends Call, Change> implements Workl
     const kind = dice.oneOf(...kinds)
     const operation = Effect.suspend(() => {
       if (kind === "transaction") return this.#transact(dice)
-      if (kind === "call") return this.#call(this.#driver.drawCall(dice))
+      if (kind === "call") return this.#callAny(dice)
       const read = this.#driver.drawRead(dice)
       return Effect.map(this.#driver.stale(read), (output) => this.#heardStale(read, output))
     })
@@ -129,23 +151,28 @@ export class Contenders<State, Call, Read extends Call, Change> implements Workl
     return Effect.delay(Effect.ignore(Effect.timeout(operation, limitMs)), dice.below(pauseMs))
   })
 
+  #callAny(dice: Dice): Calls {
+    const call = this.#call(this.#driver.drawCall(dice))
+    return dice.isDrawn(this.#shape.keyed) ? Effect.updateService(call, ReplicatedClient, withKey(`${this.#keys++}`)) : call
+  }
+
   #call(call: Call): Calls {
-    const operation = this.#timeline.begin("call", [call])
-    this.#timeline.note(operation, "unknown")
+    const operation = this.timeline.begin("call", [call])
+    this.timeline.note(operation, "unknown")
     return this.#concluding(operation, this.#send(call, operation))
   }
 
   #transact(dice: Dice): Calls {
-    const operation = this.#timeline.begin("transaction", this.#driver.drawTransaction(dice, 1 + dice.below(4)))
+    const operation = this.timeline.begin("transaction", this.#driver.drawTransaction(dice, 1 + dice.below(4)))
     const attempt = Effect.gen({ self: this }, function* () {
-      this.#timeline.note(operation, "failed")
+      this.timeline.note(operation, "failed")
       operation.outputs.length = 0
       for (const call of operation.calls) {
         yield* this.#send(call, operation)
         yield* Effect.sleep(dice.below(this.#shape.pauseMs))
       }
       if (dice.isDrawn(1 / 8)) return yield* Effect.fail(rollback)
-      this.#timeline.note(operation, "unknown")
+      this.timeline.note(operation, "unknown")
     })
     return this.#concluding(operation, Transaction.run(attempt, { timeout: dice.oneOf(300, 2000), retryFor: 1000 }))
   }
@@ -156,7 +183,7 @@ export class Contenders<State, Call, Read extends Call, Change> implements Workl
 
   #concluding(operation: Operation<Call>, calls: Calls): Calls {
     const note = (outcome: "committed" | "rolled back" | "failed") =>
-      Effect.sync(() => this.#timeline.note(operation, outcome))
+      Effect.sync(() => this.timeline.note(operation, outcome))
     return Effect.tapError(
       Effect.tap(calls, note("committed")),
       (error) => mayBeDone(error) ? Effect.void : note(error === rollback ? "rolled back" : "failed"),
@@ -164,12 +191,12 @@ export class Contenders<State, Call, Read extends Call, Change> implements Workl
   }
 
   #heardStale(read: Read, output: unknown): void {
-    this.#timeline.note({ ...this.#timeline.begin("stale read", [read]), outputs: [output] }, "committed")
+    this.timeline.note({ ...this.timeline.begin("stale read", [read]), outputs: [output] }, "committed")
   }
 
   /** Begins in the past, now, or where another watch has stopped. */
   #watchSome(dice: Dice): Calls {
-    const from = Math.max(1, this.#timeline.latest + 2 - dice.spread(1, 30))
+    const from = Math.max(1, this.timeline.latest + 2 - dice.spread(1, 30))
     return Stream.runDrain(this.#watch({
       topics: this.#driver.drawTopics(dice),
       progress: dice.isDrawn(1 / 2),
@@ -185,7 +212,7 @@ export class Contenders<State, Call, Read extends Call, Change> implements Workl
     return this.#driver.watch(options).pipe(
       Stream.map(({ changes, epoch, index }) => {
         from ??= changes.length > 0 ? index : index + 1
-        this.#timeline.delivered({ topics: options.topics, from, index, changes })
+        this.timeline.delivered({ topics: options.topics, from, index, changes })
         from = Math.max(from, index + 1)
         if (options.progress) this.#position = { index, epoch }
         return index

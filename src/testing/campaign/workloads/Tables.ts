@@ -5,8 +5,8 @@
  */
 import { Array, Clock, HashMap, Iterable, Option, Record, Result, Schema, Struct } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import * as Table from "../../../../model/Table.ts"
-import { ReplicatedService, TimeLimit } from "../../../../replicated/mod.ts"
+import * as Table from "../../../model/Table.ts"
+import { ReplicatedService, TimeLimit } from "../../../replicated/mod.ts"
 import type { Specification } from "./Timeline.ts"
 
 const { Finite, Int, NullOr, optional, optionalKey, String, TaggedStruct } = Schema
