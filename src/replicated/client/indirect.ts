@@ -21,7 +21,7 @@ const headStartMs = 250
 /** The transport to a node, given an open link that can forward. It prefers the node's own address. */
 export const indirect = (node: NodeId, by: Link, transportTo: TransportTo, after: Timers["after"]): Transport => {
   const forwarded = by.transport.forwardedTo?.(node) ?? violated(`${by.address} cannot forward`)
-  return { address: forwarded.address, connect: race(lookedUp(node, by, transportTo), forwarded.connect, after) }
+  return { address: forwarded.address, connect: race([lookedUp(node, by, transportTo), forwarded.connect], [], after) }
 }
 
 type Connect = (listener: Listener) => () => void
@@ -43,98 +43,71 @@ const lookedUp = (node: NodeId, by: Link, transportTo: TransportTo): Connect => 
   return () => close()
 }
 
-/** Keeps the connection that opens first, as in RFC 8305. If both fail, reports the problem of the second. */
-const race = (first: Connect, second: Connect, after: Timers["after"]): Connect => (listener) => {
-  const running = new Map<Connect, () => void>()
-  let isSecondDue = true
-  let problem: Parameters<Listener["lost"]>[0] | undefined
-  const stop = (connect: Connect) => {
-    const close = running.get(connect)
-    running.delete(connect)
-    close?.()
-  }
-  const keepOnly = (winner?: Connect) => {
-    isSecondDue = false
-    cancelHeadStart()
-    for (const connect of running.keys()) if (connect !== winner) stop(connect)
-  }
-  const start = (connect: Connect) => {
-    running.set(connect, () => {})
-    const close = connect({
-      ...listener,
-      opened: (...welcome) => {
-        if (!running.has(connect)) return
-        problem = undefined
-        keepOnly(connect)
-        listener.opened(...welcome)
-      },
-      lost: (why) => {
-        if (!running.has(connect)) return
-        stop(connect)
-        if (connect === second) problem = why
-        if (isSecondDue) startSecond()
-        else if (running.size === 0) listener.lost(problem ?? why)
-      },
-    })
-    if (running.has(connect)) running.set(connect, close)
-    else close()
-  }
-  const startSecond = () => {
-    isSecondDue = false
-    cancelHeadStart()
-    start(second)
-  }
-  const cancelHeadStart = after(headStartMs, startSecond)
-  start(first)
-  return () => keepOnly()
-}
-
 /** The same transport, with overlapping attempts where the client has no other address to turn to. */
 export const balanced = (transport: Transport, isOnly: boolean, after: Timers["after"]): Transport => {
-  const { address, connect, forwardedTo } = transport
+  const { forwardedTo } = transport
   if (forwardedTo === undefined) return transport
-  return {
-    address,
-    connect: isOnly ? overlapping(connect, after) : connect,
-    forwardedTo: (node) => {
-      const { address, connect } = forwardedTo(node)
-      return { address, connect: overlapping(connect, after) }
-    },
-  }
+  const { address, connect } = isOnly ? overlapping(transport, after) : transport
+  return { address, connect, forwardedTo: (node) => overlapping(forwardedTo(node), after) }
 }
 
+/** Adds spare attempts while the first one hangs, since a balancer gives each to another node. */
+const overlapping = ({ address, connect }: Transport, after: Timers["after"]): Transport => ({
+  address,
+  connect: race([connect], Array.from({ length: maxSpareAttempts }, () => connect), after),
+})
+
 /**
- * Adds spare attempts while the first one hangs, since a balancer gives each to another node. Keeps the one that opens
- * first. It fails when the first attempt does, so spare ones never delay or replace an error.
+ * Starts one attempt after the other, and keeps the connection that opens first, as in RFC 8305. It fails when all `ways`
+ * have, with the problem of the last one. So `spares` never delay or replace an error.
  */
-const overlapping = (connect: Connect, after: Timers["after"]): Connect => (listener) => {
-  const running = new Map<number, () => void>()
-  let decisive = 0
-  let cancelNext = () => {}
-  const keepOnly = (winner?: number) => {
-    cancelNext()
-    for (const [attempt, close] of running) if (attempt !== winner && running.delete(attempt)) close()
-  }
-  const start = (attempt: number) => {
-    if (attempt < maxSpareAttempts) cancelNext = after(headStartMs, () => start(attempt + 1))
-    running.set(attempt, () => {})
-    const close = connect({
+const race =
+  (ways: ReadonlyArray<Connect>, spares: ReadonlyArray<Connect>, after: Timers["after"]): Connect => (listener) => {
+    const attempts = [...ways, ...spares]
+    const running = new Map<number, () => void>()
+    const problems = new Map<number, Parameters<Listener["lost"]>[0]>()
+    let started = 0
+    let winner: number | undefined
+    let cancelNext = () => {}
+    const stop = (attempt: number) => {
+      const close = running.get(attempt)
+      running.delete(attempt)
+      close?.()
+    }
+    const keepOnly = (kept?: number) => {
+      cancelNext()
+      for (const attempt of running.keys()) if (attempt !== kept) stop(attempt)
+    }
+    const listenerOf = (attempt: number): Listener => ({
       ...listener,
       opened: (...welcome) => {
         if (!running.has(attempt)) return
-        decisive = attempt
+        winner = attempt
         keepOnly(attempt)
         listener.opened(...welcome)
       },
       lost: (problem) => {
-        if (!running.delete(attempt) || attempt !== decisive) return
+        if (!running.has(attempt)) return
+        stop(attempt)
+        if (attempt === winner) return listener.lost(problem)
+        problems.set(attempt, problem)
+        if (started < ways.length) return startNext()
+        const last = problems.get(ways.length - 1)
+        if (last === undefined || !ways.every((_, way) => problems.has(way))) return
         keepOnly()
-        listener.lost(problem)
+        listener.lost(last)
       },
     })
-    if (running.has(attempt)) running.set(attempt, close)
-    else close()
+    const startNext = (): void => {
+      const attempt = started++
+      const connect = attempts[attempt] ?? violated("a race has no further attempt")
+      cancelNext()
+      if (started < attempts.length) cancelNext = after(headStartMs, startNext)
+      running.set(attempt, () => {})
+      const close = connect(listenerOf(attempt))
+      if (running.has(attempt)) running.set(attempt, close)
+      else close()
+    }
+    startNext()
+    return () => keepOnly()
   }
-  start(0)
-  return () => keepOnly()
-}
