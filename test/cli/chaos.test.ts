@@ -15,6 +15,7 @@ it.each([
   ["--service bank --change-every 5", "past the proxies"],
   ["--protocol pbft --change-every 5", "keeps its members and its protocol"],
   ["--liars 1 --change-every 5", "a change trusts every node"],
+  ["--liars 1 --change-every 2m", "a change trusts every node"],
 ])("synod chaos refuses %s", async (flags, words) => {
   const { code, err } = await command("chaos", ...flags.split(" "))
   expect([code, err]).toEqual([1, expect.stringContaining(words)])

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Config, Duration, Effect, Schema } from "effect"
+import { Config, Duration, Effect, Option, Schema } from "effect"
 import { Command, Flag, GlobalFlag } from "effect/cli"
 import { variableOf } from "../../serve/settings/load.ts"
 import { defaultProtocol } from "../../serve/settings/settings.ts"
@@ -47,6 +47,15 @@ export const duration = (
   otherwise: `${number} seconds`,
 ): Flag.Flag<Duration.Duration> =>
   anyDuration(name, withDefaultText(what, otherwise)).pipe(Flag.withDefault(Duration.fromInputUnsafe(otherwise)))
+
+/** A duration in whole seconds, whose unit may be left out. */
+export const wholeSeconds = (name: string, what: string): Flag.Flag<number> =>
+  Flag.filterMap(
+    text(name, "DURATION", what),
+    (given) =>
+      inWords(given.replace(/\d$/, "$&s")).pipe(Option.map(Duration.toSeconds), Option.filter(Number.isSafeInteger)),
+    () => "a whole number of seconds above 0, such as 30, 30s or 2m",
+  )
 
 /** A flag with any whole number. */
 export const integer = (name: string, metavar: string, what: string): Flag.Flag<number> =>

@@ -9,7 +9,19 @@ import { maxChaosNodes, maxChaosSeconds, maxFirstPort } from "../limits.ts"
 import { withOutput } from "../pipes.ts"
 import { workerName } from "../self.ts"
 import { exitWith, runCommand, usageError } from "./ending.ts"
-import { boolean, count, countOr, duration, integer, json, protocol, text, withDefaultText, withJson } from "./flags.ts"
+import {
+  boolean,
+  count,
+  countOr,
+  duration,
+  integer,
+  json,
+  protocol,
+  text,
+  wholeSeconds,
+  withDefaultText,
+  withJson,
+} from "./flags.ts"
 import * as Modules from "./modules.ts"
 
 const parseSchedule = (value: string) =>
@@ -243,9 +255,8 @@ export const chaosCommand = Command.make(
         "ADDRESSES",
         "Where a view service for primary-backup runs. No fault strikes it",
       ).pipe(Flag.optional),
-      changeEvery: count(
+      changeEvery: wholeSeconds(
         "change-every",
-        "SECONDS",
         "Also change the protocol this often, or with five nodes the members",
       ).pipe(Flag.optional),
       keepData: text("keep-data", "PATH", "Keep disks, logs and histories in this directory, even if the run passes")

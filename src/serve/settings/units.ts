@@ -8,18 +8,26 @@ import { Duration, Option, Schema, SchemaTransformation } from "effect"
 const parseDuration = Schema.decodeUnknownOption(Schema.DurationFromString)
 
 /** How to write a duration. */
-export const durations = `a number above 0, a space and a unit, such as "500 millis" or "10 seconds"`
+export const durations = `a number above 0 and a unit (ms, s, m, h or d), such as 500ms or "10 seconds"`
 
-/** A number above 0 and a unit, such as "500 millis" or "10 seconds". */
+const longUnits = new Map(Object.entries({ ms: "millis", s: "seconds", m: "minutes", h: "hours", d: "days" }))
+
+/** Writes the unit as Effect reads it. */
+const spelledOut = (text: string): string =>
+  text.replace(/(?<=\d) ?([a-z]+)$/, (_, unit: string) => ` ${longUnits.get(unit) ?? unit}`)
+
+/** A number above 0 and a unit, such as "500ms" or "10 seconds". */
 export const DurationInWords: Schema.Codec<Duration.Duration, string> = Schema.String
   .check(
     Schema.makeFilter((text: string) =>
-      Option.exists(parseDuration(text), Duration.isGreaterThan(Duration.zero))
+      Option.exists(parseDuration(spelledOut(text)), Duration.isGreaterThan(Duration.zero))
         ? undefined
         : `"${text}" is not a duration; write ${durations}`
     ),
   )
-  .pipe(Schema.decodeTo(Schema.DurationFromString))
+  .pipe(
+    Schema.decodeTo(Schema.DurationFromString, SchemaTransformation.transform({ decode: spelledOut, encode: String })),
+  )
 
 const units = ["Ki", "Mi", "Gi"]
 

@@ -34,6 +34,18 @@ describe("the settings of a node", () => {
       expect(settings.token).toEqual(Option.none())
     }))
 
+  it.effect("take durations with short units", () =>
+    Effect.gen(function* () {
+      const given = { "1500ms": 1500, "2s": 2000, "2.5 s": 2500, "3m": 180_000, "1h": 3_600_000, "2d": 172_800_000 }
+      for (const [text, ms] of Object.entries(given)) {
+        const { electionTimeoutMax } = yield* read({ flags: { ...flags, electionTimeoutMax: text } })
+        expect(Duration.toMillis(electionTimeoutMax)).toBe(ms)
+      }
+      for (const heartbeat of ["0s", "-1s", "s", "1M", "1m30s", "1 constructor"]) {
+        expect(yield* problem({ flags: { ...flags, heartbeat } })).toContain(`"${heartbeat}" is not a duration`)
+      }
+    }))
+
   it.effect("keep the quota of earlier releases under PBFT, whose nodes must agree on it during an upgrade", () =>
     Effect.gen(function* () {
       const given = [{}, { privateKey: "a.key" }, { privateKey: "a.key", quota: "1Gi" }]
@@ -104,8 +116,8 @@ describe("the settings of a node", () => {
     [{ members: "a=h:1:70000" }, `between 0 and 65535 (setting "members"`],
     [{ disk: "floppy" }, `(setting "disk"`],
     [
-      { heartbeat: "100ms" },
-      `"100ms" is not a duration; write a number above 0, a space and a unit, such as "500 millis"`,
+      { heartbeat: "100" },
+      `"100" is not a duration; write a number above 0 and a unit (ms, s, m, h or d), such as 500ms`,
     ],
     [{ heartbeat: "0 seconds" }, `"0 seconds" is not a duration; write a number above 0`],
     [{ lease: "-1 seconds" }, `"-1 seconds" is not a duration; write a number above 0`],
