@@ -81,8 +81,16 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} is not connected to {{ $labels.peer }}.
           description: Check that peer, and the network between them.
+      # Members refuse each other briefly after a restore, or when a disk is replaced.
+      - alert: SynodMembersRefused
+        expr: increase(synod_network_refused_total{why="WrongMembers"}[3m]) > 0
+        for: 8m
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.instance }} and a peer keep refusing each other.
+          description: Their members, disks or versions do not fit. The log names the cure.
       - alert: SynodPeersRefused
-        expr: increase(synod_network_refused_total[5m]) > 0
+        expr: increase(synod_network_refused_total{why!="WrongMembers"}[5m]) > 0
         labels: { severity: warning }
         annotations:
           summary: Node {{ $labels.instance }} refuses peers ({{ $labels.why }}).

@@ -33,6 +33,10 @@ it.each([
   [[], [noDefects, ahead, at("b", "synod_log_decided", "0+60000x10"), at("a", "synod_leader_known", "1x10")]],
   [["ServiceDefects"], [noDefects, at("a", "synod_service_defects_total", "_x8 1 1 1", 'where="Shop.Buy"')]],
   [["QueueFailures"], [at("a", "synod_queue_failures_total", "_x8 1 1 1", 'queue="mails"')]],
+  // After a restore, members refuse each other until all have started.
+  [[], [at("a", "synod_network_refused_total", "0x6 4 9 9 9", 'why="WrongMembers"')]],
+  [["MembersRefused"], [at("a", "synod_network_refused_total", "0+9x10", 'why="WrongMembers"')]],
+  [["PeersRefused"], [at("a", "synod_network_refused_total", "0x8 1 1", 'why="WrongProof"')]],
   [["NodeBehind"], [ahead, at("b", "synod_log_decided", "7x10")]],
   [["NodeCutOff"], [at("a", "synod_leader_known", "0x10"), at("b", "synod_leader_known", "1x10")]],
   [["NoLeader"], [at("a", "synod_leader_known", "0x10")]],
