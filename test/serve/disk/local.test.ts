@@ -1,5 +1,7 @@
 import { expect, it } from "@effect/vitest"
-import { Effect, FileSystem, Logger, PlatformError } from "effect"
+import { Effect, FileSystem, Logger, Option, PlatformError, Stdio } from "effect"
+import { recover, restore } from "../../../src/cli/restore.ts"
+import { NodeId } from "../../../src/model/NodeId.ts"
 import { checkLocal } from "../../../src/serve/ServerDisk.ts"
 
 const mounts = `/dev/vda / ext4 rw 0 0
@@ -30,6 +32,14 @@ it.effect.each([["/mnt/shared files/a", "nfs4"], ["/smb", "cifs"], ["/link/a/b",
       expect(lines).toEqual([expect.stringContaining(problem)])
     }).pipe(Effect.provide(files)),
 )
+
+it.effect("restore and recover refuse a directory on a network file system", () =>
+  Effect.gen(function* () {
+    const options = { from: "backup", cluster: "next", directory: "/smb/a", protocol: Option.none() }
+    const refusal = { _tag: "NotRestored", problem: expect.stringContaining("is on a network file system (cifs)") }
+    expect(yield* Effect.flip(restore({ ...options, node: NodeId.make("a") }))).toMatchObject(refusal)
+    expect(yield* Effect.flip(recover({ ...options, isAgreed: true }))).toMatchObject(refusal)
+  }).pipe(Effect.provide([files, Stdio.layerTest({})])))
 
 it.effect.each(["/var/lib/synod", "/smbless/a", "/mnt/shared files/local/a"])(
   "a new disk on a local file system is accepted: %s",
