@@ -52,17 +52,19 @@ export const connector: (
       ...secured(tls),
     }
 
-    return (url: string): Transport => new SocketTransport(url, { token, tls, options, timers, runFork })
+    return (url: string): Transport => new SocketTransport(url, { token, tls, options, timers, runFork, probes: 0 })
   },
 )
 
-/** What the transports of a client share. */
+/** What the transports through one address share. */
 interface Dependencies {
   readonly token: Redacted.Redacted<string> | undefined
   readonly tls: Tls
   readonly options: ClientOptions
   readonly timers: Timers
   readonly runFork: typeof Effect.runFork
+  /** How many probes the address has passed. */
+  probes: number
 }
 
 /** The way to one node. Each step of a connection returns a function that disconnects. */
@@ -97,13 +99,23 @@ class SocketTransport implements Transport {
       plain: (ends, named) => {
         if (clusterId !== undefined && named !== clusterId) return listener.lost("it is not a node of this cluster")
         this.warn(ends)
-        this.#probed = this.dial(at)
+        this.#probed = this.dialOutOfStep(at)
         close = this.open(listener, at, clusterId, this.#probed)
       },
       secured: (status) => listener.lost(`it answered ${status}, perhaps because it talks TLS: ${cures.toTls}`),
       failed: (failure) => listener.lost(this.explain(failure, at)),
     })
     return () => close()
+  }
+
+  /**
+   * A probe and a handshake take two turns of a round robin, so of two nodes the same one would get every handshake. Every
+   * other time, a further probe takes a turn between them.
+   */
+  private dialOutOfStep(at: string): WebSocket {
+    if (this.#with.probes++ % 2 === 0) return this.dial(at)
+    const cancel = InClear.ask(at, SocketProtocol.welcomeMs, { plain: () => {}, secured: () => {}, failed: () => {} })
+    return this.dial(at).once("close", cancel)
   }
 
   private dial(at: string): WebSocket {
