@@ -111,24 +111,22 @@ export const warningOfCuts = (transport: Transport, warn: (warning: string) => v
         "timeouts for WebSockets, also for idle ones (nginx: proxy_read_timeout)",
     )
   }
-  return {
+  const watched = ({ address, connect }: Transport): Transport => ({
     address,
-    forwardedTo: forwardedTo && ((node) => watched(forwardedTo(node), note)),
-    connect: watched(transport, note).connect,
-  }
+    connect: (listener) => {
+      const cutsBefore = cuts
+      return connect({
+        ...listener,
+        lost: (problem) => {
+          // One crash cuts all connections that the node has forwarded. They count once.
+          if (problem !== cut || cuts <= cutsBefore) note(problem)
+          listener.lost(problem)
+        },
+      })
+    },
+  })
+  return { ...watched(transport), forwardedTo: forwardedTo && ((node) => watched(forwardedTo(node))) }
 }
-
-const watched = ({ address, connect }: Transport, onLost: Listener["lost"]): Transport => ({
-  address,
-  connect: (listener) =>
-    connect({
-      ...listener,
-      lost: (problem) => {
-        onLost(problem)
-        listener.lost(problem)
-      },
-    }),
-})
 
 /** How much to read of an answer that explains why a connection was refused. */
 export const problemLength = 1024

@@ -11,7 +11,7 @@ import { Timers } from "../../internal/time/Timers.ts"
 import { path } from "../wire/frames.ts"
 import { AskStatus } from "../wire/messages.ts"
 import * as Token from "../wire/token.ts"
-import { forwardedTo, nodeIn, routeAt } from "../wire/urls.ts"
+import { forwardedTo, nodeIn, routeAt, withoutQuery } from "../wire/urls.ts"
 import { TokenRefused } from "./errors.ts"
 import { withoutSecrets } from "./inClear.ts"
 import * as SocketProtocol from "./SocketProtocol.ts"
@@ -31,9 +31,8 @@ const abnormalClosure = 1006
 
 /** Finds out by HTTP why a node has refused a WebSocket. */
 const diagnose = async (address: string, token: Secret): Promise<string | TokenRefused> => {
-  if (nodeIn(address) !== undefined) return "the connection was not forwarded"
   const ask = (path: string, init: RequestInit) =>
-    fetch(routeAt(address, path), {
+    fetch(routeAt(withoutQuery(address), path), {
       ...init,
       signal: AbortSignal.timeout(SocketProtocol.welcomeMs),
     })
@@ -46,7 +45,8 @@ const diagnose = async (address: string, token: Secret): Promise<string | TokenR
     const body = await answer.text()
     if (answer.status === 401) return new TokenRefused({ address, isShown: token !== undefined })
     return answer.ok || answer.status === 426
-      ? "it answers HTTP, but the WebSocket failed: a proxy must forward the header Upgrade"
+      ? "it answers HTTP, but the WebSocket failed: a proxy must forward the header Upgrade" +
+        (nodeIn(address) === undefined ? "" : ", and the named node must run")
       : SocketProtocol.refusalOf(answer.status, body)
   } catch {
     // The browser tells a page no more than that the request has failed.
@@ -99,7 +99,20 @@ const attach = (socket: WebSocket, listener: Listener, backoff: Backoff, lose: (
 const open = (address: string, token: Secret) =>
   new WebSocket(routeAt(address, path).href.replace(/^http/, "ws"), token === undefined ? [] : Token.protocolsOf(token))
 
-const connect = (address: string, token: Secret, timers: Timers, backoff: Backoff, listener: Listener) => {
+/** What the connections of a client share. */
+interface Dependencies {
+  readonly token: Secret
+  readonly timers: Timers
+  readonly backoff: Backoff
+  /** The addresses that have accepted a WebSocket, for any node. */
+  readonly reached: Set<string>
+}
+
+const notForwarded = "the connection was not forwarded"
+
+const connect = (address: string, { backoff, reached, timers, token }: Dependencies, listener: Listener) => {
+  const front = withoutQuery(address)
+  const isFaultBehind = () => nodeIn(address) !== undefined && reached.has(front)
   const socket = open(address, token)
   let protocol: SocketProtocol.SocketProtocol | undefined
   let isOver = false
@@ -119,10 +132,12 @@ const connect = (address: string, token: Secret, timers: Timers, backoff: Backof
   const cancelTimeout = timers.after(SocketProtocol.welcomeMs, () => lose("no answer came in time"))
   socket.onclose = () => {
     cancelTimeout()
-    diagnose(address, token).then(lose)
+    if (isFaultBehind()) lose(notForwarded)
+    else diagnose(address, token).then((problem) => lose(isFaultBehind() ? notForwarded : problem))
   }
   socket.onopen = () => {
     cancelTimeout()
+    reached.add(front)
     protocol = attach(socket, listener, backoff, lose)
   }
   return close
@@ -136,6 +151,7 @@ export const connector: (token: Secret, tls?: Tls) => Effect.Effect<(url: string
     }
     const [timers, clock] = [yield* Timers, yield* Clock.Clock]
     const backoff = new Backoff(timers, () => monotonicMs(clock))
+    const dependencies: Dependencies = { token, timers, backoff, reached: new Set() }
     const transportOf = (url: string): Transport => {
       const address = withoutSecrets(url)
       const refuse = ({ lost }: Listener, problem: string) => timers.after(0, () => lost(problem))
@@ -146,7 +162,7 @@ export const connector: (token: Secret, tls?: Tls) => Effect.Effect<(url: string
           if (clusterId !== undefined) return refuse(listener, "a page does not try addresses in its visitor's network")
           if (address !== url) return refuse(listener, `a page sends no password in a URL: use the option "token"`)
           try {
-            return connect(address, token, timers, backoff, listener)
+            return connect(address, dependencies, listener)
           } catch (refusal) {
             // For example, a page with TLS may not connect without it.
             return refuse(listener, messageOf(refusal))

@@ -19,7 +19,7 @@ import { isPlain, secured } from "../../network/websocket/tls.ts"
 import type { HeaderFields } from "../wire/http.ts"
 import { nodeIn, withoutNode, withoutQuery } from "../wire/urls.ts"
 import { forwardTimeoutMs, maxForwardedProbes } from "./limits.ts"
-import type { Peers, Settings } from "./settings.ts"
+import type { Settings } from "./settings.ts"
 import { headersOf, problemText, sendProblem } from "./web.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -28,12 +28,12 @@ import { headersOf, problemText, sendProblem } from "./web.ts"
 const addressHeader = "synod-forwarded-for"
 
 /** An address, and the proof that a node has written it. */
-const signed = (address: string, { secret }: Peers): string =>
+const signed = (address: string, secret: Redacted.Redacted): string =>
   `${address} ${createHmac("sha256", Redacted.value(secret)).update(`${addressHeader} ${address}`).digest("base64")}`
 
-const verified = (header: string, peers: Peers): string | undefined => {
+const verified = (header: string, secret: Redacted.Redacted): string | undefined => {
   const address = header.slice(0, header.lastIndexOf(" "))
-  const [shown, expected] = [Buffer.from(header), Buffer.from(signed(address, peers))]
+  const [shown, expected] = [Buffer.from(header), Buffer.from(signed(address, secret))]
   return shown.length === expected.length && timingSafeEqual(shown, expected) ? address : undefined
 }
 
@@ -50,7 +50,7 @@ const beforeProxies = (remote: string, header: string, proxies: BlockList): stri
 /** The address of a request's client, as a node or a trusted proxy reports it. Otherwise that of the connection. */
 export const addressOf = ({ headers, socket }: http.IncomingMessage, { peers, proxies }: Settings): string => {
   const [byNode, byProxy, remote] = [headers[addressHeader], headers["x-forwarded-for"], Port.addressOf(socket)]
-  return (peers && typeof byNode === "string" ? verified(byNode, peers) : undefined) ??
+  return (peers?.secret && typeof byNode === "string" ? verified(byNode, peers.secret) : undefined) ??
     (proxies && typeof byProxy === "string" ? beforeProxies(remote, byProxy, proxies) : remote)
 }
 
@@ -93,7 +93,7 @@ const send = (incoming: http.IncomingMessage, settings: Settings, more: HeaderFi
   const headers = {
     ...Object.fromEntries(Object.entries(headersOf(incoming)).filter(isPassedOn)),
     ...more,
-    [addressHeader]: signed(addressOf(incoming, settings), peers),
+    ...peers.secret && { [addressHeader]: signed(addressOf(incoming, settings), peers.secret) },
   }
   const options = { method: incoming.method, path: encodedTarget(incoming), headers, agent: false }
   let isOver = false
@@ -116,11 +116,27 @@ const send = (incoming: http.IncomingMessage, settings: Settings, more: HeaderFi
   }
 }
 
+/** The other node may be faulty. It must not run scripts, set cookies or redirect under this node's origin. */
+const harmlessHeadersOf = (answer: http.IncomingMessage): HeaderFields => ({
+  ...Object.fromEntries(Object.entries(headersOf(answer)).filter(isPassedBack)),
+  "content-security-policy": "sandbox",
+})
+
+const isPassedBack = ([name]: readonly [string, string]): boolean =>
+  /^(content-|synod-|(allow|cache-control|connection|retry-after|www-authenticate)$)/.test(name)
+
 /** Forwards an HTTP request, with further headers. Returns a function that cancels it. */
 export const forwardRequest = (outgoing: http.ServerResponse, settings: Settings, more: HeaderFields): () => void => {
   const cancel = send(outgoing.req, settings, more, {
     answered: (answer) => {
-      outgoing.writeHead(answer.statusCode ?? 502, answer.headers)
+      const { statusCode = 0 } = answer
+      if (statusCode < 200 || statusCode > 599) return sendProblem(outgoing, 502, "the node gave no valid answer")
+      try {
+        outgoing.writeHead(statusCode, harmlessHeadersOf(answer))
+      } catch {
+        // A runtime may refuse to write a header that it has read.
+        return void outgoing.destroy()
+      }
       answer.on("error", () => outgoing.destroy()).pipe(outgoing)
     },
     failed: (status, problem) => sendProblem(outgoing, status, problem),

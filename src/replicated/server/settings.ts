@@ -64,8 +64,8 @@ export interface Tls {
 export interface Peers {
   /** A node's port for clients, as `HOST:PORT`; `undefined` if there is no such node. */
   readonly addressOf: (node: string) => string | undefined
-  /** Known to all nodes, and to no client. */
-  readonly secret: Redacted.Redacted<string>
+  /** Known to all nodes, and to no client. Without it, a forwarded client has the address of the node that forwards. */
+  readonly secret?: Redacted.Redacted<string>
   /** The authorities that sign their certificates, as PEM text. Default: those that the machine trusts. */
   readonly authority?: string
 }

@@ -160,15 +160,15 @@ const originsOf = (members: ReadonlyArray<Member>, { tls }: Server.Options): Rea
     )
   )
 
-/** Nodes that may lie share no secret, and forward nothing: a faulty one could keep a client from all the others. */
+/** Nodes that may lie share no secret, so none believes what another says of a client's address. */
 const forwardingOf = Effect.fnUntraced(function* (settings: Settings, book: AddressBook) {
   const { privateKey, secret } = settings
-  if (Option.isSome(privateKey)) return {}
+  const shared = Option.isNone(privateKey) && { secret }
   const addressOf = (node: string) => {
     const member = book.listed.find(({ id }) => id === node)
     return member && `${member.host}:${member.clientPort}`
   }
-  return { peers: { addressOf, secret, ...Option.getOrUndefined(yield* Certificates.trusted(settings)) } }
+  return { peers: { addressOf, ...shared, ...Option.getOrUndefined(yield* Certificates.trusted(settings)) } }
 })
 
 /** The HTTP routes of the node. */

@@ -164,6 +164,15 @@ it.each([
   ["http://host/synod/?node=b", "http://host/synod/health?node=b"],
 ])("%s has its routes below its path", (base, expected) => expect(routeAt(base, "/health").href).toBe(expected))
 
+it("it blames no proxy when a forwarder's crash cuts several connections at once", () => {
+  const [warnings, cutters]: [Array<string>, Array<(problem: string) => void>] = [[], []]
+  const open: Transport = { address: "front", connect: ({ lost }) => (cutters.push(lost), () => {}) }
+  const { connect } = warningOfCuts(open, (warning) => warnings.push(warning))
+  for (const _ of [a, b, c]) connect({ lost: () => {}, opened: () => {}, responded: () => {}, silent: () => {} })
+  for (const lose of cutters) lose(cut)
+  expect(warnings).toEqual([])
+})
+
 it("it names the proxy that answers with a page, or keeps cutting connections", () => {
   expect(refusalOf(502, "<html>")).toMatch(/^a proxy or another server answered 502/)
   const warnings: Array<string> = []

@@ -139,16 +139,42 @@ it.live("only so many probes wait for a hung node", () =>
     yield* Effect.repeat(ask("b", "/ready?node=a", {}), { until: (answer) => answer.startsWith("200 a") })
   }))
 
-it.live("a client with a token gets through a balancer at which every second connection hangs", () =>
+it.live("a node without a secret forwards, and believes no reported address", () =>
   Effect.gen(function* () {
-    const { hostname, port } = new URL(`http://${(yield* start()).addresses.get("a")}`)
-    let turn = 0
-    const front = yield* tcp((socket) => {
-      if (turn++ % 2 === 0) socket.pipe(connect(Number(port), hostname).on("error", () => {})).pipe(socket)
-    })
-    const increment = Effect.flatMap(Counter.client, (counter) => counter.Increment({ by: 1 }))
-    expect(yield* Effect.provide(increment, WebSocketClient.layer({ urls: [`http://${front}`], token }))).toBe(1)
+    const { addresses, ask } = yield* start({ peers: { addressOf: (node): string | undefined => addresses.get(node) } })
+    expect(yield* ask("b", "/who?node=a", { authorization, ...visitor })).toBe("200 a serves 127.0.0.1")
   }))
+
+it.live("a node survives an answer that it cannot pass on, and lets no forwarded page run", () =>
+  Effect.gen(function* () {
+    const { addresses, ask } = yield* start()
+    for (const status of ["099", "200"]) {
+      const answer = `HTTP/1.1 ${status} OK\r\ncontent-length: 0\r\nset-cookie: a=b\r\n\r\n`
+      addresses.set(status, yield* tcp((socket) => socket.once("data", () => socket.end(answer))))
+    }
+    expect(yield* ask("b", "/ready?node=099", {})).toMatch(/^502/)
+    const { headers } = yield* Effect.promise(() => fetch(`http://${addresses.get("b")}/ready?node=200`))
+    expect([headers.get("content-security-policy"), headers.get("set-cookie")]).toEqual(["sandbox", null])
+  }))
+
+it.live.each<readonly [string, (socket: Socket) => void]>([
+  ["hangs", () => {}],
+  ["is closed", (socket) => socket.destroy()],
+  ["gets 502", (socket) => socket.end("HTTP/1.1 502 Bad Gateway\r\ncontent-length: 0\r\n\r\n")],
+])(
+  "a client with a token gets through a balancer at which every second connection %s",
+  ([, fail]) =>
+    Effect.gen(function* () {
+      const { hostname, port } = new URL(`http://${(yield* start()).addresses.get("a")}`)
+      let turn = 0
+      const front = yield* tcp((socket) => {
+        if (turn++ % 2 === 0) socket.pipe(connect(Number(port), hostname).on("error", () => {})).pipe(socket)
+        else fail(socket)
+      })
+      const increment = Effect.flatMap(Counter.client, (counter) => counter.Increment({ by: 1 }))
+      expect(yield* Effect.provide(increment, WebSocketClient.layer({ urls: [`http://${front}`], token }))).toBe(1)
+    }),
+)
 
 it.live("a client whose URL or proxy is wrong learns the cure, and is not told to wait", () =>
   Effect.gen(function* () {

@@ -135,6 +135,23 @@ it.live("with allowedClients, the token alone lets nobody call, not even a node"
     expect(yield* ask("/v1/backup")).toContain("a backup would trust the node that makes it")
   }).pipe(Effect.scoped, quiet))
 
+it.live("commands need the address of only one node", () =>
+  Effect.gen(function* () {
+    const { at, node, urls } = yield* site
+    const token = "known to every node, too"
+    for (const name of names) yield* Layer.build(node(name, { token }))
+    const access = ["--nodes", `${urls[2]}`, "--keys", at("keys.json"), "--token", token, "--timeout", "1m"]
+    const ask = (line: string) => Effect.promise(() => command(...line.split(" "), ...access))
+    expect(yield* ask("kv put k v")).toMatchObject({ code: 0 })
+    expect(yield* ask("kv get k")).toMatchObject({ code: 0, out: "v" })
+    for (const line of ["status", "snapshot"]) {
+      expect(yield* ask(line)).toMatchObject({
+        code: 0,
+        out: expect.stringMatching(/^\W*a .*^\W*b .*^\W*c .*^\W*d /ms),
+      })
+    }
+  }).pipe(Effect.scoped, quiet))
+
 it.live.each<readonly [string, (site: Site) => object, string]>([
   ["a signing key alone", ({ read }) => ({ signingKey: read("a.key") }), '"keys" is undefined'],
   ["undefined as its keys", () => ({ keys: undefined }), '"keys" is undefined'],

@@ -8,6 +8,7 @@ import { redacted } from "../../../internal/redacted.ts"
 import { Timers } from "../../../internal/time/Timers.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import * as Signatories from "../../wire/Signatories.ts"
+import { balanced } from "../indirect.ts"
 import * as ReplicatedClient from "../ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
 import type { Transport } from "../Transport.ts"
@@ -20,7 +21,10 @@ const warningOf = (node: NodeId): string =>
   `node "${node}" has signed another answer than the others, and was outvoted: it runs other code, its data is wrong, ` +
   "or it lies (docs/byzantine.md#when-replicas-differ)"
 
-/** Makes a client, given a transport to every node. Only stale reads and the status are the word of single nodes. */
+/**
+ * Makes a client, given a transport to every node, or a single one that forwards. A forwarder cannot sign for another
+ * node. Only stale reads and the status are the word of single nodes.
+ */
 export const make: (
   transports: ReadonlyArray<Transport>,
   signatories: Signatories.Signatories,
@@ -37,12 +41,17 @@ export const make: (
     }
     const dependencies = { signatories, keys, wanted: options.cluster, after, fork, outvoted }
     const [guard, others] = [new KeyGuard(dependencies), Struct.omit(options, ["cluster"])]
-    const all = yield* ReplicatedClient.make([Quorum.make(transports, dependencies)], others)
-    const one = yield* ReplicatedClient.make(transports.map((transport) => guard.guarded(transport)), others)
+    const trusting = (some: ReadonlyArray<Transport>) =>
+      ReplicatedClient.make(some.map((transport) => guard.guarded(transport)), others)
+    const [front] = transports.length === 1 ? transports.map((only) => balanced(only, true, after)) : []
+    const toEach = front?.forwardedTo === undefined ? transports : signatories.nodes.map(front.forwardedTo)
+    const all = yield* ReplicatedClient.make([Quorum.make(toEach, dependencies)], others)
+    const each = yield* trusting(toEach)
+    const one = front === undefined ? each : yield* trusting([front])
     return {
       ...all,
       query: (procedure, consistency) => (consistency === "stale" ? one : all).query(procedure, consistency),
-      status: guard.marked(one.status),
+      status: guard.marked(each.status),
     }
   },
 )
@@ -71,9 +80,9 @@ export const layer = (
       if (problem !== undefined) return yield* invalid(problem)
       const signatories = Signatories.of(publicKeys)
       const [needed, { size }] = [signatories.nodes.length, new Set(options.urls)]
-      if (size < needed) {
+      if (transports.length > 1 && size < needed) {
         const problem = `a client with keys asks all ${needed} nodes, but has the address of only ${size}: give the ` +
-          'address of every one (option "urls"; synod: SYNOD_NODES or --nodes). Behind a proxy, give each node its own path'
+          'address of every one, or a single address to reach them through (option "urls"; synod: SYNOD_NODES or --nodes)'
         return yield* new InvalidUrls({ problem })
       }
       const own = signingKey === undefined ? undefined : Signatories.privateKeyIn(Redacted.value(redacted(signingKey)))

@@ -4,13 +4,14 @@
  *
  * @module
  */
-import { Effect, Result } from "effect"
+import { Array as Arr, Effect, Result } from "effect"
 import { violated } from "../../../internal/invariant.ts"
 import type { Timers } from "../../../internal/time/Timers.ts"
 import * as Identity from "../../../model/Identity.ts"
 import { NodeId } from "../../../model/NodeId.ts"
 import { Invalid, type Request, type Response } from "../../wire/messages.ts"
 import type { Signatories } from "../../wire/Signatories.ts"
+import { nodeIn } from "../../wire/urls.ts"
 import { vetted } from "../ClusterGuard.ts"
 import type { TokenRefused } from "../errors.ts"
 import { InternalRequest } from "../PendingRequest.ts"
@@ -108,6 +109,7 @@ export class ReplicaLinks implements LinkUser {
   /** Why each link that is not open was lost. */
   readonly problems = new Map<Link, string | TokenRefused>()
   private readonly pauses = new Map<Link, { readonly ms: number; readonly cancel: () => void }>()
+  private redials = 0
   private readonly observer: LinksObserver
   private readonly with: QuorumDependencies
 
@@ -132,6 +134,16 @@ export class ReplicaLinks implements LinkUser {
   close(): void {
     for (const { cancel } of this.pauses.values()) cancel()
     for (const link of this.links) link.close()
+  }
+
+  /**
+   * Replaces the forwarded connections, since a faulty forwarder may keep them open and drop what they carry. Their order
+   * changes each time, so that a round robin gives them to other nodes.
+   */
+  redial(): void {
+    for (const link of Arr.rotate(this.links, ++this.redials)) {
+      if (link.isOpen && nodeIn(link.address) !== undefined) link.redial()
+    }
   }
 
   /** Polls the node of an open link. Returns a function that ends the poll. */

@@ -235,7 +235,10 @@ class Bundler {
     const votes = new Votes(signatories.faulty)
     const round: Round = { number: this.nextNumber(), requests, bundle: undefined, votes, ends: [] }
     this.round = round
-    round.ends.push(after(bundleTimeoutMs, () => this.finish(round, [], votes.problem)))
+    round.ends.push(after(bundleTimeoutMs, () => {
+      this.finish(round, [], votes.problem)
+      this.replicas.redial()
+    }))
     const text = this.textOf(round.number, requests)
     const sign = Effect.flatMap(keys.digest(text), (digest) => keys.sign(statements.bundle(digest)))
     fork(Effect.map(sign, (signature) => {
