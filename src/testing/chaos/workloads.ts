@@ -12,7 +12,19 @@ import type { Stage } from "../campaign/Subject.ts"
 import type { Calls } from "../campaign/workloads/Contenders.ts"
 import * as Locks from "../campaign/workloads/holders.ts"
 import * as Keys from "../campaign/workloads/keyValue.ts"
-import { combineVerdicts, holdsUnless, onlyCluster, type Options, outcomeOf, type Start, startWorkers, timeout, undecided, type Verdict, waitUntil } from "./Load.ts"
+import {
+  combineVerdicts,
+  holdsUnless,
+  onlyCluster,
+  type Options,
+  outcomeOf,
+  type Start,
+  startWorkers,
+  timeout,
+  undecided,
+  type Verdict,
+  waitUntil,
+} from "./Load.ts"
 
 /** The beginning of all keys and locks. The program's own code may use others. */
 const prefix = "chaos/"
@@ -30,21 +42,34 @@ const attempt = <R>({ violated }: Options, operation: Effect.Effect<unknown, { r
   Effect.map(Effect.exit(operation), (exit) => outcomeOf(exit, violated))
 
 /** Repeats the last look of a workload until it succeeds. Returns a violation if that takes too long. */
-const lookAgain = Effect.fnUntraced(function* (options: Options, look: Effect.Effect<unknown, { readonly _tag: string }>) {
-  const looking = yield* Effect.forkScoped(
-    Effect.repeat(attempt(options, look), { until: (outcome) => outcome === "answered", schedule: Schedule.spaced(1000) }),
-  )
-  const lacking = () => looking.pollUnsafe() ? [] : ["the reads after the restart of all nodes did not succeed"]
-  return yield* waitUntil(Effect.sync(lacking), options.limits)
-}, Effect.scoped)
+const lookAgain = Effect.fnUntraced(
+  function* (options: Options, look: Effect.Effect<unknown, { readonly _tag: string }>) {
+    const looking = yield* Effect.forkScoped(
+      Effect.repeat(attempt(options, look), {
+        until: (outcome) => outcome === "answered",
+        schedule: Schedule.spaced(1000),
+      }),
+    )
+    const lacking = () => looking.pollUnsafe() ? [] : ["the reads after the restart of all nodes did not succeed"]
+    return yield* waitUntil(Effect.sync(lacking), options.limits)
+  },
+  Effect.scoped,
+)
 
 /** Waits until the correct nodes of each cluster give the same answer to a stale read. */
-export const sameData = ({ connect, limits, urlsOf }: Options, clusters: ReadonlyArray<string>, read: Calls): Effect.Effect<Verdict> => {
+export const sameData = (
+  { connect, limits, urlsOf }: Options,
+  clusters: ReadonlyArray<string>,
+  read: Calls,
+): Effect.Effect<Verdict> => {
   const heldBy = (url: string) =>
     Effect.match(Effect.provide(read, connect([url], timeout)), { onSuccess: JSON.stringify, onFailure: () => url })
   const differences = Effect.map(
     Effect.forEach(clusters, (cluster) => Effect.forEach(urlsOf(cluster).correct, heldBy)),
-    (all) => all.some((held) => new Set(held).size > 1) ? ["the nodes hold different data, although nobody writes any more"] : [],
+    (all) =>
+      all.some((held) => new Set(held).size > 1)
+        ? ["the nodes hold different data, although nobody writes any more"]
+        : [],
   )
   return Effect.map(waitUntil(differences, limits), (left) => holdsUnless(left, "all nodes hold the same data"))
 }
@@ -65,9 +90,13 @@ export const startKeyValue: Start = Effect.fnUntraced(function* (options) {
   const [{ all, alone }, stage] = [options.urlsOf(onlyCluster), stageOf(Keys.situations)]
   const { act, look, timeline, verdict, watchAll } = Keys.clientsOf(Keys.steadyShape(prefix), stage)
   const doubts: Array<Verdict> = []
-  const ended = (error: unknown) => Effect.sync(() => doubts.push(undecided(`the watch ended early: ${messageOf(error)}`)))
+  const ended = (error: unknown) =>
+    Effect.sync(() => doubts.push(undecided(`the watch ended early: ${messageOf(error)}`)))
   yield* watchAll.pipe(connected(options), Effect.catch(ended), Effect.catchDefect(ended), Effect.forkScoped)
-  const held = Effect.flatMap(KeyValue.stale, ({ Range }) => Effect.map(Range({ prefix }), ({ value }) => value.entries))
+  const held = Effect.flatMap(
+    KeyValue.stale,
+    ({ Range }) => Effect.map(Range({ prefix }), ({ value }) => value.entries),
+  )
   return {
     ...yield* startWorkers(options, all, alone, () => attempt(options, act())),
     seen: () => timeline.seen,
@@ -113,7 +142,9 @@ export const startLocks: Start = Effect.fnUntraced(function* (options) {
     ...yield* startWorkers(options, all, [], (client) => attempt(options, act(`client ${client}`))),
     seen: () => ({ held, accepted }),
     judge: Effect.map(lookAgain(options, look("the last").pipe(connected(options))), (unread) => {
-      const sure = held.filter(({ fromMs, toMs }) => !delays.some((delay) => fromMs < delay.toMs && delay.fromMs < toMs))
+      const sure = held.filter(({ fromMs, toMs }) =>
+        !delays.some((delay) => fromMs < delay.toMs && delay.fromMs < toMs)
+      )
       const doubt = `whether ${held.length - sure.length} acquisitions overlapped with others`
       return combineVerdicts([
         holdsUnless(Locks.notExclusive(sure), `no lock had two owners at once, in ${sure.length} acquisitions`),

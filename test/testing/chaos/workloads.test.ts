@@ -36,23 +36,32 @@ type Call = ReturnType<ReplicatedClientService["call"]>
 const once = (procedure: string, change: (call: Call) => Call): Mistake => {
   let count = 0
   return ({ call }) => ({
-    call: (one) => one.procedure === procedure && !one.idempotencyKey && count++ === 0 ? change(Effect.suspend(() => call(one))) : call(one),
+    call: (one) =>
+      one.procedure === procedure && !one.idempotencyKey && count++ === 0
+        ? change(Effect.suspend(() => call(one)))
+        : call(one),
   })
 }
 
 const withField = (field: string, value: unknown) => <A>(answer: A): A =>
   JSON.parse(JSON.stringify(answer, (key, old) => key === field ? value : old))
 
-const [refused, unknown] = [new Unavailable({ problem: "gone" }), new OutcomeUnknown({ service: "", procedure: "", problem: "" })]
+const [refused, unknown] = [
+  new Unavailable({ problem: "gone" }),
+  new OutcomeUnknown({ service: "", procedure: "", problem: "" }),
+]
 
 describe("The verdict on a key-value store", () => {
   it.effect.each<readonly [string, Mistake]>([
     ["took effect", once("Put", Effect.andThen(Effect.fail(unknown)))],
     ["had no effect", once("Put", () => Effect.fail(unknown))],
-  ])("passes a run in which an unknown write %s", ([, mistake]) =>
-    Effect.map(judged(startKeyValue, mistake), ({ holds, undecided, violations }) => {
-      expect([violations, undecided, holds.length]).toEqual([[], [], 5])
-    }))
+  ])(
+    "passes a run in which an unknown write %s",
+    ([, mistake]) =>
+      Effect.map(judged(startKeyValue, mistake), ({ holds, undecided, violations }) => {
+        expect([violations, undecided, holds.length]).toEqual([[], [], 5])
+      }),
+  )
 
   const blind: Mistake = ({ query }) => ({ query: (...asked) => Effect.map(query(...asked), withField("entries", [])) })
 
@@ -62,16 +71,22 @@ describe("The verdict on a key-value store", () => {
     ["a wrong revision", once("Put", Effect.map(withField("revision", 99))), "not linearizable"],
     ["acknowledged writes that are gone", blind, "not linearizable"],
     ["nodes with different data", (own, url) => url === "synod 2" ? blind(own) : {}, "hold different data"],
-  ])("reports %s", ([, mistake, words]) =>
-    Effect.map(judged(startKeyValue, mistake), ({ violations }) => expect(violations.join()).toContain(words)))
+  ])(
+    "reports %s",
+    ([, mistake, words]) =>
+      Effect.map(judged(startKeyValue, mistake), ({ violations }) => expect(violations.join()).toContain(words)),
+  )
 
   it.effect("claims nothing about answers if no watch works", () =>
-    Effect.map(judged(startKeyValue, () => ({ watch: () => Stream.fail(refused) })), (verdict) =>
-      expect(verdict).toEqual({
-        holds: ["all nodes hold the same data"],
-        undecided: [expect.stringContaining("gone")],
-        violations: [expect.stringContaining("did not succeed")],
-      })))
+    Effect.map(
+      judged(startKeyValue, () => ({ watch: () => Stream.fail(refused) })),
+      (verdict) =>
+        expect(verdict).toEqual({
+          holds: ["all nodes hold the same data"],
+          undecided: [expect.stringContaining("gone")],
+          violations: [expect.stringContaining("did not succeed")],
+        }),
+    ))
 })
 
 describe("The verdict on locks", () => {

@@ -111,17 +111,19 @@ export class Contenders<State, Call, Read extends Call, Change> implements Workl
     withDice((dice) => dice.isDrawn(this.#shape.bursts) ? this.#burst(dice) : this.#callAny(dice))
 
   /** Watches all changes that no watch has delivered yet. */
-  readonly watchAll: Effect.Effect<void, WatchError, ReplicatedClient> = Effect.suspend(() => Stream.runDrain(this.#watch({ from: this.timeline.latest + 1 })))
+  readonly watchAll: Effect.Effect<void, WatchError, ReplicatedClient> = Effect.suspend(() =>
+    Stream.runDrain(this.#watch({ from: this.timeline.latest + 1 }))
+  )
 
   /** Many operations, while watches are open. */
   readonly #burst: (dice: Dice) => Calls = Effect.fnUntraced({ self: this }, function* (dice) {
-      const [{ lanes, rereads, watches }, read] = [this.#shape, this.#driver.drawRead(dice)]
-      const step = Effect.andThen(this.#operate, () => rereads ? Effect.ignore(this.#call(read)) : Effect.void)
-      yield* Effect.forkScoped(this.watchAll)
-      for (let count = 0; count < watches; count++) yield* Effect.forkScoped(this.#watchSome(dice))
-      yield* Effect.replicateEffect(Effect.replicateEffect(step, 3), lanes, all)
-      yield* this.#call(this.#driver.drawWrite(dice))
-    }, Effect.scoped)
+    const [{ lanes, rereads, watches }, read] = [this.#shape, this.#driver.drawRead(dice)]
+    const step = Effect.andThen(this.#operate, () => rereads ? Effect.ignore(this.#call(read)) : Effect.void)
+    yield* Effect.forkScoped(this.watchAll)
+    for (let count = 0; count < watches; count++) yield* Effect.forkScoped(this.#watchSome(dice))
+    yield* Effect.replicateEffect(Effect.replicateEffect(step, 3), lanes, all)
+    yield* this.#call(this.#driver.drawWrite(dice))
+  }, Effect.scoped)
 
   readonly look = (): Calls =>
     withDice(Effect.fnUntraced({ self: this }, function* (dice) {
@@ -153,7 +155,9 @@ export class Contenders<State, Call, Read extends Call, Change> implements Workl
 
   #callAny(dice: Dice): Calls {
     const call = this.#call(this.#driver.drawCall(dice))
-    return dice.isDrawn(this.#shape.keyed) ? Effect.updateService(call, ReplicatedClient, withKey(`${this.#keys++}`)) : call
+    return dice.isDrawn(this.#shape.keyed)
+      ? Effect.updateService(call, ReplicatedClient, withKey(`${this.#keys++}`))
+      : call
   }
 
   #call(call: Call): Calls {

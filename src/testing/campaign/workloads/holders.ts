@@ -172,10 +172,15 @@ export class Holders implements Workload {
   readonly #burst = Effect.fnUntraced({ self: this }, function* (dice: Dice, client: string) {
     const { frailty, impatience, lanes, steps, terms, things: [first, second] } = this.#shape
     const usual = this.#contend(first, impatience)
-    const claim = Effect.suspend(() => dice.isDrawn(frailty) ? Effect.updateService(usual, ReplicatedClient, fading(dice)) : usual)
+    const claim = Effect.suspend(() =>
+      dice.isDrawn(frailty) ? Effect.updateService(usual, ReplicatedClient, fading(dice)) : usual
+    )
     const line = new Line(this.#newThing(), this.#claims, this.#stage)
     yield* Effect.forkScoped(this.#observe(first))
-    yield* Effect.all([Effect.ignore(Effect.replicateEffect(line.step(dice), steps)), ...Effect.replicate(claim, lanes)], all)
+    yield* Effect.all([
+      Effect.ignore(Effect.replicateEffect(line.step(dice), steps)),
+      ...Effect.replicate(claim, lanes),
+    ], all)
     yield* this.#use(dice, client, second, { ...terms, useMs: 0 })
   }, Effect.scoped)
 
@@ -206,7 +211,8 @@ export class Holders implements Workload {
       return Effect.acquireUseRelease(
         nowMs,
         () => Effect.sleep(dice.below(useMs)),
-        (fromMs) => Effect.map(nowMs, (toMs) => this.held.push({ lock, owner, token, askedMs, fromMs, toMs, expiryMs })),
+        (fromMs) =>
+          Effect.map(nowMs, (toMs) => this.held.push({ lock, owner, token, askedMs, fromMs, toMs, expiryMs })),
       )
     })
     yield* Effect.tapError(

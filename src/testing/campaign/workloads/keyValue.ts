@@ -173,7 +173,10 @@ class KeyValueDriver implements Driver<Call, Read, Store.Change> {
     this.#stage = stage
   }
 
-  readonly settle: Calls<number> = Effect.flatMap(KeyValue.client, (store) => store.Range({ prefix: this.#shape.prefix })).pipe(
+  readonly settle: Calls<number> = Effect.flatMap(
+    KeyValue.client,
+    (store) => store.Range({ prefix: this.#shape.prefix }),
+  ).pipe(
     Effect.repeat({ until: ({ entries }) => entries.every(({ lease }) => !lease), schedule: Schedule.spaced(300) }),
     Effect.map(({ revision }) => revision),
   )
@@ -307,6 +310,7 @@ export const clientsOf = (shape: KeyValueShape, stage: Stage): Contenders<Entrie
 
 /** The key-value store as a subject. `bug` can plant a bug. */
 export const keyValue = (bug?: Pick<Options, "tampering" | "log" | "protocol">): Subject => {
-  const of = (shape: KeyValueShape) => ofService(KeyValue, { ...bug, situations, workload: (stage) => clientsOf(shape, stage) })
+  const of = (shape: KeyValueShape) =>
+    ofService(KeyValue, { ...bug, situations, workload: (stage) => clientsOf(shape, stage) })
   return withSmallDays(of(steadyShape("")), drawShaped(drawShape, of), drawDayOfRows("call", bug))
 }
