@@ -6,7 +6,9 @@
 import { Effect, Layer, Redacted, type Scope, Struct } from "effect"
 import { redacted } from "../../../internal/redacted.ts"
 import { Timers } from "../../../internal/time/Timers.ts"
+import { nestsAtMost, sortedTextOf } from "../../../model/Json.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
+import { maxDepth } from "../../wire/limits.ts"
 import * as Signatories from "../../wire/Signatories.ts"
 import { balanced } from "../indirect.ts"
 import * as ReplicatedClient from "../ReplicatedClient.ts"
@@ -20,6 +22,21 @@ import * as Quorum from "./transport.ts"
 const warningOf = (node: NodeId): string =>
   `node "${node}" has signed another answer than the others, and was outvoted: it runs other code, its data is wrong, ` +
   "or it lies (docs/byzantine.md#when-replicas-differ)"
+
+/**
+ * Sorts the keys of a payload that has an idempotency key, so that a repeat may have them in any order. The nodes cannot
+ * do that, since all their versions must agree on its digest. An older client may have made the first call unsorted.
+ */
+const sortingKeys = ({ call }: ReplicatedClientService): ReplicatedClientService["call"] => (procedure) => {
+  const { idempotencyKey, payload } = procedure
+  if (idempotencyKey === undefined || !nestsAtMost(payload, maxDepth)) return call(procedure)
+  const sorted = sortedTextOf(payload)
+  return sorted === JSON.stringify(payload) ? call(procedure) : Effect.catchIf(
+    call({ ...procedure, payload: JSON.parse(sorted) }),
+    (error) => error._tag === "Rejected" && error.reason === "KeyReused",
+    () => call(procedure),
+  )
+}
 
 /**
  * Makes a client, given a transport to every node, or a single one that forwards. A forwarder cannot sign for another
@@ -50,6 +67,7 @@ export const make: (
     const one = front === undefined ? each : yield* trusting([front])
     return {
       ...all,
+      call: sortingKeys(all),
       query: (procedure, consistency) => (consistency === "stale" ? one : all).query(procedure, consistency),
       status: guard.marked(each.status),
     }
