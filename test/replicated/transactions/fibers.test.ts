@@ -75,14 +75,17 @@ describe("a resolver", () => {
   }
   type Resolver = RequestResolver.RequestResolver<Named>
   const ask = (resolver: Resolver, name: string) => Effect.request(Request.of<Named>()({ name }), resolver)
-  const batching = (call: Stage["pay"]): Resolver =>
-    RequestResolver.make<Named>((entries) =>
-      Effect.forEach(entries, (entry) => Request.completeEffect(entry, call(entry.request.name)), { discard: true })
-    )
+  const serving = (call: Stage["pay"]): Resolver["runAll"] => (entries) =>
+    Effect.forEach(entries, (entry) => Request.completeEffect(entry, call(entry.request.name)), { discard: true })
+  const batching = (call: Stage["pay"]): Resolver => RequestResolver.make(serving(call)).pipe(unhurried)
+  const unhurried = RequestResolver.setDelay("10 millis")
+
+  /** As if it had been made before Synod was loaded. */
+  const early = (call: Stage["pay"], size = Infinity): Resolver =>
+    Object.assign(RequestResolver.batchN(batching(call), size), { runAll: serving(call) })
 
   /** One batch with the requests of these callers, in this order. */
-  const share = (unhurried: Resolver, ...callers: ReadonlyArray<"plain" | "commits" | "fails">) => {
-    const resolver = RequestResolver.setDelay(unhurried, "10 millis")
+  const share = (resolver: Resolver, ...callers: ReadonlyArray<"plain" | "commits" | "fails">) => {
     const all = {
       plain: ask(resolver, "plain"),
       commits: Transaction.run(ask(resolver, "commits")),
@@ -92,10 +95,17 @@ describe("a resolver", () => {
   }
 
   test(
-    "that is wrapped, or enters each caller's context, keeps callers apart",
+    "keeps the callers of a batch apart",
     function* ({ bank, logged, paid, pay }) {
       const each = RequestResolver.fromEffect<Named>(({ request }) => pay(request.name))
-      for (const resolver of [Transaction.resolver(batching(pay)), each]) {
+      for (
+        const resolver of [
+          batching(pay),
+          RequestResolver.batchN(batching(pay), 2),
+          unhurried(each),
+          Transaction.resolver(early(pay)),
+        ]
+      ) {
         for (const callers of [["fails", "plain", "commits"], ["plain", "commits", "fails"]] as const) {
           yield* Effect.andThen(bank.Clear(), share(resolver, ...callers))
           expect([yield* paid, logged]).toEqual([["commits", "plain"], []])
@@ -104,8 +114,28 @@ describe("a resolver", () => {
     },
   )
 
-  test("cannot write in a batch that a transaction has begun", function* ({ paid, pay }) {
-    for (const resolver of [batching(pay), RequestResolver.batchN(batching(pay), 2)]) {
+  test("still batches the requests of one transaction, and those of plain callers", function* ({ paid, pay }) {
+    const sizes: Array<number> = []
+    const resolver = RequestResolver.around(
+      batching(pay),
+      ({ length }) => Effect.sync(() => sizes.push(length)),
+      () => Effect.void,
+    )
+    const askAll = (...names: Array<string>) => Effect.forEach(names, (name) => ask(resolver, name), { concurrency: 3 })
+    yield* Effect.all([Transaction.run(askAll("a", "b")), askAll("c", "d", "e")], { concurrency: 2 })
+    expect([sizes.toSorted(), yield* paid]).toEqual([[2, 3], ["a", "b", "c", "d", "e"]])
+  })
+
+  test("may run another one in a transaction of its own", function* ({ paid, pay }) {
+    const regretting = RequestResolver.make<Named>((entries, key) =>
+      Transaction.run(Effect.andThen(batching(pay).runAll(entries, key), Effect.fail("no")))
+    )
+    yield* share(regretting, "plain")
+    expect(yield* paid).toEqual([])
+  })
+
+  test("that is older than Synod cannot write in a batch that a transaction has begun", function* ({ paid, pay }) {
+    for (const resolver of [early(pay), early(pay, 2)]) {
       for (const exit of yield* share(resolver, "fails", "plain")) {
         expect(defectOf(exit)).toContain("Transaction.resolver")
       }
@@ -113,15 +143,18 @@ describe("a resolver", () => {
     expect(yield* paid).toEqual([])
   })
 
-  test("is logged if it reads in such a batch", function* ({ bank, logged }) {
-    expect(yield* share(batching((name) => bank.Balance({ name })), "commits")).toEqual([Exit.succeed(0)])
+  test("that is older is logged if it reads in such a batch", function* ({ bank, logged }) {
+    expect(yield* share(early((name) => bank.Balance({ name })), "commits")).toEqual([Exit.succeed(0)])
     expect(logged).toEqual([expect.stringMatching(/Bank.Balance .*Transaction.resolver/)])
   })
 
-  test("is logged if it serves a transaction in the batch of a plain caller", function* ({ logged, pay }) {
-    yield* share(batching(pay), "plain", "fails")
-    expect(logged).toEqual([expect.stringMatching(/Bank.Add outside it.*Transaction.resolver/)])
-  })
+  test(
+    "that is older is logged if it serves a transaction in the batch of a plain caller",
+    function* ({ logged, pay }) {
+      yield* share(early(pay), "plain", "fails")
+      expect(logged).toEqual([expect.stringMatching(/Bank.Add outside it.*Transaction.resolver/)])
+    },
+  )
 
   test("that calls no service is left alone", function* ({ logged }) {
     expect([yield* share(batching(Effect.succeed), "commits"), logged]).toEqual([[Exit.succeed("commits")], []])

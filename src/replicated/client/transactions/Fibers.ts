@@ -1,7 +1,7 @@
 /**
  * Watches the fibers of an attempt for calls that would miss their transaction, or join the wrong one. A call finds its
  * transaction in its fiber's context. That fails for a fork that outlives the transaction's effect, and for a
- * `RequestResolver`, which serves all callers of a batch in the context of one.
+ * `RequestResolver` that does not split its batches (see `batches.ts`).
  *
  * @module
  */

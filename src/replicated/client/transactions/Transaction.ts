@@ -4,19 +4,7 @@
  *
  * @module
  */
-import {
-  Array as Arr,
-  Clock,
-  Context,
-  Duration,
-  Effect,
-  Exit,
-  Formatter,
-  Function,
-  type Request,
-  RequestResolver,
-} from "effect"
-import { violated } from "../../../internal/invariant.ts"
+import { Clock, Duration, Effect, Exit, Formatter, Function, type Request, RequestResolver } from "effect"
 import { checkOptions } from "../../../internal/options.ts"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import { maxAttemptMs } from "../../wire/limits.ts"
@@ -24,6 +12,7 @@ import type { Listed } from "../../wire/transactions.ts"
 import type { QueryError } from "../errors.ts"
 import { ReplicatedClient } from "../ReplicatedClient.ts"
 import { Again, Attempt, type Participant, type Stop, TransactionAborted, type TransactionError } from "./Attempt.ts"
+import * as Batches from "./batches.ts"
 import { Current, type Enclosing } from "./Current.ts"
 import * as Requests from "./requests.ts"
 
@@ -146,29 +135,16 @@ export const outside = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<
   Effect.provideService(effect, Current, undefined)
 
 /**
- * Makes a resolver safe to use in transactions. It splits each batch by the transactions of its callers, and runs each part in
- * its own. Otherwise Effect runs a whole batch in the context of one caller.
+ * Makes a resolver split each batch by the transactions of its callers, and run each part in its own. Only a resolver that was
+ * created before Synod was imported needs this: later ones do it by themselves.
  */
 export const resolver = <A extends Request.Any>(
   self: RequestResolver.RequestResolver<A>,
-): RequestResolver.RequestResolver<A> => {
-  const runPart = (entries: Array<Request.Entry<A>>, key: unknown) =>
-    Effect.catchCause(
-      Effect.suspend(() =>
-        Arr.isArrayNonEmpty(entries) ? self.runAll(entries, key) : violated("a part of a batch is empty")
-      ),
-      (cause) => Effect.sync(() => entries.forEach((entry) => entry.completeUnsafe(Exit.failCause(cause)))),
-    )
-  return RequestResolver.makeWith({
-    ...self,
-    runAll: (all, key) =>
-      Effect.forEach(
-        Map.groupBy(all, ({ context }) => Context.get(context, Current)),
-        ([transaction, entries]) => Effect.provideService(runPart(entries, key), Current, transaction),
-        { concurrency: "unbounded", discard: true },
-      ),
-  })
-}
+): RequestResolver.RequestResolver<A> =>
+  RequestResolver.makeWith({ ...self, runAll: Batches.split(self.runAll.bind(self)) })
+
+// Programs create their resolvers before their first transaction.
+Batches.splitAll()
 
 /** The transactions that are open in a cluster, and its commits that other clusters have yet to finish. */
 export const list: Effect.Effect<ReadonlyArray<Listed>, QueryError, ReplicatedClient> = ReplicatedClient.use(
