@@ -25,8 +25,17 @@ const kinds = {
   string: { is: Predicate.isString, words: "a string" },
 }
 
+/** The form of an option that has nested options if it is an object, and may also be something else. */
+export class IfObject {
+  readonly table: Table
+
+  constructor(table: Table) {
+    this.table = table
+  }
+}
+
 type Form = keyof typeof kinds | ReadonlyArray<string> | Table
-type Table = { readonly [name: string]: Form }
+type Table = { readonly [name: string]: Form | IfObject }
 
 type FormOf<A> = [A] extends [boolean] ? "boolean"
   : [A] extends [number] ? "number"
@@ -41,15 +50,15 @@ type FormOf<A> = [A] extends [boolean] ? "boolean"
  * The form of each option of `O`: a kind of value, the strings to choose from, or the forms of nested options. "any" is for
  * an option that has several forms, or whose function has more to say about it.
  */
-export type Forms<O> = { readonly [Name in keyof O & string]: FormOf<Exclude<O[Name], undefined>> | "any" }
+export type Forms<O> = { readonly [Name in keyof O & string]: FormOf<Exclude<O[Name], undefined>> | "any" | IfObject }
 
 /**
- * Which faults a function refuses. It warns of the others. "evident" are a wrong form and a misspelling: any other unknown
- * name may come from the spread of a larger object, which the types allow.
+ * Which faults a function refuses. It warns of the others. The types rule out a wrong form. But they allow a larger
+ * object, so an unknown name may be harmless, however much it looks like a misspelling.
  */
-export type Refuses = "all" | "evident" | "none"
+export type Refuses = "all" | "wrong forms" | "none"
 
-type Report = (problem: string, isEvident: boolean) => void
+type Report = (problem: string, isWrongForm: boolean) => void
 
 /** Whether one character is added, lost or changed, or two neighbours are swapped. */
 export const isOneTypoApart = (one: string, other: string): boolean => {
@@ -106,10 +115,9 @@ const visit = (options: unknown, table: Table, path: string, report: Report): vo
     const value = options[name]
     if (value === undefined) continue
     const form = Object.hasOwn(table, name) ? table[name] : undefined
-    if (form === undefined) {
-      const known = Object.keys(table)
-      report(`there is ${noOption(name, known, path)}`, known.some((one) => !(one in options) && misspells(name, one)))
-    } else if (!fits(value, form)) report(`the option "${path}${name}" ${mustBe(form, value)}`, true)
+    if (form === undefined) report(`there is ${noOption(name, Object.keys(table), path)}`, false)
+    else if (form instanceof IfObject) visit(value, form.table, `${path}${name}.`, report)
+    else if (!fits(value, form)) report(`the option "${path}${name}" ${mustBe(form, value)}`, true)
     else if (!Predicate.isString(form) && !isChoice(form)) visit(value, form, `${path}${name}.`, report)
   }
 }
@@ -130,14 +138,14 @@ export const problemWithOptions = <O extends object>(
   subject: string,
   options: O | undefined,
   forms: NoInfer<Forms<O>>,
-  refuses: Refuses = "evident",
+  refuses: Refuses = "wrong forms",
 ): string | undefined => {
   if (options === undefined) return undefined
   // The compiler cannot reduce `Forms` while `O` is unknown.
   const table = forms as Table
   let refusal: string | undefined
-  const report: Report = (problem, isEvident) => {
-    if (refuses === "all" || (refuses === "evident" && isEvident)) refusal ??= `${subject}: ${problem}`
+  const report: Report = (problem, isWrongForm) => {
+    if (refuses === "all" || (refuses === "wrong forms" && isWrongForm)) refusal ??= `${subject}: ${problem}`
     else warnOnce(`${subject}: ${problem}`)
   }
   if (fits(options, table)) visit(options, table, "", report)

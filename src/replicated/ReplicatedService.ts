@@ -101,6 +101,16 @@ const forms = {
   open: "boolean",
 } as const
 
+/** The forms within those options whose types depend on the service. */
+const nestedForms = ({ requests }: Any["rpcs"]) => {
+  const perProcedure = Object.fromEntries(Array.from(requests.keys(), (tag) => [tag, "function" as const]))
+  return {
+    deadlines: { next: "function", onDue: "function", isReplaced: "boolean" },
+    stamp: { rows: "object", change: "function", isProvisional: perProcedure },
+    whenFull: perProcedure,
+  } as const
+}
+
 /**
  * Defines a service. It does not compile if a handler fails with an error that its procedure does not declare, calls a
  * service that is not in `uses`, or requires an Effect service that no middleware of its procedure provides.
@@ -134,7 +144,8 @@ export const make = <
   definition: Definition<Rpcs, State, Change, Used>,
 ): ReplicatedService<Rpcs, State, Change, Name, Used> => {
   checkOptions(`the service "${name}"`, definition, forms)
-  const { deadlines, rpcs } = definition
+  const { deadlines, rpcs, stamp, whenFull } = definition
+  checkOptions<object>(`the service "${name}"`, { deadlines, stamp, whenFull }, nestedForms(rpcs))
   const whole = { changes: Schema.Never, topics: undefined, uses: [], whenFull: {}, ...definition, name }
   const service: ReplicatedService<Rpcs, State, Change, Name, Used> = {
     ...whole,

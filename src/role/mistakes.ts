@@ -27,6 +27,10 @@ export const unknownOptions = (subject: string, options: object, known: Names, p
   Object.keys(options).filter((key) => !known.includes(key))
     .map((key) => `${subject} has ${noOption(key, known, path)}`)
 
+/** Leaves out what `unknownOptions` will refuse, so that no other function warns of it first. */
+export const knownOptions = <O extends object>(options: O, known: Names): O =>
+  Object.fromEntries(Object.entries(options).filter(([key]) => known.includes(key))) as O
+
 /** The names in `durable` or `lazy` that are no fields of the state. */
 export const unknownFields = (subject: string, names: Names, fields: object): Names =>
   names.filter((name) => !Object.hasOwn(fields, name))

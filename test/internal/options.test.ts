@@ -1,7 +1,10 @@
 /** The check of options. */
-import { Duration } from "effect"
+import { Duration, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
 import { afterEach, beforeEach, expect, it, vi } from "vitest"
 import { type Forms, problemWithOptions, type Refuses } from "../../src/internal/options.ts"
+import { KeyValue, ReplicatedService } from "../../src/mod.ts"
+import { OrderedLog, Paxos, Raft } from "../../src/protocols/mod.ts"
 
 interface Options {
   readonly id?: number
@@ -37,12 +40,12 @@ it.each<readonly [unknown, string]>([
   [{ timeToLive: { second: 1 } }, `"timeToLive" must be a duration`],
   [{ start: "old" }, `"start" must be "new" or "existing", but got "old"`],
   [{ tls: "secret" }, `"tls" must be an object such as { authority }, but got a string`],
-  [{ tls: { autority: "" } }, `no option "tls.autority": use authority. Did you mean "tls.authority"?`],
-  [{ time_to_live: 1 }, `Did you mean "timeToLive"?`],
-  [{ strat: "new" }, `Did you mean "start"?`],
 ])("refuses %j", (options, words) => expect(problemWith(options)).toContain(words))
 
 it.each<readonly [unknown, string]>([
+  [{ tls: { autority: "" } }, `no option "tls.autority": use authority. Did you mean "tls.authority"?`],
+  [{ time_to_live: 1 }, `Did you mean "timeToLive"?`],
+  [{ strat: "new" }, `Did you mean "start"?`],
   [{ ttl: 1 }, `Did you mean "timeToLive"?`],
   [{ ip: 1 }, `no option "ip"`],
   [{ start: "new", starts: 2 }, `no option "starts"`],
@@ -57,4 +60,26 @@ it.each<readonly [unknown, string]>([
 it("only warns if the function refuses no fault", () => {
   expect(problemWith({ id: "1" }, "none")).toBeUndefined()
   expect(console.warn).toHaveBeenCalledExactlyOnceWith(`f: the option "id" must be a number, but got a string`)
+})
+
+const service = (more: object) =>
+  ReplicatedService.make(
+    "Shop",
+    { rpcs: RpcGroup.make(Rpc.make("Buy")), state: Schema.Null, handlers: {}, ...more } as never,
+  )
+
+it.each<readonly [string, () => unknown]>([
+  ["deadlines.onDue", () => service({ deadlines: { ondue: () => {} } })],
+  ["stamp.change", () => service({ stamp: { changes: () => {} } })],
+  ["stamp.isProvisional.Buy", () => service({ stamp: { isProvisional: { buy: () => {} } } })],
+  ["whenFull.Buy", () => service({ whenFull: { buy: () => {} } })],
+  ["topics.prefix", () => KeyValue.watch({ topics: { prefx: "a" } as never })],
+])("suggests the nested option %s", (meant, call) => {
+  call()
+  expect(console.warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining(`Did you mean "${meant}"?`))
+})
+
+it("a protocol does not warn of an option that it refuses when it is used", () => {
+  for (const make of [Raft.variant, Paxos.variant, OrderedLog.make]) make({ name: "mine", spare: 1 } as never)
+  expect(console.warn).not.toHaveBeenCalled()
 })

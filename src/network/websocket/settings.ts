@@ -121,7 +121,7 @@ const forms: Forms<Options> = {
     handshake: "duration",
   },
   pace: { heartbeat: "duration", reconnect: "array" },
-  admission: "object",
+  admission: { introduce: "function", meet: "function", rejected: "function" },
 }
 
 /** Options with every default filled in. Durations are in milliseconds. */

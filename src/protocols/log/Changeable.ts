@@ -4,7 +4,7 @@
  * @module
  */
 import type * as Message from "../../role/Message.ts"
-import { throwFirst, unknownOptions } from "../../role/mistakes.ts"
+import { knownOptions, throwFirst, unknownOptions } from "../../role/mistakes.ts"
 import type { Role } from "../../role/Role.ts"
 import { changeRules, override, type Overrides, type RuleChange } from "../../role/variants.ts"
 import { type LogClaims, namesOfLog } from "../Claims.ts"
@@ -59,7 +59,7 @@ export const make = <
     variant: ({ on = {}, rules: change, ...claims }) =>
       make({
         ...stated,
-        ...claims,
+        ...knownOptions(claims, optionsOfVariant),
         rulesOf: (options, final) => changeRules(claims.name, open(options, final), change),
         replicaOf: (rules) => {
           throwFirst(unknownOptions(claims.name, claims, optionsOfVariant))

@@ -5,7 +5,7 @@
  */
 import type { Quorums } from "../../model/Quorum.ts"
 import type * as Message from "../../role/Message.ts"
-import { throwFirst, unknownNames, unknownOptions } from "../../role/mistakes.ts"
+import { knownOptions, throwFirst, unknownNames, unknownOptions } from "../../role/mistakes.ts"
 import type { Program } from "../../role/Step.ts"
 import { changeRules, override, type Overrides, type RuleChange } from "../../role/variants.ts"
 import { type Claims, names } from "../Claims.ts"
@@ -73,16 +73,18 @@ export interface Changes extends Partial<Claims> {
   }
 }
 
+const optionsOfVariant = ["name", "rules", "on", ...names]
+
 /** Paxos with these changes, as a protocol of its own. */
 export const variant = (changes: Changes): ConsensusProtocol.ConsensusProtocol => {
   const { on = {}, rules: change, ...claims } = changes
   const changed = (quorums: Quorums): PaxosRules => changeRules(claims.name, rulesOf(quorums), change)
   return ConsensusProtocol.make({
     ...paxos,
-    ...claims,
+    ...knownOptions(claims, optionsOfVariant),
     setsOf: changed,
     makeRoles: ({ patience, quorums }) => {
-      throwFirst(unknownOptions(claims.name, changes, ["name", "rules", "on", ...names]))
+      throwFirst(unknownOptions(claims.name, changes, optionsOfVariant))
       throwFirst(unknownNames(claims.name, "role", Object.keys(on), ["Acceptor", "Proposer", "Learner"]))
       const rules = changed(quorums)
       return [

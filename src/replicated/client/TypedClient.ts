@@ -10,7 +10,7 @@ import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import type { Request, RequestId } from "effect/rpc/RpcMessage"
 import { messageOf } from "../../internal/messageOf.ts"
-import { checkOptions, type Forms } from "../../internal/options.ts"
+import { checkOptions, type Forms, IfObject } from "../../internal/options.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import {
   attributesOf,
@@ -133,7 +133,7 @@ const callForms: Forms<CallOptions> = { headers: "any", discard: "boolean" }
 export const watchForms: Forms<WatchOptions> = {
   from: "number",
   after: "object",
-  topics: "any",
+  topics: new IfObject({ prefix: "string", from: "string", to: "string" }),
   progress: "boolean",
   atLeader: "boolean",
   headers: "any",

@@ -91,7 +91,7 @@ export const replicaForms: Forms<Options> = {
   clusters: "object",
   diskBytes: "object",
   mostDiskBytes: "object",
-  rows: "object",
+  rows: { stores: "object", heapLength: "number" },
   diskFormat: "number",
   version: "string",
   warnings: "object",

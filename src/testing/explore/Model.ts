@@ -10,7 +10,7 @@
  *
  * @module
  */
-import { checkOptions, type Forms } from "../../internal/options.ts"
+import { checkOptions, type Forms, IfObject } from "../../internal/options.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import type * as Message from "../../role/Message.ts"
 import type * as Role from "../../role/Role.ts"
@@ -245,6 +245,8 @@ export interface Definition<H> extends Omit<Model<H>, "constraint" | "properties
   readonly properties: Model<H>["properties"] | ((makers: Makers<NoInfer<H>>) => Model<H>["properties"])
 }
 
+const crashForms = new IfObject({ times: "number", nodes: "array" })
+
 const forms: Forms<Definition<unknown>> = {
   constraint: "function",
   properties: "any",
@@ -253,7 +255,7 @@ const forms: Forms<Definition<unknown>> = {
   nodes: "object",
   history: "object",
   batch: "number",
-  faults: { loss: "number", duplication: "number", restarts: "any", stops: "any" },
+  faults: { loss: "number", duplication: "number", restarts: crashForms, stops: crashForms },
   untilReached: "boolean",
   network: ["set", "multiset", "ordered"],
   timers: "object",

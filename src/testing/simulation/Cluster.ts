@@ -4,7 +4,7 @@
  * @module
  */
 import { Clock, Context, Deferred, type Duration, Effect, Exit, Layer, Schema, Scope, Semaphore, Struct } from "effect"
-import { checkOptions } from "../../internal/options.ts"
+import { checkOptions, IfObject } from "../../internal/options.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { Recorder } from "../../model/Trace.ts"
 import { withoutTwin } from "../../model/twin.ts"
@@ -270,7 +270,12 @@ class Supervisor<R, E> {
 
 /** Starts a cluster, and returns once all its nodes have started. They stop when the scope closes. */
 export const make = <R, E>(options: Options<R, E>): Effect.Effect<Cluster<R, E>, E | NodeDown, Scope.Scope> => {
-  checkOptions("Cluster.make", options, { nodes: "array", layer: "function", links: "any", syncTime: "duration" })
+  checkOptions("Cluster.make", options, {
+    nodes: "array",
+    layer: "function",
+    links: new IfObject({ delay: "object", loss: "number", duplication: "number", reordering: "number" }),
+    syncTime: "duration",
+  })
   return Effect.gen(function* () {
     const { links, nodes, syncTime = 0 } = options
     const outer = yield* Effect.scope

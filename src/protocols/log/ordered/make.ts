@@ -5,8 +5,10 @@
  */
 import { Struct } from "effect"
 import type * as Message from "../../../role/Message.ts"
+import { knownOptions } from "../../../role/mistakes.ts"
 import type { Fields } from "../../../role/Role.ts"
 import { changeRules } from "../../../role/variants.ts"
+import { namesOfLog } from "../../Claims.ts"
 import * as Changeable from "../Changeable.ts"
 import type { Behaviour, Declarations, Internal, Kinds, Rules, State } from "./Definition.ts"
 import { type Erased, programOf, replicaOf, roleNameOf, usualRules } from "./replica.ts"
@@ -68,7 +70,7 @@ export function make(checked: object): object {
   return Changeable.make({
     // A member without a disk needs an answer from every other member, so two of them would wait for each other.
     disksThatMayBeLost: (members) => members > 1 && claims.failOver !== false ? 1 : 0,
-    ...claims,
+    ...knownOptions(claims, ["name", "leastToElect", ...namesOfLog]),
     latest: `${roleNameOf(definition)}.${round}/`,
     rulesOf: (options, final: () => Rules<State>): Rules<State> =>
       changeRules(
