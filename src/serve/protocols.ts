@@ -91,7 +91,11 @@ export const impossibleQuorums = (protocol: Protocol): string | undefined => {
 }
 
 /** Two quorums that must meet and do not; `undefined` if there are none. */
-export const disjointQuorums = (protocol: Protocol): string | undefined => {
+export const disjointQuorums = (protocol: Protocol): string | undefined => checked(protocol).problem
+
+const checked = memoize((protocol: Protocol) => ({ problem: findDisjoint(protocol) }))
+
+const findDisjoint = (protocol: Protocol): string | undefined => {
   // The only leader is in every quorum.
   if (!protocol.failOver) return undefined
   for (const { choosing, electing, members: { length: size } } of clustersOf(protocol)) {
