@@ -8,10 +8,11 @@ import { checkOptions, type Forms } from "../../internal/options.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Dice } from "../faults/Dice.ts"
 import * as Coverage from "./Coverage.ts"
-import { Guide } from "./Guide.ts"
+import { type Choice, Guide } from "./Guide.ts"
+import { plan } from "./Plan.ts"
 import type { Subject } from "./Subject.ts"
 import { isOnlyCostly, isPassed, type Verdict } from "./Verdict.ts"
-import type { Failure, Task, WorkerPool } from "./WorkerPool.ts"
+import { type Failure, find, type Task, type WorkerPool } from "./WorkerPool.ts"
 
 /** What to simulate, and for how long. */
 export interface Options {
@@ -77,6 +78,20 @@ const after = (progress: Progress, verdict: Verdict, elapsedMs: number, searched
   ),
 })
 
+/** A schedule is varied here and not by the worker, so that it is known even if the day never ends. */
+const simulate = Effect.fnUntraced(
+  function* (
+    { variation, ...task }: Choice,
+    { subjects }: Options,
+    pool: WorkerPool,
+  ): Effect.fn.Return<Verdict, Failure> {
+    if (variation === undefined) return yield* pool.live(task)
+    const original = Struct.pick(task, ["durationMs", "schedule", "small"])
+    const { schedule } = yield* plan(yield* find(subjects, task.subject), task.seed, { ...original, variation })
+    return { ...yield* pool.live({ ...task, schedule }), varied: true }
+  },
+)
+
 /** Simulates the days, as many at once as the pool has workers. Calls `onProgress` after each day. */
 export const run: <E = never, R = never>(
   options: Options,
@@ -93,14 +108,14 @@ export const run: <E = never, R = never>(
   const dice = new Dice(yield* Random.withSeed(Effect.service(Random.Random), options.from))
   const guide = options.isGuided ? new Guide([...tasks({ ...options, seeds: 1 })], dice) : undefined
   const ends = (failed: Verdict) => !options.keepsGoing && !(options.isGuided && isOnlyCostly(failed))
-  const next = (): Task | undefined => {
+  const next = (): Choice | undefined => {
     if (elapsedMs() >= options.withinMs || progress.failures.some(ends)) return undefined
     const task = all.next().value
     return task && guide ? guide.next() : task
   }
   const worker = Effect.gen(function* () {
     for (let task = next(); task !== undefined; task = next()) {
-      const [beforeMs, observed] = [elapsedMs(), yield* pool.live(task)]
+      const [beforeMs, observed] = [elapsedMs(), yield* simulate(task, options, pool)]
       const verdict = Struct.omit(observed, ["states"])
       progress = after(progress, verdict, elapsedMs(), guide?.note(task, observed, elapsedMs() - beforeMs))
       yield* onProgress(progress, verdict)

@@ -9,8 +9,12 @@ import type { Dice } from "../faults/Dice.ts"
 import { endOf, type Schedule } from "../faults/Schedule.ts"
 import { Corpus } from "../search/Corpus.ts"
 import type { Searched } from "./Coverage.ts"
+import type * as Plan from "./Plan.ts"
 import type { Verdict } from "./Verdict.ts"
 import type { Task } from "./WorkerPool.ts"
+
+/** A day to simulate, once its schedule has been varied. */
+export type Choice = Task & Pick<Plan.Options, "variation">
 
 /** A moment of a small day. */
 interface Start {
@@ -50,7 +54,7 @@ const kinds = ["small", "long", "varied"] as const
 
 type Kind = typeof kinds[number]
 
-const kindOf = ({ small, variation }: Task): Kind => variation !== undefined ? "varied" : small ? "small" : "long"
+const kindOf = ({ small, variation }: Choice): Kind => variation !== undefined ? "varied" : small ? "small" : "long"
 
 /** The search of one subject. */
 class Search {
@@ -76,7 +80,7 @@ class Search {
     return { smallDays: small.days, variedDays: varied.days, states, lateStates: states - earlier }
   }
 
-  next(kind: Kind, dice: Dice): Task {
+  next(kind: Kind, dice: Dice): Choice {
     const number = this.#first.seed + this.sources[kind].days++
     const task = { ...this.#first, seed: number, observes: true, small: kind !== "long" }
     if (kind !== "varied") return task
@@ -110,7 +114,7 @@ export class Guide {
     this.#dice = dice
   }
 
-  next(): Task | undefined {
+  next(): Choice | undefined {
     const [first] = [...this.#searches.values()]
       .flatMap((search) => search.kinds.map((kind) => ({ search, kind, source: search.sources[kind] })))
       .sort((one, other) =>
@@ -121,7 +125,7 @@ export class Guide {
   }
 
   /** Learns from a day. Returns what the search of its subject has reached. */
-  note(task: Task, verdict: Verdict, tookMs: number): Searched {
+  note(task: Choice, verdict: Verdict, tookMs: number): Searched {
     const search = this.#searches.get(task.subject)
     invariant(search !== undefined, "the day is of another campaign")
     const source = search.sources[kindOf(task)]

@@ -31,6 +31,8 @@ export const Verdict = Schema.Struct({
   seed: Schema.Int,
   /** Whether it is the small day of its seed. */
   small: Schema.optionalKey(Schema.Boolean),
+  /** Whether a guided campaign has replaced the later faults of that day. Then only `schedule` repeats it. */
+  varied: Schema.optionalKey(Schema.Boolean),
   /** The number of nodes, if it was fixed. */
   nodes: Schema.optionalKey(Schema.Int),
   /** The drawn settings, apart from the faults. */
@@ -64,8 +66,9 @@ export const isOnlyCostly = ({ violations }: Verdict): boolean =>
   violations.length > 0 && violations.every(({ isCost }) => isCost)
 
 /** Names a day, for example `raft, seed 7 (small)`. */
-export const nameOf = ({ seed, small, subject }: Pick<Verdict, "seed" | "small" | "subject">): string =>
-  `${subject}, seed ${seed}${small ? " (small)" : ""}`
+export const nameOf = (
+  { seed, small, subject, varied }: Pick<Verdict, "seed" | "small" | "subject" | "varied">,
+): string => `${subject}, seed ${seed}${varied ? " (small, varied)" : small ? " (small)" : ""}`
 
 /** Describes a violation, for example `at 1200 ms (safety): both a and b lead in 3.a`. */
 export const format = ({ atMs, isCost, kind, what }: Violation): string =>

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Console, Effect, Exit, Queue, Schema, type Scope, Stream } from "effect"
+import { Console, Effect, Exit, Queue, Schema, type Scope, Stream, Struct } from "effect"
 import { checkOptions } from "../../internal/options.ts"
 import * as Process from "../../internal/Process.ts"
 import { Schedule } from "../faults/Schedule.ts"
@@ -28,7 +28,6 @@ export const Task = Schema.Struct({
   liars: Schema.optionalKey(Schema.Int),
   /** As in `Plan.Options`. */
   small: Schema.optionalKey(Schema.Boolean),
-  variation: Schema.optionalKey(Schema.Struct({ number: Schema.Int, fromMs: Schema.Finite })),
   /** As in `Day.Options`. */
   observes: Schema.optionalKey(Schema.Boolean),
   /** Whether the verdict includes the trace. */
@@ -61,10 +60,13 @@ export class DayUnfinished extends Schema.TaggedError<DayUnfinished>()("DayUnfin
   subject: Schema.String,
   seed: Schema.Int,
   small: Schema.optionalKey(Schema.Boolean),
+  schedule: Schema.optionalKey(Schedule),
   limitMs: Schema.Finite,
 }) {
   override get message(): string {
-    const flags = this.small ? `--seed ${this.seed} --small` : `--from ${this.seed} --seeds 1`
+    const { schedule, seed, small } = this
+    const more = [...small ? ["--small"] : [], ...schedule ? ["--schedule", JSON.stringify(schedule)] : []]
+    const flags = more.length > 0 ? `--seed ${seed} ${Finding.shell(more)}` : `--from ${seed} --seeds 1`
     return `${nameOf(this)}, did not end within ${inMinutes(this.limitMs)} of real time. ` +
       `Look for a handler or a workload that loops for ever. To repeat the day, pass ${flags}`
   }
@@ -140,12 +142,12 @@ export const withDeadline = (
 ): WorkerPool => ({
   size,
   live: (task) => {
-    const { durationMs, seed, small, subject } = task
-    const limitMs = 10 * Math.max(durationMs, 60_000)
+    const day = Struct.pick(task, ["subject", "seed", "small", "schedule"])
+    const limitMs = 10 * Math.max(task.durationMs, 60_000)
     const slowMs = limitMs / 20
     const notice = `${nameOf(task)}, has not ended after ${Math.round(slowMs / 1000)} s; ` +
       `waiting for up to ${inMinutes(limitMs)}`
-    const unfinished = Effect.failSync(() => new DayUnfinished({ subject, seed, ...small && { small }, limitMs }))
+    const unfinished = Effect.failSync(() => new DayUnfinished({ ...day, limitMs }))
     const giveUp = Effect.delay(unfinished, limitMs - slowMs)
     return Effect.raceFirst(
       live(task),

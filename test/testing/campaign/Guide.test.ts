@@ -1,11 +1,12 @@
 import { describe, expect, it } from "@effect/vitest"
-import { Effect, Random } from "effect"
+import { Effect, Fiber, Random } from "effect"
+import { TestClock } from "effect/testing"
 import { Guide } from "../../../src/testing/campaign/Guide.ts"
-import { Campaign, Coverage, Day, Finding, Plan, raft, Verdict } from "../../../src/testing/campaign/mod.ts"
+import { Campaign, Coverage, Day, Finding, Plan, raft, Verdict, WorkerPool } from "../../../src/testing/campaign/mod.ts"
 import { Dice } from "../../../src/testing/faults/Dice.ts"
-import { named, poolOf, verdict, wrong } from "./fixture.ts"
+import { poolOf, verdict, wrong } from "./fixture.ts"
 
-const guided = { subjects: [named("one")], from: 0, seeds: 30, withinMs: Infinity, durationMs: 60_000, isGuided: true }
+const guided = { subjects: [raft()], from: 0, seeds: 30, withinMs: Infinity, durationMs: 60_000, isGuided: true }
 
 const run = (judge: Parameters<typeof poolOf>[0]) =>
   Campaign.run({ ...guided, keepsGoing: false }, poolOf(judge).pool, () => Effect.void)
@@ -46,6 +47,16 @@ describe("a guided campaign", () => {
         "  at 1 ms (cost): it is wrong",
         "  at 1 ms (safety): it is wrong",
       ])
+    }))
+
+  it.effect("gives a worker the faults of a variation, so that a day which hangs can be repeated", () =>
+    Effect.gen(function* () {
+      const live = (task: WorkerPool.Task) =>
+        task.schedule ? Effect.never : Effect.succeed(verdict({ ...task, states: [[0, 0]] }))
+      const pool = WorkerPool.withDeadline({ size: 1, live }, () => Effect.void)
+      const running = yield* Effect.forkChild(Campaign.run({ ...guided, keepsGoing: false }, pool, () => Effect.void))
+      yield* TestClock.adjust("10 minutes")
+      expect((yield* Effect.flip(Fiber.join(running))).message).toMatch(/--seed 0 --small --schedule '.*"atMs":3000/)
     }))
 
   it.effect("reaches a state again in a variation, which its report repeats", () =>
