@@ -26,7 +26,7 @@ import { print, printNotice, type ProgressReporter, progressReporter, showProgre
 import { write } from "./pipes.ts"
 import { isSandboxed, undisturbed, withSandbox, workers } from "./sandbox.ts"
 import * as Self from "./self.ts"
-import { named, type Names, problemWithInvariants, Subjects } from "./subjects.ts"
+import { named, type Names, problemWithInvariants, Subjects, withService } from "./subjects.ts"
 
 /** How long to search for the smallest schedule. A day may take many seconds, and the search tries some hundreds. */
 const searchMs = 180_000
@@ -216,7 +216,8 @@ const report = Effect.fnUntraced(
 
 /** Simulates the days of a campaign on all cores, and returns whether all of them passed. */
 export const campaign = Effect.fnUntraced(function* (options: CampaignOptions) {
-  const subjects = yield* chosen(options)
+  const mayAddService = options.withinMs < Infinity && Option.isNone(options.seeds) && Option.isNone(options.trace)
+  const subjects = yield* chosen({ ...options, ...mayAddService && (yield* withService(options)) })
   const all = yield* withSandbox(yield* workers(availableParallelism()), subjects)
   const stdio = yield* Effect.context<Stdio.Stdio>()
   const pool = WorkerPool.withDeadline(all, (notice) => Effect.provideContext(printNotice(notice), stdio))

@@ -160,6 +160,13 @@ const serviceOn = Effect.fnUntraced(function* (service: Subject, protocol: Subje
   return found ?? (yield* refuse("its subject chooses the protocol itself; make it with ofService"))
 })
 
+/** On a log that bears lies, services have a replica and a client of their own. So a search of that log adds a service. */
+export const withService = Effect.fnUntraced(function* ({ protocol, service }: Names): Effect.fn.Return<Names> {
+  const value = (yield* Protocols).find(({ name }) => Option.contains(protocol, name))
+  const needsOne = value?.kind === "log" && value.reads !== "none" && toleratesByzantine(value)
+  return { protocol, service: needsOne ? Option.orElseSome(service, () => keyValue().name) : service }
+})
+
 /** The subjects that the flags name, or the usual ones. */
 export const named = Effect.fnUntraced(function* (options: Names) {
   const { all, usual } = yield* Choice
