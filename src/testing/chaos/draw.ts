@@ -35,6 +35,7 @@ const never: { readonly [Tag in Fault.Fault["_tag"]]?: string } = {
   SkipWrites:
     "a real disk does not skip single writes; simulate it instead, or give the node a twin, which forgets too",
   Withhold: "a proxy cannot tell one kind of message from another; simulate it instead",
+  Straggle: "messages on a connection cannot overtake each other; simulate it instead",
   Forge: "a live liar does not collect signatures; simulate it instead, or let the node equivocate",
   Replay: aimed,
   CrashOnCue: aimed,

@@ -133,6 +133,8 @@ export const Fault = Schema.Union([
     selection: Schema.Natural,
     afterwards: Schema.Literals(["delivered", "lost"]),
   }),
+  /** A few messages arrive late, by up to `maxDelayMs` or when the fault ends. The others overtake them. */
+  Schema.TaggedStruct("Straggle", { likelihood: Likelihood, maxDelayMs: Milliseconds }),
   /** Messages in this direction wait until the fault ends. */
   Schema.TaggedStruct("Clog", direction),
   /** Messages in this direction are lost. */
@@ -165,6 +167,7 @@ const classes: { readonly [Tag in Fault["_tag"]]: FaultClass } = {
   OmitReceives: "omission",
   Disturb: "omission",
   Withhold: "omission",
+  Straggle: "omission",
   Cut: "omission",
   Partition: "omission",
   PartitionOnCue: "omission",
@@ -208,6 +211,7 @@ export const nodesOf = (fault: Fault, all: ReadonlyArray<NodeId>): ReadonlyArray
       return all
     case "CrashOnCue":
       return fault.among
+    case "Straggle":
     case "PartitionOnCue":
     case "PauseOnCue":
     case "Collide":
@@ -286,6 +290,8 @@ export const format = (fault: Fault): string => {
     case "Withhold":
       return `${formatDirections(fault.directions)}: some kinds of messages (selection ${fault.selection}) ` +
         (fault.afterwards === "lost" ? "are lost" : "wait")
+    case "Straggle":
+      return `${percent(fault.likelihood)} of all messages are up to ${fault.maxDelayMs} ms late`
     case "Clog":
       return `messages from ${fault.from} to ${fault.to} wait`
     case "Cut":

@@ -12,7 +12,7 @@ import type { NodeId } from "../../model/NodeId.ts"
 import { Dice } from "./Dice.ts"
 import type { Options } from "./Draw.ts"
 import { episodeWithin } from "./episodes.ts"
-import type { Fault } from "./Fault.ts"
+import { classOf, type Fault } from "./Fault.ts"
 import { amongPeers, drawLiars, drawLie, isTolerated, type Kind, kinds, toleratedOf, withholding } from "./Kinds.ts"
 import { idleAt, isIdle, type Schedule, type Strike } from "./Schedule.ts"
 
@@ -63,10 +63,17 @@ const withLies = (dice: Dice, schedule: Schedule, fromMs: number, options: Optio
   return { ...schedule, strikes: [...strikes, ...lies].sort((one, other) => one.atMs - other.atMs) }
 }
 
+/** In one run of three, single messages arrive some rounds late, when their receivers have moved on. */
+const drawStragglers = (dice: Dice, atMs: number, { bears, durationMs, nodes }: Options): Array<Strike> => {
+  if (atMs >= durationMs || nodes.length < 2 || !bears.includes(classOf("Straggle")) || dice.isDrawn(2 / 3)) return []
+  const [likelihood, maxDelayMs] = [dice.oneOf(0.05, 0.15, 0.4), dice.oneOf(30, 300, 300, 3000, 3000)]
+  return [{ atMs, forMs: durationMs - atMs, fault: { _tag: "Straggle", likelihood, maxDelayMs } }]
+}
+
 /** The strikes of the rounds between two times. */
 const drawStrikes = (dice: Dice, faulty: ReadonlyArray<NodeId>, fromMs: number, options: Options): Array<Strike> => {
   const [mix, aimedShare] = [drawMix(dice, options), dice.oneOf(0, 0.2, 1)]
-  const strikes: Array<Strike> = []
+  const strikes = drawStragglers(dice, fromMs, options)
   for (let atMs = fromMs; atMs < options.durationMs;) {
     const round = dice.isDrawn(aimedShare)
       ? { faults: episodeWithin(dice, faulty, options), forMs: dice.spread(1500, 6000) }

@@ -4,6 +4,7 @@
  * @module
  */
 import { Context, Effect, Random } from "effect"
+import { Timers } from "../../internal/time/Timers.ts"
 import * as Address from "../../model/Address.ts"
 import { Keyring } from "../../model/Keys.ts"
 import type { NodeId } from "../../model/NodeId.ts"
@@ -34,6 +35,8 @@ type LinkFault = Extract<
 >
 
 type Withhold = Extract<Fault, { readonly _tag: "Withhold" }>
+
+type Straggle = Extract<Fault, { readonly _tag: "Straggle" }>
 
 /** How messages in one direction are disturbed. Likelihoods are from 0 to 1. */
 interface LinkState {
@@ -234,7 +237,7 @@ export class Twins {
 /** An in-memory network that faults can disturb. */
 export interface FaultyNetwork extends MemoryNetworkService {
   /** Begins a fault. Returns a function that ends it. */
-  readonly hinder: (fault: LinkFault | Replay | MessageLie | Twin) => () => void
+  readonly hinder: (fault: LinkFault | Replay | Straggle | MessageLie | Twin) => () => void
   /** The liar of a node that has lied, for its answers to clients, which do not go over this network. */
   readonly liar: (node: NodeId) => Liar | undefined
   /** The network as the twin of a node sees it. The twin reaches others while a `Twin` fault lasts. */
@@ -246,17 +249,18 @@ interface LinkOptions {
   readonly nodes: ReadonlyArray<NodeId>
   readonly twins: Twins
   readonly dice: Dice
+  readonly timers: Timers
   readonly listen: Listen | undefined
   /** Sends a message that has passed all faults. */
   readonly send: (envelope: Envelope) => void
   readonly lose: (envelope: Envelope, why: string) => void
 }
 
-/** The links between all copies. A message passes the replayers, then the omissions, then the cuts and clogs. */
+/** The links between all copies. Unless a fault holds a message back, it passes the omissions, and then the cuts and clogs. */
 class FaultyLinks {
   readonly faults = new ActiveSet<LinkFault | Twin>((all) => this.#update(all))
   readonly #options: LinkOptions
-  readonly #replayers = new Set<Replayer>()
+  readonly #holders = new Set<Pick<Replayer, "holds">>()
   #states: LinkStates | undefined
   #clogged: Array<Envelope> = []
 
@@ -274,15 +278,34 @@ class FaultyLinks {
     if (listen === undefined) throw notSimulated(fault._tag)
     const replayer = new Replayer(fault, dice, (envelope) => this.#transmit(envelope))
     const stop = listen(replayer.observe)
-    this.#replayers.add(replayer)
+    this.#holders.add(replayer)
     return () => {
-      this.#replayers.delete(replayer)
+      this.#holders.delete(replayer)
       stop()
     }
   }
 
+  /** Begins to delay single messages. Returns a function that ends it. */
+  straggle({ likelihood, maxDelayMs }: Straggle): () => void {
+    const [{ dice, timers }, late] = [this.#options, new Set<Envelope>()]
+    const release = (envelope: Envelope) => late.delete(envelope) && this.#transmit(envelope)
+    const holder = {
+      holds: (envelope: Envelope) => {
+        if (!dice.isDrawn(likelihood)) return false
+        late.add(envelope)
+        timers.after(dice.below(maxDelayMs), () => release(envelope))
+        return true
+      },
+    }
+    this.#holders.add(holder)
+    return () => {
+      this.#holders.delete(holder)
+      late.forEach(release)
+    }
+  }
+
   send(envelope: Envelope): void {
-    for (const replayer of this.#replayers) if (replayer.holds(envelope)) return
+    for (const holder of this.#holders) if (holder.holds(envelope)) return
     this.#transmit(envelope)
   }
 
@@ -321,7 +344,7 @@ export const makeFaultyNetwork: (
   const dice = new Dice(yield* Random.Random)
   const context = yield* Effect.context<never>()
   const [recorder, keyring] = [Context.get(context, Recorder), Context.get(context, Keyring)]
-  const listen = yield* Events
+  const [listen, timers] = [yield* Events, yield* Timers]
   const twins = new Twins()
   let normal = initialLinks
   const network = yield* makeMemory((from, to) =>
@@ -329,7 +352,7 @@ export const makeFaultyNetwork: (
       (typeof normal === "function" ? normal(twins.nodeOf(from), twins.nodeOf(to)) : normal)
   )
   const lose = (envelope: Envelope, why: string) => recorder?.({ _tag: "Lost", ...envelope, why })
-  const links: FaultyLinks = new FaultyLinks({ nodes, twins, dice, listen, send: network.send, lose })
+  const links: FaultyLinks = new FaultyLinks({ nodes, twins, dice, timers, listen, send: network.send, lose })
   const liars = new Map<NodeId, Liar>()
   const lies = new ActiveSet<MessageLie>((all) => {
     for (const { node } of all) {
@@ -376,6 +399,7 @@ export const makeFaultyNetwork: (
     setLinks: (changed) => Effect.sync(() => void (normal = changed)),
     hinder: (fault) => {
       if (fault._tag === "Replay") return links.replay(fault)
+      if (fault._tag === "Straggle") return links.straggle(fault)
       return isLie(fault) && fault._tag !== "Twin" ? lies.begin(fault) : links.faults.begin(fault)
     },
   }

@@ -8,7 +8,9 @@ const all = (options: Partial<Draw.Options> = {}): ReadonlyArray<Schedule.Schedu
 
 const schedules = all()
 
-const faults = allFaults.filter((fault) => !aimedFaults.includes(fault) && !["Withhold", "Forge"].includes(fault._tag))
+const faults = allFaults.filter((fault) =>
+  !aimedFaults.includes(fault) && !["Withhold", "Straggle", "Forge"].includes(fault._tag)
+)
 
 const tagsOf = (schedules: ReadonlyArray<Schedule.Schedule>): ReadonlySet<string> =>
   new Set(schedules.flatMap(({ strikes }) => strikes.map(({ fault }) => fault._tag)))

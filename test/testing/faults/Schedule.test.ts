@@ -62,6 +62,7 @@ describe("a fault", () => {
       ["Cut", "ab"],
       ["Partition", "abcde"],
       ["Withhold", "ab"],
+      ["Straggle", "abcde"],
       ["Replay", "abcde"],
       ["CrashOnCue", "ab"],
       ["PartitionOnCue", "abcde"],

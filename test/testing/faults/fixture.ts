@@ -65,6 +65,7 @@ const oneOfEach: { readonly [Tag in Fault.Fault["_tag"]]: Fault.Fault & { readon
   Resend: { _tag: "Resend", node: a, likelihood: 0.2 },
   Twin: { _tag: "Twin", node: a, seenBy: [b] },
   Withhold: { _tag: "Withhold", directions: [[a, b]], selection: 3, afterwards: "delivered" },
+  Straggle: { _tag: "Straggle", likelihood: 0.5, maxDelayMs: 300 },
   Replay: { _tag: "Replay", original: "held", likelihood: 0.5 },
   CrashOnCue: { _tag: "CrashOnCue", ...aim, selection: 7, among: [a, b], disk: "lost" },
   PartitionOnCue: { _tag: "PartitionOnCue", ...aim },

@@ -137,6 +137,26 @@ describe("a fault of the network", () => {
       expect(after.map(({ message }) => message)).toEqual(Array.from({ length: 20 }, (_, count) => count))
     }))
 
+  it.effect("Straggle: some messages are overtaken, and all have arrived once soon after it ends", () =>
+    Effect.gen(function* () {
+      const sent = Array.from({ length: 100 }, (_, count) => count)
+      const fault = { _tag: "Straggle", likelihood: 0.5, maxDelayMs: 10_000 } as const
+      const [atOnce, later, all] = yield* during(fault, ({ arrivals, send }, end) =>
+        Effect.gen(function* () {
+          const after = (ms: number) => Effect.map(Effect.sleep(ms), () => arrivals.map(({ message }) => message))
+          for (const count of sent) yield* send(a, b, count)
+          return [
+            yield* after(2 * delayMs),
+            yield* after(5000),
+            yield* Effect.andThen(end, after(2 * delayMs)),
+          ] as const
+        }))
+      expect(atOnce.length).toBeGreaterThan(30)
+      expect(later.length).toBeGreaterThan(atOnce.length)
+      expect(later.length).toBeLessThan(100)
+      expect(all.toSorted()).toEqual(sent.toSorted())
+    }))
+
   it.effect("Disturb: replaces the delays, losses and duplicates of the link in the named directions", () =>
     Effect.gen(function* () {
       const bad: Fault.Fault = {

@@ -12,7 +12,7 @@ import type { Options } from "../../../protocols/Roles.ts"
 import type { Timeouts } from "../../../protocols/Timeouts.ts"
 import type { Storage } from "../../../storage/Storage.ts"
 import type { Cluster } from "../../simulation/mod.ts"
-import { calm, oneOf } from "../chance.ts"
+import { bySize, calm, oneOf } from "../chance.ts"
 import { drawSizes, neededOf, type Sizes, spareOf } from "../sizes.ts"
 import type { ClientOperations, Stage, Subject, Tampering } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
@@ -62,8 +62,9 @@ const draw: (claims: Claims) => Effect.Effect<RolesConfig> = Effect.fnUntraced(f
   return {
     nodes,
     quorums,
-    instances: yield* oneOf(1, 3, 10),
-    turnMs: yield* oneOf(2000, 5000, 20_000),
+    // A decided instance shows little, so a small day has many short contests.
+    instances: yield* bySize(oneOf(1, 3, 10), oneOf(1)),
+    turnMs: yield* bySize(oneOf(2000, 5000, 20_000), oneOf(100, 300, 1000)),
     syncMs: yield* oneOf(0, 0, 1, 10),
     defects: yield* oneOf(0, 0, 0.001),
     thinkMs: yield* oneOf(100, 300, 1000),
