@@ -1,5 +1,5 @@
 /**
- * Finds a program's own service for `chaos`, and runs the nodes that check it.
+ * Finds a program's own service for `chaos`, and runs the nodes that check it, or those of the bank.
  *
  * @module
  */
@@ -7,10 +7,13 @@ import process from "node:process"
 import { Console, Effect, Struct } from "effect"
 import { Machine } from "../replicated/replica/core.ts"
 import { builtIn } from "../serve/services.ts"
+import { cities } from "../testing/campaign/bank/config.ts"
 import { suiteOf } from "../testing/campaign/services/Suite.ts"
 import { ofService } from "../testing/campaign/services/subject.ts"
+import { bankOf } from "../testing/campaign/workloads/Ledger.ts"
 import { serviceNames } from "../testing/chaos/Chaos.ts"
 import { checking, scenarioOf } from "../testing/chaos/ServiceLoad.ts"
+import { bankName } from "../testing/chaos/workloads.ts"
 import { Extensions } from "./Extensions.ts"
 import { NotDeployable } from "./logs.ts"
 import { serve } from "./serve.ts"
@@ -47,8 +50,16 @@ const find = Effect.fnUntraced(function* (name: string) {
 export const scenarioNamed = (name: string) =>
   Effect.map(find(name), ({ subject, suite }) => scenarioOf(subject, suite))
 
+/** The bank takes the place of the program's services, one of which may have its name. */
+const serveBank = Effect.updateService(
+  Effect.suspend(() => serve({ flags: {}, environment: process.env })),
+  Extensions,
+  (program) => ({ ...Struct.pick(program, ["protocols", "subjects"]), services: [bankOf(...cities)] }),
+)
+
 /** Runs the node that the environment describes, without singletons and routes. */
 export const serveChecking = Effect.fnUntraced(function* (name: string) {
+  if (name === bankName) return yield* serveBank
   const [{ suite }, program, console] = [yield* find(name), yield* Extensions, yield* Console.Console]
   const services = suite.deployed.filter((service) => !builtIn.includes(service))
   return yield* serve({ flags: {}, environment: process.env }).pipe(

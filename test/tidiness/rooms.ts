@@ -106,7 +106,7 @@ export const rooms: ReadonlyArray<Room> = [
     "internal",
   ]),
   room("testing/chaos", [
-    ...tools("faults", "checking", "simulation", "deploys", "campaign"),
+    ...tools("faults", "checking", "simulation", "bank", "deploys", "campaign"),
     "serve",
     ...services,
     "detector role",

@@ -15,11 +15,11 @@ import * as WebSocketClient from "../../replicated/client/mod.ts"
 import { ReplicatedClient, type ReplicatedClientService } from "../../replicated/mod.ts"
 import type { PublicKeys } from "../../replicated/wire/Signatories.ts"
 import { privateNameOf, publicName } from "../../serve/settings/keyFiles.ts"
+import { cities } from "../campaign/bank/config.ts"
 import { isLie } from "../faults/Fault.ts"
 import type { Schedule } from "../faults/mod.ts"
 import { beginnings, liarsOf } from "../faults/Schedule.ts"
 import { Addresses, type Cluster, clustersOf, freePorts, portsFrom, type PortTaken } from "./Addresses.ts"
-import * as BankLoad from "./BankLoad.ts"
 import * as DeployLoad from "./DeployLoad.ts"
 import { check, draw, drawAcross, type NotLive, ofBuiltIn, withLies } from "./draw.ts"
 import * as Liars from "./lies/Liars.ts"
@@ -41,7 +41,7 @@ import {
   waitUntil,
 } from "./Load.ts"
 import * as Operator from "./operator.ts"
-import { startKeyValue, startLocks } from "./workloads.ts"
+import { bankName, startBank, startKeyValue, startLocks } from "./workloads.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Checks whether a cluster is healthy, by the status of its nodes and the progress of its clients.
@@ -244,7 +244,7 @@ const clients = 6
 const services = {
   "key-value": { start: startKeyValue, clusters: [onlyCluster] },
   "lock-server": { start: startLocks, clusters: [onlyCluster] },
-  bank: { start: BankLoad.start, clusters: BankLoad.branches },
+  bank: { start: startBank, clusters: cities, command: ["chaos-service", bankName] },
   deploys: { start: DeployLoad.start, clusters: [onlyCluster], command: DeployLoad.commandOf(0) },
 } satisfies { readonly [service: string]: Omit<Scenario, "name"> }
 

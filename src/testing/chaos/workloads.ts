@@ -3,21 +3,32 @@
  *
  * @module
  */
-import { Clock, Effect, Schedule } from "effect"
+import { Clock, Context, Effect, Layer, Random, Schedule } from "effect"
+import { counted } from "../../internal/counted.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import { Unavailable } from "../../replicated/client/errors.ts"
+import * as Transaction from "../../replicated/client/transactions/Transaction.ts"
+import { ReplicatedClient, type ReplicatedClientService } from "../../replicated/mod.ts"
 import { KeyValue } from "../../services/keyvalue/mod.ts"
+import { Bank } from "../bank/Bank.ts"
+import { at, bankSituations, type Both, cities, type City, inEach } from "../campaign/bank/config.ts"
 import { Situations } from "../campaign/Situations.ts"
 import type { Stage } from "../campaign/Subject.ts"
+import { BankClients, type BankShape, type Connect } from "../campaign/workloads/BankClients.ts"
 import type { Calls } from "../campaign/workloads/Contenders.ts"
 import * as Locks from "../campaign/workloads/holders.ts"
 import * as Keys from "../campaign/workloads/keyValue.ts"
+import { Ledger, total } from "../campaign/workloads/Ledger.ts"
+import { Serializability } from "../checking/mod.ts"
+import { Dice } from "../faults/Dice.ts"
 import {
   combineVerdicts,
   holdsUnless,
   onlyCluster,
   type Options,
   outcomeOf,
+  repeatOperations,
   type Start,
   startWorkers,
   timeout,
@@ -57,7 +68,7 @@ const lookAgain = Effect.fnUntraced(
 )
 
 /** Waits until the correct nodes of each cluster give the same answer to a stale read. */
-export const sameData = (
+const sameData = (
   { connect, limits, urlsOf }: Options,
   clusters: ReadonlyArray<string>,
   read: Calls,
@@ -153,4 +164,97 @@ export const startLocks: Start = Effect.fnUntraced(function* (options) {
       ])
     }),
   }
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The bank.
+
+/** The name under which `chaos-service` runs a node of either bank. A program may have a `bank` of its own. */
+export const bankName = `${prefix}bank`
+
+const brisk: BankShape = { frailty: 0, latencyMs: 0, pauseMs: 0, thinkMs: 0, timeoutMs: 2000 }
+
+/** One client stalls and dies. It is slow, because all others wait for its locks until its timeout. */
+const frail: BankShape = { ...brisk, frailty: 0.7, thinkMs: 2500, timeoutMs: 1000 }
+
+const mortal = (own: ReplicatedClientService, isDead: () => boolean): ReplicatedClientService => ({
+  ...own,
+  call: (one) =>
+    Effect.suspend(() => isDead() ? Effect.fail(new Unavailable({ problem: "it has died" })) : own.call(one)),
+})
+
+/** The transactions that a cluster still lists. */
+const openIn = (options: Options, city: City) =>
+  Effect.match(Transaction.list.pipe(connected(options, city)), {
+    onSuccess: (all) => all.map((listed) => `still open: ${city} lists ${JSON.stringify(listed)}`),
+    onFailure: ({ message }) => [`still open: ${city} does not list its transactions: ${message}`],
+  })
+
+/** The checks for which the watches must have seen all changes. */
+const judgeBooks = Effect.fnUntraced(function* (options: Options, ledger: Ledger) {
+  const balancesIn = (city: City) =>
+    Effect.flatMap(Bank.client, ({ Range }) => Range({ from: city, to: `${city}~` })).pipe(connected(options, city))
+  const compare = Effect.match(Effect.forEach(cities, balancesIn), {
+    onSuccess: ([one, other]) => ledger.wrongBalances({ ...one, ...other }),
+    onFailure: ({ message }) => [`the final state could not be read: ${message}`],
+  })
+  const wrongBalances = yield* waitUntil(compare, options.limits)
+  const [order, told] = [ledger.findOrder(), ledger.seen.transfers.map(({ ended }) => ended?.outcome)]
+  const count = (...outcomes: typeof told) => told.filter((outcome) => outcomes.includes(outcome)).length
+  const words = Serializability.format(order)
+  return combineVerdicts([
+    holdsUnless(
+      ledger.wrongOutcomes(),
+      `acknowledged transfers are there (${count("committed")}), failed ones are not ` +
+        `(${count("failed", "rolled back")}), and unknown ones are whole or absent (${count("unknown")})`,
+    ),
+    holdsUnless(wrongBalances, "every balance is the sum of its transfers"),
+    order._tag === "Undecided"
+      ? undecided(words)
+      : holdsUnless(order._tag === "Serializable" ? [] : [words], `transactions and calls are ${words}`),
+  ])
+})
+
+/** Starts the clients of two banks, and a watch of each. */
+export const startBank: Start = Effect.fnUntraced(function* (options) {
+  const [stage, dice] = [stageOf(bankSituations), new Dice(yield* Random.Random)]
+  const ledger = new Ledger(yield* Clock.Clock, stage)
+  const clusters = { paris: options.urlsOf("paris").all, tokyo: options.urlsOf("tokyo").all }
+  // The clusters' own addresses are always valid.
+  const connect: Connect = (city) =>
+    Effect.map(Effect.orDie(Layer.build(options.connect(at(clusters, city), timeout))), Context.get(ReplicatedClient))
+  const clients = new BankClients({ clusters, connect, dice, ledger, stage, isCalm: () => false })
+  for (const city of cities) yield* Effect.forkScoped(clients.watch(city))
+
+  const turn = (own: Both<ReplicatedClientService>, shape: BankShape) =>
+    Effect.gen(function* () {
+      let isDead = false
+      const client = yield* clients.clientWith((city) => Effect.succeed(mortal(at(own, city), () => isDead)))
+      const results = yield* clients.act(client, shape, () => isDead = true)
+      const [first = "unknown"] = yield* Effect.forEach(results, (one) => attempt(options, Effect.fromResult(one)))
+      return first
+    }).pipe(Effect.scoped, Effect.catchDefect((defect) => attempt(options, Effect.die(defect))))
+  const begin = (index: number) =>
+    Effect.map(inEach(clusters, connect), (own) => turn(own, index < options.clients ? brisk : frail))
+
+  const judge = Effect.gen(function* () {
+    const [{ counts }, isAudited] = [stage.situations, ledger.seen.audits.length > 0]
+    const dead = counted(Number(counts["a client that died in a transaction"]), "client")
+    const listed = Effect.forEach(cities, (city) => openIn(options, city))
+    const open = yield* waitUntil(Effect.map(listed, (all) => all.flat()), options.limits)
+    const unread = yield* lookAgain(options, Effect.andThen(clients.contend(brisk), clients.close))
+    const totals = [counted(ledger.seen.audits.length, "audit"), ...unread.length > 0 ? [] : ["the final state"]]
+      .map((what) => `the total is ${total} and no balance is negative in ${what}`)
+    const held = Effect.flatMap(Bank.stale, ({ Range }) => Effect.map(Range({}), ({ value }) => value))
+    return combineVerdicts([
+      holdsUnless(ledger.wrongTotals(), ...totals),
+      unread.length > 0 ? holdsUnless(unread) : yield* judgeBooks(options, ledger),
+      holdsUnless(stage.violations),
+      holdsUnless(open, `no transaction stays open; ${dead} went away in the middle of one`),
+      yield* sameData(options, cities, held),
+      ...isAudited ? [] : [undecided("no audit committed")],
+      ...counts["a commit over two clusters"] ? [] : [undecided("no transfer between the clusters committed")],
+    ])
+  })
+  return { ...yield* repeatOperations(options.clients, 1, begin), judge, seen: () => ledger.seen }
 })

@@ -1,21 +1,18 @@
 /** The bank of chaos, on two clusters in this process. */
 import { describe, expect, it } from "@effect/vitest"
-import { Context, Effect, Layer, Random } from "effect"
+import { Clock, Context, Effect, Layer, Random } from "effect"
+import { Unavailable } from "../../../src/replicated/client/errors.ts"
 import { ReplicatedClient, type ReplicatedClientService } from "../../../src/replicated/mod.ts"
 import * as Wire from "../../../src/replicated/wire/transactions.ts"
+import { bankSituations, cities } from "../../../src/testing/campaign/bank/config.ts"
+import { Situations } from "../../../src/testing/campaign/Situations.ts"
+import { bankOf, Ledger, type Outcome } from "../../../src/testing/campaign/workloads/Ledger.ts"
 import { Addresses, clustersOf } from "../../../src/testing/chaos/Addresses.ts"
-import * as BankLoad from "../../../src/testing/chaos/BankLoad.ts"
-import {
-  accounts,
-  branches,
-  type Evidence,
-  judge,
-  openingBalance,
-  type Ordered,
-  receiptOf,
-} from "../../../src/testing/chaos/BankLoad.ts"
 import { drawAcross, ofBuiltIn, refusal } from "../../../src/testing/chaos/draw.ts"
+import { startBank } from "../../../src/testing/chaos/workloads.ts"
 import { TestCluster } from "../../../src/testing/mod.ts"
+
+const services = [bankOf(...cities)]
 
 /** Lets clients work for some seconds of virtual time, and returns the verdict. */
 const banked = (seconds: number, wrap: (client: ReplicatedClientService) => ReplicatedClientService) =>
@@ -23,7 +20,7 @@ const banked = (seconds: number, wrap: (client: ReplicatedClientService) => Repl
     const paris = wrap(yield* ReplicatedClient)
     const tokyo = wrap(Context.get((yield* TestCluster).other("tokyo"), ReplicatedClient))
     const violations: Array<string> = []
-    const load = yield* BankLoad.start({
+    const load = yield* startBank({
       clients: 2,
       connect: ([url]) => Layer.succeed(ReplicatedClient, url === "paris" ? paris : tokyo),
       urlsOf: (name) => ({ all: [name], correct: [name], alone: [] }),
@@ -34,7 +31,11 @@ const banked = (seconds: number, wrap: (client: ReplicatedClientService) => Repl
     yield* load.stop
     const verdict = yield* load.judge
     return { ...verdict, violations: [...violations, ...verdict.violations] }
-  }).pipe(Effect.scoped, Effect.provide(TestCluster.layer({ others: { tokyo: {} } })))
+  }).pipe(
+    Effect.scoped,
+    Random.withSeed(1),
+    Effect.provide(TestCluster.layer({ services, others: { tokyo: { services } } })),
+  )
 
 /** A planted fault: the commit names no other cluster, so the home forgets it before they have heard of it. */
 const forgetful = (client: ReplicatedClientService): ReplicatedClientService => ({
@@ -57,46 +58,55 @@ describe("The clients of the bank", () => {
   it.effect("find torn transfers and a wrong total if a home does not tell the other cluster", () =>
     Effect.gen(function* () {
       const { violations } = yield* banked(1, forgetful)
-      expect(violations.map((violation) => violation.split(":")[0])).toEqual(expect.arrayContaining(["total", "torn"]))
+      expect(violations.join()).toMatch(/total: .+ committed, but the watches saw/s)
+    }))
+
+  it.effect("do not pass silent clusters, and claim nothing that they have not seen", () =>
+    Effect.gen(function* () {
+      const silent = () => Effect.delay(Effect.fail(new Unavailable({ problem: "silent" })), 500)
+      const { holds, undecided, violations } = yield* banked(0, (own) => ({ ...own, call: silent, query: silent }))
+      expect(violations.join()).toMatch(/did not succeed.+still open/)
+      expect(holds.join()).not.toMatch(/total|transfers|open/)
+      expect(undecided).toHaveLength(2)
     }))
 })
 
-describe("The verdict on the bank", () => {
-  const [from, to] = [{ branch: "paris", name: "paris/0" }, { branch: "tokyo", name: "tokyo/0" }] as const
-  const transfer: Ordered = { id: 1, from, to, amount: 10, told: "committed", isAbandoned: false }
-  const after = (moved: number) => ({
-    ...Object.fromEntries(accounts.map(({ name }) => [name, openingBalance])),
-    [from.name]: openingBalance - moved,
-    [to.name]: openingBalance + moved,
-  })
-  const whole = { balances: after(10), receipts: new Set([receiptOf(transfer, from), receiptOf(transfer, to)]) }
-  const untouched = { balances: after(0), receipts: new Set<string>() }
-  const audits = [{ seenBy: "an audit", balances: after(0) }]
-  const sound: Evidence = { transfers: [transfer], audits, open: [], books: whole }
-  const unknown = [{ ...transfer, told: "unknown" } as const]
+describe("The ledger of the bank", () => {
+  const stage = { situations: new Situations<string>(bankSituations), violated: (what: string) => expect.fail(what) }
+  const opened = Effect.map(Clock.Clock, (clock) => new Ledger(clock, stage))
+  const opening = { "paris/a": 50_000, "paris/e": 50_000, "tokyo/a": 50_000, "tokyo/e": 50_000 }
+  const out = { account: "paris/a", amount: -10, balance: 49_990 }
+  const into = { account: "tokyo/a", amount: 10, balance: 50_010 }
 
-  it.each<readonly [string, Partial<Evidence>, ReadonlyArray<string>]>([
-    ["a whole transfer", {}, []],
-    ["an unknown transfer that is whole", { transfers: unknown }, []],
-    ["an unknown transfer that is absent", { transfers: unknown, books: untouched }, []],
-    ["an acknowledged transfer that is absent", { books: untouched }, ["lost"]],
-    ["a failed transfer that is there", { transfers: [{ ...transfer, told: "failed" }] }, ["not rolled back"]],
-    ["a transfer that ran twice", { books: { ...whole, balances: after(20) } }, ["balance", "balance"]],
-    ["a negative balance", { audits: [{ seenBy: "an audit", balances: after(101) }] }, ["overdraft"]],
-    ["a transaction that stays open", { open: ["x.1"] }, ["still open"]],
-  ])("judges %s", (_, evidence, expected) => {
-    expect(judge({ ...sound, ...evidence }).violations.map((violation) => violation.split(":")[0])).toEqual(expected)
-  })
+  it.effect.each<readonly [string, Outcome, ReadonlyArray<typeof out>, number]>([
+    ["a whole transfer", "committed", [out, into], 0],
+    ["an unknown transfer that is whole", "unknown", [out, into], 0],
+    ["an unknown transfer that is absent", "unknown", [], 0],
+    ["an unknown transfer that is torn", "unknown", [out], 1],
+    ["an acknowledged transfer that is absent", "committed", [], 1],
+    ["a failed transfer that is there", "failed", [out, into], 1],
+    ["a payment that ran twice", "committed", [out, into, { ...into, balance: 50_020 }], 1],
+  ])("judges %s", ([, outcome, changes, wrong]) =>
+    Effect.map(opened, (ledger) => {
+      const transfer = ledger.begin("client")
+      transfer.calls.push({ input: { _tag: "Withdraw", ...out, amount: 10 } }, { input: { _tag: "Deposit", ...into } })
+      transfer.mayCommit = true
+      ledger.end(transfer, outcome)
+      ledger.watched(changes.map((change) => ({ ...change, memo: transfer.memo })))
+      expect(ledger.wrongOutcomes()).toHaveLength(wrong)
+    }))
 
-  it("claims nothing that it has not seen", () => {
-    const { holds, undecided } = judge({ transfers: [], audits: [], open: [], books: "no answer" })
-    expect(holds).toEqual([expect.stringMatching(/^no transaction stays open/)])
-    expect(undecided).toHaveLength(3)
-  })
+  it.effect("finds balances that keep the total, but are negative or lack a transfer", () =>
+    Effect.map(opened, (ledger) => {
+      const moved = { ...opening, "paris/a": -10_000, "tokyo/a": 110_000 }
+      ledger.audited("an audit", moved)
+      expect(ledger.wrongTotals()).toEqual([expect.stringMatching(/^overdraft/)])
+      expect([opening, moved].map((found) => ledger.wrongBalances(found).length)).toEqual([0, 2])
+    }))
 })
 
 describe("Two live clusters", () => {
-  const clusters = clustersOf(branches, 3)
+  const clusters = clustersOf(cities, 3)
 
   it.effect("suffer faults within each one and between them", () =>
     Effect.gen(function* () {

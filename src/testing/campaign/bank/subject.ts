@@ -5,9 +5,10 @@
  */
 import { Clock, Effect, Fiber, FiberSet, Random, type Scope } from "effect"
 import { checkOptions } from "../../../internal/options.ts"
-import * as Table from "../../../model/Table.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
+import { make } from "../../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
+import type { Transport } from "../../../replicated/client/Transport.ts"
 import type { Answer, Batch, Call } from "../../../replicated/machine/Batch.ts"
 import type { StateMachineImage } from "../../../replicated/machine/snapshot/Image.ts"
 import type { Work } from "../../../replicated/machine/snapshot/Work.ts"
@@ -15,7 +16,6 @@ import { StateMachine } from "../../../replicated/machine/StateMachine.ts"
 import { isWaiting } from "../../../replicated/machine/transactions/Scheduler.ts"
 import type { OpenTransaction } from "../../../replicated/machine/transactions/Transactions.ts"
 import * as Wire from "../../../replicated/wire/transactions.ts"
-import { Bank } from "../../bank/Bank.ts"
 import { type Evaluated, observed, type Observer } from "../../cluster/observed.ts"
 import { clientPortOf } from "../../cluster/Site.ts"
 import { Dice } from "../../faults/Dice.ts"
@@ -23,15 +23,16 @@ import { ignoringUndeclared, logSituations } from "../claims.ts"
 import { machinesOf } from "../node/config.ts"
 import type { Deployment, Software } from "../node/Deployment.ts"
 import { recoveryMs } from "../node/Operator.ts"
-import { FaultyTransport } from "../node/transports.ts"
+import { FaultyTransport, forwarding, scattering } from "../node/transports.ts"
 import * as Node from "../node/trial.ts"
 import { orderIn } from "../services/audit/Failure.ts"
+import { BankClients } from "../workloads/BankClients.ts"
+import { bankOf, Ledger } from "../workloads/Ledger.ts"
 import { drawDayOfRows } from "../workloads/rows.ts"
 import { withSmallDays } from "../workloads/shape.ts"
 import { answerMs } from "../services/subject.ts"
 import type { Stage, Subject, Trial } from "../Subject.ts"
 import { combineTargets } from "../watchedCluster.ts"
-import { BankClients } from "./BankClients.ts"
 import {
   at,
   type BankConfig,
@@ -46,7 +47,6 @@ import {
   inEach,
   perCity,
 } from "./config.ts"
-import { Ledger, openingOf } from "./Ledger.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Looks into the state machines of one cluster. Their records of transactions must be equal after each batch, whether they
@@ -196,11 +196,6 @@ const all = { concurrency: "unbounded", discard: true } as const
 
 const idle: Node.Load = { callers: [], insist: Effect.void, look: Effect.void }
 
-const bankOf = (city: City) => {
-  const accounts = Object.entries(openingOf(city)).map(([account, balance]) => ({ account, balance }))
-  return { ...Bank, initial: Table.setMany(Bank.initial, accounts) }
-}
-
 const banks = { paris: bankOf("paris"), tokyo: bankOf("tokyo"), lima: bankOf("lima") }
 
 /** Starts the clusters, each with a link to every other. */
@@ -264,6 +259,45 @@ const awaitCleanup = (checkers: Both<TransactionChecker>, { violated }: Stage): 
     }
   })
 
+/** The surroundings of a day's clients. */
+interface Day extends Required<Pick<Bug, "client">> {
+  readonly config: BankConfig
+  readonly clusters: Both<Deployment>
+  readonly dice: Dice
+  readonly stage: Stage
+  /** Gives a link its faults, until faults end. */
+  readonly expose: (link: FaultyTransport) => Effect.Effect<void>
+  readonly isCalm: () => boolean
+}
+
+/** A client knows all machines, because the members may all change while it is cut off. Many faults outlast its calls. */
+const connect = ({ site: { nodes, reach } }: Deployment, over = (same: Transport) => same) =>
+  make(nodes.map((node) => over(reach(clientPortOf(node)))), { timeout: "2 seconds" })
+
+/** Now and then a call leaves late, so that another cluster hears of a transaction long before its home does. */
+const lagging = (own: ReplicatedClientService, { config: { frailty, timeoutMs }, dice, isCalm }: Day): typeof own => {
+  const lags = () => !isCalm() && dice.isDrawn(2 * frailty)
+  return { ...own, call: (call) => lags() ? Effect.delay(own.call(call), dice.below(timeoutMs / 2)) : own.call(call) }
+}
+
+/** Works over faulty links until it is interrupted. When its client dies, a new one takes over. */
+const work = Effect.fnUntraced(function* (day: Day, clients: BankClients, index: number) {
+  const { client, clusters, config, expose, stage } = day
+  const links = yield* inEach(config, (city) => FaultyTransport.make(`customer ${index}`, city, config.latencyMs))
+  yield* Effect.forEach(citiesOf(config), (city) => expose(at(links, city)))
+  const life = Effect.gen(function* () {
+    let isDead = false
+    const bankClient = yield* clients.clientWith(Effect.fnUntraced(function* (city) {
+      const cluster = at(clusters, city)
+      const own = yield* connect(cluster, (transport) => at(links, city).carrying(transport, () => isDead))
+      if (index === 0 && at(config, city).forwarded > 0) return client(forwarding(own, cluster, stage, index))
+      return client(lagging(index === 1 ? scattering(own, cluster) : own, day))
+    }))
+    while (!isDead) yield* clients.act(bankClient, config, () => isDead = true)
+  })
+  return yield* Effect.forever(Effect.scoped(life))
+})
+
 const start: (
   config: BankConfig,
   protocols: Both<LogProtocol>,
@@ -281,15 +315,13 @@ const start: (
     troubleEveryMs === null || isCalm
       ? Effect.void
       : Effect.asVoid(FiberSet.run(linkFaults, link.injectFaults(troubleEveryMs)))
+  const [clusters, dice] = [perCity(sites, (_, { deployment }) => deployment), new Dice(yield* Random.Random)]
+  const { client = (same) => same } = bug
+  const day: Day = { config, clusters, dice, stage, expose, client, isCalm: () => isCalm }
   const clients = new BankClients({
-    config,
+    ...day,
     ledger,
-    stage,
-    expose,
-    clusters: perCity(sites, (_, { deployment }) => deployment),
-    dice: new Dice(yield* Random.Random),
-    isCalm: () => isCalm,
-    client: bug.client ?? ((same) => same),
+    connect: (city) => Effect.map(connect(at(clusters, city)), client),
   })
   const fork = (client: Effect.Effect<void>) =>
     Effect.forkScoped(
@@ -300,10 +332,10 @@ const start: (
     (city) =>
       at(sites, city).links.reduceRight((rest, link) => Effect.andThen(expose(link), rest), fork(clients.watch(city))),
   )
-  const load = yield* Effect.all(Array.from({ length: config.clients }, (_, index) => fork(clients.work(index))))
+  const load = yield* Effect.all(Array.from({ length: config.clients }, (_, index) => fork(work(day, clients, index))))
   const cleanup = awaitCleanup(perCity(sites, (_, { checker }) => checker), stage)
   const calm = Effect.andThen(Effect.sync(() => isCalm = true), FiberSet.clear(linkFaults))
-  const contend = yield* Effect.cached(clients.contend)
+  const contend = yield* Effect.cached(clients.contend(config))
   return {
     cluster: combineTargets(trials.map(({ cluster }) => cluster)),
     insist: (node) =>

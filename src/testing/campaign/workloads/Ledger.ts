@@ -4,13 +4,14 @@
  * @module
  */
 import { type Clock, Record } from "effect"
+import * as Table from "../../../model/Table.ts"
 import type { Trace } from "../../../trace/mod.ts"
-import type { Balances, Change, Payment } from "../../bank/Bank.ts"
+import { type Balances, Bank, type Change, type Payment } from "../../bank/Bank.ts"
 import { BankHistory, type History, Models, Serializability, type Transactions } from "../../checking/mod.ts"
 import type { Dice } from "../../faults/Dice.ts"
 import type { ClientOperations } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
-import { type BankStage, cities, type City } from "./config.ts"
+import { type BankStage, cities, type City } from "../bank/config.ts"
 
 /** A call of the bank. */
 export type Input = Models.BankInput
@@ -22,11 +23,17 @@ const accountsOf = (city: City, letters: string): ReadonlyArray<string> =>
   Array.from(letters, (letter) => `${city}/${letter}`)
 
 /** The accounts with which a bank starts. The third has none. */
-export const openingOf = (city: City): Balances =>
+const openingOf = (city: City): Balances =>
   Object.fromEntries(accountsOf(city, city === "lima" ? "" : "ae").map((account) => [account, 5 * coin]))
 
 /** Those of both banks. */
 const opening: Balances = { ...openingOf("paris"), ...openingOf("tokyo") }
+
+/** The service of a cluster, with the first accounts of these banks. */
+export const bankOf = (...all: ReadonlyArray<City>): typeof Bank => {
+  const accounts = all.flatMap((city) => Object.entries(openingOf(city)))
+  return { ...Bank, initial: Table.setMany(Bank.initial, accounts.map(([account, balance]) => ({ account, balance }))) }
+}
 
 /** The same balances in whole coins. */
 export const inCoins = (balances: Balances): Balances => Record.map(balances, (cents) => Math.round(cents / coin))
@@ -216,12 +223,36 @@ export class Ledger {
 
   /** The violations. The watches must have seen all changes. */
   verdict(): ReadonlyArray<string> {
-    const verdict = this.#check()
+    const verdict = this.findOrder()
     return [
-      ...this.#operations.values().flatMap((operation) => this.#problemWith(operation)),
-      ...BankHistory.violations({ total, reads: this.#reads }),
+      ...this.wrongOutcomes(),
+      ...this.wrongTotals(),
       ...verdict._tag === "Serializable" ? [] : [Serializability.format(verdict)],
     ]
+  }
+
+  /** The operations that were lost, torn, repeated, or not rolled back. */
+  wrongOutcomes(): ReadonlyArray<string> {
+    return [...this.#operations.values().flatMap((operation) => this.#problemWith(operation))]
+  }
+
+  /** The audits that found another total, or a negative balance. */
+  wrongTotals(): ReadonlyArray<string> {
+    return BankHistory.violations({ total, reads: this.#reads })
+  }
+
+  /** The accounts whose balances are not the sums of the payments that the watches have seen. */
+  wrongBalances(found: Balances): ReadonlyArray<string> {
+    return [...new Set([...this.#balances.keys(), ...Object.keys(found)])].flatMap((account) => {
+      const [has, due] = [found[account], this.#balances.get(account)]
+      return has === due ? [] : [`balance: ${account} has ${has}, but its transfers leave ${due}`]
+    })
+  }
+
+  /** The operations with payments, and the audits. */
+  get seen(): { readonly transfers: ReadonlyArray<Operation>; readonly audits: BankHistory.BankHistory["reads"] } {
+    const transfers = [...this.#operations.values().filter((one) => paymentsOf(one).length > 0)]
+    return { transfers, audits: this.#reads }
   }
 
   get judged(): Judged {
@@ -234,7 +265,7 @@ export class Ledger {
 
   /** The operations as they are drawn. */
   get told(): ClientOperations {
-    const verdict = this.#check()
+    const verdict = this.findOrder()
     const culprit = verdict._tag === "NotSerializable" ? this.#history[verdict.transaction]?.process : undefined
     const all = [...this.#operations.values()]
     return {
@@ -286,7 +317,8 @@ export class Ledger {
     return [...events].sort(([a], [b]) => a - b).map(([, event]) => event)
   }
 
-  #check(): Serializability.Verdict {
+  /** Searches for a strictly serial order of all operations. */
+  findOrder(): Serializability.Verdict {
     return Serializability.checkStrict(model, this.#history, budget)
   }
 }

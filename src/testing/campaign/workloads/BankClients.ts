@@ -1,22 +1,18 @@
 /**
- * The load of a day: clients that work, stall and die, and those that must get through once faults have ended.
+ * The workload of the bank: clients that work, stall and die, and those that must get through once faults have ended.
  *
  * @module
  */
-import { Data, Effect, Exit, Option, Predicate, Schedule, type Scope, Stream } from "effect"
+import { Array, Data, Effect, Exit, Option, Predicate, type Result, Schedule, type Scope, Stream } from "effect"
 import { messageOf } from "../../../internal/messageOf.ts"
 import type { CallError } from "../../../replicated/client/errors.ts"
-import { make, ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
+import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
 import * as Transaction from "../../../replicated/client/transactions/Transaction.ts"
-import type { Transport } from "../../../replicated/client/Transport.ts"
 import type { TypedClient } from "../../../replicated/client/TypedClient.ts"
 import { type Balances, Bank, type Procedures } from "../../bank/Bank.ts"
 import { BankHistory, type Models } from "../../checking/mod.ts"
-import { clientPortOf } from "../../cluster/Site.ts"
 import type { Dice } from "../../faults/Dice.ts"
-import type { Deployment } from "../node/Deployment.ts"
-import { FaultyTransport, forwarding, scattering } from "../node/transports.ts"
 import { mayBeDone } from "../services/Workload.ts"
 import type { Stage } from "../Subject.ts"
 import {
@@ -29,7 +25,7 @@ import {
   type City,
   inEach,
   otherThan,
-} from "./config.ts"
+} from "../bank/config.ts"
 import {
   allOf,
   cityOf,
@@ -180,27 +176,32 @@ class BankClient {
   }
 }
 
-/** What the clients of a day work with. */
+/** Makes a new client of a cluster. */
+export type Connect = (city: City) => Effect.Effect<ReplicatedClientService, never, Scope.Scope>
+
+/** How a client works. */
+export type BankShape = Pick<BankConfig, "frailty" | "latencyMs" | "pauseMs" | "thinkMs" | "timeoutMs">
+
+/** What the clients work with. */
 export interface Dependencies {
-  readonly config: BankConfig
-  readonly clusters: Both<Deployment>
+  readonly clusters: Both<unknown>
+  readonly connect: Connect
   readonly ledger: Ledger
   readonly dice: Dice
   readonly stage: Stage
-  /** Gives a link its faults, until faults end. */
-  readonly expose: (link: FaultyTransport) => Effect.Effect<void>
+  /** Whether clients have ceased to stall and to die. */
   readonly isCalm: () => boolean
-  /** Stands between a client of the banks and each of its connections. */
-  readonly client: (own: ReplicatedClientService) => ReplicatedClientService
 }
 
-/** Short, so that many faults outlast a call. */
-const callTimeout = "2 seconds"
+/** How the operations of one turn have ended. One in which the client died is left out. */
+type Results = ReadonlyArray<Result.Result<unknown, CallError | Transaction.TransactionError>>
+
+const resultsOf = <A, E>(operation: Effect.Effect<A, E>) => Effect.map(Effect.result(operation), Array.of)
 
 /** The pause between two attempts of an operation that must succeed. */
 const again = Schedule.spaced("100 millis")
 
-/** The clients of a day. */
+/** The clients of one day, or of one run on live clusters. */
 export class BankClients {
   readonly #dependencies: Dependencies
   readonly #cities: ReadonlyArray<City>
@@ -208,40 +209,22 @@ export class BankClients {
 
   constructor(dependencies: Dependencies) {
     this.#dependencies = dependencies
-    this.#cities = citiesOf(dependencies.config)
+    this.#cities = citiesOf(dependencies.clusters)
   }
-
-  /** Works until it is interrupted. When its client dies, a new one takes over. */
-  readonly work: (index: number) => Effect.Effect<never> = Effect.fnUntraced({ self: this }, function* (index) {
-    const { clusters, expose, config, stage } = this.#dependencies
-    const links = yield* inEach(config, (city) => FaultyTransport.make(`customer ${index}`, city, config.latencyMs))
-    yield* Effect.forEach(this.#cities, (city) => expose(at(links, city)))
-    const life = Effect.gen({ self: this }, function* () {
-      let isDead = false
-      const via = Effect.fnUntraced({ self: this }, function* (city: City) {
-        const own = yield* this.#connect(city, (transport) => at(links, city).carrying(transport, () => isDead))
-        if (index === 0 && at(config, city).forwarded > 0) return forwarding(own, at(clusters, city), stage, index)
-        return this.#lagging(index === 1 ? scattering(own, at(clusters, city)) : own)
-      })
-      const bankClient = yield* this.#bankClientWith(via)
-      while (!isDead) yield* this.#act(bankClient, () => isDead = true)
-    })
-    return yield* Effect.forever(Effect.scoped(life))
-  })
 
   /** Passes the changes of a bank to the ledger, from the first on. */
   watch(city: City): Effect.Effect<void> {
-    const { ledger, stage } = this.#dependencies
+    const { connect, ledger, stage } = this.#dependencies
     return Stream.runForEach(Bank.watch({ from: 1 }), ({ changes }) => Effect.sync(() => ledger.watched(changes))).pipe(
-      Effect.provideServiceEffect(ReplicatedClient, this.#connect(city)),
+      Effect.provideServiceEffect(ReplicatedClient, connect(city)),
       Effect.catch((error) => Effect.sync(() => stage.violated(`the watch of ${city} ended: ${messageOf(error)}`))),
       Effect.scoped,
     )
   }
 
   /** Returns once all banks answer, and transactions that contend with each other and with the load are through. */
-  get contend(): Effect.Effect<void> {
-    const { dice, config: { pauseMs }, stage } = this.#dependencies
+  contend({ pauseMs }: BankShape): Effect.Effect<void> {
+    const { dice, stage } = this.#dependencies
     const compete = (plan: TransactionPlan) =>
       this.#insist((bankClient) =>
         Effect.tapErrorTag(
@@ -271,35 +254,37 @@ export class BankClients {
     })
   }
 
-  /** One operation, after a pause. */
-  #act(bankClient: BankClient, die: () => void): Effect.Effect<void> {
-    const { dice, isCalm, config: { frailty, latencyMs, pauseMs, thinkMs, timeoutMs }, stage } = this.#dependencies
+  /** One turn of a client, after a pause. Nothing must leave the client once it has called `die`. */
+  act(bankClient: BankClient, shape: BankShape, die: () => void): Effect.Effect<Results> {
+    const [{ dice, isCalm, stage }, { frailty, latencyMs, pauseMs, thinkMs, timeoutMs }] = [this.#dependencies, shape]
     const happens = () => !isCalm() && dice.isDrawn(frailty)
-    const transact = (plan: TransactionPlan) => {
+    const transact = (plan: TransactionPlan): Effect.Effect<Results> => {
       const stalls = happens()
       const pause = Effect.suspend(() => Effect.sleep(dice.below(stalls ? 2 * timeoutMs : pauseMs)))
-      const work = Effect.ignore(bankClient.transact(plan, { pause, timeout: timeoutMs, retryFor: 2 * timeoutMs }))
+      const work = resultsOf(bankClient.transact(plan, { pause, timeout: timeoutMs, retryFor: 2 * timeoutMs }))
       if (!happens()) return work
       const death = Effect.map(Effect.sleep(dice.below(plan.steps.length * (pauseMs + latencyMs + 30))), () => {
         die()
         stage.situations.reached("a client that died in a transaction")
+        return []
       })
       return Effect.raceFirst(work, death)
     }
-    const plain = Effect.suspend(() => Effect.ignore(bankClient.plain(drawPlain(dice))))
-    const next = Effect.suspend(() => {
+    const plain = Effect.suspend(() => resultsOf(bankClient.plain(drawPlain(dice))))
+    const next = Effect.suspend((): Effect.Effect<Results> => {
       if (this.#cities.length > 2 && dice.isDrawn(1 / 2)) return transact(drawTour(dice, this.#cities))
       const payer = dice.oneOf(...cities)
       switch (dice.oneOf("abroad", "abroad", "deadlock", "at home", "audit", "plain", "plain", "plain")) {
         case "abroad":
           // A read right after a commit may find the other cluster still untold.
-          return Effect.andThen(
-            transact(drawTransfer(dice, payer, otherThan(payer))),
-            dice.isDrawn(0.5) ? plain : Effect.void,
+          return Effect.map(
+            Effect.all([transact(drawTransfer(dice, payer, otherThan(payer))), ...dice.isDrawn(0.5) ? [plain] : []]),
+            Array.flatten,
           )
         case "deadlock": {
           const [older, younger] = drawDeadlock(dice)
-          return Effect.all([transact(older), Effect.delay(transact(younger), 1)], { concurrency: 2, discard: true })
+          const both = Effect.all([transact(older), Effect.delay(transact(younger), 1)], { concurrency: 2 })
+          return Effect.map(both, Array.flatten)
         }
         case "at home":
           return transact(drawTransfer(dice, payer, payer))
@@ -312,33 +297,16 @@ export class BankClients {
     return Effect.delay(next, dice.below(2 * thinkMs))
   }
 
-  /** Now and then a call leaves late, so that another cluster hears of a transaction long before its home does. */
-  #lagging(own: ReplicatedClientService): ReplicatedClientService {
-    const { dice, isCalm, config: { frailty, timeoutMs } } = this.#dependencies
-    const lags = () => !isCalm() && dice.isDrawn(2 * frailty)
-    return { ...own, call: (call) => lags() ? Effect.delay(own.call(call), dice.below(timeoutMs / 2)) : own.call(call) }
-  }
-
   /** Repeats an operation of a new client until it succeeds. */
   #insist<A>(act: (bankClient: BankClient) => Effect.Effect<A, unknown>): Effect.Effect<A> {
-    const bankClient = this.#bankClientWith((city) => this.#connect(city))
+    const bankClient = this.clientWith(this.#dependencies.connect)
     return Effect.scoped(Effect.flatMap(bankClient, (bankClient) => Effect.orDie(Effect.retry(act(bankClient), again))))
   }
 
-  #bankClientWith(
-    connect: (city: City) => Effect.Effect<ReplicatedClientService, never, Scope.Scope>,
-  ): Effect.Effect<BankClient, never, Scope.Scope> {
-    const { client, config, ledger, stage } = this.#dependencies
-    const banks = inEach(
-      config,
-      (city) => Effect.provideServiceEffect(Bank.client, ReplicatedClient, Effect.map(connect(city), client)),
-    )
+  /** A new client of all banks. */
+  clientWith(connect: Connect): Effect.Effect<BankClient, never, Scope.Scope> {
+    const { clusters, ledger, stage } = this.#dependencies
+    const banks = inEach(clusters, (city) => Effect.provideServiceEffect(Bank.client, ReplicatedClient, connect(city)))
     return Effect.map(banks, (banks) => new BankClient(`c${this.#count++}`, banks, ledger, stage))
-  }
-
-  /** A client knows all machines, because the members may all change while it is cut off. */
-  #connect(city: City, over = (same: Transport) => same): Effect.Effect<ReplicatedClientService, never, Scope.Scope> {
-    const { nodes, reach } = at(this.#dependencies.clusters, city).site
-    return make(nodes.map((node) => over(reach(clientPortOf(node)))), { timeout: callTimeout })
   }
 }
