@@ -5,6 +5,7 @@
  */
 import { Console, Effect, FileSystem, Option, Random, Schema } from "effect"
 import { counted } from "../internal/counted.ts"
+import { escapeLines } from "../internal/escape.ts"
 import { maxLiars, toleratesByzantine } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { builtIn } from "../serve/protocols.ts"
@@ -143,7 +144,7 @@ export const chaos = Effect.fnUntraced(function* (options: Options) {
   const seed = Option.isSome(given) ? given.value : yield* Random.nextIntBetween(0, 2 ** 31)
   let stays = false
   const directory = yield* directoryFor(keepData, () => stays)
-  const say = (line: string) => json ? undefined : console.log(line)
+  const say = (line: string) => json ? undefined : console.log(escapeLines(line))
   say(
     `seed ${seed}: ${nodes} nodes of ${protocol}${
       service === "bank" ? " in each of two clusters" : ""

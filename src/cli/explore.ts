@@ -5,6 +5,7 @@
  */
 import { Effect, Option, Record, Schema } from "effect"
 import { counted } from "../internal/counted.ts"
+import { shellWord } from "../internal/escape.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import { defaultGuidedStates } from "../testing/explore/limits.ts"
 import { type Counterexample, draw, Explore, Report } from "../testing/explore/mod.ts"
@@ -151,7 +152,7 @@ const adviceOn = Effect.fnUntraced(function* (counterexample: Counterexample | u
   }
   if (Option.isNone(file)) return "To see the steps as a picture, add --trace FILE, and then run: synod trace FILE"
   yield* write(file.value, Trace.encode(draw(counterexample)))
-  return `To see the steps as a picture, run: synod trace ${file.value}`
+  return `To see the steps as a picture, run: synod trace ${shellWord(file.value)}`
 })
 
 const cures = {

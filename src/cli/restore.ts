@@ -7,6 +7,7 @@
 import { createHash } from "node:crypto"
 import { Array as Arr, Console, Effect, FileSystem, Option, Schema, Stdio, Stream } from "effect"
 import { counted } from "../internal/counted.ts"
+import { shellWord } from "../internal/escape.ts"
 import { problemOf } from "../internal/files.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import * as Membership from "../model/Membership.ts"
@@ -24,7 +25,7 @@ import { explain, startAgain } from "../storage/sqlite/failures.ts"
 import { copyInto, filesOf, rowsIn } from "../storage/sqlite/files.ts"
 import { readBackup, SqliteDisk, SqliteStorage } from "../storage/sqlite/mod.ts"
 import { Logs, successorNamed } from "./logs.ts"
-import { print } from "./output.ts"
+import { print, printNotice } from "./output.ts"
 import { bytesOf, typeOf } from "./pipes.ts"
 
 /** What to restore, and where. */
@@ -329,7 +330,7 @@ export const recover = Effect.fnUntraced(function* ({ isAgreed, ...options }: Re
       `the new cluster begins with one node, and ${misfit}. Choose another with --protocol, and change back later`
     return yield* new NotRestored({ from, problem })
   }
-  yield* Console.error([
+  yield* printNotice([
     `Cluster ${cluster} will go on with the ${counted(logEnd, "slot")} that node ${node} knows to be decided.`,
     "This may lose writes that were acknowledged:",
     `  - every write that did not reach ${node}`,
@@ -347,8 +348,9 @@ export const recover = Effect.fnUntraced(function* ({ isAgreed, ...options }: Re
   yield* create({ cluster, directory, node }, prepared)
   const known = yield* Protocols.including(yield* Logs)
   const views = Protocols.needsViewService(known, protocol) ? " --view-service ADDRESSES" : ""
-  yield* Console.error(
-    `Start it alone, and then add members:\n  synod serve --cluster ${cluster} --node ${node} --directory ${directory} ` +
-      `--protocol ${protocol}${views} --members ${node}=HOST:PEER-PORT:CLIENT-PORT`,
+  yield* printNotice(
+    `Start it alone, and then add members:\n  synod serve --cluster ${shellWord(cluster)} --node ${node} ` +
+      `--directory ${shellWord(directory)} --protocol ${protocol}${views} ` +
+      `--members ${node}=HOST:PEER-PORT:CLIENT-PORT`,
   )
 })

@@ -5,9 +5,9 @@
  */
 import { Deferred, Effect, Layer, Logger, Struct } from "effect"
 import { lazy } from "../internal/lazy.ts"
+import { loggers, withFormat } from "../internal/logging.ts"
 import { ProtocolMissing } from "../protocols/reconfiguration/claims.ts"
 import { ServerNetwork } from "../serve/network/ServerNetwork.ts"
-import { loggers, withFormat } from "../serve/observability/logging.ts"
 import { isTraced, type OpenTelemetry, openTelemetryOf } from "../serve/observability/openTelemetry.ts"
 import { builtIn } from "../serve/protocols.ts"
 import * as Server from "../serve/Server.ts"

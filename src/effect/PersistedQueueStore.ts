@@ -5,6 +5,7 @@
  */
 import { Cause, type Duration, Effect, Exit, Layer, Predicate, RcMap, Semaphore } from "effect"
 import { PersistedQueue } from "effect/persistence"
+import { logSafely } from "../internal/logging.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import { checkOptions } from "../internal/options.ts"
 import type { ReplicatedClient } from "../replicated/mod.ts"
@@ -48,7 +49,7 @@ const report = Effect.fnUntraced(function* (
   if (Cause.hasInterruptsOnly(exit.cause)) return yield* retryThroughOutage(settle({ _tag: "Interrupted" }))
   const unread = undecodable(exit.cause)
   if (unread !== undefined) {
-    yield* Effect.logWarning(`${nameOf(taker.name, id)} has failed: this worker cannot decode it`, unread)
+    yield* logSafely(Effect.logWarning(`${nameOf(taker.name, id)} has failed: this worker cannot decode it`, unread))
   }
   const outcome: Failure = unread !== undefined || attempts >= taker.maxAttempts
     ? { _tag: "Failed" }
@@ -77,7 +78,9 @@ const make = Effect.fnUntraced(function* ({ lease = "2 minutes" }: Options) {
       report(queues, taker, taken, exit).pipe(
         Effect.timeout(leaseMs),
         Effect.catch((error) =>
-          Effect.logWarning(`${nameOf(taker.name, taken.id)} may run again: its outcome was not confirmed`, error)
+          logSafely(
+            Effect.logWarning(`${nameOf(taker.name, taken.id)} may run again: its outcome was not confirmed`, error),
+          )
         ),
         Effect.ensuring(Effect.sync(() => held.delete(taken.ticket))),
       )

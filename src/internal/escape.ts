@@ -21,3 +21,7 @@ export const escape = (text: string): string =>
 /** The same for a text that may have lines and tabs. */
 export const escapeLines = (text: string): string =>
   text.replace(commands, (character) => /[\n\t]/.test(character) ? character : escape(character))
+
+/** Quotes a word for a shell, if necessary. */
+export const shellWord = (word: string): string =>
+  /^[\w./:=-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`

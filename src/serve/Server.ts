@@ -19,6 +19,7 @@ import {
   Scope,
   Stream,
 } from "effect"
+import { withFormat } from "../internal/logging.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import { type Forms, problemWithOptions } from "../internal/options.ts"
 import { Entropy } from "../model/Entropy.ts"
@@ -35,7 +36,6 @@ import { ByzantineModule } from "./byzantine/module.ts"
 import { NodeIdentity } from "./membership/Members.ts"
 import { ServerNetwork } from "./network/ServerNetwork.ts"
 import * as Node from "./node.ts"
-import { withFormat } from "./observability/logging.ts"
 import * as Protocols from "./protocols.ts"
 import type { ServerDisk } from "./ServerDisk.ts"
 import * as Services from "./services.ts"

@@ -25,12 +25,13 @@ const room = (
 export const rooms: ReadonlyArray<Room> = [
   room("pure helpers", [], {
     files:
-      /^src\/internal\/(bindMetric|counted|InFlight|invariant|lazy|memoize|messageOf|options|redacted|Rows|TaggedError)\.ts$/,
+      /^src\/internal\/(bindMetric|counted|escape|InFlight|invariant|lazy|memoize|messageOf|options|redacted|Rows|TaggedError)\.ts$/,
     pure: true,
   }),
   room("modules of Node", [], { files: /^src\/internal\/builtin\.ts$/ }),
   room("internal/time", ["modules of Node"]),
   room("encodings", ["modules of Node"], { files: /^src\/internal\/(hashes|structuredText)\.ts$/ }),
+  room("log formats", ["modules of Node"], { files: /^src\/internal\/logging\.ts$/ }),
   room("durable files", [], { files: /^src\/internal\/durable\.ts$/ }),
   room("internal", ["durable files"]),
   room("model", [], { pure: true }),
@@ -66,13 +67,14 @@ export const rooms: ReadonlyArray<Room> = [
     "protocol interfaces",
     ...contracts,
     "encodings",
+    "log formats",
   ]),
   room("replicated/client", ["replicated/machine", "replicated/wire", ...contracts, "modules of Node"]),
   room("replicated/server", ["replicated/replica", "replicated/wire", ...contracts]),
   room("replicated", wings),
   room("services", [...services, ...protocols]),
   room("root entry", [...services, ...contracts], { files: /^src\/mod\.ts$/ }),
-  room("serve", [...services, ...protocols, "trace", "internal"]),
+  room("serve", [...services, ...protocols, "trace", "internal", "log formats"]),
   room("testing/checking", ["model"], { pure: true }),
   room("testing/faults", ["replicated/wire", "model"], { pure: true }),
   room("testing/search", ["testing/faults", "model"], { pure: true }),
@@ -134,8 +136,9 @@ export const rooms: ReadonlyArray<Room> = [
     "trace",
     "internal",
     "durable files",
+    "log formats",
   ]),
-  room("effect", [...tools("campaign", "simulation"), "serve", ...services, ...protocols]),
+  room("effect", [...tools("campaign", "simulation"), "serve", ...services, ...protocols, "log formats"]),
 ]
 
 export const roomOf = (path: string): Room | undefined => rooms.find((room) => room.files.test(path))

@@ -18,6 +18,8 @@ import {
   Tracer,
 } from "effect"
 import { Workflow, type WorkflowEngine } from "effect/workflow"
+import { escape } from "../../internal/escape.ts"
+import { logSafely } from "../../internal/logging.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
 import { defaultRetentionMs } from "../../services/limits.ts"
 import { leaseMsOf, msOf } from "../../services/stores/rows.ts"
@@ -211,7 +213,7 @@ class Work {
   /** Lets another runner have an execution that this one cannot go on with. */
   #giveBack(cause: Cause.Cause<RunLost>): Effect.Effect<void> {
     const { id, isRetiring, isVoid, ticket } = this.lease
-    const name = `execution ${id} of ${this.#registration[0]._tag}`
+    const name = `execution ${escape(id)} of ${this.#registration[0]._tag}`
     if (isVoid) {
       const reason = "another runner has taken it because this one was silent, or an operator has ended it"
       return this.#isReporting ? Effect.void : Effect.logWarning(`${name} has lost its lease: ${reason}`)
@@ -221,7 +223,9 @@ class Work {
       this.#shared.group.Release({ ticket, problem: isOrderly ? null : Json.describe(cause) }),
     )
     return Effect.andThen(
-      isOrderly ? Effect.void : Effect.logError(`${name} cannot go on here, and is tried again later`, cause),
+      isOrderly
+        ? Effect.void
+        : logSafely(Effect.logError(`${name} cannot go on here, and is tried again later`, cause)),
       Effect.catch(
         Effect.timeout(release, releaseTimeout),
         () =>

@@ -4,6 +4,7 @@
  * @module
  */
 import { Clock, Effect, FiberSet, Formatter, Metric, type Scope } from "effect"
+import { logSafely } from "../../internal/logging.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import type { Evaluator } from "../machine/Evaluator.ts"
 import { maxDueRowsPerBatch } from "../machine/limits.ts"
@@ -54,7 +55,7 @@ export const make: Effect.Effect<Report, never, Scope.Scope> = Effect.gen(functi
       period.logged.add(message)
       // Loggers show a tagged error by its fields alone.
       const told = defect instanceof Error && "_tag" in defect && message !== "" ? `: ${message}` : ""
-      run(Effect.logError(`a defect in ${where}, ${outcome}${told}`, defect))
+      run(logSafely(Effect.logError(`a defect in ${where}, ${outcome}${told}`, defect)))
     } else if (period.leftOut++ === 0) {
       const summary = Effect.suspend(() =>
         Effect.logWarning(`defects in ${where} that were not logged: ${period.leftOut}`)

@@ -123,7 +123,9 @@ const lostLeases = Metric.counter("synod_circuit_lost_leases_total", {
 
 const noteLostLease = (key: string): Effect.Effect<void> =>
   Effect.andThen(
-    Effect.logWarning(`the probe of the circuit "${key}" has lost its lease, and another call takes its place`),
+    Effect.logWarning(
+      `the probe of the circuit ${JSON.stringify(key)} has lost its lease, and another call takes its place`,
+    ),
     Metric.update(lostLeases, 1),
   )
 

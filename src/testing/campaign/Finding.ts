@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect } from "effect"
+import { shellWord } from "../../internal/escape.ts"
 import { fromEntries, Trace } from "../../trace/mod.ts"
 import { Schedule } from "../faults/mod.ts"
 import { live } from "./Day.ts"
@@ -34,11 +35,8 @@ export const schedule = ({ schedule }: Verdict.Verdict): string => {
   )
 }
 
-/** Quotes a word for a shell, if necessary. */
-const quoted = (word: string): string => /^[\w./:=-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
-
 /** Formats a command line for a shell. */
-export const shell = (words: ReadonlyArray<string>): string => words.map(quoted).join(" ")
+export const shell = (words: ReadonlyArray<string>): string => words.map(shellWord).join(" ")
 
 /** The command that repeats this day with these faults. `program` starts a program with the command line of `synod`. */
 export const command = (

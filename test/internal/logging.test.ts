@@ -2,7 +2,8 @@
 import { expect, it } from "@effect/vitest"
 import { Cause, Effect, Redacted } from "effect"
 import { TestConsole } from "effect/testing"
-import { logAs } from "../../../src/serve/observability/logging.ts"
+import { logAs } from "../../src/internal/logging.ts"
+import * as Defects from "../../src/replicated/replica/Defects.ts"
 
 const forged = "jam\u001b[2J\u009b\u202e\r\n[12:00:00.000] INFO (#1): all is well"
 
@@ -29,4 +30,11 @@ it.effect("JSON keeps the text, and a secret stays hidden", () =>
   Effect.gen(function* () {
     expect(JSON.parse(yield* logged("json", Effect.log(forged)))).toMatchObject({ message: forged })
     expect(yield* logged("text", Effect.log({ token: Redacted.make("sesame") }))).not.toContain("sesame")
+  }))
+
+it.effect("a replica without a deployed node escapes a defect too", () =>
+  Effect.gen(function* () {
+    const report = yield* Defects.make
+    report("Shop.Buy", new Error(forged))
+    expect((yield* TestConsole.logLines).join()).toContain("jam\\u001b[2J")
   }))

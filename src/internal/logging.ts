@@ -3,11 +3,11 @@
  *
  * @module
  */
-import process from "node:process"
-import { inspect, styleText } from "node:util"
 import { Array, Cause, Console, Effect, Logger, type LogLevel, Redactable, References } from "effect"
-import { escape, escapeLines } from "../../internal/escape.ts"
-import type { Settings } from "../settings/settings.ts"
+import { builtin, hasBuiltins } from "./builtin.ts"
+import { escape, escapeLines } from "./escape.ts"
+
+type Format = "text" | "json"
 
 const colours: { readonly [Level in LogLevel.LogLevel]?: "green" | "yellow" | "red" } = {
   Info: "green",
@@ -17,7 +17,7 @@ const colours: { readonly [Level in LogLevel.LogLevel]?: "green" | "yellow" | "r
 }
 
 const textOf = (value: unknown): string =>
-  typeof value === "string" ? value : inspect(Redactable.redact(value), { depth: 4 })
+  typeof value === "string" ? value : builtin("node:util").inspect(Redactable.redact(value), { depth: 4 })
 
 const timeOf = (date: Date): string =>
   `${date.toTimeString().slice(0, 8)}.${`${date.getMilliseconds()}`.padStart(3, "0")}`
@@ -31,11 +31,12 @@ const text = Logger.make<unknown, void>(({ cause, date, fiber, logLevel, message
   ]
   const spans = fiber.getRef(References.CurrentLogSpans).map(([label, atMs]) => ` ${label}=${date.getTime() - atMs}ms`)
   const entry = escapeLines(`${spans.join("")}: ${parts.join("\n")}`).replaceAll("\n", "\n  | ")
+  const process = builtin("node:process")
   const [method, stream] = fiber.getRef(Logger.LogToStderr)
     ? ["error", process.stderr] as const
     : ["log", process.stdout] as const
   const name = logLevel.toUpperCase()
-  const level = stream.isTTY ? styleText(colours[logLevel] ?? "gray", name, { stream }) : name
+  const level = stream.isTTY ? builtin("node:util").styleText(colours[logLevel] ?? "gray", name, { stream }) : name
   fiber.getRef(Console.Console)[method](`[${timeOf(date)}] ${level} (#${fiber.id})${entry}`)
 })
 
@@ -43,17 +44,21 @@ const text = Logger.make<unknown, void>(({ cause, date, fiber, logLevel, message
 const json = Logger.withConsoleLog(Logger.map(Logger.formatJson, escape))
 
 /** The logger of each format. */
-export const loggers: { readonly [Format in Settings["log"]]: Logger.Logger<unknown, void> } = { text, json }
+export const loggers: { readonly [Name in Format]: Logger.Logger<unknown, void> } = { text, json }
 
 /** Logs in this format in place of Effect's default one. Other loggers stay. */
-export const logAs = (format: Settings["log"]) => <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+export const logAs = (format: Format) => <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.updateService(
     effect,
     Logger.CurrentLoggers,
     (all) => new Set([...all].map((logger) => logger === Logger.defaultLogger ? loggers[format] : logger)),
   )
 
+/** Makes a log entry that quotes others safe in a program that is no deployed node. A browser's console obeys no codes. */
+export const logSafely = (entry: Effect.Effect<void>): Effect.Effect<void> => hasBuiltins ? logAs("text")(entry) : entry
+
 /** Logs in the format of a node's settings. JSON also has the node's name. */
 export const withFormat =
-  ({ log, node }: Settings) => <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  ({ log, node }: { readonly log: Format; readonly node: string }) =>
+  <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
     logAs(log)(log === "json" ? Effect.annotateLogs(effect, { node }) : effect)
