@@ -124,7 +124,7 @@ const forms: Forms<Options> = {
   names: "array",
   origins: "array",
   trustedProxies: "array",
-  peers: "object",
+  peers: { addressOf: "function", secret: "object", authority: "string" },
   nodePaths: "array",
   tls: { certificate: "string", key: "any", authority: "string", optional: "boolean" },
   routes: "function",
