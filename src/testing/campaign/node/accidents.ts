@@ -150,17 +150,22 @@ const releasedLog = (log: ReplicatedLogService, node: NodeId, { violated }: Stag
     }),
 })
 
-/** The release takes a request about transactions for one of an unknown service. */
-const withoutTransactions = (replica: RunningReplica): RunningReplica => ({
+/**
+ * The release takes a request about transactions for one of an unknown service. It would ignore an idempotency key, so no
+ * client may rely on one yet, and such calls are refused here.
+ */
+const withoutNewerCalls = (replica: RunningReplica): RunningReplica => ({
   ...replica,
   connect: (respond, onParked) => {
     const connection = replica.connect(respond, onParked)
     return {
       close: () => connection.close(),
-      request: (request) =>
-        "service" in request && request.service === service
-          ? respond(Invalid({ id: request.id, problem: `there is no service "${service}"` }))
-          : connection.request(request),
+      request: (request) => {
+        const refuse = (problem: string) => respond(Invalid({ id: request.id, problem }))
+        if ("service" in request && request.service === service) return refuse(`there is no service "${service}"`)
+        if (request._tag === "Call" && request.idempotencyKey !== undefined) return refuse("it takes no keys")
+        return connection.request(request)
+      },
     }
   },
 })
@@ -171,7 +176,7 @@ export const lastRelease = (stage: Stage): Installation => ({ node, references, 
   const replica: ServeParts["replica"] = ({ host: _, others: __, ...options }) =>
     Layer.provide(
       Layer.provide(
-        Layer.effect(Replica, Effect.map(Replica, withoutTransactions)),
+        Layer.effect(Replica, Effect.map(Replica, withoutNewerCalls)),
         parts.replica({ ...options, rules }),
       ),
       Layer.effect(ReplicatedLog, Effect.map(ReplicatedLog, (log) => releasedLog(log, node, stage))),
