@@ -1,0 +1,149 @@
+/**
+ * What an operator sends and gets under `/v1/tables`. A row travels as the JSON of its Schema.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import { Key } from "../../model/table/Key.ts"
+
+/** Where the routes begin. */
+export const root = "/v1/tables"
+
+/** The most rows in a page or a batch. */
+export const maxRows = 1000
+
+/** A table, named `Service.field`, or `Service` if the state is the table. */
+export const TableInfo = Schema.Struct({
+  name: Schema.String,
+  service: Schema.String,
+  rows: Schema.Natural,
+  /** The size of the rows as JSON, estimated from a sample. */
+  bytes: Schema.Natural,
+  indexes: Schema.Array(Schema.Struct({ name: Schema.String, isUnique: Schema.Boolean, isBuilt: Schema.Boolean })),
+  /** Whether only the service's own procedures may change it. */
+  isProtected: Schema.Boolean,
+})
+export type TableInfo = typeof TableInfo.Type
+
+/** All tables, and all services. A service with a `problem` cannot read its data now, and its tables are missing. */
+export const Tables = Schema.Struct({
+  tables: Schema.Array(TableInfo),
+  services: Schema.Array(Schema.Struct({ name: Schema.String, problem: Schema.optionalKey(Schema.String) })),
+})
+export type Tables = typeof Tables.Type
+
+/** A table with the JSON Schema of a row: draft 2020-12, with its definitions under `$defs`. */
+export const Description = Schema.Struct({ ...TableInfo.fields, schema: Schema.Record(Schema.String, Schema.Json) })
+export type Description = typeof Description.Type
+
+/** A row as it was read. */
+export const Found = Schema.Struct({
+  key: Key,
+  row: Schema.Json,
+  /** A digest of the stored row, for `ifVersion`. */
+  version: Schema.String,
+  /** Why the Schema refuses the row. `row` is then as it is stored. */
+  problem: Schema.optionalKey(Schema.String),
+  /** The row as it is stored, if that has fields which the Schema does not name. A change keeps them. */
+  stored: Schema.optionalKey(Schema.Json),
+})
+export type Found = typeof Found.Type
+
+const text = Schema.optionalKey(Schema.String)
+
+/** Which rows to read. Each key is its JSON, or is written as people type it: `ada`, `42`, `ada,42`. */
+export const Selection = Schema.Struct({
+  index: text,
+  equals: text,
+  prefix: text,
+  gt: text,
+  gte: text,
+  lt: text,
+  lte: text,
+  reverse: Schema.optionalKey(Schema.Boolean),
+  /** The `next` of the page before. */
+  after: text,
+  /** Default: 100. A page of long rows has fewer. */
+  limit: Schema.optionalKey(Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: maxRows }))),
+})
+export type Selection = typeof Selection.Type
+
+/** Only the last page has no `next`. */
+export const Page = Schema.Struct({ rows: Schema.Array(Found), next: text })
+export type Page = typeof Page.Type
+
+/** The state of a service, with `{ "table": name }` in place of each table. */
+export const Rest = Schema.Struct({ state: Schema.Json })
+export type Rest = typeof Rest.Type
+
+/** Sets a row. `ifVersion` is the version that the row of its key must have, or `null` if there must be none. */
+export const Put = Schema.Struct({ row: Schema.Json, ifVersion: Schema.optionalKey(Schema.NullOr(Schema.String)) })
+export type Put = typeof Put.Type
+
+/** Removes a row. The key is written as in a `Selection`. */
+export const Delete = Schema.Struct({ key: Schema.String, ifVersion: text })
+export type Delete = typeof Delete.Type
+
+/** What has become of a row. */
+export const Changed = Schema.Struct({
+  key: Key,
+  outcome: Schema.Literals(["inserted", "replaced", "unchanged", "deleted"]),
+})
+export type Changed = typeof Changed.Type
+
+/** Rows to write, all or none. If a key has another row, "insert" refuses the batch, and "skip" leaves that row as it is. */
+export const Batch = Schema.Struct({
+  rows: Schema.Array(Schema.Json).check(Schema.isMaxLength(maxRows)),
+  mode: Schema.Literals(["insert", "replace", "skip"]),
+})
+export type Batch = typeof Batch.Type
+
+/** How many rows of a batch had which outcome. A row that was already there is `unchanged` in every mode. */
+export const Written = Schema.Struct({
+  inserted: Schema.Natural,
+  replaced: Schema.Natural,
+  unchanged: Schema.Natural,
+  skipped: Schema.Natural,
+})
+export type Written = typeof Written.Type
+
+/** A fault of a row. The path leads to a field, or is empty. */
+export const Problem = Schema.Struct({
+  path: Schema.Array(Schema.Union([Schema.String, Schema.Int])),
+  message: Schema.String,
+  /** The stored row that has the same key in a unique index. */
+  taken: Schema.optionalKey(Schema.Struct({ index: Schema.String, by: Key })),
+})
+export type Problem = typeof Problem.Type
+
+/** How a row compares with the stored table. It is not compared with the other rows of its batch. */
+export const Verdict = Schema.Struct({
+  status: Schema.Literals(["new", "equal", "different", "invalid"]),
+  /** An invalid row has none. */
+  key: Schema.optionalKey(Key),
+  /** Its keys in unique indexes, if it has any. */
+  unique: Schema.optionalKey(Schema.Record(Schema.String, Key)),
+  /** Present if a write in the batch's mode would refuse it. */
+  problems: Schema.optionalKey(Schema.Array(Problem)),
+})
+export type Verdict = typeof Verdict.Type
+
+/** A verdict for each row of a batch, in its order. */
+export const Checked = Schema.Struct({ rows: Schema.Array(Verdict) })
+export type Checked = typeof Checked.Type
+
+/** The HTTP status for each reason of a refusal. */
+export const statuses = { Invalid: 400, Protected: 403, NotFound: 404, Conflict: 409, Changed: 412, Unsupported: 501 }
+
+/** Nothing has changed. Over HTTP, this is the `error` of a problem. */
+export class RowsRefused extends Schema.TaggedError<RowsRefused>()("RowsRefused", {
+  reason: Schema.Literals(["Invalid", "Protected", "NotFound", "Conflict", "Changed", "Unsupported"]),
+  problem: Schema.String,
+  /** The position in its batch of the first row that is at fault, from 0, and its faults. */
+  at: Schema.optionalKey(Schema.Natural),
+  problems: Schema.optionalKey(Schema.Array(Problem)),
+}) {
+  override get message(): string {
+    return this.problem
+  }
+}
