@@ -12,7 +12,7 @@ import { Unavailable } from "../replicated/client/errors.ts"
 import { expireAll } from "../replicated/client/PendingRequest.ts"
 import { Link } from "../replicated/client/Route.ts"
 import * as Catalogs from "../replicated/machine/catalog.ts"
-import { Query, type Request, type Response, type Status } from "../replicated/wire/messages.ts"
+import { type AskStatus, Query, type Request, type Response, type Status } from "../replicated/wire/messages.ts"
 import type { Catalog, ServiceVersion } from "../replicated/wire/Status.ts"
 import { saysItWrites, saysNoService } from "../replicated/wire/wording.ts"
 import type { Reach } from "./membership/lookUp.ts"
@@ -49,8 +49,9 @@ export const make: (
   addresses: () => ReadonlyArray<string>,
   reach: Reach,
   catalog: Catalog,
+  wishes?: Pick<AskStatus, "isPeer" | "withTraffic">,
 ) => Effect.Effect<Effect.Effect<ReadonlyArray<Status>>, never, Scope.Scope> = Effect.fnUntraced(
-  function* (addresses, reach, catalog) {
+  function* (addresses, reach, catalog, wishes = { isPeer: true }) {
     const clock = yield* Clock.Clock
     const { after } = yield* Timers
     const deadlines = new Deadlines(timeoutMs, { after, nowMs: () => monotonicMs(clock) }, expireAll)
@@ -67,7 +68,7 @@ export const make: (
     )
     const digest = Catalogs.digestOf(catalog)
     const statusAt = Effect.fnUntraced(function* (link: Link) {
-      const status = yield* probe(link, deadlines, digest)
+      const status = yield* probe(link, deadlines, { ...wishes, catalog: digest })
       if (status.services !== undefined) return status
       const found = olderCatalog((request) => askOnce(link, deadlines, request), catalog)
       return { ...status, services: yield* Effect.orElseSucceed(found, () => undefined) }

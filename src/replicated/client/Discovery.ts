@@ -181,14 +181,14 @@ export const askOnce = (
     return Effect.sync(stop)
   })
 
-/** The status of a link's node. A peer gives the digest of its catalog. */
+/** The status of a link's node. */
 export const probe = (
   link: Link,
   deadlines: Deadlines<Expiring>,
-  catalog?: number,
+  wishes?: Omit<AskStatus, "_tag" | "id">,
 ): Effect.Effect<Status, Unavailable> =>
   Effect.flatMap(
-    askOnce(link, deadlines, (id) => AskStatus({ id, ...catalog !== undefined && { isPeer: true, catalog } })),
+    askOnce(link, deadlines, (id) => AskStatus({ id, ...wishes })),
     (response) =>
       response._tag === "Status"
         ? Effect.succeed(response)

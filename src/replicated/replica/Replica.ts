@@ -41,6 +41,7 @@ import { LiveQueries, Queries } from "./Queries.ts"
 import { dismissWhenCutOff, Reads } from "./Reads.ts"
 import { RowKeeper } from "./RowKeeper.ts"
 import { makeStatus } from "./status.ts"
+import { isTraffic } from "./TrafficMeter.ts"
 import { BlockedRequests } from "./transactions/BlockedRequests.ts"
 import { CommitCoordinator } from "./transactions/CommitCoordinator.ts"
 import { TransactionRequests } from "./transactions/TransactionRequests.ts"
@@ -99,7 +100,10 @@ export const makeReplica: (
     let clients = 0
     const gates = { ...core, parts: parts.forClients(), guards, nextClient: () => ++clients }
     return {
-      connect: (respond, onParked = () => {}, address) => new Gate(gates, respond, onParked, address),
+      connect: core.meter.metered(
+        (respond, onParked = () => {}, address) => new Gate(gates, respond, onParked, address),
+        (request) => isTraffic(request) ? 1 : 0,
+      ),
       isOpen: guards.values().some(({ isOpen }) => isOpen),
       obstacle: () => rules.obstacleTo(ClusterVersion.withCallers),
       hasOlderMember: () => rules.areUnknown(ClusterVersion.withCallers),

@@ -31,6 +31,7 @@ import { makeTelemetrySink } from "../machine/telemetry.ts"
 import * as Defects from "./Defects.ts"
 import { MemoryBudget } from "./MemoryBudget.ts"
 import type { Options } from "./options.ts"
+import { TrafficMeter } from "./TrafficMeter.ts"
 import { Watches } from "./Watches.ts"
 
 /** The class of a replica's state machine. A simulation provides a subclass, which notes what the machine does. */
@@ -47,6 +48,7 @@ export interface Core {
   readonly machine: StateMachine
   readonly watches: Watches
   readonly budget: MemoryBudget
+  readonly meter: TrafficMeter
   readonly backlogs: Defects.Backlogs
   readonly onDefect: Defects.Report
   readonly compactAfterLength: number
@@ -114,6 +116,7 @@ export const makeCore: (
     return {
       ...{ self, origin, log, machine, watches, budget, backlogs, onDefect, compactAfterLength, results },
       ...{ hostClock, timers, after: timers.after, nowMs, seed, draw, runFork, fork, forkSoon, broken },
+      meter: new TrafficMeter(origin, nowMs),
     }
   },
 )

@@ -32,7 +32,7 @@ const tableSizesOf = ({ services }: StateMachine): ReadonlyArray<TableSize> =>
   )
 
 /** The parts that have something to report. A replica whose peers may lie lacks the optional ones. */
-interface Dependencies extends Pick<Core, "log" | "machine" | "budget"> {
+interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "meter"> {
   readonly applier: Applier
   readonly compactor: Compactor
   readonly viewRequests?: ViewRequests
@@ -63,10 +63,10 @@ export const makeStatus = (
     version = "",
     warnings = Effect.succeed([]),
   }: Options,
-  { applier, budget, compactor, comparison, digests, compatibility, log, machine, retired, rows, viewRequests }:
+  { applier, budget, compactor, comparison, digests, compatibility, log, machine, meter, retired, rows, viewRequests }:
     Dependencies,
 ) =>
-({ catalog, id, isPeer = false, withTables = false }: AskStatus): Effect.Effect<Status> =>
+({ catalog, id, isPeer = false, withTables = false, withTraffic = false }: AskStatus): Effect.Effect<Status> =>
   Effect.map(
     Effect.all([log.status, diskBytes, mostDiskBytes, warnings]),
     ([{ decided, first, leader, reign, votes }, bytes, mostDiskBytes, warnings]) => {
@@ -110,6 +110,7 @@ export const makeStatus = (
         ...divergences && { divergences },
         ...isPeer && { digests: digests?.(), disk: host?.disk() },
         ...withTables && { quota, tables: tableSizesOf(machine) },
+        ...withTraffic && { traffic: meter.read() },
         ...viewRequests?.view && { view: viewRequests.view },
       })
     },

@@ -76,7 +76,8 @@ const Count: Schema.Natural = Schema.Natural
 
 const zero = Count.pipe(Schema.withDecodingDefaultKey(Effect.succeed(0)))
 
-const Progress = Schema.Struct({
+/** Work on the rows of a table after a deploy. */
+export const Progress = Schema.Struct({
   service: Schema.String,
   table: Schema.String,
   /** As in `the migration "split names"`, or `the index "email"`. */
@@ -84,8 +85,16 @@ const Progress = Schema.Struct({
   done: Count,
   rows: Count,
 })
-/** Work on the rows of a table after a deploy. */
 export type Progress = typeof Progress.Type
+
+/** The calls that a node has answered since a measurement began. Only readings of one measurement can be compared. */
+export const Traffic = Schema.Struct({
+  measurement: Schema.String,
+  elapsedMs: Count,
+  /** A histogram, without its empty buckets. */
+  latencies: Schema.Array(Schema.Struct({ upToMs: Schema.Finite, calls: Count })),
+})
+export type Traffic = typeof Traffic.Type
 
 const TableSize = Schema.Struct({
   service: Schema.String,
@@ -149,6 +158,8 @@ export const Status = Message.make("Status", {
   /** On request: the quota that the log has set, if any, and the sizes of tables. */
   quota: Schema.optional(Count),
   tables: Schema.optional(Schema.Array(TableSize)),
+  /** On request. Older nodes do not send it. */
+  traffic: Schema.optional(Traffic),
   /** For peers only: what the node has computed, and how far its disk has come. */
   digests: Schema.optional(Digests),
   disk: Schema.optional(Schema.Struct({ id: Schema.String, mark: Mark })),

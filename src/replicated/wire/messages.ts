@@ -93,7 +93,7 @@ export type AwaitLeader = typeof AwaitLeader.Type
 /**
  * Asks for the status of the node. With `afterView`, a node with views answers once it is in a later one. With
  * `onceIdentified`, it answers once it knows its cluster's id. With `isPeer`, it adds what nodes compare. With
- * `withTables`, it adds the sizes of its tables.
+ * `withTables`, it adds the sizes of its tables. With `withTraffic`, it adds the calls that it has answered.
  */
 export const AskStatus = Message.make("AskStatus", {
   id: Count,
@@ -101,6 +101,7 @@ export const AskStatus = Message.make("AskStatus", {
   onceIdentified: added.flag,
   isPeer: added.flag,
   withTables: added.flag,
+  withTraffic: added.flag,
   /** The digest of a peer's catalog. If the node has another, its answer describes the payloads too. */
   catalog: Schema.optional(Schema.Int),
 })

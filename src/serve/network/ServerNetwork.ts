@@ -17,11 +17,14 @@ import { Replica, ReplicatedClient } from "../../replicated/mod.ts"
 import * as Server from "../../replicated/server/mod.ts"
 import * as Http from "../../services/http/mod.ts"
 import { directRoutes } from "../../services/http/procedures.ts"
+import { CurrentSurvey } from "../../services/http/status.ts"
 import { path as backupPath, snapshotPath } from "../backup/format.ts"
 import * as Backup from "../backup/route.ts"
 import { minClients, reservedFiles } from "../limits.ts"
 import type { AddressBook } from "../membership/AddressBook.ts"
+import type { Reach } from "../membership/lookUp.ts"
 import { NodeIdentity } from "../membership/Members.ts"
+import { makeSurvey } from "../observability/survey.ts"
 import { builtIn, NodeServices } from "../services.ts"
 import type { Member } from "../settings/Member.ts"
 import type { OtherCluster } from "../settings/otherClusters.ts"
@@ -172,13 +175,15 @@ const forwardingOf = Effect.fnUntraced(function* (settings: Settings, book: Addr
 })
 
 /** The HTTP routes of the node. */
-const makeRoutes = Effect.fnUntraced(function* ({ node, token }: Settings) {
+const makeRoutes = Effect.fnUntraced(function* ({ node, token }: Settings, reach: Reach) {
   const replica = yield* Replica
   const context = yield* Effect.context<never>()
   const all = yield* NodeServices
   const own = all.filter((service) => !builtIn.includes(service))
   const readyMade = all.filter((service) => builtIn.includes(service))
-  const api = yield* Http.make({ readyMade, own, replica, port: (yield* NodeIdentity).self.clientPort })
+  const api = yield* Http.make({ readyMade, own, replica, port: (yield* NodeIdentity).self.clientPort }).pipe(
+    Effect.provideServiceEffect(CurrentSurvey, makeSurvey(reach)),
+  )
   const accessOf = (guest: string | undefined) => ({ guest, showsToken: Option.isSome(token) && guest === undefined })
   const services: Handler = (request, guest) => api(request, accessOf(guest))
   // The first description of the API blocks the node for about 30 ms, and up to 15 ms more for each of the author's
@@ -201,7 +206,7 @@ const makeRoutes = Effect.fnUntraced(function* ({ node, token }: Settings) {
 
 /** The port of the node that these settings describe. Checks them at once, before anything is created. */
 const clientPortOf = (settings: Settings) =>
-  Effect.map(optionsOf(settings), (options) =>
+  Effect.map(optionsOf(settings), (options) => (reach: Reach) =>
     Layer.effectDiscard(Effect.gen(function* () {
       const { book, self } = yield* NodeIdentity
       const names = [...settings.members, ...book.listed].map(({ host }) => host)
@@ -209,7 +214,7 @@ const clientPortOf = (settings: Settings) =>
       const origins = [...options.origins ?? [], ...originsOf([...settings.members, ...book.listed], options)]
       const [findOwn, services] = [yield* OwnRoutes, yield* NodeServices]
       const isOpen = (method: string, url: URL) => findOwn(method, url)?.isOpen ?? Http.isOpen(services, url.pathname)
-      const [routes, forwarding] = [yield* makeRoutes(settings), yield* forwardingOf(settings, book)]
+      const [routes, forwarding] = [yield* makeRoutes(settings, reach), yield* forwardingOf(settings, book)]
       const { url } = yield* Server.make({ ...options, listen, names, origins, isOpen, ...routes, ...forwarding })
       yield* Effect.logInfo(
         `serves clients at ${url.replace(/^ws/, "http")}, peers at port ${self.peerPort}; version ${yield* Version}`,
@@ -293,10 +298,11 @@ export const makeSockets: Effect.Effect<ServerNetworkService, never, FileSystem.
       Effect.provideService(Effect.flatMap(KeyFiles, ({ read }) => read(settings)), FileSystem.FileSystem, files),
     portsOf: Effect.fnUntraced(function* (settings: Settings, keys?: Keys) {
       const peers = yield* peerPortOf(settings, keys)
-      const clients = Layer.provide(yield* clientPortOf(settings), Layer.succeed(FileSystem.FileSystem, files))
+      const [clientPort, reach] = [yield* clientPortOf(settings), yield* reachOf(settings)]
+      const clients = Layer.provide(clientPort(reach), Layer.succeed(FileSystem.FileSystem, files))
       const reachOther = (cluster: OtherCluster) =>
         Effect.provideService(reachOtherOf(settings, cluster), FileSystem.FileSystem, files)
-      return { peers, clients, reach: yield* reachOf(settings), reachOther, checkFree: checkFree(settings) }
+      return { peers, clients, reach, reachOther, checkFree: checkFree(settings) }
     }, Effect.provideService(FileSystem.FileSystem, files)),
   }),
 )

@@ -33,6 +33,7 @@ import {
   ofCluster,
   ofWrites,
 } from "./problems.ts"
+import { ClusterStatus } from "./status.ts"
 
 const described = (summary: string, description: string) => OpenApi.annotations({ summary, description })
 
@@ -217,6 +218,13 @@ const MembersGroup = HttpApiGroup.make("members").add(
       description: "Returns the current view of the cluster, and the state of each node: in sync, catching up or away.",
     }),
   ),
+  HttpApiEndpoint.get("status", "/v1/status", { success: ClusterStatus }).annotateMerge(described(
+    "Get the status of every node",
+    "Returns each node's leader, lag, versions, migrations and warnings, also while the cluster has no leader. " +
+      "`status` is null for a node that does not answer within two seconds. `traffic` counts the calls that a node " +
+      "has answered, by their latency. Nodes count only for 30 seconds after each such request, so subtract two " +
+      "readings of the same `measurement`.",
+  )),
   HttpApiEndpoint.post("change", "/v1/members/changes", {
     payload: Reconfiguration.Change,
     success: Reconfiguration.Progress,

@@ -16,6 +16,7 @@ import { LockServer } from "../lock/LockServer.ts"
 import { api, ElectionEvent, KeyEvent } from "./api.ts"
 import { compacted, eventIdOf, type Part, respond, startTimeout } from "./events.ts"
 import { KeyNotFound } from "./problems.ts"
+import { clusterStatusOf, CurrentSurvey, surveyBy } from "./status.ts"
 
 const encodeKeyEvent = Schema.encodeSync(KeyEvent)
 
@@ -127,8 +128,11 @@ const members = HttpApiBuilder.group(
   api,
   "members",
   Effect.fnUntraced(function* (handlers) {
-    const asClient = Effect.provideService(ReplicatedClient, yield* ReplicatedClient)
+    const client = yield* ReplicatedClient
+    const asClient = Effect.provideService(ReplicatedClient, client)
+    const survey = (yield* CurrentSurvey) ?? surveyBy(client)
     return handlers.handleAll({
+      status: () => Effect.map(survey, clusterStatusOf),
       list: () => asClient(Members.list),
       change: ({ payload }) => asClient(Members.advance(payload)),
     })

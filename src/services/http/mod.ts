@@ -21,6 +21,7 @@ import { Access } from "./HttpService.ts"
 import { keyedOnceUpgraded, type Versions } from "./idempotency.ts"
 import * as Procedures from "./procedures.ts"
 import * as Refusals from "./refusals.ts"
+import { CurrentSurvey } from "./status.ts"
 
 export type { Versions } from "./idempotency.ts"
 export { type Access, isOpen } from "./HttpService.ts"
@@ -63,8 +64,9 @@ export const make: (options: Options) => Effect.Effect<Handler, never, Replicate
     checkOptions("the HTTP API", options, forms)
     const client = yield* ReplicatedClient
     const loggers = Layer.succeed(Logger.CurrentLoggers, yield* Logger.CurrentLoggers)
+    const survey = Layer.succeed(CurrentSurvey, yield* CurrentSurvey)
     const build = () =>
-      HttpRouter.toWebHandler(Layer.provide(routesOf(options, client), loggers), {
+      HttpRouter.toWebHandler(Layer.provide(routesOf(options, client), [loggers, survey]), {
         disableLogger: true,
         routerConfig: { maxParamLength, caseSensitive: true },
       })

@@ -43,6 +43,7 @@ it.live("/openapi.json describes every operation with all its statuses", () =>
           "GET /v1/kv/{key}": "200 400 401 403 404 421 500 502 503 504",
           "GET /v1/locks/{name}": "200 400 401 403 421 500 502 503 504",
           "GET /v1/members": "200 400 401 403 421 500 502 503 504",
+          "GET /v1/status": "200 400 401 403 421 500",
           "GET /v1/watch": "200 400 401 403 421 500 502 503 504",
           "POST /v1/elections/{election}/candidates": "200 400 401 403 413 415 421 422 500 502 503 504",
           "POST /v1/elections/{election}/candidates/{claim}/keepalive": "200 400 401 403 410 421 422 500 502 503 504",
@@ -104,7 +105,7 @@ it.live("/openapi.json has an example for every operation, and /docs makes it wo
         return [`${method.toUpperCase()} ${filled}`, body] as const
       })
     )
-    expect(requests).toHaveLength(21)
+    expect(requests).toHaveLength(22)
     // The page runs it from its source text alone.
     const prepared: typeof prepare = new Function(`return ${prepare}`)()
     for (const [what, body] of requests) {

@@ -13,6 +13,7 @@ import type { Evaluation } from "../../machine/Evaluator.ts"
 import type { Limits } from "../../machine/limits.ts"
 import type { InvalidImage } from "../../machine/snapshot/Image.ts"
 import { type Relay, statements } from "../../wire/signed.ts"
+import type { Request } from "../../wire/messages.ts"
 import type { Status } from "../../wire/Status.ts"
 import { Applier } from "../Applier.ts"
 import { Compactor } from "../Compactor.ts"
@@ -23,6 +24,7 @@ import { compileAll, InvalidReplica, type Options as ReplicaOptions, settle } fr
 import type { RunningReplica } from "../Replica.ts"
 import { SharedRoom } from "../SharedRoom.ts"
 import { makeStatus } from "../status.ts"
+import { isTraffic } from "../TrafficMeter.ts"
 import { Bundles, type NodeKeys, Pool, Signers, type Verified, withSigners } from "./Bundles.ts"
 import { Executor } from "./Executor.ts"
 import { Primary, Watchdog } from "./Primary.ts"
@@ -93,7 +95,10 @@ export const make: (
       fork(Effect.map(statusFor(request), (status) => respond(complete(status))))
     )
     return {
-      connect: (respond, _onParked, address) => new SignedConnection(forClients, respond, address),
+      connect: core.meter.metered(
+        (respond, _onParked, address) => new SignedConnection(forClients, respond, address),
+        (request) => parts.callsIn(request),
+      ),
       identity: () => cluster,
       gauges: Gauges.make(machine, () => ({ nowMs: wallMs(), dateMs: wallMs() }), onDefect),
       applied: Effect.sync(() => applier.end),
@@ -125,6 +130,7 @@ class Parts {
 
   private readonly earlyWatches: Dependencies["earlyWatches"] = new Map()
   private stopped: string | undefined
+  private leads = false
   private readonly core: Core
   private readonly options: Options
 
@@ -156,9 +162,18 @@ class Parts {
     }
   }
 
+  /** Every node gets each bundle, so only the primary counts its calls. */
+  callsIn(request: Request): number {
+    if (request._tag !== "Submit") return isTraffic(request) ? 1 : 0
+    if (!this.leads) return 0
+    const verified = this.bundles.verify(request.bundle)
+    return typeof verified === "string" ? 0 : verified.requests.filter(isTraffic).length
+  }
+
   onLeader(leader: NodeId | null): Effect.Effect<void> {
     return Effect.sync(() => {
-      this.primary.lead(leader === this.core.self)
+      this.leads = leader === this.core.self
+      this.primary.lead(this.leads)
       this.watchdog.follow(leader !== null && leader !== this.core.self)
     })
   }

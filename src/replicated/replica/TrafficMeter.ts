@@ -1,0 +1,89 @@
+/**
+ * Counts and times the calls that a replica answers, but only while somebody reads the figures. At other times a call
+ * costs no look at the clock.
+ *
+ * @module
+ */
+import type { ReplicaService } from "../wire/Connection.ts"
+import type { Request, Response } from "../wire/messages.ts"
+import type { Traffic } from "../wire/Status.ts"
+import * as Transactions from "../wire/transactions.ts"
+
+/** A measurement ends this long after its latest reading. */
+const unreadMs = 30_000
+
+/** The bound of each bucket is 9 % above that of the one before. */
+const bucketsPerDoubling = 8
+
+const shortestMs = 0.01
+
+/** Whether a request is a call or a read of a service. Requests about the cluster itself are not. */
+export const isTraffic = (request: Request): boolean =>
+  (request._tag === "Call" || request._tag === "Query") &&
+  (request.service === Transactions.service ? request.procedure === "Call" : !request.service.startsWith("Synod."))
+
+interface Measurement {
+  readonly id: string
+  readonly startMs: number
+  readMs: number
+  /** The number of calls, by bucket. */
+  readonly counts: Map<number, number>
+}
+
+/** The meter of one replica. */
+export class TrafficMeter {
+  private measurement: Measurement | undefined
+  private readonly origin: string
+  private readonly nowMs: () => number
+
+  constructor(origin: string, nowMs: () => number) {
+    this.origin = origin
+    this.nowMs = nowMs
+  }
+
+  /** The figures so far. Starts a measurement if none is under way. */
+  read(): Traffic {
+    const nowMs = this.nowMs()
+    this.measurement ??= { id: `${this.origin}.${Math.floor(nowMs)}`, startMs: nowMs, readMs: nowMs, counts: new Map() }
+    this.measurement.readMs = nowMs
+    const { counts, id, startMs } = this.measurement
+    const latencies = [...counts].sort(([a], [b]) => a - b).map(([bucket, calls]) => ({
+      upToMs: Number((2 ** (bucket / bucketsPerDoubling)).toPrecision(3)),
+      calls,
+    }))
+    return { measurement: id, elapsedMs: Math.round(nowMs - startMs), latencies }
+  }
+
+  /** The same connections, measured. `callsIn` says how many calls a request holds. */
+  metered(connect: ReplicaService["connect"], callsIn: (request: Request) => number): ReplicaService["connect"] {
+    return (respond, onParked, address) => {
+      const waiting = new Map<number, { readonly calls: number; readonly sinceMs: number }>()
+      const onResponse = (response: Response) => {
+        const asked = waiting.size === 0 ? undefined : waiting.get(response.id)
+        if (asked !== undefined) {
+          waiting.delete(response.id)
+          if (response._tag === "Answered" || response._tag === "Attested") this.count(asked.calls, asked.sinceMs)
+        }
+        respond(response)
+      }
+      const connection = connect(onResponse, onParked, address)
+      return {
+        request: (request) => {
+          const calls = this.measurement === undefined ? 0 : callsIn(request)
+          if (calls > 0) waiting.set(request.id, { calls, sinceMs: this.nowMs() })
+          connection.request(request)
+        },
+        close: () => connection.close(),
+      }
+    }
+  }
+
+  private count(calls: number, sinceMs: number): void {
+    if (this.measurement === undefined) return
+    const { counts, readMs } = this.measurement
+    const nowMs = this.nowMs()
+    const bucket = Math.ceil(Math.log2(Math.max(nowMs - sinceMs, shortestMs)) * bucketsPerDoubling)
+    counts.set(bucket, (counts.get(bucket) ?? 0) + calls)
+    if (nowMs - readMs > unreadMs) this.measurement = undefined
+  }
+}
