@@ -1,5 +1,5 @@
 /**
- * Creates the directory of a node for a new cluster from an old one: from a file of `synod backup`, a copy of a node's
+ * Creates the directory of a node for a new cluster from an old one: from what `synod backup` wrote, a copy of a node's
  * directory, or the disk of a survivor. docs/backup.md says when to do this, and what is lost.
  *
  * @module
@@ -12,26 +12,26 @@ import { problemOf } from "../internal/files.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import * as Membership from "../model/Membership.ts"
 import type { NodeId } from "../model/NodeId.ts"
-import type { Attachment } from "../model/RowStore.ts"
 import { problemWithSize } from "../protocols/Claims.ts"
-import { keeping, type Kept, restore as restored } from "../protocols/log/Engine.ts"
+import { restore as restored } from "../protocols/log/Engine.ts"
 import * as ViewsDisk from "../protocols/reconfiguration/diskLayer.ts"
-import * as BackupFile from "../serve/backup/Reader.ts"
 import * as Protocols from "../serve/protocols.ts"
 import { checkLocal } from "../serve/ServerDisk.ts"
 import { Storage, type Write } from "../storage/mod.ts"
-import { wasKilled } from "../storage/sqlite/backup.ts"
 import { explain, startAgain } from "../storage/sqlite/failures.ts"
 import { copyInto, filesOf, rowsIn } from "../storage/sqlite/files.ts"
-import { readBackup, SqliteDisk, SqliteStorage } from "../storage/sqlite/mod.ts"
+import { SqliteDisk, SqliteStorage } from "../storage/sqlite/mod.ts"
+import { type Backup, open } from "./backup/open.ts"
+import type { Until } from "./backup/Until.ts"
 import { Logs, successorNamed } from "./logs.ts"
 import { print, printNotice } from "./output.ts"
-import { bytesOf, typeOf } from "./pipes.ts"
 
 /** What to restore, and where. */
 export interface Options {
-  /** The file, or the copied directory. It is not changed. */
+  /** The file, the archive, or the copied directory. It is not changed. */
   readonly from: string
+  /** The moment of an archive. Default: its latest. */
+  readonly until?: Until | undefined
   /** The name of the new cluster. No cluster may have had it before. */
   readonly cluster: string
   readonly node: NodeId
@@ -65,67 +65,6 @@ interface InitialState {
   /** How many accepted slots are dropped, because they may not be decided. */
   readonly dropped: number
 }
-
-/** A backup of either kind. */
-interface Backup {
-  readonly cluster: string
-  readonly node: NodeId
-  readonly protocol: string
-  /** When it was made. A copied directory does not say. */
-  readonly time?: string
-  readonly kept: Kept
-  /** Whether it is the directory of a node that did not stop in order. */
-  readonly wasKilled?: boolean
-  /** The checkpoint that the snapshot in a copied directory needs. */
-  readonly rows?: Attachment & { readonly from: string }
-}
-
-/** Reads a file of `synod backup`. Fails with the problem. */
-const readFile: (file: string) => Effect.Effect<Backup, string, Stdio.Stdio> = Effect.fnUntraced(
-  function* (file) {
-    const { decided, header: { cluster, node, protocol, time }, texts } = yield* Effect.mapError(
-      BackupFile.read(bytesOf(file)),
-      (error) => error._tag === "InvalidBackup" ? error.message : problemOf(error),
-    )
-    return { cluster: cluster.name, node, protocol, time, kept: keeping(decided, node, texts) }
-  },
-)
-
-/** Reads the copy of a node's directory. Fails with the problem if it is not safe to restore. */
-const readCopy: (directory: string, known: Protocols.Protocols) => Effect.Effect<Backup, string> = Effect.fnUntraced(
-  function* (directory, known) {
-    const { cluster, contents, isReplaced, node } = yield* Effect.mapError(
-      readBackup(directory),
-      ({ problem }) => problem,
-    )
-    const disk = yield* ViewsDisk.make(known, node)
-    const own = <A>(all: ReadonlyMap<string, A>) => new Map([...all].filter(([key]) => disk.keys.includes(key)))
-    // This names the protocol, if one that the program lacks has written the other keys.
-    const read = disk.read({ cells: own(contents.cells), logs: own(contents.logs) })
-    const kept = yield* Effect.mapError(read, ({ message }) => message)
-    const foreign = [...contents.cells.keys(), ...contents.logs.keys()].find((key) => !disk.keys.includes(key))
-    if (foreign !== undefined) {
-      return yield* Effect.fail(
-        `it contains "${foreign}", which does not belong to a replica; use the program that wrote it`,
-      )
-    }
-    if (!kept.state.whole || (isReplaced && kept.ballot.round === 0)) {
-      return yield* Effect.fail(
-        "its node had lost its disk and had not recovered yet, or a restore into it did not finish. Data may be missing, " +
-          "so use a copy from another node",
-      )
-    }
-    const { attachment } = kept.state.snapshot
-    return {
-      cluster,
-      node,
-      protocol: kept.protocol ?? Protocols.defaultName,
-      kept,
-      wasKilled: wasKilled(directory),
-      ...attachment && { rows: { ...attachment, from: directory } },
-    }
-  },
-)
 
 /** Turns a backup into the state of a new cluster. */
 const stateOf = Effect.fnUntraced(function* ({ kept, node }: Backup, protocol: string, known: Protocols.Protocols) {
@@ -236,8 +175,7 @@ export const prepare = Effect.fnUntraced(function* (options: Omit<Options, "node
     )
   }
   yield* Effect.mapError(checkLocal({ directory, disk: "new" }), ({ problem }) => notRestored(problem))
-  const type = yield* Effect.mapError(typeOf(from), (error) => notRestored(problemOf(error)))
-  const backup = yield* Effect.mapError(type === "Directory" ? readCopy(from, known) : readFile(from), notRestored)
+  const backup = yield* Effect.mapError(open(from, options.until), notRestored)
   if (backup.cluster === cluster) {
     return yield* notRestored(
       `it belongs to cluster "${cluster}" itself, and other nodes of that cluster may still exist; choose another name`,

@@ -11,6 +11,7 @@ import { accessOf, asClient, client } from "./asClient.ts"
 import { exitWith, runCommand } from "./ending.ts"
 import { boolean, json, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
+import { until, untilOf } from "./until.ts"
 
 export const backupCommand = Command.make(
   "backup",
@@ -82,7 +83,7 @@ export const restoreCommand = Command.make(
       from: text(
         "from",
         "PATH",
-        "A file of synod backup, - for standard input, or a copy of the directory of a stopped node. It is not changed",
+        "A file or directory of synod backup, - for standard input, or a copy of the directory of a stopped node. It is not changed",
       ),
       cluster: text("cluster", "NAME", "The name of the new cluster. No cluster may have had it before").pipe(
         Flag.withSchema(Schema.NonEmptyString),
@@ -94,9 +95,13 @@ export const restoreCommand = Command.make(
       ),
       acceptsLoss: boolean("accept-loss", "Restore the copy of a killed node, although its last writes may be lost"),
     },
+    until,
     json,
   },
-  ({ options }) => runCommand(Effect.flatMap(Modules.restore, ({ restore }) => restore(options))),
+  Effect.fnUntraced(function* ({ options, until: given }) {
+    const until = yield* untilOf(given)
+    yield* runCommand(Effect.flatMap(Modules.restore, ({ restore }) => restore({ ...options, until })))
+  }),
 ).pipe(
   withJson,
   Command.withDescription(

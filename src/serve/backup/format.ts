@@ -13,6 +13,7 @@
 import { createHash } from "node:crypto"
 import { Schema } from "effect"
 import { Identity } from "../../model/Identity.ts"
+import { CheckedJson } from "../../model/Json.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { Slot } from "../../model/Slot.ts"
 import type { Decided } from "../../protocols/log/Engine.ts"
@@ -38,6 +39,8 @@ const Origin = Schema.Struct({
   program: Schema.String,
   /** By the node's clock, in ISO 8601. */
   time: Schema.String,
+  /** How long after `time` the node had taken hold of the contents. Older versions leave it out. */
+  captureMs: Schema.optionalKey(Schema.Natural),
 })
 export type Origin = typeof Origin.Type
 
@@ -51,6 +54,16 @@ export const Header = Schema.Struct({
   end: Slot,
 })
 export type Header = typeof Header.Type
+
+/** How long a node may take to confirm that it is current, and to catch up. */
+export const maxCaptureMs = 4000
+
+/** No write in the backup is later than this time. */
+export const latestMsOf = ({ captureMs = maxCaptureMs, time }: Origin): number => Date.parse(time) + captureMs
+
+/** The commands of a slot. */
+export const Commands = Schema.Array(CheckedJson)
+export type Commands = typeof Commands.Type
 
 /** What a backup is made of. */
 export interface Captured extends Decided {

@@ -1,0 +1,151 @@
+/**
+ * Opens whatever `--from` names: a backup in a file or a pipe, the copy of a node's directory, or an archive.
+ *
+ * @module
+ */
+import { rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { Effect, type FileSystem, type Scope, type Stdio } from "effect"
+import { problemOf } from "../../internal/files.ts"
+import { messageOf } from "../../internal/messageOf.ts"
+import * as Log from "../../model/Log.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import type { Attachment } from "../../model/RowStore.ts"
+import * as Text from "../../model/Text.ts"
+import { type Decided, keeping, type Kept, restore } from "../../protocols/log/Engine.ts"
+import * as ViewsDisk from "../../protocols/reconfiguration/diskLayer.ts"
+import * as Seal from "../../protocols/reconfiguration/seal.ts"
+import { read } from "../../serve/backup/Reader.ts"
+import * as Protocols from "../../serve/protocols.ts"
+import { RocksEngine } from "../../storage/rows/RocksEngine.ts"
+import { Stores } from "../../storage/rows/Store.ts"
+import { readBackup, wasKilled } from "../../storage/sqlite/backup.ts"
+import { copyInto, filesOf, rowsIn } from "../../storage/sqlite/files.ts"
+import { Logs } from "../logs.ts"
+import { printError } from "../output.ts"
+import { bytesOf, typeOf } from "../pipes.ts"
+import { isArchive } from "./Manifest.ts"
+import { rewind } from "./rewind.ts"
+import type { Until } from "./Until.ts"
+
+/** A backup of any kind. */
+export interface Backup {
+  readonly cluster: string
+  readonly node: NodeId
+  readonly protocol: string
+  /** The moment that it holds. A copied directory and a slot do not say. */
+  readonly time?: string | undefined
+  readonly kept: Kept
+  /** Whether it is the directory of a node that did not stop in order. */
+  readonly wasKilled?: boolean
+  /** The checkpoint that the snapshot in a copied directory needs. */
+  readonly rows?: Attachment & { readonly from: string }
+}
+
+const backupOf = (
+  { decided, header: { cluster, node, protocol }, texts }: Effect.Success<ReturnType<typeof read>>,
+  time: string | undefined,
+): Backup => ({ cluster: cluster.name, node, protocol, time, kept: keeping(decided, node, texts) })
+
+const readFile = (file: string): Effect.Effect<Backup, string, Stdio.Stdio> =>
+  Effect.mapBoth(read(bytesOf(file)), {
+    onSuccess: (found) => backupOf(found, found.header.time),
+    onFailure: (error) => error._tag === "InvalidBackup" ? error.message : problemOf(error),
+  })
+
+/** Reads the copy of a node's directory. Fails with the problem if it is not safe to restore. */
+const readCopy: (directory: string, known: Protocols.Protocols) => Effect.Effect<Backup, string> = Effect.fnUntraced(
+  function* (directory, known) {
+    const { cluster, contents, isReplaced, node } = yield* Effect.mapError(
+      readBackup(directory),
+      ({ problem }) => problem,
+    )
+    const disk = yield* ViewsDisk.make(known, node)
+    const own = <A>(all: ReadonlyMap<string, A>) => new Map([...all].filter(([key]) => disk.keys.includes(key)))
+    // This names the protocol, if one that the program lacks has written the other keys.
+    const read = disk.read({ cells: own(contents.cells), logs: own(contents.logs) })
+    const kept = yield* Effect.mapError(read, ({ message }) => message)
+    const foreign = [...contents.cells.keys(), ...contents.logs.keys()].find((key) => !disk.keys.includes(key))
+    if (foreign !== undefined) {
+      return yield* Effect.fail(
+        `it contains "${foreign}", which does not belong to a replica; use the program that wrote it`,
+      )
+    }
+    if (!kept.state.whole || (isReplaced && kept.ballot.round === 0)) {
+      return yield* Effect.fail(
+        "its node had lost its disk and had not recovered yet, or a restore into it did not finish. Data may be missing, " +
+          "so use a copy from another node",
+      )
+    }
+    const { attachment } = kept.state.snapshot
+    return {
+      cluster,
+      node,
+      protocol: kept.protocol ?? Protocols.defaultName,
+      kept,
+      wasKilled: wasKilled(directory),
+      ...attachment && { rows: { ...attachment, from: directory } },
+    }
+  },
+)
+
+/** What a path holds. Fails with the problem. */
+export const kindOf: (from: string) => Effect.Effect<"file" | "disk" | "archive", string, FileSystem.FileSystem> =
+  Effect
+    .fnUntraced(function* (from) {
+      if ((yield* Effect.mapError(typeOf(from), problemOf)) !== "Directory") return "file"
+      return (yield* isArchive(from)) ? "archive" : "disk"
+    })
+
+/** Reads a backup of any kind, and changes nothing. Fails with the problem. */
+export const open: (from: string, until?: Until) => Effect.Effect<Backup, string, FileSystem.FileSystem | Stdio.Stdio> =
+  Effect.fnUntraced(function* (from, until) {
+    const kind = yield* kindOf(from)
+    if (kind === "archive") return yield* Effect.map(rewind(from, until), (found) => backupOf(found, found.time))
+    if (until !== undefined) {
+      return yield* Effect.fail(
+        "it holds only one moment; leave out --until and --until-slot, or give a directory of synod backup --follow",
+      )
+    }
+    if (kind === "file") return yield* readFile(from)
+    return yield* readCopy(from, yield* Effect.mapError(Protocols.including(yield* Logs), messageOf))
+  })
+
+/** A store of rows that ends with the scope, with the checkpoint of a copied directory. Its own is made when it is used. */
+export const temporaryStores: (rows?: Backup["rows"]) => Effect.Effect<Stores, string, Scope.Scope> = Effect.fnUntraced(
+  function* (rows) {
+    const directory = join(tmpdir(), `synod-rows-${crypto.randomUUID()}`)
+    const explain = (cause: unknown) => `its temporary copy has failed (see TMPDIR): ${messageOf(cause)}`
+    yield* Effect.addFinalizer(() => Effect.sync(() => rmSync(directory, { recursive: true, force: true })))
+    if (rows !== undefined) {
+      const files = filesOf(rows.from)
+      const copy = () => copyInto(directory, files, rowsIn(files, (name) => name === rows.name))
+      yield* Effect.try({ try: copy, catch: explain })
+    }
+    const start = Effect.sync(() => new RocksEngine(filesOf(directory).rows, (cause) => new Error(explain(cause))))
+    return new Stores(yield* Effect.acquireRelease(start, (engine) => Effect.sync(() => engine.close())))
+  },
+)
+
+const textsOf = (rows: NonNullable<Backup["rows"]>): Effect.Effect<ReadonlyArray<Text.Text>, string, Scope.Scope> =>
+  Effect.map(
+    temporaryStores(rows),
+    (stores) =>
+      Array.from({ length: rows.parts }, (_, index) => new Text.LongText(() => stores.part(rows.name, index))),
+  )
+
+/** The snapshot and the slots of a backup, as a file would hold them. Reading a part throws if it is damaged. */
+export const decidedOf: (backup: Backup) => Effect.Effect<Decided, string, Scope.Scope | Stdio.Stdio> = Effect
+  .fnUntraced(
+    function* ({ kept, node, rows, wasKilled }) {
+      const { dropped, state: { chosen, log, parts, snapshot: { end } } } = restore(kept.state)
+      if (wasKilled === true && dropped > 0) {
+        yield* printError(`Node ${node} was killed, or copied while it ran, so its last writes may be missing`)
+      }
+      return {
+        snapshot: { end, parts: Text.lazily([...parts, ...rows === undefined ? [] : yield* textsOf(rows)]) },
+        slots: Log.slice(log, end, chosen).map(({ commands }) => Seal.hide(commands)),
+      }
+    },
+  )
