@@ -111,10 +111,10 @@ export class Timeline<State, Call, Change> {
     if (this.hasGaps) return
     const states = this.#states
     const unexplained = new Map(this.#changes)
-    const floors = [0]
+    const [floors, excused] = [[0], new Set<number>()]
     for (const [operation, outcome] of this.#ended) {
       const floor = Number(floors[operation.after])
-      const place = this.#place(operation, outcome === "committed", states, floor, unexplained)
+      const place = this.#place(operation, outcome === "committed", states, floor, unexplained, excused)
       if (place === undefined) {
         const calls = operation.calls.map((call, at) => `${json(call)}: ${json(operation.outputs[at])}`).join("; ")
         return yield `not linearizable: no state from change ${floor} on explains a ${operation.kind} (${outcome}): ` +
@@ -125,7 +125,7 @@ export class Timeline<State, Call, Change> {
     const inDoubt = new Set(this.#inDoubt)
     for (const [at, state] of states.entries()) {
       const changes = unexplained.get(at + 1)
-      if (changes === undefined || this.#model.isDue(state, changes)) continue
+      if (changes === undefined || excused.has(at + 1) || this.#model.isDue(state, changes)) continue
       const [only, other] = inDoubt.values().filter((one) => Equal.equals(this.#run(one, state, at + 1), changes))
       if (only === undefined) yield `no call explains change ${at + 1}, ${json(changes)}, of the state ${json(state)}`
       else if (other === undefined) inDoubt.delete(only)
@@ -138,19 +138,26 @@ export class Timeline<State, Call, Change> {
     return [state, ...inOrder.map(([, changes]) => state = changes.reduce(this.#model.apply, state))]
   }
 
-  /** The earliest index at which an operation may have ended. Takes its changes out of `unexplained`. */
+  /**
+   * The earliest index at which an operation may have ended. Takes its changes out of `unexplained`. If it would have the
+   * same outputs right after those changes, they may be another operation's, and are only `excused`.
+   */
   #place(
     operation: Operation<Call>,
     hasEffect: boolean,
     states: ReadonlyArray<State>,
     floor: number,
     unexplained: Map<number, ReadonlyArray<Change>>,
+    excused: Set<number>,
   ): number | undefined {
     for (let at = floor; at < states.length; at++) {
       const changes = this.#run(operation, Array.getUnsafe(states, at), at + 1)
       if (changes === undefined) continue
       if (changes.length === 0 || !hasEffect) return at
-      if (Equal.equals(changes, unexplained.get(at + 1)) && unexplained.delete(at + 1)) return at + 1
+      if (!Equal.equals(changes, unexplained.get(at + 1))) continue
+      if (this.#run(operation, Array.getUnsafe(states, at + 1), at + 2)?.length === 0) excused.add(at + 1)
+      else unexplained.delete(at + 1)
+      return at + 1
     }
   }
 

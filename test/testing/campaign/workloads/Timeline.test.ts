@@ -33,6 +33,18 @@ describe("a timeline", () => {
     expect(judged([2, 1], [1, "unknown"], [5, "unknown"], [2, 0], [0, 3])).toBe("")
   })
 
+  it("leaves a change to a later call, if an earlier one has the same answer without it", () => {
+    // Each call fills the sum up to 1. Only the call 1 tells whether it had to.
+    const filling: typeof sum = { ...sum, step: (state, call) => [call === 1 ? state : null, state === 0 ? [1] : []] }
+    for (const calls of [[0], [0, 1]]) {
+      const timeline = new Timeline(filling)
+      timeline.delivered({ topics: undefined, from: 1, index: 1, changes: [1] })
+      const begun = calls.map((call) => ({ ...timeline.begin("call", [call]), outputs: [call === 1 ? 0 : null] }))
+      for (const operation of begun) timeline.note(operation, "committed")
+      expect([...timeline.wrongOperations()]).toEqual([])
+    }
+  })
+
   it("finds a stale read, a lost write and a wrong answer", () => {
     expect(judged([1], [1, 0], [0, 0])).toContain("no state from change 1 on")
     expect(judged([], [1, 0])).toContain("no state from change 0 on")
