@@ -5,7 +5,7 @@ import { complaintsOf } from "../support/days.ts"
 import { blocks, range } from "../support/seeds.ts"
 
 const claims: ReadonlyArray<readonly [claim: string, subject: Subject]> = [
-  ["the registers of KeyValue are linearizable, and its transactions keep the total amount of money", keyValue()],
+  ["all procedures of KeyValue are linearizable, and each write takes effect once", keyValue()],
   ["a lock has one holder at a time and rising tokens, if clock speeds differ by at most a fiftieth", lockServer()],
   ["an election has one master at a time and rising terms, if clock speeds differ by at most a fiftieth", election()],
 ]

@@ -164,7 +164,7 @@ export const mutants: ReadonlyArray<Bug> = [
   }),
   ofBank("a rollback overtakes the first call, and leaves no record", overtaken, {
     source: "vitessio/vitess#20647",
-    from: 37,
+    from: 47,
     violation: partly,
   }),
   ofBank("a plain read does not wait for a lagging participant", impatient, {
@@ -174,11 +174,12 @@ export const mutants: ReadonlyArray<Bug> = [
   }),
   ofBank("a delayed call opens a transaction that has ended", reopening, {
     source: "pingcap/tidb#43540",
-    from: 100,
+    from: 101,
     violation: partly,
   }),
   ofBank("locks are lost when a node becomes the leader", unlocked, {
     source: "ydb-platform/ydb#29108",
+    from: 8,
     violation: /two replicas of \w+ differ|not strictly serializable/,
   }),
   ofBank("a transaction takes no locks on ranges", withoutRanges, {
@@ -188,7 +189,7 @@ export const mutants: ReadonlyArray<Bug> = [
   }),
   ofBank("a typed failure is returned without the home's confirmation", unconfirmed, {
     source: "Guerraoui and Kapalka, PPoPP 2008 (opacity)",
-    from: 12,
+    from: 13,
     violation: /total: .+ instead of/,
   }),
 ]

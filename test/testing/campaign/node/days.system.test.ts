@@ -74,7 +74,7 @@ describe("A day fails if", () => {
     Effect.gen(function* () {
       // A leader installs its own evaluation, and only its followers read the log.
       const garbled = (command: Schema.Json): Schema.Json =>
-        JSON.parse(JSON.stringify(command).replaceAll("c0-", "c9-"))
+        JSON.parse(JSON.stringify(command).replaceAll(/"v(?=\d+\\)/g, '"w'))
       const subject = keyValue({
         log: (log) => ({
           ...log,
