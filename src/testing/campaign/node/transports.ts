@@ -74,6 +74,40 @@ export const scattering = (own: ReplicatedClientService, { route }: Deployment):
   }, Effect.scoped),
 })
 
+/** No client uses this id, so it ignores the answer. */
+const echoId = 2 ** 31 - 1
+
+/**
+ * Wraps the transports of one client. When its calls move to another connection, a copy of its last successful call goes
+ * ahead, as if that answer had been lost. The node there must know the call, from its log or from a snapshot.
+ */
+export const echoing = (): (transport: Transport) => Transport => {
+  let last: { readonly call: Request; readonly heardBy: Listener } | undefined
+  return ({ address, connect }) => ({
+    address,
+    connect: (listener) => {
+      const calls = new Map<number, Request>()
+      const behindEcho = (send: (request: Request) => void) => (request: Request) => {
+        if (request._tag !== "Call") return send(request)
+        if (last !== undefined && last.heardBy !== listener) send(last.call)
+        calls.set(request.id, { ...request, id: echoId, isFirst: false })
+        send(request)
+      }
+      return connect({
+        ...listener,
+        opened: (node, send, ...rest) => listener.opened(node, behindEcho(send), ...rest),
+        responded: (response) => {
+          const call = calls.get(response.id)
+          if (call && response._tag === "Answered" && response.exit._tag === "Success") {
+            last = { call, heardBy: listener }
+          }
+          listener.responded(response)
+        },
+      })
+    },
+  })
+}
+
 // ---------------------------------------------------------------------------------------------------------------------
 // The way from a client to a deployed node that lies.
 

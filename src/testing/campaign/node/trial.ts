@@ -23,7 +23,7 @@ import { happen, lastRelease } from "./accidents.ts"
 import { type DeploymentConfig, foundersOf, membersOf } from "./config.ts"
 import { deploy, type Deployment, type Installation, type Software, usualProgram } from "./Deployment.ts"
 import { add, change, Operator, Recovery } from "./Operator.ts"
-import { FaultyTransport } from "./transports.ts"
+import { echoing, FaultyTransport } from "./transports.ts"
 
 const [refused, lost, overtaken, repeated, late, deposed] = logFaultSituations
 
@@ -164,11 +164,12 @@ const overLinks = Effect.fnUntraced(function* (
   const route = () => {
     const [direct, link] = [deployment.route(), Array.getUnsafe(links, turn++ % links.length)]
     if (Deferred.isDoneUnsafe(faultsEnded)) return direct
+    const echo = echoing()
     const transportTo: typeof direct.transportTo = (contact) => {
       const transport = direct.transportTo(contact)
-      return transport && link.carrying(transport)
+      return transport && link.carrying(echo(transport))
     }
-    return { transports: direct.transports.map((transport) => link.carrying(transport)), transportTo, makeClient }
+    return { transports: direct.transports.map((transport) => link.carrying(echo(transport))), transportTo, makeClient }
   }
   return { ...deployment, route }
 })
