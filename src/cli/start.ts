@@ -27,12 +27,14 @@ import { supervise } from "../internal/supervise.ts"
 import { NodeId } from "../model/NodeId.ts"
 import { maxLiars, toleratesByzantine } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
+import * as ConsoleRoute from "../serve/console/route.ts"
 import { builtIn } from "../serve/protocols.ts"
 import { privateNameOf, publicName } from "../serve/settings/keyFiles.ts"
 import { variableOf } from "../serve/settings/load.ts"
 import type { Member } from "../serve/settings/Member.ts"
 import type { Settings } from "../serve/settings/settings.ts"
 import { filesOf } from "../storage/sqlite/files.ts"
+import { Extensions } from "./Extensions.ts"
 import * as Keys from "./keys.ts"
 import { type ClusterFlags, clusterOf } from "./logs.ts"
 import { printWords } from "./output.ts"
@@ -366,6 +368,11 @@ export const start = Effect.fnUntraced(function* ({ cluster, clusters, directory
   ], prepare)
   yield* Console.log(`Starting ${counted(members.length, "node")}. Press Ctrl-C to stop. Clients can connect to:`)
   for (const { clientPort, host, id } of members) yield* Console.log(`  ${id}  http://${host}:${clientPort}`)
+  const { openRoutes, routes } = yield* Extensions
+  const consolePath = (routes ?? openRoutes) === undefined ? ConsoleRoute.path : ConsoleRoute.reservedPath
+  for (const { clientPort, host } of members.slice(0, 1)) {
+    yield* Console.log(`The console is at http://${host}:${clientPort}${consolePath}`)
+  }
   if (toleratesByzantine(protocol)) {
     yield* Console.log(`Clients need the nodes' public keys: export SYNOD_KEYS=${resolve(directory, publicName)}`)
   }

@@ -10,25 +10,11 @@ import * as panels from "./page/panels.ts"
 import * as picture from "./page/picture.ts"
 import { style } from "./page/style.ts"
 import * as view from "./page/view.ts"
+import { scriptOf } from "./script.ts"
 import { type Operation, sizeOf, type Trace } from "./Trace.ts"
 import * as words from "./words.ts"
 
 const parts: ReadonlyArray<object> = [words, picture, view, paint, panels, main]
-
-const declared = ([name, value]: readonly [string, unknown]): string =>
-  `const ${name} = ${typeof value === "function" ? String(value) : JSON.stringify(value)}`
-
-/**
- * Builds the page's script from functions of this program, as text. So the script is type-checked and published with
- * everything else, and needs no bundler. All parts share one scope, so whatever a part uses must be exported by a part.
- *
- * The script declares the page's parts and some more, and then runs the statement `start`.
- */
-const scriptOf = (more: ReadonlyArray<object>, start: string): string =>
-  `"use strict"
-${[...parts, ...more].flatMap((part) => Object.entries(part)).map(declared).join("\n")}
-${start}
-`
 
 const entities: Record<string, string> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;", "'": "&#39;" }
 
@@ -155,7 +141,7 @@ ${added.controls}
 <section id="states" aria-label="State of each role"></section>
 </main>
 <script type="application/json" id="trace">${inert(trace)}</script>
-<script>${scriptOf(added.parts, `${added.main}(${recorded}, document, window)`)}</script>
+<script>${scriptOf([...parts, ...added.parts], `${added.main}(${recorded}, document, window)`)}</script>
 </body>
 </html>
 `

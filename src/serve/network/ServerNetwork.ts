@@ -20,6 +20,7 @@ import { directRoutes } from "../../services/http/procedures.ts"
 import { CurrentSurvey } from "../../services/http/status.ts"
 import { path as backupPath, snapshotPath } from "../backup/format.ts"
 import * as Backup from "../backup/route.ts"
+import * as ConsoleRoute from "../console/route.ts"
 import { minClients, reservedFiles } from "../limits.ts"
 import type { AddressBook } from "../membership/AddressBook.ts"
 import type { Reach } from "../membership/lookUp.ts"
@@ -213,7 +214,9 @@ const clientPortOf = (settings: Settings) =>
       const listen = { hostname: settings.listen, port: self.clientPort }
       const origins = [...options.origins ?? [], ...originsOf([...settings.members, ...book.listed], options)]
       const [findOwn, services] = [yield* OwnRoutes, yield* NodeServices]
-      const isOpen = (method: string, url: URL) => findOwn(method, url)?.isOpen ?? Http.isOpen(services, url.pathname)
+      const isOpen = (method: string, url: URL) =>
+        findOwn(method, url)?.isOpen ??
+          (Http.isOpen(services, url.pathname) || ConsoleRoute.find(method, url) !== undefined)
       const [routes, forwarding] = [yield* makeRoutes(settings, reach), yield* forwardingOf(settings, book)]
       const { url } = yield* Server.make({ ...options, listen, names, origins, isOpen, ...routes, ...forwarding })
       yield* Effect.logInfo(

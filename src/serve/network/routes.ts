@@ -1,5 +1,5 @@
 /**
- * The HTTP routes of a node besides its services: its health, its metrics, and those of its author.
+ * The HTTP routes of a node besides its services: its health, its metrics, its console, and those of its author.
  *
  * @module
  */
@@ -7,6 +7,7 @@ import { Context, Effect, Exit, Option, Schedule } from "effect"
 import * as View from "../../model/View.ts"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import type { ReplicaService } from "../../replicated/mod.ts"
+import * as ConsoleRoute from "../console/route.ts"
 import { NodeIdentity, removal } from "../membership/Members.ts"
 import { scrape } from "../observability/gauges.ts"
 
@@ -73,6 +74,7 @@ const reaches = ({ applied = Effect.succeed(Infinity) }: ReplicaService, end: nu
  * - `/ready` is 200 if a leader and a quorum have just confirmed that the node is up to date. Otherwise it is 503.
  * - `/ready?vote` is also 503 while the node has no vote, so that an update waits for that too.
  * - `/metrics` has the metrics in the format of Prometheus.
+ * - `/console` is the console, unless the author has a route there.
  */
 export const routes = (
   log: ReplicatedLogService,
@@ -109,8 +111,15 @@ export const routes = (
       }
       case "/metrics":
         return text(await run(scrape(replica)), 200, "text/plain; version=0.0.4; charset=utf-8")
-      default:
-        return findOwn(request.method, url)?.handler(request, address) ?? services(request, guest)
+      default: {
+        const [own, page] = [findOwn(request.method, url), ConsoleRoute.find(request.method, url)]
+        if (page === undefined) return own?.handler(request, address) ?? services(request, guest)
+        const answer = await own?.handler(request, address)
+        // A route for all paths, such as one for files, may have nothing at this one.
+        if (answer !== undefined && answer.status !== 404) return answer
+        await answer?.body?.cancel()
+        return run(page)
+      }
     }
   }
 }

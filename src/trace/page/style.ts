@@ -15,10 +15,13 @@ const dark = `
   --series-1: #4ba6e3; --series-2: #f0ab3c; --series-3: #3fc79d; --series-4: #dd8fbb; --series-5: #8fd0f5; --series-6: #f08a52;
   color-scheme: dark;`
 
-/** The CSS. Its theme follows the system's setting, unless the user chooses another. */
-export const style: string = `
+/** The colours, as variables that follow the system's theme. */
+export const palette: string = `
 :root {${light}}
-@media (prefers-color-scheme: dark) { :root {${dark}} }
+@media (prefers-color-scheme: dark) { :root {${dark}} }`
+
+/** The CSS. Its theme follows the system's setting, unless the user chooses another. */
+export const style: string = `${palette}
 :root[data-theme="light"] {${light}}
 :root[data-theme="dark"] {${dark}}
 * { box-sizing: border-box }

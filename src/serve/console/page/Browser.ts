@@ -1,0 +1,169 @@
+/**
+ * Lists the tables, and pages through the one that the URL's fragment names.
+ *
+ * @module
+ */
+import type { Description, Found, Page, Rest, TableInfo, Tables } from "../../../replicated/wire/rows.ts"
+import { type Answer, type Api, pathOf, type Query } from "./Api.ts"
+import { byId, type Element, make, on, show, type Window } from "./dom.ts"
+import { Editor } from "./Editor.ts"
+import { excerptOf, gridOf } from "./grid.ts"
+import { amount, jsonOf, plain, sizeInWords, timeOfDay, whole } from "./text.ts"
+
+export const fragmentOf = (kind: "table" | "state", name: string): string => `#${new URLSearchParams({ [kind]: name })}`
+
+/** The selection that the search form describes. */
+export const searched = (): Query => {
+  const [index, key] = [byId("index").value, byId("key").value]
+  return {
+    ...index !== "" && { index },
+    ...key !== "" && { [byId("relation").value]: key },
+    ...byId("reverse").checked && { reverse: "true" },
+  }
+}
+
+export class Browser {
+  private listed: Tables = { tables: [], services: [] }
+  private isCurrent = false
+  private table: Description | undefined
+  private selection: Query = {}
+  /** The cursors that have led to this page, and the one that leads on. */
+  private cursors: ReadonlyArray<string> = []
+  private next: string | undefined
+  /** Counts reads, so that a slow answer cannot replace a later one. */
+  private reads = 0
+  private readonly api: Api
+  private readonly window: Window
+  private readonly editor: Editor
+
+  constructor(api: Api, window: Window) {
+    this.api = api
+    this.window = window
+    this.editor = new Editor(api)
+    window.addEventListener("hashchange", () => this.choose())
+    on("search", "submit", () => this.search())
+    on("reverse", "change", () => this.search())
+    on("next", "click", () => this.next === undefined || this.turnTo([...this.cursors, this.next]))
+    on("previous", "click", () => this.cursors.length === 0 || this.turnTo(this.cursors.slice(0, -1)))
+    on("reload", "click", () => this.table === undefined ? this.choose() : this.turnTo(this.cursors))
+    on("add", "click", () => this.edit(undefined))
+  }
+
+  /** Reads the list of tables. Rows are read only on request, so that they do not move under the reader. */
+  async refresh(): Promise<Answer<Tables>> {
+    const answer = await this.api.ask<Tables>("GET", "tables")
+    this.isCurrent = answer.isOk
+    if (answer.isOk) this.listed = answer.value
+    const problems = answer.isOk
+      ? answer.value.services.flatMap(({ name, problem }) => problem === undefined ? [] : [`${name}: ${problem}`])
+      : [`The tables cannot be read: ${answer.status === 403 ? "they need the operator's token" : answer.detail}`]
+    show("obstacles", ...problems.map((text) => make("p", { class: "note wary" }, plain(text))))
+    this.showList()
+    if (answer.isOk && byId("data").hidden) {
+      byId("data").hidden = false
+      await this.choose()
+    }
+    return answer
+  }
+
+  private get fragment(): string {
+    const { listed: { tables }, window: { location } } = this
+    const first = tables.find(({ isProtected }) => !isProtected) ?? tables.find(({ rows }) => rows > 0) ?? tables[0]
+    return location.hash || (first === undefined ? "" : fragmentOf("table", first.name))
+  }
+
+  private showList(): void {
+    const { fragment, isCurrent, listed: { services, tables } } = this
+    const link = (href: string, name: string, note: string): Element =>
+      make("a", { href, "aria-current": `${href === fragment}` }, plain(name), make("small", {}, note))
+    const toTable = ({ name, rows }: TableInfo) => link(fragmentOf("table", name), name, isCurrent ? whole(rows) : "–")
+    show("tables", ...tables.filter(({ isProtected }) => !isProtected).map(toTable))
+    show("protected", ...tables.filter(({ isProtected }) => isProtected).map(toTable))
+    show("states", ...services.map(({ name }) => link(fragmentOf("state", name), name, "")))
+    const chosen = tables.find(({ name }) => isCurrent && fragmentOf("table", name) === fragment)
+    show("size", chosen === undefined ? "" : `${amount(chosen.rows, "row")}, about ${sizeInWords(chosen.bytes)}`)
+  }
+
+  private async choose(): Promise<void> {
+    this.window.history.replaceState(null, "", this.fragment)
+    const named = new URLSearchParams(this.fragment.slice(1))
+    const [table, service] = [named.get("table"), named.get("state")]
+    this.table = undefined
+    for (const id of ["search", "add", "page", "state"]) byId(id).hidden = true
+    show("chosen", plain(table ?? service ?? "Choose a table", 120))
+    this.showList()
+    if (table !== null) await this.openTable(table)
+    else if (service !== null) await this.openState(service)
+  }
+
+  private async openState(service: string): Promise<void> {
+    const rest = await this.read<Rest>(pathOf(service, "/state"))
+    if (rest === undefined) return
+    show("state", jsonOf(rest.state))
+    byId("state").hidden = false
+  }
+
+  private async openTable(name: string): Promise<void> {
+    const table = await this.read<Description>(pathOf(name))
+    if (table === undefined) return
+    this.table = table
+    const indexes = table.indexes.map(({ name }) => make("option", { value: name }, plain(`Index ${name}`)))
+    show("index", make("option", { value: "" }, "Key"), ...indexes)
+    byId("search").reset()
+    byId("search").hidden = false
+    byId("add").hidden = table.isProtected
+    await this.search()
+  }
+
+  private async search(): Promise<void> {
+    this.selection = searched()
+    await this.turnTo([])
+  }
+
+  private async turnTo(cursors: ReadonlyArray<string>): Promise<Page | undefined> {
+    if (this.table === undefined) return undefined
+    const after = cursors.at(-1)
+    const query = { ...this.selection, limit: "25", ...after !== undefined && { after } }
+    const page = await this.read<Page>(pathOf(this.table.name, "/rows"), query)
+    if (page === undefined) return undefined
+    this.cursors = cursors
+    this.next = page.next
+    const grid = gridOf(page.rows, (found, at) => this.edit(found, at))
+    byId("rows").replaceChildren(...page.rows.length > 0 ? grid : [make("caption", {}, "No rows")])
+    show("position", `Page ${cursors.length + 1} · ${amount(page.rows.length, "row")}`)
+    // A button that became disabled would lose the focus.
+    byId("previous").setAttribute("aria-disabled", `${cursors.length === 0}`)
+    byId("next").setAttribute("aria-disabled", `${page.next === undefined}`)
+    byId("page").hidden = false
+    return page
+  }
+
+  /** Returns `undefined` if the read has failed, or if a later one has begun. */
+  private async read<A>(path: string, query?: Query): Promise<A | undefined> {
+    const turn = ++this.reads
+    show("outcome")
+    show("read", "reading…")
+    const answer = await this.api.ask<A>("GET", path, query && { query })
+    if (turn !== this.reads) return undefined
+    show("read", answer.isOk ? `read at ${timeOfDay()}` : "")
+    show("failure", ...answer.isOk ? [] : [plain(`Nothing was read: ${answer.detail}`)])
+    if (answer.isOk) return answer.value
+    byId("page").hidden = true
+    return undefined
+  }
+
+  private edit(found: Found | undefined, at?: number): void {
+    if (this.table === undefined) return
+    this.editor.open({
+      table: this.table,
+      found,
+      onChanged: async ({ key, outcome }) => {
+        const page = await this.turnTo(this.cursors)
+        show("outcome", "The row ", excerptOf(key), ` was ${outcome}.`)
+        // The button that had the focus is gone with the old rows.
+        if (at !== undefined && page !== undefined) byId(at < page.rows.length ? `row-${at}` : "reload").focus()
+        await this.refresh()
+      },
+    })
+  }
+}

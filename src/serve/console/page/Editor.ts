@@ -1,0 +1,151 @@
+/**
+ * The dialog that shows, adds, changes and deletes a row. Each change is conditional on the row that it has shown.
+ *
+ * @module
+ */
+import type { Schema } from "effect"
+import type { Changed, Description, Found } from "../../../replicated/wire/rows.ts"
+import { type Answer, type Api, pathOf } from "./Api.ts"
+import { byId, on, show } from "./dom.ts"
+import { excerptOf } from "./grid.ts"
+import { isRecord, jsonOf, parseExactly, plain } from "./text.ts"
+
+/** A value to fill in, with the fields that a JSON Schema requires. */
+export const blankOf = (
+  schema: Schema.Json | undefined,
+  definitions: Schema.Json | undefined,
+  depth = 0,
+): Schema.Json => {
+  if (!isRecord(schema) || depth > 8) return null
+  const blank = (part: Schema.Json | undefined) => blankOf(part, definitions, depth + 1)
+  const { $ref, anyOf = schema["oneOf"], enum: values, prefixItems, properties, required, type } = schema
+  if (typeof $ref === "string" && isRecord(definitions)) return blank(definitions[$ref.replace("#/$defs/", "")])
+  if (Array.isArray(values)) return values[0]
+  if (Array.isArray(anyOf)) return anyOf.some((one) => one.type === "null") ? null : blank(anyOf[0])
+  if (Array.isArray(prefixItems)) return prefixItems.map(blank)
+  if (Array.isArray(required) && isRecord(properties)) {
+    return Object.fromEntries(required.map((name) => [name, blank(properties[name])]))
+  }
+  return { string: "", number: 0, integer: 0, boolean: false, array: [], object: {} }[`${type}`] ?? null
+}
+
+interface Edit {
+  readonly table: Description
+  /** The row that a change expects; `undefined` if it expects none. */
+  found: Found | undefined
+  readonly onChanged: (changed: Changed) => void
+}
+
+export class Editor {
+  private edit: Edit | undefined
+  private isBusy = false
+  private readonly api: Api
+
+  constructor(api: Api) {
+    this.api = api
+    on("save", "click", () => this.act((edit) => this.save(edit)))
+    on("delete", "click", () => this.askToConfirm(true))
+    on("keep", "click", () => this.askToConfirm(false))
+    on("confirm", "click", () => this.act((edit) => this.delete(edit)))
+    on("adopt", "click", () => this.act((edit) => this.open(edit)))
+    // The dialog stays until the outcome of a change is known.
+    on("close", "click", () => this.act(() => byId("editor").close()))
+    on("editor", "cancel", () => this.act(() => byId("editor").close()))
+    byId("draft").addEventListener("keydown", ({ ctrlKey, key, metaKey }) => {
+      if (key === "Enter" && (ctrlKey || metaKey) && !byId("save").hidden) this.act((edit) => this.save(edit))
+    })
+  }
+
+  open(edit: Edit): void {
+    const { found, table: { isProtected, name, schema } } = this.edit = edit
+    const draft = byId("draft")
+    show("edited", found === undefined ? "New row" : excerptOf(found.key))
+    show("edited-table", plain(name), isProtected ? " · only its service may change it" : "")
+    show("save", "Save")
+    draft.value = jsonOf(found === undefined ? blankOf(schema, schema["$defs"]) : found.row)
+    draft.readOnly = byId("save").hidden = isProtected
+    byId("delete").hidden = isProtected || found === undefined
+    byId("adopt").hidden = true
+    this.compare("It is stored with further fields, which a change keeps:", found?.stored)
+    this.complain(found?.problem && `The Schema refuses this row: ${found.problem}`)
+    this.askToConfirm(false)
+    draft.setSelectionRange(0, 0)
+    byId("editor").showModal()
+    draft.focus()
+  }
+
+  /** Runs one action at a time. */
+  private async act(action: (edit: Edit) => void | Promise<void>): Promise<void> {
+    if (this.edit === undefined || this.isBusy) return
+    byId("editor").setAttribute("aria-busy", `${this.isBusy = true}`)
+    await action(this.edit)
+    byId("editor").setAttribute("aria-busy", `${this.isBusy = false}`)
+  }
+
+  private async save(edit: Edit): Promise<void> {
+    let row: Schema.Json
+    try {
+      row = parseExactly(byId("draft").value)
+    } catch (error) {
+      return this.complain(`The JSON cannot be read: ${error instanceof Error ? error.message : error}`)
+    }
+    const body = { row, ifVersion: edit.found?.version ?? null }
+    await this.settle(edit, await this.api.ask("PUT", pathOf(edit.table.name, "/row"), { body }))
+  }
+
+  private async delete(edit: Edit): Promise<void> {
+    if (edit.found === undefined) return
+    this.askToConfirm(false)
+    const query = { key: JSON.stringify(edit.found.key), ifVersion: edit.found.version }
+    await this.settle(edit, await this.api.ask("DELETE", pathOf(edit.table.name, "/row"), { query }))
+  }
+
+  private async settle(edit: Edit, answer: Answer<Changed>): Promise<void> {
+    // Browsers close a dialog at the second Escape, and another row may be open by now.
+    if (edit !== this.edit) return
+    if (answer.isOk) {
+      byId("editor").close()
+      return edit.onChanged(answer.value)
+    }
+    byId("editor").showModal()
+    if (answer.status === 412) return this.complain(`Nothing was changed. ${await this.meetConflict(edit)}`)
+    this.complain(
+      [0, 500, 502, 504].includes(answer.status)
+        ? `The change may have taken effect: ${answer.detail}. It is safe to try again.`
+        : `Nothing was changed: ${answer.detail}`,
+    )
+  }
+
+  /** Shows the present row beside the draft, makes the next change expect it, and says what has happened. */
+  private async meetConflict(edit: Edit): Promise<string> {
+    if (edit.found === undefined) return "Another row has this key."
+    const query = { key: JSON.stringify(edit.found.key) }
+    const now = await this.api.ask<Found>("GET", pathOf(edit.table.name, "/row"), { query })
+    if (!now.isOk && now.status !== 404) return `The row is no longer as you read it, and ${now.detail}`
+    if (now.isOk && now.value.version === edit.found.version) {
+      return "An edit cannot change the key. Add a row with the new key, and delete this one."
+    }
+    edit.found = now.isOk ? now.value : undefined
+    this.compare("The row is now:", edit.found?.row)
+    byId("adopt").hidden = byId("delete").hidden = !now.isOk
+    show("save", now.isOk ? "Overwrite" : "Add again")
+    byId("draft").focus()
+    return `The row has been ${now.isOk ? "changed" : "deleted"} since you read it.`
+  }
+
+  private compare(caption: string, row: Schema.Json | undefined): void {
+    byId("other").hidden = row === undefined
+    show("other-caption", caption)
+    show("other-row", row === undefined ? "" : jsonOf(row))
+  }
+
+  private complain(problem: string | undefined): void {
+    show("refusal", ...problem === undefined ? [] : [plain(problem.replace(/\n\s*/g, " "))])
+  }
+
+  private askToConfirm(isAsking: boolean): void {
+    byId("confirmation").hidden = !isAsking
+    byId("actions").hidden = isAsking
+    byId(isAsking ? "keep" : "delete").focus()
+  }
+}
