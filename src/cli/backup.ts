@@ -47,7 +47,7 @@ import { isStandardOutput, openPipe, type Pipe } from "./pipes.ts"
 // Asks one node for a backup, or to take a snapshot.
 
 /** A node gave no backup. `status` is that of its answer, if it refused. */
-class NoBackup extends Data.TaggedError("NoBackup")<{ readonly problem: string; readonly status?: number }> {}
+export class NoBackup extends Data.TaggedError("NoBackup")<{ readonly problem: string; readonly status?: number }> {}
 
 /** How to ask a node. */
 export interface DownloadOptions {
@@ -64,6 +64,7 @@ const broken = (cause: unknown) => new NoBackup({ problem: `the connection faile
 export interface Route {
   readonly method: "GET" | "POST"
   readonly path: string
+  readonly query?: Readonly<Record<string, string | number>>
   readonly lack: string
 }
 
@@ -71,8 +72,9 @@ const ofBackups: Route = { method: "GET", path, lack: "makes no backups" }
 
 /** Sends the request, and again if it fails, since a balancer may have chosen a dead node. The connection ends with the scope. */
 const ask = Effect.fnUntraced(
-  function* (address: string, { method, path }: Route, { authority, token: given }: DownloadOptions) {
+  function* (address: string, { method, path, query = {} }: Route, { authority, token: given }: DownloadOptions) {
     const url = routeAt(address, path)
+    for (const [name, value] of Object.entries(query)) url.searchParams.set(name, `${value}`)
     const isSecure = url.protocol === "https:"
     const token = Option.filter(Option.map(given, Token.trimmed), (token) => Redacted.value(token) !== "")
     const signal = yield* Effect.abortSignal
@@ -134,8 +136,20 @@ export const download = (
     }),
   )
 
+/** The JSON with which a node answers. */
+export const answerOf = <A>(
+  schema: Schema.Codec<A, unknown>,
+  ...request: Parameters<typeof download>
+): Effect.Effect<A, NoBackup> =>
+  download(...request).pipe(
+    Stream.decodeText(),
+    Stream.mkString,
+    Effect.flatMap((text) => Schema.decodeEffect(Schema.fromJsonString(schema))(text)),
+    Effect.catchTag("SchemaError", () => new NoBackup({ problem: "its answer is not that of a node" })),
+  )
+
 /** A size for people. */
-const sizeOf = (bytes: number): string =>
+export const sizeOf = (bytes: number): string =>
   bytes < 2 ** 20 ? `${Math.ceil(bytes / 2 ** 10)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`
 
 const percent = (done: number, all: number): string => `${all === 0 ? 100 : Math.floor(100 * done / all)} %`
@@ -250,7 +264,7 @@ export class NotBackedUp extends Schema.TaggedError<NotBackedUp>()("NotBackedUp"
 }
 
 /** A node that may give a backup. */
-interface Source {
+export interface Source {
   readonly url: string
   readonly status: Status
 }
@@ -343,7 +357,7 @@ const warnOfDifferences = (status: Status) =>
 const cure = "Try again when synod status shows a leader. If it never does, copy a stopped node (docs/backup.md)"
 
 /** Asks one node after the other, and all of them again while the timeout lasts. */
-const copyFromAny = Effect.fnUntraced(
+export const copyFromAny = Effect.fnUntraced(
   function* (target: string | Pipe, access: ClusterAccess, options: DownloadOptions) {
     const file = typeof target === "string" ? target : undefined
     const clock = yield* Clock.Clock
@@ -376,7 +390,8 @@ const copyFromAny = Effect.fnUntraced(
   },
 )
 
-const report = (file: string, { bytes, header, sha256 }: Summary) => {
+/** Prints what a backup holds. `subject` names it for people. */
+export const report = (file: string, { bytes, header, sha256 }: Summary, subject: string) => {
   const { cluster, end, node, protocol, snapshotEnd, time } = header
   return print(
     {
@@ -393,9 +408,9 @@ const report = (file: string, { bytes, header, sha256 }: Summary) => {
     },
     ({ part }) =>
       part(
-        `${isStandardOutput(file) ? "The output" : file} holds cluster ${cluster.name} as of ${time}: ${
-          counted(end, "slot")
-        } in ${sizeOf(bytes)}, from node ${node}`,
+        `${subject} holds cluster ${cluster.name} as of ${time}: ${counted(end, "slot")} in ${
+          sizeOf(bytes)
+        }, from node ${node}`,
       ),
   )
 }
@@ -404,7 +419,8 @@ const report = (file: string, { bytes, header, sha256 }: Summary) => {
 export const backup = Effect.fnUntraced(function* (file: string, access: ClusterAccess) {
   const target = (yield* openPipe(file)) ?? (yield* targetOf(file))
   const authority = yield* readAuthority(access.authority)
-  yield* report(file, yield* copyFromAny(target, access, { ...access, authority }))
+  const summary = yield* copyFromAny(target, access, { ...access, authority })
+  yield* report(file, summary, isStandardOutput(file) ? "The output" : file)
 }, Effect.scoped)
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -415,19 +431,12 @@ const ofSnapshots: Route = { method: "POST", path: snapshotPath, lack: "takes no
 /** A node is silent while it writes its snapshot. */
 const minSnapshotTimeout = Duration.minutes(5)
 
-const decodeTaken = Schema.decodeEffect(Schema.fromJsonString(Schema.Struct({ snapshotEnd: Schema.Natural })))
+const Stored = Schema.Struct({ snapshotEnd: Schema.Natural })
 
 type Taken = { readonly snapshotEnd: number } | { readonly problem: string }
 
 const takeAt = (url: string, options: DownloadOptions): Effect.Effect<Taken> =>
-  download(url, options, ofSnapshots).pipe(
-    Stream.decodeText(),
-    Stream.mkString,
-    Effect.flatMap((text) => decodeTaken(text)),
-    Effect.catch((error) =>
-      Effect.succeed({ problem: error._tag === "NoBackup" ? error.problem : "its answer is not that of a node" })
-    ),
-  )
+  Effect.catch(answerOf(Stored, url, options, ofSnapshots), ({ problem }) => Effect.succeed({ problem }))
 
 const takenInWords = (taken: Taken): string =>
   "problem" in taken ? `took no snapshot: ${taken.problem}` : `has a snapshot up to slot ${taken.snapshotEnd}`

@@ -64,3 +64,12 @@ export const minClients = 64
 
 /** The most bytes that a node writes to its trace per run. A busy node reaches this in a few minutes. */
 export const maxTraceBytes = 256 * 1024 * 1024
+
+/** The most characters of log that a node keeps for archives that lag, if it has room for so many bytes of data. */
+export const maxBacklogIn = (memoryBytes: number): number => Math.min(256 * 2 ** 20, memoryBytes / 4)
+
+/** A node knows of so many archives. One more replaces the one that has been silent for longest. */
+export const maxArchives = 8
+
+/** A node forgets an archive whose follower has been silent for a day. */
+export const maxArchiveSilenceMs = 86_400_000

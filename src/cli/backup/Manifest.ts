@@ -6,7 +6,7 @@
  * - this manifest. It is replaced after each of their syncs, and only what it lists counts. So a crash leaves no half of
  *   anything, a reader needs no lock, and a file that is missing or cut is noticed.
  *
- * All times are readings of the nodes' wall clocks.
+ * All times are readings of wall clocks.
  *
  * @module
  */
@@ -74,13 +74,16 @@ export const nameOf = (file: Base | Segment): string =>
 /** Whether a base or a segment could have this name. */
 export const isData = (name: string): boolean => /^(log-\d{12,}|base-\d{12,}-\d{8}T\d{9}Z)$/.test(name)
 
+/** Whether only an archive has a file of this name. */
+export const isOwn = (name: string): boolean => name === fileName || isData(name)
+
 /** The names of all bases and segments. */
 export const namesIn = (manifest: Manifest): ReadonlySet<string> =>
   new Set(stretchesOf(manifest).flatMap(({ bases, segments }) => [...bases, ...segments].map(nameOf)))
 
 /** Whether a directory is an archive, or what is left of one. */
 export const isArchive = (directory: string): Effect.Effect<boolean, string> =>
-  Effect.try({ try: () => readdirSync(directory).some((name) => name === fileName || isData(name)), catch: problemOf })
+  Effect.try({ try: () => readdirSync(directory).some(isOwn), catch: problemOf })
 
 const [format, version] = ["synod archive", 1] as const
 

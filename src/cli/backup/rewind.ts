@@ -107,7 +107,7 @@ export const readBase = Effect.fnUntraced(function* <A extends { readonly header
     reader(bytesOf(path)),
     (error) => error instanceof InvalidBackup ? error.problem : problemOf(error),
   )
-  const isSame = found.header.end === base.end && latestMsOf(found.header) === base.timeMs
+  const isSame = found.header.end === base.end && latestMsOf(found.header) <= base.timeMs
   return isSame ? found : yield* Effect.fail("another backup has taken its place")
 })
 

@@ -3,38 +3,73 @@
  *
  * @module
  */
-import { Effect, Option, Schema } from "effect"
+import { Console, Duration, Effect, Option, Schema } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { NodeId } from "../../model/NodeId.ts"
 import { withOutput } from "../pipes.ts"
-import { accessOf, asClient, client } from "./asClient.ts"
-import { exitWith, runCommand } from "./ending.ts"
-import { boolean, json, text, withJson } from "./flags.ts"
+import { accessOf, asClient, type Client, client } from "./asClient.ts"
+import { exitWith, runCommand, usageError } from "./ending.ts"
+import { anyDuration, boolean, json, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
 import { until, untilOf } from "./until.ts"
 
+const path = (name: string, what: string) =>
+  Argument.String(name).pipe(
+    Argument.withDescription(what),
+    Argument.filter((file) => file !== "", () => "the path of a file"),
+    Argument.optional,
+  )
+
+const backUp = Effect.fnUntraced(function* (file: string, at: Client) {
+  if (file === "verify") {
+    yield* Console.error('Writing the file "verify". To check a backup, run: synod backup verify PATH')
+  }
+  const { backup } = yield* Modules.backup
+  yield* withOutput(Option.some(file), backup(file, yield* accessOf(at)))
+})
+
+const followInto = Effect.fnUntraced(function* (directory: string, keep: Option.Option<Duration.Duration>, at: Client) {
+  const { follow } = yield* Modules.follow
+  return yield* follow(directory, keep, yield* accessOf(at))
+})
+
+/** `verify` is no subcommand, since a backup may have that name. */
 export const backupCommand = Command.make(
   "backup",
   {
     ...client,
-    file: Argument.String("file").pipe(
-      Argument.withDescription(
-        "The file to write, or - for standard output. An earlier backup is replaced once the new one is complete",
-      ),
-      Argument.filter((file) => file !== "", () => "the path of a file"),
+    follow: text("follow", "DIRECTORY", "Keep running, and keep a base and every later write in this directory").pipe(
+      Flag.filter((directory) => directory !== "" && !directory.startsWith("-"), () => "the path of a directory"),
+      Flag.optional,
     ),
+    keep: anyDuration("keep", "How far back that directory reaches, such as 30d (default: as before, or else 7d)").pipe(
+      Flag.filter(Duration.isFinite, () => "a finite duration, such as 30d"),
+      Flag.optional,
+    ),
+    file: path(
+      "file",
+      "The file to write, or - for standard output. An earlier backup is replaced once the new one is complete",
+    ),
+    checked: path("path", "After the word verify: the file or directory to check, or - for standard input"),
   },
-  ({ file, ...at }) =>
-    asClient(
-      at,
-      Effect.gen(function* () {
-        const { backup } = yield* Modules.backup
-        yield* withOutput(Option.some(file), backup(file, yield* accessOf(at)))
-      }),
-    ),
+  Effect.fnUntraced(function* ({ checked, file, follow, keep, ...at }) {
+    const usage = usageError("synod backup", "Give one of: FILE, --follow DIRECTORY [--keep DURATION], verify PATH")
+    if (Option.isSome(follow)) {
+      return yield* Option.isSome(file) ? usage : asClient(at, followInto(follow.value, keep, at))
+    }
+    if (Option.isNone(file) || Option.isSome(keep)) return yield* usage
+    if (Option.isNone(checked)) return yield* asClient(at, backUp(file.value, at))
+    if (file.value !== "verify") return yield* usage
+    yield* runCommand(Effect.flatMap(Modules.verify, ({ verify }) => verify(checked.value)))
+  }),
 ).pipe(
   withJson,
-  Command.withDescription("Writes a backup of the running cluster, with every write that it has acknowledged so far"),
+  Command.withDescription("Backs up the running cluster, once or continuously, or verifies a backup"),
+  Command.withExamples([
+    { command: "synod backup FILE", description: "Write all that was acknowledged so far" },
+    { command: "synod backup --follow DIRECTORY --keep 30d", description: "Keep every moment, for restore --until" },
+    { command: "synod backup verify PATH", description: "Say what a backup covers. Exits with 1 at damage or a gap" },
+  ]),
 )
 
 export const snapshotCommand = Command.make("snapshot", client, (at) =>

@@ -11,6 +11,8 @@ import "./packages.ts"
 
 export const preflight = lazy<typeof import("../preflight.ts")>(() => import("../preflight.ts" satisfies string))
 export const backup = lazy<typeof import("../backup.ts")>(() => import("../backup.ts" satisfies string))
+export const follow = lazy<typeof import("../backup/follow.ts")>(() => import("../backup/follow.ts" satisfies string))
+export const verify = lazy<typeof import("../backup/verify.ts")>(() => import("../backup/verify.ts" satisfies string))
 export const call = lazy<typeof import("../call.ts")>(() => import("../call.ts" satisfies string))
 export const chaos = lazy<typeof import("../chaos.ts")>(() => import("../chaos.ts" satisfies string))
 export const chaosDepot = lazy<typeof import("../chaosDepot.ts")>(() => import("../chaosDepot.ts" satisfies string))

@@ -10,11 +10,10 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Effect, Option, Schema, Stream } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
-import { CheckedJson } from "../../model/Json.ts"
 import * as Text from "../../model/Text.ts"
 import type { Decided } from "../../protocols/log/Engine.ts"
 import { ownerOnly, writeWhole } from "../../storage/sqlite/files.ts"
-import { Header, magic, trailerOf, version } from "./format.ts"
+import { Commands, Header, magic, trailerOf, version } from "./format.ts"
 
 const createSpoolFile = (): number => {
   const path = join(tmpdir(), `synod-${crypto.randomUUID()}`)
@@ -96,7 +95,7 @@ const lines = {
   version: lineOf(Schema.Struct({ version: Schema.Natural })),
   header: lineOf(Header),
   part: lineOf(Schema.String),
-  slot: lineOf(Schema.Array(CheckedJson)),
+  slot: lineOf(Commands),
 }
 
 /** Receives the contents of a backup. They count only once the reader has reached the end. */
@@ -216,6 +215,13 @@ export class Reader {
     return true
   }
 }
+
+/** Reads a whole backup, and keeps nothing of it. */
+export const check = Effect.fnUntraced(function* <E, R>(bytes: Stream.Stream<Uint8Array, E, R>) {
+  const reader = new Reader()
+  yield* Stream.runForEach(bytes, (chunk) => reader.push(chunk))
+  return yield* reader.end
+})
 
 const noRoom = (cause: unknown): Effect.Effect<never, InvalidBackup> =>
   cause instanceof Error && "code" in cause

@@ -4,7 +4,7 @@
  * @module
  */
 import { STATUS_CODES } from "node:http"
-import { DateTime, Effect, Option, Stream } from "effect"
+import { Clock, Effect, Option, Stream } from "effect"
 import { invariant } from "../../internal/invariant.ts"
 import { rest } from "../../internal/time/rest.ts"
 import type { Attachment, RowStores } from "../../model/RowStore.ts"
@@ -12,7 +12,7 @@ import { Slot } from "../../model/Slot.ts"
 import type { Decided } from "../../protocols/log/Engine.ts"
 import type { NodeFailed, NotConfirmed, ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import { Storage } from "../../storage/Storage.ts"
-import { type Captured, encode, type Origin, path, snapshotPath } from "./format.ts"
+import { type Captured, encode, maxCaptureMs, type Origin, path, snapshotPath } from "./format.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Takes hold of everything that a running log has decided.
@@ -62,18 +62,21 @@ export const capture = (log: ReplicatedLogService, hold?: Hold): Effect.Effect<C
 // ---------------------------------------------------------------------------------------------------------------------
 // The routes.
 
-type Handler = (request: Request, guest?: string) => Promise<Response>
+export type Handler = (request: Request, guest?: string) => Promise<Response>
 
-/** How long a node may take to confirm that it is current, and to catch up. */
-const timeout = "4 seconds"
-
-const problem = (status: number, detail: string, headers: Readonly<Record<string, string>>): Response =>
+export const problem = (status: number, detail: string, headers: Readonly<Record<string, string>>): Response =>
   Response.json({ type: "about:blank", title: STATUS_CODES[status], status, detail }, {
     status,
     headers: { "content-type": "application/problem+json", ...headers },
   })
 
-const unavailable = (detail: string) => problem(503, detail, { "retry-after": "1" })
+export const unavailable = (detail: string): Response => problem(503, detail, { "retry-after": "1" })
+
+/** The answer where nodes may lie. */
+export const notTrusted = (): Response => {
+  const why = "a backup would trust the node that makes it, and the nodes of this cluster may lie"
+  return problem(403, `${why}: stop all nodes, and copy their directories (docs/byzantine.md)`, {})
+}
 
 const headers = { "content-type": "application/octet-stream", "cache-control": "no-store" }
 
@@ -89,9 +92,11 @@ const holdUntil = (signal: AbortSignal, rows: RowStores): Hold => ({ name }) => 
 
 const respond = Effect.fnUntraced(
   function* (log: ReplicatedLogService, origin: Effect.Effect<Omit<Origin, "time">>, hold: Hold | undefined) {
-    const time = DateTime.formatIso(yield* DateTime.now)
-    const decided = yield* Effect.timeout(capture(log, hold), timeout)
-    const body = Stream.fromIteratorSucceed(encode({ ...yield* origin, time }, decided), 1).pipe(Stream.tap(() => rest))
+    const startMs = Math.floor(yield* Clock.currentTimeMillis)
+    const decided = yield* Effect.timeout(capture(log, hold), maxCaptureMs)
+    const captureMs = Math.max(0, Math.ceil(yield* Clock.currentTimeMillis) - startMs)
+    const chunks = encode({ ...yield* origin, time: new Date(startMs).toISOString(), captureMs }, decided)
+    const body = Stream.fromIteratorSucceed(chunks, 1).pipe(Stream.tap(() => rest))
     return new Response(yield* Stream.toReadableStreamEffect(body), { headers })
   },
   Effect.catch((error) =>
@@ -132,10 +137,7 @@ export const route: (
       return problem(405, `ask for a snapshot with POST ${snapshotPath}`, { allow: "POST" })
     }
     if (pathname !== path) return await others(request, guest)
-    if (log.byzantine !== undefined) {
-      const why = "a backup would trust the node that makes it, and the nodes of this cluster may lie"
-      return problem(403, `${why}: stop all nodes, and copy their directories (docs/byzantine.md)`, {})
-    }
+    if (log.byzantine !== undefined) return notTrusted()
     if (method !== "GET") return problem(405, `ask for a backup with GET ${path}`, { allow: "GET" })
     if (!sending.aborted) return unavailable("this node is sending another backup")
     sending = signal

@@ -87,7 +87,7 @@ export const isDatabaseLocked = ({ database, writeAheadLog }: Files): boolean =>
  * Locks a directory, and writes the id of this process beside the lock. Returns the lock, to be closed to unlock the
  * directory, or the process that uses the directory.
  */
-const tryLock = (files: Files): DatabaseSync | { readonly heldBy: string } => {
+export const tryLock = (files: Files): DatabaseSync | { readonly heldBy: string } => {
   const { lock, user } = files
   // SQLite would let everybody read it. Only a missing file is opened: closing one unlocks it for this whole process
   // (fcntl(2)).

@@ -1,0 +1,192 @@
+/**
+ * Writes an archive. Each change syncs its data first and then replaces the manifest, in one synchronous step.
+ *
+ * @module
+ */
+import { fsyncSync, ftruncateSync, readdirSync, renameSync } from "node:fs"
+import { join } from "node:path"
+import { Effect, type Scope } from "effect"
+import * as Durable from "../../internal/durable.ts"
+import { NotWritten, writing } from "../../internal/files.ts"
+import type { Identity } from "../../model/Identity.ts"
+import { checksumOf } from "../../serve/backup/pages.ts"
+import { tryLock } from "../../storage/sqlite/Directory.ts"
+import { filesOf, remove, sizeOf, withFile, writeWhole } from "../../storage/sqlite/files.ts"
+import * as Manifest from "./Manifest.ts"
+import * as Segment from "./Segment.ts"
+
+const dayMs = 86_400_000
+
+/** A segment is read as a whole. */
+const segmentBytes = 64 * 2 ** 20
+
+/** A new base is due when the log after the last one is as large as that, within these bounds. A restore holds that log in memory. */
+const [minLogBytes, maxLogBytes] = [64 * 2 ** 20, 256 * 2 ** 20]
+
+const isUnfinished = (name: string): boolean => /^synod-\w+\.partial$/.test(name)
+
+const mayBeInEmpty = (name: string): boolean => isUnfinished(name) || /^(\.|(lock|lock\.db|lost\+found)$)/.test(name)
+
+/** Makes the directory, and keeps other followers out of it until the scope closes. */
+const lock = Effect.fnUntraced(function* (directory: string) {
+  const names = yield* writing(directory, () => {
+    Durable.makeDirectory(directory)
+    return readdirSync(directory)
+  })
+  if (!names.some(Manifest.isOwn) && !names.every(mayBeInEmpty)) {
+    return yield* new NotWritten({
+      file: directory,
+      problem: "it holds other files",
+      cure: "choose an empty directory",
+    })
+  }
+  const held = yield* Effect.acquireRelease(
+    writing(directory, () => tryLock(filesOf(directory))),
+    (held) => Effect.sync(() => "heldBy" in held || held.close()),
+  )
+  if (!("heldBy" in held)) return
+  const problem = `process ${held.heldBy} already follows into it`
+  return yield* new NotWritten({ file: directory, problem, cure: "end that process, or choose another directory" })
+})
+
+/** An archive that this process writes. */
+export class Archive {
+  readonly directory: string
+  #manifest: Manifest.Manifest
+
+  private constructor(directory: string, manifest: Manifest.Manifest) {
+    this.directory = directory
+    this.#manifest = manifest
+  }
+
+  /** Opens an archive, or begins one of this cluster. Without `keepMs`, it keeps as much as before, or else a week. */
+  static readonly open: (
+    directory: string,
+    cluster: Identity,
+    keepMs?: number,
+  ) => Effect.Effect<Archive, NotWritten, Scope.Scope> = Effect.fnUntraced(function* (directory, cluster, keepMs) {
+    yield* lock(directory)
+    const id = crypto.randomUUID().slice(0, 8)
+    const empty: Manifest.Manifest = { id, cluster, keepMs: 7 * dayMs, past: [], current: Manifest.emptyAt(0) }
+    const manifest = yield* Manifest.isArchive(directory).pipe(
+      Effect.flatMap((exists) => exists ? Manifest.read(directory) : Effect.succeed(empty)),
+      Effect.mapError((problem) =>
+        new NotWritten({ file: directory, problem, cure: "to go on, choose a new directory" })
+      ),
+    )
+    const listed = Manifest.namesIn(manifest)
+    const isLeftOver = (name: string) => isUnfinished(name) || (Manifest.isData(name) && !listed.has(name))
+    yield* writing(
+      directory,
+      () => readdirSync(directory).filter(isLeftOver).forEach((name) => remove(join(directory, name))),
+    )
+    return new Archive(directory, { ...manifest, keepMs: keepMs ?? manifest.keepMs })
+  })
+
+  get manifest(): Manifest.Manifest {
+    return this.#manifest
+  }
+
+  /** Where the next base goes before `addBase`. */
+  get incoming(): string {
+    return join(this.directory, "synod-base.partial")
+  }
+
+  /** A file that the latest moment needs, and that is missing or cut. */
+  get lost(): Effect.Effect<string | undefined, NotWritten> {
+    return writing(this.directory, () => {
+      const file = [...this.manifest.current.bases.slice(-1), ...this.sinceBase].find((file) => !this.isWhole(file))
+      return file && Manifest.nameOf(file)
+    })
+  }
+
+  get isBaseDue(): boolean {
+    const { current: { bases, end, untilMs }, keepMs } = this.manifest
+    const base = bases.at(-1)
+    if (base === undefined) return true
+    const logBytes = this.sinceBase.filter(({ first }) => first >= base.end).reduce((sum, { bytes }) => sum + bytes, 0)
+    const isOld = end > base.end && untilMs - base.timeMs >= Math.min(dayMs, keepMs)
+    return isOld || logBytes >= Math.min(Math.max(base.bytes, minLogBytes), maxLogBytes)
+  }
+
+  /** Begins a new stretch at this slot. One without a base is of no use, and is dropped. */
+  beginAt(slot: number): Effect.Effect<void, NotWritten> {
+    return this.change(({ current, past }) => ({
+      past: current.bases.length === 0 ? past : [...past, current],
+      current: Manifest.emptyAt(slot),
+    }))
+  }
+
+  /** Adds the next slots. With them, the archive has all that was acknowledged before `untilMs`. */
+  append(
+    { cluster, sentMs, slots }: Pick<Segment.Piece, "sentMs" | "slots"> & { readonly cluster: Identity },
+    untilMs: number,
+  ): Effect.Effect<void, NotWritten> {
+    return this.change(({ current }) => {
+      const last = slots.at(-1)
+      const written = last && {
+        segments: this.write({ first: current.end, afterMs: current.untilMs, sentMs, slots }),
+        end: current.end + slots.length,
+        last: checksumOf(last),
+      }
+      return { cluster, current: { ...current, ...written, untilMs: Math.max(current.untilMs, untilMs) } }
+    })
+  }
+
+  /** Lists the backup at `incoming`. It must have begun after the current stretch. */
+  addBase(copied: Omit<Manifest.Base, "listedAt">): Effect.Effect<void, NotWritten> {
+    return this.change(({ current }) => {
+      const base = { ...copied, listedAt: current.end }
+      renameSync(this.incoming, this.pathOf(base))
+      return { current: { ...current, bases: [...current.bases, base] } }
+    })
+  }
+
+  private get sinceBase(): ReadonlyArray<Manifest.Segment> {
+    const { bases, segments } = this.manifest.current
+    return bases.slice(-1).flatMap((base) => segments.filter(({ end }) => end > base.end))
+  }
+
+  private pathOf(file: Manifest.Base | Manifest.Segment): string {
+    return join(this.directory, Manifest.nameOf(file))
+  }
+
+  private isWhole(file: Manifest.Base | Manifest.Segment): boolean {
+    const bytes = sizeOf(this.pathOf(file))
+    return bytes !== undefined && bytes >= file.bytes
+  }
+
+  /** Returns the segments with this piece. A new one begins after each base, so that the old ones can be removed. */
+  private write(piece: Segment.Piece): ReadonlyArray<Manifest.Segment> {
+    const { current: { bases, segments }, id } = this.manifest
+    const [{ afterMs, first, slots }, last] = [piece, segments.at(-1)]
+    const goesOn = last !== undefined && last.bytes < segmentBytes && this.isWhole(last) &&
+      !bases.some(({ end }) => last.first < end && end <= first)
+    const segment = goesOn ? last : { first, end: first, afterMs, bytes: 0 }
+    const line = Segment.encode(id, piece)
+    withFile(this.pathOf(segment), goesOn ? "r+" : "w", (file) => {
+      ftruncateSync(file, segment.bytes)
+      writeWhole(file, line, segment.bytes)
+      fsyncSync(file)
+    })
+    const longer = { ...segment, end: first + slots.length, bytes: segment.bytes + line.length }
+    return goesOn ? segments.with(-1, longer) : [...segments, longer]
+  }
+
+  private change(make: (old: Manifest.Manifest) => Partial<Manifest.Manifest>): Effect.Effect<void, NotWritten> {
+    return Effect.clockWith((clock) =>
+      writing(this.directory, (directory) => {
+        const changed = { ...this.manifest, ...make(this.manifest) }
+        const names = Manifest.namesIn(this.manifest).union(Manifest.namesIn(changed))
+        const next = Manifest.pruned(changed, clock.currentTimeMillisUnsafe())
+        const temporary = join(directory, "synod-manifest.partial")
+        // This also syncs the names of new files.
+        Durable.write(temporary, Manifest.encode(next))
+        renameSync(temporary, join(directory, Manifest.fileName))
+        Durable.sync(directory)
+        this.#manifest = next
+        for (const name of names.difference(Manifest.namesIn(next))) remove(join(directory, name))
+      })
+    )
+  }
+}

@@ -1,0 +1,49 @@
+/**
+ * `synod backup --follow`: connects a follower to its directory, and to the nodes by HTTP.
+ *
+ * @module
+ */
+import { Duration, Effect, type FileSystem, Option, type Path, type Stdio } from "effect"
+import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import { logPath, Noted, Page } from "../../serve/backup/pages.ts"
+import { answerOf, copyFromAny, type DownloadOptions, type Source, sourcesOf } from "../backup.ts"
+import { type ClusterAccess, readAuthority } from "../cluster.ts"
+import { Archive } from "./Archive.ts"
+import * as Follower from "./Follower.ts"
+
+/** A node answers within about a second, even without a quorum. */
+const maxSilence = Duration.seconds(3)
+
+const route = { path: logPath, lack: "cannot be followed" }
+
+const nodeOf = ({ status: { cluster, decided, node }, url }: Source, options: DownloadOptions): Follower.Node => ({
+  name: node,
+  cluster,
+  decided,
+  page: (query) => answerOf(Page, url, options, { ...route, method: "GET", query }),
+  note: (query) => answerOf(Noted, url, options, { ...route, method: "POST", query }),
+})
+
+/** Follows the cluster until it is interrupted. */
+export const follow = Effect.fnUntraced(
+  function* (directory: string, keep: Option.Option<Duration.Duration>, access: ClusterAccess) {
+    const options = { ...access, authority: yield* readAuthority(access.authority) }
+    let sources = yield* sourcesOf(access)
+    const identity = sources.find(({ status }) => status.cluster !== undefined)?.status.cluster
+    if (identity === undefined) {
+      return yield* new Follower.NotFollowed({
+        problem: "no member names its cluster: check --nodes, or upgrade the nodes",
+      })
+    }
+    const archive = yield* Archive.open(directory, identity, Option.getOrUndefined(Option.map(keep, Duration.toMillis)))
+    // While no node gives its status, the follower keeps asking the last ones, and reports what they say.
+    const refresh = Effect.map(sourcesOf(access), (found) => sources = found.length > 0 ? found : sources)
+    yield* refresh.pipe(Effect.ignore, Effect.delay("1 second"), Effect.forever, Effect.forkScoped)
+    const context = yield* Effect.context<FileSystem.FileSystem | Path.Path | ReplicatedClient | Stdio.Stdio>()
+    return yield* Follower.follow(archive, {
+      nodes: () => sources.map((source) => nodeOf(source, { ...options, timeout: maxSilence })),
+      backUp: (file) => Effect.provideContext(copyFromAny(file, access, options), context),
+    })
+  },
+  Effect.scoped,
+)
