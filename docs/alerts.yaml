@@ -243,3 +243,20 @@ groups:
         annotations:
           summary: The probe of a circuit breaker lost its lease.
           description: A process died or stalled, so its work may run twice. If it was alive, raise its lease.
+  - name: synod-backups
+    rules:
+      - alert: SynodBackupLags
+        expr: |
+          min by (job, archive) (synod_backup_lag_seconds) > 60
+          or (count by (job) (last_over_time(synod_backup_lag_seconds[7d])) unless on (job) synod_backup_lag_seconds)
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: A continuous backup of {{ $labels.job }} is behind, or has stopped.
+          description: Read the output of synod backup --follow, or start it again before it misses writes.
+      - alert: SynodBackupGap
+        expr: max by (job, archive) (synod_backup_gaps - min_over_time(synod_backup_gaps[1h])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: A continuous backup of {{ $labels.job }} has a new gap.
+          description: Run synod backup verify to see which times cannot be restored.

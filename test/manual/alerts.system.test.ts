@@ -37,6 +37,12 @@ it.each([
   [[], [at("a", "synod_network_refused_total", "0x6 4 9 9 9", 'why="WrongMembers"')]],
   [["MembersRefused"], [at("a", "synod_network_refused_total", "0+9x10", 'why="WrongMembers"')]],
   [["PeersRefused"], [at("a", "synod_network_refused_total", "0x8 1 1", 'why="WrongProof"')]],
+  // The follower does not reach node b.
+  [[], [at("a", "synod_backup_lag_seconds", "1x10"), at("b", "synod_backup_lag_seconds", "0+60x10")]],
+  [["BackupLags"], [at("a", "synod_backup_lag_seconds", "0+60x10")]],
+  // The follower is dead, and the node has restarted.
+  [["BackupLags"], [at("a", "synod_backup_lag_seconds", "1 1 stale")]],
+  [["BackupGap"], [at("a", "synod_backup_gaps", "0x8 1 1")]],
   [["NodeBehind"], [ahead, at("b", "synod_log_decided", "7x10")]],
   [["NodeCutOff"], [at("a", "synod_leader_known", "0x10"), at("b", "synod_leader_known", "1x10")]],
   [["NoLeader"], [at("a", "synod_leader_known", "0x10")]],
