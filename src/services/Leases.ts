@@ -37,7 +37,7 @@ export const schema = <A>(holds: Schema.Codec<A, unknown>): Schema.Codec<Leases<
     expiresAtMs: Schema.Natural,
     holds,
   })
-  return Table.schema(lease, { key: ({ id }) => id, due: ({ expiresAtMs }) => expiresAtMs })
+  return Table.schema(lease, { key: ({ id }) => id, due: ({ expiresAtMs }) => expiresAtMs, protected: true })
 }
 
 /** Adds a lease that starts now. */

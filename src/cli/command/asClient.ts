@@ -50,7 +50,7 @@ export const client = {
   operatorToken: Flag.Redacted("operator-token").pipe(
     Flag.withMetavar("TOKEN"),
     Flag.withDescription(
-      "The nodes' operatorToken, to back up, end transactions, or change members and protocol. It replaces --token [env: SYNOD_OPERATOR_TOKEN]",
+      "The nodes' operatorToken, to back up, reach rows, end transactions, or change members and protocol. It replaces --token [env: SYNOD_OPERATOR_TOKEN]",
     ),
     Flag.optional,
   ),

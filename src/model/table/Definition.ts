@@ -55,6 +55,7 @@ export interface Options {
   readonly due?: KeyOf<unknown>
   readonly dueDate?: KeyOf<unknown>
   readonly weight?: (row: unknown) => number
+  readonly protected?: boolean
 }
 
 /** The options that say when a row is due. Each makes an index of its name. */
@@ -105,6 +106,8 @@ export class Definition {
   readonly weightOf: (row: unknown) => number
   /** The header of a table whose rows all come from `rowOf`. */
   readonly header: Header
+  /** Whether an operator may only read it. */
+  readonly isProtected: boolean
 
   constructor(row: SchemaAST.AST, options: Options) {
     const { indexes = {}, key, unique = {}, weight = () => 1 } = options
@@ -122,6 +125,7 @@ export class Definition {
     const twice = Object.keys(unique).find((name) => Object.hasOwn(indexes, name))
     if (twice !== undefined) throw new TypeError(`"${twice}" is both in "indexes" and in "unique"; remove one of them`)
     this.row = row
+    this.isProtected = options.protected === true
     this.keyOf = (row) => checked(key(row), "the key of a row")
     this.indexes = [...named, ...dueIndexes.flatMap((name) => options[name] ? [dueIndexOf(name, options[name])] : [])]
     this.dueIndexes = dueIndexes.filter((name) => options[name] !== undefined)

@@ -32,6 +32,11 @@ export interface Options<Row, K, Plain, Unique, Due, DueDate = never> {
   readonly dueDate?: (row: Row) => DueDate
   /** A whole number for each row, such as its size. `Table.weight` returns their sum. Default: 1. */
   readonly weight?: (row: Row) => number
+  /**
+   * Whether only the service's handlers may change rows. `synod rows`, `synod import` and the console can then only read
+   * them. Set it if the rows must agree with other state, or if watches must see every change. Default: false.
+   */
+  readonly protected?: boolean
 }
 
 /** The types of the keys that these functions return. */
@@ -81,6 +86,7 @@ const forms: Forms<AnyOptions> = {
   due: "function",
   dueDate: "function",
   weight: "function",
+  protected: "boolean",
 }
 
 /**

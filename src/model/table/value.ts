@@ -211,15 +211,16 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
 
   /** The keys of a range. Its rows need not match the Schema. */
   keysWithin(range: AnyRange): Iterable<Key> {
-    return Iterable.map(this.#scan(range), ([[, key]]) => key)
+    return Iterable.map(this.scan(range), ([[, key]]) => key)
   }
 
   /** The rows of a range with their positions. Each is read when the iteration reaches it. */
   within(range: AnyRange): Iterable<Placed> {
-    return Iterable.map(this.#scan(range), ([position, row]) => [position, this.read(position[1], row)])
+    return Iterable.map(this.scan(range), ([position, row]) => [position, this.read(position[1], row)])
   }
 
-  #scan(range: AnyRange): Iterable<readonly [Cursor, Row | undefined]> {
+  /** The same, with the rows as they are stored. */
+  scan(range: AnyRange): Iterable<readonly [Cursor, Row | undefined]> {
     const span = this.#checked(spanOf(range))
     const rows = () => span.index === undefined ? this.#byKey(span) : this.#byIndex(span)
     const observer = this.#observer

@@ -12,6 +12,7 @@ import { IdempotencyCache } from "./IdempotencyCache.ts"
 import { InnerCalls } from "./InnerCalls.ts"
 import { type Limits, standard } from "./limits.ts"
 import type { Obstacle } from "./Obstacle.ts"
+import { procedureOfOperator } from "./operator/procedures.ts"
 import type { Compiled, Procedure } from "./Procedure.ts"
 import { ServiceInstance, type ServiceResult, type Surroundings } from "./ServiceInstance.ts"
 import { Sessions } from "./Sessions.ts"
@@ -80,7 +81,7 @@ export abstract class MachineState implements Timestamp {
     const found = this.services.get(service)
     if (found === undefined) return `there is no service "${service}"; there are ${list(this.services.keys())}`
     const own = found.service.procedures
-    const named = own.get(procedure)
+    const named = own.get(procedure) ?? procedureOfOperator(found, procedure)
     if (named === undefined) return `service "${service}" has no procedure "${procedure}"; it has ${list(own.keys())}`
     return { service: found, procedure: named }
   }

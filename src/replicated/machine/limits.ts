@@ -143,3 +143,12 @@ export const maxIdempotencyKeyLength = 255
  * whole row.
  */
 export const maxInnerRows = 1024
+
+/** The estimated length at which an operator's page of rows ends. */
+export const pageLength = 262_144
+
+/** The most entries that an operator is shown of the collections within one row, or within a state. */
+export const maxShownEntries = 16_384
+
+/** The estimated length at which those end too. */
+export const maxShownLength = 4_194_304

@@ -19,12 +19,14 @@ import type { Compiled, Procedure } from "../machine/Procedure.ts"
 import type { Connection } from "../wire/Connection.ts"
 import { maxDepth, maxHeadersLength } from "../wire/limits.ts"
 import * as messages from "../wire/messages.ts"
+import { isOfOperator } from "../wire/rows.ts"
 import * as Transactions from "../wire/transactions.ts"
 import { isLive } from "../wire/watches.ts"
 import { ClientConnection, type ClientParts, type FromMiddleware } from "./ClientConnection.ts"
 import type { Core } from "./core.ts"
 import type { Guard, Guards } from "./Guards.ts"
 import { maxWatches, middlewareTimeoutMs } from "./limits.ts"
+import { OperatorConnection } from "./OperatorConnection.ts"
 import { checkPayload } from "./payloads.ts"
 
 /** What the gates of a replica use. */
@@ -53,6 +55,7 @@ export class Gate implements Connection {
   private readonly direct: ClientConnection
   private readonly middlewareCalls = new Map<number, MiddlewareCall>()
   private client: Rpc.ServerClient | undefined
+  private operator: OperatorConnection | undefined
   private readonly with: Dependencies
   private readonly respond: (response: messages.Response) => void
   private readonly onParked: (id: number) => void
@@ -85,6 +88,10 @@ export class Gate implements Connection {
       const problem = `service "${request.service}" has no procedure "${request.procedure}"; check its name`
       return this.respond(messages.Invalid({ id: request.id, problem }))
     }
+    if (guard === undefined && request._tag !== "Watch" && isOfOperator(request)) {
+      this.operator ??= new OperatorConnection(this.with.parts, this.respond, this.onParked, this.direct.address)
+      return this.operator.request(request)
+    }
     if (guard === undefined) return this.direct.request(request)
     const refusal = this.refusalOf(request)
     if (refusal === undefined) this.runMiddleware(request, guard)
@@ -93,6 +100,7 @@ export class Gate implements Connection {
 
   close(): void {
     this.direct.close()
+    this.operator?.close()
     for (const call of this.middlewareCalls.values()) call.end()
   }
 

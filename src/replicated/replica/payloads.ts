@@ -15,6 +15,7 @@ import { type Fullness, unavailable } from "../machine/Service.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 import { maxDepth } from "../wire/limits.ts"
 import * as messages from "../wire/messages.ts"
+import { isOfOperator, noOperator } from "../wire/rows.ts"
 import { lackOf } from "../wire/wording.ts"
 import type { Enlisted } from "./transactions/TransactionRequests.ts"
 
@@ -45,7 +46,9 @@ export const checkPayload = (
   const { payload, procedure, service } = request
   const isQuery = request._tag === "Query"
   const located = machine.find(service, procedure)
-  if (typeof located === "string") return { problem: located }
+  if (typeof located === "string") {
+    return { problem: machine.commands !== undefined && isOfOperator(request) ? noOperator : located }
+  }
   const { isReadOnly, payload: codec } = located.procedure
   if (isReadOnly !== isQuery && (isQuery || request.transaction === undefined)) {
     return {

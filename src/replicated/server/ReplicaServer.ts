@@ -23,6 +23,7 @@ import { decodeRequests, Outbox, payloadLength } from "../wire/frames.ts"
 import * as Members from "../wire/members.ts"
 import { Answered, type Call, Invalid, type Query, type Request, type Response, Unavailable } from "../wire/messages.ts"
 import { riskOf } from "../wire/token.ts"
+import { isOfOperator } from "../wire/rows.ts"
 import * as Transactions from "../wire/transactions.ts"
 import { isLast, isLive } from "../wire/watches.ts"
 import type { GuestConnection } from "./Guests.ts"
@@ -296,20 +297,22 @@ class ClientSocket {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Keeps the clients of a replica from changing members and protocol, and from ending transactions by hand, unless they are
-// the operator.
+// Keeps the clients of a replica from changing members and protocol, from ending transactions by hand, and from the rows of
+// services, unless they are the operator.
 
 const listMembers: Members.Procedure = "List"
 const endTransaction: Transactions.Procedure = "End"
 
-const isReserved = (request: Request): request is Query =>
-  request._tag === "Query" &&
-  ((request.service === Members.service && request.procedure !== listMembers) ||
-    (request.service === Transactions.service && request.procedure === endTransaction))
+const isReserved = (request: Request): request is Call | Query => {
+  if (request._tag !== "Query") return request._tag === "Call" && isOfOperator(request)
+  const { procedure, service } = request
+  return isOfOperator(request) || (service === Members.service && procedure !== listMembers) ||
+    (service === Transactions.service && procedure === endTransaction)
+}
 
 /** The client gets `ChangeRefused` or `Rejected`, and retries neither. */
-const refusalOf = ({ id, service }: Query, problem: string): Response => {
-  if (service === Transactions.service) return Invalid({ id, problem })
+const refusalOf = ({ id, service }: Call | Query, problem: string): Response => {
+  if (service !== Members.service) return Invalid({ id, problem })
   const error = Members.refusal.encode(new ChangeRefused({ problem }))
   return Answered({ id, exit: { _tag: "Failure", error }, ageMs: 0 })
 }

@@ -191,7 +191,7 @@ const notOperator: Verdict = {
   why: "Token",
   status: 403,
   problem:
-    'only the operator may back up, end transactions, or change members and protocol: show the token of the setting "operatorToken" ' +
+    'only the operator may back up, reach rows, end transactions, or change members and protocol: show the token of the setting "operatorToken" ' +
     "(synod: SYNOD_OPERATOR_TOKEN or --operator-token)",
 }
 

@@ -147,3 +147,60 @@ export class RowsRefused extends Schema.TaggedError<RowsRefused>()("RowsRefused"
     return this.problem
   }
 }
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Between a client and a replica, these are procedures that every service has besides its own.
+
+/** Their names begin with this. */
+const prefix = "~rows."
+
+/** Whether a request names one of them. */
+export const isOfOperator = ({ procedure }: { readonly procedure: string }): boolean => procedure.startsWith(prefix)
+
+/** Stands for the service in the one query that belongs to none. */
+export const directoryService = "~rows"
+
+/** Its answer: the leader's services, and the names of their tables. */
+export const Directory = Schema.Array(
+  Schema.Struct({ name: Schema.String, tables: Schema.Array(Schema.String), problem: text }),
+)
+export type Directory = typeof Directory.Type
+
+/** One of the procedures. */
+export interface Procedure<Payload, Success> {
+  readonly name: string
+  readonly isReadOnly: boolean
+  readonly payload: Schema.Codec<Payload, unknown>
+  readonly success: Schema.Codec<Success, unknown>
+}
+
+const make = (isReadOnly: boolean) =>
+<Payload, Success>(
+  name: string,
+  payload: Schema.Codec<Payload, unknown>,
+  success: Schema.Codec<Success, unknown>,
+): Procedure<Payload, Success> => ({ name: prefix + name, isReadOnly, payload, success })
+
+const [query, call] = [make(true), make(false)]
+
+const ofTable = <Fields extends Schema.Struct.Fields>(fields: Fields) =>
+  Schema.Struct({ ...fields, table: Schema.String })
+
+/** All of them. */
+export const procedures = {
+  directory: query("Directory", Schema.Null, Directory),
+  tables: query("Tables", Schema.Null, Schema.Array(TableInfo)),
+  state: query("State", Schema.Null, Rest),
+  describe: query("Describe", ofTable({}), Description),
+  list: query("List", ofTable(Selection.fields), Page),
+  get: query("Get", ofTable({ key: Schema.String }), Found),
+  check: query("Check", ofTable(Batch.fields), Checked),
+  put: call("Put", ofTable(Put.fields), Changed),
+  delete: call("Delete", ofTable(Delete.fields), Changed),
+  write: call("Write", ofTable(Batch.fields), Written),
+}
+
+/** The refusal of replicas that distrust each other. */
+export const noOperator =
+  "the nodes of this cluster may lie, as under PBFT, so it has no operator whom they could trust " +
+  "to bypass the services: read and change rows through a service's own procedures (docs/byzantine.md)"

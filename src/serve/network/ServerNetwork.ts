@@ -149,7 +149,7 @@ const optionsOf = Effect.fnUntraced(function* (settings: Settings) {
     ...Option.isSome(operatorToken) ? { operatorToken: operatorToken.value } : {},
     ...Option.isSome(trustedProxies) ? { trustedProxies: trustedProxies.value.split(",") } : {},
     nodePaths: [backupPath, snapshotPath, "/health", "/ready", "/metrics"],
-    operatorPaths: [backupPath, snapshotPath, "/v1/members/"],
+    operatorPaths: [backupPath, snapshotPath, "/v1/members/", "/v1/tables"],
     ...tls === undefined ? {} : { tls: { ...tls, optional: settings.tls === "optional" } },
   }
   yield* Server.check(options)

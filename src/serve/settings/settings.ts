@@ -297,7 +297,7 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
   token: optional("any client is served", "The token that clients must show", "TOKEN", Config.Redacted("token")),
   operatorToken: optional(
     "every client may do that",
-    "The only token that may back up, end transactions, and change members and protocol. It also allows all that token does",
+    "The only token that may back up, reach rows, end transactions, and change members and protocol. It also allows all that token does",
     "TOKEN",
     Config.Redacted("operatorToken"),
   ),

@@ -38,6 +38,7 @@ export const lengthOf = (name: string, { claim, owner }: Claim): number =>
 const Lines = Table.schema(Line, {
   key: ({ name }) => name,
   weight: ({ claims, name }) => claims.reduce((sum, claim) => sum + lengthOf(name, claim), 0),
+  protected: true,
 })
 const Granted = Leases.schema(Claimed)
 

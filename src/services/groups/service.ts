@@ -96,11 +96,16 @@ type Process = typeof Process.Type
 const Member = Schema.Struct({ group: Schema.String, address: Schema.String, seat: Schema.Natural, peer: Peer })
 type Member = typeof Member.Type
 
-const Processes = Table.schema(Process, { key: ({ lease }) => lease, due: ({ expiresAtMs }) => expiresAtMs })
+const Processes = Table.schema(Process, {
+  key: ({ lease }) => lease,
+  due: ({ expiresAtMs }) => expiresAtMs,
+  protected: true,
+})
 
 const Members = Table.schema(Member, {
   key: ({ group, peer }) => [group, peer.id],
   indexes: { seat: ({ address, seat }) => [address, seat] },
+  protected: true,
 })
 
 const State = Schema.Struct({

@@ -13,6 +13,7 @@ import * as HttpApiSchema from "effect/http-api/HttpApiSchema"
 import * as OpenApi from "effect/http-api/OpenApi"
 import { HttpServerRequest, ParsedSearchParams } from "effect/http/HttpServerRequest"
 import * as Reconfiguration from "../../model/Reconfiguration.ts"
+import * as Rows from "../../replicated/wire/rows.ts"
 import { Standing } from "../claims/Claims.ts"
 import { Master, Observed } from "../election/Election.ts"
 import { Change, Entry, Keys, Put, Range, RangeOf } from "../keyvalue/model.ts"
@@ -31,6 +32,7 @@ import {
   ofCalls,
   ofChanges,
   ofCluster,
+  ofRows,
   ofWrites,
 } from "./problems.ts"
 import { ClusterStatus } from "./status.ts"
@@ -237,6 +239,64 @@ const MembersGroup = HttpApiGroup.make("members").add(
 ).annotateMerge(OpenApi.annotations({ title: "Members" }))
 
 // ---------------------------------------------------------------------------------------------------------------------
+// The operator's endpoints for the rows of any service.
+
+const params = { table: Schema.String }
+const reading = { params, error: [...ofRows, ...ofCluster] }
+const changing = { params, error: [...ofRows, ...ofCalls] }
+
+const TablesGroup = HttpApiGroup.make("tables").add(
+  HttpApiEndpoint.get("all", Rows.root, { success: Rows.Tables, error: reading.error })
+    .annotateMerge(
+      described("List the tables", "Returns the tables of all services, with their rows, bytes and indexes."),
+    ),
+  HttpApiEndpoint.get("describe", `${Rows.root}/:table`, { ...reading, success: Rows.Description })
+    .annotateMerge(described("Describe a table", "Returns a table with the JSON Schema of its rows.")),
+  HttpApiEndpoint.get("state", `${Rows.root}/:service/state`, {
+    ...reading,
+    params: { service: Schema.String },
+    success: Rows.Rest,
+  }).annotateMerge(described("Read a state", "Returns the state of a service outside its tables.")),
+  HttpApiEndpoint.get("list", `${Rows.root}/:table/rows`, {
+    ...reading,
+    query: Rows.Selection.fields,
+    success: Rows.Page,
+  }).annotateMerge(described(
+    "List rows",
+    "Returns a page of rows, by their keys or by an index. Write a key as `ada`, `42` or `ada,42`, or as its JSON. " +
+      "For the next page, pass `next` as `after`.",
+  )),
+  HttpApiEndpoint.get("get", `${Rows.root}/:table/row`, {
+    ...reading,
+    query: { key: Schema.String },
+    success: Rows.Found,
+  }).annotateMerge(described("Read a row", "Returns the row of a key, and its version.")),
+  HttpApiEndpoint.put("put", `${Rows.root}/:table/row`, { ...changing, payload: Rows.Put, success: Rows.Changed })
+    .annotateMerge(described(
+      "Write a row",
+      "Inserts or replaces a row. With `ifVersion`, the row must still have that version, or be absent if it is `null`.",
+    )),
+  HttpApiEndpoint.delete("delete", `${Rows.root}/:table/row`, {
+    ...changing,
+    query: Rows.Delete.fields,
+    success: Rows.Changed,
+  }).annotateMerge(described("Delete a row", "Deletes a row. With `ifVersion`, it must still have that version.")),
+  HttpApiEndpoint.post("write", `${Rows.root}/:table/rows`, { ...changing, payload: Rows.Batch, success: Rows.Written })
+    .annotateMerge(described(
+      "Write a batch",
+      "Writes all rows or none. If a key has another row, `insert` refuses the batch, and `skip` leaves that row as it is.",
+    )),
+  HttpApiEndpoint.post("check", `${Rows.root}/:table/check`, { ...reading, payload: Rows.Batch, success: Rows.Checked })
+    .annotateMerge(
+      described("Check a batch", "Compares each row with the Schema and the stored rows, and changes nothing."),
+    ),
+).annotateMerge(OpenApi.annotations({
+  title: "Tables",
+  description:
+    "These endpoints bypass the handlers and the middleware of services. If the nodes have an `operatorToken`, show that one.",
+}))
+
+// ---------------------------------------------------------------------------------------------------------------------
 // The whole API.
 
 /**
@@ -273,6 +333,7 @@ export const api = HttpApi.make("synod")
   .add(LocksGroup)
   .add(ElectionsGroup)
   .add(MembersGroup)
+  .add(TablesGroup)
   .middleware(Exact)
   .middleware(HttpApiMiddleware.ProblemDetails)
   .annotate(HttpApi.QueryParseOptions, { onExcessProperty: "error" })

@@ -10,7 +10,7 @@ import { root } from "./HttpService.ts"
 import * as Idempotency from "./idempotency.ts"
 
 interface Example {
-  /** Values for the path's parameters. The query stays empty. */
+  /** Values for the path's parameters, and for those that a query must have. */
   readonly path?: { readonly [name: string]: string }
   readonly body?: object
 }
@@ -18,6 +18,9 @@ interface Example {
 const value = "hello"
 const timeToLiveMs = 60_000
 const put = { _tag: "Put", key: "example", value }
+const ofTable = { table: "Example.seats", key: "4A" }
+const row = { seat: "4A", guest: "Ada" }
+const batch = { rows: [row], mode: "insert" }
 
 /** Examples by operation. `prepare` creates the data that each one needs. */
 const examples: { readonly [operation: string]: Example } = {
@@ -37,6 +40,14 @@ const examples: { readonly [operation: string]: Example } = {
   "elections.observe": { path: { election: "example" } },
   "elections.campaign": { path: { election: "example" }, body: { candidate: "ada", timeToLiveMs, claim: "example" } },
   "elections.keepAlive": { path: { election: "example", claim: "example" } },
+  "tables.state": { path: { service: "KeyValue" } },
+  "tables.describe": { path: ofTable },
+  "tables.list": { path: ofTable },
+  "tables.get": { path: ofTable },
+  "tables.put": { path: ofTable, body: { row } },
+  "tables.delete": { path: ofTable },
+  "tables.write": { path: ofTable, body: batch },
+  "tables.check": { path: ofTable, body: batch },
   "members.change": { body: { _tag: "Remove", node: "no-such-node" } },
   "elections.resign": { path: { election: "example", claim: "example" } },
 }
@@ -60,7 +71,7 @@ const withExample = (operation: Described): Described => {
   const parameters = Array.isArray(operation["parameters"]) ? operation["parameters"] : []
   return {
     ...operation,
-    parameters: parameters.map((one) => one.in === "path" ? { ...one, examples: only(path[one.name]) } : one),
+    parameters: parameters.map((one) => one.required === true ? { ...one, examples: only(path[one.name]) } : one),
     ...body === undefined ? {} : { requestBody: bodyWith(Object(operation["requestBody"]), body) },
   }
 }

@@ -9,6 +9,7 @@ import * as HttpApiSchema from "effect/http-api/HttpApiSchema"
 import * as ProblemDetails from "effect/http/ProblemDetails"
 import { ChangeRefused } from "../../model/Reconfiguration.ts"
 import * as client from "../../replicated/client/errors.ts"
+import { RowsRefused, statuses } from "../../replicated/wire/rows.ts"
 import { LeaseLost } from "../claims/handlers.ts"
 import { CompareFailed, KeyWrittenTwice, LeaseNotFound } from "../keyvalue/model.ts"
 import { LimitExceeded } from "../LimitExceeded.ts"
@@ -65,6 +66,18 @@ export const compareFailed = problem(CompareFailed, "CompareFailed", 412, "The k
 
 /** The errors of writes. */
 export const ofWrites = [limitExceeded, keyWrittenTwice, leaseNotFound] as const
+
+const rowsRefused = (reason: RowsRefused["reason"]) =>
+  problem(
+    RowsRefused.check(Schema.makeFilter((error) => error.reason === reason)),
+    "RowsRefused",
+    statuses[reason],
+    "The request about rows is refused",
+    `Rows${reason}Problem`,
+  )
+
+/** The errors of an operator's requests about rows. */
+export const ofRows = RowsRefused.fields.reason.literals.map(rowsRefused)
 
 const Refused = client.Rejected.check(Schema.makeFilter(({ reason }) => reason === "Refused"))
 

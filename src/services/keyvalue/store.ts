@@ -48,8 +48,8 @@ export const lengthOf = (entry: { readonly key: string; readonly value: string }
 export const length = ({ entries, leases }: Store): number =>
   Table.weight(Table.unlocked(entries)) + entryOverhead * Table.size(Table.unlocked(leases))
 
-const Entries = Table.schema(Entry, { key: ({ key }) => key, weight: lengthOf })
-const Keys = Table.schema(Schema.String, { key: (key) => key })
+const Entries = Table.schema(Entry, { key: ({ key }) => key, weight: lengthOf, protected: true })
+const Keys = Table.schema(Schema.String, { key: (key) => key, protected: true })
 const Granted = Leases.schema(Keys)
 
 /**

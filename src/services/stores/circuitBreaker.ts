@@ -100,7 +100,8 @@ const Row = Schema.Struct({
   expiresAtMs: Schema.Number,
 })
 
-const Rows = Table.schema(Row, { key: ({ key }) => key, dueDate: ({ expiresAtMs }) => expiresAtMs }).annotate(unchecked)
+const Rows = Table.schema(Row, { key: ({ key }) => key, dueDate: ({ expiresAtMs }) => expiresAtMs, protected: true })
+  .annotate(unchecked)
 
 const rowOf = (
   { idleMs, key }: { readonly key: string; readonly idleMs: number },

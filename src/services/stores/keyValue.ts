@@ -22,7 +22,7 @@ export type Value = typeof Value.Type
 export const digestOf = ({ isBase64, text }: Value): string => IdempotencyCache.digestOf([text, isBase64])
 
 const Entry = Schema.Struct({ key: Schema.String, value: Value })
-const Entries = Table.schema(Entry, { key: ({ key }) => key }).annotate(unchecked)
+const Entries = Table.schema(Entry, { key: ({ key }) => key, protected: true }).annotate(unchecked)
 
 /** The service behind `KeyValueStore`. */
 export const Values = ReplicatedService.make("EffectValues", {

@@ -149,7 +149,7 @@ const dueMsOf = ({ adaptation, bucket, window }: Limit): number => {
   return wholeMs(Math.ceil(lastMs / 1000) * 1000)
 }
 
-const Limits = Table.schema(Limit, { key: ({ key }) => key, dueDate: dueMsOf }).annotate(unchecked)
+const Limits = Table.schema(Limit, { key: ({ key }) => key, dueDate: dueMsOf, protected: true }).annotate(unchecked)
 
 const unexpired = <A extends { readonly expiresAtMs: number }>(count: A | undefined, nowMs: number): A | undefined =>
   count !== undefined && nowMs < count.expiresAtMs ? count : undefined

@@ -71,7 +71,7 @@ const Group = Schema.Struct({
 })
 /** What the service knows about a group. */
 export type Group = typeof Group.Type
-const Groups = Table.schema(Group, { key: ({ group }) => group })
+const Groups = Table.schema(Group, { key: ({ group }) => group, protected: true })
 
 /** The replicated service behind `ViewService`. */
 const service: ReplicatedService.ReplicatedService<Procedures, Table.Table<Group, string>, Change> = ReplicatedService

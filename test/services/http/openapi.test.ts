@@ -1,15 +1,31 @@
 import { expect, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Schema } from "effect"
+import { RpcGroup } from "effect/rpc"
+import { ReplicatedService, Table } from "../../../src/mod.ts"
 import { onTestFinished, vi } from "vitest"
 import { prepare } from "../../../src/services/http/description.ts"
-import { requestOf, type Served, served, servedWithViews } from "./fixture.ts"
+import { requestOf, type Served, served, servedWith, servedWithViews } from "./fixture.ts"
+
+const seats = Table.schema(Schema.Struct({ seat: Schema.String, guest: Schema.String }), { key: ({ seat }) => seat })
+
+/** The examples for tables name this service, since an operator can change no table of a ready-made one. */
+const Seating = ReplicatedService.make("Example", {
+  rpcs: RpcGroup.make(),
+  state: Schema.Struct({ seats }),
+  initial: { seats: Table.fromIterable(seats, [{ seat: "4A", guest: "Ada" }]) },
+  handlers: {},
+})
+
+const servedWithTable: typeof servedWithViews = (program) => servedWith([Seating], program)
 
 interface Example<Value = string> {
   readonly examples: { readonly default: { readonly value: Value } }
 }
 
 interface Operation {
-  readonly parameters: ReadonlyArray<{ readonly in: string; readonly name: string } & Example>
+  readonly parameters: ReadonlyArray<
+    { readonly in: string; readonly name: string; readonly required: boolean } & Example
+  >
   readonly requestBody?: { readonly content: { readonly "application/json": Example<object> } }
   readonly summary?: string
   readonly description?: string
@@ -37,6 +53,7 @@ it.live("/openapi.json describes every operation with all its statuses", () =>
           "DELETE /v1/kv/{key}": "200 400 401 403 421 422 500 502 503 504",
           "DELETE /v1/leases/{lease}": "200 400 401 403 404 421 422 500 502 503 504",
           "DELETE /v1/locks/{name}/claims/{claim}": "204 400 401 403 410 421 422 500 502 503 504",
+          "DELETE /v1/tables/{table}/row": "200 400 401 403 404 409 412 421 422 500 501 502 503 504",
           "GET /v1/elections/{election}": "200 400 401 403 421 500 502 503 504",
           "GET /v1/elections/{election}/watch": "200 400 401 403 421 500",
           "GET /v1/kv": "200 400 401 403 421 500 502 503 504",
@@ -44,6 +61,11 @@ it.live("/openapi.json describes every operation with all its statuses", () =>
           "GET /v1/locks/{name}": "200 400 401 403 421 500 502 503 504",
           "GET /v1/members": "200 400 401 403 421 500 502 503 504",
           "GET /v1/status": "200 400 401 403 421 500",
+          "GET /v1/tables": "200 400 401 403 404 409 412 421 500 501 502 503 504",
+          "GET /v1/tables/{service}/state": "200 400 401 403 404 409 412 421 500 501 502 503 504",
+          "GET /v1/tables/{table}": "200 400 401 403 404 409 412 421 500 501 502 503 504",
+          "GET /v1/tables/{table}/row": "200 400 401 403 404 409 412 421 500 501 502 503 504",
+          "GET /v1/tables/{table}/rows": "200 400 401 403 404 409 412 421 500 501 502 503 504",
           "GET /v1/watch": "200 400 401 403 421 500 502 503 504",
           "POST /v1/elections/{election}/candidates": "200 400 401 403 413 415 421 422 500 502 503 504",
           "POST /v1/elections/{election}/candidates/{claim}/keepalive": "200 400 401 403 410 421 422 500 502 503 504",
@@ -54,7 +76,10 @@ it.live("/openapi.json describes every operation with all its statuses", () =>
           "POST /v1/locks/{name}/claims": "200 400 401 403 409 413 415 421 422 500 502 503 504",
           "POST /v1/locks/{name}/claims/{claim}/keepalive": "200 400 401 403 410 421 422 500 502 503 504",
           "POST /v1/members/changes": "200 400 401 403 409 413 415 421 500 502 503 504",
+          "POST /v1/tables/{table}/check": "200 400 401 403 404 409 412 413 415 421 500 501 502 503 504",
+          "POST /v1/tables/{table}/rows": "200 400 401 403 404 409 412 413 415 421 422 500 501 502 503 504",
           "PUT /v1/kv/{key}": "200 400 401 403 404 413 415 421 422 500 502 503 504",
+          "PUT /v1/tables/{table}/row": "200 400 401 403 404 409 412 413 415 421 422 500 501 502 503 504",
         }
       `)
     })
@@ -97,29 +122,34 @@ it.live("/openapi.json has an example for every operation, and /docs makes it wo
     const paths: Readonly<Record<string, Readonly<Record<string, Operation>>>> = spec.paths
     const requests = Object.entries(paths).flatMap(([path, methods]) =>
       Object.entries(methods).map(([method, { parameters, requestBody }]) => {
-        const filled = parameters.filter((one) => one.in === "path").reduce(
-          (path, { examples, name }) => path.replace(`{${name}}`, examples.default.value),
+        const filled = parameters.filter((one) => one.required).reduce(
+          (path, { examples: { default: { value } }, in: place, name }) =>
+            place === "path" ? path.replace(`{${name}}`, value) : `${path}?${name}=${value}`,
           path,
         )
         const body = requestBody?.content["application/json"].examples.default.value
         return [`${method.toUpperCase()} ${filled}`, body] as const
       })
     )
-    expect(requests).toHaveLength(22)
+    expect(requests).toHaveLength(31)
     // The page runs it from its source text alone.
     const prepared: typeof prepare = new Function(`return ${prepare}`)()
     for (const [what, body] of requests) {
-      const status = yield* (what.includes("/members") ? servedWithViews : served)((
-        { handle }: Pick<Served, "handle">,
-      ) =>
-        Effect.promise(async () => {
-          vi.stubGlobal("fetch", (path: string, init: RequestInit) => handle(new Request(`http://synod${path}`, init)))
-          onTestFinished(() => void vi.unstubAllGlobals())
-          const response = await handle(await prepared(requestOf(what, body)))
-          await response.body?.cancel()
-          return response.status
-        })
-      )
+      const status =
+        yield* (what.includes("/members") ? servedWithViews : what.includes("/tables") ? servedWithTable : served)((
+          { handle }: Pick<Served, "handle">,
+        ) =>
+          Effect.promise(async () => {
+            vi.stubGlobal(
+              "fetch",
+              (path: string, init: RequestInit) => handle(new Request(`http://synod${path}`, init)),
+            )
+            onTestFinished(() => void vi.unstubAllGlobals())
+            const response = await handle(await prepared(requestOf(what, body)))
+            await response.body?.cancel()
+            return response.status
+          })
+        )
       expect([what, status]).toEqual([what, status === 204 ? 204 : 200])
     }
   }))

@@ -71,6 +71,7 @@ const Messages = Table.schema(Message, {
     ended: ({ endedAtMs, entityType, kind }) =>
       kind._tag === "Request" && endedAtMs !== null ? [entityType, endedAtMs] : undefined,
   },
+  protected: true,
 }).annotate(unchecked)
 
 /** The sequence number of an exit, which comes after all chunks. */
@@ -85,7 +86,8 @@ export const Reply = Schema.Struct({
 })
 export type Reply = typeof Reply.Type
 
-const Replies = Table.schema(Reply, { key: ({ requestId, sequence }) => [requestId, sequence] }).annotate(unchecked)
+const Replies = Table.schema(Reply, { key: ({ requestId, sequence }) => [requestId, sequence], protected: true })
+  .annotate(unchecked)
 
 export const Mail = Schema.Struct({ messages: Messages, replies: Replies, saved: Schema.Natural })
 export type Mail = typeof Mail.Type

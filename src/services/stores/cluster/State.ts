@@ -30,7 +30,7 @@ export const Lock = Schema.Struct({
 })
 export type Lock = typeof Lock.Type
 
-export const Locks = Table.schema(Lock, { key: ({ shard }) => shard }).annotate(unchecked)
+export const Locks = Table.schema(Lock, { key: ({ shard }) => shard, protected: true }).annotate(unchecked)
 export type Locks = typeof Locks.Type
 
 const isOf = ({ holder }: Lock, { address, process }: Holder): boolean =>
@@ -93,7 +93,11 @@ const Runner = Schema.Struct({
 })
 type Runner = typeof Runner.Type
 
-export const Runners = Table.schema(Runner, { key: ({ address }) => address, due: ({ expiresAtMs }) => expiresAtMs })
+export const Runners = Table.schema(Runner, {
+  key: ({ address }) => address,
+  due: ({ expiresAtMs }) => expiresAtMs,
+  protected: true,
+})
   .annotate(unchecked)
 export type Runners = typeof Runners.Type
 

@@ -63,6 +63,7 @@ export const Elements = Table.schema(Element, {
   },
   due: ({ stage }) => "untilMs" in stage ? stage.untilMs : undefined,
   dueDate: ({ readyAtMs, stage }) => stage._tag === "Scheduled" ? readyAtMs : undefined,
+  protected: true,
 }).annotate(unchecked)
 export type Elements = typeof Elements.Type
 

@@ -155,6 +155,7 @@ const Executions = Table.schema(Execution, {
     },
   },
   due: dueMsOf,
+  protected: true,
 }).annotate(unchecked)
 
 /** The result of an activity, a deferred or a child workflow, in JSON. The first one of its name is final. */
@@ -171,7 +172,7 @@ export const stepName = {
 
 export const keyOfStep = ({ execution, name }: Omit<Step, "json">): string => keyOf(execution, name)
 
-const Steps = Table.schema(Step, { key: keyOfStep }).annotate(unchecked)
+const Steps = Table.schema(Step, { key: keyOfStep, protected: true }).annotate(unchecked)
 
 /** A timer is a step that the service takes at a set date. Under older rules, it goes by the service's time. */
 const Timer = Schema.Struct({ step: Step, atMs: Schema.Number, isDate: Schema.optionalKey(Schema.Boolean) })
@@ -180,6 +181,7 @@ const Timers = Table.schema(Timer, {
   key: ({ step }) => keyOfStep(step),
   due: ({ atMs, isDate }) => isDate ? undefined : atMs,
   dueDate: ({ atMs, isDate }) => isDate ? atMs : undefined,
+  protected: true,
 }).annotate(unchecked)
 
 export const State = Schema.Struct({ executions: Executions, steps: Steps, timers: Timers })

@@ -1,0 +1,101 @@
+/**
+ * The tables of a service as an operator names them, and the JSON of their rows.
+ *
+ * @module
+ */
+import { Cause, Exit, Result, Schema, SchemaIssue } from "effect"
+import { memoize } from "effect/Function"
+import { invariant } from "../../../internal/invariant.ts"
+import { once } from "../../../internal/memoize.ts"
+import { messageOf } from "../../../internal/messageOf.ts"
+import { isObject } from "../../../model/storable/freeze.ts"
+import { partAt } from "../../../model/storable/Storable.ts"
+import { TableValue } from "../../../model/table/value.ts"
+import type { JsonCodec } from "../../../runtime/SchemaCodec.ts"
+import type { Description, Problem } from "../../wire/rows.ts"
+import type { PlacedTable } from "../codec/Codecs.ts"
+import type { TableCodec } from "../codec/TableCodec.ts"
+import * as Exact from "../Exact.ts"
+import type { Compiled } from "../Procedure.ts"
+import { schemaOf } from "../schemaParts.ts"
+import { untransformed } from "../stored/Stored.ts"
+
+/** The most problems that are named of one row, and the length of each. */
+const [maxProblems, maxProblemLength] = [16, 300]
+
+const format = SchemaIssue.makeFormatterStandardSchemaV1({
+  leafHook: (issue) =>
+    issue._tag === "UnexpectedKey" ? "The Schema has no such field" : SchemaIssue.defaultLeafHook(issue),
+})
+
+const problemsIn = (error: unknown): ReadonlyArray<Problem> =>
+  Schema.isSchemaError(error)
+    ? format(error.issue).issues.slice(0, maxProblems).map(({ message, path = [] }) => ({
+      path: path.map((step) => typeof step === "number" ? step : String(step)),
+      message: message.slice(0, maxProblemLength),
+    }))
+    : [{ path: [], message: messageOf(error) }]
+
+const replaced = (part: unknown, [name, ...rest]: ReadonlyArray<string>, table: TableValue): unknown => {
+  if (name === undefined) return table
+  invariant(isObject(part), "a state has lost the way to its table")
+  return Object.setPrototypeOf({ ...part, [name]: replaced(part[name], rest, table) }, Object.getPrototypeOf(part))
+}
+
+/** A table that has its own place in the state. One within a row or a collection is part of that. */
+export class NamedTable {
+  /** As in "Shop.orders". */
+  readonly name: string
+  readonly service: string
+  readonly codec: TableCodec
+  /** The fields that lead to it in the stored state. */
+  readonly storedPath: ReadonlyArray<string>
+  private readonly path: ReadonlyArray<string>
+  private readonly quick: () => JsonCodec<unknown>
+  private readonly thorough: () => JsonCodec<unknown>
+
+  constructor(service: string, { codec, path }: PlacedTable) {
+    this.path = path.filter((name) => name !== untransformed)
+    this.name = [service, ...this.path].join(".")
+    this.service = service
+    this.codec = codec
+    this.storedPath = path
+    this.quick = once(() => Exact.make(schemaOf(codec.definition.row)))
+    this.thorough = once(() => Exact.make(schemaOf(codec.definition.row), { errors: "all" }))
+  }
+
+  /** The JSON Schema of a row. It allows anything if JSON Schema cannot express the row's. */
+  get schema(): Description["schema"] {
+    const described = Result.try(() => Schema.toJsonSchemaDocument(schemaOf(this.codec.definition.row)))
+    if (Result.isFailure(described)) return {}
+    const { definitions, schema } = described.success
+    return JSON.parse(JSON.stringify({ ...schema, $defs: definitions }))
+  }
+
+  /** A state may lack a table that is optional. */
+  in(state: unknown): TableValue | undefined {
+    const part = partAt(state, this.path)
+    return part instanceof TableValue ? part : undefined
+  }
+
+  /** A state with another version of this table. */
+  replacedIn(state: unknown, table: TableValue): unknown {
+    return replaced(state, this.path, table)
+  }
+
+  encode(value: unknown): Schema.Json {
+    return this.quick().encode(value)
+  }
+
+  /** Refuses fields that the Schema does not name. */
+  decode(json: Schema.Json): Result.Result<unknown, ReadonlyArray<Problem>> {
+    const first = this.quick().decode(json)
+    const exit = Exit.isSuccess(first) ? first : this.thorough().decode(json)
+    return Exit.isSuccess(exit) ? Result.succeed(exit.value) : Result.fail(problemsIn(Cause.squash(exit.cause)))
+  }
+}
+
+/** The tables that the Schema of a service has. */
+export const tablesOf: (service: Compiled) => ReadonlyArray<NamedTable> = memoize(({ codecs, name }: Compiled) =>
+  codecs().tables.map((placed) => new NamedTable(name, placed))
+)
