@@ -14,6 +14,7 @@ import { isUnclear, joinValues, markValue, pathOf, switches } from "./command/fl
 import { kvCommand } from "./command/kv.ts"
 import { membersCommand, protocolCommand } from "./command/members.ts"
 import { initCommand, keysCommand, serveCommand, startCommand } from "./command/nodes.ts"
+import { rowsCommand, tablesCommand } from "./command/rows.ts"
 import {
   chaosCommand,
   checkingCommand,
@@ -67,6 +68,8 @@ export const synod = Command.make("synod").pipe(
         callCommand,
         kvCommand,
         lockCommand,
+        tablesCommand,
+        rowsCommand,
         workflowsCommand,
         queuesCommand,
         transactionsCommand,
@@ -85,6 +88,7 @@ const hints: { readonly [command: string]: string } = {
   kv: 'Put a key or a value that begins with "-" after --, as in: synod kv put -- KEY VALUE',
   lock: "Put the command to run after --, as in: synod lock NAME -- COMMAND",
   queues: 'Put a name or an id that begins with "-" after --, as in: synod queues show -- QUEUE ID',
+  rows: 'Put a key that begins with "-" after --, as in: synod rows get -- TABLE -1',
   trace: 'Put a file whose name begins with "-" after --, as in: synod trace -- FILE',
   workflows: 'Put a name or an id that begins with "-" after --, as in: synod workflows show -- WORKFLOW ID',
 }

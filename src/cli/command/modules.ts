@@ -35,6 +35,7 @@ export const measure = lazy<typeof import("../measure.ts")>(() => import("../mea
 export const members = lazy<typeof import("../members.ts")>(() => import("../members.ts" satisfies string))
 export const queues = lazy<typeof import("../work/queues.ts")>(() => import("../work/queues.ts" satisfies string))
 export const restore = lazy<typeof import("../restore.ts")>(() => import("../restore.ts" satisfies string))
+export const rows = lazy<typeof import("../rows.ts")>(() => import("../rows.ts" satisfies string))
 export const serve = lazy<typeof import("../serve.ts")>(() => import("../serve.ts" satisfies string))
 export const simulate = Effect.andThen(
   refuseInBundle("simulate"),
