@@ -218,8 +218,9 @@ const copyBase = Effect.fnUntraced(function* ({ archive, cluster }: Run) {
   const { bytes, header } = yield* cluster.backUp(archive.incoming)
   const problem = Identity.mismatch(archive.manifest.cluster, header.cluster)
   if (problem !== undefined) return yield* Effect.fail(new Error(problem))
-  yield* archive.addBase({ end: header.end, timeMs: Math.max(latestMsOf(header), askedMs), bytes })
-  const { end: logEnd, node, time } = header
+  const timeMs = Math.max(latestMsOf(header), askedMs)
+  const [{ end: logEnd, node }, time] = [header, iso(timeMs)]
+  yield* archive.addBase({ end: logEnd, timeMs, bytes })
   yield* say(
     { event: "base", node, time, logEnd, bytes },
     `Copied a base as of ${time}, with the slots below ${logEnd}`,

@@ -18,7 +18,9 @@ import * as Server from "../../replicated/server/mod.ts"
 import * as Http from "../../services/http/mod.ts"
 import { directRoutes } from "../../services/http/procedures.ts"
 import { CurrentSurvey } from "../../services/http/status.ts"
+import * as Following from "../backup/following.ts"
 import { path as backupPath, snapshotPath } from "../backup/format.ts"
+import { logPath } from "../backup/pages.ts"
 import * as Backup from "../backup/route.ts"
 import * as ConsoleRoute from "../console/route.ts"
 import { minClients, reservedFiles } from "../limits.ts"
@@ -148,7 +150,7 @@ const optionsOf = Effect.fnUntraced(function* (settings: Settings) {
     ...Option.isSome(token) ? { token: token.value } : {},
     ...Option.isSome(operatorToken) ? { operatorToken: operatorToken.value } : {},
     ...Option.isSome(trustedProxies) ? { trustedProxies: trustedProxies.value.split(",") } : {},
-    nodePaths: [backupPath, snapshotPath, "/health", "/ready", "/metrics"],
+    nodePaths: [backupPath, logPath, snapshotPath, "/health", "/ready", "/metrics"],
     operatorPaths: [backupPath, snapshotPath, "/v1/members/", "/v1/tables"],
     ...tls === undefined ? {} : { tls: { ...tls, optional: settings.tls === "optional" } },
   }
@@ -199,8 +201,9 @@ const makeRoutes = Effect.fnUntraced(function* ({ node, token }: Settings, reach
     protocol: members.book.view.protocol,
     program,
   }))
+  const backups = yield* Backup.route(log, origin, services, replica.snapshot)
   return {
-    routes: routes(log, replica, context, yield* Backup.route(log, origin, services, replica.snapshot)),
+    routes: routes(log, replica, context, yield* Following.route(log, members.identity, backups)),
     directRoutes: directRoutes(all, { client: yield* ReplicatedClient, versions: replica }, accessOf),
   }
 })
