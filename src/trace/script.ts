@@ -8,12 +8,19 @@
 const declared = ([name, value]: readonly [string, unknown]): string =>
   `const ${name} = ${typeof value === "function" ? String(value) : JSON.stringify(value)}`
 
+/** A bundler may have renamed a function, and its uses with it. */
+const bindingsOf = (parts: ReadonlyArray<object>): ReadonlyMap<string, unknown> => {
+  const exported = parts.flatMap((part) => Object.entries(part))
+  const functions = exported.flatMap(([, value]) => typeof value === "function" ? [[value.name, value] as const] : [])
+  return new Map([...exported, ...functions])
+}
+
 /**
  * A script that declares the exports of these modules, and then runs the statement `start`. All parts share one scope,
  * so whatever a part uses must be exported by a part.
  */
 export const scriptOf = (parts: ReadonlyArray<object>, start: string): string =>
   `"use strict"
-${parts.flatMap((part) => Object.entries(part)).map(declared).join("\n")}
+${Array.from(bindingsOf(parts), declared).join("\n")}
 ${start}
 `
