@@ -5,7 +5,9 @@
  * @module
  */
 import type { ReplicaService } from "../wire/Connection.ts"
+import * as Members from "../wire/members.ts"
 import type { Request, Response } from "../wire/messages.ts"
+import { isOfOperator } from "../wire/rows.ts"
 import type { Traffic } from "../wire/Status.ts"
 import * as Transactions from "../wire/transactions.ts"
 
@@ -17,10 +19,10 @@ const bucketsPerDoubling = 8
 
 const shortestMs = 0.01
 
-/** Whether a request is a call or a read of a service. Requests about the cluster itself are not. */
+/** Whether a request is a call or a read of a service. Those of the operator and of the cluster itself are not. */
 export const isTraffic = (request: Request): boolean =>
-  (request._tag === "Call" || request._tag === "Query") &&
-  (request.service === Transactions.service ? request.procedure === "Call" : !request.service.startsWith("Synod."))
+  (request._tag === "Call" || request._tag === "Query") && !isOfOperator(request) &&
+  (request.service === Transactions.service ? request.procedure === "Call" : request.service !== Members.service)
 
 interface Measurement {
   readonly id: string

@@ -324,7 +324,9 @@ const restricted = (replica: ReplicaService, isOperator: OperatorCheck): Replica
     const connection = replica.connect(respond, onParked, address)
     return {
       request: (request) => {
-        if (!isReserved(request) || isOperator((problem) => respond(refusalOf(request, problem)))) {
+        if (
+          !isReserved(request) || isOperator(isOfOperator(request), (problem) => respond(refusalOf(request, problem)))
+        ) {
           connection.request(request)
         }
       },

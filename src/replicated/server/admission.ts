@@ -12,6 +12,7 @@ import * as Identity from "../../model/Identity.ts"
 import { printable } from "../../network/websocket/throttledWarnings.ts"
 import { path } from "../wire/frames.ts"
 import { clusterHeader, type HeaderFields } from "../wire/http.ts"
+import { root as tablesPath } from "../wire/rows.ts"
 import { headerIn, isShownBy } from "../wire/token.ts"
 import { withoutNode, withoutQuery } from "../wire/urls.ts"
 import { addressOf } from "./forwarding.ts"
@@ -45,7 +46,7 @@ export interface Admission {
  * These paths need no token. Probes have none, and learn only whether the node is healthy. Browsers cannot send one
  * when they load a page, and learn only the API, which is the same for every node of this version.
  */
-const openPaths = new Set(["/health", "/ready", "/ready?vote", "/docs", "/openapi.json"])
+const openPaths = new Set(["/health", "/ready", "/ready?vote", "/docs", "/openapi.json", "/v1/console"])
 
 /** Whether a request needs no token, whichever node it names. */
 export const isOpenToAll = ({ url = "/" }: IncomingMessage): boolean => openPaths.has(withoutNode(url))
@@ -164,7 +165,7 @@ const onOperatorPath = (incoming: IncomingMessage, { guesses, settings }: Admiss
 export const verdictOn = (incoming: IncomingMessage, admission: Admission, isOfGuest: boolean): Verdict | undefined =>
   // The cluster comes first, because a client of another one also has another token.
   onCluster(incoming, admission.identity()) ?? onRequest(incoming, admission, isOfGuest) ?? onPath(incoming) ??
-    onOperatorPath(incoming, admission)
+    onOtherSite(incoming) ?? onOperatorPath(incoming, admission)
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Checks the token that a client shows. The operator's token allows everything that the clients' token does, and more.
@@ -330,6 +331,20 @@ const mayAsk = (
   origin: string,
   origins: ReadonlySet<string>,
 ): boolean => origins.has(origin) || isOwn(incoming, origin)
+
+/** Refuses the rows of services to a page. An allowed origin is that of an application, which middleware must check. */
+export const notForPages: Verdict = {
+  why: "Browser",
+  status: 403,
+  problem: `a web page may use tables only from the node's own origin, by ${tablesPath}: open the node's /console`,
+}
+
+/** The request for a script or an image has no header Origin, but its status would show whether a row exists. */
+const onOtherSite = (incoming: IncomingMessage): Verdict | undefined => {
+  const { origin, "sec-fetch-site": site } = incoming.headers
+  const isForeign = origin === undefined ? site === "cross-site" || site === "same-site" : !isOwn(incoming, origin)
+  return isForeign && plainPathOf(incoming)?.startsWith(tablesPath) ? notForPages : undefined
+}
 
 /** Whether a browser asks for permission on behalf of a page. Such a request cannot carry a token. */
 export const isPreflight = ({ headers, method }: IncomingMessage): boolean =>

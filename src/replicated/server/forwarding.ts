@@ -70,6 +70,11 @@ export const isForOtherNode = (incoming: http.IncomingMessage, settings: Setting
 /** This node has checked `Host` and `Origin`, which mean nothing to the other one. */
 const isPassedOn = ([name]: readonly [string, string]): boolean => /^(authorization$|sec-websocket-)/.test(name)
 
+const pageHeader = "synod-forwarded-page"
+
+/** Whether a web page has opened a WebSocket, here or at a node that forwards it. Forging that gains nothing. */
+export const isOfPage = ({ headers }: http.IncomingMessage): boolean => "origin" in headers || pageHeader in headers
+
 /** Node's client throws at some characters that its server lets through. */
 const encodedTarget = ({ url = "" }: http.IncomingMessage): string =>
   withoutNode(url).toWellFormed().replace(/[^!-~]+/g, encodeURIComponent)
@@ -93,6 +98,7 @@ const send = (incoming: http.IncomingMessage, settings: Settings, more: HeaderFi
   const headers = {
     ...Object.fromEntries(Object.entries(headersOf(incoming)).filter(isPassedOn)),
     ...more,
+    ...isOfPage(incoming) && { [pageHeader]: "true" },
     ...peers.secret && { [addressHeader]: signed(addressOf(incoming, settings), peers.secret) },
   }
   const options = { method: incoming.method, path: encodedTarget(incoming), headers, agent: false }

@@ -21,13 +21,14 @@ import {
   credentialsOf,
   Guesses,
   isGuest,
+  notForPages,
   onOperator,
   type Verdict,
   verdictOn,
   wantsWebSocket,
 } from "./admission.ts"
 import { type Dependencies, Exchange, HttpConnection } from "./Exchange.ts"
-import { addressOf, forwardWebSocket, otherNodeIn, probeForwarder } from "./forwarding.ts"
+import { addressOf, forwardWebSocket, isOfPage, otherNodeIn, probeForwarder } from "./forwarding.ts"
 import { GuestConnection, Guests } from "./Guests.ts"
 import { forwardTimeoutMs, idleTimeoutMs, maxRefusedConnections } from "./limits.ts"
 import { type OpenSocket, OpenSockets, SocketDeadlines, Unread } from "./OpenSockets.ts"
@@ -35,8 +36,8 @@ import type { Flow, Scheduler } from "./Scheduler.ts"
 import type { Settings } from "./settings.ts"
 import { answerByProblems, sendProblem, setHeaders } from "./web.ts"
 
-/** Decides whether a client is the operator. If it is not, calls `refuse`, now or later. */
-export type OperatorCheck = (refuse: (problem: string) => void) => boolean
+/** Decides whether a client may make a request of the operator. If it may not, calls `refuse`, now or later. */
+export type OperatorCheck = (isForRows: boolean, refuse: (problem: string) => void) => boolean
 
 /** Receives the events of the port. */
 export interface PortEvents extends Pick<Dependencies, "identity" | "refused" | "hasOpenService"> {
@@ -67,8 +68,9 @@ interface HttpClient {
 
 /** Checks the token of a WebSocket anew for each request, so that open connections do not allow more guesses. */
 const operatorCheckOf =
-  (client: Credentials, { guesses, refused, settings }: Dependencies): OperatorCheck => (refuse) => {
-    const verdict = onOperator(client, settings, guesses)
+  (client: Credentials, isPage: boolean, { guesses, refused, settings }: Dependencies): OperatorCheck =>
+  (isForRows, refuse) => {
+    const verdict = isPage && isForRows ? notForPages : onOperator(client, settings, guesses)
     if (verdict === undefined) return true
     const { isGuess, problem, why } = verdict
     refused(why, problem, client.address)
@@ -245,7 +247,8 @@ class Connections {
     if (guest !== undefined) socket.prependListener("data", ({ length }: Uint8Array) => guest.receives(length))
     const flow = scheduler.connect(client.address)
     webSocket.on("close", () => scheduler.disconnect(flow))
-    enter(connection, flow, operatorCheckOf(credentialsOf(request, this.with.settings), this.with), guest)
+    const credentials = credentialsOf(request, this.with.settings)
+    enter(connection, flow, operatorCheckOf(credentials, isOfPage(request), this.with), guest)
   }
 
   destroyAll(): void {
