@@ -8,6 +8,7 @@ import { Schema } from "effect"
 import { invariant } from "../../internal/invariant.ts"
 import type { Interval, Page, Pair } from "../../model/RowStore.ts"
 import type { Database, Reader } from "./Engine.ts"
+import { PrefixFilter, prefixOf } from "./PrefixFilter.ts"
 
 /** Neighbouring keys of one space, at least one. They lie within its bounds, which may themselves have been removed. */
 export interface Stretch {
@@ -18,7 +19,12 @@ export interface Stretch {
   length: number
   /** How many keys were removed since the bounds were exact. */
   removed: number
+  /** Only a stretch in which scans have found nothing has one. */
+  filter?: PrefixFilter | undefined
 }
+
+/** Making a filter reads its stretch, so only one is made for this many scans that a filter could have saved. */
+const missesPerFilter = 48
 
 /** A stretch is split beyond these. It takes no keys from outside its bounds beyond three quarters, so ascending keys cause no split. */
 const [maxCount, maxLength] = [1024, 2 ** 19]
@@ -75,6 +81,7 @@ export const savedIn = (reader: Reader): Array<Stretch> => {
 export class Stretches {
   readonly all: Array<Stretch>
   private readonly db: Database
+  private misses = 0
 
   constructor(db: Database, all: Array<Stretch>) {
     this.db = db
@@ -102,6 +109,7 @@ export class Stretches {
     stretch.length += lengthOf(key, length) - lengthOf(key, oldLength)
     stretch.count += Math.sign(length) - Math.sign(oldLength)
     if (length === 0) stretch.removed++
+    else stretch.filter?.add(key)
     if (stretch.count === 0) this.all.splice(at, 1)
     else if (stretch.count > maxCount || (stretch.length > maxLength && stretch.count > 1)) this.halve(at)
   }
@@ -116,7 +124,7 @@ export class Stretches {
       return this.scan(interval, limit, reverse)
     }
     const own = overlap(interval, intervalOf(this.at(at)))
-    const pairs = this.db.scan(own, limit, reverse)
+    const pairs = this.filtered(this.at(at), prefixOf(interval), () => this.db.scan(own, limit, reverse))
     const last = pairs[limit - 1]?.[0]
     const read = last === undefined ? own : intervalOf({ first: last, last })
     const isOver = last === undefined && end - start === 1
@@ -182,6 +190,7 @@ export class Stretches {
       first: after(low.last),
       count: stretch.count - low.count,
       length: stretch.length - low.length,
+      filter: undefined,
     })
   }
 
@@ -194,6 +203,19 @@ export class Stretches {
       ...around(pairs.filter(([key]) => key < bound)),
       ...around(pairs.filter(([key]) => key >= bound)),
     )
+  }
+
+  /** Runs a scan, unless the stretch is known to have no key that begins so. */
+  private filtered(stretch: Stretch, prefix: string | undefined, scan: () => ReadonlyArray<Pair>): ReadonlyArray<Pair> {
+    if (prefix === undefined) return scan()
+    if (stretch.filter !== undefined) return stretch.filter.mayHave(prefix) ? scan() : []
+    const pairs = scan()
+    if (pairs.length > 0 || ++this.misses % missesPerFilter > 0) return pairs
+    // A time limit may end this at any point, so the stretch gets only a complete filter.
+    const filter = new PrefixFilter()
+    for (const [key] of this.db.scan(intervalOf(stretch), Infinity, false)) filter.add(key)
+    stretch.filter = filter
+    return pairs
   }
 
   private at(position: number): Stretch {
