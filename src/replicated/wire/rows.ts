@@ -63,7 +63,7 @@ export const Selection = Schema.Struct({
   reverse: Schema.optionalKey(Schema.Boolean),
   /** The `next` of the page before. */
   after: text,
-  /** Default: 100. A page of long rows has fewer. */
+  /** Default: 100. A page may have fewer if its rows are long, or on the disk. */
   limit: Schema.optionalKey(Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: maxRows }))),
 })
 export type Selection = typeof Selection.Type

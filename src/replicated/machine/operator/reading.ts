@@ -14,7 +14,8 @@ import type { TableValue } from "../../../model/table/value.ts"
 import { type Found, type Page, type Rest, RowsRefused, type Selection, type TableInfo } from "../../wire/rows.ts"
 import type { Context } from "../codec/Codec.ts"
 import { digestOf } from "../IdempotencyCache.ts"
-import { maxShownEntries, maxShownLength, pageLength } from "../limits.ts"
+import { maxPageRowsOnDisk, maxShownEntries, maxShownLength, pageLength } from "../limits.ts"
+import { OnStore } from "../rows/OnStore.ts"
 import { diff } from "../stored/Patch.ts"
 import { digestOfRow, fieldOf, isList, rowsWithin, untransformed, withPart } from "../stored/Stored.ts"
 import type { StoredState } from "../StoredState.ts"
@@ -99,7 +100,8 @@ export const get = (opened: Opened, asked: { readonly key: string }): Found => {
 
 /** The first rows of a selection. */
 export const list = (opened: Opened, selection: Selection): Page => {
-  const [{ table }, { limit = 100 }] = [opened, selection]
+  const [{ table }, { limit: wanted = 100 }] = [opened, selection]
+  const limit = table.rows.contents instanceof OnStore ? Math.min(wanted, maxPageRowsOnDisk) : wanted
   const rows: Array<Found> = []
   let length = 0
   let last: Cursor | undefined
