@@ -8,6 +8,7 @@ import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.
 import { logPath, Noted, Page } from "../../serve/backup/pages.ts"
 import { answerOf, copyFromAny, type DownloadOptions, type Source, sourcesOf } from "../backup.ts"
 import { type ClusterAccess, readAuthority } from "../cluster.ts"
+import { printError } from "../output.ts"
 import { Archive } from "./Archive.ts"
 import * as Follower from "./Follower.ts"
 
@@ -24,6 +25,12 @@ const nodeOf = ({ status: { cluster, decided, node }, url }: Source, options: Do
   note: (query) => answerOf(Noted, url, options, { ...route, method: "POST", query }),
 })
 
+/** Like every client, a follower keeps to the nodes that it was given. */
+const warnIfAlone = ([only, other]: ReadonlyArray<Source>) =>
+  other === undefined && only?.status.view !== undefined && only.status.view.members.length > 1
+    ? printError(`Warning: only node ${only.status.node} answers. To go on if it fails, give --nodes all addresses`)
+    : Effect.void
+
 /** Follows the cluster until it is interrupted. */
 export const follow = Effect.fnUntraced(
   function* (directory: string, keep: Option.Option<Duration.Duration>, access: ClusterAccess) {
@@ -36,6 +43,7 @@ export const follow = Effect.fnUntraced(
       })
     }
     const archive = yield* Archive.open(directory, identity, Option.getOrUndefined(Option.map(keep, Duration.toMillis)))
+    yield* warnIfAlone(sources)
     // While no node gives its status, the follower keeps asking the last ones, and reports what they say.
     const refresh = Effect.map(sourcesOf(access), (found) => sources = found.length > 0 ? found : sources)
     yield* refresh.pipe(Effect.ignore, Effect.delay("1 second"), Effect.forever, Effect.forkScoped)
