@@ -21,7 +21,7 @@ export const lineAt = (text: string, position: number): number => text.slice(0, 
 /**
  * Guesses the encoding. The files here begin with ASCII, so UTF-16 without a byte-order mark shows by its zero bytes.
  */
-const encodingOf = ([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" => {
+export const encodingOf = ([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" => {
   if ((first === 0xFF && second === 0xFE) || second === 0) return "utf-16le"
   if ((first === 0xFE && second === 0xFF) || first === 0) return "utf-16be"
   return "utf-8"

@@ -5,6 +5,7 @@
  */
 import { CsvError, parse } from "csv-parse/sync"
 import { Array, Effect, Predicate, Result, Schema } from "effect"
+import { ambiguous, letters, type Mark } from "../../internal/spreadsheet.ts"
 import { decode } from "../../internal/text.ts"
 import { at } from "./at.ts"
 import { maxHeaderRow, maxRoundTripMs, minRoundTripMs } from "./limits.ts"
@@ -14,14 +15,8 @@ import { keyOf, problemWithCount, type Topology } from "./Topology.ts"
 // ---------------------------------------------------------------------------------------------------------------------
 // Reads a round trip from a cell, as people write it in many countries.
 
-/** A decimal mark. */
-type Mark = "." | ","
-
 const blank = /^([-–—x×.]*|n\/?a|#n\/a)$/i
 const figure = /^'?([-−+]?)\s*(\d+[.,]?\d*|[.,]\d+)(e[-+]?\d+)?\s*(?:ms|msec|milliseconds)?$/i
-
-/** A mark before exactly three digits may separate thousands. */
-const ambiguous = /^[1-9]\d{0,2}[.,]\d{3}$/
 
 /** Whether a cell says that it has no figure. */
 const isBlank = (text: string): boolean => blank.test(text)
@@ -83,9 +78,6 @@ interface Sheet {
   readonly header: ReadonlyArray<Cell>
   readonly rows: ReadonlyArray<Row>
 }
-
-const letters = (column: number): string =>
-  (column < 26 ? "" : letters(Math.floor(column / 26) - 1)) + String.fromCharCode(65 + column % 26)
 
 /** The place of a cell, as a spreadsheet shows it. */
 const placeOf = ({ column, row }: Cell): string => `row ${row + 1}, column ${letters(column)}`

@@ -1,0 +1,49 @@
+/**
+ * The rows of a file, and what may be wrong with them.
+ *
+ * @module
+ */
+import type { Schema } from "effect"
+import { startOf } from "../output.ts"
+
+/** The way from a row to a part of it. */
+export type Path = ReadonlyArray<string | number>
+
+/** A fault of a file. Lines count from 1. */
+export interface Fault {
+  readonly line: number
+  readonly path: Path
+  readonly reason: string
+}
+
+/** A row, as the JSON of its Schema, and the line on which it begins. */
+export interface Entry {
+  readonly line: number
+  readonly row: Schema.Json
+}
+
+/** An open file. */
+export interface Contents {
+  readonly entries: Iterable<Entry | Fault>
+  /** The column of a field, as in "C", if it has one. */
+  readonly columnOf: (path: Path) => string | undefined
+  /** What was assumed about the file. */
+  readonly notes: ReadonlyArray<string>
+}
+
+/** A value cannot be read, or a whole file. The message has the cause and the cure. */
+export class Unreadable extends Error {
+  readonly path: Array<string | number> = []
+}
+
+/** Turns an `Unreadable` into a fault, and throws any other error. */
+export const faultAt = (line: number, error: unknown, ...outer: Path): Fault => {
+  if (!(error instanceof Unreadable)) throw error
+  return { line, path: [...outer, ...error.path], reason: error.message }
+}
+
+/** The start of a text, in quotes. */
+export const quoted = (text: string): string => `"${startOf(text)}"`
+
+/** How many lines end in a text. */
+export const breaksIn = (text: string): number => text.match(/\r\n?|\n/g)?.length ?? 0

@@ -1,0 +1,74 @@
+/**
+ * The JSON Schema of a row. To Effect, a date or a decimal is just a string. Here `x-decoded` tells them apart, so that a
+ * program without the service's code knows how to read one. `format` would not do: users give one to plain strings too.
+ *
+ * @module
+ */
+import { Schema, SchemaAST } from "effect"
+import { nameOf } from "../../model/storable/collections.ts"
+import { schemaOf } from "./schemaParts.ts"
+
+type AST = SchemaAST.AST
+
+const keyword = "x-decoded"
+
+/** A user's own transformation may write a date in any way. So only Effect's count, which say what they expect. */
+const formats: ReadonlyArray<readonly [expected: RegExp, format: string]> = [
+  [/decoded as a Date(Time\.Utc)?$/, "date-time"],
+  [/decoded as a (BigDecimal|(finite )?number)$/, "decimal"],
+  [/representing a bigint$/, "bigint"],
+]
+
+const formatOf = ({ annotations, checks }: AST): string | undefined => {
+  const expected = [annotations, checks?.[0].annotations].map((said) => String(said?.["expected"]))
+  return formats.find(([pattern]) => expected.some((text) => pattern.test(text)))?.[1]
+}
+
+const lastLinkOf = ({ encoding }: AST): SchemaAST.Link | undefined => encoding?.at(-1)
+
+/** Only the JSON of `Schema.DateTimeUtc` does not say so. */
+const isOfUtc = (ast: AST): boolean =>
+  nameOf(ast) === "effect/schema/DateTimeUtc" &&
+  lastLinkOf(ast)?.transformation === lastLinkOf(Schema.toCodecJson(Schema.DateTimeUtc).ast)?.transformation
+
+const withFormat = (ast: AST, format: string | undefined): AST =>
+  format === undefined ? ast : new SchemaAST.String({ ...ast.annotations, [keyword]: format }, ast.checks, undefined, ast.context)
+
+/** The encoded side of a part, given that of its inner parts. */
+const rebuilt = (ast: AST, inner: (part: AST) => AST): AST => {
+  const link = lastLinkOf(ast)
+  if (link !== undefined) return isOfUtc(ast) ? withFormat(link.to, "date-time") : inner(link.to)
+  const { annotations, checks, context } = SchemaAST.toEncoded(ast)
+  const same = [annotations, checks, undefined, context] as const
+  switch (ast._tag) {
+    case "String":
+      return withFormat(ast, formatOf(ast))
+    case "Objects":
+      return new SchemaAST.Objects(
+        ast.propertySignatures.map(({ name, type }) => new SchemaAST.PropertySignature(name, inner(type))),
+        ast.indexSignatures.map(({ parameter, type }) => new SchemaAST.IndexSignature(parameter, inner(type))),
+        ...same,
+      )
+    case "Arrays":
+      return new SchemaAST.Arrays(ast.isMutable, ast.elements.map(inner), ast.rest.map(inner), ...same)
+    case "Union":
+      return new SchemaAST.Union(ast.types.map(inner), ast.options, ...same)
+    case "Suspend":
+      return new SchemaAST.Suspend(() => inner(ast.thunk()), ...same)
+    default:
+      return ast
+  }
+}
+
+/** It is of draft 2020-12, with its definitions under `$defs`. Throws if JSON Schema cannot express the row. */
+export const jsonSchemaOf = (row: AST): Schema.JsonObject => {
+  const known = new Map<AST, AST>()
+  const encoded = (ast: AST): AST => {
+    const result = known.get(ast) ?? rebuilt(ast, encoded)
+    known.set(ast, result)
+    return result
+  }
+  const marked = schemaOf(encoded(Schema.toCodecJson(schemaOf(row)).ast))
+  const { definitions, schema } = Schema.toJsonSchemaDocument(marked, { onExcessProperty: "error", includeAnnotationKey: (key) => key === keyword })
+  return JSON.parse(JSON.stringify({ ...schema, $defs: definitions }))
+}

@@ -1,0 +1,122 @@
+/** Files as people save them. */
+import { Buffer } from "node:buffer"
+import { DateTime, Schema, SchemaTransformation } from "effect"
+import { describe, expect, it } from "vitest"
+import type { Reading } from "../../../src/cli/files/open.ts"
+import { read } from "./fixture.ts"
+
+const Item = Schema.Struct({ id: Schema.String, unitPrice: Schema.Number, note: Schema.NullOr(Schema.String) })
+const rows = [{ id: "007", unitPrice: 1.234, note: 'é, "€"\nb' }, { id: "8", unitPrice: -1200.5, note: null }]
+const note = '"é, ""€""\nb"'
+const clean = `id,unitPrice,note\n007,1.234,${note}\n8,-1200.5,\n`
+const fault = (pattern: RegExp) => expect.stringMatching(pattern)
+
+it.each<readonly [string, string | Uint8Array]>([
+  ["a byte-order mark", `\uFEFF${clean}`],
+  ["UTF-16", Buffer.from(`\uFEFF${clean}`, "utf16le")],
+  ["UTF-16, big-endian and without a mark", Buffer.from(clean, "utf16le").swap16()],
+  ["Windows-1252", Buffer.from(clean.replace("€", "\x80"), "latin1")],
+  ["semicolons and decimal commas", `id;unitPrice;note\r\n007;1,234;${note}\r\n8;-1.200,50;`],
+  ["a declared delimiter", `sep=:\nid:unitPrice:note\r007:1.234:${note}\r8:−1 200.5:`],
+  ["tabs, another order and case", `Note\tUnit Price\tID\n${note}\t1.234\t007\n\t-1,200.5\t8\n`],
+  ["a title and empty rows", `"Stock\n2026",,\nid: 5" disks\n\n${clean.replace("\n8", "\n,,\n \n8")}\n\n`],
+  ["quotes everywhere", `"id","unitPrice","note"\n"007","1.234",${note}\n"","",""\n"8","-1200.5",""\n`],
+  ["spaces after commas", `id, unitPrice, note\n007, 1.234, ${note}\n8, -1200.5, \n`],
+  ["empty columns", `,id,unitPrice,note,\n,007,1.234,${note},\n,8,-1200.5,\n`],
+  ["JSON Lines with CRLF", `\uFEFF${rows.map((row) => JSON.stringify(row)).join("\r\n\r\n")}`],
+])("reads %s", (_, file) => expect(read(Item, file)).toEqual(rows))
+
+it.each<readonly [string | Uint8Array, RegExp]>([
+  ["id,price,note\n", /line 1, column B: "price" is no field.*--ignore price.*no column is named "unitPrice"/],
+  ["id,unitPrice,note,ID\n", /column D: "ID" comes twice/],
+  ["1,2,3\n", /is a header.*"id", "unitPrice"/],
+  [`${clean}9,1,"a\n10,1,b\n`, /line 5, column C opens a quote/],
+  [`${clean}9,1,"a\n10,1,"b"\n`, /line 5, column C opens a quote/],
+  [Buffer.concat([Buffer.from(clean), Buffer.from("9,1,é\n", "latin1")]), /line 5 is not in utf-8.*--encoding/],
+  ["PK\x03\x04", /workbook/],
+  ['[{"id":"1"},\n{"id"', /never closed/],
+  ["[]\n[]", /line 2 has a stray/],
+])("refuses %j", (file, why) => expect(() => read(Item, file)).toThrow(why))
+
+it("names the line on which a row begins, and goes on", () => {
+  expect(read(Item, `Stock\n${clean}\n9,x,\n9,1\n9,1,5,a\n9,1,5" disk`.replaceAll("\n", "\r\n")).slice(2)).toEqual([
+    '7 unitPrice: "x" is not a number',
+    fault(/^8 : it has 2 cells/),
+    fault(/^9 : it has 4 cells/),
+    { id: "9", unitPrice: 1, note: '5" disk' },
+  ])
+  expect(read(Item, "[\n {},\n\n {a},\n {}\n]")).toEqual([{}, fault(/^4 : it is not JSON/), {}])
+})
+
+it("leaves out what it is told to ignore", () => {
+  const Row = Schema.Struct({ a: Schema.Int })
+  expect(read(Row, ",a,b\n0,1,2", { ignore: ["", "b"] })).toEqual([{ a: 1 }])
+  expect(read(Row, '{"a":1,"b":2}', { ignore: ["b"] })).toEqual([{ a: 1 }])
+  expect(read(Row, ",a\n0,1")).toEqual([fault(/column A has no title/)])
+})
+
+it("reads each row of a union by its own member", () => {
+  const Row = Schema.TaggedUnion({ A: { x: Schema.String, y: Schema.String }, B: { x: Schema.Int } })
+  expect(read(Row, "_tag,x,y\nA,1,\nB,1,")).toEqual([{ _tag: "A", x: "1", y: "" }, { _tag: "B", x: 1 }])
+})
+
+describe("a cell", () => {
+  const berlin = { timeZone: DateTime.zoneMakeNamedUnsafe("Europe/Berlin") }
+  const Day = Schema.String.pipe(Schema.decodeTo(
+    Schema.DateTimeUtc,
+    SchemaTransformation.transform({ decode: (day: string) => DateTime.makeUnsafe(day), encode: DateTime.formatIsoDate }),
+  ))
+  const cells = (schema: Schema.Top, texts: ReadonlyArray<string>, reading?: Partial<Reading>) =>
+    read(Schema.Struct({ a: schema, b: Schema.Int }), `a;b\n${texts.join(";1\n")};1`, reading)
+      .map((row) => typeof row === "string" ? row : Object(row).a)
+
+  it.each<readonly [string, Schema.Top, unknown, Partial<Reading>?]>([
+    ["1,234", Schema.Finite, fault(/--decimal point if it means 1234/)],
+    ["1.234", Schema.Finite, fault(/--decimal comma if it means 1234/)],
+    ["1.234", Schema.Finite, 1234, { decimal: "comma" }],
+    ["1.5", Schema.Finite, fault(/needs --decimal point/), { decimal: "comma" }],
+    ["12,34,567.5", Schema.Finite, 1234567.5],
+    ["1,,234", Schema.Finite, fault(/not a number/)],
+    ["0x10", Schema.NumberFromString, fault(/not a number/)],
+    ["", Schema.Finite, fault(/it is empty/)],
+    ["9007199254740993", Schema.Finite, fault(/would become 9007199254740992/)],
+    ["9 007 199 254 740 993", Schema.BigInt, "9007199254740993"],
+    ["1.200,10", Schema.BigDecimal, "1200.10"],
+    ["TRUE", Schema.Boolean, true],
+    [" no ", Schema.Boolean, false],
+    ["maybe", Schema.Boolean, fault(/not true or false/)],
+    ["OPEN", Schema.Literals(["open", "shut"]), "open"],
+    ["NULL", Schema.NullOr(Schema.Int), null],
+    ["null", Schema.String, "null"],
+    ["007", Schema.Union([Schema.String, Schema.Int]), "007"],
+    ["", Schema.optional(Schema.String), undefined],
+    ["", Schema.Option(Schema.Int), { _tag: "None" }],
+    ["3", Schema.Option(Schema.Int), { _tag: "Some", value: 3 }],
+    ["03/04/2026", Schema.String, "03/04/2026"],
+    ["03/04/2026", Schema.Date, fault(/ambiguous.*--dates day-first/)],
+    ["03/04/2026", Schema.optional(Schema.DateTimeUtc), fault(/ambiguous/)],
+    ["03/04/2026", Schema.DateFromString, "2026-03-04T00:00:00.000Z", { dates: "month-first" }],
+    ["3.4.2026", Schema.DateTimeUtcFromString, "2026-04-03T00:00:00.000Z"],
+    ["2026-04-03", Day, "2026-04-03"],
+    ["April 3, 2026 12:05 AM +0530", Schema.Date, "2026-04-02T18:35:00.000Z"],
+    ["2026-02-30T00:00:00.000Z", Schema.Date, fault(/not a date/)],
+    ["2026-04-03 14:30", Schema.Date, fault(/--time-zone/)],
+    ["2026-04-03 14:30", Schema.Date, "2026-04-03T12:30:00.000Z", berlin],
+    ["2026-10-25 02:30", Schema.Date, fault(/clocks change/), berlin],
+  ])("%j (%#)", (text, schema, value, reading = {}) => expect(cells(schema, [text], reading)).toEqual([value]))
+
+  it("is settled by another, which the rest must agree with", () => {
+    expect(cells(Schema.Date, ["03/04/2026", "25/04/2026", "04/25/2026"]))
+      .toEqual(["2026-04-03T00:00:00.000Z", "2026-04-25T00:00:00.000Z", fault(/"25\/04\/2026" implies/)])
+  })
+})
+
+it("loses no digit and guesses no date in JSON, at any depth", () => {
+  const Row: Schema.Top = Schema.Struct({ a: Schema.BigInt, b: Schema.Json, c: Schema.Date, d: Schema.Array(Schema.suspend(() => Row)) })
+  expect(read(Row, '{"a":9007199254740993}\n{"b":[9007199254740993]}\n{"b":1e999}\n{"d":[{"c":"03/04/2026"}]}')).toEqual([
+    { a: "9007199254740993" },
+    fault(/^2 b.0: .*would become/),
+    fault(/^3 b: .*Infinity/),
+    fault(/^4 d.0.c: .*ambiguous/),
+  ])
+})
