@@ -14,6 +14,7 @@ import { disk } from "./suites/disk.ts"
 import { etcd } from "./suites/etcd.ts"
 import { failOverSuite } from "./suites/fail-over.ts"
 import { failureDetection } from "./suites/failure-detection.ts"
+import { files } from "./suites/files.ts"
 import { groups } from "./suites/groups.ts"
 import { growth } from "./suites/growth.ts"
 import { httpLadder } from "./suites/http-ladder.ts"
@@ -46,6 +47,7 @@ export const suites: Suites = [
   views,
   restart,
   capacity,
+  files,
   failureDetection,
   atomicCommit,
   transactions,

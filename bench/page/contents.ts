@@ -70,6 +70,7 @@ export const contents: Contents = {
     { title: "Puts with delays between nodes", rows: fewAndMany, without: ["p50 (ms)", "p99 (ms)"] },
   ],
   "ladder": [],
+  "files": [],
   "http-ladder": [{ title: "A counter over HTTP, 1 client" }, { title: "A counter over HTTP, 64 clients" }],
   "etcd": [
     { title: "Synod's figures divided by etcd's", hasNotes: true },

@@ -10,6 +10,7 @@ import { release } from "../serve/version.ts"
 import { backupCommand, preflightCommand, restoreCommand, snapshotCommand } from "./command/backups.ts"
 import { benchCommand, callCommand, lockCommand, statusCommand, transactionsCommand } from "./command/clients.ts"
 import { formatter, refuse } from "./command/ending.ts"
+import { exportCommand, importCommand } from "./command/files.ts"
 import { isUnclear, joinValues, markValue, pathOf, switches } from "./command/flags.ts"
 import { kvCommand } from "./command/kv.ts"
 import { membersCommand, protocolCommand } from "./command/members.ts"
@@ -70,6 +71,8 @@ export const synod = Command.make("synod").pipe(
         lockCommand,
         tablesCommand,
         rowsCommand,
+        exportCommand,
+        importCommand,
         workflowsCommand,
         queuesCommand,
         transactionsCommand,

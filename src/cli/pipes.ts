@@ -96,7 +96,8 @@ const streamed: Pipe = {
   sync: Effect.void,
 }
 
-const standardOutput = (): Pipe => fstatSync(1).isFile() ? redirected : streamed
+/** Standard output, whatever it leads to. */
+export const standardOutput = (): Pipe => fstatSync(1).isFile() ? redirected : streamed
 
 /** Opens standard output or a named pipe; `undefined` for any other file. */
 export const openPipe: (

@@ -3,23 +3,18 @@
  *
  * @module
  */
-import { rmSync } from "node:fs"
-import { tmpdir } from "node:os"
-import { join } from "node:path"
 import { Data, Effect } from "effect"
 import { counted } from "../internal/counted.ts"
 import { problemOf } from "../internal/files.ts"
-import { messageOf } from "../internal/messageOf.ts"
 import { rest } from "../internal/time/rest.ts"
 import { type Preflight, preflight } from "../replicated/machine/deploy/preflight.ts"
 import { inSlices } from "../replicated/replica/core.ts"
 import { compileAll } from "../replicated/replica/options.ts"
 import { read } from "../serve/backup/Reader.ts"
 import * as Services from "../serve/services.ts"
-import { RocksEngine } from "../storage/rows/RocksEngine.ts"
-import { Stores } from "../storage/rows/Store.ts"
-import { download, sourcesOf } from "./backup.ts"
-import { type ClusterAccess, readAuthority } from "./cluster.ts"
+import { fetchBackup } from "./backup/fetch.ts"
+import { temporaryStores } from "./backup/open.ts"
+import type { ClusterAccess } from "./cluster.ts"
 import { Extensions } from "./Extensions.ts"
 import { print } from "./output.ts"
 import { bytesOf } from "./pipes.ts"
@@ -44,15 +39,6 @@ const linesOf = ({ findings, services }: Preflight, source: string): ReadonlyArr
   ]
 }
 
-/** A place for large tables. Its directory is made only if there are any. */
-const temporaryStores = Effect.gen(function* () {
-  const directory = join(tmpdir(), `synod-preflight-${crypto.randomUUID()}`)
-  const explain = (cause: unknown) => new Error(`its temporary copy has failed (see TMPDIR): ${messageOf(cause)}`)
-  yield* Effect.addFinalizer(() => Effect.sync(() => rmSync(directory, { recursive: true, force: true })))
-  const open = Effect.sync(() => new RocksEngine(directory, explain))
-  return new Stores(yield* Effect.acquireRelease(open, (engine) => Effect.sync(() => engine.close())))
-})
-
 /** Prints the findings, and returns the exit code. */
 const check = Effect.fnUntraced(function* ({ decided, header }: Effect.Success<ReturnType<typeof read>>) {
   const { cluster: { name: cluster }, node, time } = header
@@ -62,7 +48,7 @@ const check = Effect.fnUntraced(function* ({ decided, header }: Effect.Success<R
     ({ problem }) => new NotChecked({ problem }),
   )
   const { slots, snapshot: { end, parts } } = decided
-  const snapshot = end === 0 ? undefined : { parts, stores: yield* temporaryStores }
+  const snapshot = end === 0 ? undefined : { parts, stores: yield* Effect.orDie(temporaryStores()) }
   // A signal is heard only between slices.
   const found = yield* Effect.orDie(inSlices(preflight(program, snapshot, slots.flat()), rest))
   yield* print(
@@ -83,14 +69,7 @@ export const ofFile = Effect.fnUntraced(function* (file: string) {
 
 /** Checks against the running cluster. */
 export const ofCluster = Effect.fnUntraced(function* (access: ClusterAccess) {
-  const options = { ...access, authority: yield* readAuthority(access.authority) }
-  const problems = new Set<string>()
-  for (const { url } of yield* sourcesOf(access)) {
-    const backup = yield* Effect.result(read(download(url, options)))
-    if (backup._tag === "Success") return yield* check(backup.success)
-    problems.add(backup.failure.problem)
-  }
-  return yield* new NotChecked({
-    problem: `it needs a backup, and got none: ${[...problems].join("; ") || "no node answers"}`,
-  })
+  return yield* check(
+    yield* Effect.catchTag(fetchBackup(access), "NotFetched", ({ message }) => new NotChecked({ problem: message })),
+  )
 })

@@ -56,3 +56,5 @@ export const checkProtocols = lazy<typeof import("../checkProtocols.ts")>(() =>
 export const protocol = lazy<typeof import("../../protocols/Protocol.ts")>(() =>
   import("../../protocols/Protocol.ts" satisfies string)
 )
+export const exporting = lazy<typeof import("../files/export.ts")>(() => import("../files/export.ts" satisfies string))
+export const importing = lazy<typeof import("../files/import.ts")>(() => import("../files/import.ts" satisfies string))

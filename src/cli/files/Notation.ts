@@ -81,7 +81,8 @@ const days = [
   /^(?:[a-z]+, )?(?<month>[a-z]{3,})\.? (?<day>\d\d?),? (?<year>\d{4})/i,
 ]
 
-const clock = /^(?:(?:T|,?\s+)(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?\s?([ap]m)?\s?(Z|UTC|GMT|[-+]\d\d(?::?\d\d)?)?)?$/i
+const clock =
+  /^(?:(?:T|,?\s+)(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?\s?([ap]m)?\s?(Z|UTC|GMT|[-+]\d\d(?::?\d\d)?)?)?$/i
 
 /** Whether a text is a time exactly as JavaScript writes it. `Date` alone would turn 30 February into March. */
 const isIso = (text: string): boolean => text.endsWith("Z") && new Date(text).toJSON() === text
@@ -158,7 +159,9 @@ export class Notation {
     if (first > 12 || second > 12) return this.order.learn(first > 12 ? "day-first" : "month-first", text)
     if (this.order.value !== undefined) return this.order.value
     throw new Unreadable(
-      `${quoted(text)} is ambiguous, as the day or the month may come first. Pass --dates day-first or --dates month-first`,
+      `${
+        quoted(text)
+      } is ambiguous, as the day or the month may come first. Pass --dates day-first or --dates month-first`,
     )
   }
 

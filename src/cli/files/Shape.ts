@@ -32,7 +32,17 @@ const membersOf = (schema: Schema.Json, definitions: Node): ReadonlyArray<Node> 
 }
 
 /** A type of JSON, or a kind of string. "string" is any text. */
-type Kind = "string" | "number" | "integer" | "boolean" | "null" | "array" | "object" | "date-time" | "decimal" | "bigint"
+type Kind =
+  | "string"
+  | "number"
+  | "integer"
+  | "boolean"
+  | "null"
+  | "array"
+  | "object"
+  | "date-time"
+  | "decimal"
+  | "bigint"
 
 const kindOf = ({ enum: words, "x-decoded": decoded, type }: Node): unknown => {
   if (type !== "string") return type

@@ -116,7 +116,12 @@ const ofEmpty = (shape: Shape): Schema.Json => {
 }
 
 /** The value of a cell; `undefined` to leave its field out. Throws an `Unreadable`. */
-export const readCell = (cell: Cell, shape: Shape, isRequired: boolean, notation: Notation): Schema.Json | undefined => {
+export const readCell = (
+  cell: Cell,
+  shape: Shape,
+  isRequired: boolean,
+  notation: Notation,
+): Schema.Json | undefined => {
   const { isQuoted } = cell
   const text = unguarded(cell.text)
   const mayBeText = shape.allows("string") || shape.words.includes(text)

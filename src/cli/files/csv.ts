@@ -79,14 +79,21 @@ const isBlank = ({ isQuoted, text }: Cell): boolean => !isQuoted && text.trim() 
 
 const misfitOf = (cells: ReadonlyArray<Cell>, { columns, delimiter }: Header): string | undefined => {
   const isShort = cells.length <= columns.findLastIndex(({ field }) => field !== undefined)
-  const at = cells.findIndex((cell, at) => columns[at]?.field === undefined && !columns[at]?.isIgnored && !isBlank(cell))
+  const at = cells.findIndex((cell, at) =>
+    columns[at]?.field === undefined && !columns[at]?.isIgnored && !isBlank(cell)
+  )
   if (!isShort && at < 0) return undefined
   if (!isShort && at < columns.length) return `column ${letters(at)} has no title. Give it one, or pass --ignore ''`
   return `it has ${counted(cells.length, "cell")}, and the header has ${columns.length}. ` +
     (isShort ? "Complete the line, or remove it" : `Put quotes around each cell that contains ${quoted(delimiter)}`)
 }
 
-const read = ({ cells, line }: CsvRecord, fields: Fields, isWhole: boolean, notation: Notation): ReadonlyArray<Entry | Fault> => {
+const read = (
+  { cells, line }: CsvRecord,
+  fields: Fields,
+  isWhole: boolean,
+  notation: Notation,
+): ReadonlyArray<Entry | Fault> => {
   const struct: Record<string, Schema.Json> = {}
   const faults: Array<Fault> = []
   let row: Schema.Json = struct
@@ -106,7 +113,12 @@ const read = ({ cells, line }: CsvRecord, fields: Fields, isWhole: boolean, nota
 }
 
 /** The rows of a text that begins with its header. */
-export function* entriesOf(chunks: Iterable<string>, header: Header, shape: Shape, notation: Notation): Generator<Entry | Fault> {
+export function* entriesOf(
+  chunks: Iterable<string>,
+  header: Header,
+  shape: Shape,
+  notation: Notation,
+): Generator<Entry | Fault> {
   const { isWhole } = header
   const general = fieldsOf(header, shape)
   const members = isWhole || shape.structs.length < 2 ? [] : shape.structs.map((struct) => fieldsOf(header, struct))

@@ -12,8 +12,14 @@ export type Bytes = Iterable<Uint8Array>
 
 /** The text in pieces, without a byte-order mark. */
 export function* decode(bytes: Bytes, encoding: string, fatal = false): Generator<string> {
-  const decoder = new TextDecoder(encoding, { fatal })
-  for (const chunk of bytes) yield decoder.decode(chunk, { stream: true })
+  // Deno 2.9.6 would also drop a U+FEFF that begins a later chunk.
+  const decoder = new TextDecoder(encoding, { fatal, ignoreBOM: true })
+  let hasBegun = false
+  for (const chunk of bytes) {
+    const text = decoder.decode(chunk, { stream: true })
+    yield hasBegun ? text : text.replace(/^\uFEFF/, "")
+    hasBegun ||= text !== ""
+  }
   yield decoder.decode()
 }
 
@@ -53,6 +59,8 @@ export const encodingIn = (bytes: Bytes, given: string | undefined): string => {
     if (!decode(bytes, encoding).some((text) => beyondAscii.test(text))) return "windows-1252"
   }
   throw new Unreadable(
-    `line ${firstGarbledLine(bytes, encoding)} is not in ${encoding}. Save the whole file as UTF-8, or pass its --encoding`,
+    `line ${
+      firstGarbledLine(bytes, encoding)
+    } is not in ${encoding}. Save the whole file as UTF-8, or pass its --encoding`,
   )
 }

@@ -76,7 +76,11 @@ function* candidatesIn(start: string, shape: Shape, { delimiter: given, ignore }
       const isWhole = titles.join("") === wholeRow
       const columns = titles.map((title): Column => {
         const isIgnored = ignore.some((name) => folded(name) === folded(title))
-        return { title, isIgnored, field: isIgnored ? undefined : isWhole ? title || undefined : fieldFor(title, shape) }
+        return {
+          title,
+          isIgnored,
+          field: isIgnored ? undefined : isWhole ? title || undefined : fieldFor(title, shape),
+        }
       })
       yield { delimiter, isSpaced, line, offset, columns, isWhole, isQuoted: cells.every(({ isQuoted }) => isQuoted) }
     }
@@ -115,7 +119,9 @@ export const findHeader = (start: string, shape: Shape, layout: Layout): Header 
   }
   const [best] = Arr.sort(candidates, mostMatchedFirst)
   // Below a header with a fault, a row of data may happen to fit.
-  if (found !== undefined && (best === undefined || best.line === found.line || matched(best) < matched(found))) return found
+  if (found !== undefined && (best === undefined || best.line === found.line || matched(best) < matched(found))) {
+    return found
+  }
   const cure = shape.names.length > 0
     ? `The fields are ${listed(shape.names)}`
     : `These rows have no fields, so give one column named ${wholeRow}`

@@ -70,7 +70,12 @@ const parse = (text: string): Schema.Json => {
 }
 
 /** Reads a JSON text, without these outermost fields. Throws an `Unreadable`. */
-export const readJson = (text: string, shape: Shape, notation: Notation, ignored: ReadonlyArray<string> = []): Schema.Json => {
+export const readJson = (
+  text: string,
+  shape: Shape,
+  notation: Notation,
+  ignored: ReadonlyArray<string> = [],
+): Schema.Json => {
   const json = parse(text)
   if (!nestsAtMost(json, maxDepth)) throw new Unreadable(`it is nested more than ${maxDepth} levels deep`)
   if (typeof json === "object" && json !== null) ignored.forEach((name) => Reflect.deleteProperty(json, name))
@@ -125,10 +130,14 @@ export function* elementsIn(chunks: Iterable<string>): Generator<Piece> {
         isEscaped = !isEscaped && character === "\\"
       } else if (depth === 0 ? /\S/.test(character) : depth === 1 && ",]}".includes(character)) {
         const text = rest + chunk.slice(from, at)
-        if (text.trim() !== "" || character === ",") yield [text.trim(), line + breaksIn(text.slice(0, text.search(/\S|$/)))]
+        if (text.trim() !== "" || character === ",") {
+          yield [text.trim(), line + breaksIn(text.slice(0, text.search(/\S|$/)))]
+        }
         line += breaksIn(text)
         if (depth === 0 ? hasEnded || character !== "[" : character === "}") {
-          throw new Unreadable(`line ${line} has a stray "${character}". Give one array of rows, or pass --format jsonl`)
+          throw new Unreadable(
+            `line ${line} has a stray "${character}". Give one array of rows, or pass --format jsonl`,
+          )
         }
         hasEnded = character === "]"
         depth = hasEnded ? 0 : 1

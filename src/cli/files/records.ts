@@ -65,7 +65,9 @@ const cellsOf = ({ raw, record }: Parsed, line: number, { delimiter, isSpaced }:
     const written = raw[at] === '"' ? `"${text.replaceAll('"', '""')}"` : undefined
     const isQuoted = written !== undefined && raw.startsWith(written, at)
     if (written !== undefined && !isQuoted) {
-      if (!raw.startsWith(text, at) || text.includes(delimiter) || /[\r\n]|"\s+$/.test(text)) throw strayQuote(line, column)
+      if (!raw.startsWith(text, at) || text.includes(delimiter) || /[\r\n]|"\s+$/.test(text)) {
+        throw strayQuote(line, column)
+      }
     }
     at += (isQuoted ? written : text).length + delimiter.length
     return { text, isQuoted }
@@ -91,6 +93,8 @@ export function* recordsIn(chunks: Iterable<string>, dialect: Dialect, line: num
   } catch (error) {
     if (!(error instanceof CsvError)) throw error
     if (error.quoting === true || error.code === "CSV_QUOTE_NOT_CLOSED") throw strayQuote(line, Number(error.index))
-    throw new Unreadable(`the row on line ${line} has over ${maxRecordLength} characters. Check its quotes, and --format`)
+    throw new Unreadable(
+      `the row on line ${line} has over ${maxRecordLength} characters. Check its quotes, and --format`,
+    )
   }
 }

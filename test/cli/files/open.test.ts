@@ -64,13 +64,16 @@ describe("a cell", () => {
   const berlin = { timeZone: DateTime.zoneMakeNamedUnsafe("Europe/Berlin") }
   const Day = Schema.String.pipe(Schema.decodeTo(
     Schema.DateTimeUtc,
-    SchemaTransformation.transform({ decode: (day: string) => DateTime.makeUnsafe(day), encode: DateTime.formatIsoDate }),
+    SchemaTransformation.transform({
+      decode: (day: string) => DateTime.makeUnsafe(day),
+      encode: DateTime.formatIsoDate,
+    }),
   ))
   const cells = (schema: Schema.Top, texts: ReadonlyArray<string>, reading?: Partial<Reading>) =>
     read(Schema.Struct({ a: schema, b: Schema.Int }), `a;b\n${texts.join(";1\n")};1`, reading)
       .map((row) => typeof row === "string" ? row : Object(row).a)
 
-  it.each<readonly [string, Schema.Top, unknown, Partial<Reading>?]>([
+  it.for<readonly [string, Schema.Top, unknown, Partial<Reading>?]>([
     ["1,234", Schema.Finite, fault(/--decimal point if it means 1234/)],
     ["1.234", Schema.Finite, fault(/--decimal comma if it means 1234/)],
     ["1.234", Schema.Finite, 1234, { decimal: "comma" }],
@@ -103,7 +106,7 @@ describe("a cell", () => {
     ["2026-04-03 14:30", Schema.Date, fault(/--time-zone/)],
     ["2026-04-03 14:30", Schema.Date, "2026-04-03T12:30:00.000Z", berlin],
     ["2026-10-25 02:30", Schema.Date, fault(/clocks change/), berlin],
-  ])("%j (%#)", (text, schema, value, reading = {}) => expect(cells(schema, [text], reading)).toEqual([value]))
+  ])("%j (%#)", ([text, schema, value, reading]) => expect(cells(schema, [text], reading)).toEqual([value]))
 
   it("is settled by another, which the rest must agree with", () => {
     expect(cells(Schema.Date, ["03/04/2026", "25/04/2026", "04/25/2026"]))
@@ -112,11 +115,17 @@ describe("a cell", () => {
 })
 
 it("loses no digit and guesses no date in JSON, at any depth", () => {
-  const Row: Schema.Top = Schema.Struct({ a: Schema.BigInt, b: Schema.Json, c: Schema.Date, d: Schema.Array(Schema.suspend(() => Row)) })
-  expect(read(Row, '{"a":9007199254740993}\n{"b":[9007199254740993]}\n{"b":1e999}\n{"d":[{"c":"03/04/2026"}]}')).toEqual([
-    { a: "9007199254740993" },
-    fault(/^2 b.0: .*would become/),
-    fault(/^3 b: .*Infinity/),
-    fault(/^4 d.0.c: .*ambiguous/),
-  ])
+  const Row: Schema.Top = Schema.Struct({
+    a: Schema.BigInt,
+    b: Schema.Json,
+    c: Schema.Date,
+    d: Schema.Array(Schema.suspend(() => Row)),
+  })
+  expect(read(Row, '{"a":9007199254740993}\n{"b":[9007199254740993]}\n{"b":1e999}\n{"d":[{"c":"03/04/2026"}]}'))
+    .toEqual([
+      { a: "9007199254740993" },
+      fault(/^2 b.0: .*would become/),
+      fault(/^3 b: .*Infinity/),
+      fault(/^4 d.0.c: .*ambiguous/),
+    ])
 })

@@ -15,10 +15,15 @@ const some = <A>(one: Effect.Effect<A>, min: number, max: number) =>
 
 const pieces = [
   ...`'"=+-@,;|\t\r\n \0\\\uFEFF\u00A0é😀a`,
-  ...`007 42 -5 1.234 1,234 1e3 null NULL true yes NaN [1] {} "\\ud800" \ud800 '= 03/04/2026 (row) sep= \r\n`.split(" "),
+  ...`007 42 -5 1.234 1,234 1e3 null NULL true yes NaN [1] {} "\\ud800" \ud800 '= 03/04/2026 (row) sep= \r\n`.split(
+    " ",
+  ),
 ]
 const text = Effect.map(some(pick(pieces), 0, 3), (parts) => parts.join(""))
-const name = Effect.flatMap(between(0, 9), (n) => n === 0 ? text : pick(["a", "A", "b", "c d", "value", "=e", "1", "toString"]))
+const name = Effect.flatMap(
+  between(0, 9),
+  (n) => n === 0 ? text : pick(["a", "A", "b", "c d", "value", "=e", "1", "toString"]),
+)
 const finite = pick([0, 1, 42, -5, 1.234, -123.456, 0.1 + 0.2, 1e21, 5e-324, 2 ** 53, 2 ** 66, -Number.MAX_VALUE])
 const number = Effect.flatten(pick([finite, pick([NaN, Infinity, -Infinity])]))
 const ms = pick([0, -1, 1775174400123, 8.64e15, -1e14])
@@ -56,7 +61,10 @@ const struct = Effect.fnUntraced(function* (inner: Effect.Effect<Drawn>): Effect
 })
 
 const union = (inner: Effect.Effect<Drawn>): Effect.Effect<Drawn> =>
-  Effect.map(some(inner, 2, 3), (all) => [Schema.Union(all.map(([one]) => one)), Effect.flatMap(pick(all), ([, value]) => value)])
+  Effect.map(
+    some(inner, 2, 3),
+    (all) => [Schema.Union(all.map(([one]) => one)), Effect.flatMap(pick(all), ([, value]) => value)],
+  )
 
 const around = ([schema, value]: Drawn): Effect.Effect<Drawn> =>
   pick<Drawn>([
@@ -71,7 +79,9 @@ const around = ([schema, value]: Drawn): Effect.Effect<Drawn> =>
 const any = (depth: number): Effect.Effect<Drawn> => {
   if (depth === 0) return pick(leaves)
   const inner = any(depth - 1)
-  return Effect.flatten(pick([pick(leaves), union(pick(leaves)), union(inner), struct(inner), Effect.flatMap(inner, around)]))
+  return Effect.flatten(
+    pick([pick(leaves), union(pick(leaves)), union(inner), struct(inner), Effect.flatMap(inner, around)]),
+  )
 }
 
 const table = Effect.gen(function* () {

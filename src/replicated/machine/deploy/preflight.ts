@@ -75,7 +75,11 @@ function* restore(machine: StateMachine, { parts: all, stores }: Source): Work<v
 }
 
 /** Does what a node would do at its start. Returns how many calls it has run again. */
-function* replay(machine: StateMachine, snapshot: Source | undefined, commands: Iterable<unknown>): Work<number> {
+export function* replay(
+  machine: StateMachine,
+  snapshot: Source | undefined,
+  commands: Iterable<unknown>,
+): Work<number> {
   if (snapshot !== undefined) yield* restore(machine, snapshot)
   let calls = 0
   for (const command of commands) {

@@ -19,6 +19,7 @@ import * as Exact from "../Exact.ts"
 import type { Compiled } from "../Procedure.ts"
 import { schemaOf } from "../schemaParts.ts"
 import { untransformed } from "../stored/Stored.ts"
+import { jsonSchemaOf } from "./jsonSchema.ts"
 
 /** The most problems that are named of one row, and the length of each. */
 const [maxProblems, maxProblemLength] = [16, 300]
@@ -66,10 +67,7 @@ export class NamedTable {
 
   /** The JSON Schema of a row. It allows anything if JSON Schema cannot express the row's. */
   get schema(): Description["schema"] {
-    const described = Result.try(() => Schema.toJsonSchemaDocument(schemaOf(this.codec.definition.row)))
-    if (Result.isFailure(described)) return {}
-    const { definitions, schema } = described.success
-    return JSON.parse(JSON.stringify({ ...schema, $defs: definitions }))
+    return Result.getOrElse(Result.try(() => jsonSchemaOf(this.codec.definition.row)), () => ({}))
   }
 
   /** A state may lack a table that is optional. */

@@ -119,7 +119,7 @@ function* within(stored: Stored | undefined, service: string, path: ReadonlyArra
 }
 
 /** All such tables. */
-const tablesIn = (records: ReadonlyMap<string, ServiceRecord>): ReadonlyArray<Placed> =>
+export const tablesIn = (records: ReadonlyMap<string, ServiceRecord>): ReadonlyArray<Placed> =>
   records.values().flatMap(({ data, name }) => within(data.stored, name, [])).toArray()
 
 /** The length that a table would have in a store, by a sample. */

@@ -5,8 +5,8 @@
  * @module
  */
 import { Schema, SchemaAST } from "effect"
-import { nameOf } from "../../model/storable/collections.ts"
-import { schemaOf } from "./schemaParts.ts"
+import { nameOf } from "../../../model/storable/collections.ts"
+import { schemaOf } from "../schemaParts.ts"
 
 type AST = SchemaAST.AST
 
@@ -32,7 +32,9 @@ const isOfUtc = (ast: AST): boolean =>
   lastLinkOf(ast)?.transformation === lastLinkOf(Schema.toCodecJson(Schema.DateTimeUtc).ast)?.transformation
 
 const withFormat = (ast: AST, format: string | undefined): AST =>
-  format === undefined ? ast : new SchemaAST.String({ ...ast.annotations, [keyword]: format }, ast.checks, undefined, ast.context)
+  format === undefined
+    ? ast
+    : new SchemaAST.String({ ...ast.annotations, [keyword]: format }, ast.checks, undefined, ast.context)
 
 /** The encoded side of a part, given that of its inner parts. */
 const rebuilt = (ast: AST, inner: (part: AST) => AST): AST => {
@@ -69,6 +71,9 @@ export const jsonSchemaOf = (row: AST): Schema.JsonObject => {
     return result
   }
   const marked = schemaOf(encoded(Schema.toCodecJson(schemaOf(row)).ast))
-  const { definitions, schema } = Schema.toJsonSchemaDocument(marked, { onExcessProperty: "error", includeAnnotationKey: (key) => key === keyword })
+  const { definitions, schema } = Schema.toJsonSchemaDocument(marked, {
+    onExcessProperty: "error",
+    includeAnnotationKey: (key) => key === keyword,
+  })
   return JSON.parse(JSON.stringify({ ...schema, $defs: definitions }))
 }

@@ -1,0 +1,111 @@
+/**
+ * `synod export`: writes one state of a table to standard output.
+ *
+ * @module
+ */
+import { Buffer } from "node:buffer"
+import { Data, Effect, Iterable, Stdio, Stream } from "effect"
+import { counted } from "../../internal/counted.ts"
+import { escapeLines } from "../../internal/escape.ts"
+import { messageOf } from "../../internal/messageOf.ts"
+import { rest } from "../../internal/time/rest.ts"
+import * as JsonLength from "../../model/JsonLength.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import type { Decided } from "../../protocols/log/Engine.ts"
+import * as Rows from "../../replicated/client/Rows.ts"
+import { inSlices } from "../../replicated/replica/core.ts"
+import { compileAll } from "../../replicated/replica/options.ts"
+import { maxRows } from "../../replicated/wire/rows.ts"
+import * as Services from "../../serve/services.ts"
+import { fetchBackup } from "../backup/fetch.ts"
+import { decidedOf, open, temporaryStores } from "../backup/open.ts"
+import type { Until } from "../backup/Until.ts"
+import type { ClusterAccess } from "../cluster.ts"
+import { Extensions } from "../Extensions.ts"
+import { printError, showProgress } from "../output.ts"
+import { standardOutput } from "../pipes.ts"
+import { Columns } from "./csv.ts"
+import { type Extract, extracting } from "./extract.ts"
+import { progressOf } from "./progress.ts"
+import { Shape } from "./Shape.ts"
+import { slicesOf } from "./slices.ts"
+
+/** What to export. */
+export interface Options {
+  readonly table: string
+  readonly format: "csv" | "jsonl"
+}
+
+class NotExported extends Data.TaggedError("NotExported")<{ readonly problem: string }> {
+  override get message(): string {
+    return `the export has failed: ${this.problem}`
+  }
+}
+
+const failed = (error: unknown): NotExported => new NotExported({ problem: messageOf(error) })
+
+const csvOf = Effect.fnUntraced(function* ({ rows, size }: Extract, fields: ReadonlyArray<string>) {
+  const [columns, count] = [new Columns(fields), yield* progressOf("found the columns of", size)]
+  yield* Stream.runForEach(slicesOf(rows, JsonLength.of, failed), (slice) => {
+    slice.forEach((row) => columns.see(row))
+    return count(slice.length)
+  })
+  return columns.linesOf(rows)
+}, Effect.scoped)
+
+const write = Effect.fnUntraced(function* (extract: Extract, { format }: Options, fields: ReadonlyArray<string>) {
+  const lines = format === "csv"
+    ? yield* csvOf(extract, fields)
+    : Iterable.map(extract.rows, (row) => JSON.stringify(row))
+  const [output, isTerminal] = [standardOutput(), yield* (yield* Stdio.Stdio).stdoutIsTerminal]
+  const count = yield* progressOf("exported", extract.size)
+  yield* Stream.runForEach(slicesOf(lines, ({ length }) => length, failed), (slice) => {
+    const text = `${slice.join("\n")}\n`
+    return isTerminal
+      ? output.append(Buffer.from(escapeLines(text)))
+      : Effect.andThen(output.append(Buffer.from(text)), count(slice.length))
+  })
+  yield* output.sync
+}, Effect.scoped)
+
+const extract = Effect.fnUntraced(
+  function* (decided: Decided, id: NodeId, table: string) {
+    const program = yield* Effect.fromResult(
+      compileAll({ id, services: Services.including((yield* Extensions).services) }),
+    )
+    yield* showProgress("opening the backup")
+    const work = inSlices(extracting(program, decided, yield* temporaryStores(), table), rest)
+    const found = yield* Effect.ensuring(work, showProgress(""))
+    if (found.calls > 0) {
+      yield* printError(
+        `This program has run ${
+          counted(found.calls, "call")
+        } of an older Synod again. The rows are right only if its services are unchanged`,
+      )
+    }
+    return found
+  },
+  Effect.mapError(failed),
+)
+
+/** Exports from a backup of any kind. */
+export const ofBackup = Effect.fnUntraced(function* (options: Options, from: string, until: Until | undefined) {
+  const explained = Effect.mapError((problem: string) => failed(`"${from}": ${problem}`))
+  const backup = yield* explained(open(from, until))
+  yield* write(yield* extract(yield* explained(decidedOf(backup)), backup.node, options.table), options, [])
+}, Effect.scoped)
+
+/** Exports from the running cluster. Two pages may show two states, so a larger table comes from a fresh backup. */
+export const ofCluster = Effect.fnUntraced(function* (options: Options, access: ClusterAccess) {
+  const table = yield* Rows.open(options.table)
+  const { rows: size, schema } = yield* table.describe
+  const { names } = Shape.of(schema)
+  const page = size <= maxRows ? yield* table.list({ limit: maxRows }) : undefined
+  if (
+    page !== undefined && page.next === undefined && page.rows.every((one) => !("problem" in one || "stored" in one))
+  ) {
+    return yield* write({ size: page.rows.length, rows: page.rows.map(({ row }) => row) }, options, names)
+  }
+  const { decided, header } = yield* Effect.mapError(fetchBackup(access), failed)
+  yield* write(yield* extract(decided, header.node, options.table), options, names)
+}, Effect.scoped)

@@ -1,0 +1,115 @@
+/**
+ * Takes the rows of one table out of a backup, as they are stored. Nearly all of them need no code of their service.
+ *
+ * @module
+ */
+import { Iterable, Result, type Schema } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
+import type { RowStores } from "../../model/RowStore.ts"
+import { partAt } from "../../model/storable/Storable.ts"
+import { Rows, type Stored } from "../../model/table/Rows.ts"
+import type { Decided } from "../../protocols/log/Engine.ts"
+import { replay } from "../../replicated/machine/deploy/preflight.ts"
+import { storedStateOf } from "../../replicated/machine/deploy/Upkeep.ts"
+import { tablesOf } from "../../replicated/machine/operator/NamedTable.ts"
+import type { Compiled } from "../../replicated/machine/Procedure.ts"
+import { StoredTables, tablesIn, tooLarge } from "../../replicated/machine/rows/StoredTables.ts"
+import { advance, costOfRow, rowsPerStep, type Work } from "../../replicated/machine/snapshot/Work.ts"
+import { StateMachine } from "../../replicated/machine/StateMachine.ts"
+import { isRows, toJson, untransformed } from "../../replicated/machine/stored/Stored.ts"
+
+/** The length of the tables that stay in the heap, of the store's cache, and of the log between two looks at the heap. */
+const [heapLength, cachedLength, lengthPerLook] = [2 ** 23, 2 ** 20, 2 ** 19]
+
+const ownProgram = "Run export with the program that has the service"
+
+/** Moves large tables and their changes into a store, as a node does. */
+function* unload(machine: StateMachine, stores: RowStores): Work<void> {
+  const { batches, records } = machine
+  machine.catchUp()
+  for (const table of tooLarge(records, heapLength)) {
+    machine.tables ??= new StoredTables(stores.open(), cachedLength)
+    machine.tables.adopt(records, table)
+  }
+  machine.catchUp()
+  while (machine.tables !== undefined && machine.tables.write(records, { batches, underWay: 0 }) > 0) {
+    yield rowsPerStep * costOfRow
+  }
+  machine.readRecords()
+}
+
+/** Returns how many calls it has run again. */
+function* load(machine: StateMachine, { slots, snapshot: { end, parts } }: Decided, stores: RowStores): Work<number> {
+  const work = replay(machine, end === 0 ? undefined : { parts, stores }, Iterable.flatten(slots))
+  for (let step = advance(work, lengthPerLook);; step = advance(work, lengthPerLook)) {
+    if (step.done === true) return step.value
+    yield lengthPerLook
+    if (machine.commands === undefined) yield* unload(machine, stores)
+  }
+}
+
+/** Whether a value has a part that only its Schema can turn into JSON. */
+const needsSchema = (stored: Stored): boolean => {
+  if (typeof stored !== "object" || stored === null) return false
+  if (stored instanceof Rows) return Iterable.some(stored.entries(), ([, row]) => needsSchema(row.stored))
+  return untransformed in stored || Object.values<Stored>(stored).some(needsSchema)
+}
+
+/** The rows of a table in the order of their keys. They can be read more than once, and that may throw. */
+export interface Extract {
+  readonly size: number
+  readonly rows: Iterable<Schema.Json>
+}
+
+const tableIn = ({ records, services }: StateMachine, table: string): Extract => {
+  const stored = new Map(
+    tablesIn(records).map((
+      { path, rows, service },
+    ) => [[service, ...path.filter((name) => name !== untransformed)].join("."), rows]),
+  )
+  const own = services.values()
+    .flatMap((instance) => tablesOf(instance.service).map((named) => ({ named, state: storedStateOf(instance) })))
+    .find(({ named }) => named.name === table)
+  const rows = stored.get(table) ?? (own && partAt(own.state.inUse.stored, own.named.storedPath))
+  if (!isRows(rows, "Table")) {
+    throw new Error(
+      `the backup has no table "${table}". It has ${[...stored.keys()].join(", ") || "none"}. ` +
+        "A table that was never written is known only to the program that has its service",
+    )
+  }
+  const { header, outdated, size } = rows
+  if (own === undefined && outdated > 0) {
+    throw new Error(`the migration "${header.migrations.at(-1)}" has not reached all rows. ${ownProgram}`)
+  }
+  return {
+    size,
+    rows: Iterable.map({ [Symbol.iterator]: () => Iterator.from(rows.entries()) }, ([key, row]) => {
+      if (row.version === header.migrations.length && !needsSchema(row.stored)) return toJson(row.stored)
+      if (own === undefined) throw new Error(`the Schema transforms a collection within its rows. ${ownProgram}`)
+      const { named, named: { codec }, state: { reader } } = own
+      const pair = Result.getOrThrowWith(
+        codec.decode(key, row, header, reader),
+        (fault) => new Error(codec.describe(fault)),
+      )
+      return needsSchema(pair.stored) ? named.encode(pair.value) : toJson(pair.stored)
+    }),
+  }
+}
+
+/** Throws an error that says why it cannot. `calls` counts the commands of an older Synod that this program has run. */
+export function* extracting(
+  program: ReadonlyArray<Compiled>,
+  decided: Decided,
+  stores: RowStores,
+  table: string,
+): Work<Extract & { readonly calls: number }> {
+  const machine = new StateMachine(program, () => {}, () => {})
+  let calls: number
+  try {
+    calls = yield* load(machine, decided, stores)
+  } catch (cause) {
+    const problem = messageOf(cause).replace(/; start this node with the same.*/s, `. ${ownProgram}`)
+    throw new Error(`this program cannot read the backup: ${problem}`, { cause })
+  }
+  return { ...tableIn(machine, table), calls }
+}

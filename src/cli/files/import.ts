@@ -1,0 +1,185 @@
+/**
+ * `synod import`: checks all rows of a file, and then writes them in batches. A row that the table already has counts as
+ * done, so an import that was cut off needs no record of where it stopped.
+ *
+ * @module
+ */
+import { Data, Effect, Predicate, Stream, Struct } from "effect"
+import { counted } from "../../internal/counted.ts"
+import { escape } from "../../internal/escape.ts"
+import { problemOf } from "../../internal/files.ts"
+import { messageOf } from "../../internal/messageOf.ts"
+import * as JsonLength from "../../model/JsonLength.ts"
+import * as Rows from "../../replicated/client/Rows.ts"
+import type { Batch, Verdict, Written } from "../../replicated/wire/rows.ts"
+import { Json, print, printError, printNotice } from "../output.ts"
+import { bytesOf } from "../pipes.ts"
+import { type Contents, type Entry, type Fault, Unreadable } from "./Fault.ts"
+import { maxFaults } from "./limits.ts"
+import { open, type Reading } from "./open.ts"
+import { Plan } from "./Plan.ts"
+import { progressOf } from "./progress.ts"
+import { Scratch } from "./Scratch.ts"
+import { Shape } from "./Shape.ts"
+import { slicesOf } from "./slices.ts"
+
+/** What to import, and how. */
+export interface Options extends Reading {
+  readonly mode: Batch["mode"]
+  readonly isDryRun: boolean
+}
+
+type Target = Pick<Rows.RemoteTable, "check" | "describe" | "write">
+
+/** Something is wrong with the file. */
+class Refused extends Data.TaggedError("Refused")<{ readonly message: string }> {}
+
+/** Some rows may have been written. */
+class CutOff extends Data.TaggedError("CutOff")<{ readonly done: number; readonly problem: string }> {
+  override get message(): string {
+    return `the import has stopped after at least ${counted(this.done, "row")}: ${this.problem}. ${again}`
+  }
+}
+
+const again = "Run the same command again to import the rest"
+
+/** So many batches are on their way at once. */
+const concurrency = 2
+
+const refused = (error: unknown): Refused => {
+  if (error instanceof Unreadable) return new Refused({ message: error.message })
+  if (!Predicate.hasProperty(error, "code")) throw error
+  return new Refused({
+    message: `its temporary copy has failed (${messageOf(error)}). Set TMPDIR to a directory with more room`,
+  })
+}
+
+const attempt = <A>(run: () => A): Effect.Effect<A, Refused> => Effect.try({ try: run, catch: refused })
+
+const lengthOf = (one: Entry | Fault): number => "row" in one ? JsonLength.of(one.row) : 0
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Checking.
+
+/** A row that is too long or too deep has its whole batch refused. Each row is then asked about alone. */
+const verdictsOf = (
+  table: Target,
+  { mode, rows }: Batch,
+): Effect.Effect<ReadonlyArray<Verdict>, Effect.Error<Target["describe"]>> =>
+  Effect.catchTag(Effect.map(table.check({ mode, rows }), ({ rows }) => rows), "RowsRefused", (error) => {
+    if (error.reason !== "Invalid") return error
+    if (rows.length === 1) {
+      return Effect.succeed<ReadonlyArray<Verdict>>([{
+        status: "invalid",
+        problems: [{ path: [], message: error.problem }],
+      }])
+    }
+    return Effect.flatMap(Effect.forEach(rows, (row) => verdictsOf(table, { mode, rows: [row] })), (each) => {
+      const all = each.flat()
+      return all.some(({ status }) => status === "invalid") ? Effect.succeed(all) : error
+    })
+  })
+
+const check = Effect.fnUntraced(function* (table: Target, { entries }: Contents, plan: Plan) {
+  const count = yield* progressOf("checked")
+  const judged = (slice: ReadonlyArray<Entry | Fault>) => {
+    const rows = slice.filter((one) => "row" in one).map(({ row }) => row)
+    return Effect.map(verdictsOf(table, { rows, mode: plan.mode }), (verdicts) => ({ slice, verdicts }))
+  }
+  yield* slicesOf(entries, lengthOf, refused).pipe(
+    Stream.mapEffect(judged, { concurrency }),
+    Stream.tap(({ slice, verdicts }) => attempt(() => plan.take(slice, verdicts))),
+    Stream.takeUntil(() => plan.faults.length > maxFaults),
+    Stream.runForEach(({ verdicts }) => count(verdicts.length)),
+  )
+}, Effect.scoped)
+
+const report = Effect.fnUntraced(function* (faults: ReadonlyArray<Fault>, { columnOf }: Contents) {
+  for (const { line, path, reason } of faults.slice(0, maxFaults)) {
+    const [column = null, field] = [columnOf(path), path.join(".")]
+    const place = path.length === 0 ? "" : column === null ? `, field ${field}` : `, column ${column} (${field})`
+    yield* (yield* Json)
+      ? print({ line, column, path, reason }, "")
+      : printError(escape(`line ${line}${place}: ${reason}`))
+  }
+  const found = faults.length > maxFaults ? `more than ${maxFaults} faults` : counted(faults.length, "fault")
+  return yield* new Refused({ message: `it has ${found}` })
+})
+
+/** Reads and checks the whole file. */
+const prepare = Effect.fnUntraced(
+  function* (table: Target, shape: Shape, options: Options) {
+    const scratch = yield* Effect.acquireRelease(
+      attempt(() => new Scratch()),
+      (made) => Effect.sync(() => made.close()),
+    )
+    yield* Stream.runForEach(bytesOf(options.file), (chunk) => attempt(() => scratch.addChunk(chunk)))
+    const contents = yield* attempt(() => open(scratch.bytes, shape, options))
+    yield* Effect.forEach(contents.notes, printError)
+    const plan = new Plan(scratch, options.mode)
+    yield* check(table, contents, plan)
+    return plan.faults.length > 0 ? yield* report(plan.faults, contents) : plan
+  },
+  (effect, _table, _shape, { file }) =>
+    Effect.mapError(
+      effect,
+      (error) =>
+        new Refused({
+          message: `nothing was imported from ${file === "-" ? "standard input" : `"${file}"`}: ${problemOf(error)}`,
+        }),
+    ),
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Writing.
+
+/** The table may have changed since the check, so the outcomes are counted again. */
+const write = Effect.fnUntraced(function* (table: Target, { counts: planned, mode, needsOrder, scratch }: Plan) {
+  const counts = { ...planned, inserted: 0, replaced: 0 }
+  const count = yield* progressOf("imported", planned.inserted + planned.replaced)
+  const send = Effect.fnUntraced(function* (slice: ReadonlyArray<Entry>) {
+    const written = yield* Effect.mapError(
+      table.write({ rows: slice.map(({ row }) => row), mode }),
+      (error) =>
+        error._tag === "RowsRefused" && error.at !== undefined && error.problems !== undefined
+          ? `line ${slice[error.at]?.line} no longer fits the table: ${
+            error.problems.map(({ message }) => message).join("; ")
+          }`
+          : error,
+    )
+    for (const outcome of Struct.keys(counts)) counts[outcome] += written[outcome]
+    yield* count(slice.length)
+  })
+  yield* slicesOf(scratch.entries, lengthOf, refused).pipe(
+    Stream.mapEffect(send, { concurrency: needsOrder ? 1 : concurrency }),
+    Stream.runDrain,
+    Effect.mapError((error) => new CutOff({ done: counts.inserted + counts.replaced, problem: messageOf(error) })),
+    Effect.onInterrupt(() => printNotice(`The import is incomplete. ${again}`)),
+  )
+  return counts
+}, Effect.scoped)
+
+const inWords = ({ inserted, ...others }: Written): string =>
+  [
+    `${counted(inserted, "row")} inserted`,
+    ...Object.entries(others).flatMap(([outcome, rows]) =>
+      rows > 0 ? [`${rows.toLocaleString("en-US")} ${outcome}`] : []
+    ),
+  ].join(", ")
+
+/** Imports a file, and prints what has become of its rows. */
+export const into = Effect.fnUntraced(function* (table: Target, options: Options) {
+  const [{ name, schema }, { isDryRun, mode }] = [yield* table.describe, options]
+  // A protected table says so before the file is read.
+  yield* table.check({ rows: [], mode })
+  const plan = yield* prepare(table, Shape.of(schema), options)
+  const counts = isDryRun ? plan.counts : yield* write(table, plan)
+  yield* print(
+    { table: name, isDryRun, ...counts },
+    isDryRun ? `Dry run, so nothing has changed. ${name} would have ${inWords(counts)}` : `${name}: ${inWords(counts)}`,
+  )
+}, Effect.scoped)
+
+/** The same for a table of the cluster, by its name. */
+export const intoCluster = (name: string, options: Options) =>
+  Effect.flatMap(Rows.open(name), (table) => into(table, options))

@@ -1,0 +1,54 @@
+/** Rows that only their service can export. */
+import { Array as Arr, Effect, HashSet, Schema, SchemaTransformation } from "effect"
+import { expect, it } from "vitest"
+import { Migration, Table } from "@synod/synod"
+import { extracting } from "../../../src/cli/files/extract.ts"
+import { Slot } from "../../../src/model/Slot.ts"
+import { finish } from "../../../src/replicated/machine/snapshot/Work.ts"
+import { MemoryEngine } from "../../../src/storage/rows/Engine.ts"
+import { Stores } from "../../../src/storage/rows/Store.ts"
+import { Deployed } from "../../replicated/Deployed.ts"
+
+const rowsOf = <S>({ bench }: Deployed<S>, by: "synod" | "its program") => {
+  const program = by === "synod" ? [] : Array.from(bench.machine.services.values(), ({ service }) => service)
+  const decided = { snapshot: { end: Slot.make(1), parts: bench.image }, slots: [] }
+  return [...finish(extracting(program, decided, new Stores(new MemoryEngine(Effect.void)), "S")).rows]
+}
+
+const key = ({ id }: { readonly id: number }) => id
+const [from, to] = [Schema.Struct({ id: Schema.Int }), Schema.Struct({ id: Schema.Int, twice: Schema.Int })]
+const [Old, New] = [Table.schema(from, { key }), Table.schema(to, { key })]
+
+it("never mixes migrated rows with others", () => {
+  const rows = Arr.makeBy(5000, (id) => ({ id }))
+  const convert = ({ id }: typeof from.Type) => ({ id, twice: 2 * id })
+  const service = new Deployed(Old, Table.empty(Old)).do(Table.setMany(rows))
+    .deploy(New, Table.empty(New), [Migration.rows("twice", { table: "state", from, to, convert })])
+  service.bench.apply()
+  expect(() => rowsOf(service, "synod")).toThrow(/the migration "twice" has not reached all rows/)
+  expect(rowsOf(service, "its program")).toEqual(rows.map(convert))
+  service.settle()
+  expect(rowsOf(service, "synod")).toEqual(rows.map(convert))
+})
+
+it("gives a transformed collection the JSON of its Schema", () => {
+  const tags = Schema.String.pipe(Schema.decodeTo(
+    Schema.HashSet(Schema.String),
+    SchemaTransformation.transform({
+      decode: (text: string) => HashSet.fromIterable(text),
+      encode: (set) => [...set].join(""),
+    }),
+  ))
+  const Rows = Table.schema(Schema.Struct({ id: Schema.Int, tags }), { key })
+  const service = new Deployed(Rows, Table.empty(Rows)).do((all) => Table.set(all, { id: 1, tags: HashSet.make("a") }))
+  expect(() => rowsOf(service, "synod")).toThrow(/the program that has the service/)
+  expect(rowsOf(service, "its program")).toEqual([{ id: 1, tags: "a" }])
+})
+
+it("takes the initial rows of a table that was never written", () => {
+  const service = new Deployed(Old, Table.set(Table.empty(Old), { id: 1 }))
+  expect(() => rowsOf(service, "synod")).toThrow(/lacks. Run export with the program/)
+  service.settle()
+  expect(() => rowsOf(service, "synod")).toThrow(/has no table "S"/)
+  expect(rowsOf(service, "its program")).toEqual([{ id: 1 }])
+})
