@@ -55,9 +55,12 @@ const isTransformed = (ast: AST): boolean =>
   (SchemaAST.isObjects(ast) &&
     ast.indexSignatures.some(({ parameter }) => !SchemaAST.isString(parameter) || parameter.encoding))
 
-/** The struct from which Effect has made a class. */
+/** The struct from which Effect has made a class. A set of strings that is decoded from a string only looks like one. */
 const fieldsOfClass = (ast: AST): AST | undefined =>
-  SchemaAST.isDeclaration(ast) && ast.encoding?.[0].to === ast.typeParameters[0] ? ast.typeParameters[0] : undefined
+  SchemaAST.isDeclaration(ast) && ast.encoding?.[0].to === ast.typeParameters[0] &&
+    !String(nameOf(ast)).startsWith("effect/schema/")
+    ? ast.typeParameters[0]
+    : undefined
 
 /** The links that a user has added to a Schema. The first one of a table or a class is its own. */
 const addedLinks = (ast: AST): ReadonlyArray<SchemaAST.Link> =>
