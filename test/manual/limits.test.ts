@@ -1,6 +1,7 @@
 /** The manual's tables of limits, beside the `limits.ts` of each room. */
 import { readFileSync } from "node:fs"
 import { expect, it } from "vitest"
+import * as files from "../../src/cli/files/limits.ts"
 import * as client from "../../src/replicated/client/limits.ts"
 import * as machine from "../../src/replicated/machine/limits.ts"
 import * as replica from "../../src/replicated/replica/limits.ts"
@@ -74,6 +75,10 @@ const inCode = {
   "commits kept for clusters that were given up": [machine.maxAbandonedCommits],
   "calls and reads that wait for locks": [machine.maxWaiters],
   "length of those that wait": [machine.maxWaitersLength],
+  "a row of an [import](import-export.md)": [],
+  "lines down to the header": [files.maxHeaderRow],
+  "faults that a check names": [files.maxFaults],
+  "columns of an export, before it writes whole rows": [files.maxColumns],
   "a message, question or answer": [groups.maxMessageLength],
   "a state that a newcomer inherits": [groups.maxStateLength],
   "a member's unread events, and likewise its waiting questions": [groups.defaultCapacity],
