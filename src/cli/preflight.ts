@@ -5,19 +5,18 @@
  */
 import { Data, Effect } from "effect"
 import { counted } from "../internal/counted.ts"
-import { problemOf } from "../internal/files.ts"
 import { rest } from "../internal/time/rest.ts"
+import type { Decided } from "../protocols/log/Engine.ts"
 import { type Preflight, preflight } from "../replicated/machine/deploy/preflight.ts"
 import { inSlices } from "../replicated/replica/core.ts"
 import { compileAll } from "../replicated/replica/options.ts"
-import { read } from "../serve/backup/Reader.ts"
 import * as Services from "../serve/services.ts"
 import { fetchBackup } from "./backup/fetch.ts"
-import { temporaryStores } from "./backup/open.ts"
+import { type Backup, decidedOf, open, temporaryStores } from "./backup/open.ts"
+import type { Until } from "./backup/Until.ts"
 import type { ClusterAccess } from "./cluster.ts"
 import { Extensions } from "./Extensions.ts"
 import { print } from "./output.ts"
-import { bytesOf } from "./pipes.ts"
 
 /** There was no data to look at, or the program is invalid. */
 class NotChecked extends Data.TaggedError("NotChecked")<{ readonly problem: string }> {
@@ -40,36 +39,40 @@ const linesOf = ({ findings, services }: Preflight, source: string): ReadonlyArr
 }
 
 /** Prints the findings, and returns the exit code. */
-const check = Effect.fnUntraced(function* ({ decided, header }: Effect.Success<ReturnType<typeof read>>) {
-  const { cluster: { name: cluster }, node, time } = header
-  const services = Services.including((yield* Extensions).services)
-  const program = yield* Effect.mapError(
-    Effect.fromResult(compileAll({ id: node, services })),
-    ({ problem }) => new NotChecked({ problem }),
-  )
-  const { slots, snapshot: { end, parts } } = decided
-  const snapshot = end === 0 ? undefined : { parts, stores: yield* Effect.orDie(temporaryStores()) }
-  // A signal is heard only between slices.
-  const found = yield* Effect.orDie(inSlices(preflight(program, snapshot, slots.flat()), rest))
-  yield* print(
-    { cluster, time, ...found },
-    ({ part }) => linesOf(found, `cluster ${cluster} as of ${time}`).map(part).join("\n"),
-  )
-  return found.findings.some(({ fails }) => fails) ? 1 : 0
-}, Effect.scoped)
+const check = Effect.fnUntraced(
+  function* ({ cluster, node, time }: Pick<Backup, "cluster" | "node" | "time">, decided: Decided) {
+    const services = Services.including((yield* Extensions).services)
+    const program = yield* Effect.mapError(
+      Effect.fromResult(compileAll({ id: node, services })),
+      ({ problem }) => new NotChecked({ problem }),
+    )
+    const { slots, snapshot: { end, parts } } = decided
+    const snapshot = end === 0 ? undefined : { parts, stores: yield* Effect.orDie(temporaryStores()) }
+    // A signal is heard only between slices.
+    const found = yield* Effect.orDie(inSlices(preflight(program, snapshot, slots.flat()), rest))
+    yield* print(
+      { cluster, time, ...found },
+      ({ part }) =>
+        linesOf(found, `cluster ${cluster} as of ${time ?? `slot ${end + slots.length}`}`).map(part).join("\n"),
+    )
+    return found.findings.some(({ fails }) => fails) ? 1 : 0
+  },
+  Effect.scoped,
+)
 
-/** Checks against a file of `synod backup`. */
-export const ofFile = Effect.fnUntraced(function* (file: string) {
-  const backup = yield* Effect.mapError(read(bytesOf(file)), (error) => {
-    const fault = error._tag === "InvalidBackup" ? error.problem : problemOf(error)
-    return new NotChecked({ problem: `"${file}": ${fault}; give a file as synod backup wrote it` })
-  })
-  return yield* check(backup)
-})
+/** Checks against a backup of any kind. */
+export const ofBackup = Effect.fnUntraced(function* (from: string, until: Until | undefined) {
+  const explained = Effect.mapError((problem: string) => new NotChecked({ problem: `"${from}": ${problem}` }))
+  const backup = yield* explained(open(from, until))
+  return yield* check(backup, yield* explained(decidedOf(backup)))
+}, Effect.scoped)
 
 /** Checks against the running cluster. */
 export const ofCluster = Effect.fnUntraced(function* (access: ClusterAccess) {
-  return yield* check(
-    yield* Effect.catchTag(fetchBackup(access), "NotFetched", ({ message }) => new NotChecked({ problem: message })),
+  const { decided, header } = yield* Effect.catchTag(
+    fetchBackup(access),
+    "NotFetched",
+    ({ message }) => new NotChecked({ problem: message }),
   )
+  return yield* check({ ...header, cluster: header.cluster.name }, decided)
 })

@@ -90,17 +90,19 @@ export const preflightCommand = Command.make(
     ...client,
     from: text(
       "from",
-      "FILE",
-      "A file of synod backup to check against, or - for standard input (default: the running cluster)",
+      "PATH",
+      "A file or directory of synod backup to check against, or - for standard input (default: the running cluster)",
     ).pipe(
       Flag.optional,
     ),
+    until,
   },
-  Effect.fnUntraced(function* ({ from, ...at }) {
-    const { ofCluster, ofFile } = yield* runCommand(Modules.preflight)
+  Effect.fnUntraced(function* ({ from, until: given, ...at }) {
+    const until = yield* untilOf(given, Option.isSome(from))
+    const { ofBackup, ofCluster } = yield* runCommand(Modules.preflight)
     exitWith(
       yield* Option.isSome(from)
-        ? runCommand(ofFile(from.value))
+        ? runCommand(ofBackup(from.value, until))
         : asClient(at, Effect.flatMap(accessOf(at), ofCluster)),
     )
   }),

@@ -102,6 +102,8 @@ it("rows that are deleted by mistake under load come back, exactly as they were 
   const metrics = await fetch(`http://${addresses[0]}/metrics`, { headers: { authorization: `Bearer ${token}` } })
   expect(await metrics.text()).toMatch(/^synod_backup_lag_seconds\{/m)
   const keys = new Set(await keysAt(archive, Manifest.iso(mistakeMs)))
+  const then = ["--from", archive, "--until", Manifest.iso(mistakeMs)]
+  expect(await succeed("preflight", ...then)).toContain(`KeyValue (${keys.size + 1} rows)`)
   expect(rows.filter(({ acknowledgedMs, key }) => acknowledgedMs < mistakeMs && !keys.has(key))).toEqual([])
   expect(new Set(rows.filter(({ sentMs }) => sentMs >= mistakeMs).map(({ key }) => keys.has(key)))).toEqual(
     new Set([false]),
