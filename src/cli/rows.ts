@@ -6,6 +6,7 @@
 import { Effect, Predicate, type Schema } from "effect"
 import { escapeLines } from "../internal/escape.ts"
 import { messageOf } from "../internal/messageOf.ts"
+import { readText } from "../internal/text.ts"
 import * as Rows from "../replicated/client/Rows.ts"
 import {
   type Changed,
@@ -16,7 +17,6 @@ import {
   type Selection,
   type TableInfo,
 } from "../replicated/wire/rows.ts"
-import { readValue } from "./kv.ts"
 import { Json, print, printAll, printError, startOf, tableOf } from "./output.ts"
 
 const indented = (json: Schema.Json): string => escapeLines(JSON.stringify(json, undefined, 2))
@@ -120,7 +120,7 @@ const printChanged = (changed: Changed) => print(changed, `${changed.outcome} ${
 
 /** Sets the row in a text, or on standard input. */
 export const put = Effect.fnUntraced(function* (name: string, text: string, condition: Omit<Put, "row">) {
-  const row = yield* rowIn(text === "-" ? yield* readValue(text) : text)
+  const row = yield* rowIn(text === "-" ? (yield* readText(text)).text : text)
   yield* printChanged(yield* (yield* Rows.open(name)).put({ row, ...condition }))
 })
 

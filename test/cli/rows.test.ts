@@ -1,5 +1,5 @@
 /** `synod tables`, `synod rows` and their routes, at a node with both tokens. */
-import { mkdtempSync, rmSync } from "node:fs"
+import { mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { Effect, Exit, Layer, Schema, Scope } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
@@ -108,4 +108,14 @@ it("The clients' token reaches no row: by HTTP, by a WebSocket, or in a transact
     expect.stringContaining("cannot be part of a transaction"),
   ])
   expect(await ask("GET /v1/tables/Shop.users/row?key=0")).toMatchObject({ row: user(0) })
+})
+
+it("The commands of the manual work", async () => {
+  const page = readFileSync(new URL("../../docs/rows.md", import.meta.url), "utf8")
+  const lines = page.split("\n").filter((line) => line.startsWith("synod "))
+  expect(lines).toHaveLength(6)
+  for (const line of lines) {
+    const { code, out } = await synod(...line.replaceAll("'", "").split(" ").slice(1))
+    expect([line, code, out]).toEqual([line, 0, expect.stringMatching(/42|Shop\.users/)])
+  }
 })
