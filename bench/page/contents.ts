@@ -70,7 +70,6 @@ export const contents: Contents = {
     { title: "Puts with delays between nodes", rows: fewAndMany, without: ["p50 (ms)", "p99 (ms)"] },
   ],
   "ladder": [],
-  "files": [],
   "http-ladder": [{ title: "A counter over HTTP, 1 client" }, { title: "A counter over HTTP, 64 clients" }],
   "etcd": [
     { title: "Synod's figures divided by etcd's", hasNotes: true },
@@ -94,6 +93,7 @@ export const contents: Contents = {
   }],
   "restart": [{ title: "Restart of a killed follower", rows: { "puts in total": [50_000, 100_000, 500_000] } }],
   "capacity": [{ title: "Full nodes", hasNotes: true }],
+  "files": [],
   "failure-detection": [{
     title: "Detection time against false suspicions",
     rows: { detector: ["timeout, push", "phi-accrual, push"], setting: ["450 ms", "φ = 8"] },
