@@ -71,6 +71,8 @@ describe.each([
     const args = [...first, "start", "--port", `${port}`, "--directory", `disks-${port}`]
     const cluster = follow(spawn(command, args, { cwd: project, env, stdio: ["ignore", "pipe", "pipe"] }))
     await cluster.printed(/leads, /)
+    const [url = ""] = cluster.lines.flatMap((line) => /(?<=^The console is at ).*/.exec(line) ?? [])
+    await expect.poll(async () => (await fetch(url)).text(), { timeout: 60_000 }).toContain("class ConsolePage")
     const nodes = ["--nodes", addressesAt(port)]
     expect(await run(synod, "kv", "put", "colour", "green", ...nodes)).toMatchObject({ code: 0, out: "revision 1" })
     expect(await run(synod, "lock", "nightly", ...nodes, "--", "printenv", "SYNOD_FENCING_TOKEN")).toMatchObject({

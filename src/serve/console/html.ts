@@ -70,7 +70,7 @@ const data = `<div id="data" class="card" hidden>
 <nav aria-label="Tables">
 <h2 class="bar">Tables</h2>
 <div id="tables"></div>
-<details><summary>Read-only tables</summary><div id="protected"></div></details>
+<details id="read-only"><summary>Read-only tables</summary><div id="protected"></div></details>
 <details><summary>State outside tables</summary><div id="states"></div></details>
 </nav>
 <section aria-labelledby="chosen">

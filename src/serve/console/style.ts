@@ -76,6 +76,7 @@ nav small { flex: none }
 nav a:hover, #rows tbody tr:hover { background: var(--paper) }
 nav a[aria-current=true] { background: var(--fresh); color: var(--accent) }
 #search { padding-top: 0 }
+#search label { display: flex; align-items: center; gap: 0.25rem }
 #key { flex: 1 1 9rem }
 #rows :is(th, td) { max-width: 20rem; overflow: hidden; text-overflow: ellipsis; white-space: pre }
 #rows tbody th { padding: 0 0.5rem; font-weight: 500 }
@@ -87,18 +88,23 @@ dialog { width: 44rem; max-width: calc(100vw - 1rem); padding: 1.25rem; box-shad
 dialog::backdrop { background: #0007 }
 dialog .bar { padding: 0 }
 textarea { height: min(16rem, 40vh); padding: 0.75rem 1rem; resize: vertical }
-#other-row { max-height: 12rem; margin-top: 0.5rem; border-radius: 6px; background: var(--paper) }
+dialog:has(#other:not([hidden])) textarea { height: min(16rem, 26vh) }
+#other-row { max-height: min(16rem, 24vh); margin-top: 0.5rem; border-radius: 6px; background: var(--paper) }
 
 @media (max-width: 62rem) {
   #overview, #data { grid-template-columns: 1fr }
-  nav { border-right: 0; border-bottom: 1px solid var(--rule) }
+  nav { max-height: 18rem; overflow: auto; border-right: 0; border-bottom: 1px solid var(--rule) }
 }
 @media (max-width: 40rem) {
   h1 { flex: 1 }
   #cluster { order: 1; width: 100% }
+  #search :is(select, label) { flex: 1 }
+  #key, div:has(> #chosen) { flex-basis: 100% }
+  #read { flex: 1 }
   .wide { display: none }
   .version { min-width: 4.5rem; font-size: 0.8rem; white-space: normal }
   :is(th, td):not(:first-child) { padding-inline: 0 0.6rem }
   #rows :is(th, td) { max-width: 12rem }
+  #rows :is(th, td):not(:first-child) { padding-right: 1.25rem }
 }
 `

@@ -132,6 +132,7 @@ it.live("with allowedClients, the token alone lets nobody call, not even a node"
     for (const path of ["/v1/kv/k", "/v1/members"]) expect(yield* ask(path)).toMatch(/^400 .*allowedClients/)
     const get = { method: "POST", body: '{"key":"k"}' }
     expect(yield* ask("/v1/services/KeyValue/Get", get)).toMatch(/^400 .*allowedClients/)
+    expect((yield* ask("/v1/status")).match(/(?<="node":")\w/g)).toEqual(names)
     expect(yield* ask("/v1/backup")).toContain("a backup would trust the node that makes it")
   }).pipe(Effect.scoped, quiet))
 

@@ -156,7 +156,7 @@ it.live("a page calls through a follower, as a guest or with the token, and lear
     yield* eventually(stranded, expect.stringContaining("a proxy must forward the header Upgrade"))
   }))
 
-it.live("the API's document and page work below the path, and an EventSource misses nothing while all nodes are down", () =>
+it.live("the API's document, its page and the console work below the path, and an EventSource misses nothing while all nodes are down", () =>
   Effect.gen(function* () {
     const port = freePorts()
     const { all, start, stop } = yield* cluster(port, {})
@@ -184,6 +184,11 @@ it.live("the API's document and page work below the path, and an EventSource mis
       Effect.promise(() => fetch(`${url}v1/kv/k`, { method: "PUT", headers, body: JSON.stringify({ value }) }))
     yield* put("before")
     yield* eventually(() => page.evaluate("seen"), ["before"])
+    const { page: admin } = yield* Effect.promise(() => open(new URL(`${url}console#table=KeyValue.entries`)))
+    yield* eventually(() => admin.innerText("#rows"), expect.stringContaining("before"))
+    const remove = `fetch("v1/tables/KeyValue.entries/row?key=k", { method: "DELETE" }).then((it) => it.json())`
+    expect(yield* Effect.promise(() => admin.evaluate(remove))).toMatchObject({ error: { reason: "Protected" } })
+    yield* Effect.promise(() => admin.close())
     yield* Effect.forEach(names, stop)
     yield* Effect.promise(() => page.evaluate("errors = 0"))
     yield* eventually(() => page.evaluate("errors >= 2"), true)

@@ -60,20 +60,30 @@ export class Browser {
     show("obstacles", ...problems.map((text) => make("p", { class: "note wary" }, plain(text))))
     this.showList()
     if (answer.isOk && byId("data").hidden) {
-      byId("data").hidden = false
+      this.begin(answer.value)
       await this.choose()
     }
     return answer
   }
 
-  private get fragment(): string {
-    const { listed: { tables }, window: { location } } = this
-    const first = tables.find(({ isProtected }) => !isProtected) ?? tables.find(({ rows }) => rows > 0) ?? tables[0]
-    return location.hash || (first === undefined ? "" : fragmentOf("table", first.name))
+  /** Removes the sizes of the tables until they have been read again. */
+  expire(): void {
+    this.isCurrent = false
+    this.showList()
+  }
+
+  /** Picks a table to start with, unless the URL names one. */
+  private begin({ tables }: Tables): void {
+    const first = tables.find(({ isProtected }) => !isProtected) ?? tables.find(({ rows }) => rows > 0)
+    if (this.window.location.hash === "" && first !== undefined) {
+      this.window.history.replaceState(null, "", fragmentOf("table", first.name))
+    }
+    if (tables.every(({ isProtected }) => isProtected)) byId("read-only").setAttribute("open", "")
+    byId("data").hidden = false
   }
 
   private showList(): void {
-    const { fragment, isCurrent, listed: { services, tables } } = this
+    const { isCurrent, listed: { services, tables }, window: { location: { hash: fragment } } } = this
     const link = (href: string, name: string, note: string): Element =>
       make("a", { href, "aria-current": `${href === fragment}` }, plain(name), make("small", {}, note))
     const toTable = ({ name, rows }: TableInfo) => link(fragmentOf("table", name), name, isCurrent ? whole(rows) : "–")
@@ -85,8 +95,7 @@ export class Browser {
   }
 
   private async choose(): Promise<void> {
-    this.window.history.replaceState(null, "", this.fragment)
-    const named = new URLSearchParams(this.fragment.slice(1))
+    const named = new URLSearchParams(this.window.location.hash.slice(1))
     const [table, service] = [named.get("table"), named.get("state")]
     this.table = undefined
     for (const id of ["search", "add", "page", "state"]) byId(id).hidden = true

@@ -7,7 +7,7 @@ import type { Schema } from "effect"
 import type { Changed, Description, Found } from "../../../replicated/wire/rows.ts"
 import { type Answer, type Api, pathOf } from "./Api.ts"
 import { byId, on, show } from "./dom.ts"
-import { excerptOf } from "./grid.ts"
+import { excerptOf, fieldsOf } from "./grid.ts"
 import { isRecord, jsonOf, parseExactly, plain } from "./text.ts"
 
 /** A value to fill in, with the fields that a JSON Schema requires. */
@@ -29,6 +29,15 @@ export const blankOf = (
   return { string: "", number: 0, integer: 0, boolean: false, array: [], object: {} }[`${type}`] ?? null
 }
 
+/** Says what has become of a row, and in which fields. */
+export const fateOf = (read: Found, now: Found | undefined): string => {
+  if (now === undefined) return "The row has been deleted since you read it."
+  const [before, after] = [fieldsOf(read), fieldsOf(now)]
+  const names = [...new Set([...before.keys(), ...after.keys()])]
+    .filter((name) => JSON.stringify(before.get(name)) !== JSON.stringify(after.get(name)))
+  return `The row has changed since you read it${names.length === 0 ? "" : ` (${names.join(", ")})`}.`
+}
+
 interface Edit {
   readonly table: Description
   /** The row that a change expects; `undefined` if it expects none. */
@@ -39,6 +48,8 @@ interface Edit {
 export class Editor {
   private edit: Edit | undefined
   private isBusy = false
+  /** Whether Ctrl+Enter saves. After a conflict, a repeated key must not overwrite the other change. */
+  private hasShortcut = false
   private readonly api: Api
 
   constructor(api: Api) {
@@ -52,7 +63,7 @@ export class Editor {
     on("close", "click", () => this.act(() => byId("editor").close()))
     on("editor", "cancel", () => this.act(() => byId("editor").close()))
     byId("draft").addEventListener("keydown", ({ ctrlKey, key, metaKey }) => {
-      if (key === "Enter" && (ctrlKey || metaKey) && !byId("save").hidden) this.act((edit) => this.save(edit))
+      if (key === "Enter" && (ctrlKey || metaKey) && this.hasShortcut) this.act((edit) => this.save(edit))
     })
   }
 
@@ -62,6 +73,7 @@ export class Editor {
     show("edited", found === undefined ? "New row" : excerptOf(found.key))
     show("edited-table", plain(name), isProtected ? " · only its service may change it" : "")
     show("save", "Save")
+    this.hasShortcut = !isProtected
     draft.value = jsonOf(found === undefined ? blankOf(schema, schema["$defs"]) : found.row)
     draft.readOnly = byId("save").hidden = isProtected
     byId("delete").hidden = isProtected || found === undefined
@@ -108,11 +120,11 @@ export class Editor {
       return edit.onChanged(answer.value)
     }
     byId("editor").showModal()
-    if (answer.status === 412) return this.complain(`Nothing was changed. ${await this.meetConflict(edit)}`)
+    if (answer.status === 412) return this.complain(`Your change was refused. ${await this.meetConflict(edit)}`)
     this.complain(
       [0, 500, 502, 504].includes(answer.status)
         ? `The change may have taken effect: ${answer.detail}. It is safe to try again.`
-        : `Nothing was changed: ${answer.detail}`,
+        : `Your change was refused: ${answer.detail}`,
     )
   }
 
@@ -125,12 +137,14 @@ export class Editor {
     if (now.isOk && now.value.version === edit.found.version) {
       return "An edit cannot change the key. Add a row with the new key, and delete this one."
     }
+    const read = edit.found
+    this.hasShortcut = false
     edit.found = now.isOk ? now.value : undefined
     this.compare("The row is now:", edit.found?.row)
     byId("adopt").hidden = byId("delete").hidden = !now.isOk
     show("save", now.isOk ? "Overwrite" : "Add again")
     byId("draft").focus()
-    return `The row has been ${now.isOk ? "changed" : "deleted"} since you read it.`
+    return fateOf(read, edit.found)
   }
 
   private compare(caption: string, row: Schema.Json | undefined): void {

@@ -17,19 +17,20 @@ export class ConsolePage {
   private entered = Promise.withResolvers<void>()
   private readonly plots = new Plots()
   private readonly api: Api
+  private readonly browser: Browser
   private readonly window: Window
 
   constructor(root: string, window: Window) {
     this.api = new Api(root)
+    this.browser = new Browser(this.api, window)
     this.window = window
   }
 
   start(): void {
-    const browser = new Browser(this.api, this.window)
     on("sign-in", "submit", () => this.signIn())
     on("sign-out", "click", () => this.window.location.reload())
     this.poll(1000, () => this.refresh())
-    this.poll(5000, () => browser.refresh())
+    this.poll(5000, () => this.browser.refresh())
   }
 
   /** It does not repeat a refused token, which the node would take for guessing. */
@@ -77,7 +78,9 @@ export class ConsolePage {
     show("pulse", badge("good", `as of ${this.latest.time}`))
     show("outage")
     showMembers(nodes, true)
-    this.plots.add(nodes.flatMap(({ status }) => status?.traffic ? [status.traffic] : []))
+    // The leader answers nearly all calls. Without its figures, a busy cluster would look idle.
+    const isLeaderRead = nodes.some(({ node, status }) => status?.leader === node && status.traffic !== null)
+    this.plots.add(isLeaderRead ? nodes.flatMap(({ status }) => status?.traffic ? [status.traffic] : []) : [])
   }
 
   private showOutage(detail: string): void {
@@ -86,5 +89,6 @@ export class ConsolePage {
     show("outage", plain(`No status${since}: ${detail}. This page keeps trying. Every other node has a console too.`))
     if (this.latest !== undefined) showMembers(this.latest.nodes, false)
     this.plots.add([])
+    this.browser.expire()
   }
 }
