@@ -38,13 +38,14 @@ function* from(offset: number, chunks: Iterable<string>): Generator<string> {
   }
 }
 
-/** Names mislead: many a `.json` has one row per line. So a name decides only where a row may itself be an array. */
+/** Names mislead: many a `.json` has one row per line. So a name decides only where the text leaves a doubt. */
 const formatOf = (start: string, file: string, shape: Shape): Format => {
   const [first = ""] = start.split(/[\r\n]/, 1)
   if (/^\[\s*([-[\]{"\d]|true|false|null|$)/.test(start)) {
     const mayBeRow = shape.allows("array") && (Json.isJsonText(first) || first.length >= startLength)
     return mayBeRow && !/\.json$/i.test(file) ? "jsonl" : "json"
   }
+  if (/\.(jsonl?|ndjson)$/i.test(file)) return "jsonl"
   if (/\.[ct]sv$/i.test(file) && !start.startsWith("{")) return "csv"
   return start.startsWith("{") || (!shape.allowsOnly("object") && Json.isJsonText(first)) ? "jsonl" : "csv"
 }

@@ -1,6 +1,6 @@
-/** Rows that only their service can export. */
+/** The rows of a backup, with the code of their service and without it. */
 import { Array as Arr, Effect, HashSet, Schema, SchemaTransformation } from "effect"
-import { expect, it } from "vitest"
+import { expect, it, vi } from "vitest"
 import { Migration, Table } from "@synod/synod"
 import { extracting } from "../../../src/cli/files/extract.ts"
 import { Slot } from "../../../src/model/Slot.ts"
@@ -43,6 +43,20 @@ it("gives a transformed collection the JSON of its Schema", () => {
   const service = new Deployed(Rows, Table.empty(Rows)).do((all) => Table.set(all, { id: 1, tags: HashSet.make("a") }))
   expect(() => rowsOf(service, "synod")).toThrow(/the program that has the service/)
   expect(rowsOf(service, "its program")).toEqual([{ id: 1, tags: "a" }])
+})
+
+it("moves a table out of the heap while it replays a long log", () => {
+  const Rows = Table.schema(Schema.Struct({ id: Schema.Int, text: Schema.String }), { key })
+  const service = new Deployed(Rows, Table.empty(Rows)).do((all) => all)
+  const snapshot = { end: Slot.make(1), parts: service.bench.image }
+  const slots = Arr.makeBy(60, (turn) => {
+    const row = { id: turn % 50, text: `${turn}`.padEnd(250_000) }
+    return service.do((all) => Table.remove(Table.set(all, row), turn - 55)).bench.driver.commands
+  })
+  const engine = new MemoryEngine(Effect.void)
+  const opened = vi.spyOn(engine, "open")
+  expect([...finish(extracting([], { snapshot, slots }, new Stores(engine), "S")).rows]).toEqual(service.json)
+  expect(opened).toHaveBeenCalledOnce()
 })
 
 it("takes the initial rows of a table that was never written", () => {
