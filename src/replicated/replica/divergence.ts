@@ -167,12 +167,13 @@ export class Checkpoints {
   }
 
   private get present(): Checkpoint {
-    const { logDigest } = this.machine
+    const { batches, logDigest } = this.machine
     return {
       from: this.from,
       end: this.end,
       log: logDigest === undefined ? null : { since: logDigest.since, digest: logDigest.digest },
-      services: this.machine.digests(),
+      // Until the first batch, a state is only the `initial` of this node's code. A log of write sets replaces it.
+      services: batches === 0 ? [] : this.machine.digests(),
     }
   }
 

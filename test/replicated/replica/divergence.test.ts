@@ -1,7 +1,11 @@
+import { Schema } from "effect"
+import { RpcGroup } from "effect/rpc"
 import { describe, expect, it } from "vitest"
+import { ReplicatedService } from "../../../src/mod.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
-import { Comparison } from "../../../src/replicated/replica/divergence.ts"
+import { Checkpoints, Comparison } from "../../../src/replicated/replica/divergence.ts"
 import type { Checkpoint, ServiceDigest } from "../../../src/replicated/wire/Status.ts"
+import { Bench } from "../Bench.ts"
 
 const ids = (names: string) => Array.from(names, (name) => NodeId.make(name))
 
@@ -34,6 +38,28 @@ const comparing = (members = "abc", listed = members) => {
       ),
   }
 }
+
+describe("A replica whose code has another initial state than the majority's", () => {
+  const outvotedAfter = (batches: number) => {
+    const heard = ids("abc").map((node) => {
+      const initial = node === "a" ? 1 : 0
+      const bench = Bench.ofCommands(
+        ReplicatedService.make("Idle", { rpcs: RpcGroup.make(), state: Schema.Int, initial, handlers: {} }),
+      )
+      for (let count = 0; count < batches; count++) bench.apply()
+      return [node, { run: node, checkpoints: new Checkpoints(bench.machine).latest }] as const
+    })
+    return new Comparison(NodeId.make("a")).compare(new Map(heard), ids("abc"), ids("abc"))
+  }
+
+  it("goes on while the log has no batch, since the leader's state may yet replace its own", () => {
+    expect(outvotedAfter(0)).toBeUndefined()
+  })
+
+  it("stops once the log turns out to hold commands", () => {
+    expect(outvotedAfter(1)).toMatchObject({ service: "Idle" })
+  })
+})
 
 describe("A replica", () => {
   it("stops if a majority agrees against it, and names the slots since they last agreed", () => {
