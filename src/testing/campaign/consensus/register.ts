@@ -9,7 +9,7 @@ import type { NodeId } from "../../../model/NodeId.ts"
 import type { RegisterClaims } from "../../../protocols/Claims.ts"
 import { Register, type RegisterService } from "../../../protocols/Register.ts"
 import type { RegisterProtocol } from "../../../protocols/register/RegisterProtocol.ts"
-import { Models } from "../../checking/mod.ts"
+import { format, Models } from "../../checking/mod.ts"
 import type { Cluster } from "../../simulation/mod.ts"
 import { oneOf, pick } from "../chance.ts"
 import { Operations } from "../services/Workload.ts"
@@ -55,6 +55,7 @@ class RegisterClients implements Clients {
   #insisted = 0
   #completed = 0
   #completedInFaults = 0
+  #isUndecided = false
   readonly #cluster: Cluster.Cluster<Register, unknown>
   readonly #config: RolesConfig
   readonly #stage: Stage
@@ -107,10 +108,13 @@ class RegisterClients implements Clients {
   }
 
   verdict(): ReadonlyArray<string> {
-    return this.#operations.verdict()
+    const verdict = this.#operations.check()
+    this.#isUndecided = verdict._tag === "Unknown"
+    return verdict._tag === "NotLinearizable" ? [format(verdict)] : []
   }
 
   judged(): Judged {
+    if (this.#isUndecided) return { "linearizability, on a day with too many unknown outcomes to search": 0 }
     return {
       "linearizability of calls during faults": this.#completedInFaults < minCalls ? 0 : this.#completedInFaults,
     }

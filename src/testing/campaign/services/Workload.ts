@@ -51,7 +51,7 @@ export class Operations<S, I, O> {
 
   /** Why the operations are not linearizable, or that the check could not be finished. */
   verdict(): ReadonlyArray<string> {
-    const verdict = this.#check()
+    const verdict = this.check()
     if (verdict._tag === "Linearizable") return []
     return [verdict._tag === "Unknown" ? `not judged, ${format(verdict)}` : format(verdict)]
   }
@@ -59,7 +59,7 @@ export class Operations<S, I, O> {
   /** The operations as they are drawn, and those that fit into no order. */
   told(): ClientOperations {
     const { describe } = this.#model
-    const verdict = this.#check()
+    const verdict = this.check()
     return {
       operations: History.operations(this.#recorder.history).map((
         { endMs, id, input, invokedMs, outcome, process },
@@ -75,7 +75,8 @@ export class Operations<S, I, O> {
     }
   }
 
-  #check(): Linearizability.Verdict {
+  /** Searches for an order of the operations. */
+  check(): Linearizability.Verdict {
     return Linearizability.check(this.#model, this.#recorder.history, budget)
   }
 }
