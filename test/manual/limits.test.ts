@@ -1,12 +1,15 @@
 /** The manual's tables of limits, beside the `limits.ts` of each room. */
 import { readFileSync } from "node:fs"
 import { expect, it } from "vitest"
+import { maxLogBytes, minLogBytes } from "../../src/cli/backup/Archive.ts"
 import * as files from "../../src/cli/files/limits.ts"
 import * as client from "../../src/replicated/client/limits.ts"
 import * as machine from "../../src/replicated/machine/limits.ts"
 import * as replica from "../../src/replicated/replica/limits.ts"
 import * as server from "../../src/replicated/server/limits.ts"
 import * as wire from "../../src/replicated/wire/limits.ts"
+import { maxRows } from "../../src/replicated/wire/rows.ts"
+import * as serve from "../../src/serve/limits.ts"
 import * as groups from "../../src/services/groups/limits.ts"
 import * as services from "../../src/services/limits.ts"
 
@@ -75,6 +78,17 @@ const inCode = {
   "commits kept for clusters that were given up": [machine.maxAbandonedCommits],
   "calls and reads that wait for locks": [machine.maxWaiters],
   "length of those that wait": [machine.maxWaitersLength],
+  "rows in a batch or a page of [`/v1/tables`](rows.md)": [maxRows],
+  "rows in a page of a table on the disk": [machine.maxPageRowsOnDisk],
+  "characters after which a page ends": [machine.pageLength],
+  "entries shown of the HashMaps, HashSets and inner tables of a state or a row": [
+    machine.maxShownEntries,
+    machine.maxShownLength,
+  ],
+  "log that a node keeps for archives that lag": [serve.maxBacklogIn(Infinity)],
+  "archives that a node knows": [serve.maxArchives],
+  "silence after which a node forgets an archive": [serve.maxArchiveSilenceMs],
+  "log after which an archive gets a new base": [minLogBytes, maxLogBytes],
   "a row of an [import](import-export.md)": [],
   "lines down to the header": [files.maxHeaderRow],
   "faults that a check names": [files.maxFaults],
@@ -94,7 +108,15 @@ const inCode = {
 }
 
 const factors = new Map(
-  Object.entries({ Ki: 2 ** 10, Mi: 2 ** 20, MiB: 2 ** 20, seconds: 1000, hour: 3_600_000, days: 86_400_000 }),
+  Object.entries({
+    Ki: 2 ** 10,
+    Mi: 2 ** 20,
+    MiB: 2 ** 20,
+    seconds: 1000,
+    hour: 3_600_000,
+    day: 86_400_000,
+    days: 86_400_000,
+  }),
 )
 
 const numbersIn = (cell: string) =>

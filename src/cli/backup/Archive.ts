@@ -21,7 +21,8 @@ const dayMs = 86_400_000
 const segmentBytes = 64 * 2 ** 20
 
 /** A new base is due when the log after the last one is as large as that, within these bounds. A restore holds that log in memory. */
-const [minLogBytes, maxLogBytes] = [64 * 2 ** 20, 256 * 2 ** 20]
+export const minLogBytes: number = 64 * 2 ** 20
+export const maxLogBytes: number = 256 * 2 ** 20
 
 const isUnfinished = (name: string): boolean => /^synod-\w+\.partial$/.test(name)
 
