@@ -8,6 +8,7 @@ import { Effect, Option, Schema, Stdio, Struct } from "effect"
 import { counted } from "../internal/counted.ts"
 import { invariant } from "../internal/invariant.ts"
 import * as Claims from "../protocols/Claims.ts"
+import * as Application from "../serve/Application.ts"
 import {
   Campaign,
   Coverage,
@@ -84,7 +85,8 @@ export const checkTogether = (
 
 const chosen = Effect.fnUntraced(function* (options: Options) {
   const { liars, nodes, trace } = options
-  const problem = problemWithInvariants(yield* Extensions)
+  const program = yield* Extensions
+  const problem = problemWithInvariants(program) ?? Application.problemWith(program)
   if (problem !== undefined) return yield* new Contradiction({ problem })
   const subjects = yield* named(options)
   const scripted = subjects.find(({ scenarios }) => scenarios !== undefined)

@@ -37,4 +37,9 @@ export const make = <const Services extends readonly [Any, ...ReadonlyArray<Any>
   name: string,
   services: Services,
   holds: (...states: States<Services>) => boolean,
-): Invariant => ({ name, services, holds: (states) => Reflect.apply(holds, undefined, states) })
+): Invariant => {
+  if (!Array.isArray(services)) {
+    throw new TypeError(`Invariant.make: "${name}" needs an array of services as its second argument, such as [Shop]`)
+  }
+  return { name, services, holds: (states) => Reflect.apply(holds, undefined, states) }
+}

@@ -4,7 +4,8 @@ import { Effect, Layer, Option } from "effect"
 import { Invariant, KeyValue } from "@synod/synod"
 import { Raft } from "@synod/synod/protocols"
 import { Extensions } from "../../src/cli/Extensions.ts"
-import { named, nameOn, problemWithInvariants, subjectName, Subjects } from "../../src/cli/subjects.ts"
+import { day } from "../../src/cli/simulate.ts"
+import { named, nameOn, problemWithInvariants, subjectName, Subjects, withService } from "../../src/cli/subjects.ts"
 import { Day, ofService, Plan, withNodeCount, WorkerPool } from "../../src/testing/campaign/mod.ts"
 import { Tally } from "./tally.ts"
 
@@ -28,6 +29,26 @@ it("an invariant about a service that the program lacks is refused", () => {
   expect(problemWithInvariants({ services: [], subjects: [], invariants })).toContain(`the service "Tally": add that`)
   expect(problemWithInvariants({ services: [Tally], subjects: [], invariants })).toBeUndefined()
 })
+
+it("an invariant whose service is not in an array is refused", () => {
+  expect(() => Invariant.make("sound", Tally as never, () => true)).toThrow('"sound" needs an array of services')
+})
+
+it.effect("a singleton that no node could run is refused before any day", () =>
+  Effect.gen(function* () {
+    const program = { services: [Tally], subjects: [], singletons: { outbox: Effect.void as never } }
+    const simulate = day({ schedule: Option.none() } as never) as Effect.Effect<boolean, Error>
+    const { message } = yield* Effect.flip(Effect.provideService(simulate, Extensions, program))
+    expect(message).toContain('the singleton "outbox" must be a function')
+  }))
+
+it.effect("a search adds a service only to a log that bears lies, and only if none is named", () =>
+  Effect.gen(function* () {
+    const added = (protocol: string, service = Option.none<string>()) =>
+      Effect.map(withService({ protocol: Option.some(protocol), service }), ({ service }) => Option.getOrNull(service))
+    expect(yield* Effect.all([added("pbft"), added("pbft", Option.some("election")), added("raft")]))
+      .toEqual(["key-value", "election", null])
+  }))
 
 it.effect("a day judges the program's invariants, and names the singletons and routes that it leaves out", () =>
   Effect.gen(function* () {
