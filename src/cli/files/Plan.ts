@@ -51,7 +51,7 @@ export class Plan {
     for (const { message, path, taken } of problems) {
       // If the earlier row keeps that key after all, it has claimed it.
       if (mode === "replace" && taken && scratch.lineOf(null, taken.by) !== undefined) this.needsOrder = true
-      else faults.push({ line, path, reason: message })
+      else faults.push({ line, path, reason: taken ? `${message}. Change this line, or that row first` : message })
     }
     const outcome = status === "new"
       ? "inserted"

@@ -22,10 +22,10 @@ import { decidedOf, open, temporaryStores } from "../backup/open.ts"
 import type { Until } from "../backup/Until.ts"
 import type { ClusterAccess } from "../cluster.ts"
 import { Extensions } from "../Extensions.ts"
-import { printError, showProgress } from "../output.ts"
+import { printError, printNotice, showProgress } from "../output.ts"
 import { standardOutput } from "../pipes.ts"
 import { Columns } from "./csv.ts"
-import { type Extract, extracting } from "./extract.ts"
+import { type Extract, extracting, type Form } from "./extract.ts"
 import { progressOf } from "./progress.ts"
 import { Shape } from "./Shape.ts"
 import { slicesOf } from "./slices.ts"
@@ -66,15 +66,16 @@ const write = Effect.fnUntraced(function* (extract: Extract, { format }: Options
       : Effect.andThen(output.append(Buffer.from(text)), count(slice.length))
   })
   yield* output.sync
+  yield* printNotice(`exported ${counted(extract.size, "row")}`)
 }, Effect.scoped)
 
 const extract = Effect.fnUntraced(
-  function* (decided: Decided, id: NodeId, table: string) {
+  function* (decided: Decided, id: NodeId, table: string, form: Form) {
     const program = yield* Effect.fromResult(
       compileAll({ id, services: Services.including((yield* Extensions).services) }),
     )
     yield* showProgress("opening the backup")
-    const work = inSlices(extracting(program, decided, yield* temporaryStores(), table), rest)
+    const work = inSlices(extracting(program, decided, yield* temporaryStores(), table, form), rest)
     const found = yield* Effect.ensuring(work, showProgress(""))
     if (found.calls > 0) {
       yield* printError(
@@ -88,11 +89,20 @@ const extract = Effect.fnUntraced(
   Effect.mapError(failed),
 )
 
+const noticeOf = (migrations: ReadonlyArray<string>): string => {
+  const names = migrations.map((name) => JSON.stringify(name)).join(", ")
+  const had = migrations.length === 0 ? "no migration" : `${counted(migrations.length, "migration")}: ${names}`
+  return `These rows have had ${had}. If the service has had one since, do not import them. ` +
+    "Run export with your own program, as it is deployed, which converts them"
+}
+
 /** Exports from a backup of any kind. */
 export const ofBackup = Effect.fnUntraced(function* (options: Options, from: string, until: Until | undefined) {
   const explained = Effect.mapError((problem: string) => failed(`"${from}": ${problem}`))
   const backup = yield* explained(open(from, until))
-  yield* write(yield* extract(yield* explained(decidedOf(backup)), backup.node, options.table), options, [])
+  const found = yield* extract(yield* explained(decidedOf(backup)), backup.node, options.table, "present")
+  if (found.storedAfter !== undefined) yield* printError(noticeOf(found.storedAfter))
+  yield* write(found, options, [])
 }, Effect.scoped)
 
 /** Exports from the running cluster. Two pages may show two states, so a larger table comes from a fresh backup. */
@@ -107,5 +117,5 @@ export const ofCluster = Effect.fnUntraced(function* (options: Options, access: 
     return yield* write({ size: page.rows.length, rows: page.rows.map(({ row }) => row) }, options, names)
   }
   const { decided, header } = yield* Effect.mapError(fetchBackup(access), failed)
-  yield* write(yield* extract(decided, header.node, options.table), options, names)
+  yield* write(yield* extract(decided, header.node, options.table, "stored"), options, names)
 }, Effect.scoped)

@@ -1,5 +1,5 @@
 /**
- * Takes the rows of one table out of a backup, as they are stored. Nearly all of them need no code of their service.
+ * Takes the rows of one table out of a backup. Nearly all of them need no code of their service.
  *
  * @module
  */
@@ -17,6 +17,7 @@ import { StoredTables, tablesIn, tooLarge } from "../../replicated/machine/rows/
 import { advance, costOfRow, rowsPerStep, type Work } from "../../replicated/machine/snapshot/Work.ts"
 import { StateMachine } from "../../replicated/machine/StateMachine.ts"
 import { isRows, toJson, untransformed } from "../../replicated/machine/stored/Stored.ts"
+import type { StoredState } from "../../replicated/machine/StoredState.ts"
 
 /** The length of the tables that stay in the heap, of the store's cache, and of the log between two looks at the heap. */
 const [heapLength, cachedLength, lengthPerLook] = [2 ** 23, 2 ** 20, 2 ** 19]
@@ -59,18 +60,43 @@ const needsSchema = (stored: Stored): boolean => {
 export interface Extract {
   readonly size: number
   readonly rows: Iterable<Schema.Json>
+  /** The migrations that the rows have had. It is absent if they are just those of this program. */
+  readonly storedAfter?: ReadonlyArray<string> | undefined
 }
 
-const tableIn = ({ records, services }: StateMachine, table: string): Extract => {
+/** Rows in their "present" form have also had those migrations of this program that are newer than the backup. */
+export type Form = "stored" | "present"
+
+const inForm = (state: StoredState, form: Form): StoredState => {
+  if (form === "stored" || state.pending.length === 0) return state
+  const migrated = state.migrated()
+  if (migrated.obstacle !== undefined) throw new Error(migrated.obstacle.why)
+  return migrated
+}
+
+/** The table as this program knows it, if it does. */
+const ownTable = ({ services }: StateMachine, table: string, form: Form) => {
+  for (const instance of services.values()) {
+    const named = tablesOf(instance.service).find(({ name }) => name === table)
+    if (named === undefined) continue
+    const state = inForm(storedStateOf(instance), form)
+    const isPresent = state.stored === undefined ||
+      instance.service.migrations.obstacleTo(state.migrations) === undefined
+    return { named, state, isPresent, isMigrated: state !== storedStateOf(instance) }
+  }
+  return undefined
+}
+
+const tableIn = (machine: StateMachine, table: string, form: Form): Extract => {
+  const { records } = machine
   const stored = new Map(
     tablesIn(records).map((
       { path, rows, service },
-    ) => [[service, ...path.filter((name) => name !== untransformed)].join("."), rows]),
+    ) => [[service, ...path.filter((name) => name !== untransformed)].join("."), { rows, service }]),
   )
-  const own = services.values()
-    .flatMap((instance) => tablesOf(instance.service).map((named) => ({ named, state: storedStateOf(instance) })))
-    .find(({ named }) => named.name === table)
-  const rows = stored.get(table) ?? (own && partAt(own.state.inUse.stored, own.named.storedPath))
+  const own = ownTable(machine, table, form)
+  const found = own?.isMigrated ? undefined : stored.get(table)
+  const rows = found?.rows ?? (own && partAt(own.state.inUse.stored, own.named.storedPath))
   if (!isRows(rows, "Table")) {
     throw new Error(
       `the backup has no table "${table}". It has ${[...stored.keys()].join(", ") || "none"}. ` +
@@ -83,6 +109,7 @@ const tableIn = ({ records, services }: StateMachine, table: string): Extract =>
   }
   return {
     size,
+    storedAfter: own?.isPresent ? undefined : found && records.get(found.service)?.data.migrations,
     rows: Iterable.map({ [Symbol.iterator]: () => Iterator.from(rows.entries()) }, ([key, row]) => {
       if (row.version === header.migrations.length && !needsSchema(row.stored)) return toJson(row.stored)
       if (own === undefined) throw new Error(`the Schema transforms a collection within its rows. ${ownProgram}`)
@@ -102,6 +129,7 @@ export function* extracting(
   decided: Decided,
   stores: RowStores,
   table: string,
+  form: Form,
 ): Work<Extract & { readonly calls: number }> {
   const machine = new StateMachine(program, () => {}, () => {})
   let calls: number
@@ -111,5 +139,5 @@ export function* extracting(
     const problem = messageOf(cause).replace(/; start this node with the same.*/s, `. ${ownProgram}`)
     throw new Error(`this program cannot read the backup: ${problem}`, { cause })
   }
-  return { ...tableIn(machine, table), calls }
+  return { ...tableIn(machine, table, form), calls }
 }

@@ -60,7 +60,7 @@ it("checks the whole file first, and treats existing keys as it is told", async 
     'line 602, column D (balance): "x" is not a number',
     'line 603: line 2 has the key "000000000" too. Remove one of them',
     'line 604: line 2 has "0@example.com" in the unique index "email" too. Change one of them',
-    'line 605: the row "b" already has "b@" in the unique index "email"',
+    'line 605: the row "b" already has "b@" in the unique index "email". Change this line, or that row first',
     'line 606: the key "a" already exists, with another row. Pass --replace or --skip',
     expect.stringMatching(/^line 607: /),
   ])
@@ -98,7 +98,10 @@ it("finishes an import that was cut off, and gives the same file back from the c
     "Customers: 0 rows inserted, 4,000 unchanged",
   )
   await node.stop()
-  expect(await shell(`"$@" export Customers --format csv --from ${root}/a | cmp - ${file}`)).toMatchObject({ code: 0 })
+  expect(await shell(`"$@" export Customers --format csv --from ${root}/a | cmp - ${file}`)).toMatchObject({
+    code: 0,
+    err: expect.stringMatching(/These rows have had no migration.*your own program.*\nexported 4,000 rows$/s),
+  })
   expect((await shell(`"$@" export Customers --from ${root}/a | head -1`)).err).toMatch(
     /its reader has closed the pipe[^\n]*$/,
   )

@@ -2,18 +2,20 @@
 import { Array as Arr, Effect, HashSet, Schema, SchemaTransformation } from "effect"
 import { expect, it, vi } from "vitest"
 import { Migration, Table } from "@synod/synod"
-import { extracting } from "../../../src/cli/files/extract.ts"
+import { extracting, type Form } from "../../../src/cli/files/extract.ts"
 import { Slot } from "../../../src/model/Slot.ts"
 import { finish } from "../../../src/replicated/machine/snapshot/Work.ts"
 import { MemoryEngine } from "../../../src/storage/rows/Engine.ts"
 import { Stores } from "../../../src/storage/rows/Store.ts"
 import { Deployed } from "../../replicated/Deployed.ts"
 
-const rowsOf = <S>({ bench }: Deployed<S>, by: "synod" | "its program") => {
+const extractOf = <S>({ bench }: Deployed<S>, by: "synod" | "its program", form: Form = "present") => {
   const program = by === "synod" ? [] : Array.from(bench.machine.services.values(), ({ service }) => service)
   const decided = { snapshot: { end: Slot.make(1), parts: bench.image }, slots: [] }
-  return [...finish(extracting(program, decided, new Stores(new MemoryEngine(Effect.void)), "S")).rows]
+  return finish(extracting(program, decided, new Stores(new MemoryEngine(Effect.void)), "S", form))
 }
+
+const rowsOf = <S>(...args: Parameters<typeof extractOf<S>>) => [...extractOf(...args).rows]
 
 const key = ({ id }: { readonly id: number }) => id
 const [from, to] = [Schema.Struct({ id: Schema.Int }), Schema.Struct({ id: Schema.Int, twice: Schema.Int })]
@@ -55,7 +57,7 @@ it("moves a table out of the heap while it replays a long log", () => {
   })
   const engine = new MemoryEngine(Effect.void)
   const opened = vi.spyOn(engine, "open")
-  expect([...finish(extracting([], { snapshot, slots }, new Stores(engine), "S")).rows]).toEqual(service.json)
+  expect([...finish(extracting([], { snapshot, slots }, new Stores(engine), "S", "stored")).rows]).toEqual(service.json)
   expect(opened).toHaveBeenCalledOnce()
 })
 
@@ -65,4 +67,23 @@ it("takes the initial rows of a table that was never written", () => {
   service.settle()
   expect(() => rowsOf(service, "synod")).toThrow(/has no table "S"/)
   expect(rowsOf(service, "its program")).toEqual([{ id: 1 }])
+})
+
+const afterBackup = (convert: (row: typeof from.Type) => typeof to.Type) =>
+  new Deployed(Old, Table.empty(Old)).do(Table.setMany([{ id: 6 }]))
+    .deploy(New, Table.empty(New), [Migration.rows("twice", { table: "state", from, to, convert })])
+
+it("runs the migrations that are newer than the backup, or says which ones the rows have had", () => {
+  const service = afterBackup(({ id }) => ({ id, twice: 2 * id }))
+  expect(rowsOf(service, "its program")).toEqual([{ id: 6, twice: 12 }])
+  expect(rowsOf(service, "its program", "stored")).toEqual([{ id: 6 }])
+  expect(extractOf(service, "its program").storedAfter).toBeUndefined()
+  expect(extractOf(service, "synod").storedAfter).toEqual([])
+  service.settle()
+  expect(extractOf(service, "synod").storedAfter).toEqual(["twice"])
+  expect(extractOf(service.deploy(Old, Table.empty(Old)), "its program").storedAfter).toEqual(["twice"])
+})
+
+it("gives no rows if such a migration fails", () => {
+  expect(() => rowsOf(afterBackup(({ id }) => ({ id, twice: 0.5 })), "its program")).toThrow(/migration "twice"/)
 })
