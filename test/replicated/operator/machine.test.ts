@@ -223,3 +223,20 @@ it("Every table of a ready-made service is protected", () => {
   expect(tables.length).toBeGreaterThan(10)
   expect(tables.filter(({ codec }) => !codec.definition.isProtected).map(({ name }) => name)).toEqual([])
 })
+
+describe.each([["Date", Schema.Date], ["DateTimeUtc", Schema.DateTimeUtc]] as const)("A %s", (_, date) => {
+  const Visit = Schema.Struct({ id: Schema.Int, note: Schema.String, at: Schema.optional(Schema.Array(date)) })
+  const Visits = Table.schema(Visit, { key })
+  const put = (text: string) =>
+    ask(new Deployed(Visits, none(Visits)), "put", { row: { id: 1, note: text, at: [text] } })
+
+  it.each(["03.04.2024", "31.12.2024", "2024-02-30", "2023-02-29T10:00Z", "2024-04-03T10:00", "1"])(
+    "is refused as %s",
+    (text) => expect(put(text).problems).toEqual([{ path: ["at", 0], message: expect.stringContaining("ISO 8601") }]),
+  )
+
+  it.each(["2024-02-29", "2024-04-03T00:30+02:00", "+012024-04-03T10:00:00.000Z"])(
+    "is taken as %s",
+    (text) => expect(put(text)).toEqual({ key: 1, outcome: "inserted" }),
+  )
+})

@@ -19,7 +19,7 @@ import * as Exact from "../Exact.ts"
 import type { Compiled } from "../Procedure.ts"
 import { schemaOf } from "../schemaParts.ts"
 import { untransformed } from "../stored/Stored.ts"
-import { jsonSchemaOf } from "./jsonSchema.ts"
+import { encodedOf, jsonSchemaOf, notADate } from "./jsonSchema.ts"
 
 /** The most problems that are named of one row, and the length of each. */
 const [maxProblems, maxProblemLength] = [16, 300]
@@ -54,6 +54,7 @@ export class NamedTable {
   private readonly path: ReadonlyArray<string>
   private readonly quick: () => JsonCodec<unknown>
   private readonly thorough: () => JsonCodec<unknown>
+  private readonly strict: () => (json: Schema.Json) => Exit.Exit<unknown, unknown>
 
   constructor(service: string, { codec, path }: PlacedTable) {
     this.path = path.filter((name) => name !== untransformed)
@@ -63,6 +64,7 @@ export class NamedTable {
     this.storedPath = path
     this.quick = once(() => Exact.make(schemaOf(codec.definition.row)))
     this.thorough = once(() => Exact.make(schemaOf(codec.definition.row), { errors: "all" }))
+    this.strict = once(() => Schema.decodeUnknownExit(schemaOf(encodedOf(codec.definition.row)), { errors: "all" }))
   }
 
   /** The JSON Schema of a row. It allows anything if JSON Schema cannot express the row's. */
@@ -85,11 +87,20 @@ export class NamedTable {
     return this.quick().encode(value)
   }
 
-  /** Refuses fields that the Schema does not name. */
+  /** Refuses fields that the Schema does not name, and dates that it would have to guess. */
   decode(json: Schema.Json): Result.Result<unknown, ReadonlyArray<Problem>> {
+    const dates = this.badDatesIn(json)
+    if (dates.length > 0) return Result.fail(dates)
     const first = this.quick().decode(json)
     const exit = Exit.isSuccess(first) ? first : this.thorough().decode(json)
     return Exit.isSuccess(exit) ? Result.succeed(exit.value) : Result.fail(problemsIn(Cause.squash(exit.cause)))
+  }
+
+  private badDatesIn(json: Schema.Json): ReadonlyArray<Problem> {
+    const exit = this.strict()(json)
+    return Exit.isSuccess(exit)
+      ? []
+      : problemsIn(Cause.squash(exit.cause)).filter(({ message }) => message === notADate)
   }
 }
 

@@ -31,10 +31,24 @@ const isOfUtc = (ast: AST): boolean =>
   nameOf(ast) === "effect/schema/DateTimeUtc" &&
   lastLinkOf(ast)?.transformation === lastLinkOf(Schema.toCodecJson(Schema.DateTimeUtc).ast)?.transformation
 
-const withFormat = (ast: AST, format: string | undefined): AST =>
-  format === undefined
-    ? ast
-    : new SchemaAST.String({ ...ast.annotations, [keyword]: format }, ast.checks, undefined, ast.context)
+const iso = /^((?:\d{4}|[+-]\d{6})-\d\d-\d\d)(?:T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d))?$/
+
+/** What `encodedOf` says of a bad date. */
+export const notADate =
+  "Expected a real date in ISO 8601, with a zone if it has a time. Write it like 2031-05-04 or 2031-05-04T14:30:00Z"
+
+/** `Date` guesses at other forms, and takes the 30th of February for a day in March. */
+const isDate = Schema.makeFilter((text: string) => {
+  const day = iso.exec(text)?.[1]
+  return (day !== undefined && !Number.isNaN(Date.parse(text)) && new Date(day).toJSON() === `${day}T00:00:00.000Z`) ||
+    notADate
+})
+
+const withFormat = (ast: AST, format: string | undefined): AST => {
+  if (format === undefined) return ast
+  const marked = new SchemaAST.String({ ...ast.annotations, [keyword]: format }, ast.checks, undefined, ast.context)
+  return format === "date-time" ? Schema.make<Schema.String>(marked).check(isDate).ast : marked
+}
 
 /** The encoded side of a part, given that of its inner parts. */
 const rebuilt = (ast: AST, inner: (part: AST) => AST): AST => {
@@ -62,16 +76,20 @@ const rebuilt = (ast: AST, inner: (part: AST) => AST): AST => {
   }
 }
 
-/** It is of draft 2020-12, with its definitions under `$defs`. Throws if JSON Schema cannot express the row. */
-export const jsonSchemaOf = (row: AST): Schema.JsonObject => {
+/** The JSON of a row, with its strings marked. Unlike the row's own Schema, it is strict about dates. */
+export const encodedOf = (row: AST): AST => {
   const known = new Map<AST, AST>()
   const encoded = (ast: AST): AST => {
     const result = known.get(ast) ?? rebuilt(ast, encoded)
     known.set(ast, result)
     return result
   }
-  const marked = schemaOf(encoded(Schema.toCodecJson(schemaOf(row)).ast))
-  const { definitions, schema } = Schema.toJsonSchemaDocument(marked, {
+  return encoded(Schema.toCodecJson(schemaOf(row)).ast)
+}
+
+/** It is of draft 2020-12, with its definitions under `$defs`. Throws if JSON Schema cannot express the row. */
+export const jsonSchemaOf = (row: AST): Schema.JsonObject => {
+  const { definitions, schema } = Schema.toJsonSchemaDocument(schemaOf(encodedOf(row)), {
     onExcessProperty: "error",
     includeAnnotationKey: (key) => key === keyword,
   })
