@@ -74,6 +74,15 @@ it.each([
   expect(await synod("rows", ...args)).toEqual({ code: 1, out: "", err: expect.stringContaining(words) })
 })
 
+it.each([
+  ["export Shop.users --until 2031-05-04T14:30Z", /need --from/g],
+  ["export Shop.users --json --format csv", /Give either/g],
+  ["import Shop.users - --replace --skip", /Give either/g],
+])("%s is refused once, with no output", async (line, words) => {
+  const { code, err, out } = await synod(...line.split(" "))
+  expect([code, out, err.match(words)?.length]).toEqual([1, "", 1])
+})
+
 it("The routes give each refusal its status, and repeat an answer for its key", async () => {
   const [row, once] = ["/v1/tables/Shop.users/row", { "idempotency-key": "k" }]
   const insert = { row: user(5, "Bern"), ifVersion: null }

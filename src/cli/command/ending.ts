@@ -37,6 +37,10 @@ export const refuse = Effect.fnUntraced(function* (message: string) {
   return yield* new CliError.ShowHelp({ commandPath: [], errors: [error] })
 })
 
+/** Reports flags that do not go together. It prints no help, since standard output may be a file of data. */
+export const flagError = (message: string): Effect.Effect<never, CliError.UserError> =>
+  Effect.fail(new CliError.UserError({ cause: new Error(message) }))
+
 /** Reports wrong usage of a command, with its help. */
 export const usageError = (command: string, message: string): Effect.Effect<never, CliError.ShowHelp> =>
   Effect.fail(

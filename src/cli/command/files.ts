@@ -7,7 +7,7 @@ import { DateTime, Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { Json } from "../output.ts"
 import { accessOf, asClient, client } from "./asClient.ts"
-import { refuse, runCommand } from "./ending.ts"
+import { flagError, runCommand } from "./ending.ts"
 import { boolean, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
 import { until, untilOf } from "./until.ts"
@@ -35,7 +35,7 @@ export const exportCommand = Command.make(
     ...client,
   },
   Effect.fnUntraced(function* ({ format = "jsonl", from, table, until, ...at }) {
-    if (format === "csv" && (yield* Json)) return yield* refuse("Give either --json or --format csv")
+    if (format === "csv" && (yield* Json)) return yield* flagError("Give either --json or --format csv")
     const moment = yield* untilOf(until, from !== undefined)
     const { ofBackup, ofCluster } = yield* runCommand(Modules.exporting)
     yield* from === undefined
@@ -81,7 +81,7 @@ export const importCommand = Command.make(
     ...client,
   },
   Effect.fnUntraced(function* ({ isDryRun, reading, replaces, skips, table, ...at }) {
-    if (replaces && skips) return yield* refuse("Give either --replace or --skip")
+    if (replaces && skips) return yield* flagError("Give either --replace or --skip")
     const mode = replaces ? "replace" : skips ? "skip" : "insert"
     const { intoCluster } = yield* runCommand(Modules.importing)
     yield* asClient(at, intoCluster(table, { ...reading, isDryRun, mode }))

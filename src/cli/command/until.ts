@@ -6,7 +6,7 @@
 import { Effect, Option } from "effect"
 import { type CliError, Flag } from "effect/cli"
 import { parseTime, times, type Until } from "../backup/Until.ts"
-import { refuse } from "./ending.ts"
+import { flagError } from "./ending.ts"
 import { integer, text } from "./flags.ts"
 
 export const until = {
@@ -25,13 +25,13 @@ export const until = {
 export const untilOf = (
   { slot, time }: { readonly time: Option.Option<number>; readonly slot: Option.Option<number> },
   hasSource = true,
-): Effect.Effect<Until | undefined, CliError.ShowHelp> => {
+): Effect.Effect<Until | undefined, CliError.UserError> => {
   const [moment, other] = [
     ...Option.toArray(time).map((timeMs) => ({ timeMs })),
     ...Option.toArray(slot).map((slot) => ({ slot })),
   ]
-  if (other !== undefined) return refuse("Give either --until or --until-slot")
+  if (other !== undefined) return flagError("Give either --until or --until-slot")
   return moment === undefined || hasSource
     ? Effect.succeed(moment)
-    : refuse("--until and --until-slot need --from, with a directory of synod backup --follow")
+    : flagError("--until and --until-slot need --from, with a directory of synod backup --follow")
 }
