@@ -83,6 +83,11 @@ it.each([
   expect([code, out, err.match(words)?.length]).toEqual([1, "", 1])
 })
 
+it("A protected table is suggested only for a name that begins like it", async () => {
+  expect((await synod("rows", "list", "users")).err).toMatch(/use Shop.users, Shop.sales.lines\s*$/)
+  expect((await synod("rows", "list", "keyvalue")).err).toContain("KeyValue.entries")
+})
+
 it("The routes give each refusal its status, and repeat an answer for its key", async () => {
   const [row, once] = ["/v1/tables/Shop.users/row", { "idempotency-key": "k" }]
   const insert = { row: user(5, "Bern"), ifVersion: null }

@@ -60,11 +60,18 @@ const directory: Read<Wire.Directory, ReplicatedClient> = Effect.flatMap(
   (client) => query(client, Wire.directoryService, procedures.directory, null),
 )
 
-const missing = (what: string, name: string, known: ReadonlyArray<string>): RowsRefused => {
+/** Suggests the names that begin alike, or else the likely ones. */
+const missing = (what: string, name: string, known: ReadonlyArray<string>, likely = known): RowsRefused => {
   const [start = ""] = name.toLowerCase().split(".")
   const near = known.filter((other) => other.toLowerCase().startsWith(start))
-  const problem = `there is no ${what} "${name}": use ${(near.length > 0 ? near : known).join(", ") || "another name"}`
+  const problem = `there is no ${what} "${name}": use ${(near.length > 0 ? near : likely).join(", ") || "another name"}`
   return new RowsRefused({ reason: "NotFound", problem })
+}
+
+const missingTable = (table: string, services: Wire.Directory): RowsRefused => {
+  const all = services.flatMap(({ tables }) => tables)
+  const unprotected = all.filter(({ isProtected }) => !isProtected).map(({ name }) => name)
+  return missing("table", table, all.map(({ name }) => name), unprotected.length > 0 ? unprotected : undefined)
 }
 
 /** All tables and services. */
@@ -87,8 +94,8 @@ export const state: (service: string) => Read<Wire.Rest, ReplicatedClient> = Eff
 /** Finds a table by its name. */
 export const open: (table: string) => Read<RemoteTable, ReplicatedClient> = Effect.fnUntraced(function* (table) {
   const [client, services] = [yield* ReplicatedClient, yield* directory]
-  const service = services.find(({ tables }) => tables.includes(table))?.name
-  if (service === undefined) return yield* missing("table", table, services.flatMap(({ tables }) => tables))
+  const service = services.find(({ tables }) => tables.some(({ name }) => name === table))?.name
+  if (service === undefined) return yield* missingTable(table, services)
   const call = <Payload extends Schema.Json, A>({ name, success }: Wire.Procedure<Payload, A>, payload: Payload) =>
     answerOf(success, client.call({ service, procedure: name, payload }))
   return {

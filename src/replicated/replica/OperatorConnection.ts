@@ -16,7 +16,7 @@ import { ClientConnection, type ClientParts } from "./ClientConnection.ts"
 const directoryOf = ({ services }: StateMachine): Directory =>
   Array.from(services, ([name, { service, state: { obstacle } }]) => ({
     name,
-    tables: tablesOf(service).map(({ name }) => name),
+    tables: tablesOf(service).map(({ codec, name }) => ({ name, isProtected: codec.definition.isProtected })),
     ...obstacle && { problem: obstacle.why },
   }))
 

@@ -160,9 +160,13 @@ export const isOfOperator = ({ procedure }: { readonly procedure: string }): boo
 /** Stands for the service in the one query that belongs to none. */
 export const directoryService = "~rows"
 
-/** Its answer: the leader's services, and the names of their tables. */
+/** Its answer: the leader's services, and their tables. */
 export const Directory = Schema.Array(
-  Schema.Struct({ name: Schema.String, tables: Schema.Array(Schema.String), problem: text }),
+  Schema.Struct({
+    name: Schema.String,
+    tables: Schema.Array(Schema.Struct({ name: Schema.String, isProtected: Schema.Boolean })),
+    problem: text,
+  }),
 )
 export type Directory = typeof Directory.Type
 
