@@ -2,6 +2,7 @@
 export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
   [/^synod (tables|rows)\b/, "test/cli/rows.test.ts"],
   [/^synod (export|import)\b/, "test/cli/files/commands.system.test.ts"],
+  [/^deno run -A \S+\.ts export\b/, "test/cli/files/commands.system.test.ts"],
   [/^deno run -A \S+\.ts preflight/, "test/cli/deploy.system.test.ts"],
   [/^deno (run|test) -A (theatre|visit|follow|service\.test)\.ts\b/, "test/manual/first-service.system.test.ts"],
   [

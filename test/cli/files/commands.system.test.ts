@@ -37,8 +37,8 @@ const serve = () => {
     return command("import", "Customers", file, ...access, ...flags)
   }
   /** In the line, "$@" is synod. */
-  const shell = (line: string) =>
-    execute("sh", ["-c", `export NO_COLOR=1 SYNOD_NODES=${nodes}; ${line}`, "sh", ...running(synodItself)])
+  const shell = (line: string, synod = synodItself) =>
+    execute("sh", ["-c", `export NO_COLOR=1 SYNOD_NODES=${nodes}; ${line}`, "sh", ...running(synod)])
   return { access, file, load, node, nodes, root, shell }
 }
 
@@ -102,8 +102,8 @@ it("finishes an import that was cut off, and gives the same file back from the c
     code: 0,
     err: expect.stringMatching(/These rows have had no migration.*your own program.*\nexported 4,000 rows$/s),
   })
-  expect((await shell(`"$@" export Customers --from ${root}/a | head -1`)).err).toMatch(
-    /its reader has closed the pipe[^\n]*$/,
+  expect((await shell(`"$@" export Customers --from ${root}/a | head -1`, program)).err).toMatch(
+    /^(?!.*migration).*its reader has closed the pipe[^\n]*$/s,
   )
   expect((await command("export", "Orders", "--from", `${root}/a`)).err).toMatch(
     /no table "Orders". It has .*Customers/,
