@@ -174,6 +174,8 @@ const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers[
     for (const stream of streams) stream.fail(clientClosed)
     for (const { limiter } of lanes()) limiter.close()
     expireAll(deadlines.stopAll())
+    // A call may have opened a new session while the old ones were being closed.
+    for (const { sessions } of lanes()) sessions.abandon()
     nodes.close()
   })
   const close = (): Effect.Effect<void> =>

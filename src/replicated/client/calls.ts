@@ -268,11 +268,16 @@ export class Sessions {
     if (session === this.current) this.leave()
   }
 
+  /** Stops opening a session or keeping it alive, without telling the replicas. */
+  abandon(): void {
+    this.opening?.end()
+    this.leave()
+  }
+
   /** Closes the session, if one is open and a replica can be reached. */
   readonly close: Effect.Effect<void> = Effect.suspend(() => {
-    this.opening?.end()
     const session = this.current?.name
-    this.leave()
+    this.abandon()
     if (session === undefined || !this.route.isOpen) return Effect.void
     return Effect.ignore(Effect.timeout(
       Effect.callback<void>((resume) => {

@@ -1,5 +1,5 @@
 import { expect, it } from "@effect/vitest"
-import { Clock, Duration, Effect, Exit, Fiber, Metric, Result, Scope, Stream } from "effect"
+import { Clock, Deferred, Duration, Effect, Exit, Fiber, Metric, Result, Scope, Stream } from "effect"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import { OutcomeUnknown, SessionExpired, Unavailable } from "../../../src/replicated/client/errors.ts"
 import * as ReplicatedClient from "../../../src/replicated/client/ReplicatedClient.ts"
@@ -408,6 +408,33 @@ it.effect("Client: closing it fails its watches, and later uses open no connecti
       expect((yield* client.status).map(({ status }) => status)).toEqual(cluster.names.map(() => Result.fail(closed)))
       yield* Effect.sleep("1 minute")
       expect(connections).toBe(before)
+    })
+  ))
+
+it.effect("Client: a call that begins while it closes leaves no session to keep alive", () =>
+  withCluster((cluster) =>
+    Effect.gen(function* () {
+      const closing = yield* Deferred.make<void>()
+      const deafToClose = cluster.transports.map(({ address, connect }): Transport => ({
+        address,
+        connect: (listener) =>
+          connect({
+            ...listener,
+            opened: (node, send) =>
+              listener.opened(
+                node,
+                (one) => one._tag === "Close" ? Deferred.doneUnsafe(closing, Exit.void) : send(one),
+              ),
+          }),
+      }))
+      const life = yield* Scope.make()
+      const client = yield* Scope.provide(ReplicatedClient.make(deafToClose), life)
+      yield* client.call(increment)
+      yield* Effect.forkChild(Effect.andThen(Deferred.await(closing), client.call(increment)))
+      yield* Scope.close(life, Exit.void)
+      const before = cluster.dialled.length
+      yield* Effect.sleep("5 minutes")
+      expect(cluster.dialled).toHaveLength(before)
     })
   ))
 
