@@ -37,7 +37,7 @@ it("an invariant whose service is not in an array is refused", () => {
 it.effect("a singleton that no node could run is refused before any day", () =>
   Effect.gen(function* () {
     const program = { services: [Tally], subjects: [], singletons: { outbox: Effect.void as never } }
-    const simulate = day({ schedule: Option.none() } as never) as Effect.Effect<boolean, Error>
+    const simulate = day({ schedule: Option.none() } as never) as unknown as Effect.Effect<boolean, Error>
     const { message } = yield* Effect.flip(Effect.provideService(simulate, Extensions, program))
     expect(message).toContain('the singleton "outbox" must be a function')
   }))

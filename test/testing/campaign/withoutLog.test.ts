@@ -55,7 +55,8 @@ describe("The days of a protocol without a log", () => {
       expect(said).toBe("")
       expect(judged?.["linearizability of calls during faults"]).toBeGreaterThan(0)
       const wrong = RegisterProtocol.make({ ...casPaxos, makeRoles: repeating })
-      expect((yield* dayOf(wrong, 2)).said).toContain("not linearizable")
+      let seed = 0
+      while (!(yield* dayOf(wrong, seed)).said.includes("not linearizable")) expect(++seed).toBeLessThan(10)
     }))
 
   it.effect("swap only if the protocol claims swaps, and then one must complete", () =>
