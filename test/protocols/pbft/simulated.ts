@@ -122,7 +122,7 @@ export const simulated: ReadonlyArray<Bug> = [
   }),
   campaigning("Multi-Paxos with one liar among four nodes", {
     source: "Winter et al., OOPSLA 2023",
-    from: 34,
+    from: 71,
     seeds: 20,
     violation: disagreement,
     right: sized(ofProtocol(multiPaxos), 4, 0),
@@ -165,7 +165,7 @@ export const simulated: ReadonlyArray<Bug> = [
   }, { source: "hyperledger-archives/fabric#1111", violation: noProgress, schedule: mutePrimary }),
   planted("a view change that drops its prepared certificates, among twins", { rules: () => ({ brings: () => [] }) }, {
     source: "johnhenry/raijin#8",
-    from: 27_134,
+    from: 27_138,
     violation: /but another was committed/,
   }),
   planted("an invalid certificate that hides the valid ones", {
