@@ -429,8 +429,9 @@ it.effect("Client: a call that begins while it closes leaves no session to keep 
       }))
       const life = yield* Scope.make()
       const client = yield* Scope.provide(ReplicatedClient.make(deafToClose), life)
-      yield* client.call(increment)
-      yield* Effect.forkChild(Effect.andThen(Deferred.await(closing), client.call(increment)))
+      const call = Effect.provideService(increment, ReplicatedClient.ReplicatedClient, client)
+      yield* call
+      yield* Effect.forkChild(Effect.andThen(Deferred.await(closing), call))
       yield* Scope.close(life, Exit.void)
       const before = cluster.dialled.length
       yield* Effect.sleep("5 minutes")
