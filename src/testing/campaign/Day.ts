@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Cause, Clock, Deferred, Effect, Exit, Option, Random, References, type Scope } from "effect"
+import { Cause, Clock, Context, Deferred, Effect, Exit, Option, Random, References, type Scope } from "effect"
 import { checkOptions } from "../../internal/options.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { majority } from "../../model/Quorum.ts"
@@ -51,6 +51,7 @@ class Day implements Stage {
   readonly #clock: Clock.Clock
   readonly #endsAtViolation: boolean | RegExp
   readonly #cutShort = Deferred.makeUnsafe<void>()
+  #crashAll: Effect.Effect<unknown> = Effect.void
 
   constructor(plan: Plan, clock: Clock.Clock, { endsAtViolation = false, observes }: Options) {
     this.states = observes ? new States() : undefined
@@ -89,7 +90,8 @@ class Day implements Stage {
 
   /** A flood of messages ends the day at once, because it may double with every round trip. */
   readonly program: Effect.Effect<void, unknown, Scope.Scope> = Effect.gen({ self: this }, function* () {
-    const listen = yield* Events
+    const services = yield* Effect.context()
+    const listen = Context.get(services, Events)
     const [floodsPeers, floodsItself] = [floodMeter(this.#clock), floodMeter(this.#clock)]
     listen?.((event) => {
       this.states?.observe(event)
@@ -105,6 +107,8 @@ class Day implements Stage {
       const whom = isToItself ? "themselves" : "each other"
       this.violated(`the nodes sent ${whom} ${maxMessagesPerSecond} messages within a second`, "liveness")
       Deferred.doneUnsafe(this.#cutShort, Exit.void)
+      // Clients close before the nodes do, and need time for that. None may pass until the flood has ended.
+      Effect.runForkWith(services)(Effect.andThen(Effect.yieldNow, this.#crashAll))
     })
     yield* Effect.raceFirst(this.#phases, Effect.andThen(Deferred.await(this.#cutShort), Effect.yieldNow))
   })
@@ -114,6 +118,7 @@ class Day implements Stage {
     const trial = yield* setup.start(this, this.#liars)
     this.told = trial.told
     const { cluster } = trial
+    this.#crashAll = Effect.forEach(cluster.nodes, cluster.crash, all)
     const nemesis = yield* Nemesis.make(allPropose(protocol) ? { ...cluster, allLead: true } : cluster)
     const beganMs = this.#clock.currentTimeMillisUnsafe()
     this.states?.begin(() => this.#clock.currentTimeMillisUnsafe() - beganMs + 1)
@@ -129,7 +134,7 @@ class Day implements Stage {
     this.recoveryMs = Math.max(0, ...yield* Effect.all(recoveries, all))
 
     yield* trial.rest
-    yield* Effect.forEach(cluster.nodes, cluster.crash, all)
+    yield* this.#crashAll
     yield* nemesis.heal()
     for (const { fault, forMs } of schedule.strikes) {
       if (forMs === undefined && Fault.isLie(fault) && !this.#isCorrect(fault.node)) yield* nemesis.strike(fault)
