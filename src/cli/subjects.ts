@@ -5,6 +5,7 @@
  */
 import { Effect, Option, Predicate, Schema } from "effect"
 import { hasFixedMembers, toleratesByzantine } from "../protocols/Claims.ts"
+import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import type { AnyProtocol } from "../protocols/Protocol.ts"
 import type { Invariant } from "../replicated/Invariant.ts"
 import { builtIn as inEveryNode } from "../serve/protocols.ts"
@@ -50,15 +51,26 @@ export const isOwnService = (name: string, { services }: Extensions): boolean =>
   services.some((service) => !builtIn.includes(service) && plain(service.name) === plain(name))
 
 /** The name of the subject that tests a service on a protocol. */
-export const nameOn = (service: string, protocol: string): string =>
-  protocol === usual.name ? service : `${service}-${protocol}`
+export const nameOn = ({ drawsProtocols, name }: Pick<Subject, "drawsProtocols" | "name">, protocol: string): string =>
+  protocol === usual.name && !drawsProtocols ? name : `${name}-${protocol}`
+
+/** Why a log cannot carry a service; `undefined` if it can. */
+const problemWithLog = (service: Subject, log: LogProtocol): string | undefined => {
+  if (log.reads === "none") return "a service needs linearizable reads, and that protocol claims none"
+  if (log.snapshots === false) return "a service needs snapshots, and that protocol claims none"
+  if (service.needsWriteSets === true && hasFixedMembers(log)) {
+    return "there every replica runs the handlers, so their results must not change with a deploy"
+  }
+  if (service.needsTransactions === true && toleratesByzantine(log)) {
+    return "transactions trust every node, so a protocol that bears lies does not offer them"
+  }
+}
 
 /** A service on each of these protocols that can carry one, as in `key-value-raft`. */
 const onEach = (service: Subject, protocols: ReadonlyArray<AnyProtocol>): ReadonlyArray<Subject> =>
   protocols.flatMap((protocol) =>
-    service.takesProtocol === true && protocol.kind === "log" && protocol.reads !== "none" &&
-      protocol.snapshots !== false && protocol !== usual &&
-      !(service.needsWriteSets === true && hasFixedMembers(protocol))
+    service.takesProtocol === true && protocol.kind === "log" && nameOn(service, protocol.name) !== service.name &&
+      problemWithLog(service, protocol) === undefined
       ? [onProtocol(service, protocol)]
       : []
   )
@@ -91,7 +103,8 @@ export const Choice: Effect.Effect<Choice> = Effect.gen(function* () {
   const lacksOwn = (subject: Subject) => !own.some(({ name }) => name === subject.name)
   const ofServices = services.map((service) => ofService(service)).filter(lacksOwn)
   const readyMade = [keyValue(), lockServer(), election(), multicast(), bank(), deploys()].filter(lacksOwn)
-  const onUsual = (service: Subject) => [service, ...onEach(service, [...inEveryNode, ...ownProtocols])]
+  const onUsual = (service: Subject) =>
+    service.drawsProtocols ? [service] : [service, ...onEach(service, [...inEveryNode, ...ownProtocols])]
   const special = [...CommitProtocols.all.map((one) => ofCommit(one)), views(), primaryBackup(), primaryBackupPaxos()]
   const usual = [
     ...own,
@@ -182,15 +195,12 @@ const serviceOn = Effect.fnUntraced(function* (service: Subject, protocol: Subje
     return yield* refuse("that is only a subject. If it is a protocol for a log, pass it to main({ protocols })")
   }
   if (value.kind !== "log") return yield* refuse(`a service needs a log, and that is a ${value.kind} protocol`)
-  if (value.reads === "none") return yield* refuse("a service needs linearizable reads, and that protocol claims none")
-  if (value.snapshots === false) return yield* refuse("a service needs snapshots, and that protocol claims none")
+  const problem = problemWithLog(service, value)
+  if (problem !== undefined) return yield* refuse(problem)
   if (service.protocol !== undefined) {
     return yield* refuse(`it runs on ${service.protocol.name}; name the service alone`)
   }
-  if (service.needsWriteSets === true && hasFixedMembers(value)) {
-    return yield* refuse("there every replica runs the handlers, so their results must not change with a deploy")
-  }
-  const found = all.find(({ name }) => name === nameOn(service.name, value.name))
+  const found = all.find(({ name }) => name === nameOn(service, value.name))
   return found ?? (yield* refuse("its subject chooses the protocol itself; make it with ofService"))
 })
 

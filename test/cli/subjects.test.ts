@@ -20,7 +20,17 @@ it.effect.each(
 )(
   "--service %s, on %s, means %s",
   ([service, protocol, subject]) =>
-    Effect.map(Subjects, (all) => expect(subjectName(nameOn(service, protocol), all)).toBe(subject)),
+    Effect.map(Subjects, (all) => expect(subjectName(nameOn({ name: service }, protocol), all)).toBe(subject)),
+)
+
+it.effect.each(["mencius", "multi-paxos"])(
+  "--service bank --protocol %s starts both clusters on it",
+  (protocol) =>
+    Effect.gen(function* () {
+      const subjects = yield* named({ service: Option.some("bank"), protocol: Option.some(protocol) })
+      const { setup } = yield* Plan.plan(yield* WorkerPool.find(subjects, `bank-${protocol}`), 0)
+      expect(setup.mix).toMatchObject({ paris: { protocol }, tokyo: { protocol } })
+    }),
 )
 
 const invariants = [Invariant.make("no count is negative", [Tally, KeyValue], (count) => count >= 0)]
@@ -83,6 +93,7 @@ it.effect.each(
     ["key-value", "paxos", "a service needs a log"],
     ["key-value", "two-phase-commit", "that is only a subject"],
     ["key-value", "blind", "a service needs linearizable reads"],
+    ["bank", "pbft", "transactions trust every node"],
     ["key-value-raft", "viewstamped", "it runs on raft"],
   ] as const,
 )(

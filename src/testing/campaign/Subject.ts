@@ -37,6 +37,10 @@ export interface Subject {
   readonly takesProtocol?: boolean
   /** Whether only the leader may run its handlers, which rules out a protocol that bears lies. Default: false. */
   readonly needsWriteSets?: boolean
+  /** Whether its clients need transactions, which rules out a protocol that bears lies. Default: false. */
+  readonly needsTransactions?: boolean
+  /** Whether its days draw their protocols, unless `onProtocol` has chosen one. Default: false. */
+  readonly drawsProtocols?: boolean
   /** What `ofService` has made it from. */
   readonly tested?: {
     readonly service: ReplicatedService.Any

@@ -41,6 +41,7 @@ const needs: { readonly [situation: string]: (claims: LogClaims) => boolean } = 
   // Only a log with a leader has views.
   "a learner that became a member": hasLeader,
   "a change of protocol": hasLeader,
+  "a change of members or protocol while a transaction was open": hasLeader,
   "a leader that was removed": hasLeader,
   "a command that was interrupted, and finished by itself": hasLeader,
   "a command that was corrected": hasLeader,

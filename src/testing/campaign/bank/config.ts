@@ -7,10 +7,10 @@ import { Effect, Random } from "effect"
 import { violated } from "../../../internal/invariant.ts"
 import { majority } from "../../../model/Quorum.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
-import { builtIn } from "../../../serve/protocols.ts"
 import { bySize, oneOf, pick } from "../chance.ts"
-import { type DeploymentConfig, drawDeploymentConfig, machinesOf } from "../node/config.ts"
+import { type DeploymentConfig, drawDeploymentConfig, machinesOf, membersOf } from "../node/config.ts"
 import type { Situations } from "../Situations.ts"
+import { neededOf } from "../sizes.ts"
 import type { Setup, Stage } from "../Subject.ts"
 
 /** The names of the clusters that every day has. */
@@ -70,14 +70,16 @@ export interface BankConfig extends Both<DeploymentConfig & { readonly protocol:
 const drawCluster = Effect.fnUntraced(function* (cluster: City, protocol: LogProtocol) {
   const draw = Effect.repeat(drawDeploymentConfig(protocol), { until: ({ accident }) => accident === null })
   const [one, other] = [yield* draw, yield* draw]
-  return { ...other.nodes < one.nodes ? other : one, cluster, protocol: protocol.name }
+  const config = { ...other.nodes < one.nodes ? other : one, cluster, protocol: protocol.name }
+  return { ...config, ...config.needed && { needed: neededOf(protocol, membersOf(config)) } }
 })
 
-/** Draws the protocols with which the clusters start. */
-export const drawProtocols: Effect.Effect<Both<LogProtocol>> = Effect.flatMap(
-  bySize(Effect.succeed(false), Random.nextBoolean),
-  (hasThird) => inEach({ paris: builtIn, tokyo: builtIn, ...hasThird && { lima: builtIn } }, (_, all) => pick(all)),
-)
+/** Draws the protocols with which the clusters start, from among these. */
+export const drawProtocols = (all: ReadonlyArray<LogProtocol>): Effect.Effect<Both<LogProtocol>> =>
+  Effect.flatMap(
+    bySize(Effect.succeed(false), Random.nextBoolean),
+    (hasThird) => inEach({ paris: all, tokyo: all, ...hasThird && { lima: all } }, () => pick(all)),
+  )
 
 /** Draws the other settings. */
 export const drawBankConfig = (protocols: Both<LogProtocol>): Effect.Effect<BankConfig> =>
@@ -104,6 +106,7 @@ export const faultsOf = (config: BankConfig): Pick<Setup, "away" | "limits" | "m
       canLoseDisks: all.every(({ canLoseDisks }) => canLoseDisks),
       maxDown: Math.max(...all.map(({ maxDown }) => maxDown)),
       maxDrift: min(({ maxDrift }) => maxDrift),
+      needed: all.flatMap(({ needed = [] }) => needed),
     },
     minority: all.some(({ minority }) => minority === "recovers too") ? "recovers too" : config.paris.minority,
     away: min(({ nodes }) => nodes - majority(nodes).phase1),

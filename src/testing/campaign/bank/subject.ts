@@ -16,6 +16,7 @@ import { StateMachine } from "../../../replicated/machine/StateMachine.ts"
 import { isWaiting } from "../../../replicated/machine/transactions/Scheduler.ts"
 import type { OpenTransaction } from "../../../replicated/machine/transactions/Transactions.ts"
 import * as Wire from "../../../replicated/wire/transactions.ts"
+import { builtIn } from "../../../serve/protocols.ts"
 import { type Evaluated, observed, type Observer } from "../../cluster/observed.ts"
 import { clientPortOf } from "../../cluster/Site.ts"
 import { Dice } from "../../faults/Dice.ts"
@@ -30,7 +31,7 @@ import { BankClients } from "../workloads/BankClients.ts"
 import { bankOf, Ledger } from "../workloads/Ledger.ts"
 import { drawDayOfRows } from "../workloads/rows.ts"
 import { withSmallDays } from "../workloads/shape.ts"
-import { answerMs } from "../services/subject.ts"
+import { answerMs, ChosenProtocol } from "../services/subject.ts"
 import type { Stage, Subject, Trial } from "../Subject.ts"
 import { combineTargets } from "../watchedCluster.ts"
 import {
@@ -362,10 +363,14 @@ export const bank = (bug: Bug = {}): Subject => {
   const subject: Subject = {
     name: "bank",
     kind: "service",
+    takesProtocol: true,
+    drawsProtocols: true,
+    needsTransactions: true,
     bears: ["crash", "omission", "timing"],
     situations: [...logSituations, "a call that a node passed on", ...bankSituations],
     draw: Effect.gen(function* () {
-      const protocols = yield* drawProtocols
+      const chosen = yield* ChosenProtocol
+      const protocols = yield* drawProtocols(chosen === undefined ? builtIn : [chosen])
       const config = yield* drawBankConfig(protocols)
       return {
         mix: config,

@@ -403,13 +403,14 @@ const drawDeployed: (base: Base, suite: Suite, maxDrift: number) => Effect.Effec
     )
   })
 
-/** The protocol under a service. */
-export const UnderlyingProtocol: Context.Reference<LogProtocol> = Context.Reference<LogProtocol>(
-  "synod/campaign/UnderlyingProtocol",
-  {
-    defaultValue: () => multiPaxos,
-  },
+/** The protocol that `onProtocol` has chosen, if any. */
+export const ChosenProtocol: Context.Reference<LogProtocol | undefined> = Context.Reference<LogProtocol | undefined>(
+  "synod/campaign/ChosenProtocol",
+  { defaultValue: () => undefined },
 )
+
+/** The protocol under a service. */
+export const UnderlyingProtocol: Effect.Effect<LogProtocol> = Effect.map(ChosenProtocol, (one) => one ?? multiPaxos)
 
 /** The same service with the same clients, on another protocol. Its name then ends with that of the protocol. */
 export const onProtocol = (subject: Subject, given: Literal.LogProtocol): Subject => {
@@ -422,7 +423,7 @@ export const onProtocol = (subject: Subject, given: Literal.LogProtocol): Subjec
     takesProtocol: false,
     bears,
     situations: reachable(protocol, subject.situations),
-    draw: Effect.provideService(subject.draw, UnderlyingProtocol, protocol),
+    draw: Effect.provideService(subject.draw, ChosenProtocol, protocol),
   }
   return toleratesByzantine(protocol) ? { ...usual, ...claimsAmongLiars(usual, protocol) } : usual
 }
