@@ -114,6 +114,8 @@ export interface Workload {
   readonly look: (client: string) => Effect.Effect<unknown, unknown, ReplicatedClient | Scope.Scope>
   /** The violations in everything that clients observed. */
   readonly verdict: () => ReadonlyArray<string>
+  /** Counts the checks that not every day allows, for the report. Default: none. */
+  readonly judged?: () => Judged
   /** The operations of clients, if they can be drawn. */
   readonly told?: () => ClientOperations
 }

@@ -75,7 +75,7 @@ const workloadOf = (suite: Suite, stage: Stage): Effect.Effect<readonly [Workloa
 /** Begins a day. */
 const startAudited: (suite: Suite, stage: Stage) => Effect.Effect<AuditedWorkload> = Effect.fnUntraced(
   function* (suite, stage) {
-    const [{ act, look, told, verdict }, caller, samples] = yield* workloadOf(suite, stage)
+    const [{ act, judged, look, told, verdict }, caller, samples] = yield* workloadOf(suite, stage)
     // The journal knows the services only once a node has started.
     let made: Audit | undefined
     const makeAudit = (): Audit => new Audit({ suite, journal, calls, samples }, stage)
@@ -103,6 +103,7 @@ const startAudited: (suite: Suite, stage: Stage) => Effect.Effect<AuditedWorkloa
         }),
         judged: () => ({
           ...suite.workload && { "the workload's own checks": 1 },
+          ...judged?.(),
           ...audit().judged,
           ...Object.fromEntries(suite.omitted.map((what) => [what, 0])),
         }),

@@ -13,6 +13,7 @@ import type { Position, Topics } from "../../../replicated/wire/watches.ts"
 import type { Dice } from "../../faults/Dice.ts"
 import { boundMs } from "../log/config.ts"
 import type { Stage } from "../Subject.ts"
+import type { Judged } from "../Verdict.ts"
 import { mayBeDone, type Workload } from "../services/Workload.ts"
 import { drawKeptChanges, type Shape, someOf, withDice } from "./shape.ts"
 import { type Operation, type Specification, Timeline } from "./Timeline.ts"
@@ -139,6 +140,10 @@ export class Contenders<State, Call, Read extends Call, Change> implements Workl
     ...this.timeline.wrongDeliveries().take(1),
     ...this.#hasLooked ? this.timeline.wrongOperations().take(1) : [],
   ]
+
+  readonly judged = (): Judged => ({
+    "the order of all operations, by a watch that missed no change": Number(this.#hasLooked && !this.timeline.hasGaps),
+  })
 
   readonly #operate: Calls = withDice((dice) => {
     const { interruptions, kinds, pauseMs } = this.#shape

@@ -24,3 +24,14 @@ it.for([keyValue(), lockServer(), election(), multicast(), bank(), onProtocol(ba
     }
   },
 )
+
+it("a day whose watches have missed changes does not claim to have judged the order", async () => {
+  const counts = new Set<number | undefined>()
+  for (let seed = 0; seed < 1000 && counts.size < 2; seed++) {
+    const day = await Effect.runPromise(plan(keyValue(), seed, { small: true }))
+    if (day.setup.nodes.length > 1 || !JSON.stringify(day.setup.mix).includes(`"keptChanges":2,`)) continue
+    const { verdict } = await Effect.runPromise(live(day))
+    counts.add(verdict.judged?.["the order of all operations, by a watch that missed no change"])
+  }
+  expect(counts).toEqual(new Set([0, 1]))
+})
