@@ -1,5 +1,6 @@
-/** Each outcome of a validation. They take five replicas, whose worlds are too large to finish. */
+/** Scripted recoveries. Those with a validation take five replicas, whose worlds are too large to finish. */
 import { describe, expect, it } from "@effect/vitest"
+import { singleBallot } from "../../../examples/strawmen.ts"
 import { GenericProtocol } from "../../../src/protocols/mod.ts"
 import { defaultTimeouts } from "../../../src/protocols/Timeouts.ts"
 import { type Message, NodeId, type Output, Quorum, type Role, runStep } from "../../../src/role/mod.ts"
@@ -7,15 +8,15 @@ import { names } from "../../../src/testing/campaign/watchedCluster.ts"
 import { initial, instanceAt, type State } from "../../../src/variants/epaxos/state.ts"
 import { epaxos } from "../../../src/variants/mod.ts"
 
-const members = names(5)
-const options = { ...GenericProtocol.totalOrder, size: 5, quorums: Quorum.majority(5), patience: defaultTimeouts }
-const role = epaxos.makeRoles(options)[0] as Role.Role<State>
-const addressOf = (node: string) => ({ node: NodeId.NodeId.make(node), role: role.name, instance: "" })
+const addressOf = (node: string) => ({ node: NodeId.NodeId.make(node), role: "Replica", instance: "" })
 
 const [x, y] = [0, 1]
 
 /** a has submitted x, b has submitted y, and no message has arrived. A string such as "ac" names several nodes. */
-const duel = () => {
+const duel = (protocol: GenericProtocol.GenericProtocol = epaxos, size = 5) => {
+  const members = names(size)
+  const options = { ...GenericProtocol.totalOrder, size, quorums: Quorum.majority(size), patience: defaultTimeouts }
+  const role = protocol.makeRoles(options)[0] as Role.Role<State>
   const states = new Map<string, State>(members.map((node) => [node, initial()]))
   const packets = new Set<{ from: string; to: string; message: Message.Any & { id?: number } }>()
   const step = (node: string, stimulus: Role.Stimulus, from = node) => {
@@ -125,4 +126,25 @@ describe("a recovery of EPaxos", () => {
     deliver(x, "abc")
     expect(timeOut()).toEqual([5, 10])
   })
+})
+
+it.each(
+  [
+    ["two ballots keep", epaxos, "committed nop []"],
+    ["a single ballot loses", singleBallot, "committed x [1]"],
+  ] as const,
+)("%s a chosen value, in a run without a delegate or a tie of ballots", (_, protocol, outcome) => {
+  const { deliver, held, packets, recover } = duel(protocol, 3)
+  deliver(x, "ab", /PreAccept/)
+  expect(held("a", x)).toBe("accepted x [1]")
+  recover(x, "bc")
+  deliver(x, "bc", /Accept/)
+  expect(held("b", x)).toBe("committed nop []")
+  // Two attempts that reach nobody raise the promise of a above the ballot of the no-op.
+  recover(x, "a")
+  recover(x, "a")
+  packets.clear()
+  recover(x, "ac")
+  deliver(x, "ac")
+  expect(held("a", x)).toBe(outcome)
 })
