@@ -135,8 +135,8 @@ export const worldInWords = (world: World & { readonly about?: string }): string
 
 /** The sections in their order. The last ones are rarely wanted, and may be long. */
 const sections = {
-  requests: { title: "Clients", isFolded: false },
   messages: { title: "Messages in flight", isFolded: false },
+  requests: { title: "Clients", isFolded: false },
   timers: { title: "Timers", isFolded: false },
   actions: { title: "Actions", isFolded: false },
   crashes: { title: "Crashes", isFolded: false },

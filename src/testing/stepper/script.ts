@@ -91,6 +91,13 @@ export const showMenu = (menu: Menu, { menu: sections, position: { at, steps } }
   byId(page, "menu").replaceChildren(...nothing, ...sections.map((section) => sectionOf(menu, section)))
 }
 
+/** Gives the menu the focus after a step. Unless the reader is among the messages in flight, it scrolls up to them. */
+export const returnToMenu = (page: Document, { verb }: Offer): void => {
+  const menu = byId(page, "menu")
+  menu.focus({ preventScroll: true })
+  if (!["Deliver", "Repeat", "Lose"].includes(verb)) menu.scrollTop = 0
+}
+
 /** Shows how each property stands, by a sign as well as by a colour. */
 export const showProperties = (page: Document, verdicts: ReadonlyArray<Verdict>): void => {
   const signs = { holds: "✓", open: "…", violated: "✗" }
@@ -210,8 +217,7 @@ export const showStepper = (empty: Trace, page: Document, window: Window): void 
     void server.ask("look", position).then((pageState) => pageState && showStep(pageState))
   })
   const showStep = (pageState: PageState) => {
-    const take = (offer: Offer) =>
-      visit("look", positionAfter(position, offer)).then(() => byId(page, "menu").focus({ preventScroll: true }))
+    const take = (offer: Offer) => visit("look", positionAfter(position, offer)).then(() => returnToMenu(page, offer))
     const { outliner, view: { picture } } = viewer
     outliner.keepingFocus(() => showMenu({ page, outliner, picture, opened, take }, pageState))
     showProperties(page, pageState.verdicts)

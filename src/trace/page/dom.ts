@@ -26,6 +26,7 @@ export interface Element {
   value: string
   max: string
   hidden: boolean
+  scrollTop: number
   disabled: boolean
   readonly clientWidth: number
   readonly style: { setProperty(name: string, value: string): void }

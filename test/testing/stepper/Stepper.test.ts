@@ -68,6 +68,11 @@ describe("the menu", () => {
       expect(seen.size).toBe((yield* Explore.check(model)).states)
     }))
 
+  it.effect("begins with the messages in flight", () =>
+    Effect.map(reading(pings("set", kept)), ({ pageState }) => {
+      expect(pageState.menu.map(({ title }) => title)).toEqual(["Messages in flight", "Clients"])
+    }))
+
   it.effect("lets a reader deliver, lose and repeat any message of a set, also if that changes nothing", () =>
     Effect.gen(function* () {
       const reader = yield* reading(pings("set"))

@@ -88,6 +88,15 @@ export const testStepper = (open: ReturnType<typeof useBrowser>) =>
       expect(await textsOf(page, "#moment li:first-child .name")).toEqual(["ballot"])
     })
 
+    it("scrolls up to the messages in flight after a step from further down", async () => {
+      const { page } = await open(await serve(PaxosWorlds.duel("Duel")))
+      await page.setViewportSize({ width: 1200, height: 350 })
+      await after(page)
+      await after(page, page.locator("#menu .send").first().click())
+      await after(page, page.locator("#menu .send").last().click())
+      expect(await page.locator("#menu").evaluate((menu) => menu.scrollTop)).toBe(0)
+    })
+
     it("keeps the chosen step in view when the window gets narrower", async () => {
       const up = Model.action("Up", Number, function* ({ n }) {
         return { n: n + 1 }
