@@ -12,6 +12,7 @@ import * as Rounds from "../faults/Rounds.ts"
 import type { Schedule } from "../faults/Schedule.ts"
 import { withSkew } from "../faults/skew.ts"
 import { IsSmallDay } from "./chance.ts"
+import { absentCuesOf } from "./cues.ts"
 import type { Setup, Subject } from "./Subject.ts"
 
 /** The plan of a day, which can be simulated again and again. */
@@ -57,7 +58,15 @@ export const plan: (subject: Subject, seed: number, options?: Options) => Effect
     const setup = yield* Random.withSeed(Effect.provideService(subject.draw, IsSmallDay, small), `mix of ${name}`)
     const { bears, liarCount: liars, skewMs = skewOf(subject.claims ?? subject.protocol) } = subject
     const durationMs = small ? Math.min(longMs, smallDurationMs) : longMs
-    const options = { nodes: setup.nodes, durationMs, bears, ...setup.limits, ...liars !== undefined && { liars } }
+    const absentCues = absentCuesOf(subject.claims ?? subject.protocol, setup.nodes.length)
+    const options = {
+      nodes: setup.nodes,
+      durationMs,
+      bears,
+      absentCues,
+      ...setup.limits,
+      ...liars !== undefined && { liars },
+    }
     const draw = (random: Random.Random) => {
       const faults = subject.scenarios?.(setup.nodes, liars).schedule(seed) ??
         (small ? Rounds : Aim).schedule(random, options)

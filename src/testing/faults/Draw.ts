@@ -11,6 +11,7 @@ import type { Random } from "effect"
 import { checkOptions } from "../../internal/options.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { Dice } from "./Dice.ts"
+import type { Cue } from "./Fault.ts"
 import { addLies, drawForms, isTolerated, type Kind, kinds, type LyingOptions } from "./Kinds.ts"
 import { beginnings, type Schedule, type Strike } from "./Schedule.ts"
 
@@ -29,6 +30,8 @@ export interface Options extends LyingOptions {
   readonly maxDown: number
   /** How far a clock's rate may differ from 1. Must be below 1; 0 turns drift off. */
   readonly maxDrift: number
+  /** The cues that the nodes never give, so that no aimed fault waits for them. Default: none. */
+  readonly absentCues?: ReadonlyArray<Cue>
 }
 
 /** A kind of fault that is on in this run, with its relative frequency and its longest duration. */

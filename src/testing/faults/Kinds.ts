@@ -158,6 +158,7 @@ export const drawForms = {
   canLoseDisks: "boolean",
   maxDown: "number",
   maxDrift: "number",
+  absentCues: "array",
   nodes: "array",
   durationMs: "number",
   bears: "array",

@@ -65,6 +65,13 @@ const isTolerated = (fault: Fault, { bears, canLoseDisks, nodes }: Draw.Options)
   return fault._tag === "PauseOnCue" || nodes.length > 1
 }
 
+/** A fault that would wait in vain gets a cue that every protocol gives. A collision cannot do without modes. */
+const reaimed = (dice: Dice, fault: Fault, { absentCues = [] }: Draw.Options): ReadonlyArray<Fault> => {
+  if (fault._tag === "Collide" && absentCues.includes("changes its mode")) return []
+  if (!("cue" in fault) || !absentCues.includes(fault.cue)) return [fault]
+  return [{ ...fault, cue: "sends a new kind of message", selection: dice.below(1000) }]
+}
+
 /** Draws the faults of an episode, within the claims of the subject. */
 export const episodeWithin = (
   dice: Dice,
@@ -72,6 +79,7 @@ export const episodeWithin = (
   options: Draw.Options,
 ): ReadonlyArray<Fault> => {
   const faults = episode(dice, options.nodes, faulty).filter((fault) => isTolerated(fault, options))
+    .flatMap((fault) => reaimed(dice, fault, options))
   // Each of these keeps one node down at a time.
   const tooMany = faults.filter(({ _tag }) => _tag === "CrashOnCue").slice(options.maxDown)
   return faults.filter((fault) => !tooMany.includes(fault))

@@ -72,8 +72,9 @@ export class Cues {
   #emitted(node: NodeId, kind: string): void {
     const activity = this.#activityOf(node)
     if (kind === "Following" || kind === "Leaderless") activity.leads = false
-    else if (kind === "Decided" && activity.leads) this.#onTrigger({ cue: "decides as a leader", node, kind })
-    else if (kind === "Leading") {
+    else if ((kind === "Decided" && activity.leads) || (kind === "Committed" && this.#allLead)) {
+      this.#onTrigger({ cue: "decides as a leader", node, kind })
+    } else if (kind === "Leading") {
       activity.leads = true
       this.#onTrigger({ cue: "is elected", node, kind })
     }

@@ -41,6 +41,21 @@ describe("A correct protocol", () => {
       }),
   )
 
+  it.effect.each(["sends as a leader", "decides as a leader"] as const)(
+    "is struck when a member %s",
+    (cue) =>
+      Effect.gen(function* () {
+        const isCutOff = Effect.fnUntraced(function* (likelihood: number) {
+          const fault = { _tag: "PartitionOnCue", cue, likelihood, lastsMs: 500 } as const
+          const schedule = { faulty: [], strikes: [{ atMs: 0, forMs: 1000, fault }] }
+          const plan = yield* Plan.plan(ofProtocol(registrar), 1, { schedule, durationMs: 1000 })
+          const { trace } = yield* Day.live(plan, { record: true })
+          return trace?.some(({ atMs, event }) => event._tag === "Lost" && atMs < 1000)
+        })
+        expect([yield* isCutOff(0), yield* isCutOff(1)]).toEqual([false, true])
+      }),
+  )
+
   it.effect("can be stepped through, and each command is submitted at one node only", () =>
     Effect.gen(function* () {
       const reader = yield* reading((yield* allWorlds(registrar, {})).free)

@@ -5,6 +5,7 @@ import { type LogClaims, MultiPaxos, Raft } from "@synod/synod/protocols"
 import { sequencer } from "../../../examples/fixed-sequencer.ts"
 import { Day, ofProtocol, Plan, type Subject, withNodeCount } from "../../../src/testing/campaign/mod.ts"
 import { classOf } from "../../../src/testing/faults/Fault.ts"
+import { epaxos, mencius } from "../../../src/variants/mod.ts"
 
 const seeds = (count: number) => Array.from({ length: count }, (_, seed) => seed)
 
@@ -19,6 +20,22 @@ const violationsOf = (subject: Subject, seed: number) =>
     Effect.flatMap(Plan.plan(subject, seed, { durationMs: 3000 }), Day.live),
     ({ verdict }) => verdict.violations.map(({ what }) => what),
   )
+
+it.effect.each([mencius, epaxos])(
+  "days of $name wait for no election and no change of mode",
+  (protocol) =>
+    Effect.gen(function* () {
+      const plans = yield* Effect.forEach(
+        seeds(20),
+        (seed) => Plan.plan(ofProtocol(protocol), seed, { small: seed < 10 }),
+      )
+      const faults = plans.flatMap(({ schedule }) => schedule.strikes).map(({ fault }) => fault)
+      expect(faults.map(({ _tag }) => _tag)).not.toContain("Collide")
+      expect(new Set(faults.flatMap((fault) => "cue" in fault ? [fault.cue] : []))).toEqual(
+        new Set(["sends a new kind of message", "sends as a leader", "decides as a leader"]),
+      )
+    }),
+)
 
 it.effect("days have only the claimed sizes, and another size is refused", () =>
   Effect.gen(function* () {

@@ -170,7 +170,7 @@ export const ofRoles = <R>(
         const clients = usage.clients(cluster, config, stage, liars)
         const fibers = yield* Effect.forEach(correct, (node) => Effect.forkScoped(clients.client(node)))
         return {
-          cluster,
+          cluster: { ...cluster, allLead: protocol.kind === "generic" },
           faultsEnded: () => clients.faultsEnded?.(),
           insist: (node) => clients.insist(node),
           rest: Effect.andThen(Fiber.interruptAll(fibers), () => clients.rested?.() ?? Effect.void),
