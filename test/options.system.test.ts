@@ -3,7 +3,7 @@ import { Cause, Effect, Layer, Schema, Stream } from "effect"
 import { afterEach, expect, it, vi } from "vitest"
 import { KeyValue, ProcessGroup, Table, Transaction } from "../src/mod.ts"
 import { NodeId } from "../src/model/NodeId.ts"
-import { GenericProtocol, Pbft, Raft, RegisterProtocol } from "../src/protocols/mod.ts"
+import { ConsensusProtocol, GenericProtocol, LogProtocol, Pbft, Raft, RegisterProtocol } from "../src/protocols/mod.ts"
 import { Network, Node, Storage } from "../src/serve/mod.ts"
 import { TestCluster } from "../src/testing/mod.ts"
 import { type Parameter, publicOptions } from "./support/publicOptions.ts"
@@ -31,6 +31,10 @@ const calls: Record<string, (options: never) => unknown> = {
   "Table.page": (options) => Table.page(table, options),
   "Node.Node.endpoint": (options) =>
     Effect.flatMap(Node.make({ ...member, roles: [] }), (node) => node.endpoint(options)),
+  "LogProtocol.make": (options) => LogProtocol.make(options).make(member),
+  "ConsensusProtocol.make": (options) => ConsensusProtocol.make(options).make(member),
+  "RegisterProtocol.make": (options) => RegisterProtocol.make(options).make(member),
+  "GenericProtocol.make": (options) => GenericProtocol.make(options).make(member),
   "MultiPaxos.LogProtocol.check": Raft.raft.check,
   "MultiPaxos.LogProtocol.make": Raft.raft.make,
   "MultiPaxos.LogProtocol.layer": Pbft.pbft.layer,

@@ -6,15 +6,17 @@
  */
 import { Array as Arr, Effect, Predicate, Result, Schema } from "effect"
 import { messageOf } from "../internal/messageOf.ts"
+import { didYouMean } from "../internal/options.ts"
 import { NodeId } from "../model/NodeId.ts"
 import { majority } from "../model/Quorum.ts"
 import {
   allPropose,
+  checkDefinition,
+  formsOf,
   names as claims,
   namesOfLog,
   namesOfRegister,
   nearestSize,
-  protocolForms,
   usualOfGeneric,
 } from "../protocols/Claims.ts"
 import { Learn, Propose } from "../protocols/consensus/messages.ts"
@@ -130,21 +132,18 @@ function* ofRoles(protocol: AnyProtocol): Generator<string> {
   for (const request of requests) receiverOf(roles, request)
 }
 
-/** The faults of one protocol. `readyMade` shows which fields a protocol may have. */
-function* ofProtocol(protocol: AnyProtocol, readyMade: ReadonlyArray<AnyProtocol>): Generator<string> {
+/** The faults of one protocol. */
+function* ofProtocol(protocol: AnyProtocol): Generator<string> {
   if (!/^[a-z][a-z0-9]*(-[a-z0-9]+)*$/.test(protocol.name)) {
     yield 'its name goes into flags and file names: use small letters, digits and hyphens, as in "fast-paxos"'
   }
-  const known = new Set([
-    ...readyMade.filter(({ kind }) => kind === protocol.kind).flatMap(Object.keys),
-    ...protocol.kind === "log"
-      ? []
-      : [...Object.keys(protocolForms), ...claimsOf[protocol.kind], "makeRoles", "setsOf"],
-  ])
-  for (const field of Object.keys(protocol).filter((field) => !known.has(field))) {
-    yield `no tool reads its field "${field}". The claims are ${claimsOf[protocol.kind].join(", ")}`
+  const known = Object.keys(formsOf[protocol.kind])
+  for (const field of Object.keys(protocol).filter((field) => !known.includes(field))) {
+    yield `no tool reads its field "${field}". The claims are ${claimsOf[protocol.kind].join(", ")}` +
+      didYouMean(field, known)
   }
   yield* ofClaims(protocol)
+  checkDefinition(protocol.kind, protocol)
   yield* ofRoles(protocol)
   const impossible = impossibleQuorums(protocol)
   if (impossible !== undefined) yield impossible
@@ -162,9 +161,8 @@ export const problemWithProtocols: Effect.Effect<string | undefined> = Effect.ge
   if (invalid >= 0) return `entry ${invalid + 1} of protocols is not a protocol: pass the result of ${makers}`
   const nameless = own.findIndex(({ name }) => !Predicate.isString(name))
   if (nameless >= 0) return `entry ${nameless + 1} of protocols has no name: add one, as in name: "my-log"`
-  const readyMade = yield* Effect.provideService(Protocols, Extensions, { ...extensions, protocols: [] })
   for (const protocol of own) {
-    const first = Result.try((): string | undefined => ofProtocol(protocol, readyMade).next().value)
+    const first = Result.try((): string | undefined => ofProtocol(protocol).next().value)
     const problem = Result.getOrElse(first, messageOf)
     // A protocol that refuses to make its roles names itself.
     if (problem !== undefined) return `the protocol "${protocol.name}": ${problem.replace(`${protocol.name}: `, "")}`

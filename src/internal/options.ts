@@ -84,12 +84,15 @@ const resembles = (name: string, known: string): boolean =>
   Math.min(name.length, known.length) > 2 &&
   (name.startsWith(known) || plain(known).includes(plain(name)) || plain(known.replace(/\B[a-z]/g, "")) === name)
 
-/** The problem with a name that is not among the known ones, and its cure. `path` leads to it, as in "tls.". */
-export const noOption = (name: string, known: ReadonlyArray<string>, path = ""): string => {
+/** A sentence to append, which suggests the known name that is like this one. Empty if there is none. */
+export const didYouMean = (name: string, known: ReadonlyArray<string>, path = ""): string => {
   const meant = known.find((one) => misspells(name, one)) ?? known.find((one) => resembles(name, one))
-  const hint = meant === undefined ? "" : `. Did you mean "${path}${meant}"?`
-  return `no option ${JSON.stringify(path + name)}: use ${known.join(", ")}${hint}`
+  return meant === undefined ? "" : `. Did you mean "${path}${meant}"?`
 }
+
+/** The problem with a name that is not among the known ones, and its cure. `path` leads to it, as in "tls.". */
+export const noOption = (name: string, known: ReadonlyArray<string>, path = ""): string =>
+  `no option ${JSON.stringify(path + name)}: use ${known.join(", ")}${didYouMean(name, known, path)}`
 
 /** Shows a value only where it cannot be a secret. */
 const describe = (value: unknown, form: Form): string => {

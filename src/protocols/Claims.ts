@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Forms } from "../internal/options.ts"
+import { checkOptions, type Forms } from "../internal/options.ts"
 import type { FaultClass } from "../model/FaultClass.ts"
 
 /** The numbers of members with which a protocol works. */
@@ -53,14 +53,45 @@ const claimForms: Forms<Claims> = {
 }
 
 /** The forms that the definitions of all protocols share. A definition may spread a protocol that is already made. */
-export const protocolForms = {
+const protocolForms = {
   ...claimForms,
   name: "string",
   kind: "unlisted",
   madeOf: "unlisted",
   make: "unlisted",
   layer: "unlisted",
+  variant: "unlisted",
 } as const
+
+const roleForms = { ...protocolForms, makeRoles: "function", setsOf: "function" } as const
+
+/** The fields that each kind of protocol may have. */
+export const formsOf = {
+  consensus: roleForms,
+  register: { ...roleForms, swaps: "boolean" },
+  generic: { ...roleForms, orderedAt: ["commit", "execution"] },
+  log: {
+    ...protocolForms,
+    makeReplica: "function",
+    rulesOf: "function",
+    latest: "string",
+    leastToElect: "function",
+    handOver: "boolean",
+    reads: ["leased", "confirmed", "custom", "none"],
+    proposers: ["leader", "all"],
+    snapshots: "boolean",
+    check: "unlisted",
+    engineOf: "unlisted",
+    withViewService: "unlisted",
+  },
+} as const
+
+/**
+ * Throws if a field has the wrong form, and warns of an unknown one. Call it where a protocol is used. A protocol is made
+ * while its module loads, and a throw there would come before `main` can report it.
+ */
+export const checkDefinition = (kind: keyof typeof formsOf, protocol: { readonly name: string }): void =>
+  checkOptions(protocol.name, protocol, formsOf[kind])
 
 /** The claims of a protocol for a replicated log. */
 export interface LogClaims extends Claims {

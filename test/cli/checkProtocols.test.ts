@@ -1,7 +1,18 @@
 /** The mistakes that people make when they pass protocols to `main`. */
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { ConsensusProtocol, LogProtocol, Paxos, Raft, Viewstamped } from "@synod/synod/protocols"
+import { afterEach, describe, vi } from "vitest"
+import {
+  ConsensusProtocol,
+  LogProtocol,
+  Paxos,
+  Pbft,
+  Raft,
+  RegisterProtocol,
+  Viewstamped,
+} from "@synod/synod/protocols"
+import { Conformance, ofProtocol, standardWorlds } from "@synod/synod/testing"
+import { epaxos } from "@synod/synod/variants"
 import { problemWithProtocols } from "../../src/cli/checkProtocols.ts"
 import { Extensions } from "../../src/cli/Extensions.ts"
 import { protocolNamed } from "../../src/cli/protocols.ts"
@@ -61,3 +72,29 @@ it.effect.each(
   "%s is refused",
   ([, protocols, problem]) => Effect.map(problemWith(protocols), (said) => expect(said).toContain(problem)),
 )
+
+describe.each(Object.entries({
+  "a log": (claims: object) => LogProtocol.make({ ...typed, name: "mine", ...claims }),
+  "a consensus": (claims: object) => ConsensusProtocol.make({ ...Paxos.paxos, name: "mine", ...claims }),
+  "a register": (claims: object) => RegisterProtocol.make({ ...abd, ...claims }),
+  "a variant of Raft": (claims: object) => Raft.variant({ name: "mine", ...claims }),
+  "a variant of PBFT": (claims: object) => Pbft.pbft.variant({ name: "mine", ...claims }),
+  "a variant of EPaxos": (claims: object) => epaxos.variant({ name: "mine", ...claims }),
+}))("a wrong claim of %s", (_, make) => {
+  afterEach(() => void vi.restoreAllMocks())
+
+  it.effect("gets one message from main", () =>
+    Effect.gen(function* () {
+      const warn = vi.spyOn(console, "warn")
+      expect(yield* problemWith([make({ failover: false })])).toContain('Did you mean "failOver"?')
+      expect(yield* problemWith([make({ failOver: "x" })])).toContain("failOver must be true or false")
+      expect(warn).not.toHaveBeenCalled()
+    }))
+
+  it("is refused by the tools without main", () => {
+    const protocol = make({ failOver: "x" })
+    for (const tool of [ofProtocol, standardWorlds, Conformance.tests]) {
+      expect(() => tool(protocol)).toThrow('"failOver" must be true or false')
+    }
+  })
+})

@@ -4,11 +4,10 @@
  * @module
  */
 import { Effect, Layer, type Schema, type Scope } from "effect"
-import { checkOptions, type Forms } from "../../internal/options.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import type { Network } from "../../network/Network.ts"
 import type { Storage } from "../../storage/Storage.ts"
-import { protocolForms, usual } from "../Claims.ts"
+import { checkDefinition, usual } from "../Claims.ts"
 import { Consensus, type ConsensusService, Timeout } from "../Consensus.ts"
 import {
   type ClientMessages,
@@ -88,6 +87,7 @@ const makeConsensus: (
   options: Options,
 ) => Effect.Effect<ConsensusService, Refused, Network | Storage | Scope.Scope> = Effect.fnUntraced(
   function* (protocol, options) {
+    checkDefinition("consensus", protocol)
     const { timeout = "5 seconds" } = options
     const { node, roles } = yield* start(protocol, clientMessages, options)
     const [proposer, learner] = [receiverOf(roles, proposal).name, receiverOf(roles, Learn({})).name]
@@ -135,11 +135,8 @@ export interface ConsensusProtocol extends Roles {
   readonly layer: (options: Options) => Layer.Layer<Consensus, Refused, Network | Storage>
 }
 
-const forms: Forms<Definition> = { ...protocolForms, makeRoles: "function", setsOf: "function" }
-
 /** The protocol that these roles speak. */
 export const make = (definition: Definition): ConsensusProtocol => {
-  checkOptions("ConsensusProtocol.make", definition, forms)
   const roles = { ...usual, ...definition }
   return {
     ...roles,

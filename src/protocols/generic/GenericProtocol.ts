@@ -9,7 +9,7 @@ import type { Network } from "../../network/Network.ts"
 import * as Message from "../../role/Message.ts"
 import type { Role } from "../../role/Role.ts"
 import type { Storage } from "../../storage/Storage.ts"
-import { type GenericClaims, protocolForms, usualOfGeneric } from "../Claims.ts"
+import { checkDefinition, type GenericClaims, usualOfGeneric } from "../Claims.ts"
 import { CommandPending, GenericBroadcast, type GenericBroadcastService } from "../GenericBroadcast.ts"
 import * as Roles from "../Roles.ts"
 import { clientMessages, clientName, Command, Committed, Executed, Submit } from "./messages.ts"
@@ -90,6 +90,7 @@ const makeBroadcast: (
   options: Options,
 ) => Effect.Effect<GenericBroadcastService, Roles.Refused, Network | Storage | Scope.Scope> = Effect.fnUntraced(
   function* (protocol, options) {
+    checkDefinition("generic", protocol)
     checkOptions(protocol.name, options, nodeForms)
     const { keysOf = totalOrder.keysOf, timeout = "5 seconds" } = options
     const { conflicts = (a, b) => keysOf(a).some((key) => keysOf(b).includes(key)) } = options
@@ -127,17 +128,8 @@ const makeBroadcast: (
   },
 )
 
-const forms: Forms<Definition> = {
-  ...protocolForms,
-  makeRoles: "function",
-  setsOf: "function",
-  // `main` and the checker refuse any other word. A throw here would come before `main` can report it.
-  orderedAt: "string",
-}
-
 /** The protocol that these roles speak. */
 export const make = (definition: Definition): GenericProtocol => {
-  checkOptions("GenericProtocol.make", definition, forms)
   const roles = { ...usualOfGeneric, ...definition }
   return {
     ...roles,

@@ -4,12 +4,11 @@
  * @module
  */
 import { Effect, Layer, type Scope } from "effect"
-import { checkOptions, type Forms } from "../../internal/options.ts"
 import type { Network } from "../../network/Network.ts"
 import type * as Message from "../../role/Message.ts"
 import type { Role } from "../../role/Role.ts"
 import { isDiskLost, Storage } from "../../storage/Storage.ts"
-import { allPropose, type LogClaims, protocolForms, usualOfLog } from "../Claims.ts"
+import { allPropose, checkDefinition, type LogClaims, usualOfLog } from "../Claims.ts"
 import { ReplicatedLog, type ReplicatedLogService } from "../ReplicatedLog.ts"
 import type { LogRules } from "./Action.ts"
 import type { Engine, Replaceable } from "./Engine.ts"
@@ -49,23 +48,9 @@ export interface LeaderlessDefinition extends Pick<LogProtocol, "name" | "makeRe
   readonly rulesOf?: undefined
 }
 
-const forms: Forms<Definition<Replaceable, never> & Record<"check" | "engineOf" | "variant", unknown>> = {
-  ...protocolForms,
-  makeReplica: "function",
-  rulesOf: "function",
-  latest: "string",
-  leastToElect: "function",
-  handOver: "boolean",
-  reads: ["leased", "confirmed", "custom", "none"],
-  proposers: ["leader", "all"],
-  snapshots: "boolean",
-  check: "unlisted",
-  engineOf: "unlisted",
-  variant: "unlisted",
-}
-
 /** On a replaced disk, the node rejoins. If its quorums rule that out, it is refused, unless it has run on that disk before. */
 const start = Effect.fnUntraced(function* (protocol: Protocol, options: Options) {
+  checkDefinition("log", protocol)
   const { isReplaced = false } = yield* Storage
   const rejoining = { ...options, rejoin: true, founds: false }
   const rejoins = isReplaced && ((yield* Effect.isSuccess(check(protocol, rejoining))) || (yield* isDiskLost))
@@ -76,7 +61,6 @@ const start = Effect.fnUntraced(function* (protocol: Protocol, options: Options)
 export const make = <State extends Replaceable, Receives extends Message.Any>(
   definition: Definition<State, Receives> | LeaderlessDefinition,
 ): LogProtocol => {
-  checkOptions("LogProtocol.make", definition, forms)
   const { makeReplica, rulesOf: _, ...protocol } = definition
   return {
     ...usualOfLog(protocol),
@@ -89,6 +73,7 @@ export const make = <State extends Replaceable, Receives extends Message.Any>(
     make: (options) => start({ ...protocol, makeReplica }, options),
     layer: (options) => Layer.effect(ReplicatedLog, start({ ...protocol, makeReplica }, options)),
     engineOf: (options) => {
+      checkDefinition("log", definition)
       if (allPropose(protocol)) throw new TypeError(`${protocol.name} has fixed members: views need a leader`)
       if (typeof definition.rulesOf === "function") {
         return { ...definition.rulesOf(options), role: definition.makeReplica(options) }

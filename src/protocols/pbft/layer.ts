@@ -255,14 +255,15 @@ const protocolOf = (
       throw new TypeError(`${claims.name} has fixed members, and cannot run in views: they trust every member`)
     },
     rulesOf,
-    variant: ({ on = {}, rules: change, ...stated }) => {
-      throwFirst(unknownOptions(stated.name, stated, ["name", "rules", "on", ...namesOfLog]))
-      return protocolOf(
+    variant: ({ on = {}, rules: change, ...stated }) =>
+      protocolOf(
         { ...claims, ...stated },
-        (settings) => changeRules(stated.name, rulesOf(settings), change),
+        (settings) => {
+          throwFirst(unknownOptions(stated.name, stated, ["name", "rules", "on", ...namesOfLog]))
+          return changeRules(stated.name, rulesOf(settings), change)
+        },
         (rules) => override(replicaOf(rules), on, rules),
-      )
-    },
+      ),
   }
 }
 

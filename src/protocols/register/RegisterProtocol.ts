@@ -4,10 +4,9 @@
  * @module
  */
 import { Effect, Equal, Layer, Option, Random, type Schema, type Scope } from "effect"
-import { checkOptions, type Forms } from "../../internal/options.ts"
 import type { Network } from "../../network/Network.ts"
 import type { Storage } from "../../storage/Storage.ts"
-import { protocolForms, type RegisterClaims, usualOfRegister } from "../Claims.ts"
+import { checkDefinition, type RegisterClaims, usualOfRegister } from "../Claims.ts"
 import { Register, type RegisterService, UnknownOutcome } from "../Register.ts"
 import {
   type ClientMessages,
@@ -37,6 +36,7 @@ const makeRegister: (
   options: Options,
 ) => Effect.Effect<RegisterService, Refused, Network | Storage | Scope.Scope> = Effect.fnUntraced(
   function* (protocol, options) {
+    checkDefinition("register", protocol)
     const { timeout = "5 seconds" } = options
     const { node, roles } = yield* start(protocol, clientMessages, options)
     const proposer = receiverOf(roles, read).name
@@ -90,11 +90,8 @@ export interface RegisterProtocol extends Roles, RegisterClaims {
 /** What makes such a protocol. */
 export interface Definition extends Common, Partial<RegisterClaims> {}
 
-const forms: Forms<Definition> = { ...protocolForms, makeRoles: "function", setsOf: "function", swaps: "boolean" }
-
 /** The protocol that these roles speak. */
 export const make = (definition: Definition): RegisterProtocol => {
-  checkOptions("RegisterProtocol.make", definition, forms)
   const roles = { ...usualOfRegister, ...definition }
   return {
     ...roles,

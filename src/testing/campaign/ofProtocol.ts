@@ -4,6 +4,7 @@
  * @module
  */
 import { checkOptions } from "../../internal/options.ts"
+import { checkDefinition } from "../../protocols/Claims.ts"
 import type * as Literal from "../../protocols/log/LiteralProtocol.ts"
 import * as MultiPaxos from "../../protocols/multipaxos/layer.ts"
 import * as Paxos from "../../protocols/paxos/layer.ts"
@@ -20,6 +21,7 @@ import { type Subject, type Tampering, tamperingForms } from "./Subject.ts"
 export const ofProtocol = (given: AnyProtocol | Literal.LogProtocol, tampering?: Tampering): Subject => {
   checkOptions("ofProtocol", tampering, tamperingForms)
   const protocol = withClaims<AnyProtocol>(given)
+  checkDefinition(protocol.kind, protocol)
   switch (protocol.kind) {
     case "log":
       return ofLog(protocol, tampering)

@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect } from "effect"
+import { checkDefinition } from "../../protocols/Claims.ts"
 import type { AnyProtocol } from "../../protocols/Protocol.ts"
 import { meets, type RoleProtocol, type Scenario, startRoles } from "./Cluster.ts"
 import { consensusScenarios } from "./consensusScenarios.ts"
@@ -41,6 +42,7 @@ export const tests = (
   protocol: AnyProtocol,
   transports: ReadonlyArray<Transport> = [inMemory(), overWebSockets],
 ): ReadonlyArray<Test> => {
+  checkDefinition(protocol.kind, protocol)
   switch (protocol.kind) {
     case "log":
       return LogConformance.tests(protocol, transports)

@@ -6,7 +6,13 @@
 import { Effect, Schema } from "effect"
 import { messageOf } from "../../../internal/messageOf.ts"
 import { checkOptions } from "../../../internal/options.ts"
-import { allPropose, nearestSize, problemWithSize, toleratesByzantine } from "../../../protocols/Claims.ts"
+import {
+  allPropose,
+  checkDefinition,
+  nearestSize,
+  problemWithSize,
+  toleratesByzantine,
+} from "../../../protocols/Claims.ts"
 import type * as Literal from "../../../protocols/log/LiteralProtocol.ts"
 import { type AnyProtocol, withClaims } from "../../../protocols/Protocol.ts"
 import { withClocks } from "./clocks.ts"
@@ -94,7 +100,9 @@ export const standardWorlds = (
   size: { readonly [K in keyof Size]?: Size[K] | undefined } = {},
 ): Effect.Effect<ReadonlyArray<StandardWorld>, NotExplorable> => {
   checkOptions("standardWorlds", size, { nodes: "number", commands: "number", crashes: "number" })
-  return Effect.map(allWorlds(withClaims<AnyProtocol>(protocol), size), ({ standard }) => standard)
+  const claimed = withClaims<AnyProtocol>(protocol)
+  checkDefinition(claimed.kind, claimed)
+  return Effect.map(allWorlds(claimed, size), ({ standard }) => standard)
 }
 
 /** The worlds of a protocol that have no end, for `Explore.check(world, { search: "guided" })`. */
@@ -103,5 +111,6 @@ export const endlessWorlds = (
   size: { readonly [K in keyof Size]?: Size[K] | undefined } = {},
 ): Effect.Effect<ReadonlyArray<StandardWorld>, NotExplorable> => {
   checkOptions("endlessWorlds", size, { nodes: "number", commands: "number", crashes: "number" })
+  checkDefinition(protocol.kind, protocol)
   return Effect.map(allWorlds(protocol, size), ({ endless = [], free }) => [...endless, free])
 }
