@@ -75,6 +75,10 @@ export type Probe = typeof Probe.Type
 export const Probed = Message.make("Probed", { beat: Schema.Natural, horizon: slot, chosen: slot })
 export type Probed = typeof Probed.Type
 
+/** The sender has not learned these slots. The answer is `Learn`. */
+export const Missing = Message.make("Missing", Range.fields)
+export type Missing = typeof Missing.Type
+
 /** The sender has decided all slots that it knows to be used. They end at `chosen`. */
 export const Idle = Message.make("Idle", { chosen: slot })
 export type Idle = typeof Idle.Type
@@ -106,6 +110,6 @@ export type Horizon = typeof Horizon.Type
 export const betweenServers = [
   ...[Suggest, Accept, Chosen, Skip],
   ...[Prepare, Ack, Revoke, Revoked, Reject, Learn],
-  ...[Probe, Probed, Idle, LogParts.CatchUp, Slots, Parts],
+  ...[Probe, Probed, Missing, Idle, LogParts.CatchUp, Slots, Parts],
   ...[AskHorizon, Horizon],
 ] as const

@@ -8,8 +8,8 @@
  */
 import { LogParts } from "../../protocols/mod.ts"
 import { Ballot, broadcastToPeers, emit, Log, reply, send, setTimer, Slot, type StepContext } from "../../role/mod.ts"
-import { Parts, Probe, Probed, Slots, Suggest, type Value } from "./messages.ts"
-import { pack } from "./runs.ts"
+import { Learn, Missing, Parts, Probe, Probed, type Range, Slots, Suggest, type Value } from "./messages.ts"
+import { pack, type Packed } from "./runs.ts"
 import * as S from "./state.ts"
 import type { Action, Options, State } from "./state.ts"
 import { closing, decide, learn, passed } from "./turns.ts"
@@ -27,19 +27,25 @@ export function* answerProbe(state: State, { beat, horizon }: Probe): Action {
   return S.seeing(state, horizon)
 }
 
-/** Repeats the requests that a member has not answered, and catches up from it if it is ahead. */
+/** Makes up for the messages lost to and from a member, and catches up from it if it is ahead. */
 export function* repair(state: State, probed: Probed, context: StepContext, options: Options): Action {
-  const next = S.seeing(yield* repeat(state, probed, context), probed.chosen)
+  const { node } = context.from
+  if (probed.beat >= S.itemOf(state, state.repeated, node)) {
+    yield* repeat(state, probed, context)
+    yield* askForGaps(state, probed, context, options)
+    state = { ...state, repeated: state.repeated.with(state.owners.indexOf(node), state.beat) }
+  }
+  const next = S.seeing(state, probed.chosen)
   const { chosen, incoming, source } = next
   if (probed.chosen <= chosen) return next
   // Another source may have another snapshot, so a transfer that has begun gets more time.
   const patience = (incoming === null ? 1 : 4) * options.electionTimeout.minMs / options.heartbeatMs
-  const due = source === null ? 0 : source.beat + (source.node === context.from.node ? 0 : patience)
+  const due = source === null ? 0 : source.beat + (source.node === node ? 0 : patience)
   return probed.beat >= Math.min(due, options.nonces - 1) ? yield* fetch(next, context) : next
 }
 
-function* repeat(state: State, { beat, chosen, horizon }: Probed, { from }: StepContext): Action {
-  if (beat < S.itemOf(state, state.repeated, from.node)) return state
+/** Repeats the requests that the sender has not answered. */
+function* repeat(state: State, { chosen, horizon }: Probed, { from }: StepContext): Action<void> {
   const first = S.nextOf(state, state.self, S.max(chosen, state.chosen))
   for (const slot of S.slotsIn(state, { first, end: S.min(horizon, S.indexOf(state)) })) {
     const { commands } = S.entryOf(state, slot)
@@ -49,7 +55,43 @@ function* repeat(state: State, { beat, chosen, horizon }: Probed, { from }: Step
   for (const { by, phase } of state.revocations.filter((revocation) => revocation !== null)) {
     if (phase._tag !== "Done" && !by.includes(from.node)) yield* reply(phase)
   }
-  return { ...state, repeated: state.repeated.with(state.owners.indexOf(from.node), state.beat) }
+}
+
+/** The stretches of a range that are not learned. */
+function* gapsIn(state: State, range: Range): Generator<Range> {
+  let first: Slot.Slot | undefined
+  for (const slot of S.slotsIn(state, range)) {
+    if (!S.isLearned(state, slot)) first ??= slot
+    else if (first !== undefined) {
+      yield { first, end: slot }
+      first = undefined
+    }
+  }
+  if (first !== undefined) yield { first, end: range.end }
+}
+
+/**
+ * Asks for all gaps at once, or each would stop the log until the next probe. A member is asked for its own slots. Since an
+ * owner may be down, the members also take turns at being asked for everybody's.
+ */
+function* askForGaps(state: State, probed: Probed, { from }: StepContext, options: Options): Action<void> {
+  const { chosen, owners } = state
+  const end = S.min(probed.horizon, S.reachOf(state, options))
+  for (const owner of owners[probed.beat % owners.length] === from.node ? owners : [from.node]) {
+    const first = S.nextOf(state, owner, S.max(chosen, probed.chosen))
+    for (const gap of gapsIn(state, { first, end })) yield* reply(Missing(gap))
+  }
+}
+
+/** Tells the values that this server has learned in a gap. */
+export function* fill(state: State, { end, first }: Missing, options: Options): Action {
+  let next: Slot.Slot | undefined = first
+  while (next !== undefined) {
+    const { cut, runs }: Packed<Value> = pack(state, learnedOf(state, S.slotsIn(state, { first: next, end })), options)
+    if (runs.length > 0) yield* reply(Learn({ values: runs }))
+    next = cut
+  }
+  return state
 }
 
 /** Asks the sender for the next slots, or the next parts of its snapshot. */
@@ -58,9 +100,15 @@ function* fetch(state: State, { from }: StepContext): Action {
   return { ...state, source: { node: from.node, beat: state.beat } }
 }
 
-function* learnedIn(state: State, first: Slot.Slot, end: Slot.Slot): Generator<Value> {
-  for (let slot = first; slot < Math.min(end, Log.endIndex(state.learned)); slot = Slot.advance(slot)) {
-    if (S.isLearned(state, slot)) yield { slot, commands: S.entryOf(state, slot).commands }
+function* between(first: Slot.Slot, end: number): Generator<Slot.Slot> {
+  for (let slot = first; slot < end; slot = Slot.advance(slot)) yield slot
+}
+
+/** The values of those slots that are learned, and not compacted. */
+function* learnedOf(state: State, slots: Iterable<Slot.Slot>): Generator<Value> {
+  for (const slot of slots) {
+    const isKnown = slot >= Log.firstIndex(state.log) && S.isLearned(state, slot)
+    if (isKnown) yield { slot, commands: S.entryOf(state, slot).commands }
   }
 }
 
@@ -75,7 +123,8 @@ export function* serve(state: State, request: LogParts.CatchUp, context: StepCon
     return state
   }
   const end = Slot.advance(first, S.spanOf(state, options))
-  const { cut = end, runs } = pack(state, learnedIn(state, first, end), options)
+  const slots = between(first, Math.min(end, Log.endIndex(state.learned)))
+  const { cut = end, runs } = pack(state, learnedOf(state, slots), options)
   yield* reply(Slots({ values: runs, chosen }))
   yield* emit(LogParts.Served({ node: context.from.node, first, received: null, isLast: cut >= chosen }))
   return state

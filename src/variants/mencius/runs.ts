@@ -14,14 +14,20 @@ interface Run<V> {
   readonly turns: number
 }
 
+/** The values of one message, and the slot of the first that did not fit. */
+export interface Packed<V> {
+  readonly runs: ReadonlyArray<Run<V>>
+  readonly cut?: Slot.Slot
+}
+
 const ballotOf = ({ ballot = Ballot.zero }: Partial<Vote>): Ballot.Ballot => ballot
 
-/** The values that fit into one message, at least one, and the slot of the first that does not. `maxTransfer` ignores no-ops. */
+/** The values that fit into one message, at least one. `maxTransfer` ignores no-ops. */
 export const pack = <V extends Value>(
   { owners }: Pick<State, "owners">,
   values: Iterable<V>,
   { maxMessageLength, maxTransfer }: Pick<Options, "maxMessageLength" | "maxTransfer">,
-): { readonly runs: ReadonlyArray<Run<V>>; readonly cut?: Slot.Slot } => {
+): Packed<V> => {
   const runs: Array<Run<V>> = []
   const ofNoOps = new Map<number, { readonly value: V; turns: number }>()
   let [count, length] = [0, 0]

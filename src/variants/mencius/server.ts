@@ -78,6 +78,7 @@ export const makeServer = (options: Options): Role.Role<State> =>
 
       Probe: Repair.answerProbe,
       Probed: (state, probed, context) => Repair.repair(state, probed, context, options),
+      Missing: (state, missing) => Repair.fill(state, missing, options),
       Idle: (state, { chosen }) => Role.ignore(S.seeing(state, chosen)),
       CatchUp: (state, request, context) => Repair.serve(state, request, context, options),
       Slots: (state, slots, context) => Repair.takeSlots(state, slots, context, options),

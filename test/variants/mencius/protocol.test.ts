@@ -154,6 +154,30 @@ describe("Mencius beyond the paper", () => {
     expect(decided("c")).toBe("x")
   })
 
+  it("fills all gaps after one probe, although no other server has decided those slots", () => {
+    const { decided, only, servers } = three({ window: 3 })
+    for (const [name, commands] of Object.entries({ a: "uwy", b: "vxz" })) {
+      for (const command of commands) servers.propose(name, command)
+    }
+    only(({ message }) => ["Suggest", "Accept"].includes(message._tag))
+    expect(["a", "b", "c"].map(decided)).toEqual(["u", "", ""])
+    servers.fire("b", "Heartbeat")
+    servers.deliver()
+    expect(decided("b")).toBe("u v - w x - y z")
+  })
+
+  it("learns the slots of a silent owner from the others, which it asks in turn", () => {
+    const { decided, only, servers } = three({ window: 4 })
+    for (const command of "wxyz") servers.propose("a", command)
+    only(({ message, to }) => message._tag !== "Chosen" || (message.slot === 0) === (to === "b"))
+    expect(["b", "c"].map(decided)).toEqual(["w - -", ""])
+    for (let beat = 0; beat < 3; beat++) {
+      servers.fire("b", "Heartbeat")
+      only(among("b", "c"))
+    }
+    expect(decided("b")).toBe("w - - x - - y - - z")
+  })
+
   it("answers a read only after the commands that others have decided", () => {
     const { answers, only, read, servers } = three()
     servers.propose("a", "x")
