@@ -275,7 +275,8 @@ export class LogChecker extends ReplicaWatcher {
     }
     const known = this.#log[slot]
     if (known === undefined) this.#log[slot] = commands
-    else if (!Equal.equals(known, commands)) {
+    // Each restart reports the whole log again, and Effect would remember every pair of arrays that it has compared.
+    else if (known.length !== commands.length || !known.every((command, at) => Equal.equals(command, commands[at]))) {
       this.#violated(
         `${node} decides ${JSON.stringify(commands)} for slot ${slot}, but others decided ${JSON.stringify(known)}`,
       )
