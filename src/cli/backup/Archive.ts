@@ -5,14 +5,16 @@
  */
 import { fsyncSync, ftruncateSync, readdirSync, renameSync } from "node:fs"
 import { join } from "node:path"
-import { Effect, type Scope } from "effect"
+import { Clock, Effect, type Scope } from "effect"
 import * as Durable from "../../internal/durable.ts"
 import { NotWritten, writing } from "../../internal/files.ts"
 import type { Identity } from "../../model/Identity.ts"
 import { checksumOf } from "../../serve/backup/pages.ts"
+import { check } from "../../serve/backup/Reader.ts"
 import { tryLock } from "../../storage/sqlite/Directory.ts"
 import { filesOf, remove, sizeOf, withFile, writeWhole } from "../../storage/sqlite/files.ts"
 import * as Manifest from "./Manifest.ts"
+import { readBase } from "./rewind.ts"
 import * as Segment from "./Segment.ts"
 
 const dayMs = 86_400_000
@@ -70,6 +72,8 @@ export class Archive {
   /** The names of the bases that it holds, and that its manifest lacks. */
   readonly unlisted: ReadonlyArray<string>
   #manifest: Manifest.Manifest
+  /** The names of the bases that could not be read back. */
+  readonly #damaged = new Set<string>()
 
   private constructor(directory: string, manifest: Manifest.Manifest, unlisted: ReadonlyArray<string>) {
     this.directory = directory
@@ -105,7 +109,7 @@ export class Archive {
     return join(this.directory, "synod-base.partial")
   }
 
-  /** A file that the latest moment needs, and that is missing or cut. */
+  /** A file that the latest moment needs, and that is missing, cut or known to be damaged. */
   get lost(): Effect.Effect<string | undefined, NotWritten> {
     return writing(this.directory, () => {
       const file = [...this.manifest.current.bases.slice(-1), ...this.sinceBase].find((file) => !this.isWhole(file))
@@ -155,6 +159,27 @@ export class Archive {
     })
   }
 
+  /**
+   * Removes the files that are too old. It first reads the bases that are left in their place. If one is damaged, it removes
+   * nothing, and returns the problem.
+   */
+  readonly prune: Effect.Effect<string | undefined, NotWritten> = Effect.gen({ self: this }, function* () {
+    const { directory, manifest } = this
+    const nowMs = Math.min(yield* Clock.currentTimeMillis, manifest.current.untilMs)
+    const heirs = yield* writing(directory, () => {
+      const next = Manifest.pruned(manifest, nowMs, (base) => this.isWhole(base))
+      if (Manifest.namesIn(next).size === Manifest.namesIn(manifest).size) return []
+      return Manifest.stretchesOf(next).flatMap(({ bases }) => bases.filter((base) => this.isWhole(base)).slice(0, 1))
+    })
+    for (const base of heirs) {
+      const found = yield* Effect.result(readBase(directory, base, check))
+      if (found._tag === "Success") continue
+      this.#damaged.add(Manifest.nameOf(base))
+      return `${Manifest.nameOf(base)}: ${found.failure}`
+    }
+    if (heirs.length > 0) yield* this.change((latest) => Manifest.pruned(latest, nowMs, (base) => heirs.includes(base)))
+  })
+
   private get sinceBase(): ReadonlyArray<Manifest.Segment> {
     const { bases, segments } = this.manifest.current
     return bases.slice(-1).flatMap((base) => segments.filter(({ end }) => end > base.end))
@@ -166,7 +191,7 @@ export class Archive {
 
   private isWhole(file: Manifest.Base | Manifest.Segment): boolean {
     const bytes = sizeOf(this.pathOf(file))
-    return bytes !== undefined && bytes >= file.bytes
+    return bytes !== undefined && bytes >= file.bytes && !this.#damaged.has(Manifest.nameOf(file))
   }
 
   /** Returns the segments with this piece. A new one begins after each base, so that the old ones can be removed. */
@@ -187,19 +212,16 @@ export class Archive {
   }
 
   private change(make: (old: Manifest.Manifest) => Partial<Manifest.Manifest>): Effect.Effect<void, NotWritten> {
-    return Effect.clockWith((clock) =>
-      writing(this.directory, (directory) => {
-        const changed = { ...this.manifest, ...make(this.manifest) }
-        const names = Manifest.namesIn(this.manifest).union(Manifest.namesIn(changed))
-        const next = Manifest.pruned(changed, clock.currentTimeMillisUnsafe(), (base) => this.isWhole(base))
-        const temporary = join(directory, "synod-manifest.partial")
-        // This also syncs the names of new files.
-        Durable.write(temporary, Manifest.encode(next))
-        renameSync(temporary, join(directory, Manifest.fileName))
-        Durable.sync(directory)
-        this.#manifest = next
-        for (const name of names.difference(Manifest.namesIn(next))) remove(join(directory, name))
-      })
-    )
+    return writing(this.directory, (directory) => {
+      const next = { ...this.manifest, ...make(this.manifest) }
+      const names = Manifest.namesIn(this.manifest)
+      const temporary = join(directory, "synod-manifest.partial")
+      // This also syncs the names of new files.
+      Durable.write(temporary, Manifest.encode(next))
+      renameSync(temporary, join(directory, Manifest.fileName))
+      Durable.sync(directory)
+      this.#manifest = next
+      for (const name of names.difference(Manifest.namesIn(next))) remove(join(directory, name))
+    })
   }
 }

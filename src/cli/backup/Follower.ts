@@ -2,7 +2,7 @@
  * Keeps an archive up to date. Three loops run side by side, so that none waits for another:
  *
  * - one copies the log from any node that a quorum confirms;
- * - one copies a base whenever one is due;
+ * - one copies a base whenever one is due, and removes old files;
  * - one tells all nodes how far the archive has come, so that each keeps the slots after that.
  *
  * @module
@@ -244,9 +244,11 @@ const copyBase = Effect.fnUntraced(function* ({ archive, cluster }: Run) {
 const copyBases = Effect.fnUntraced(function* (run: Run) {
   const { archive, warn } = run
   while (true) {
+    const damage = yield* archive.prune
+    if (damage !== undefined) yield* warn(damage, `${damage}. Older files stay in its place: run synod backup verify`)
     const lost = yield* archive.lost
     if (lost !== undefined) {
-      yield* warn(lost, `${lost} is missing or cut short, so a new base follows: run synod backup verify`)
+      yield* warn(lost, `${lost} is missing or damaged, so a new base follows: run synod backup verify`)
     }
     if (run.source !== undefined && (lost !== undefined || archive.isBaseDue)) {
       yield* Effect.catch(

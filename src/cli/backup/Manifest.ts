@@ -145,7 +145,7 @@ const trimmed = (stretch: Stretch, horizonMs: number, isWhole: (base: Base) => b
 /** Without the files that no moment of the last `keepMs` needs. Both clocks must agree that a moment is older. */
 export const pruned = (manifest: Manifest, nowMs: number, isWhole: (base: Base) => boolean): Manifest => {
   const { current, keepMs, past } = manifest
-  if (current.bases.length === 0) return manifest
+  if (!current.bases.some(isWhole)) return manifest
   const horizonMs = Math.min(nowMs, current.untilMs) - keepMs
   const isNeeded = (stretch: Stretch) => stretch.bases.some((base) => spanOf(base, stretch).untilMs >= horizonMs)
   return {

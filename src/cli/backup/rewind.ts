@@ -6,9 +6,9 @@
  *
  * @module
  */
-import { existsSync } from "node:fs"
+import { closeSync, existsSync, openSync, readSync } from "node:fs"
 import { join } from "node:path"
-import { Effect, Exit, Result } from "effect"
+import { Effect, Exit, identity, Result, Stream } from "effect"
 import { problemOf } from "../../internal/files.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { Head } from "../../replicated/machine/Batch.ts"
@@ -17,7 +17,6 @@ import { toBatch } from "../../replicated/machine/commands/packing.ts"
 import { type Commands, type Header, latestMsOf } from "../../serve/backup/format.ts"
 import { InvalidBackup, read } from "../../serve/backup/Reader.ts"
 import { printError } from "../output.ts"
-import { bytesOf } from "../pipes.ts"
 import * as Manifest from "./Manifest.ts"
 import * as Segment from "./Segment.ts"
 import type { Until } from "./Until.ts"
@@ -94,6 +93,27 @@ const slotsIn = Effect.fnUntraced(function* (covered: Covered, first: number, en
   }
   return first + slots.length === end ? slots : yield* Effect.fail(`its log has not reached slot ${end}`)
 })
+
+/** Reads without waiting for the event loop, as the rest of an archive does. */
+const bytesOf = (path: string): Stream.Stream<Uint8Array, unknown> =>
+  Stream.unwrap(Effect.map(
+    Effect.acquireRelease(Effect.try({ try: () => openSync(path, "r"), catch: identity }), (file) =>
+      Effect.sync(() => closeSync(file))),
+    (file) =>
+      Stream.takeWhile(
+        Stream.fromEffectRepeat(Effect.try({
+          try: () =>
+            nextOf(file),
+          catch: identity,
+        })),
+        ({ length }) => length > 0,
+      ),
+  ))
+
+const nextOf = (file: number): Uint8Array => {
+  const chunk = new Uint8Array(2 ** 16)
+  return chunk.subarray(0, readSync(file, chunk))
+}
 
 /** Reads a base with `reader`, and checks that it is the one that the manifest means. Fails with the problem. */
 export const readBase = Effect.fnUntraced(function* <A extends { readonly header: Header }, E, R>(

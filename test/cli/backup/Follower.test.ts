@@ -324,15 +324,21 @@ scenario("an older copy of the manifest costs no newer base", function* ({ direc
   expect(yield* warnings).toContain("does not list base-000000000001")
 })
 
-scenario("an old base stays while it stands in for a lost one", function* ({ commandsAt, file, start, write }) {
-  yield* start(4000)
-  yield* Effect.andThen(write(), pass(5))
-  const moment = yield* write()
-  yield* Effect.andThen(write(), pass(1))
-  rmSync(file("base", 1))
-  yield* pass(2)
-  expect(yield* commandsAt(moment)).toEqual(moment.commands)
-})
+for (const [state, harm] of [["lost", rmSync], ["damaged", flip]] as const) {
+  scenario(`an old base stays while it stands in for a ${state} one`, function* ({ commandsAt, file, start, write }) {
+    yield* start(4000)
+    yield* Effect.andThen(write(), pass(5))
+    const moment = yield* write()
+    yield* Effect.andThen(write(), pass(1))
+    const [old, harmed] = [file("base", 0), file("base", 1)]
+    harm(harmed)
+    yield* pass(2)
+    expect(yield* commandsAt(moment)).toEqual(moment.commands)
+    expect(yield* warnings).toContain(`Warning: ${harmed.replace(/.*\//, "")}`)
+    yield* pass(5)
+    expect([old, harmed]).not.toContain(file("base", 0))
+  })
+}
 
 scenario("no gap is declared on the word of a node without a quorum", function* (world) {
   const { a, all, b, commandsAt, start, write } = world
