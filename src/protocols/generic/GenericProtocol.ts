@@ -107,7 +107,7 @@ const makeBroadcast: (
     let last = yield* Random.nextIntBetween(0, 2 ** 52)
     const wait = <A>(id: string, awaited: keyof Progress, deferred: Deferred.Deferred<A>) =>
       // The caller must not go on in the middle of a role's events: it could stop the node before the next one.
-      Effect.timeoutOrElse(Effect.ensuring(Deferred.await(deferred), Effect.yieldNow), {
+      Effect.timeoutOrElse(Effect.ensuring(Deferred.await(deferred), Effect.interruptible(Effect.yieldNow)), {
         duration: timeout,
         orElse: () => Effect.fail(new CommandPending({ id, awaited })),
       })

@@ -56,6 +56,19 @@ describe("A correct protocol", () => {
       }),
   )
 
+  it.effect("ends a day on which a node is paused for good while its client waits", () =>
+    Effect.gen(function* () {
+      const plan = yield* Plan.plan(ofProtocol(registrar), 1, { durationMs: 1000 })
+      const node = yield* Effect.fromNullishOr(plan.setup.nodes.at(-1))
+      const strikes = [
+        { atMs: 0, forMs: 1000, fault: { _tag: "Partition", groups: [] } },
+        { atMs: 500, fault: { _tag: "Pause", node } },
+      ] as const
+      const setup = { ...plan.setup, minority: "recovers too" } as const
+      const { verdict } = yield* Day.live({ ...plan, setup, schedule: { faulty: [node], strikes } })
+      expect(verdict.violations).toEqual([])
+    }))
+
   it.effect("can be stepped through, and each command is submitted at one node only", () =>
     Effect.gen(function* () {
       const reader = yield* reading((yield* allWorlds(registrar, {})).free)
