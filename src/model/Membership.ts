@@ -29,10 +29,6 @@ export type Disk = typeof Disk.Type
 export const Source = Schema.Struct({ end: Schema.Natural, contents: Schema.String })
 export type Source = typeof Source.Type
 
-/** A digest on which a majority agrees after the slots below `end`. Its key says what it is the digest of. */
-export const MajorityDigest = Schema.Struct({ end: Schema.Natural, key: Schema.String, digest: Schema.Int })
-export type MajorityDigest = typeof MajorityDigest.Type
-
 /** What a node's disk records. */
 export const Membership = Schema.Struct({
   /** The members of view 1, in alphabetical order. Empty on a disk that was restored and has not run yet. */
@@ -63,8 +59,6 @@ export const Membership = Schema.Struct({
   leaseMs: Schema.optionalKey(Schema.Finite),
   /** Why the node must not run on this disk any more. */
   conflict: Schema.optionalKey(Schema.String),
-  /** The node has differed from this digest, and serves again once a replay gives it. */
-  toReach: Schema.optionalKey(MajorityDigest),
   /** The invariant that the node has violated on this disk, and the version that it ran. */
   violation: Schema.optionalKey(Schema.Struct({ problem: Schema.String, version: Schema.String })),
   /** The latest view that the node has looked up at others. It says where they are until the node has caught up. */

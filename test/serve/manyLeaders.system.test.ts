@@ -14,7 +14,7 @@ import { ServeParts } from "../../src/serve/node.ts"
 import { Day, keyValue, lockServer, onProtocol, Plan, withNodeCount } from "../../src/testing/campaign/mod.ts"
 import type { Program } from "../../src/testing/cluster/Site.ts"
 import { Counter } from "../replicated/services.ts"
-import { founder, id, machines, simulate } from "./simulated.ts"
+import { founder, id, ids, machines, simulate } from "./simulated.ts"
 
 const ofMencius = { protocols: [mencius], services: [Counter] }
 
@@ -135,9 +135,9 @@ describe("A handler that is not deterministic", () => {
   })
 })
 
-describe("A node that was restarted with a changed handler", () => {
-  /** Has c differ at a call. It keeps its results, and takes a snapshot after so much log. */
-  const differing = Effect.fnUntraced(function* (compactAfterLength: number) {
+describe("A changed handler", () => {
+  /** The parts of a node that keeps its results, and takes a snapshot after so much log. */
+  const keeping = (compactAfterLength: number) => {
     let kept: ReadonlyArray<BatchResult> = []
     const results: ResultLog = {
       path: "results",
@@ -145,44 +145,109 @@ describe("A node that was restarted with a changed handler", () => {
       add: (result) => kept = [...kept, result],
       dropBefore: (end) => kept = kept.filter(({ slot }) => slot >= end),
     }
-    const references = Context.make(ServeParts, {
+    return Context.make(ServeParts, {
       ...ServeParts.defaultValue(),
       replica: (options) => Replica.layer({ ...options, results, compactAfterLength }),
     })
-    const old = { services: [stamps(() => 1)] }
-    const programs = { a: member("a", old), b: member("b", old), c: member("c", old) }
-    const cluster = yield* machines(programs)
-    /** Returns why c has stopped within a second, if it has. */
-    const startWith = Effect.fnUntraced(function* (value: number) {
-      cluster.failures.clear()
-      programs.c = member("c", { services: [stamps(() => value)], references })
-      yield* Effect.andThen(cluster.site.restart(id("c")), Effect.sleep("1 second"))
-      return cluster.failures.get("c")
+  }
+
+  /** Three such nodes, whose handlers stamp 1. */
+  const deployed = Effect.fnUntraced(function* (compactAfterLength = 1_000_000) {
+    const values = new Map<string, number>()
+    const programOf = (node: string) =>
+      member(node, { services: [stamps(() => values.get(node) ?? 1)], references: keeping(compactAfterLength) })
+    const cluster = yield* machines({ a: programOf("a"), b: programOf("b"), c: programOf("c") })
+    const { failures, site } = cluster
+    const crash = (nodes: string) => Effect.forEach(ids(nodes), (node) => site.crash(node), { concurrency: 3 })
+    const start = Effect.fnUntraced(function* (nodes: string, value: number, seconds = 3) {
+      yield* crash(nodes)
+      failures.clear()
+      for (const node of nodes) values.set(node, value)
+      yield* Effect.forEach(ids(nodes), (node) => site.restart(node))
+      yield* Effect.sleep(1000 * seconds)
     })
-    yield* startWith(2)
-    yield* Effect.andThen(cluster.on("a")(stamp), Effect.sleep("4 seconds"))
-    yield* cluster.put("a", "while it stops", "x".repeat(30_000))
-    yield* Effect.sleep("6 seconds")
-    return { ...cluster, startWith }
+    const read = Effect.flatMap(KeyValue.client, ({ Get }) => Get({ key: "k" }))
+    /** Those of these nodes that name a leader. If there is none, no read may succeed. */
+    const serving = Effect.fnUntraced(function* (nodes: string) {
+      const leaders = (yield* Effect.forEach(nodes, cluster.status)).map(({ leader }) => leader).join("")
+      const isRead = yield* Effect.isSuccess(Effect.timeout(cluster.on(nodes.charAt(0))(read), "1 second"))
+      expect(isRead).toBe(leaders !== "")
+      return leaders
+    })
+    return { ...cluster, crash, start, serving }
   })
 
-  it.effect("comes back with the version of the majority, and with no other", () =>
+  /** All nodes crash after a call that only a has run. */
+  const interrupted = Effect.tap(deployed(), ({ crash, on, site }) => {
+    const link = { minDelayMs: 30, maxDelayMs: 30, loss: 0, duplication: 0, reordering: 0 }
+    const directions = ids("abc").flatMap((from) => ids("bc").map((to) => [from, to] as const))
+    site.hinder({ _tag: "Disturb", directions, ...link })
+    return Effect.andThen(on("a")(stamp), crash("abc"))
+  })
+
+  it.effect.each(["abc", "a bc", "bc a"])(
+    "serves nowhere if one node has the old result: %s",
+    (order) =>
+      simulate(Effect.gen(function* () {
+        const { crash, failures, serving, start, status } = yield* interrupted
+        for (const nodes of order.split(" ")) yield* start(nodes, 2, 7)
+        expect(yield* serving("abc")).toBe("")
+        expect((yield* status("a")).warnings).toEqual([expect.stringContaining("gives another result")])
+        yield* Effect.andThen(crash("a"), Effect.sleep("12 seconds"))
+        expect(yield* serving("bc")).toBe("")
+        expect((yield* status("b")).warnings).toEqual([expect.stringContaining("other results than a")])
+        yield* start("a", 1, 10)
+        expect([yield* serving("abc"), failures.size]).toEqual(["a", 0])
+        yield* start("bc", 1)
+        expect(yield* serving("abc")).toBe("abc")
+      })),
+  )
+
+  it.effect("stops all nodes if they all have the old result", () =>
     simulate(Effect.gen(function* () {
-      const { failures, has, on, site, startWith, status } = yield* differing(20_000)
-      expect(failures.get("c")).toContain("start c with the version of the services that the majority runs")
-      expect(yield* startWith(2)).toContain("still differs from the majority")
-      expect(yield* startWith(1)).toBeUndefined()
-      yield* Effect.andThen(site.crash(id("a")), Effect.sleep("5 seconds"))
-      expect([yield* has("c", "while it stops"), (yield* status("c")).divergences]).toEqual([true, []])
-      yield* Effect.andThen(on("c")(stamp), Effect.sleep("3 seconds"))
-      expect(yield* startWith(2)).toContain("gives another result")
+      const { failures, on, start } = yield* deployed()
+      yield* Effect.andThen(on("a")(stamp), Effect.delay(start("abc", 2, 5), "1 second"))
+      expect([...failures.values()]).toEqual(Array(3).fill(expect.stringContaining("gives another result")))
     })))
 
-  it.effect("stays off if its snapshot holds the difference", () =>
+  it.effect.each([["ab", 5], ["bc", 15]] as const)(
+    "is not suspected for ever by a bare majority: %s",
+    ([nodes, seconds]) =>
+      simulate(Effect.gen(function* () {
+        const { serving, start } = yield* interrupted
+        yield* start(nodes, 1, seconds)
+        expect(yield* serving(nodes)).toBe(nodes)
+      })),
+  )
+
+  it.effect("on one node gets into no snapshot, and the node comes back only with the majority's version", () =>
     simulate(Effect.gen(function* () {
-      const { failures, startWith } = yield* differing(1)
-      expect(failures.get("c")).toMatch(/its snapshot may hold the difference.*many-leaders.md#a-lost-disk\)$/i)
-      expect(yield* startWith(1)).toContain("must not run on its disk any more")
+      const { crash, failures, has, on, put, start, status } = yield* deployed(1)
+      yield* Effect.andThen(start("c", 2), put("a", "opens a session"))
+      const { applied } = yield* Effect.delay(status("c"), "3 seconds")
+      yield* Effect.all([on("a")(stamp), put("a", "key"), Effect.sleep("4 seconds")])
+      expect((yield* status("c")).snapshotEnd).toBeLessThanOrEqual(applied)
+      expect((yield* status("a")).snapshotEnd).toBeGreaterThan(applied)
+      yield* Effect.sleep("6 seconds")
+      expect(failures.get("c")).toContain("start c with the version of the services that the majority runs")
+      yield* start("c", 2, 1)
+      expect((yield* status("c")).leader).toBeNull()
+      yield* Effect.sleep("10 seconds")
+      expect(failures.get("c")).toContain("differs from the majority")
+      yield* Effect.all([start("c", 1), crash("a"), Effect.sleep("5 seconds")])
+      expect(yield* has("c", "key")).toBe(true)
+      expect(yield* status("c")).toMatchObject({ leader: "c", divergences: [] })
+    })))
+
+  it.effect("is no reason for a busy bare majority to keep its log, or to keep a node out", () =>
+    simulate(Effect.gen(function* () {
+      const { crash, on, serving, start, status } = yield* deployed(1)
+      yield* crash("c")
+      yield* Effect.forkScoped(on("a")(Effect.forever(Effect.delay(stamp, 30))))
+      const { applied } = yield* Effect.delay(status("b"), "3 seconds")
+      expect((yield* Effect.delay(status("b"), "5 seconds")).snapshotEnd).toBeGreaterThan(applied)
+      yield* start("c", 1)
+      expect(yield* serving("abc")).toBe("abc")
     })))
 })
 

@@ -49,6 +49,8 @@ interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "result
   readonly writeSets?: WriteSets
   /** Runs an effect once the answers of this turn have left. */
   readonly forkSoon: (effect: Effect.Effect<void>) => void
+  /** Runs before the applier fails at an entry. */
+  readonly onRefusal?: (error: UnsupportedEntry) => Effect.Effect<void>
   /** Called when a slot has been applied. */
   readonly onProgress: () => void
   /** Called when a snapshot has replaced the state. */
@@ -136,6 +138,7 @@ export class Applier {
           ? Effect.fail(defect)
           : Effect.die(defect)
       ),
+      Effect.tapErrorTag("StrangeEntry", (error) => this.with.onRefusal?.(error) ?? Effect.void),
     )
     return Effect.flatMap(this.with.log.status, ({ decided }) => {
       this.replayEnd = decided
@@ -211,7 +214,7 @@ export class Applier {
     this.with.checkpoints?.applied(this.end)
     this.isWithinSlot = false
     // A snapshot would slow down the replay, and be out of date at its end.
-    if (this.end >= this.replayEnd) this.compactIfDue()
+    if (this.end >= this.replayEnd) this.with.compactor.compactIfDue(this.end, "busy")
     this.with.onProgress()
     if (++this.sincePause < (slot < this.replayEnd ? replayedAtOnce : entriesAtOnce)) return true
     this.sincePause = 0

@@ -15,6 +15,7 @@ import type { StateMachine } from "../machine/StateMachine.ts"
 import { type Core, inSlices } from "./core.ts"
 import { type Mark, TextSize } from "./MemoryBudget.ts"
 import type { RowKeeper } from "./RowKeeper.ts"
+import type { Witnesses } from "./Witnesses.ts"
 
 interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "onDefect" | "results" | "fork"> {
   /**
@@ -25,7 +26,11 @@ interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "onDefe
   /** A random number from 0 to 1. It makes a snapshot up to half as early, so that not all replicas write theirs at once. */
   readonly draw: () => number
   readonly rows?: RowKeeper | undefined
+  /** Present where all propose. No node can get another disk there, so a wrong state must never replace its log. */
+  readonly witnesses?: Witnesses | undefined
 }
+
+const unshared = "no majority has confirmed this node's state: see synod status, and try again"
 
 /** Where nodes may lie: the length of log from one snapshot to the next while one is wanted soon. */
 const soonLength = 4096
@@ -50,8 +55,6 @@ export class Compactor {
   /** The end of the latest snapshot, and its length in UTF-16 units; 0 without a snapshot. */
   snapshotEnd: Slot.Slot = Slot.Slot.make(0)
   snapshotLength = 0
-  /** The end of the latest snapshot that this run has begun to write. */
-  begunEnd = 0
   /** Why it begins no more snapshots. */
   private stopped: string | undefined
   private sinceSnapshot = 0
@@ -75,7 +78,8 @@ export class Compactor {
 
   /** Makes a snapshot due, unless the latest one ends here. The effect waits for it, and fails if it cannot be written. */
   request(end: Slot.Slot): Effect.Effect<number, string> {
-    if (this.stopped !== undefined) return Effect.fail(this.stopped)
+    const why = this.stopped ?? this.with.witnesses?.obstacle
+    if (why !== undefined) return Effect.fail(why)
     if (end <= this.snapshotEnd) return Effect.succeed(this.snapshotEnd)
     const stored = Deferred.makeUnsafe<number, string>()
     this.requests.set(stored, end)
@@ -114,29 +118,44 @@ export class Compactor {
   }
 
   /** Begins a snapshot if one is due. The machine must have applied exactly the slots below `end`. */
-  compactIfDue(end: Slot.Slot): void {
-    const { budget, draw, fork, onDefect } = this.with
+  compactIfDue(end: Slot.Slot, log?: "busy"): void {
+    const { budget, draw, fork, onDefect, witnesses } = this.with
     if (this.stopped !== undefined) return
     if (this.isCompacting || !this.isDue(end) || !this.prepareRows(end)) return
+    // Peers can vouch only for a checkpoint, or for a state at rest.
+    if (witnesses?.obstacle !== undefined || (log === "busy" && witnesses?.checkpoints.isAtOne === false)) {
+      return this.makeDue()
+    }
     this.sinceSnapshot = 0
     this.eagerness = draw()
     this.isCompacting = true
-    this.begunEnd = end
     const { dropsAll } = this
     this.dropsAll = false
     const { mark } = budget
     const size = new TextSize()
-    fork(Effect.matchEffect(this.write(end, size), {
+    fork(Effect.matchEffect(this.vouched(end, this.write(end, size)), {
       onSuccess: (snapshot) => this.store(snapshot, dropsAll, size, mark),
       // The services continue. The log grows until a snapshot succeeds.
       onFailure: (defect) =>
         Effect.sync(() => {
           this.isCompacting = false
           this.dropsAll ||= dropsAll
+          if (defect === unshared) return this.makeDue()
           this.answer(Infinity, Effect.fail(messageOf(defect)))
           onDefect("the snapshot", defect)
         }),
     }))
+  }
+
+  /** Gives up the work with `unshared`, unless the witnesses vouch for it. Operators do not wait long for them. */
+  private vouched(end: Slot.Slot, work: Effect.Effect<Snapshot, unknown>): Effect.Effect<Snapshot, unknown> {
+    const { witnesses } = this.with
+    if (witnesses === undefined) return work
+    const dismiss = Effect.delay(Effect.sync(() => this.answer(Infinity, Effect.fail(unshared))), "5 seconds")
+    const verdict = Effect.filterOrFail(witnesses.vouchFor(end), (isShared) => isShared, () => unshared)
+    return Effect.zipWith(work, Effect.raceFirst(verdict, Effect.forever(dismiss)), (done) => done, {
+      concurrent: true,
+    })
   }
 
   /** Returns whether the store is ready for a snapshot. If not, that stays due. */

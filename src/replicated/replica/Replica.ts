@@ -11,6 +11,7 @@
  */
 import { Context, Deferred, Effect, Layer, Option, type Scope } from "effect"
 import { checkOptions } from "../../internal/options.ts"
+import { irreplaceable } from "../../model/Membership.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import type { Batch, Call } from "../machine/Batch.ts"
@@ -40,7 +41,6 @@ import * as PeerMonitor from "./PeerMonitor.ts"
 import { Proposer } from "./Proposer.ts"
 import { LiveQueries, Queries } from "./Queries.ts"
 import { dismissWhenCutOff, Reads } from "./Reads.ts"
-import { CheckedReplay, outlookOf } from "./rollback.ts"
 import { RowKeeper } from "./RowKeeper.ts"
 import { makeStatus } from "./status.ts"
 import { isTraffic } from "./TrafficMeter.ts"
@@ -48,6 +48,7 @@ import { BlockedRequests } from "./transactions/BlockedRequests.ts"
 import { CommitCoordinator } from "./transactions/CommitCoordinator.ts"
 import { TransactionRequests } from "./transactions/TransactionRequests.ts"
 import { CommonRules, CommonServices, type Refusal } from "./versions.ts"
+import { seeManual, Witnesses } from "./Witnesses.ts"
 
 /** A running replica. */
 export interface RunningReplica extends ReplicaService {
@@ -89,21 +90,23 @@ export const makeReplica: (
     if (problem !== undefined) return yield* new InvalidReplica({ node: id, problem })
 
     const base = yield* makeCore(yield* Machine, services, options)
-    const core = log.allPropose ? { ...base, log: yield* ledBy(id, log) } : base
+    const witnesses = others && host?.onlyView &&
+      new Witnesses({ ...base, others, members: host.onlyView.members.length })
+    const { results } = witnesses ?? base
+    const core = log.allPropose ? { ...base, results, log: yield* ledBy(id, log, witnesses?.confirmed.await) } : base
     const clock = log.allPropose ? new SharedClock(core.hostClock, core.machine) : new ServiceClock(core.hostClock)
     const liveQueries = new LiveQueries(core.after, core.nowMs)
     const viewRequests = yield* followViews(id, core.watches, liveQueries)
     if (host?.onlyView !== undefined) viewRequests.enter(host.onlyView)
     const setAlarm = yield* makeAlarm(core.hostClock, clock, () => parts.proposer.tick())
-    const parts: Parts = new Parts(core, options, { limits, clock, liveQueries, viewRequests, setAlarm })
+    const parts: Parts = new Parts(core, options, { limits, clock, liveQueries, viewRequests, setAlarm, witnesses })
     const { applier, rows, rules } = parts
 
-    // Those results stem from the run that differed.
-    if (host?.rollback !== undefined) core.results?.dropBefore(Infinity)
     yield* applier.restore
     if (rows !== undefined) yield* rows.dropUnused
     parts.startConfirming()
     const failure = yield* supervise(core, parts)
+    if (witnesses !== undefined) core.fork(Effect.gen(() => witnesses.confirm()))
     if (mostBytes < Infinity || others !== undefined) core.fork(parts.monitorPeers(failure))
 
     let clients = 0
@@ -136,6 +139,7 @@ interface Prepared {
   readonly liveQueries: LiveQueries
   readonly viewRequests: ViewRequests
   readonly setAlarm: SetAlarm | undefined
+  readonly witnesses: Witnesses | undefined
 }
 
 /** The parts of a replica, and what each event means for them. */
@@ -169,6 +173,7 @@ class Parts {
   readonly compatibility: Compatibility
   readonly checkpoints: Checkpoints | undefined
   readonly comparison: Comparison
+  readonly witnesses: Witnesses | undefined
 
   private isLeader = false
   /** Why it has stopped for good. */
@@ -182,7 +187,11 @@ class Parts {
   private readonly core: Core
   private readonly options: Options
 
-  constructor(core: Core, options: Options, { clock, limits, liveQueries, setAlarm, viewRequests }: Prepared) {
+  constructor(
+    core: Core,
+    options: Options,
+    { clock, limits, liveQueries, setAlarm, viewRequests, witnesses }: Prepared,
+  ) {
     const { forkSoon, hostClock, log, machine, origin, self, timers } = this.core = core
     const { clusters, host, others, rows, services } = this.options = options
     const [installedEnd, tick] = [() => this.applier.end, () => this.proposer.tick()]
@@ -221,18 +230,18 @@ class Parts {
         rules.canAdopt && !rules.keepsCommands && machine.batches > 0 && rules.latest < ClusterVersion.withWriteSets,
       isLeader: () => this.isLeader,
     })
-    const checkpoints = this.checkpoints = host?.rollback === undefined
-      ? others && new Checkpoints(machine)
-      : new CheckedReplay(machine, host.rollback.toReach, host.rollback.onReached)
+    const checkpoints = this.checkpoints = witnesses?.checkpoints ?? (others && new Checkpoints(machine))
+    this.witnesses = witnesses
     this.comparison = new Comparison(self)
 
     const { pipeline } = proposer
     const { onApplied, onInstalled, onProgress, onRestored, onRowsReady } = this
     this.rows = rows && new RowKeeper({ ...core, ...rows, pipeline, onReady: onRowsReady })
-    const compactor = this.compactor = new Compactor({ ...core, rows: this.rows })
+    const compactor = this.compactor = new Compactor({ ...core, rows: this.rows, witnesses })
     this.applier = new Applier({
       ...{ ...core, checkpoints, compactor, rows: this.rows, onApplied, onProgress, onRestored },
       writeSets: { pipeline, onInstalled },
+      ...witnesses && { onRefusal: ({ message }) => Effect.gen(() => witnesses.object(message)) },
     })
   }
 
@@ -250,7 +259,7 @@ class Parts {
     const statusFor = makeStatus(options, {
       ...{ ...core, applier, compactor, viewRequests, compatibility, rows: this.rows, digests },
       comparison: checkpoints && this.comparison,
-      retired: () => this.retired,
+      retired: () => this.retired ?? (this.voteless === undefined ? this.witnesses?.obstacle : undefined),
     })
     const shared = { ...core, proposer, reads, leaders, rules, maxPayloadLength }
     return {
@@ -261,7 +270,7 @@ class Parts {
       isDeploying: () => this.commonServices.isDeploying,
       askStatus: (request, respond) => core.fork(Effect.map(statusFor(request), respond)),
       stopped: () => this.stopped,
-      unavailable: () => this.retired ?? viewRequests.absence ?? this.voteless,
+      unavailable: () => this.retired ?? viewRequests.absence ?? this.voteless ?? this.witnesses?.obstacle,
     }
   }
 
@@ -377,7 +386,7 @@ class Parts {
   }
 
   private readonly digests = (): Digests | undefined =>
-    this.checkpoints && { run: this.core.origin, checkpoints: this.checkpoints.latest }
+    this.witnesses?.digests ?? (this.checkpoints && { run: this.core.origin, checkpoints: this.checkpoints.latest })
 
   private onRound(): void {
     this.rows?.write()
@@ -415,16 +424,20 @@ class Parts {
 
   /** Stops serving at once, and fails after the peers have had time to see why. */
   private retire(outvoted: Outvoted, failure: Deferred.Deferred<never, Failure>): Effect.Effect<void> {
-    const { compactor, core: { log, self: node } } = this
-    const outlook = log.allPropose ? outlookOf(node, outvoted, compactor) : undefined
-    const { agreed: _, ...difference } = outvoted
-    const error = new Diverged({ node, ...difference, ...outlook && { cure: outlook.cure } })
+    const { compactor, core: { self: node }, options: { host }, witnesses } = this
+    // A majority has vouched for its snapshot, so only a wrong log spoils its disk.
+    const keepsDisk = witnesses !== undefined && outvoted.service !== null
+    const cure = keepsDisk
+      ? `Keep its directory, and start ${node} with the version of the services that the majority runs ${seeManual}`
+      : `Here ${irreplaceable}`
+    const error = new Diverged({ node, ...outvoted, ...witnesses && { cure } })
     const why = error.message
     compactor.stop(why)
+    witnesses?.recant(why)
     return Effect.gen({ self: this }, function* () {
       this.stopServing(this.retired = why)
       yield* Effect.logError(`stops serving: ${why}`)
-      if (this.options.host !== undefined) yield* this.options.host.retire(why, outlook?.toReach)
+      if (host !== undefined && !keepsDisk) yield* host.retire(why)
       const resign = this.isLeader ? this.core.log.resign : Effect.void
       yield* Effect.all([resign, Effect.sleep(2.5 * PeerMonitor.pauseMs)], { concurrency: 2 })
       this.stop(why)

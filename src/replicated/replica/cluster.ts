@@ -6,7 +6,6 @@
  */
 import { Effect, Exit, Option, Predicate, type Scope, Stream } from "effect"
 import type { Identity, Lineage } from "../../model/Identity.ts"
-import type { MajorityDigest } from "../../model/Membership.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { missingMajority } from "../../model/Reconfiguration.ts"
 import * as View from "../../model/View.ts"
@@ -172,10 +171,8 @@ export interface Host {
   readonly quota: number
   /** How far the node's disk has come. */
   readonly disk: () => messages.Status["disk"]
-  /** Keeps the node from serving on its disk: for ever, or until a later run reaches this digest. */
-  readonly retire: (problem: string, toReach?: MajorityDigest) => Effect.Effect<void>
-  /** Present in such a later run. */
-  readonly rollback?: { readonly toReach: MajorityDigest; readonly onReached: () => void } | undefined
+  /** Keeps the node from ever serving on its disk again. */
+  readonly retire: (problem: string) => Effect.Effect<void>
 }
 
 /** Passes the id between the log and the node, and tells the clients that wait for it. */

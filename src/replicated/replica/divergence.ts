@@ -8,7 +8,6 @@
  * @module
  */
 import { Schema } from "effect"
-import type { MajorityDigest } from "../../model/Membership.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 import type { Checkpoint, Digests, Divergence } from "../wire/Status.ts"
@@ -32,7 +31,7 @@ interface Report {
 }
 
 /** The facts in these checkpoints, by their keys. */
-export const factsOf = (checkpoints: ReadonlyArray<Checkpoint>): Report["facts"] => {
+const factsOf = (checkpoints: ReadonlyArray<Checkpoint>): Report["facts"] => {
   const facts = checkpoints.flatMap(({ end, from, log, services }): ReadonlyArray<Fact> => [
     ...log === null ? [] : [{ topic: `log ${log.since}`, service: null, from: undefined, end, digest: log.digest }],
     ...services.flatMap(({ name: service, outputs, schemas, state, stateSchema = schemas }) => [
@@ -58,6 +57,21 @@ const firstDifference = (one: Report, other: Report): Divergence | undefined => 
   return undefined
 }
 
+/**
+ * The ends of the checkpoints that two replicas share; `undefined` if the other one contradicts this one. States count
+ * whatever their Schemas, since two that cannot be compared are not known to be equal.
+ */
+export const sharedEnds = (own: Digests, { checkpoints, replay }: Digests): ReadonlyArray<number> | undefined => {
+  const factsIn = (all: ReadonlyArray<Checkpoint>) =>
+    factsOf(all.map((one) => ({ ...one, services: one.services.map((service) => ({ ...service, stateSchema: 0 })) })))
+  const theirs = factsIn(checkpoints)
+  const differs = factsIn(own.checkpoints).entries().some(([key, fact]) =>
+    (theirs.get(key) ?? fact).digest !== fact.digest
+  )
+  if (differs || replay === "refused") return undefined
+  return checkpoints.map(({ end }) => end).filter((end) => own.checkpoints.some((one) => one.end === end))
+}
+
 /** A difference, and the runs of the two replicas. */
 interface Finding {
   readonly divergence: Divergence
@@ -67,7 +81,6 @@ interface Finding {
 /** This replica differs from these, which are a majority. */
 export interface Outvoted extends Omit<Divergence, "nodes"> {
   readonly majority: ReadonlyArray<NodeId>
-  readonly agreed: MajorityDigest
 }
 
 /** The differences that a replica has seen. Each stays until one of its two nodes restarts, or leaves the cluster. */
@@ -103,7 +116,7 @@ export class Comparison {
       }
     }
     const own = reports.find(({ node }) => node === this.self)
-    const voters = reports.filter(({ node }) => members.includes(node))
+    const voters = reports.filter(({ node }) => members.includes(node) && heard.get(node)?.replay === undefined)
     return own === undefined || this.findings.length === 0 ? undefined : this.outvote(own, voters, members.length)
   }
 
@@ -112,7 +125,7 @@ export class Comparison {
   }
 
   private outvote(own: Report, voters: ReadonlyArray<Report>, members: number): Outvoted | undefined {
-    for (const [key, { digest, end: at }] of own.facts) {
+    for (const [key, { digest }] of own.facts) {
       for (const voter of voters) {
         const theirs = voter.facts.get(key)?.digest
         const divergence = theirs === digest ? undefined : this.between(own.node, voter.node)
@@ -123,8 +136,7 @@ export class Comparison {
           if (joins && majority.every((other) => this.between(node, other) === undefined)) majority.push(node)
         }
         const { end, from, service } = divergence
-        const agreed = { end: at, key, digest: theirs }
-        if (2 * majority.length > members) return { majority, service, from, end, agreed }
+        if (2 * majority.length > members) return { majority, service, from, end }
       }
     }
     return undefined
@@ -142,9 +154,10 @@ const secondOf = ({ nowMs }: StateMachine): number => Math.floor(nowMs / 1000)
 
 /** The latest checkpoints of a replica. */
 export class Checkpoints {
+  /** All slots below are applied. */
+  end = 0
   private taken: ReadonlyArray<Checkpoint> = []
   private from = 0
-  private end = 0
   private second = 0
   private readonly machine: StateMachine
 
@@ -154,7 +167,12 @@ export class Checkpoints {
 
   /** The latest checkpoints, and the present digests. Replicas that are at rest can compare those. */
   get latest(): ReadonlyArray<Checkpoint> {
-    return this.end === this.taken.at(-1)?.end ? this.taken : [...this.taken, this.present]
+    return this.isAtOne ? this.taken : [...this.taken, this.present]
+  }
+
+  /** Whether the last slot has ended with a checkpoint. */
+  get isAtOne(): boolean {
+    return this.end === this.taken.at(-1)?.end
   }
 
   /** Notes that the slots below `end` are applied. */

@@ -22,41 +22,47 @@ export const problemWithServices = (services: ReadonlyArray<Service.Any>): strin
       "Schema decode the old form too (docs/many-leaders.md)"
 }
 
+/** Sleeps by the node's timers. */
+export const sleep = ({ after }: Timers, ms: number): Effect.Effect<void> =>
+  Effect.callback((resume) => Effect.sync(after(ms, () => resume(Effect.void))))
+
 /** How often a replica confirms that it is up to date, and how long that may take. */
 const [confirmEveryMs, confirmWithinMs] = [500, 2000]
 
 /**
  * The same log, which names this node as its leader while a quorum confirms that it is up to date. Otherwise it names
- * none, so that clients leave a node that is cut off.
+ * none, so that clients leave a node that is cut off. It also names none until `mayServe` has ended.
  */
 export const ledBy: (
   self: NodeId,
   log: ReplicatedLogService,
-) => Effect.Effect<ReplicatedLogService, never, Scope.Scope> = Effect.fnUntraced(function* (self, log) {
-  const { after } = yield* Timers
-  const sleep = (ms: number) => Effect.callback<void>((resume) => Effect.sync(after(ms, () => resume(Effect.void))))
-  const known = yield* SubscriptionRef.make(Option.none<NodeId>())
-  const leader = SubscriptionRef.get(known)
-  // A compacted slot has been reached too. The log's other readers report a failed node.
-  const reach = (end: Slot) =>
-    end === 0 ? Effect.void : Effect.ignore(Stream.runHead(log.decidedSlots(Slot.make(end - 1))))
-  const confirm = Effect.gen(function* () {
-    const isCurrent = yield* Effect.raceFirst(
-      Effect.isSuccess(Effect.flatMap(log.readIndex, reach)),
-      Effect.as(sleep(confirmWithinMs), false),
-    )
-    if (isCurrent === Option.isSome(yield* leader)) return
-    yield* SubscriptionRef.set(known, isCurrent ? Option.some(self) : Option.none())
-    yield* Effect.logInfo(isCurrent ? "proposes for its clients" : "no quorum confirms that this node is up to date")
-  })
-  yield* Effect.forkScoped(Effect.forever(Effect.all([confirm, sleep(confirmEveryMs)], { concurrency: 2 })))
-  return {
-    ...log,
-    leader,
-    leaderChanges: SubscriptionRef.changes(known),
-    status: Effect.zipWith(log.status, leader, (status, leader) => ({ ...status, leader })),
-  }
-})
+  mayServe?: Effect.Effect<void>,
+) => Effect.Effect<ReplicatedLogService, never, Scope.Scope> = Effect.fnUntraced(
+  function* (self, log, mayServe = Effect.void) {
+    const timers = yield* Timers
+    const known = yield* SubscriptionRef.make(Option.none<NodeId>())
+    const leader = SubscriptionRef.get(known)
+    // A compacted slot has been reached too. The log's other readers report a failed node.
+    const reach = (end: Slot) =>
+      end === 0 ? Effect.void : Effect.ignore(Stream.runHead(log.decidedSlots(Slot.make(end - 1))))
+    const confirm = Effect.gen(function* () {
+      const isCurrent = yield* Effect.raceFirst(
+        Effect.isSuccess(Effect.andThen(Effect.flatMap(log.readIndex, reach), mayServe)),
+        Effect.as(sleep(timers, confirmWithinMs), false),
+      )
+      if (isCurrent === Option.isSome(yield* leader)) return
+      yield* SubscriptionRef.set(known, isCurrent ? Option.some(self) : Option.none())
+      yield* Effect.logInfo(isCurrent ? "proposes for its clients" : "no quorum confirms that this node is up to date")
+    })
+    yield* Effect.forkScoped(Effect.forever(Effect.all([confirm, sleep(timers, confirmEveryMs)], { concurrency: 2 })))
+    return {
+      ...log,
+      leader,
+      leaderChanges: SubscriptionRef.changes(known),
+      status: Effect.zipWith(log.status, leader, (status, leader) => ({ ...status, leader })),
+    }
+  },
+)
 
 /** How the batches with one time limit the clock. It may reach `freeMs` at once, and go further only along a line. */
 interface Limit {

@@ -61,7 +61,12 @@ const Checkpoint = Schema.Struct({
 export type Checkpoint = typeof Checkpoint.Type
 
 /** The latest checkpoints of a run of a replica, oldest first. */
-export const Digests = Schema.Struct({ run: Schema.String, checkpoints: Schema.Array(Checkpoint) })
+export const Digests = Schema.Struct({
+  run: Schema.String,
+  checkpoints: Schema.Array(Checkpoint),
+  /** Where all propose: nobody has confirmed these results yet, or they contradict those of an earlier run. */
+  replay: Schema.optionalKey(Schema.Literals(["tentative", "refused"])),
+})
 export type Digests = typeof Digests.Type
 
 /** Two replicas differ. The cause lies in the slots from `from` up to `end`, which is not one of them. */

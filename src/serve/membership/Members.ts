@@ -58,7 +58,6 @@ const makeHost: (
 ) => Effect.Effect<Host, never, Scope.Scope> = Effect.fnUntraced(
   function* ({ cluster: name, node: self, quota }, { current, modify }, book, newId, catalogs) {
     const fork = yield* FiberSet.makeRuntime()
-    const { toReach } = current()
     /** It holds from the moment of the decision, while the disk still syncs it. */
     let decided: Lineage | undefined
     // An older version would drop the id from its snapshots.
@@ -93,9 +92,7 @@ const makeHost: (
         const { disk, starts } = current()
         return starts && { id: disk.id, mark: Starts.latest(starts) }
       },
-      retire: (conflict, toReach) =>
-        modify((membership) => ({ ...membership, ...toReach ? { toReach } : { conflict } })),
-      rollback: toReach && { toReach, onReached: () => fork(modify(({ toReach: _, ...membership }) => membership)) },
+      retire: (conflict) => modify((membership) => ({ ...membership, conflict })),
     }
   },
 )
