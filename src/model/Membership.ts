@@ -7,7 +7,7 @@
  *
  * @module
  */
-import { Schema } from "effect"
+import { Context, Schema } from "effect"
 import { Lineage } from "./Identity.ts"
 import { NodeId } from "./NodeId.ts"
 import * as Starts from "./Starts.ts"
@@ -226,16 +226,19 @@ export const isPeerBehind = (membership: Membership, peer: NodeId, { disk, start
 }
 
 /** Explains that a node runs on an older copy of its disk. */
-export const rolledBack = (node: NodeId, witness: NodeId): string =>
+const rolledBack = ({ protocol }: Membership, node: NodeId, witness: NodeId): string =>
   `${node} runs on an older copy of its disk: ${witness} has met it on a later one. It may have forgotten votes and ` +
-  `acknowledged writes. Move its directory away, and start ${node} on an empty one with --disk replaced`
+  "acknowledged writes. " +
+  (cureUnder(protocol) ?? `Move its directory away, and start ${node} on an empty one with --disk replaced`)
 
 /** Explains that a peer has another cluster id. Two nodes cannot tell which of them is in the wrong place. */
-export const otherCluster = (peer: NodeId, theirs: string, own: string): string =>
+const otherCluster = ({ protocol }: Membership, peer: NodeId, theirs: string, own: string): string =>
   `${peer} belongs to another cluster of the same name (id ${theirs}, not ${own}). Either node may be the stray, so ` +
   "empty no directory yet: synod status, with the addresses of all members, shows which cluster most of them belong to. " +
-  "Then correct the address or the directory of the stray. If it should be a member but has no disk of that cluster, " +
-  "move its directory away, and start it on an empty one with --disk replaced"
+  "Then correct the address or the directory of the stray. " +
+  (cureUnder(protocol) ??
+    "If it should be a member but has no disk of that cluster, " +
+      "move its directory away, and start it on an empty one with --disk replaced")
 
 /**
  * Why this node must not run, if a peer shows that. Either its disk went back in time. Or it has started a second cluster of the same
@@ -247,7 +250,7 @@ export const conflictWith = (
   told: Introduction | undefined,
 ): string | undefined => {
   if (told === undefined) return undefined
-  if (isBehind(membership, told) && !isPeerBehind(membership, peer, told)) return rolledBack(node, peer)
+  if (isBehind(membership, told) && !isPeerBehind(membership, peer, told)) return rolledBack(membership, node, peer)
   // A cluster of several nodes is as real as the peer's. The two only refuse each other.
   if (told.past !== "run" || (membership.cluster !== undefined && membership.others.length > 0)) return undefined
   // Several founders wait for each other, so they cannot start the same cluster again. A single one can.
@@ -258,10 +261,10 @@ export const conflictWith = (
     return `${peer} runs in a cluster that knows another disk of ${node}. To join it, start ${node} on an empty directory ` +
       "with --join. To make another cluster, give it another name, and an empty directory or one that synod restore makes from this one"
   }
-  return `${peer} runs in a cluster of ${
-    list(told.members)
-  } that knows another disk of ${node}. To join it, start ${node} on an empty ` +
-    `directory with those "members" and --disk replaced. To make another cluster, give it another name, and an empty directory or one that synod restore makes from this one`
+  const cure = cureUnder(membership.protocol) ??
+    `To join it, start ${node} on an empty directory with those "members" and --disk replaced`
+  return `${peer} runs in a cluster of ${list(told.members)} that knows another disk of ${node}. ${cure}. ` +
+    `To make another cluster, give it another name, and an empty directory or one that synod restore makes from this one`
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -290,7 +293,7 @@ const clusterMismatch = (
   }
   if (told === undefined) return undefined
   if (cluster !== undefined && told.cluster !== undefined && cluster.id !== told.cluster.id) {
-    return otherCluster(peer, told.cluster.id, cluster.id)
+    return otherCluster(membership, peer, told.cluster.id, cluster.id)
   }
   const haveData = [past, told.past].every((past) => past === "run" || past === "restored")
   if (source !== undefined && told.source !== undefined && source.contents !== told.source.contents) {
@@ -308,12 +311,17 @@ export const irreplaceable: string =
   "a node can run only on its first disk, because it must not forget a vote. If that disk is lost or unusable, " +
   "leave the node off and move the data to a new cluster (docs/many-leaders.md#a-lost-disk)"
 
-/** A sentence, or its part after a semicolon, that advises another disk. */
-const adviceToReplace = /[.;] (?:(?![.;] ).)*(?:--disk replaced|with an empty disk)(?:(?![.;] ).)*/
+/** The cure for a lost disk under such a protocol. `undefined` stands for one with views, where an empty disk helps. */
+export const cureUnder = (protocol: string | undefined): string | undefined =>
+  protocol && `Under ${protocol}, ${irreplaceable}`
 
-/** Corrects the cure in a message for such a protocol. Disks and snapshots word theirs without knowing the protocol. */
-export const withoutReplacing = (message: string, protocol: string | undefined): string =>
-  protocol === undefined ? message : message.replace(adviceToReplace, `. Under ${protocol}, ${irreplaceable}`)
+/** That cure, for the parts of a node that do not know its protocol. */
+export const CureOfLoss: Context.Reference<string | undefined> = Context.Reference<string | undefined>(
+  "@synod/synod/model/CureOfLoss",
+  {
+    defaultValue: () => undefined,
+  },
+)
 
 /** Where the members are fixed, so are their disks. */
 const diskMismatch = ({ membership, node }: Self, peer: NodeId, { disk, yours }: Introduction): string | undefined => {
@@ -391,8 +399,8 @@ export const meet = (self: Self, peer: NodeId, told: Introduction | undefined): 
         "apart. To make a cluster from a copy, use synod restore",
     )
   }
-  if (isPeerBehind(membership, peer, told)) return refuse(rolledBack(peer, node))
-  if (isBehind(membership, told)) return refuse(rolledBack(node, peer))
+  if (isPeerBehind(membership, peer, told)) return refuse(rolledBack(membership, peer, node))
+  if (isBehind(membership, told)) return refuse(rolledBack(membership, node, peer))
   if (isNewcomer(past, known, told.past, told.disk)) return refuse(newcomer(node, peer, known))
   if (isNewcomer(told.past, told.yours, past, membership.disk)) return refuse(newcomer(peer, node, told.yours))
   const numbered = renumbered(self, told)

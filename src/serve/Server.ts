@@ -23,8 +23,8 @@ import { withFormat } from "../internal/logging.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import { type Forms, problemWithOptions } from "../internal/options.ts"
 import { Entropy } from "../model/Entropy.ts"
-import { withoutReplacing } from "../model/Membership.ts"
-import { hasFixedMembers, toleratesByzantine } from "../protocols/Claims.ts"
+import { CureOfLoss, cureUnder } from "../model/Membership.ts"
+import { allPropose, hasFixedMembers, toleratesByzantine } from "../protocols/Claims.ts"
 import type * as Literal from "../protocols/log/LiteralProtocol.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { withClaims } from "../protocols/Protocol.ts"
@@ -133,13 +133,6 @@ const forms: Forms<Options> = {
 
 const failed = (cause: unknown) => new ServerFailed({ cause })
 
-/** Gives a fault the cure that works if all members propose. */
-const curedFor = (fixed: LogProtocol | undefined, cause: unknown): unknown => {
-  if (fixed === undefined || toleratesByzantine(fixed)) return cause
-  const message = withoutReplacing(messageOf(cause), fixed.name)
-  return message === messageOf(cause) ? cause : new Error(message, { cause })
-}
-
 const exit = ({ message }: ServerFailed) => Effect.andThen(Effect.logFatal(message), Effect.sync(() => process.exit(1)))
 
 type Running = Layer.Layer<
@@ -175,9 +168,7 @@ const start = Effect.fnUntraced(
     ).pipe(
       Effect.provideContext(node),
       Effect.catchDefect((defect) => Effect.andThen(Effect.logError(Cause.die(defect)), Effect.fail(defect))),
-      Effect.catch((cause) =>
-        Effect.andThen(Scope.close(scope, Exit.void), () => onFailure(failed(curedFor(fixed, cause))))
-      ),
+      Effect.catch((cause) => Effect.andThen(Scope.close(scope, Exit.void), () => onFailure(failed(cause)))),
       Effect.forkScoped,
     )
     return Context.get(node, ReplicatedClient)
@@ -217,7 +208,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
     return yield* new InvalidSetting({ setting: ofKeys, problem })
   }
   return yield* start({ ...own, settings, protocols, services, spans }, fixed, onFailure).pipe(
-    Effect.mapError((cause) => curedFor(fixed, cause)),
+    Effect.provideService(CureOfLoss, fixed && allPropose(fixed) ? cureUnder(fixed.name) : undefined),
     withFormat(settings),
     // With the seed of its program, a node would repeat its nonces after each restart.
     Effect.provideService(Random.Random, yield* Entropy),

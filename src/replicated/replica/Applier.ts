@@ -8,6 +8,7 @@ import { violated } from "../../internal/invariant.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { rest } from "../../internal/time/rest.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
+import { CureOfLoss } from "../../model/Membership.ts"
 import * as Slot from "../../model/Slot.ts"
 import { type DecidedSlot, ForeignCommand, type NodeFailed, type Snapshot } from "../../protocols/ReplicatedLog.ts"
 import type { Batch } from "../machine/Batch.ts"
@@ -117,9 +118,9 @@ export class Applier {
 
   /** Starts from the log's snapshot, if that is ahead. */
   get restore(): Effect.Effect<void, Image.InvalidImage> {
-    return Effect.flatMap(this.with.log.snapshot, (snapshot) => {
+    return Effect.flatMap(Effect.zip(this.with.log.snapshot, CureOfLoss), ([snapshot, cureOfLoss]) => {
       if (Option.isNone(snapshot) || snapshot.value.end <= this.end) return Effect.void
-      const restore = Effect.mapError(inSlices(this.restoring(snapshot.value), rest), Image.toInvalid)
+      const restore = Effect.mapError(inSlices(this.restoring(snapshot.value, cureOfLoss), rest), Image.toInvalid)
       const [{ attachment, end, parts }, { budget, rows }] = [snapshot.value, this.with]
       const mayBeLong = rows !== undefined && attachment === undefined && parts.length > manyParts
       return Effect.andThen(warnIfTooLong(snapshot.value, budget), mayBeLong ? rows.spilling(restore, end) : restore)
@@ -172,10 +173,10 @@ export class Applier {
   }
 
   /** The machine stays as it is until the last step. */
-  private *restoring(snapshot: Snapshot): Work<void> {
+  private *restoring(snapshot: Snapshot, cureOfLoss: string | undefined): Work<void> {
     const { checkpoints, compactor, machine, onProgress, onRestored, rows } = this.with
     const [size, parts] = [new TextSize(), Iterator.from(snapshot.parts)]
-    const image = yield* Image.reading(parts.map(size.count))
+    const image = yield* Image.reading(parts.map(size.count), cureOfLoss)
     yield* machine.restoring(image, image.store && rows && (yield* rows.opening(snapshot, image.store, parts)))
     this.end = snapshot.end
     compactor.restored(snapshot.end, size)

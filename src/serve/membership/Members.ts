@@ -261,9 +261,10 @@ export const checkDisk = Effect.fnUntraced(
       return yield* new InvalidSetting({ setting: "protocol", problem })
     }
     if (violation !== undefined && violation.version === (yield* Version)) {
-      const problem =
-        `${violation.problem}. Keep the directory for a bug report, and start ${node} on an empty one with ` +
-        `--disk replaced. If most nodes have stopped, start them with another version than ${violation.version} ` +
+      const cure = (yield* Membership.CureOfLoss) ??
+        `Keep the directory for a bug report, and start ${node} on an empty one with --disk replaced`
+      const problem = `${violation.problem}. ${cure}. ` +
+        `If most nodes have stopped, start them with another version than ${violation.version} ` +
         "(docs/monitoring.md#a-violated-invariant)"
       return yield* new MembershipRecord.DiskRetired({ problem })
     }

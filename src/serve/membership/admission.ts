@@ -128,7 +128,7 @@ export const make = (
         book.meet(peer, told?.view ?? 1, told?.address ?? "")
         return verdict.hasLaterDisk
       }
-      const problem = Membership.withoutReplacing(verdict.problem, record.current().protocol)
+      const { problem } = verdict
       if (verdict._tag === "Retired") yield* record.fail(new DiskRetired({ problem }))
       refusals.note(peer, problem)
       return yield* Effect.fail(problem)

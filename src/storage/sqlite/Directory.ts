@@ -239,6 +239,11 @@ export interface Options {
   readonly start?: "existing" | "new" | "replaced"
 }
 
+interface Opening extends Options {
+  /** What to do about a lost disk, if the node cannot get another. */
+  readonly cureOfLoss?: string | undefined
+}
+
 /** An open directory. */
 export interface Directory {
   readonly files: Files
@@ -253,9 +258,10 @@ export interface Directory {
 }
 
 /** What to do if there is no data. */
-const howToStart =
-  'If the node has never run, start it as "new" (synod serve --disk new). If it has, its disk is elsewhere or lost: give ' +
-  'the right directory, or start the node as "replaced" (--disk replaced), and it recovers from the others'
+const howToStart = ({ cureOfLoss }: Opening): string =>
+  'If the node has never run, start it as "new" (synod serve --disk new). ' +
+  (cureOfLoss ?? "If it has, its disk is elsewhere or lost: give " +
+      'the right directory, or start the node as "replaced" (--disk replaced), and it recovers from the others')
 
 /** The peers of a node that has run refuse a disk that it made as a new one, however the node starts on it. */
 const howToReplace =
@@ -361,7 +367,8 @@ const check = (
 }
 
 /** Checks that the directory is in the state that the option `start` says. */
-const checkStart = (files: Files, empty: boolean, { node, start = "existing" }: Options, refuse: Refuse): void => {
+const checkStart = (files: Files, empty: boolean, options: Opening, refuse: Refuse): void => {
+  const { node, start = "existing" } = options
   if (empty && start === "existing" && isUnfinished(files)) {
     const error = writeError(files)
     if (error !== undefined) throw error
@@ -372,7 +379,7 @@ const checkStart = (files: Files, empty: boolean, { node, start = "existing" }: 
     )
   }
   if (empty && start === "existing") {
-    throw refuse("Empty", `it holds no data of node "${node}". ${howToStart}`)
+    throw refuse("Empty", `it holds no data of node "${node}". ${howToStart(options)}`)
   }
   if (!empty && start !== "existing") {
     throw refuse(
@@ -383,7 +390,7 @@ const checkStart = (files: Files, empty: boolean, { node, start = "existing" }: 
   }
 }
 
-const openLocked = (files: Files, options: Options, refuse: Refuse): Omit<Directory, "close" | "isOpen"> => {
+const openLocked = (files: Files, options: Opening, refuse: Refuse): Omit<Directory, "close" | "isOpen"> => {
   const empty = isEmpty(files, ownerOf(options))
   checkStart(files, empty, options, refuse)
   if (empty) create(files, options)
@@ -409,7 +416,7 @@ const openLocked = (files: Files, options: Options, refuse: Refuse): Omit<Direct
 }
 
 /** Whether the directory can be opened now, without any damage. */
-const isUndamaged = (files: Files, options: Options, refuse: Refuse): boolean => {
+const isUndamaged = (files: Files, options: Opening, refuse: Refuse): boolean => {
   try {
     const { marker, records } = openLocked(files, { ...options, start: "existing" }, refuse)
     records.segments.close()
@@ -422,12 +429,13 @@ const isUndamaged = (files: Files, options: Options, refuse: Refuse): boolean =>
 }
 
 /** Why the directory could not be opened. Call it while the directory is locked, since it may write to find out. */
-const refusalOf = (cause: unknown, files: Files, options: Options, refuse: Refuse): DirectoryRefused => {
+const refusalOf = (cause: unknown, files: Files, options: Opening, refuse: Refuse): DirectoryRefused => {
   if (cause instanceof DirectoryRefused) return cause
   const { isDamage, problem } = explain(cause, files)
   if (!isDamage) return refuse("Unusable", problem)
+  const damage = options.cureOfLoss === undefined ? problem : `${messageOf(cause)}. ${options.cureOfLoss}`
   // Real damage is still there on a second look. Otherwise the disk has misread good data.
-  if (!isUndamaged(files, options, refuse)) return refuse("Damaged", problem)
+  if (!isUndamaged(files, options, refuse)) return refuse("Damaged", damage)
   return refuse(
     "Unusable",
     `the disk misread it once (${
@@ -437,11 +445,11 @@ const refusalOf = (cause: unknown, files: Files, options: Options, refuse: Refus
   )
 }
 
-const lockAndOpen = (files: Files, options: Options, refuse: Refuse): Directory => {
+const lockAndOpen = (files: Files, options: Opening, refuse: Refuse): Directory => {
   if (options.start === "new" || options.start === "replaced") {
     makeDirectory(options.directory)
   } else if (sizeOf(options.directory) === undefined) {
-    throw refuse("Empty", `it does not exist. ${howToStart}`)
+    throw refuse("Empty", `it does not exist. ${howToStart(options)}`)
   }
   const lock = tryLock(files)
   if ("heldBy" in lock) {
@@ -477,7 +485,7 @@ const lockAndOpen = (files: Files, options: Options, refuse: Refuse): Directory 
 }
 
 /** Opens the directory, or creates it if the options say so. Throws `DirectoryRefused`. */
-export const open = (options: Options): Directory => {
+export const open = (options: Opening): Directory => {
   const { directory } = options
   const refuse: Refuse = (reason, problem) => new DirectoryRefused({ directory, reason, problem })
   try {

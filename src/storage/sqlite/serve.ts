@@ -6,7 +6,7 @@
 import { Context, Effect, type Scope } from "effect"
 import * as Durable from "../../internal/durable.ts"
 import { messageOf } from "../../internal/messageOf.ts"
-import type { Membership } from "../../model/Membership.ts"
+import { CureOfLoss, type Membership } from "../../model/Membership.ts"
 import { RocksEngine } from "../rows/RocksEngine.ts"
 import { Stores } from "../rows/Store.ts"
 import { type Contents, StorageError, type StorageService, type Write } from "../Storage.ts"
@@ -116,9 +116,9 @@ export const serve = ({ files, isOpen, marker, records }: Directory): OpenDisk =
 }
 
 const opening = (options: Options): Effect.Effect<Directory, DirectoryRefused> =>
-  Effect.suspend(() => {
+  CureOfLoss.use((cureOfLoss) => {
     try {
-      return Effect.succeed(open(options))
+      return Effect.succeed(open({ ...options, cureOfLoss }))
     } catch (cause) {
       return cause instanceof DirectoryRefused ? Effect.fail(cause) : Effect.die(cause)
     }

@@ -44,6 +44,7 @@ const seeManual = "(docs/byzantine.md#changing-a-service)"
 /** The cure if a unique index refuses a row of a snapshot or of an old entry. */
 export const cureOfOldRow =
   "it does not help if that row was deleted later. If the other nodes serve with this version, " +
+  "and the protocol can replace a disk, " +
   "start this node on an empty directory, with --disk replaced or --join. Otherwise start it with the version before, " +
   `and let the index leave old rows out ${seeManual}`
 

@@ -132,7 +132,8 @@ export const lengthIn = (first: string | undefined): number | undefined =>
   Option.getOrUndefined(Schema.decodeUnknownOption(Schema.fromJsonString(Header))(first))?.length
 
 /** Reads an image, and each of its parts only once. It leaves those of a checkpoint in their iterator. Throws an `InvalidImage` that says what is wrong with them. */
-export function* reading(all: Iterable<string>): Work<StateMachineImage> {
+export function* reading(all: Iterable<string>, cureOfLoss?: string): Work<StateMachineImage> {
+  const cure = cureOfLoss === undefined ? usualCure : `it is damaged. ${cureOfLoss}`
   const parts = Iterator.from(all)
   const first = yield* parse([parts.next().value ?? ""])
   if (first === undefined) throw new InvalidImage({ problem: `its header is damaged; ${cure}` })
@@ -169,7 +170,7 @@ export function* reading(all: Iterable<string>): Work<StateMachineImage> {
   return decoded.value
 }
 
-const cure = "it is damaged: start this node with an empty disk, and another node will send it a new one"
+const usualCure = "it is damaged: start this node with an empty disk, and another node will send it a new one"
 
 /** The value of a text; `undefined` if it is not JSON. */
 function* parse(parts: Iterable<string>): Work<unknown> {
