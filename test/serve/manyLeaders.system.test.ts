@@ -302,6 +302,14 @@ describe("A disk", () => {
     })))
 })
 
+class Point extends Schema.Class<Point>("Point")({ at: Schema.DateTimeUtc, tags: Schema.HashSet(Schema.String) }) {}
+
+const storing = (part: Schema.Codec<unknown, unknown>) =>
+  ReplicatedService.make("Store", { rpcs: RpcGroup.make(), state: Schema.Array(part), initial: [], handlers: {} })
+
+it.effect("a state may hold classes that Effect can compare", () =>
+  Effect.map(add, (sum) => expect(sum).toBe(1)).pipe(inCluster({ services: [Counter, storing(Point)] })))
+
 const migration = Migration.state("same", { from: Schema.Int, to: Schema.Int, convert: (same) => same })
 
 it.effect.each<readonly [string, Partial<Program>]>([
@@ -309,6 +317,8 @@ it.effect.each<readonly [string, Partial<Program>]>([
   ["keeps its members", { settings: { join: "b:2" } }],
   ["uses no view service", { settings: { viewService: "x:2" } }],
   ["has a migration", { services: [stamps(() => 0, [migration])] }],
+  ["cannot compare (Uint8Array)", { services: [storing(Schema.Uint8ArrayFromBase64)] }],
+  ["cannot compare (URL)", { services: [storing(Schema.Option(Schema.URL))] }],
   ["claims no snapshots", { protocols: [{ ...mencius, snapshots: false }] }],
   ["claims no linearizable reads", { protocols: [{ ...mencius, reads: "none" }] }],
 ])(

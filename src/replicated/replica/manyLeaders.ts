@@ -10,12 +10,21 @@ import type { NodeId } from "../../model/NodeId.ts"
 import { Slot } from "../../model/Slot.ts"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import { harmlessMs, maxStepMs } from "../machine/commands/concurrent.ts"
+import { uncountedIn } from "../machine/commands/Digest.ts"
 import type * as Service from "../machine/Service.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 import { gain, ServiceClock } from "./clocks.ts"
 
 /** Why these services cannot run on such a log; `undefined` if they can. */
 export const problemWithServices = (services: ReadonlyArray<Service.Any>): string | undefined => {
+  for (const { name, state } of services) {
+    const part = uncountedIn(state)
+    if (part === undefined) continue
+    return `service "${name}" has a type in its state that nodes cannot compare (${
+      part.annotations?.["expected"] ?? "a class"
+    }), ` +
+      "and here every node runs the handlers: store it as text, such as base64, or as a Schema.Class (docs/many-leaders.md)"
+  }
   const migrated = services.find(({ migrations }) => migrations?.[0] !== undefined)
   return migrated &&
     `service "${migrated.name}" has a migration, which needs a single leader, and here every node proposes: let the ` +

@@ -7,9 +7,9 @@
  *
  * @module
  */
-import { Chunk, Equal, Option, Predicate, Schema, SchemaAST } from "effect"
+import { Array as Arr, Chunk, Equal, Option, Predicate, Schema, SchemaAST } from "effect"
 import { chain, mix, ofText, weight } from "../../../model/hash.ts"
-import { isAnyJson, type Kind, kindOf, nameOf } from "../../../model/storable/collections.ts"
+import { fieldsOfClass, isAnyJson, type Kind, kindOf, nameOf } from "../../../model/storable/collections.ts"
 import { isObject } from "../../../model/storable/freeze.ts"
 import { fitsOf } from "../../../model/storable/Storable.ts"
 import { definitionOf } from "../../../model/table/Definition.ts"
@@ -188,6 +188,22 @@ class Compiler {
  * what both share. Neither may have been changed in place.
  */
 export const differenceOf = ({ ast }: Schema.Constraint): Difference => new Compiler().of(ast)
+
+/** The types of Effect that are no collections, and that `whole` counts. */
+const comparable = new Set<unknown>(
+  [
+    ...["BigDecimal", "Cause", "CauseReason", "Date", "DateTimeUtc", "DateTimeZoned", "Duration", "Exit", "Graph"],
+    ...["Rational", "Redacted", "Result", "SemVer", "SemVerRange", "TimeZone", "TimeZoneNamed", "TimeZoneOffset"],
+  ].map((name) => `effect/schema/${name}`),
+)
+
+const mayBeLeftOut = (part: SchemaAST.AST): boolean =>
+  SchemaAST.isDeclaration(part) && !isAnyJson(part) && !comparable.has(nameOf(part)) &&
+  (definitionOf(part) ?? kindOf(part) ?? fieldsOfClass(part)) === undefined
+
+/** A declared type within a Schema whose values a digest may leave out. */
+export const uncountedIn = ({ ast }: Schema.Constraint): SchemaAST.AST | undefined =>
+  reachableFrom(ast, (part) => Arr.fromNullishOr(definitionOf(part)?.row)).find(mayBeLeftOut)
 
 /** Raise it with every change to the way in which digests are taken. Nodes then compare only with their own kind. */
 const method = 3
