@@ -9,6 +9,7 @@ import { majority } from "../model/Quorum.ts"
 import * as View from "../model/View.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import type { NodeStatus } from "../replicated/client/ReplicatedClientService.ts"
+import { withCommands } from "../replicated/machine/ClusterVersion.ts"
 import { maxAheadMs } from "../replicated/wire/limits.ts"
 import type { Status } from "../replicated/wire/messages.ts"
 import { lackOf } from "../replicated/wire/wording.ts"
@@ -168,7 +169,8 @@ const rowOf = ({ address, isRefused, status }: NodeStatus, decided: number): Rea
     `${sessions}`,
     version === "" ? "unknown" : version,
     view === undefined ? "fixed" : `${view.number}, ${view.protocol}`,
-    `${formats === undefined ? "" : `disk ${formats.disk || "unknown"}, image ${formats.image}, `}rules ${rules}`,
+    `${formats === undefined ? "" : `disk ${formats.disk || "unknown"}, image ${formats.image}, `}rules ${rules}` +
+    (status.success.allPropose ? ` (uses ${withCommands})` : ""),
     cluster === undefined ? "unknown" : `${cluster.name}, ${cluster.id ?? "no id yet"}`,
   ]
 }
