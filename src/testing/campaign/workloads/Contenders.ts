@@ -3,12 +3,13 @@
  *
  * @module
  */
-import { type Array, Effect, Equal, Schedule, Stream } from "effect"
+import { type Array, Effect, Equal, Predicate, Schedule, Stream } from "effect"
 import type { WatchError } from "../../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
 import * as Transaction from "../../../replicated/client/transactions/Transaction.ts"
 import type { Changes, WatchOptions } from "../../../replicated/client/TypedClient.ts"
+import type { Exit } from "../../../replicated/wire/messages.ts"
 import type { Position, Topics } from "../../../replicated/wire/watches.ts"
 import type { Dice } from "../../faults/Dice.ts"
 import { boundMs } from "../log/config.ts"
@@ -76,12 +77,19 @@ const rollback = { _tag: "Rollback" } as const
 
 const all = { concurrency: "unbounded", discard: true } as const
 
+/** A full node refuses a call before the log sees it. That says nothing about an earlier call with the same key. */
+const isFromLog = (exit: Exit): boolean => exit._tag !== "Failure" || !Predicate.isTagged(exit.error, "LimitExceeded")
+
 /** A client that gives its call a key, and makes it once more if the outcome is unknown. */
 const withKey = (idempotencyKey: string) => (own: ReplicatedClientService): ReplicatedClientService => ({
   ...own,
   call: (procedure) => {
     const call = Effect.suspend(() => own.call({ ...procedure, idempotencyKey }))
-    return Effect.catchIf(call, mayBeDone, (doubt) => Effect.mapError(call, () => doubt))
+    return Effect.catchIf(
+      call,
+      mayBeDone,
+      (doubt) => Effect.mapError(Effect.filterOrFail(call, isFromLog), () => doubt),
+    )
   },
 })
 
