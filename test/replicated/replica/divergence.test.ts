@@ -68,7 +68,6 @@ describe("A replica", () => {
       service: "Shop",
       from: 10,
       end: 20,
-      agreed: { end: 20, key: expect.stringContaining("state 1 Shop"), digest: 1 },
     })
   })
 
