@@ -30,6 +30,7 @@ it("takes writes at every node, keeps them through kill -9, and has a backup tha
   await shown((lines) => lines.filter((line) => /^a .*serves clients/.test(line))[1])
   expect(await (await fetch(urlAt(0))).json()).toMatchObject({ value: "tomato", version: 4 })
 
+  expect(await (await fetch(new URL("/ready", urlAt(1)))).text()).toBe("ready\n")
   expect(JSON.stringify(await synod("status", "--nodes", addressesAt(port)))).toContain("rules 3 (uses 2)")
 
   await synod("backup", `${directory}/file`, "--nodes", addressesAt(port))

@@ -120,6 +120,7 @@ export const makeReplica: (
       obstacle: () => rules.obstacleTo(ClusterVersion.withCallers),
       hasOlderMember: () => rules.areUnknown(ClusterVersion.withCallers),
       fitsData: () => parts.compatibility.fitsData,
+      isUnconfirmed: () => witnesses?.obstacle !== undefined,
       identity: host?.identity,
       gauges: Gauges.make(core.machine, () => clock.read(), core.onDefect),
       applied: Effect.sync(() => applier.end),

@@ -110,9 +110,7 @@ export const routes = (
         const exit = await runExit(ready)
         if (Exit.isFailure(exit)) return text(`${unconfirmed}: synod status says why\n`, 503)
         if (!exit.value) return text("this node is catching up: synod status shows its lag\n", 503)
-        if (log.allPropose === true && Option.isNone(await run(log.leader))) {
-          return text("this node does not serve yet: synod status says why\n", 503)
-        }
+        if (replica.isUnconfirmed?.()) return text("this node does not serve yet: synod status says why\n", 503)
         return replica.fitsData?.() === false
           ? text("this node's program does not fit its data: synod status says why\n", 503)
           : text("ready\n")
