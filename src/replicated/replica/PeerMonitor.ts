@@ -26,6 +26,7 @@ export interface Peer extends Fullness, Partial<DiskUse> {
   readonly unserved?: ReadonlyArray<string> | undefined
   readonly votes?: boolean
   readonly applied?: number
+  readonly decided?: number
 }
 
 /** The parts that the monitor keeps up to date, and their sources. */

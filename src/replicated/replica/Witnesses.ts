@@ -23,6 +23,8 @@ interface Dependencies extends Pick<Core, "log" | "machine" | "origin" | "result
 /** What a peer's digests say about those of this replica. `shared` is `undefined` if they contradict them. */
 interface Testimony extends Pick<Digests, "replay"> {
   readonly node: NodeId
+  /** Whether it has slots left to apply, and so may yet object. One that is cut off soon has none. */
+  readonly isBusy: boolean
   readonly shared: ReadonlyArray<number> | undefined
 }
 
@@ -122,7 +124,8 @@ export class Witnesses {
     for (const { node } of agreeing) this.objectors.delete(node)
     for (const { node, shared } of heard) if (shared === undefined) this.objectors.add(node)
     if (agreeing.some(serves) || agreeing.length + 1 === this.with.members) return true
-    return !awaitsAll && this.objectors.size === 0 && agreeing.length === heard.length && this.isMajorityWith(agreeing)
+    if (awaitsAll || this.objectors.size > 0 || heard.some(({ isBusy }) => isBusy)) return false
+    return this.isMajorityWith(agreeing)
   }
 
   private isMajorityWith(peers: ReadonlyArray<Testimony>): boolean {
@@ -131,8 +134,10 @@ export class Witnesses {
 
   private askUntil(isEnough: (heard: ReadonlyArray<Testimony>) => boolean): Effect.Effect<ReadonlyArray<Testimony>> {
     return Effect.flatMap(this.with.others, (peers) => {
-      const heard = peers.flatMap(({ digests, node }) =>
-        digests === undefined ? [] : [{ ...digests, node, shared: sharedEnds(this.digests, digests) }]
+      const heard = peers.flatMap(({ applied = 0, decided = 0, digests, node }) =>
+        digests === undefined
+          ? []
+          : [{ ...digests, node, isBusy: applied < decided, shared: sharedEnds(this.digests, digests) }]
       )
       if (isEnough(heard)) return Effect.succeed(heard)
       return Effect.andThen(sleep(this.with.timers, askEveryMs), this.askUntil(isEnough))
