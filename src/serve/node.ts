@@ -69,12 +69,13 @@ const othersOf = ({ book, self }: MembersService): ReadonlyArray<string> =>
   book.listed.flatMap(({ clientPort, host, id }) => id === self.id ? [] : [`${host}:${clientPort}`])
 
 /** The node's own client of the cluster. It reaches this node directly, and the others by the network. */
-const clientOf = ({ node }: Settings, reachAny: Reach) =>
+const clientOf = ({ node }: Settings, reachAny: Reach, allPropose: boolean) =>
   Layer.unwrap(Effect.gen(function* () {
     const members = yield* Members
     const reach = withinCluster(reachAny, members.identity)
     return ReplicatedClient.layer([Transport.memory(node, yield* Replica), ...othersOf(members).map(reach)], {
       isFirstNearest: true,
+      returnsToFirst: allPropose,
       transportTo: (contact) => contact.node === node ? undefined : atClientPort(reach)(contact),
     })
   }))
@@ -183,7 +184,7 @@ export const layer = (options: Options, fixed?: LogProtocol) =>
       Layer.provide(clients),
       Layer.provide([Layer.succeed(OwnRoutes, routes), Layer.succeed(NodeServices, options.services)]),
       Layer.provide(deferred.connect),
-      Layer.provideMerge(clientOf(settings, reach)),
+      Layer.provideMerge(clientOf(settings, reach, isFixed)),
       Layer.provideMerge(replicaOf({ ...options, services }, reach, deferred, listed)),
       Layer.provide(awaitOldPeers(settings)),
       Layer.provideMerge(log),

@@ -57,6 +57,11 @@ export interface Options {
    */
   readonly isFirstNearest?: boolean
   /**
+   * For a cluster in which every node proposes: whether the client moves to the first node whenever that can serve.
+   * Default: false. Then it stays with another node for as long as that answers.
+   */
+  readonly returnsToFirst?: boolean
+  /**
    * Reaches the nodes that a view names, so that the client follows changes of the members. A client over WebSockets
    * does so by default. Any other client keeps to the nodes that it was given.
    */
@@ -73,6 +78,7 @@ export const clientForms: Forms<Options> = {
   timeout: "duration",
   metrics: "boolean",
   isFirstNearest: "boolean",
+  returnsToFirst: "boolean",
   transportTo: "function",
   cluster: "string",
 }
@@ -121,10 +127,27 @@ export const make: (
     const { close, requests } = requestsTo(nodes, deadlines, after)
     yield* Effect.addFinalizer(() => PubSub.shutdown(outage.pubsub))
     yield* Effect.addFinalizer(close)
+    if (options.returnsToFirst && nodes.first !== undefined) {
+      yield* Effect.forkScoped(keepTo(nodes.first, nodes, deadlines))
+    }
     const client: ReplicatedClientService = { ...requests, outage: SubscriptionRef.changes(outage) }
     return metrics ? yield* measured(client) : client
   },
 )
+
+/** Brings the routes back to a link within a second, once its node takes calls again. */
+const keepTo = Effect.fnUntraced(function* (link: Link, { any, leader }: Nodes, deadlines: Deadlines<Expiring>) {
+  const takesCalls = Effect.match(probe(link, deadlines), {
+    onFailure: () => false,
+    onSuccess: (status) => status.leader === status.node,
+  })
+  while (true) {
+    yield* Effect.sleep("1 second")
+    const away = [leader, any].filter((route) => !route.isAt(link))
+    if (away.length === 0 || !(yield* takesCalls)) continue
+    for (const route of away) route.join(link)
+  }
+})
 
 /** Makes the requests of a client. `close` ends its sessions, fails what is under way, and disconnects. */
 const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers["after"]) => {
@@ -185,6 +208,8 @@ const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers[
 
 /** The routes of a client to the nodes of its cluster. They share one link per node. */
 interface Nodes {
+  /** The link of the first transport. */
+  readonly first: Link | undefined
   readonly leader: Route
   readonly any: Route
   /** Any node will do, but the route prefers the one that answers calls. */
@@ -237,7 +262,7 @@ const nodesOf = (
     for (const route of routes) route.close()
     for (const link of links) link.close()
   }
-  return { leader, any, nearLeader: () => routes[2] ??= leader.accompany(), status, close }
+  return { first: links[0], leader, any, nearLeader: () => routes[2] ??= leader.accompany(), status, close }
 }
 
 /**

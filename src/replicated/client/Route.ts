@@ -104,7 +104,13 @@ export class Route implements LinkUser {
     return this.companion = new Route(this.fork, this.links, Math.max(this.at, 0), "any")
   }
 
-  private join(link: Link): void {
+  /** Whether requests go to this link. */
+  isAt(link: Link): boolean {
+    return link === this.current
+  }
+
+  /** Moves to this link, with all requests that are under way. */
+  join(link: Link): void {
     if (link === this.current) return
     const asked = this.current?.recall(this) ?? []
     this.pausing?.interruptUnsafe()
