@@ -61,10 +61,16 @@ export const rowsOfProgress = (
 }
 
 /** A warning for each service that the nodes run in different versions, given the rows of their table. */
-export const warningsOfVersions = ([_head, ...rows]: ReadonlyArray<ReadonlyArray<string>>): ReadonlyArray<string> => {
+export const warningsOfVersions = (
+  [_head, ...rows]: ReadonlyArray<ReadonlyArray<string>>,
+  allPropose = false,
+): ReadonlyArray<string> => {
+  const effect = allPropose
+    ? "Each node runs its own, and stops if its results differ (docs/many-leaders.md#changing-a-handler)."
+    : "Calls get the leader's version until you finish the deploy."
   const names = rows.map(([service]) => service)
   return Array.dedupe(names.filter((name, at) => names.indexOf(name) < at)).map((name) =>
-    `The nodes run different versions of service "${name}". Calls get the leader's version until you finish the deploy.`
+    `The nodes run different versions of service "${name}". ${effect}`
   )
 }
 
@@ -203,7 +209,8 @@ export const status = Effect.gen(function* () {
     if (diskBytes >= mostDiskBytes) yield* printError(`${node}: its disk is full; ${lackOf({ isDisk: true }).cure}`)
     for (const warning of warnings) yield* printError(`${node}: ${warning}`)
   }
-  for (const warning of warningsOfVersions(versions)) yield* printError(warning)
+  const allPropose = answers.some(({ allPropose }) => allPropose)
+  for (const warning of warningsOfVersions(versions, allPropose)) yield* printError(warning)
   for (const advice of [warningOfClocks(nodes), warningOfMajority(answers), adviceOnVotes(answers)]) {
     if (advice !== undefined) yield* printError(advice)
   }

@@ -29,10 +29,14 @@ const inCluster = (options: TestClusterOptions = {}) =>
 const add = Effect.flatMap(Counter.client, ({ Add }) => Add({ by: 1 }))
 
 /** A service that takes a number from outside its state. */
-const stamps = (outside: () => number, migrations: ReadonlyArray<Migration.Migration> = []) =>
+const stamps = (
+  outside: () => number,
+  migrations: ReadonlyArray<Migration.Migration> = [],
+  state: Schema.Codec<number | string> = Schema.Int,
+) =>
   ReplicatedService.make("Stamps", {
     rpcs: RpcGroup.make(Rpc.make("Stamp")),
-    state: Schema.Int,
+    state,
     initial: 0,
     migrations,
     handlers: {
@@ -42,6 +46,19 @@ const stamps = (outside: () => number, migrations: ReadonlyArray<Migration.Migra
     },
   })
 const stamp = Effect.flatMap(stamps(() => 0).client, ({ Stamp }) => Stamp())
+
+/** A service whose read tells which node has answered. */
+const echo = (value: number) =>
+  ReplicatedService.make("Echo", {
+    rpcs: RpcGroup.make(Rpc.make("Echo", { success: Schema.Int }).annotate(ReplicatedService.ReadOnly, true)),
+    state: Schema.Int,
+    initial: 0,
+    handlers: {
+      *Echo(state) {
+        return [state, value]
+      },
+    },
+  })
 
 it.effect("a distant node gets its calls through while the others are always busy", () =>
   simulate(Effect.gen(function* () {
@@ -65,6 +82,17 @@ it.effect("a client leaves a node that is cut off, and its call counts once", ()
     expect((yield* status("a")).leader).toBeNull()
     yield* Effect.andThen(site.heal, Effect.sleep("3 seconds"))
     expect([(yield* status("a")).leader, yield* on("a")(add)]).toEqual(["a", 3])
+  })))
+
+it.effect("a node's own client comes back to it", () =>
+  simulate(Effect.gen(function* () {
+    const giving = (node: string, value: number) => member(node, { services: [echo(value)] })
+    const { on, site } = yield* machines({ a: giving("a", 1), b: giving("b", 2), c: giving("c", 2) })
+    const ask = on("a")(Effect.flatMap(echo(0).client, ({ Echo }) => Echo()))
+    yield* site.partition([[id("a")], [id("b"), id("c")]])
+    expect([yield* ask, yield* Effect.delay(ask, "5 seconds")]).toEqual([2, 2])
+    yield* Effect.andThen(site.heal, Effect.sleep("4 seconds"))
+    expect(yield* ask).toBe(1)
   })))
 
 it.effect("a call at one node waits for a transaction at another", () =>
@@ -124,6 +152,15 @@ describe("A handler that is not deterministic", () => {
     simulate(Effect.gen(function* () {
       const giving = (node: string, value: number) => member(node, { services: [stamps(() => value)] })
       const { failures, on } = yield* machines({ a: giving("a", 1), b: giving("b", 1), c: giving("c", 2) })
+      yield* Effect.andThen(on("a")(stamp), Effect.sleep("10 seconds"))
+      expect([...failures]).toEqual([["c", expect.stringContaining("c differs from the majority")]])
+    })))
+
+  it.effect("stops that node even if its state has another Schema", () =>
+    simulate(Effect.gen(function* () {
+      const [old, changed] = [stamps(() => 1), stamps(() => 2, [], Schema.Union([Schema.Int, Schema.String]))]
+      const running = (node: string) => member(node, { services: [node === "c" ? changed : old] })
+      const { failures, on } = yield* machines({ a: running("a"), b: running("b"), c: running("c") })
       yield* Effect.andThen(on("a")(stamp), Effect.sleep("10 seconds"))
       expect([...failures]).toEqual([["c", expect.stringContaining("c differs from the majority")]])
     })))

@@ -9,7 +9,7 @@
 import { Effect, Latch } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { BatchResult, ResultLog } from "../machine/commands/results.ts"
-import type { Digests } from "../wire/Status.ts"
+import type { Checkpoint, Digests } from "../wire/Status.ts"
 import type { Core } from "./core.ts"
 import { Checkpoints, sharedEnds } from "./divergence.ts"
 import { sleep } from "./manyLeaders.ts"
@@ -35,6 +35,12 @@ const patienceMs = 10_000
 
 /** What to do about nodes that run different handlers. */
 export const seeManual = "(docs/many-leaders.md#changing-a-handler)"
+
+/** States are compared whatever their Schemas, since two that are not compared are not known to be equal. */
+const withoutSchemas = (checkpoint: Checkpoint): Checkpoint => ({
+  ...checkpoint,
+  services: checkpoint.services.map((service) => ({ ...service, stateSchema: 0 })),
+})
 
 /** The peers of a replica, as witnesses of its results. */
 export class Witnesses {
@@ -64,7 +70,11 @@ export class Witnesses {
   /** After a refusal, the machine holds half of a batch. */
   get digests(): Digests {
     const { checkpoints, replay, with: { origin: run } } = this
-    return { run, checkpoints: replay === "refused" ? [] : checkpoints.latest, ...replay && { replay } }
+    return {
+      run,
+      checkpoints: replay === "refused" ? [] : checkpoints.latest.map(withoutSchemas),
+      ...replay && { replay },
+    }
   }
 
   /** Why the replica may neither serve nor take a snapshot, if so. */

@@ -57,15 +57,10 @@ const firstDifference = (one: Report, other: Report): Divergence | undefined => 
   return undefined
 }
 
-/**
- * The ends of the checkpoints that two replicas share; `undefined` if the other one contradicts this one. States count
- * whatever their Schemas, since two that cannot be compared are not known to be equal.
- */
+/** The ends of the checkpoints that two replicas share; `undefined` if the other one contradicts this one. */
 export const sharedEnds = (own: Digests, { checkpoints, replay }: Digests): ReadonlyArray<number> | undefined => {
-  const factsIn = (all: ReadonlyArray<Checkpoint>) =>
-    factsOf(all.map((one) => ({ ...one, services: one.services.map((service) => ({ ...service, stateSchema: 0 })) })))
-  const theirs = factsIn(checkpoints)
-  const differs = factsIn(own.checkpoints).entries().some(([key, fact]) =>
+  const theirs = factsOf(checkpoints)
+  const differs = factsOf(own.checkpoints).entries().some(([key, fact]) =>
     (theirs.get(key) ?? fact).digest !== fact.digest
   )
   if (differs || replay === "refused") return undefined

@@ -205,7 +205,10 @@ const mayBeLeftOut = (part: SchemaAST.AST): boolean =>
 export const uncountedIn = ({ ast }: Schema.Constraint): SchemaAST.AST | undefined =>
   reachableFrom(ast, (part) => Arr.fromNullishOr(definitionOf(part)?.row)).find(mayBeLeftOut)
 
-/** Raise it with every change to the way in which digests are taken. Nodes then compare only with their own kind. */
+/**
+ * Raise it with every change to the way in which digests are taken. Nodes then compare only with their own kind, except
+ * under many leaders, where such a change rules out a rolling upgrade.
+ */
 const method = 3
 
 const describe = (ast: SchemaAST.AST): string => {

@@ -87,7 +87,7 @@ const faultOf = (first: OfService, now: OfService | undefined, { seenMs }: Batch
 /** How to deploy a version that must not run the commands in the log. */
 export const snapshotFirst =
   "stop the clients, run `synod snapshot` on all nodes while they have the old version, and then restart them together " +
-  "with the new one (docs/byzantine.md#changing-a-service)"
+  "with the new one (docs/byzantine.md#changing-a-service, or docs/many-leaders.md#changing-a-handler)"
 
 const refusal = ({ path }: ResultLog, slot: number, service: string, fault: string): UnsupportedEntry =>
   new UnsupportedEntry({
