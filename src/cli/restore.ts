@@ -15,6 +15,7 @@ import type { NodeId } from "../model/NodeId.ts"
 import { problemWithSize } from "../protocols/Claims.ts"
 import { restore as restored } from "../protocols/log/Engine.ts"
 import * as ViewsDisk from "../protocols/reconfiguration/diskLayer.ts"
+import { isOfManyLeaders } from "../serve/backup/format.ts"
 import * as Protocols from "../serve/protocols.ts"
 import { checkLocal } from "../serve/ServerDisk.ts"
 import { Storage, type Write } from "../storage/mod.ts"
@@ -41,6 +42,8 @@ export interface Options {
   readonly protocol: Option.Option<string>
   /** Whether to restore the copy of a killed node, although that drops slots. Default: false. */
   readonly acceptsLoss?: boolean
+  /** Whether the new cluster starts with the handlers that ran the calls in the backup. Default: false. */
+  readonly hasSameHandlers?: boolean
 }
 
 /** The backup cannot be restored, or not to this directory. */
@@ -190,6 +193,13 @@ export const prepare = Effect.fnUntraced(function* (options: Omit<Options, "node
       }; choose another with --protocol`,
     )
   }
+  if (!options.hasSameHandlers && [...backup.kept.state.log].some(({ commands }) => isOfManyLeaders(commands))) {
+    return yield* notRestored(
+      "it holds calls that the new cluster will run again, so other handlers would change acknowledged data. Use " +
+        "synod restore, pass --same-handlers, and start the nodes with the version of the services that answered " +
+        "those calls (docs/many-leaders.md#backups)",
+    )
+  }
   return { backup, protocol, initial: yield* stateOf(backup, protocol.name, known) }
 })
 
@@ -246,7 +256,7 @@ export const restore = Effect.fnUntraced(function* ({ acceptsLoss = false, ...op
 // The last resort for a cluster that can never serve again: one node goes on with the disk of a survivor.
 
 /** The survivor's directory, and the new cluster. */
-interface RecoverOptions extends Omit<Options, "acceptsLoss" | "node"> {
+interface RecoverOptions extends Omit<Options, "acceptsLoss" | "hasSameHandlers" | "node"> {
   /** Whether the operator has agreed already. */
   readonly isAgreed: boolean
 }

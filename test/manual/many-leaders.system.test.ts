@@ -1,11 +1,14 @@
 /** The cluster of docs/many-leaders.md, as real processes. */
 import { readFileSync, writeFileSync } from "node:fs"
 import process from "node:process"
-import { Effect, Layer } from "effect"
+import { Effect, Layer, Stream } from "effect"
 import { expect, it } from "vitest"
 import { Server, ServerDisk, ServerNetwork } from "@synod/synod/serve"
 import { mencius } from "@synod/synod/variants"
+import { read } from "../../src/serve/backup/Reader.ts"
+import { command } from "../cli/inProcess.ts"
 import { addressesAt, freePorts, run, synod, temporaryDirectory } from "../cli/program.ts"
+import { decided as someSlots, fileOf } from "../serve/backup/fixture.ts"
 
 it("takes writes at every node, keeps them through kill -9, and has a backup that another protocol restores", async () => {
   const [directory, port] = [temporaryDirectory(), freePorts()]
@@ -34,11 +37,26 @@ it("takes writes at every node, keeps them through kill -9, and has a backup tha
   expect(JSON.stringify(await synod("status", "--nodes", addressesAt(port)))).toContain("rules 3 (uses 2)")
 
   await synod("backup", `${directory}/file`, "--nodes", addressesAt(port))
-  expect(readFileSync(`${directory}/file`, "utf8")).toMatch(/^{"format":"synod backup","version":2,/)
+  // It holds a snapshot and no calls, so no later handler can change its data.
+  const { decided } = await Effect.runPromise(read(Stream.succeed(readFileSync(`${directory}/file`))))
+  expect(decided.slots).toEqual([])
+  expect(decided.snapshot.parts.join("")).toContain("tomato")
   const restore = ["restore", "--from", `${directory}/file`, "--cluster", "new", "--node", "a"]
   expect(await synod(...restore, "--directory", `${directory}/new`, "--protocol", "multi-paxos")).toMatchObject({
     code: 0,
   })
+})
+
+it("restores calls only if the operator says that their handlers are the same", async () => {
+  const directory = temporaryDirectory()
+  writeFileSync(
+    `${directory}/file`,
+    fileOf({ ...someSlots, slots: [[{ seen: 0, seenMs: 0 }]] }, { protocol: "mencius" }),
+  )
+  const restore = ["restore", "--from", `${directory}/file`, "--cluster", "new", "--node", "a"]
+  const args = [...restore, "--directory", `${directory}/new`, "--protocol", "raft"]
+  expect(await command(...args)).toMatchObject({ code: 1, err: expect.stringContaining("pass --same-handlers") })
+  expect(await command(...args, "--same-handlers")).toMatchObject({ code: 0 })
 })
 
 it("names a cure that works for a disk that is missing or damaged", async () => {

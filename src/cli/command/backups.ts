@@ -146,6 +146,10 @@ export const restoreCommand = Command.make(
         Flag.optional,
       ),
       acceptsLoss: boolean("accept-loss", "Restore the copy of a killed node, although its last writes may be lost"),
+      hasSameHandlers: boolean(
+        "same-handlers",
+        "Restore calls of Mencius: the new cluster has the handlers that ran them",
+      ),
     },
     until,
     json,

@@ -27,9 +27,12 @@ export const snapshotPath = "/v1/snapshot"
 /** The latest version of the format. A change that older versions cannot restore needs a new one. */
 export const version = 2
 
-/** Only batches of many leaders need format 2. Older versions overlook their `seenMs`, and would ignore some of them. */
-const versionFor = (slots: Decided["slots"]): number =>
-  slots.some((commands) => commands.some(Predicate.hasProperty("seenMs"))) ? 2 : 1
+/** Whether a slot holds a batch of many leaders. */
+export const isOfManyLeaders = (commands: ReadonlyArray<unknown>): boolean =>
+  commands.some(Predicate.hasProperty("seenMs"))
+
+/** Only such batches need format 2. Older versions overlook their `seenMs`, and would ignore some of them. */
+const versionFor = (slots: Decided["slots"]): number => slots.some(isOfManyLeaders) ? 2 : 1
 
 /** The beginning of every backup. Its version follows. */
 export const magic = '{"format":"synod backup","version":'

@@ -4,7 +4,7 @@
  * @module
  */
 import { STATUS_CODES } from "node:http"
-import { Clock, Effect, Option, Stream } from "effect"
+import { type Cause, Clock, Effect, Option, Schedule, Stream } from "effect"
 import { invariant } from "../../internal/invariant.ts"
 import { rest } from "../../internal/time/rest.ts"
 import type { Attachment, RowStores } from "../../model/RowStore.ts"
@@ -59,6 +59,22 @@ const upTo = (log: ReplicatedLogService, end: Slot, hold: Hold | undefined): Eff
 export const capture = (log: ReplicatedLogService, hold?: Hold): Effect.Effect<Captured, NotConfirmed | NodeFailed> =>
   Effect.flatMap(log.readIndex, (end) => upTo(log, end, hold))
 
+/** How long a backup waits for a snapshot. With `maxCaptureMs`, it stays below the usual timeout of `synod backup`. */
+const maxSnapshotMs = 5000
+
+/**
+ * Where the log holds calls, only a snapshot has the same data under any later handlers. If none comes in time, the
+ * backup holds calls after all, and `synod restore` says so.
+ */
+const captureState = Effect.fnUntraced(function* (log: ReplicatedLogService, snapshot: Effect.Effect<number, string>) {
+  const captured = yield* Effect.timeout(capture(log), maxCaptureMs)
+  if (captured.slots.length === 0) return captured
+  const end = captured.snapshot.end + captured.slots.length
+  const taken = Effect.repeat(snapshot, { until: (snapshotEnd) => snapshotEnd >= end, schedule: Schedule.spaced(20) })
+  const isTaken = yield* Effect.isSuccess(Effect.timeout(taken, maxSnapshotMs))
+  return isTaken ? yield* upTo(log, Slot.make(end), undefined) : captured
+})
+
 // ---------------------------------------------------------------------------------------------------------------------
 // The routes.
 
@@ -91,9 +107,12 @@ const holdUntil = (signal: AbortSignal, rows: RowStores): Hold => ({ name }) => 
 }
 
 const respond = Effect.fnUntraced(
-  function* (log: ReplicatedLogService, origin: Effect.Effect<Omit<Origin, "time">>, hold: Hold | undefined) {
+  function* (
+    captured: Effect.Effect<Captured, NotConfirmed | NodeFailed | Cause.TimeoutError>,
+    origin: Effect.Effect<Omit<Origin, "time">>,
+  ) {
     const startMs = Math.floor(yield* Clock.currentTimeMillis)
-    const decided = yield* Effect.timeout(capture(log, hold), maxCaptureMs)
+    const decided = yield* captured
     const captureMs = Math.max(0, Math.ceil(yield* Clock.currentTimeMillis) - startMs)
     const chunks = encode({ ...yield* origin, time: new Date(startMs).toISOString(), captureMs }, decided)
     const body = Stream.fromIteratorSucceed(chunks, 1).pipe(Stream.tap(() => rest))
@@ -141,6 +160,9 @@ export const route: (
     if (method !== "GET") return problem(405, `ask for a backup with GET ${path}`, { allow: "GET" })
     if (!sending.aborted) return unavailable("this node is sending another backup")
     sending = signal
-    return await run(respond(log, origin, rows && holdUntil(signal, rows)), { signal })
+    const captured = log.allPropose && snapshot !== undefined
+      ? captureState(log, snapshot)
+      : Effect.timeout(capture(log, rows && holdUntil(signal, rows)), maxCaptureMs)
+    return await run(respond(captured, origin), { signal })
   }
 })
