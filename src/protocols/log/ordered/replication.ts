@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { Struct } from "effect"
 import { invariant, violated } from "../../../internal/invariant.ts"
 import type { Ballot } from "../../../model/Ballot.ts"
 import * as Log from "../../../model/Log.ts"
@@ -207,7 +208,14 @@ export function* beat<State extends OrderedState>(
   return { ...leading, mode: { ...leading.mode, quorum: members } }
 }
 
-/** Sends a follower the entries that it asks for, as many as one message holds, or the snapshot if the log begins later. */
+/**
+ * How many messages answer a follower. One that holds up a full window gets all of it. With one per round trip it would never
+ * catch up: each slot that it lets through makes room for a new one, which it has to drop.
+ */
+const messagesFor = ({ chosen, mode }: Leading<OrderedState>, first: Slot.Slot, { window }: ReplicaOptions): number =>
+  first >= chosen && Log.length(mode.inFlight) >= window ? window : 1
+
+/** Sends a follower the entries that it asks for, or the snapshot if the log begins later. */
 export function* answerCatchUp<State extends OrderedState>(
   state: Leading<State>,
   request: CatchUp,
@@ -217,9 +225,14 @@ export function* answerCatchUp<State extends OrderedState>(
   const { first } = request
   if (first >= Log.endIndex(state.log) || isOnItsWay(state, request, context)) return state
   if (first < Log.firstIndex(state.log)) return yield* sendParts(state, request, context, rules)
-  const message = appendFrom(state, first, rules.ballotOf(state, context), rules)
+  let message = appendFrom(state, first, rules.ballotOf(state, context), rules)
+  for (let left = messagesFor(state, first, rules); left > 1 && message.end !== undefined; left--) {
+    // Without `end`, the follower does not ask for what is on its way.
+    yield* reply(Struct.omit(message, ["end"]))
+    message = appendFrom(state, Slot.advance(message.first, message.entries.length), message.ballot, rules)
+  }
   yield* reply(message)
-  return yield* sentSlots(state, { first, count: message.entries.length }, context, rules)
+  return yield* sentSlots(state, { first, count: message.first + message.entries.length - first }, context, rules)
 }
 
 /** The members in the order in which they should take over: longest log first. */

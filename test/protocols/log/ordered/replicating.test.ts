@@ -171,3 +171,15 @@ describe("a leader", () => {
     },
   )
 })
+
+it("a follower that holds up a full window gets all of it in one round trip, and asks only once", () => {
+  const cluster = three()
+  cluster.elect("a")
+  cluster.propose("a", ...digits, ...digits)
+  cluster.lose(() => true)
+  cluster.receive("a", "b", CatchUp({ first: slot(0), received: null }))
+  cluster.deliver(to("b"))
+  expect(new Set(cluster.flying.map(({ message }) => message._tag))).toEqual(new Set(["Appended"]))
+  cluster.deliver(to("a"))
+  expect(cluster.state("a").chosen).toBe(20)
+})
