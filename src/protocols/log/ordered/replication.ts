@@ -210,10 +210,11 @@ export function* beat<State extends OrderedState>(
 
 /**
  * How many messages answer a follower. One that holds up a full window gets all of it. With one per round trip it would never
- * catch up: each slot that it lets through makes room for a new one, which it has to drop.
+ * catch up: each slot that it lets through makes room for a new one, which it has to drop. With a window of two, that costs
+ * one round trip, which is not worth the states that it would add to every explored world.
  */
 const messagesFor = ({ chosen, mode }: Leading<OrderedState>, first: Slot.Slot, { window }: ReplicaOptions): number =>
-  first >= chosen && Log.length(mode.inFlight) >= window ? window : 1
+  window > 2 && first >= chosen && Log.length(mode.inFlight) >= window ? window : 1
 
 /** Sends a follower the entries that it asks for, or the snapshot if the log begins later. */
 export function* answerCatchUp<State extends OrderedState>(
