@@ -188,6 +188,8 @@ describe("Replica: snapshots", () => {
         const laggard = yield* scriptedOn(behind(log, gate), { id: other })
         const [some, all] = [laggard.watch("Leases", 1, { topics: "a" }), laggard.watch("Counter", 1)]
         yield* add(leader, session, 0, 100)
+        // The leader finishes its last snapshot, so that the laggard continues from only one.
+        yield* Effect.sleep("100 millis")
         yield* Deferred.succeed(gate, undefined)
         expect(valueOf(yield* laggard.query("Counter.Get"))).toBe(100)
         expect(laggard.to(all)).toMatchObject([
