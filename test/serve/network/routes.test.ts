@@ -27,6 +27,7 @@ const follower = (votes: boolean, applied: number = slot) =>
     Layer.mock(Replica, {
       applied: Effect.succeed(applied),
       fitsData: () => true,
+      isUnconfirmed: () => false,
       connect: () => expect.unreachable(),
     }),
   )
