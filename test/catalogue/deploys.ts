@@ -50,5 +50,6 @@ export const ofDeploys: ReadonlyArray<Bug> = [
   planted("speculation that survives a lost batch", Stubborn, {
     source: "Junqueira, Reed and Serafini, DSN 2011 (primary order)",
     violation: /was acknowledged, but is lost|but the calls before it give/,
+    from: 21,
   }),
 ]
