@@ -1,7 +1,8 @@
+import { Schema } from "effect"
 import { describe, expect, it } from "vitest"
 import { LogParts } from "../../../src/protocols/mod.ts"
 import { Log } from "../../../src/role/mod.ts"
-import { Suggest } from "../../../src/variants/mencius/messages.ts"
+import { Chosen, Suggest } from "../../../src/variants/mencius/messages.ts"
 import { makeServer } from "../../../src/variants/mencius/server.ts"
 import { indexOf } from "../../../src/variants/mencius/state.ts"
 import { among, clientOf, type Flight, id, Replicas, slot, to } from "../../protocols/log/Replicas.ts"
@@ -169,7 +170,7 @@ describe("Mencius beyond the paper", () => {
   it("learns the slots of a silent owner from the others, which it asks in turn", () => {
     const { decided, only, servers } = three({ window: 4 })
     for (const command of "wxyz") servers.propose("a", command)
-    only(({ message, to }) => message._tag !== "Chosen" || (message.slot === 0) === (to === "b"))
+    only(({ message, to }) => !Schema.is(Chosen.schema)(message) || (message.slot === 0) === (to === "b"))
     expect(["b", "c"].map(decided)).toEqual(["w - -", ""])
     for (let beat = 0; beat < 3; beat++) {
       servers.fire("b", "Heartbeat")
