@@ -3,9 +3,10 @@ import { Effect } from "effect"
 import { subjects } from "../../src/effect/mod.ts"
 import { shards } from "../../src/effect/simulation/shards.ts"
 import { workflows } from "../../src/effect/simulation/workflows.ts"
+import { NodeId } from "../../src/model/NodeId.ts"
 import { Shards } from "../../src/services/stores/cluster/service.ts"
 import { Workflows } from "../../src/services/stores/workflow/service.ts"
-import type { Subject } from "../../src/testing/campaign/mod.ts"
+import { Day, Plan, type Subject } from "../../src/testing/campaign/mod.ts"
 import { complaintsOf } from "../support/days.ts"
 import { blocks, range } from "../support/seeds.ts"
 
@@ -15,6 +16,15 @@ for (const subject of subjects) {
       Effect.map(complaintsOf(subject, seeds), (complaints) => expect(complaints).toEqual([])))
   }
 }
+
+it.effect("a timer that was set while the clock was ahead raises no alarm", () =>
+  Effect.gen(function* () {
+    const fault = { _tag: "Jump", node: NodeId.make("a"), ms: 200_000 } as const
+    // The clock comes back in steps, so some of them find a timer waiting.
+    const strikes = Array.from({ length: 16 }, (_, step) => ({ atMs: 0, forMs: 250 * (step + 1), fault }))
+    const plan = yield* Plan.plan(workflows(), 0, { durationMs: 5000, schedule: { faulty: [], strikes } })
+    expect((yield* Day.live(plan)).verdict.violations).toEqual([])
+  }))
 
 /** The complaints of the first day that has any. `from` is a seed that is known to have some. */
 const firstComplaints = Effect.fnUntraced(function* (subject: Subject, from = 0) {

@@ -6,7 +6,8 @@
 import { Effect, Layer, Schedule, Schema } from "effect"
 import { Activity, DurableClock, Workflow, WorkflowEngine } from "effect/workflow"
 import { Workflows } from "../../services/stores/workflow/service.ts"
-import { type MakeWorkload, ofService, type Subject } from "../../testing/campaign/mod.ts"
+import { type MakeWorkload, ofService, type Setup, type Subject } from "../../testing/campaign/mod.ts"
+import { Nemesis } from "../../testing/simulation/mod.ts"
 import { layer } from "../workflow/WorkflowEngine.ts"
 import { factsOf, injectFault, spawn } from "./Process.ts"
 import { ofWorkflows, repeated } from "./situations.ts"
@@ -76,6 +77,22 @@ const workload: MakeWorkload = (stage) => {
   }
 }
 
+/** More than faults ever move a clock, and less than results are kept. */
+const dayMs = 86_400_000
+
+/** A timer that was set while a wall clock was ahead waits for that date. So the last check comes a day later. */
+const settlingLater = (setup: Setup): Setup => ({
+  ...setup,
+  start: (...given) =>
+    Effect.map(setup.start(...given), (trial) => {
+      const advance = Effect.flatMap(Nemesis.make(trial.cluster), ({ strike }) =>
+        Effect.forEach(trial.cluster.nodes, (node) => strike({ _tag: "Jump", node, ms: dayMs })))
+      return { ...trial, settle: Effect.scoped(Effect.andThen(Effect.orDie(advance), trial.settle)) }
+    }),
+})
+
 /** Checks that every execution ends, and that it and each of its activities have one result. `service` can plant a bug. */
-export const workflows = (service: typeof Workflows = Workflows): Subject =>
-  ofService(service, { workload, situations: ofWorkflows })
+export const workflows = (service: typeof Workflows = Workflows): Subject => {
+  const subject = ofService(service, { workload, situations: ofWorkflows })
+  return { ...subject, draw: Effect.map(subject.draw, settlingLater) }
+}
