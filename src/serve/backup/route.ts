@@ -71,8 +71,14 @@ const captureState = Effect.fnUntraced(function* (log: ReplicatedLogService, sna
   if (captured.slots.length === 0) return captured
   const end = captured.snapshot.end + captured.slots.length
   const taken = Effect.repeat(snapshot, { until: (snapshotEnd) => snapshotEnd >= end, schedule: Schedule.spaced(20) })
-  const isTaken = yield* Effect.isSuccess(Effect.timeout(taken, maxSnapshotMs))
-  return isTaken ? yield* upTo(log, Slot.make(end), undefined) : captured
+  return yield* Effect.matchEffect(Effect.timeout(taken, maxSnapshotMs), {
+    onSuccess: () => upTo(log, Slot.make(end), undefined),
+    onFailure: (error) => {
+      const why = typeof error === "string" ? error : `it took more than ${maxSnapshotMs} ms`
+      const warning = `this backup needs --same-handlers to be restored, because its snapshot failed: ${why}`
+      return Effect.as(Effect.logWarning(warning), captured)
+    },
+  })
 })
 
 // ---------------------------------------------------------------------------------------------------------------------
