@@ -148,7 +148,7 @@ export const restoreCommand = Command.make(
       acceptsLoss: boolean("accept-loss", "Restore the copy of a killed node, although its last writes may be lost"),
       hasSameHandlers: boolean(
         "same-handlers",
-        "Restore calls of Mencius: the new cluster has the handlers that ran them",
+        "For a backup of Mencius that holds calls: confirm that your handlers are unchanged",
       ),
     },
     until,

@@ -20,7 +20,7 @@ interface Dependencies extends Pick<Core, "log" | "machine" | "origin" | "result
   readonly others: Effect.Effect<ReadonlyArray<Peer>>
 }
 
-/** What a peer's digests say about those of this replica. `shared` is `undefined` if they contradict them. */
+/** A peer's digests, compared with those of this replica. `shared` is `undefined` if they differ. */
 interface Testimony extends Pick<Digests, "replay"> {
   readonly node: NodeId
   /** Whether it has slots left to apply, and so may yet object. One that is cut off soon has none. */
@@ -36,7 +36,7 @@ const patienceMs = 10_000
 /** What to do about nodes that run different handlers. */
 export const seeManual = "(docs/many-leaders.md#changing-a-handler)"
 
-/** States are compared whatever their Schemas, since two that are not compared are not known to be equal. */
+/** Makes nodes compare their states even if their Schemas differ. */
 const withoutSchemas = (checkpoint: Checkpoint): Checkpoint => ({
   ...checkpoint,
   services: checkpoint.services.map((service) => ({ ...service, stateSchema: 0 })),
