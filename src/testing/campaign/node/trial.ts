@@ -106,6 +106,8 @@ const withLogFaults = (
 export interface Load {
   /** Each runs until it is interrupted. */
   readonly callers: ReadonlyArray<Effect.Effect<never>>
+  /** Whether all callers can tell their cluster from another one. Only a day with strangers needs it. */
+  readonly knowsCluster?: () => boolean
   /** Returns once a new operation has completed. */
   readonly insist: Effect.Effect<void>
   /** Returns once everything that must still be there has been read. */
@@ -127,7 +129,7 @@ const grow = Effect.fnUntraced(function* (operator: Operator, initial: Installat
 })
 
 /** The work of the operator while faults strike. It finishes an accident, but walks away from a change. */
-const work = (operator: Operator, software: Software): Effect.Effect<void> => {
+const work = (operator: Operator, software: Software, knowsCluster = () => true): Effect.Effect<void> => {
   const { faultsEnded, config: { accident, changeEveryMs } } = operator
   if (changeEveryMs !== null) {
     const next = change(operator, software)
@@ -140,7 +142,7 @@ const work = (operator: Operator, software: Software): Effect.Effect<void> => {
   return Effect.gen(function* () {
     yield* operator.pause(accident.pauseMs)
     while (!(yield* Deferred.isDone(faultsEnded))) {
-      yield* happen(operator, accident)
+      if (knowsCluster()) yield* happen(operator, accident)
       // A node cannot go back to an earlier release.
       if (accident.kind === "last release") return
       yield* operator.pause(accident.pauseMs)
@@ -193,14 +195,14 @@ export const start = Effect.fnUntraced(function* (
   const founding = yield* Effect.forkScoped(found(operator))
   const setUp = yield* Effect.cached(Effect.andThen(Fiber.join(founding), grow(operator, initial)))
   if (config.founding === "calm") yield* setUp
-  const { callers, insist, look } = loadOf(
+  const { callers, insist, knowsCluster, look } = loadOf(
     config.clientLinks ? yield* overLinks(operator, config.clientLinks) : deployment,
   )
   const calling = yield* Effect.forEach(callers, (caller) => Effect.forkScoped(caller))
   const stopLoad = Fiber.interruptAll([...calling, ...yield* startHandovers(site, config.resignEveryMs)])
   const working = yield* Effect.forkScoped(
     Effect.catchDefect(
-      Effect.andThen(setUp, work(operator, software)),
+      Effect.andThen(setUp, work(operator, software, knowsCluster)),
       (defect) => Effect.sync(() => stage.violated(`${defect}`)),
     ),
   )

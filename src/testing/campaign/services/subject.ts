@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Clock, Context, Effect, Fiber, Random, Schedule } from "effect"
+import { Clock, Context, Effect, Fiber, Random, Result, Schedule, type Scope } from "effect"
 import { invariant } from "../../../internal/invariant.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import { checkOptions, type Forms } from "../../../internal/options.ts"
@@ -34,7 +34,7 @@ import { boundMs, boundMsOf, drawLogConfig } from "../log/config.ts"
 import { Evidence } from "../log/Evidence.ts"
 import { vocabularyOf } from "../log/replicaChecks.ts"
 import { signingSituations, Statements } from "../log/Statements.ts"
-import { type DeploymentConfig, drawDeploymentConfig, limitsOf, machinesOf } from "../node/config.ts"
+import { type DeploymentConfig, drawDeploymentConfig, limitsOf, machinesOf, strangersOf } from "../node/config.ts"
 import type { Base, Deployment } from "../node/Deployment.ts"
 import { recoveryMs } from "../node/Operator.ts"
 import { forwarding, scattering, withTwin, withWrongAnswers } from "../node/transports.ts"
@@ -122,13 +122,16 @@ export const answerMs: number = boundMs + 2 * timeoutMs
 /** The pause between two attempts of an operation that must succeed. */
 const spaced = Schedule.spaced("20 millis")
 
-/** The clients of a workload. `via` may replace the client of the caller with this index. */
+const askStatus = ReplicatedClient.use(({ status }) => status)
+
+/** The clients of a workload. `via` may replace the client of the caller with this index. Each caller runs `first`. */
 const loadOf = (
   workload: Pick<AuditedWorkload, "act" | "look" | "recording">,
   config: Pick<DeploymentConfig, "clients" | "rhythm" | "thinkMs">,
   route: () => Route,
   stage: Stage,
   via: (own: ReplicatedClientService, index: number) => ReplicatedClientService,
+  first: Effect.Effect<unknown, never, ReplicatedClient | Scope.Scope> = askStatus,
 ): Load => {
   const pool = new Clients(route, stage)
   const think = Effect.flatMap(Random.next, (drawn) => Effect.sleep(2 * drawn * config.thinkMs))
@@ -152,8 +155,7 @@ const loadOf = (
   const caller = (index: number) =>
     named((name) => {
       const call = Effect.andThen(pause, Effect.ignore(attempt(workload.act, name)))
-      // A client keeps to the cluster that it finds first, so it looks before an accident can mislead it.
-      const calls = Effect.andThen(ReplicatedClient.use(({ status }) => status), Effect.forever(call))
+      const calls = Effect.andThen(first, Effect.forever(call))
       return pool.as(Effect.updateService(calls, ReplicatedClient, (own) => via(own, index)))
     })
   return {
@@ -336,18 +338,33 @@ const forms: Forms<Options> = {
 
 const kebab = (name: string): string => name.replace(/(?<=[a-z0-9])[A-Z]/g, (letter) => `-${letter}`).toLowerCase()
 
+/** A client keeps to the first cluster whose id it learns. */
+const learnCluster = Effect.repeat(askStatus, {
+  until: (nodes) =>
+    nodes.some(({ status }) => Result.isSuccess(status) && typeof status.success.cluster?.id === "string"),
+  schedule: Schedule.spaced("200 millis"),
+})
+
 /** The clients of a workload on deployed nodes. */
 export const loadOn = (
   deployment: Deployment,
   workload: Parameters<typeof loadOf>[0],
   config: DeploymentConfig,
   stage: Stage,
-): Load =>
-  loadOf(workload, config, deployment.route, stage, (client, index) => {
+): Load => {
+  const via = (client: ReplicatedClientService, index: number) => {
     if (index < config.forwarded) return forwarding(client, deployment, stage, index)
     // A new client cannot tell its cluster from a stranger at a member's address.
     return config.accident === null ? scattering(client, deployment) : client
-  })
+  }
+  if (strangersOf(config).length === 0) return loadOf(workload, config, deployment.route, stage, via)
+  let informed = 0
+  const learn = Effect.forkScoped(Effect.andThen(learnCluster, Effect.sync(() => informed++)))
+  return {
+    ...loadOf(workload, config, deployment.route, stage, via, learn),
+    knowsCluster: () => informed === config.clients,
+  }
+}
 
 /** A day on deployed nodes. */
 export const setupOf = (config: DeploymentConfig, start: Setup["start"]): Setup => ({

@@ -18,15 +18,18 @@ const calm: Schedule.Schedule = {
   strikes: [{ atMs: 0, forMs: 8000, fault: { _tag: "SlowDisk", node: a, syncMs: 1 } }],
 }
 
-/** The verdict on the first day of three nodes whose settings contain all these texts. */
-const dayWith = Effect.fnUntraced(function* (subject: Subject, texts: ReadonlyArray<string>, schedule = calm) {
-  const ofThree = yield* withNodeCount(subject, 3)
-  for (let seed = 0;; seed++) {
-    const plan = yield* Plan.plan(ofThree, seed, { durationMs: 8000, schedule })
-    const mix = JSON.stringify(plan.setup.mix)
-    if (texts.every((text) => mix.includes(text))) return (yield* Day.live(plan)).verdict
-  }
-})
+/** The verdict on the first day whose settings contain all these texts. */
+const dayWith = Effect.fnUntraced(
+  function* (subject: Subject, texts: ReadonlyArray<string>, schedule = calm, nodes = 3) {
+    const sized = yield* withNodeCount(subject, nodes)
+    for (let seed = 0; seed < 20_000; seed++) {
+      const plan = yield* Plan.plan(sized, seed, { durationMs: 8000, schedule })
+      const mix = JSON.stringify(plan.setup.mix)
+      if (texts.every((text) => mix.includes(text))) return (yield* Day.live(plan)).verdict
+    }
+    throw new Error(`no day has ${texts.join(" and ")}`)
+  },
+)
 
 const situations: { readonly [kind in Accident["kind"]]: NodeSituation } = {
   "old copy of a stopped node": "an old copy of a stopped node's disk that was refused",
@@ -60,6 +63,17 @@ it.effect.each([0, 100])(
       expect(verdict.situations["a crash before the cluster was founded"]).toBe(1)
     }),
 )
+
+it.effect("A stranger takes the only node's address only after the clients have found their cluster", () =>
+  Effect.gen(function* () {
+    const texts = [`"kind":"reused address"`, `"pauseMs":500}`, `"thinkMs":1000`]
+    for (const forMs of [100, 700, 1500, 3000]) {
+      const crash = { atMs: 0, forMs, fault: { _tag: "Crash", node: a, disk: "kept" } } as const
+      const schedule = { faulty: [], strikes: [...calm.strikes, crash] }
+      const verdict = yield* dayWith(keyValue(), texts, schedule, 1)
+      expect(verdict.violations).toEqual([])
+    }
+  }))
 
 const plain = [
   ...[`"founding":"calm"`, `"changeEveryMs":null`, `"accident":null`],
