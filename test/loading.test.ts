@@ -54,9 +54,14 @@ it("a node loads a server, but no test tool and no native package", () => {
   expect(loaded(/^src\/testing\/|ffi-rs/)).toEqual([])
 })
 
+it("a node loads Effect's HTTP server only for routes or requests that need it", () => {
+  expect(loadedBy("src/serve/mod.ts")(/^effect\/http/)).toEqual(["effect/http/Headers"])
+})
+
 it("the program names at its start every package that a node loads lazily (src/cli/command/packages.ts)", () => {
   const packages = /^(?!src\/|node:)/
-  expect(loadedBy("src/cli/main.ts")(packages)).toEqual(loadedBy("src/cli/main.ts", "src/cli/serve.ts")(packages))
+  const later = ["src/cli/serve.ts", "src/serve/ownRouter.ts", "src/services/http/procedures.ts"]
+  expect(loadedBy("src/cli/main.ts")(packages)).toEqual(loadedBy("src/cli/main.ts", ...later)(packages))
 })
 
 it.for(["deno.json", "tsconfig.build.json"])("naming those packages loads none of them, with %s", (config) => {

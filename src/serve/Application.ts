@@ -4,10 +4,7 @@
  *
  * @module
  */
-import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
-import * as NodePath from "@effect/platform-node-shared/NodePath"
 import {
-  Cause,
   Clock,
   Context,
   Deferred,
@@ -15,27 +12,21 @@ import {
   Fiber,
   type FileSystem,
   Layer,
-  Option,
   type Path,
   Predicate,
   type Scope,
   Stream,
 } from "effect"
-import * as Etag from "effect/http/Etag"
-import * as FindMyWay from "effect/http/FindMyWay"
-import * as HttpEffect from "effect/http/HttpEffect"
-import * as HttpPlatform from "effect/http/HttpPlatform"
-import * as HttpRouter from "effect/http/HttpRouter"
-import * as HttpServerError from "effect/http/HttpServerError"
-import { HttpServerRequest } from "effect/http/HttpServerRequest"
-import { messageOf } from "../internal/messageOf.ts"
+import type * as Etag from "effect/http/Etag"
+import type * as HttpPlatform from "effect/http/HttpPlatform"
+import type * as HttpRouter from "effect/http/HttpRouter"
+import { lazy } from "../internal/lazy.ts"
 import { Timers } from "../internal/time/Timers.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import { InvalidReplica, ReplicatedClient, type ReplicatedClientService } from "../replicated/mod.ts"
 import * as Guards from "../replicated/replica/Guards.ts"
 import { Election, type ElectionError } from "../services/election/Election.ts"
 import { nameLength } from "../services/limits.ts"
-import { isReserved, type OwnRoute, type OwnRoutes, reserved } from "./network/routes.ts"
 import type { Services } from "./services.ts"
 
 /** One run of a singleton. */
@@ -86,6 +77,14 @@ export interface Application {
    */
   readonly openRoutes?: Routes | undefined
 }
+
+type Router = typeof import("./ownRouter.ts")
+
+/** Loads the code that builds an author's routes. A simulated world cannot wait for an import, so it provides that itself. */
+export const RouterModule: Context.Reference<Effect.Effect<Router>> = Context.Reference(
+  "@synod/synod/serve/RouterModule",
+  { defaultValue: () => lazy<Router>(() => import("./ownRouter.ts" satisfies string)) },
+)
 
 /** The election that decides where a singleton runs. */
 const electionOf = (singleton: string): string => `singleton/${singleton}`
@@ -172,116 +171,6 @@ export const buildMiddleware = (
   deferred.build(
     withMiddleware(id, services),
     (problem) => new InvalidReplica({ node: id, problem: `its middleware cannot start: ${problem}` }),
-  )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Builds an author's routes. Open and guarded routes have a router each, so a request without the token can never reach
-// a guarded one.
-
-const platform = Layer.mergeAll(HttpPlatform.layer, NodePath.layer, Etag.layerWeak).pipe(
-  Layer.provideMerge(NodeFileSystem.layer),
-)
-
-/** Where a route answers. */
-export interface Address {
-  readonly method: string
-  readonly path: string
-}
-
-/** The same router, which also reports each route that it is given. */
-const reporting = (router: HttpRouter.HttpRouter, report: (address: Address) => void): HttpRouter.HttpRouter => {
-  const reportAll = (routes: ReadonlyArray<Address>) => Effect.sync(() => routes.forEach(report))
-  return {
-    ...router,
-    add: (method, path, ...rest) => Effect.andThen(reportAll([{ method, path }]), router.add(method, path, ...rest)),
-    addAll: (routes) => Effect.andThen(reportAll(routes), router.addAll(routes)),
-    prefixed: (prefix) =>
-      reporting(
-        router.prefixed(prefix),
-        ({ method, path }) => report({ method, path: HttpRouter.prefixPath(path, prefix) }),
-      ),
-  }
-}
-
-/** Effect answers a failure with an empty 500, and would tell nobody. */
-const logFailure = Effect.fnUntraced(function* (cause: Cause.Cause<unknown>) {
-  const [{ status }] = yield* HttpServerError.causeResponse(cause)
-  if (status >= 500 && !Cause.hasInterruptsOnly(cause)) yield* Effect.logError("a route failed", cause)
-})
-
-/** The address of the caller. A web request has no place for it. */
-const RemoteAddress = Context.Reference<Option.Option<string>>("@synod/synod/serve/RemoteAddress", {
-  defaultValue: Option.none,
-})
-
-/** Builds routes. Returns their addresses and their handler, which runs `routed` with `services`. */
-export const buildRoutes = Effect.fnUntraced(function* (routes: Routes) {
-  const addresses: Array<Address> = []
-  const router = yield* HttpRouter.make
-  const services = Context.merge(yield* Effect.context<ReplicatedClient>(), yield* Layer.build(platform))
-  // `HttpRouter.Request` only marks what the handlers need, and they get it below.
-  const layer = Layer.fresh(routes) as Layer.Layer<never, unknown, HttpRouter.HttpRouter>
-  const provided = yield* Layer.build(layer).pipe(
-    Effect.provideService(HttpRouter.HttpRouter, reporting(router, (address) => addresses.push(address))),
-    Effect.provideContext(services),
-  )
-  const routed = Effect.tapCause(router.asHttpEffect(), logFailure)
-  const answer = Effect.flatMap(
-    RemoteAddress,
-    (remoteAddress) => Effect.updateService(routed, HttpServerRequest, (request) => request.modify({ remoteAddress })),
-  )
-  const all = Context.merge(services, provided)
-  const handle = HttpEffect.toWebHandlerWith<never, HttpRouter.GlobalProvided>(all)(answer)
-  const handler: OwnRoute["handler"] = (request, address) =>
-    handle(request, Context.make(RemoteAddress, Option.fromUndefinedOr(address)))
-  return { addresses, handler, routed, services: all }
-})
-
-const withoutSlash = (path: string): string => path.replace(/^\//, "")
-
-/** Finds routes as one `HttpRouter` with all of them would. Throws if two have the same address. */
-const indexOf = (routes: ReadonlyArray<Address & OwnRoute>): OwnRoutes => {
-  const [index, bare] = [FindMyWay.make<OwnRoute>(), FindMyWay.make<OwnRoute>()]
-  for (const route of routes) {
-    const add = (to: FindMyWay.Router<OwnRoute>, path: string) =>
-      route.method === "*"
-        ? to.all(`/${withoutSlash(path)}`, route)
-        : to.on(route.method, `/${withoutSlash(path)}`, route)
-    add(index, route.path)
-    // `/shop/*` also serves `/shop`, unless that has a route of its own.
-    if (route.path.endsWith("/*")) add(bare, route.path.slice(0, -2))
-  }
-  const find = (method: string, path: string) => {
-    const [found, atBare] = [index.find(method, path), bare.find(method, path)]
-    return (found === undefined || "*" in found.params ? atBare ?? found : found)?.handler
-  }
-  return (method, { pathname }) =>
-    isReserved(pathname) ? undefined : find(method, pathname) ?? (method === "HEAD" ? find("GET", pathname) : undefined)
-}
-
-const checkFree = ({ method, path }: Address) =>
-  isReserved(path)
-    ? Effect.fail(`${method} ${path} clashes with the node's own routes: use a path outside ${reserved.join(", ")}`)
-    : Effect.void
-
-const buildAll = Effect.fnUntraced(function* ({ openRoutes = Layer.empty, routes = Layer.empty }: Application) {
-  const all: Array<Address & OwnRoute> = []
-  for (const [layer, isOpen] of [[routes, false], [openRoutes, true]] as const) {
-    const { addresses, handler } = yield* buildRoutes(layer)
-    all.push(...addresses.map(({ method, path }) => ({ method, path, isOpen, handler })))
-  }
-  yield* Effect.forEach(all, checkFree)
-  return indexOf(all)
-})
-
-/** Builds the routes. They answer until the scope closes. */
-export const makeRouter = (
-  application: Application,
-  deferred: DeferredClient,
-): Effect.Effect<OwnRoutes, Error, Scope.Scope> =>
-  deferred.build(buildAll(application), (problem) => problem).pipe(
-    Effect.catchDefect(Effect.fail),
-    Effect.mapError((cause) => new Error(`your routes cannot start: ${messageOf(cause)}`, { cause })),
   )
 
 // ---------------------------------------------------------------------------------------------------------------------

@@ -21,7 +21,7 @@ import {
   buildMiddleware,
   type DeferredClient,
   makeDeferredClient,
-  makeRouter,
+  RouterModule,
   runSingletons,
 } from "./Application.ts"
 import * as Clusters from "./clusters.ts"
@@ -152,7 +152,9 @@ const awaitOldPeers = ({ disk, join, members }: Settings) =>
 
 /** The author's routes. */
 export const routesOf = (options: Options, deferred: DeferredClient) =>
-  (options.routes ?? options.openRoutes) === undefined ? Effect.service(OwnRoutes) : makeRouter(options, deferred)
+  (options.routes ?? options.openRoutes) === undefined
+    ? Effect.service(OwnRoutes)
+    : Effect.flatMap(Effect.flatten(RouterModule), ({ makeRouter }) => makeRouter(options, deferred))
 
 /** The author's background work. It starts last, and stops first. */
 const singletonsOf = ({ settings, singletons }: Options) =>

@@ -10,14 +10,13 @@ import { HttpServerRequest, ParsedSearchParams } from "effect/http/HttpServerReq
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as ProblemDetails from "effect/http/ProblemDetails"
 import { invariant, violated } from "../../internal/invariant.ts"
-import { once } from "../../internal/memoize.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { nestsAtMost } from "../../model/Json.ts"
 import { Unavailable } from "../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
 import type { Any } from "../../replicated/machine/Service.ts"
-import type { DirectResponse, DirectRoute, DirectRoutes, HeaderFields } from "../../replicated/wire/http.ts"
+import type { DirectResponse, HeaderFields } from "../../replicated/wire/http.ts"
 import { maxDepth } from "../../replicated/wire/limits.ts"
 import type * as messages from "../../replicated/wire/messages.ts"
 import { compacted, EventId, eventIdOf, type Part, respond, startTimeout } from "./events.ts"
@@ -39,7 +38,7 @@ import { noJson, refusalOfBody, refusalOfHeaders } from "./refusals.ts"
 // Calls a procedure for an HTTP request.
 
 /** Where calls go. */
-interface Cluster {
+export interface Cluster {
   readonly client: ReplicatedClientService
   readonly versions: Versions
 }
@@ -249,11 +248,7 @@ export const layer = (
   }))
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Lets a node's port call procedures without the router. Only the plain spelling of a path leads here. The router takes all
-// others, and ends at the same checks and the same `call`.
-
-/** No URL parser changes such a name. */
-const isPlain = (name: string): boolean => /^\w[\w.-]*$/.test(name)
+// The same checks and the same `call`, without the router.
 
 const toDirect = ({ body, headers, status }: HttpServerResponse.HttpServerResponse): DirectResponse => {
   const text = body._tag === "Empty" ? "" : body._tag === "Uint8Array" ? body.text : undefined
@@ -261,24 +256,15 @@ const toDirect = ({ body, headers, status }: HttpServerResponse.HttpServerRespon
   return { status, headers, text }
 }
 
-/** The routes of these services. Each is prepared for its first request. */
-export const directRoutes = (
-  services: ReadonlyArray<Any>,
+/** Answers a request that came by a direct route. */
+export const answerDirectly = (
   cluster: Cluster,
-  accessOf: (guest: string | undefined) => Access,
-): DirectRoutes => {
-  const routeTo = (compiled: () => HttpService, procedure: string): DirectRoute => ({ body, guest, headers }) => {
-    const refusal = refusalOfHeaders("POST", headers) ?? refusalOfBody(body, headers)
-    if (refusal !== undefined) return Effect.succeed(toDirect(refusal))
-    const endpoint = compiled().endpoints.get(procedure) ?? violated(`${procedure} is declared, but has no endpoint`)
-    return Effect.map(call(cluster, compiled(), endpoint, { headers, body, access: accessOf(guest) }), toDirect)
-  }
-  const routes = new Map<string, DirectRoute>()
-  for (const service of services.filter(({ name }) => isPlain(name))) {
-    const compiled = once(() => compileHttp(service))
-    for (const name of service.rpcs.requests.keys().filter(isPlain)) {
-      routes.set(`${root}/${service.name}/${name}`, routeTo(compiled, name))
-    }
-  }
-  return (method, target) => method === "POST" ? routes.get(target) : undefined
+  service: HttpService,
+  procedure: string,
+  posted: Posted,
+): Effect.Effect<DirectResponse> => {
+  const refusal = refusalOfHeaders("POST", posted.headers) ?? refusalOfBody(posted.body, posted.headers)
+  if (refusal !== undefined) return Effect.succeed(toDirect(refusal))
+  const endpoint = service.endpoints.get(procedure) ?? violated(`${procedure} is declared, but has no endpoint`)
+  return Effect.map(call(cluster, service, endpoint, posted), toDirect)
 }

@@ -29,6 +29,7 @@ import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import type { Transport } from "../../replicated/client/Transport.ts"
 import { Replica, ReplicatedClient } from "../../replicated/mod.ts"
 import { AskStatus, type Request, type Status } from "../../replicated/wire/messages.ts"
+import { RouterModule } from "../../serve/Application.ts"
 import { ByzantineModule } from "../../serve/byzantine/module.ts"
 import * as ByzantineNode from "../../serve/byzantine/node.ts"
 import { MaxMemoryBytes } from "../../serve/limits.ts"
@@ -36,6 +37,7 @@ import type { Reach } from "../../serve/membership/lookUp.ts"
 import { NodeIdentity } from "../../serve/membership/Members.ts"
 import { Server, ServerDisk, ServerNetwork } from "../../serve/mod.ts"
 import { OwnRoutes } from "../../serve/network/routes.ts"
+import * as OwnRouter from "../../serve/ownRouter.ts"
 import type { ServerDiskService } from "../../serve/ServerDisk.ts"
 import type { Settings } from "../../serve/settings/settings.ts"
 import { type Contents, Storage, StorageError, type StorageService } from "../../storage/mod.ts"
@@ -232,6 +234,7 @@ const serve = Effect.fnUntraced(
     const surroundings = Context.make(ServerDisk, disk).pipe(
       Context.add(ServerNetwork, { portsOf, keysOf }),
       Context.add(ByzantineModule, Effect.succeed(ByzantineNode)),
+      Context.add(RouterModule, Effect.succeed(OwnRouter)),
       Context.add(MaxMemoryBytes, maxBytes),
       Context.merge(references),
     )

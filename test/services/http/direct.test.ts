@@ -2,7 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { ReplicatedClient } from "../../../src/mod.ts"
-import { directRoutes } from "../../../src/services/http/procedures.ts"
+import { directRoutes } from "../../../src/services/http/direct.ts"
 import { alone, servedWith } from "./fixture.ts"
 import { Theatre } from "./theatre.ts"
 
