@@ -20,7 +20,6 @@ import {
 import type * as Etag from "effect/http/Etag"
 import type * as HttpPlatform from "effect/http/HttpPlatform"
 import type * as HttpRouter from "effect/http/HttpRouter"
-import { lazy } from "../internal/lazy.ts"
 import { Timers } from "../internal/time/Timers.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import { InvalidReplica, ReplicatedClient, type ReplicatedClientService } from "../replicated/mod.ts"
@@ -77,14 +76,6 @@ export interface Application {
    */
   readonly openRoutes?: Routes | undefined
 }
-
-type Router = typeof import("./ownRouter.ts")
-
-/** Loads the code that builds an author's routes. A simulated world cannot wait for an import, so it provides that itself. */
-export const RouterModule: Context.Reference<Effect.Effect<Router>> = Context.Reference(
-  "@synod/synod/serve/RouterModule",
-  { defaultValue: () => lazy<Router>(() => import("./ownRouter.ts" satisfies string)) },
-)
 
 /** The election that decides where a singleton runs. */
 const electionOf = (singleton: string): string => `singleton/${singleton}`

@@ -4,6 +4,7 @@
  * @module
  */
 import { Context, Effect, Layer, Option } from "effect"
+import { lazy } from "../internal/lazy.ts"
 import { Timers } from "../internal/time/Timers.ts"
 import type { Network } from "../network/Network.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
@@ -21,7 +22,6 @@ import {
   buildMiddleware,
   type DeferredClient,
   makeDeferredClient,
-  RouterModule,
   runSingletons,
 } from "./Application.ts"
 import * as Clusters from "./clusters.ts"
@@ -149,6 +149,14 @@ const awaitOldPeers = ({ disk, join, members }: Settings) =>
     const waited = Effect.callback((resume) => Effect.sync(after(1.5 * reconnectMs[1], () => resume(Effect.void))))
     yield* Effect.raceFirst(waited, conflict)
   }))
+
+type Router = typeof import("./ownRouter.ts")
+
+/** Loads the code that builds an author's routes. A simulated world cannot wait for an import, so it provides that itself. */
+export const RouterModule: Context.Reference<Effect.Effect<Router>> = Context.Reference(
+  "@synod/synod/serve/RouterModule",
+  { defaultValue: () => lazy<Router>(() => import("./ownRouter.ts" satisfies string)) },
+)
 
 /** The author's routes. */
 export const routesOf = (options: Options, deferred: DeferredClient) =>
