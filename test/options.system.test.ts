@@ -48,7 +48,7 @@ const calls: Record<string, (options: never) => unknown> = {
 
 /** The functions that this test does not call, each with the reason. */
 const exempt: Record<string, string> = {
-  "main": "it takes over the process, so test/cli/importing.test.ts calls it",
+  "main": "it takes over the process, so test/cli/importing.system.test.ts calls it",
   "Role.make": "its mistakes are named when the role is used, as test/cli/authorMistakes.test.ts shows",
   "ReplicatedClient.Service.watch": "the typed client calls it, with options that it has checked",
   "CommitParts.check": "it gets all options of its author's protocol, and cannot know them",

@@ -161,7 +161,7 @@ it.effect("a defect in work that is due long after the day fails it", () =>
     dayOf(cloakroom(() => assert.fail("no hook")), repeating(issue)),
     ({ said }) =>
       expect(said).toMatch(
-        /^a defect in Cloakroom.*no hook\nIt was thrown at .*audit.test.ts.*:\d+:\d+\n1 of \d+ calls is enough.*\n.*Issue.*\n.*the work that is due runs: Cloakroom.onDue.tickets for the row "1-\d+"\n[^]*skipped the waits/,
+        /^a defect in Cloakroom.*no hook\nIt was thrown at .*audit.system.test.ts.*:\d+:\d+\n1 of \d+ calls is enough.*\n.*Issue.*\n.*the work that is due runs: Cloakroom.onDue.tickets for the row "1-\d+"\n[^]*skipped the waits/,
       ),
   ))
 
@@ -230,7 +230,9 @@ it.effect("a handler that reads the real clock is reported once, with its line, 
     const handlers = { Ring: () => Effect.succeed([Date.now(), undefined] as const) }
     const Late = ReplicatedService.make("Till", { rpcs: Till.rpcs, state: Schema.Int, initial: 0, handlers })
     expect((yield* dayOf(Late)).violations.map(({ what }) => what)).toEqual([
-      expect.stringMatching(/^a defect in Till.Ring: .*Date.now .*audit.test.ts.*Till.Ring: dies: .*Till is then 0$/s),
+      expect.stringMatching(
+        /^a defect in Till.Ring: .*Date.now .*audit.system.test.ts.*Till.Ring: dies: .*Till is then 0$/s,
+      ),
     ])
   }))
 
@@ -252,7 +254,9 @@ it.effect.each<readonly [string, () => number]>([
     Effect.map(
       dayOf(ringing(sales)),
       ({ said }) =>
-        expect(said).toMatch(new RegExp(`${what} .*audit.test.ts.*spoils the seeds.*split a cluster under PBFT`)),
+        expect(said).toMatch(
+          new RegExp(`${what} .*audit.system.test.ts.*spoils the seeds.*split a cluster under PBFT`),
+        ),
     ),
 )
 
@@ -264,7 +268,7 @@ it.effect.each<readonly [string, () => number]>([
   ([what, sales]) =>
     Effect.map(dayOf(ringing(sales)), ({ judged, said }) => {
       expect(said).toBeUndefined()
-      expect(Object.keys(judged!).join()).toMatch(new RegExp(`locale in ${what} .*audit.test.ts.*under PBFT`))
+      expect(Object.keys(judged!).join()).toMatch(new RegExp(`locale in ${what} .*audit.system.test.ts.*under PBFT`))
     }),
 )
 
