@@ -1,7 +1,7 @@
 /** What a node puts into a backup while its log goes on, and when it gives none. */
 import { expect, it } from "@effect/vitest"
 import { Effect, Fiber, Stream } from "effect"
-import { TestClock } from "effect/testing"
+import { TestClock, TestConsole } from "effect/testing"
 import { Slot } from "../../../src/model/Slot.ts"
 import { NotConfirmed, ReplicatedLog, type ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
 import { read } from "../../../src/serve/backup/Reader.ts"
@@ -16,9 +16,9 @@ const logWith = Effect.fnUntraced(function* (...commands: ReadonlyArray<string>)
 
 const snapshotOf = (end: number) => ({ end: Slot.make(end), parts: [`the first ${end}`] })
 
-const askerOf = (log: ReplicatedLogService) =>
+const askerOf = (log: ReplicatedLogService, snapshot?: Effect.Effect<number, string>) =>
   Effect.map(
-    route(log, Effect.succeed(origin), () => Promise.resolve(new Response("other"))),
+    route(log, Effect.succeed(origin), () => Promise.resolve(new Response("other")), snapshot),
     (handler) => (init: RequestInit = {}, path = "/v1/backup") =>
       Effect.promise(() => handler(new Request(`http://localhost${path}`, init))),
   )
@@ -70,6 +70,23 @@ it.effect("a backup stays as it began, while the log goes on and compacts", () =
     yield* log.compact(snapshotOf(6))
     expect(yield* contentsOf(response)).toEqual({ snapshot: snapshotOf(1), slots: long.map((command) => [command]) })
   }))
+
+for (
+  const [snapshot, why] of [[Effect.fail("the disk is full"), "the disk is full"], [
+    Effect.never,
+    "it took more than 5000 ms",
+  ]] as const
+) {
+  it.effect(`with many leaders, a backup keeps its calls and warns if its snapshot fails: ${why}`, () =>
+    Effect.gen(function* () {
+      const ask = yield* askerOf({ ...yield* logWith("a", "b"), allPropose: true }, snapshot)
+      const response = yield* Effect.raceFirst(ask(), Effect.forever(TestClock.adjust("100 millis")))
+      expect((yield* contentsOf(response)).slots).toEqual([["a"], ["b"]])
+      expect((yield* TestConsole.logLines).join()).toContain(
+        `--same-handlers to be restored, because its snapshot failed: ${why}`,
+      )
+    }))
+}
 
 it.effect("a node sends one backup at a time, and answers other requests meanwhile", () =>
   Effect.gen(function* () {
