@@ -8,6 +8,7 @@ import { join } from "node:path"
 import { Clock, Effect, type Scope } from "effect"
 import * as Durable from "../../internal/durable.ts"
 import { NotWritten, writing } from "../../internal/files.ts"
+import { violated } from "../../internal/invariant.ts"
 import type { Identity } from "../../model/Identity.ts"
 import { checksumOf } from "../../serve/backup/pages.ts"
 import { check } from "../../serve/backup/Reader.ts"
@@ -52,16 +53,35 @@ const lock = Effect.fnUntraced(function* (directory: string) {
   return yield* new NotWritten({ file: directory, problem, cure: "end that process, or choose another directory" })
 })
 
+/** Also lists the log that continues the manifest. A crash leaves a little of that, and an older copy of it much. */
+const caughtUp = (directory: string, manifest: Manifest.Manifest): Manifest.Manifest => {
+  const { current, current: { bases, end, segments, untilMs }, id } = manifest
+  const candidates = [...segments.slice(-1), { first: end, end, afterMs: untilMs, bytes: 0 }]
+  const found = candidates.values().map((segment) => Segment.extended(directory, id, segment)).find(Boolean)
+  if (found === undefined || bases.length === 0) return manifest
+  const [segment, { afterMs, slots }] = found
+  Durable.sync(join(directory, Manifest.nameOf(segment)))
+  const longer = {
+    segments: [...segments.filter(({ first }) => first < segment.first), segment],
+    end: segment.end,
+    untilMs: Math.max(untilMs, afterMs),
+    last: checksumOf(slots.at(-1) ?? violated("a piece has slots")),
+  }
+  return caughtUp(directory, { ...manifest, current: { ...current, ...longer } })
+}
+
 /**
- * Removes what a crash has left. It spares and returns the unlisted bases that are not too old: if the manifest is an older
+ * Removes what a crash has left. It spares and returns the unlisted files that are not too old: if the manifest is an older
  * copy, nothing else may hold their moments.
  */
 const tidy = (directory: string, manifest: Manifest.Manifest): ReadonlyArray<string> => {
   const listed = Manifest.namesIn(manifest)
-  const [oldest] = Manifest.stretchesOf(manifest).flatMap(({ bases }) => bases.map(Manifest.nameOf))
+  const [oldest] = Manifest.stretchesOf(manifest).flatMap(({ bases }) => bases)
+  const isRecent = (name: string) =>
+    oldest === undefined || name >= (name.startsWith("base-") ? Manifest.nameOf(oldest) : Manifest.logAt(oldest.end))
   const isLeftOver = (name: string) => isUnfinished(name) || (Manifest.isData(name) && !listed.has(name))
   const leftOver = readdirSync(directory).filter(isLeftOver)
-  const spared = leftOver.filter((name) => name.startsWith("base-") && (oldest === undefined || name > oldest))
+  const spared = leftOver.filter((name) => Manifest.isData(name) && isRecent(name))
   for (const name of leftOver) if (!spared.includes(name)) remove(join(directory, name))
   return spared
 }
@@ -69,7 +89,7 @@ const tidy = (directory: string, manifest: Manifest.Manifest): ReadonlyArray<str
 /** An archive that this process writes. */
 export class Archive {
   readonly directory: string
-  /** The names of the bases that it holds, and that its manifest lacks. */
+  /** The names of the files that it holds, and that its manifest lacks. */
   readonly unlisted: ReadonlyArray<string>
   #manifest: Manifest.Manifest
   /** The names of the bases that could not be read back. */
@@ -90,12 +110,13 @@ export class Archive {
     yield* lock(directory)
     const id = crypto.randomUUID().slice(0, 8)
     const empty: Manifest.Manifest = { id, cluster, keepMs: 7 * dayMs, past: [], current: Manifest.emptyAt(0) }
-    const manifest = yield* Manifest.isArchive(directory).pipe(
+    const stored = yield* Manifest.isArchive(directory).pipe(
       Effect.flatMap((exists) => exists ? Manifest.read(directory) : Effect.succeed(empty)),
       Effect.mapError((problem) =>
         new NotWritten({ file: directory, problem, cure: "to go on, choose a new directory" })
       ),
     )
+    const manifest = yield* writing(directory, () => caughtUp(directory, stored))
     const unlisted = yield* writing(directory, () => tidy(directory, manifest))
     return new Archive(directory, { ...manifest, keepMs: keepMs ?? manifest.keepMs }, unlisted)
   })

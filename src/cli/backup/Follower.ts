@@ -288,10 +288,10 @@ export const follow: (
   const startedMs = yield* now
   const run: Run = { archive, cluster, warn, startedMs, source: undefined, awaited: null }
   const { directory, manifest: { cluster: { name }, current, id, keepMs } } = archive
-  for (const base of archive.unlisted) {
+  for (const file of archive.unlisted) {
     yield* warn(
-      base,
-      `${fileName} does not list ${base}, so it may be an older copy. To keep that backup, move it elsewhere`,
+      file,
+      `${fileName} does not list ${file}, so it may be an older copy. To keep that file, move it elsewhere`,
     )
   }
   if (current.bases.length === 0) yield* begin(run)

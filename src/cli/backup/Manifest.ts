@@ -68,8 +68,11 @@ export const fileName = "archive.json"
 
 const padded = (slot: number): string => String(slot).padStart(12, "0")
 
+/** The name of the segment that begins at this slot. */
+export const logAt = (first: number): string => `log-${padded(first)}`
+
 export const nameOf = (file: Base | Segment): string =>
-  "first" in file ? `log-${padded(file.first)}` : `base-${padded(file.end)}-${iso(file.timeMs).replace(/[-:.]/g, "")}`
+  "first" in file ? logAt(file.first) : `base-${padded(file.end)}-${iso(file.timeMs).replace(/[-:.]/g, "")}`
 
 /** Whether a base or a segment could have this name. */
 export const isData = (name: string): boolean => /^(log-\d{12,}|base-\d{12,}-\d{8}T\d{9}Z)$/.test(name)

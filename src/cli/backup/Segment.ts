@@ -44,12 +44,26 @@ export const encode = (id: string, piece: Piece): Uint8Array => {
 
 const decodePiece = Schema.decodeOption(Schema.fromJsonString(Piece))
 
-function* intactIn(id: string, bytes: Buffer): Generator<Piece> {
+/** The intact pieces, each with the offset of its end. */
+function* intactIn(id: string, bytes: Buffer): Generator<readonly [Piece, number]> {
   for (let from = 0, to; (to = bytes.indexOf("\n", from) + 1) > 0; from = to) {
     const json = bytes.subarray(from + prefixBytes, to)
     if (bytes.toString("latin1", from, from + prefixBytes) !== prefixOf(id, json)) continue
-    yield* Option.toArray(decodePiece(json.toString()))
+    for (const piece of Option.toArray(decodePiece(json.toString()))) yield [piece, to]
   }
+}
+
+/** The segment with the pieces that continue it in its file, and the last of those, if there are any. */
+export const extended = (directory: string, id: string, listed: Segment): readonly [Segment, Piece] | undefined => {
+  const path = join(directory, nameOf(listed))
+  if (!existsSync(path)) return undefined
+  let [segment, last]: [Segment, Piece?] = [listed]
+  for (const [piece, to] of intactIn(id, readFileSync(path).subarray(listed.bytes))) {
+    if (piece.first !== segment.end) break
+    segment = { ...segment, end: piece.first + piece.slots.length, bytes: listed.bytes + to }
+    last = piece
+  }
+  return last && [segment, last]
 }
 
 /** All slots of a segment in order, as pieces or as holes. */
@@ -63,7 +77,7 @@ export function* read(directory: string, id: string, segment: Segment): Generato
   if (Result.isFailure(bytes)) {
     return yield holeUpTo(segment.end, existsSync(path) ? problemOf(bytes.failure) : "it is missing")
   }
-  for (const piece of intactIn(id, bytes.success)) {
+  for (const [piece] of intactIn(id, bytes.success)) {
     if (piece.first < first || piece.first >= segment.end) continue
     if (piece.first > first) yield holeUpTo(piece.first, "it is damaged")
     yield piece

@@ -324,6 +324,34 @@ scenario("an older copy of the manifest costs no newer base", function* ({ direc
   expect(yield* warnings).toContain("does not list base-000000000001")
 })
 
+scenario("an older copy of the manifest costs no moment that the nodes have dropped", function* (world) {
+  const { commandsAt, compact, directory, file, start, verify, write } = world
+  const first = yield* start(4000)
+  yield* Effect.andThen(write(), pass(1))
+  const older = readFileSync(`${directory}/archive.json`)
+  const moments = [yield* Effect.tap(write(2), pass(3)), yield* Effect.tap(write(100), pass(1))]
+  yield* Effect.andThen(compact, Fiber.interrupt(first))
+  expect(file("log", 1)).toContain("log-000000000003")
+  writeFileSync(`${directory}/archive.json`, older)
+  yield* start(60_000)
+  for (const moment of moments) expect(yield* commandsAt(moment)).toEqual(moment.commands)
+  expect(yield* verify).toMatchObject({ code: 0 })
+})
+
+scenario("unlisted log beyond a gap stays, and is named", function* ({ compact, directory, file, start, write }) {
+  yield* Fiber.interrupt(yield* start())
+  const older = readFileSync(`${directory}/archive.json`)
+  yield* Effect.andThen(write(100), compact)
+  const second = yield* start()
+  yield* Effect.andThen(write(), pass(1))
+  yield* Fiber.interrupt(second)
+  const [path, before] = [file("log", 0), readFileSync(file("log", 0))]
+  writeFileSync(`${directory}/archive.json`, older)
+  yield* start()
+  expect(readFileSync(path)).toEqual(before)
+  expect(yield* warnings).toContain("does not list log-000000000100")
+})
+
 for (const [state, harm] of [["lost", rmSync], ["damaged", flip]] as const) {
   scenario(`an old base stays while it stands in for a ${state} one`, function* ({ commandsAt, file, start, write }) {
     yield* start(4000)
