@@ -227,6 +227,8 @@ describe("During a deploy", () => {
       ])
       expect(warningsOfVersions(rows).map((warning) => /different versions of service "(\w+)"/.exec(warning)?.[1]))
         .toEqual(["Extra", "Tally"])
+      expect(warningsOfVersions(rows)[0]).toContain("Calls get the leader's version")
+      expect(warningsOfVersions(rows, true)[0]).toContain("Each node runs its own")
     })))
 })
 

@@ -78,11 +78,8 @@ const extract = Effect.fnUntraced(
     const work = inSlices(extracting(program, decided, yield* temporaryStores(), table, form), rest)
     const found = yield* Effect.ensuring(work, showProgress(""))
     if (found.calls > 0) {
-      yield* printError(
-        `This program has run ${
-          counted(found.calls, "call")
-        } of an older Synod again. The rows are right only if its services are unchanged`,
-      )
+      const calls = counted(found.calls, "logged call")
+      yield* printError(`This program has run ${calls} again. The rows are right only if its services are unchanged`)
     }
     return found
   },

@@ -152,7 +152,7 @@ export function* counting(
   return Array.from(storedIn(machine), ([name, { rows }]) => ({ name, rows: rows.size }))
 }
 
-/** Throws an error that says why it cannot. `calls` counts the commands of an older Synod that this program has run. */
+/** Throws an error that says why it cannot. `calls` counts the commands, of an older Synod or of Mencius, that it has run. */
 export function* extracting(
   program: ReadonlyArray<Compiled>,
   decided: Decided,
