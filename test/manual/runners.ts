@@ -18,7 +18,7 @@ export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
   [/^deno run examples\//, "test/examples.system.test.ts"],
   [/^(synod explore|deno run -N) .* --serve$/, "test/cli/stepping.system.test.ts"],
   [/^(synod|deno run -A main\.ts) explore\b/, "test/cli/explore.test.ts"],
-  [/^deno task synod /, "test/manual/readme.test.ts"],
+  [/^deno task synod /, "test/manual/readme.system.test.ts"],
   [/^((npx -y deno@[\d.]+|deno) task start$|curl .*localhost:7201)/, "test/manual/http.system.test.ts"],
   [
     /^(synod (serve|backup|restore)|systemctl|deno install|set -a;|curl --header) /,

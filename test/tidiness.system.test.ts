@@ -7,7 +7,7 @@ const tree = readTree()
 
 describe("the source tree", () => {
   it("is what the rules read", () => {
-    expect(tree.map((file) => file.path)).toEqual(expect.arrayContaining(["deno.json", "test/tidiness.test.ts"]))
+    expect(tree.map((file) => file.path)).toEqual(expect.arrayContaining(["deno.json", "test/tidiness.system.test.ts"]))
     expect(tree.some((file) => file.path.startsWith("src/"))).toBe(true)
   })
 
