@@ -33,6 +33,8 @@ export interface Node {
   /** As of its last status. */
   readonly cluster: Identity.Identity | undefined
   readonly decided: number
+  /** Whether its log holds calls, which a restore runs again. */
+  readonly allPropose?: boolean | undefined
   readonly page: (position: Position) => Effect.Effect<Page, NoBackup>
   readonly note: (progress: Progress) => Effect.Effect<{ readonly decided: number }, NoBackup>
 }
@@ -88,6 +90,8 @@ interface Run {
   source: string | undefined
   /** The oldest confirmation whose slots have not all arrived. */
   awaited: Confirmation | null
+  /** A base must hold the slots below this. They are calls, and their node may have come back with other handlers. */
+  oldCallsEnd: number
 }
 
 const say = (event: object, line: string) => print(event, ({ part }) => part(line))
@@ -181,6 +185,7 @@ const copyPage = Effect.fnUntraced(function* (run: Run, node: Node) {
   yield* archive.append({ ...page, slots }, reached?.timeMs ?? current.untilMs)
   if (confirmed === null) return yield* unconfirmed()
   if (run.source !== node.name) {
+    if (node.allPropose) run.oldCallsEnd = confirmed.end
     yield* say(
       { event: "reading", node: node.name, slot: current.end },
       `Reading the log of node ${node.name} from slot ${current.end}`,
@@ -250,7 +255,8 @@ const copyBases = Effect.fnUntraced(function* (run: Run) {
     if (lost !== undefined) {
       yield* warn(lost, `${lost} is missing or damaged, so a new base follows: run synod backup verify`)
     }
-    if (run.source !== undefined && (lost !== undefined || archive.isBaseDue)) {
+    const hasOldCalls = archive.manifest.current.bases.every(({ end }) => end < run.oldCallsEnd)
+    if (run.source !== undefined && (lost !== undefined || hasOldCalls || archive.isBaseDue)) {
       yield* Effect.catch(
         copyBase(run),
         ({ message }) =>
@@ -286,7 +292,7 @@ export const follow: (
     yield* printError(`Warning: ${line}`)
   })
   const startedMs = yield* now
-  const run: Run = { archive, cluster, warn, startedMs, source: undefined, awaited: null }
+  const run: Run = { archive, cluster, warn, startedMs, source: undefined, awaited: null, oldCallsEnd: 0 }
   const { directory, manifest: { cluster: { name }, current, id, keepMs } } = archive
   for (const file of archive.unlisted) {
     yield* warn(

@@ -17,10 +17,14 @@ const maxSilence = Duration.seconds(3)
 
 const route = { path: logPath, lack: "cannot be followed" }
 
-const nodeOf = ({ status: { cluster, decided, node }, url }: Source, options: DownloadOptions): Follower.Node => ({
+const nodeOf = (
+  { status: { allPropose, cluster, decided, node }, url }: Source,
+  options: DownloadOptions,
+): Follower.Node => ({
   name: node,
   cluster,
   decided,
+  allPropose,
   page: (query) => answerOf(Page, url, options, { ...route, method: "GET", query }),
   note: (query) => answerOf(Noted, url, options, { ...route, method: "POST", query }),
 })

@@ -338,6 +338,20 @@ scenario("an older copy of the manifest costs no moment that the nodes have drop
   expect(yield* verify).toMatchObject({ code: 0 })
 })
 
+for (const [allPropose, end] of [[true, 2], [false, 0]] as const) {
+  scenario(`nodes that come back get a new base only if they run calls again (${allPropose})`, function* (world) {
+    const { a, file, run, write } = world
+    yield* Effect.andThen(Effect.forkChild(run(undefined, [{ ...a.node, allPropose }])), pass(1))
+    yield* Effect.andThen(write(2), pass(1))
+    for (const isDown of [true, false]) {
+      a.state.isDown = isDown
+      yield* pass(1)
+    }
+    yield* Effect.andThen(write(), pass(2))
+    expect(file("base", -1)).toContain(`base-00000000000${end}`)
+  })
+}
+
 scenario("unlisted log beyond a gap stays, and is named", function* ({ compact, directory, file, start, write }) {
   yield* Fiber.interrupt(yield* start())
   const older = readFileSync(`${directory}/archive.json`)
