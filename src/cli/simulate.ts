@@ -266,6 +266,11 @@ export const campaign = Effect.fnUntraced(function* (options: CampaignOptions) {
   const stdio = yield* Effect.context<Stdio.Stdio>()
   const pool = WorkerPool.withDeadline(all, (notice) => Effect.provideContext(printNotice(notice), stdio))
   const seeds = yield* seedsOf(options, subjects)
+  const program = yield* Extensions
+  const own = subjects.flatMap(({ name, tested }) => tested && isOwnService(tested.service.name, program) ? [name] : [])
+  if (own.length > 0 && Option.isNone(options.service) && options.withinMs < Infinity) {
+    yield* printNotice(`${subjects.length} subjects share the time. To give it all to yours, add --service ${own[0]}`)
+  }
   const lived = Campaign.run(
     {
       ...Struct.pick(options, ["from", "withinMs", "durationMs", "keepsGoing"]),
@@ -281,8 +286,6 @@ export const campaign = Effect.fnUntraced(function* (options: CampaignOptions) {
   const worstFirst = failures.toSorted((a, b) => Number(Verdict.isOnlyCostly(a)) - Number(Verdict.isOnlyCostly(b)))
   const firsts = [...new Map(worstFirst.toReversed().map((failed) => [failed.subject, failed])).values()]
   const reports = yield* Effect.forEach(firsts, (failed) => report(failed, { ...options, subjects }, pool))
-  const program = yield* Extensions
-  const own = subjects.flatMap(({ name, tested }) => tested && isOwnService(tested.service.name, program) ? [name] : [])
   const unjudged = failures.length > 0 ? [] : [...new Set(coverage.flatMap(Coverage.unjudged))]
   yield* print(
     { days, simulatedMs, elapsedMs, coverage, failures, reports: reports.map(({ data }) => data) },

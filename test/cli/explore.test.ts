@@ -113,6 +113,12 @@ it.effect("a world proves nothing if no run goes on after a restart, and its rep
     expect(code).toBe(2)
   }))
 
+it.effect("the world of progress says that it does not look for runs that get stuck", () =>
+  Effect.gen(function* () {
+    const { out } = yield* explore([], "--protocol", "paxos", "--world", "progress")
+    expect(out).toMatch(/Left out: .*runs that get stuck/)
+  }))
+
 it.effect("a world says which of the given flags it ignores", () =>
   Effect.gen(function* () {
     const flags = ["--protocol", "caspaxos", "--crashes", "3", "--commands", "1", "--max-states", "50"]

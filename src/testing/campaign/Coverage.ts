@@ -95,6 +95,7 @@ const formatSearched = ({ lateStates, smallDays, states, variedDays }: Searched)
 
 const formatWith = (coverage: Coverage, ofCluster: ReadonlyArray<string>): string => {
   const { days, faults, judged = {}, situations, subject } = coverage
+  if (days === 0) return `${subject}: 0 days`
   const reached = Object.entries(situations).sort(([, a], [, b]) => b.days - a.days || b.times - a.times)
   const struck = Object.entries(faults).map(([kind, { times }]) => `${kind} ${times}`).sort()
   const never = missed(coverage).length

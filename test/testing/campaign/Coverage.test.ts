@@ -49,3 +49,7 @@ it("Coverage: for a service's author, the situations of the cluster take two lin
     "  NOT JUDGED  the amount of traffic between the nodes, because a liar may send any amount",
   ])
 })
+
+it("a subject without a day takes one line", () => {
+  expect(Coverage.format(Coverage.none(named("one", ["a crash"])))).toBe("one: 0 days")
+})

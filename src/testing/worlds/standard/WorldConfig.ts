@@ -46,7 +46,8 @@ export interface StandardWorld extends Model.Model {
 }
 
 /** A world that can say which of its messages are urgent. */
-export interface WorldDefinition extends Model.World, Pick<StandardWorld, "resumption" | "takesCommands"> {
+export interface WorldDefinition
+  extends Model.World, Pick<StandardWorld, "resumption" | "takesCommands" | "untilReached"> {
   /** Default: all of them, if it has `urgent`. */
   readonly urgentOnes?: string
 }
@@ -64,6 +65,9 @@ function* reductionsOf(definition: WorldDefinition): Generator<string> {
   if (Object.keys(timers).length > idle.length) yield "further timeouts"
   if (urgent !== undefined) yield `network faults for ${urgentOnes} (these arrive at once)`
   if (inTurn === true) yield "other orders of the senders"
+  if (definition.untilReached === true) {
+    yield "runs that get stuck, as after a stop in mid-request (simulate looks for those)"
+  }
 }
 
 const modelOf = <H>(definition: Model.Definition<H> & WorldDefinition): Model.Model<H> => {
