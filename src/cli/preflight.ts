@@ -6,8 +6,9 @@
 import { Data, Effect } from "effect"
 import { counted } from "../internal/counted.ts"
 import { rest } from "../internal/time/rest.ts"
+import { allPropose } from "../protocols/Claims.ts"
 import type { Decided } from "../protocols/log/Engine.ts"
-import { type Preflight, preflight } from "../replicated/machine/deploy/preflight.ts"
+import { type Finding, type Preflight, preflight } from "../replicated/machine/deploy/preflight.ts"
 import { inSlices } from "../replicated/replica/core.ts"
 import { compileAll } from "../replicated/replica/options.ts"
 import * as Services from "../serve/services.ts"
@@ -16,6 +17,7 @@ import { type Backup, decidedOf, open, temporaryStores } from "./backup/open.ts"
 import type { Until } from "./backup/Until.ts"
 import type { ClusterAccess } from "./cluster.ts"
 import { Extensions } from "./Extensions.ts"
+import { Logs } from "./logs.ts"
 import { print } from "./output.ts"
 
 /** There was no data to look at, or the program is invalid. */
@@ -40,9 +42,18 @@ const linesOf = ({ findings, services }: Preflight, source: string): ReadonlyArr
   ]
 }
 
+const ofManyLeaders: Finding = {
+  service: null,
+  kind: "commands",
+  fails: false,
+  text:
+    "each node runs its logged calls again, and this check cannot tell whether a handler has changed. If one has, " +
+    "the nodes refuse to start unless you follow docs/many-leaders.md#changing-a-handler",
+}
+
 /** Prints the findings, and returns the exit code. */
 const check = Effect.fnUntraced(
-  function* ({ cluster, node, time }: Pick<Backup, "cluster" | "node" | "time">, decided: Decided) {
+  function* ({ cluster, node, protocol, time }: Omit<Backup, "kept">, decided: Decided) {
     const services = Services.including((yield* Extensions).services)
     const program = yield* Effect.mapError(
       Effect.fromResult(compileAll({ id: node, services })),
@@ -51,7 +62,9 @@ const check = Effect.fnUntraced(
     const { slots, snapshot: { end, parts } } = decided
     const snapshot = end === 0 ? undefined : { parts, stores: yield* Effect.orDie(temporaryStores()) }
     // A signal is heard only between slices.
-    const found = yield* Effect.orDie(inSlices(preflight(program, snapshot, slots.flat()), rest))
+    const inData = yield* Effect.orDie(inSlices(preflight(program, snapshot, slots.flat()), rest))
+    const runsCalls = (yield* Logs).some((log) => log.name === protocol && allPropose(log))
+    const found = runsCalls ? { ...inData, findings: [...inData.findings, ofManyLeaders] } : inData
     yield* print(
       { cluster, time, ...found },
       ({ part }) =>

@@ -15,14 +15,13 @@ import type { NodeId } from "../model/NodeId.ts"
 import { problemWithSize } from "../protocols/Claims.ts"
 import { restore as restored } from "../protocols/log/Engine.ts"
 import * as ViewsDisk from "../protocols/reconfiguration/diskLayer.ts"
-import { isOfManyLeaders } from "../serve/backup/format.ts"
 import * as Protocols from "../serve/protocols.ts"
 import { checkLocal } from "../serve/ServerDisk.ts"
 import { Storage, type Write } from "../storage/mod.ts"
 import { explain, startAgain } from "../storage/sqlite/failures.ts"
 import { copyInto, filesOf, rowsIn } from "../storage/sqlite/files.ts"
 import { SqliteDisk, SqliteStorage } from "../storage/sqlite/mod.ts"
-import { type Backup, open } from "./backup/open.ts"
+import { type Backup, holdsCalls, open } from "./backup/open.ts"
 import type { Until } from "./backup/Until.ts"
 import { Logs, successorNamed } from "./logs.ts"
 import { print, printNotice } from "./output.ts"
@@ -193,10 +192,10 @@ export const prepare = Effect.fnUntraced(function* (options: Omit<Options, "node
       }; choose another with --protocol`,
     )
   }
-  if (!options.hasSameHandlers && [...backup.kept.state.log].some(({ commands }) => isOfManyLeaders(commands))) {
+  if (!options.hasSameHandlers && holdsCalls(backup)) {
     return yield* notRestored(
-      "it holds calls that the new cluster will run again, so other handlers would change acknowledged data. Use " +
-        "synod restore, pass --same-handlers, and start the nodes with the version of the services that answered " +
+      "it holds calls that the new cluster will run again, so other handlers would change acknowledged data: " +
+        "pass --same-handlers to synod restore, and start the nodes with the version of the services that answered " +
         "those calls (docs/many-leaders.md#backups)",
     )
   }

@@ -41,13 +41,17 @@ it("takes writes at every node, keeps them through kill -9, and has a backup tha
   const { decided } = await Effect.runPromise(read(Stream.succeed(readFileSync(`${directory}/file`))))
   expect(decided.slots).toEqual([])
   expect(decided.snapshot.parts.join("")).toContain("tomato")
+  for (const source of [["--from", `${directory}/file`], ["--nodes", addressesAt(port)]]) {
+    expect(await command("preflight", ...source))
+      .toMatchObject({ code: 0, out: expect.stringContaining("cannot tell whether a handler has changed") })
+  }
   const restore = ["restore", "--from", `${directory}/file`, "--cluster", "new", "--node", "a"]
   expect(await synod(...restore, "--directory", `${directory}/new`, "--protocol", "multi-paxos")).toMatchObject({
     code: 0,
   })
 })
 
-it("restores calls only if the operator says that their handlers are the same", async () => {
+it("restores and exports calls only if the operator says that their handlers are the same", async () => {
   const directory = temporaryDirectory()
   writeFileSync(
     `${directory}/file`,
@@ -57,6 +61,9 @@ it("restores calls only if the operator says that their handlers are the same", 
   const args = [...restore, "--directory", `${directory}/new`, "--protocol", "raft"]
   expect(await command(...args)).toMatchObject({ code: 1, err: expect.stringContaining("pass --same-handlers") })
   expect(await command(...args, "--same-handlers")).toMatchObject({ code: 0 })
+  const exporting = ["export", "Shop.orders", "--from", `${directory}/file`]
+  expect(await command(...exporting)).toMatchObject({ code: 1, err: expect.stringContaining("pass --same-handlers") })
+  expect((await command(...exporting, "--same-handlers")).err).not.toContain("--same-handlers")
 })
 
 it("names a cure that works for a disk that is missing or damaged", async () => {

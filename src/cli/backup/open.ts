@@ -16,6 +16,7 @@ import * as Text from "../../model/Text.ts"
 import { type Decided, keeping, type Kept, restore } from "../../protocols/log/Engine.ts"
 import * as ViewsDisk from "../../protocols/reconfiguration/diskLayer.ts"
 import * as Seal from "../../protocols/reconfiguration/seal.ts"
+import { isOfManyLeaders } from "../../serve/backup/format.ts"
 import { read } from "../../serve/backup/Reader.ts"
 import * as Protocols from "../../serve/protocols.ts"
 import { RocksEngine } from "../../storage/rows/RocksEngine.ts"
@@ -42,6 +43,10 @@ export interface Backup {
   /** The checkpoint that the snapshot in a copied directory needs. */
   readonly rows?: Attachment & { readonly from: string }
 }
+
+/** Whether it holds calls of many leaders, whose results depend on the handlers that run them again. */
+export const holdsCalls = ({ kept }: Backup): boolean =>
+  [...kept.state.log].some(({ commands }) => isOfManyLeaders(commands))
 
 const backupOf = (
   { decided, header: { cluster, node, protocol }, texts }: Effect.Success<ReturnType<typeof read>>,

@@ -10,7 +10,7 @@ import { NodeId } from "../../model/NodeId.ts"
 import { withOutput } from "../pipes.ts"
 import { accessOf, asClient, type Client, client } from "./asClient.ts"
 import { exitWith, runCommand, usageError } from "./ending.ts"
-import { anyDuration, boolean, json, text, withJson } from "./flags.ts"
+import { anyDuration, boolean, hasSameHandlers, json, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
 import { until, untilOf } from "./until.ts"
 
@@ -146,10 +146,7 @@ export const restoreCommand = Command.make(
         Flag.optional,
       ),
       acceptsLoss: boolean("accept-loss", "Restore the copy of a killed node, although its last writes may be lost"),
-      hasSameHandlers: boolean(
-        "same-handlers",
-        "For a backup of Mencius that holds calls: confirm that your handlers are unchanged",
-      ),
+      hasSameHandlers,
     },
     until,
     json,

@@ -8,7 +8,7 @@ import { Argument, Command, Flag } from "effect/cli"
 import { Json } from "../output.ts"
 import { accessOf, asClient, client } from "./asClient.ts"
 import { flagError, runCommand } from "./ending.ts"
-import { boolean, text, withJson } from "./flags.ts"
+import { boolean, hasSameHandlers, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
 import { until, untilOf } from "./until.ts"
 
@@ -32,15 +32,16 @@ export const exportCommand = Command.make(
       text("from", "PATH", "A backup of any kind, or - for standard input (default: the running cluster)"),
     ),
     until,
+    hasSameHandlers,
     ...client,
   },
-  Effect.fnUntraced(function* ({ format = "jsonl", from, table, until, ...at }) {
+  Effect.fnUntraced(function* ({ format = "jsonl", from, hasSameHandlers, table, until, ...at }) {
     if (format === "csv" && (yield* Json)) return yield* flagError("Give either --json or --format csv")
     const moment = yield* untilOf(until, from !== undefined)
     const { ofBackup, ofCluster } = yield* runCommand(Modules.exporting)
     yield* from === undefined
       ? asClient(at, Effect.flatMap(accessOf(at), (access) => ofCluster({ table, format }, access)))
-      : runCommand(ofBackup({ table, format }, from, moment))
+      : runCommand(ofBackup({ table, format, hasSameHandlers }, from, moment))
   }),
 ).pipe(withJson, Command.withDescription("Writes one consistent state of a table to standard output"))
 

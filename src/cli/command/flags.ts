@@ -170,3 +170,8 @@ export const isUnclear = (path: ReadonlyArray<string>, words: ReadonlyArray<stri
   const hasTexts = words.includes("--") || textsOf(words).length > path.length
   return questions.length > 0 && (hasTexts || !questions.every(isHelp))
 }
+
+export const hasSameHandlers: Flag.Flag<boolean> = boolean(
+  "same-handlers",
+  "For a backup of Mencius that holds calls: confirm that your handlers are unchanged",
+)

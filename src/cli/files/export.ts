@@ -18,7 +18,7 @@ import { compileAll } from "../../replicated/replica/options.ts"
 import { maxRows } from "../../replicated/wire/rows.ts"
 import * as Services from "../../serve/services.ts"
 import { fetchBackup } from "../backup/fetch.ts"
-import { decidedOf, open, temporaryStores } from "../backup/open.ts"
+import { decidedOf, holdsCalls, open, temporaryStores } from "../backup/open.ts"
 import type { Until } from "../backup/Until.ts"
 import type { ClusterAccess } from "../cluster.ts"
 import { Extensions } from "../Extensions.ts"
@@ -34,6 +34,8 @@ import { slicesOf } from "./slices.ts"
 export interface Options {
   readonly table: string
   readonly format: "csv" | "jsonl"
+  /** Whether the operator says that this program has the handlers that answered the calls in a backup. */
+  readonly hasSameHandlers?: boolean
 }
 
 class NotExported extends Data.TaggedError("NotExported")<{ readonly problem: string }> {
@@ -97,6 +99,12 @@ const noticeOf = (migrations: ReadonlyArray<string>): string => {
 export const ofBackup = Effect.fnUntraced(function* (options: Options, from: string, until: Until | undefined) {
   const explained = Effect.mapError((problem: string) => failed(`"${from}": ${problem}`))
   const backup = yield* explained(open(from, until))
+  if (!options.hasSameHandlers && holdsCalls(backup)) {
+    return yield* failed(
+      `"${from}" holds calls that this program will run again, so other handlers would give wrong rows. Use the version ` +
+        "of the services that answered those calls, and pass --same-handlers (docs/many-leaders.md#backups)",
+    )
+  }
   const found = yield* extract(yield* explained(decidedOf(backup)), backup.node, options.table, "present")
   if (found.storedAfter !== undefined) yield* printError(noticeOf(found.storedAfter))
   yield* write(found, options, [])

@@ -73,7 +73,7 @@ export class DecodedState extends State {
       throw new Error(`a unique index of service "${service.name}" refuses a row: ${fault}; ${cureOfOldRow}`)
     }
     const cure =
-      "start this node with the version of the service that wrote it, or let the Schema decode the old form too (docs/byzantine.md#changing-a-service)"
+      "start this node with the version of the service that wrote it, or let the Schema decode that form too (docs/byzantine.md#changing-a-service)"
     throw new Error(`the state of service "${service.name}" does not match its Schema: ${fault}; ${cure}`)
   }
 
