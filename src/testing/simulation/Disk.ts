@@ -130,7 +130,7 @@ export class Disk {
   #hasFailed = false
   #isReplaced = false
   #medium: BehavingDisk
-  readonly #rows = new MemoryEngine(Effect.suspend(() => this.#wait))
+  #rows = new MemoryEngine(Effect.suspend(() => this.#wait))
   #damage = new Damage()
 
   constructor(syncTime: Duration.Input, random: Random.Random) {
@@ -155,7 +155,8 @@ export class Disk {
     return this.#isReplaced
   }
 
-  readonly storage: StorageService = {
+  /** What a node that starts now gets. */
+  storage: StorageService = {
     load: Effect.suspend(() => {
       const { damage } = this
       return damage === undefined ? this.#medium.storage.load : this.#fail("load", damage)
@@ -166,10 +167,12 @@ export class Disk {
     rows: new Stores(this.#rows),
   }
 
-  /** Loses all unsynced writes, as in a crash of the node. */
+  /** Loses all unsynced writes, as in a crash of the node. Its last fibers are left with a copy of the checkpoints. */
   crash(): void {
     this.#hasFailed = false
     this.#medium.crash()
+    this.#rows = this.#rows.clone()
+    this.storage = { ...this.storage, rows: new Stores(this.#rows) }
   }
 
   /** Replaces the disk with an empty one. */
@@ -183,7 +186,7 @@ export class Disk {
   /** Copies everything that is synced, as a snapshot of the volume does. The node may be running. */
   copy(): Contents {
     const contents = this.#medium.contents()
-    copiedRows.set(contents, new MemoryEngine(Effect.void).copyFrom(this.#rows))
+    copiedRows.set(contents, this.#rows.clone())
     return contents
   }
 

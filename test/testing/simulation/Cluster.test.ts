@@ -269,3 +269,30 @@ describe("a node of a cluster", () => {
       expect(yield* Effect.flip(run(Cluster.make({ nodes, layer })))).toBe("no disk")
     }))
 })
+
+describe("the last fibers of a killed node", () => {
+  const rowsAround = Effect.fnUntraced(function* (order: "crash" | "loseDisk") {
+    const cluster = yield* Cluster.make({ nodes: [a], layer: () => Layer.effect(Storage, Storage) })
+    const rows = cluster.on(a)(Effect.map(Storage, ({ rows }) => rows!))
+    const old = yield* rows
+    yield* old.open().checkpoint("early")
+    yield* Effect.andThen(cluster[order](a), cluster.restart(a))
+    return { old, next: yield* rows }
+  })
+
+  it.effect("do not trip over the loss of its checkpoints", () =>
+    Effect.map(run(rowsAround("loseDisk")), ({ value: { next, old } }) => {
+      expect(() => old.open("early")).not.toThrow()
+      expect(() => next.open("early")).toThrow("is missing")
+    }))
+
+  it.effect("cannot change the checkpoints of its next life", () =>
+    Effect.gen(function* () {
+      const { value: { next } } = yield* run(Effect.tap(
+        rowsAround("crash"),
+        ({ old }) => Effect.andThen(old.open().checkpoint("late"), old.keepOnly("late")),
+      ))
+      expect(() => next.open("early")).not.toThrow()
+      expect(() => next.open("late")).toThrow("is missing")
+    }))
+})
