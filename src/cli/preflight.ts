@@ -48,7 +48,7 @@ const ofManyLeaders: Finding = {
   fails: false,
   text:
     "each node runs its logged calls again, and this check cannot tell whether a handler has changed. If one has, " +
-    "the nodes refuse to start unless you follow docs/many-leaders.md#changing-a-handler",
+    "follow the steps in docs/many-leaders.md#changing-a-handler",
 }
 
 /** Prints the findings, and returns the exit code. */

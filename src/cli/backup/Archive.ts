@@ -53,7 +53,7 @@ const lock = Effect.fnUntraced(function* (directory: string) {
   return yield* new NotWritten({ file: directory, problem, cure: "end that process, or choose another directory" })
 })
 
-/** Also lists the log that continues the manifest. A crash leaves a little of that, and an older copy of it much. */
+/** Adds the slots that were written after the manifest, which lags after a crash or if it is an older copy. */
 const caughtUp = (directory: string, manifest: Manifest.Manifest): Manifest.Manifest => {
   const { current, current: { bases, end, segments, untilMs }, id } = manifest
   const candidates = [...segments.slice(-1), { first: end, end, afterMs: untilMs, bytes: 0 }]

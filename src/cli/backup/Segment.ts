@@ -53,7 +53,7 @@ function* intactIn(id: string, bytes: Buffer): Generator<readonly [Piece, number
   }
 }
 
-/** The segment with the pieces that continue it in its file, and the last of those, if there are any. */
+/** If its file has further pieces, returns the longer segment and its last piece. */
 export const extended = (directory: string, id: string, listed: Segment): readonly [Segment, Piece] | undefined => {
   const path = join(directory, nameOf(listed))
   if (!existsSync(path)) return undefined
