@@ -20,7 +20,7 @@ export interface Extensions extends Application {
   readonly options?: object
 }
 
-/** Those of this program. Default: none. */
+/** The extensions of this program. Default: none. */
 export const Extensions: Context.Reference<Extensions> = Context.Reference("@synod/synod/cli/Extensions", {
   defaultValue: (): Extensions => ({ services: [], subjects: [] }),
 })

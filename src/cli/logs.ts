@@ -58,7 +58,7 @@ export const logNamed: (name: string) => Effect.Effect<OfNode[number], UnknownPr
     return problem === undefined ? protocol : yield* new NotDeployable({ problem })
   })
 
-/** The same, if a cluster that has run another protocol can go on with it. */
+/** The log of this name, if a cluster that has run another protocol can go on with it. */
 export const successorNamed = (name: string): Effect.Effect<OfNode[number], UnknownProtocol | NotDeployable> =>
   Effect.filterOrFail(
     logNamed(name),

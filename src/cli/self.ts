@@ -30,7 +30,7 @@ export const command = (): { readonly command: string; readonly args: ReadonlyAr
   args: argumentsFor(program()),
 })
 
-/** The same command in the form that a user types. */
+/** The command that runs this program, in the form that a user types. */
 export const typed = (): ReadonlyArray<string> => [basename(process.execPath), ...argumentsFor(program())]
 
 /** The commit of the source, with `-dirty` if files have changed since; "unknown" without a repository or git. */

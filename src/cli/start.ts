@@ -255,7 +255,7 @@ const secretIn = Effect.fnUntraced(function* (directory: string) {
   return () => ({ [variableOf("secret")]: secret })
 })
 
-/** The same for the keys of nodes that do not trust each other. A disk is bound to its keys, so lost ones stay lost. */
+/** The keys of nodes that do not trust each other, made at the first start. A disk is bound to its keys, so lost ones stay lost. */
 const keysIn = Effect.fnUntraced(function* (directory: string, members: ReadonlyArray<Member>, isNew: boolean) {
   const { join } = yield* Path.Path
   const nodes = members.map(({ id }) => id)

@@ -1,6 +1,6 @@
 /**
  * The limits that Effect's stores apply in the processes that use them. None decides the outcome of stored entries.
- * Those of their services are in `services/limits.ts`.
+ * The limits of their services are in `services/limits.ts`.
  *
  * @module
  */

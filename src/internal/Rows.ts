@@ -14,7 +14,7 @@
 // The compiler types every indexed read as possibly undefined. Checking here would slow the innermost loop.
 export const at = (ints: Int32Array, index: number): number => ints[index] as number
 
-/** The same integers with room for at least `length`. The array may be a new one. */
+/** Makes room for at least `length` integers, and keeps the present ones. The array may be a new one. */
 export const withRoom = (ints: Int32Array<ArrayBuffer>, length: number): Int32Array<ArrayBuffer> => {
   if (length <= ints.length) return ints
   let capacity = ints.length

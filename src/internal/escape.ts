@@ -18,7 +18,7 @@ const codeOf = (character: string): string => `\\u${character.charCodeAt(0).toSt
 export const escape = (text: string): string =>
   text.replace(commands, (character) => names.get(character) ?? codeOf(character))
 
-/** The same for a text that may have lines and tabs. */
+/** Escapes each character that a terminal would obey, except line breaks and tabs. */
 export const escapeLines = (text: string): string =>
   text.replace(commands, (character) => /[\n\t]/.test(character) ? character : escape(character))
 

@@ -10,7 +10,7 @@ export const once = <A extends object>(make: () => A): () => A => {
   return () => made ??= make()
 }
 
-/** The same function, which runs only once for each number. */
+/** Wraps a function so that it runs only once for each number. */
 export const memoize = <A extends object | string>(compute: (input: number) => A): (input: number) => A => {
   const known = new Map<number, A>()
   return (input) => {
@@ -20,7 +20,7 @@ export const memoize = <A extends object | string>(compute: (input: number) => A
   }
 }
 
-/** The same function, which does not run again for the input that it had last. */
+/** Wraps a function so that it does not run again for the input that it had last. */
 export const memoizeLast = <A, Input = string>(compute: (input: Input) => A): (input: Input) => A => {
   let last: { readonly input: Input; readonly result: A } | undefined
   return (input) => {

@@ -77,7 +77,7 @@ export const make = (members: Iterable<NodeId>, id: string, number: number = 1):
   isRestored: false,
 })
 
-/** The same disk, of a cluster of other members. */
+/** Replaces the members in a disk's record. */
 export const among = (membership: Membership, members: Iterable<NodeId>): Membership => ({
   ...membership,
   members: [...members].sort(),

@@ -74,8 +74,8 @@ export const isEmpty = (self: Table<unknown>): boolean => {
 export const weight = (self: Table<unknown>): number => open(self).consulted().weight
 
 /**
- * The same rows, for reads that take no lock in a transaction. Their results may be out of date when it commits, so use it
- * only for limits that need not be exact, as in `Table.weight(Table.unlocked(table))`.
+ * A view of the table whose reads take no lock in a transaction. Their results may be out of date when it commits, so
+ * use it only for limits that need not be exact, as in `Table.weight(Table.unlocked(table))`.
  */
 export const unlocked = <Row, K extends Key, I extends Indexes>(self: Table<Row, K, I>): Table<Row, K, I> =>
   typed(open(self).observedBy(undefined))

@@ -11,5 +11,5 @@ const suffix = ".twin"
 /** The name of a node's twin, such as `a.twin`. */
 export const twinOf = (node: NodeId): NodeId => NodeId.make(node + suffix)
 
-/** The same name or address, with a node in place of its twin. */
+/** Replaces a twin with its node, in a name or an address. */
 export const withoutTwin = (name: string): string => name.endsWith(suffix) ? name.slice(0, -suffix.length) : name

@@ -195,7 +195,7 @@ export type CommandCheck = (command: Schema.Json) => Effect.Effect<void, string>
 export interface Dissent {
   readonly end: Slot
   readonly quorum: ReadonlyArray<NodeId>
-  /** The same in words, with the cure. */
+  /** The difference in words, with the cure. */
   readonly warning: string
 }
 

@@ -56,8 +56,8 @@ export interface ReplicatedService<
     | undefined
   readonly whenFull: WhenFull<Rpcs>
   /**
-   * The same service with the implementation of its middleware, for a node to run. Each node builds the Layer when it
-   * starts. On a deployed node, the middleware may call the cluster through its `ReplicatedClient`.
+   * Adds the implementation of the service's middleware, for a node to run. Each node builds the Layer when it starts.
+   * On a deployed node, the middleware may call the cluster through its `ReplicatedClient`.
    */
   readonly provide: (
     middleware: Layer.Layer<Rpc.Middleware<Rpcs>, unknown, ReplicatedClient>,

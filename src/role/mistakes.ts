@@ -36,7 +36,7 @@ export const unknownFields = (subject: string, names: Names, fields: object): Na
   names.filter((name) => !Object.hasOwn(fields, name))
     .map((name) => `${subject} has no field "${name}" to keep on disk: ${oneOf(Object.keys(fields))}`)
 
-/** Those of these options that are given, but not as lists. */
+/** The options that are given, but not as lists. */
 export const notLists = (subject: string, options: object): Names =>
   Object.entries(options).filter(([, value]) => value !== undefined && !Array.isArray(value))
     .map(([option]) => `${subject}: ${option} must be a list`)

@@ -29,7 +29,7 @@ export interface Address {
   readonly path: string
 }
 
-/** The same router, which also reports each route that it is given. */
+/** Wraps a router so that it reports each route that it is given. */
 const reporting = (router: HttpRouter.HttpRouter, report: (address: Address) => void): HttpRouter.HttpRouter => {
   const reportAll = (routes: ReadonlyArray<Address>) => Effect.sync(() => routes.forEach(report))
   return {

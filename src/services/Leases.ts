@@ -21,7 +21,7 @@ const idFrom = (draw: Effect.Effect<number>): Effect.Effect<string> =>
 /** In a handler, draws a random id that nobody else has or can guess. */
 export const freshId: Effect.Effect<string> = idFrom(Random.nextInt)
 
-/** The same for a client, whatever seed its program has given to `Random`. */
+/** In a client, draws a random id that nobody can guess, whatever seed its program has given to `Random`. */
 export const freshClientId: Effect.Effect<string> = idFrom(
   Effect.withFiber((fiber) => Effect.succeed(fiber.getRef(Entropy).nextIntUnsafe())),
 )

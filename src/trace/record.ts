@@ -199,7 +199,7 @@ export const fromEntries = (
 // ---------------------------------------------------------------------------------------------------------------------
 // Merges the notes of several nodes into one trace.
 
-/** The same text for a message when it is sent and when it arrives. */
+/** A text that identifies a message both when it is sent and when it arrives. */
 const keyOf = (note: Note): string | undefined =>
   "from" in note ? `${note.from} ${note.to} ${textOf(note.message ?? null)}` : undefined
 

@@ -40,7 +40,7 @@ export interface Layout {
   readonly ignore: ReadonlyArray<string>
 }
 
-/** The same for `createdAt`, `Created At` and `CREATED_AT`. */
+/** A name without case and separators, so that `createdAt`, `Created At` and `CREATED_AT` are equal. */
 const folded = (name: string): string => name.normalize("NFKC").toLowerCase().replace(/[\s_\p{Cf}-]/gu, "")
 
 const fieldFor = (title: string, { isOpen, names }: Shape): string | undefined => {

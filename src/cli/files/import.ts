@@ -184,6 +184,6 @@ export const into = Effect.fnUntraced(function* (table: Target, options: Options
   )
 }, Effect.scoped)
 
-/** The same for a table of the cluster, by its name. */
+/** Imports a file into the cluster's table of this name, and prints what has become of its rows. */
 export const intoCluster = (name: string, options: Options) =>
   Effect.flatMap(Rows.open(name), (table) => into(table, options))

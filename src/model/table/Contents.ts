@@ -74,7 +74,7 @@ export interface Contents<Row> {
   /** The indexes that have any row. */
   readonly indexNames: ReadonlyArray<string>
   get(key: Key): Row | undefined
-  /** The same, but `undefined` if the row is only in a store. */
+  /** The row with this key if it is in memory; `undefined` if it is only in a store. */
   peek(key: Key): Row | undefined
   /** The rows of a span that has no index. */
   rows(span: Span): Iterable<readonly [Key, Row]>

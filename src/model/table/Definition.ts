@@ -101,7 +101,7 @@ export class Definition {
   readonly row: SchemaAST.AST
   readonly keyOf: (row: unknown) => Key
   readonly indexes: ReadonlyArray<IndexDefinition>
-  /** Those of the indexes that say when rows are due. */
+  /** The indexes that say when rows are due. */
   readonly dueIndexes: ReadonlyArray<DueIndex>
   readonly weightOf: (row: unknown) => number
   /** The header of a table whose rows all come from `rowOf`. */

@@ -28,7 +28,7 @@ export interface Options<Row, K, Plain, Unique, Due, DueDate = never> {
    * the index `due`. A service handles such rows in `onDue`. Use it for leases.
    */
   readonly due?: (row: Row) => Due
-  /** The same by the date, which handlers get as `call.dateMs`. This adds the index `dueDate`. Use it for timers. */
+  /** When a row is due by the date, which handlers get as `call.dateMs`. This adds the index `dueDate`. Use it for timers. */
   readonly dueDate?: (row: Row) => DueDate
   /** A whole number for each row, such as its size. `Table.weight` returns their sum. Default: 1. */
   readonly weight?: (row: Row) => number

@@ -159,7 +159,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     return this.#observer
   }
 
-  /** The same rows with another observer, or with none. */
+  /** This table with another observer, or with none. */
   observedBy(observer: Observer | undefined): TableValue {
     if (observer === this.#observer) return this
     return new TableValue(this.#definition, this.#rows, this.#source, observer)
@@ -219,7 +219,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     return Iterable.map(this.scan(range), ([position, row]) => [position, this.read(position[1], row)])
   }
 
-  /** The same, with the rows as they are stored. */
+  /** The rows of a range as they are stored, with their positions. */
   scan(range: AnyRange): Iterable<readonly [Cursor, Row | undefined]> {
     const span = this.#checked(spanOf(range))
     const rows = () => span.index === undefined ? this.#byKey(span) : this.#byIndex(span)

@@ -31,7 +31,7 @@ export const codes = {
   TooSlow: 4007,
   /** The other side was silent for several heartbeats. */
   Silent: 4008,
-  /** The same node has opened a newer connection. */
+  /** The other side has opened a newer connection. */
   Superseded: 4009,
   /** Too many handshakes were pending. */
   Crowded: 4010,

@@ -79,7 +79,7 @@ export interface Tls {
   readonly authority?: string
 }
 
-/** The same as options for Node's modules. Throws if `problemWithTls` finds a fault. */
+/** Turns certificates and keys into options for Node's modules. Throws if `problemWithTls` finds a fault. */
 export const secured = (
   { authority, certificate, key }: Tls,
 ): { readonly ca?: string; readonly cert?: string; readonly key?: string } => ({
@@ -257,7 +257,7 @@ const check = ({ authority, certificate, key }: Tls) =>
 /** Finds a fault in certificates and keys now. TLS itself would report it only when somebody connects. */
 export const faultOf = (tls: Tls): Fault | undefined => Option.getOrUndefined(Result.getFailure(check(tls)))
 
-/** The same fault as a sentence. */
+/** Describes a fault in certificates and keys in a sentence; `undefined` if there is none. */
 export const problemWithTls = (tls: Tls): string | undefined => {
   const fault = faultOf(tls)
   return fault && `the ${fault.part} ${fault.problem}`

@@ -123,8 +123,8 @@ export const restore = <State extends LogState>(state: State): Restored<State> =
 }
 
 /**
- * The same state as a replica of this protocol keeps it, whatever protocol the old cluster ran: as if the leader of `ballot`
- * had proposed every entry, and no other replica had ever led.
+ * Converts a state to the form that a replica of this protocol keeps, whatever protocol the old cluster ran: as if the
+ * leader of `ballot` had proposed every entry, and no other replica had ever led.
  */
 export const adopt = <State extends LogState>(
   initial: State,

@@ -49,7 +49,7 @@ export class ClusterGuard {
     this.addresses = addresses
   }
 
-  /** The same transport, for nodes of the client's cluster only. */
+  /** Wraps a transport so that it connects only to nodes of the client's cluster. */
   guarded(transport: Transport): Transport {
     this.transports.set(transport.address, transport)
     const { address, connect } = vetted(transport, (cluster, verdict) =>

@@ -293,7 +293,7 @@ interface Stub {
   /** Takes the client's middleware from a context. Throws if that lacks a required one. */
   readonly bind: (context: Context.Context<never>) => Send
   readonly decode: (exit: messages.Exit) => Effect.Effect<unknown, unknown>
-  /** The same without the handler's result or error. */
+  /** Decodes an answer, but drops the handler's result or error. */
   readonly discard: (exit: messages.Exit) => Effect.Effect<unknown, unknown>
 }
 

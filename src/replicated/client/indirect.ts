@@ -43,7 +43,7 @@ const lookedUp = (node: NodeId, by: Link, transportTo: TransportTo): Connect => 
   return () => close()
 }
 
-/** The same transport, with overlapping attempts where the client has no other address to turn to. */
+/** Wraps a transport so that its attempts overlap where the client has no other address to turn to. */
 export const balanced = (transport: Transport, isOnly: boolean, after: Timers["after"]): Transport => {
   const { forwardedTo } = transport
   if (forwardedTo === undefined) return transport

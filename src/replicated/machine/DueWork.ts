@@ -98,7 +98,7 @@ export class DueWork<Frame> {
     return Math.min(deadline ?? Infinity, due ?? Infinity)
   }
 
-  /** The same by the date. */
+  /** When something is next due by the date; `Infinity` if nothing is. */
   get dueDate(): number {
     return (this.runsRows ? this.rows.dueDate : undefined) ?? Infinity
   }

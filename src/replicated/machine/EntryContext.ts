@@ -157,7 +157,7 @@ export class EntryContext {
     this.isReading = false
   }
 
-  /** The same for a read, which only this node runs. */
+  /** Sets the time and the seed for a read, which only this node runs. */
   setForRead(timestamp: Timestamp, seed: number, ordinal: number, provided?: Context.Context<never>): void {
     this.set(timestamp, seed, ordinal, provided)
     this.isReading = true

@@ -114,7 +114,7 @@ export abstract class Evaluator extends MachineState {
     return next
   }
 
-  /** The same by the date. */
+  /** When a service is next due by the date; `Infinity` if none is. */
   get dateDue(): number {
     let next = Infinity
     for (const { dueWork } of this.active.services) next = Math.min(next, dueWork.dueDate)

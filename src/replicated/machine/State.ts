@@ -89,7 +89,7 @@ export abstract class State {
     return this
   }
 
-  /** The same tables with another rest. Throws if that does not match the Schema. */
+  /** Replaces the state outside the tables. Throws if the new one does not match the Schema. */
   withRest({ rest }: Rest): State {
     if (rest === undefined) return this
     const { service: { layout, state, validateAndFreeze }, value } = this

@@ -47,11 +47,11 @@ export class StateMachine extends MachineState {
   adoptedRules: number | undefined
   /** When one of this node's services is next due, for example because a lease expires; `Infinity` if none is. */
   serviceDue: number = Infinity
-  /** The same by the date. */
+  /** When one of this node's services is next due by the date; `Infinity` if none is. */
   dateDue: number = Infinity
   chain: Chain.Chain = Chain.empty
   transactions: TransactionRecords = new TransactionRecords()
-  /** Those of its own services, and of all others that the log has named. */
+  /** The records of this node's services, and of all others that the log has named. */
   readonly records: Map<string, ServiceRecord> = new Map()
   /** Evaluates each batch for as long as the log holds commands. */
   commands: CommandEvaluator | undefined
@@ -223,7 +223,7 @@ export class StateMachine extends MachineState {
     return this.imageWith(new Map())
   }
 
-  /** The same, with these states in place of those of their services. */
+  /** The machine's image, with these states in place of those of their services. */
   imageWith(states: ReadonlyMap<string, Stored>): StateMachineImage {
     const { chain, commands, records, transactions: { image: transactions } } = this
     const stored = () =>
@@ -256,7 +256,7 @@ export class StateMachine extends MachineState {
     finish(this.restoring(image))
   }
 
-  /** The same in steps, with the store that the image needs. Nothing changes before the last one. */
+  /** Takes the contents of a snapshot in steps, with the store that the image needs. Nothing changes before the last step. */
   *restoring(image: StateMachineImage, tables?: StoredTables): Work<void> {
     const { adoptedRules, stored, unique = [] } = image
     refuseLaterRules(adoptedRules ?? ClusterVersion.first, "the snapshot")

@@ -92,7 +92,7 @@ export class StoredState extends State implements Data {
     return frozen === this.value && this.stored !== undefined ? this : this.storing(frozen, this.reader)
   }
 
-  /** The same value, with all its tables stored as such. That is not so at first, nor after a table was added or converted. */
+  /** This state with all its tables stored as tables. They are not at first, nor after a table was added or converted. */
   override get inUse(): StoredState {
     if (this.isOwn) return this
     const { service: { layout }, stored, value } = this
@@ -109,7 +109,7 @@ export class StoredState extends State implements Data {
     return new StoredState(this.service, data, this.reader, this.view)
   }
 
-  /** The same state for another reader. Both share the value, unless a handler could change that in place. */
+  /** This state for another reader. Both share the value, unless a handler could change that in place. */
   readBy(reader: Reader, own?: StoredState): StoredState {
     const isShared = this.view !== undefined && !this.service.codecs().root.isMutable
     return new StoredState(this.service, this, reader, isShared ? this.view : own?.view)

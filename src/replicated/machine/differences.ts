@@ -34,8 +34,8 @@ export const interpretedSum = (fields: Fields): Sum => {
 }
 
 /**
- * The same sum, with a statement for each field. V8 finds a property much faster if the code names it, which is also why
- * Effect compiles Schemas. Like Effect, this falls back on the loop where a runtime forbids new code.
+ * The sum as compiled code, with a statement for each field. V8 finds a property much faster if the code names it,
+ * which is also why Effect compiles Schemas. Like Effect, this falls back on the loop where a runtime forbids new code.
  */
 export const compiledSum = (fields: Fields): Sum => {
   const statements = Array.from(fields.keys(), (name, index) => `

@@ -11,7 +11,7 @@ const maxParts = 4096
 /** The encoded parts of a Schema, each once, starting with the Schema itself. Stops after `maxParts`. */
 export const partsOf = (ast: SchemaAST.AST): Generator<SchemaAST.AST> => reachableFrom(SchemaAST.toEncoded(ast))
 
-/** The same for the decoded parts. `more` gives further inner parts of a part. */
+/** The decoded parts of a Schema, each once. `more` gives further inner parts of a part. */
 export function* reachableFrom(
   ast: SchemaAST.AST,
   more: (part: SchemaAST.AST) => ReadonlyArray<SchemaAST.AST> = () => [],

@@ -62,8 +62,8 @@ interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "result
 const entriesAtOnce = 512
 
 /**
- * The same while a node replays its log after a start. Its code is still cold, and it needs dozens of turns to connect to
- * its peers. Until then the cluster lacks its vote.
+ * How many of them to apply at once while a node replays its log after a start. Its code is still cold, and it needs
+ * dozens of turns to connect to its peers. Until then the cluster lacks its vote.
  */
 const replayedAtOnce = 32
 

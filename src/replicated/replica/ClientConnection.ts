@@ -80,7 +80,7 @@ export interface FromMiddleware {
 export class ClientConnection implements Connection {
   readonly address: string | undefined
   private isClosed = false
-  /** That of its first session. All later ones have it too, and so count for the same shares. */
+  /** The nonce that all sessions of this connection share, so that they use one transaction quota. */
   private nonce: string | undefined
   private readonly watches = new Map<number, Watcher>()
   private readonly live = new Map<number, LiveQuery>()

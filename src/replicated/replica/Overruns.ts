@@ -15,7 +15,7 @@ type Named = Pick<Run, "cause" | "where">
 
 const isCall = (cause: Run["cause"]): cause is Call => typeof cause === "object" && "session" in cause
 
-/** The same for each evaluation of one call, or of one due row. */
+/** A name that all evaluations of one call, or of one due row, share. */
 const nameOf = ({ cause, where }: Named): string =>
   JSON.stringify(isCall(cause) ? [where, cause.session, cause.request] : [where, cause])
 

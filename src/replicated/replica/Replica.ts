@@ -293,7 +293,7 @@ class Parts {
     this.blocked.applied(own?.late)
   }
 
-  /** The same for a log that holds commands. A batch that was ignored has no evaluation. */
+  /** Handles an applied batch of a log that holds commands. A batch that was ignored has no evaluation. */
   private readonly onApplied = (batch: Batch, evaluation: Evaluation | undefined): void => {
     const { commands, pipeline } = this.proposer
     if (evaluation === undefined) return commands.applied(batch, undefined)

@@ -56,7 +56,7 @@ export class TrafficMeter {
     return { measurement: id, elapsedMs: Math.round(nowMs - startMs), latencies }
   }
 
-  /** The same connections, measured. `callsIn` says how many calls a request holds. */
+  /** Wraps connections so that they are measured. `callsIn` says how many calls a request holds. */
   metered(connect: ReplicaService["connect"], callsIn: (request: Request) => number): ReplicaService["connect"] {
     return (respond, onParked, address) => {
       const waiting = new Map<number, { readonly calls: number; readonly sinceMs: number }>()

@@ -90,8 +90,8 @@ const retryMs = 100
 const [partOfTimeLeft, minOfTimeLeftMs] = [1 / 8, 1000]
 
 /**
- * The same as a fraction of the time that this replica has run, with its own minimum. Without this, leases would never
- * expire in a cluster that crashes again and again.
+ * How much time may be missing from the log as a fraction of the time that this replica has run, with its own minimum.
+ * Without this, leases would never expire in a cluster that crashes again and again.
  */
 const [partOfTimeRun, minOfTimeRunMs] = [1 / 2, 100]
 

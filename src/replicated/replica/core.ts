@@ -64,7 +64,7 @@ export interface Core {
   readonly draw: () => number
   /** Runs an effect on its own fiber. It ends with the replica at the latest. */
   readonly runFork: (effect: Effect.Effect<unknown, unknown>) => Fiber.Fiber<unknown, unknown>
-  /** The same for a part of the replica. If that dies, it completes `broken`, and the whole replica stops. */
+  /** Runs a part of the replica on its own fiber. If that dies, it completes `broken`, and the whole replica stops. */
   readonly fork: (effect: Effect.Effect<void>) => void
   /** Like `fork`, but starts at the end of this turn of the event loop. */
   readonly forkSoon: (effect: Effect.Effect<void>) => void

@@ -39,8 +39,8 @@ export const sleep = ({ after }: Timers, ms: number): Effect.Effect<void> =>
 const [confirmEveryMs, confirmWithinMs] = [500, 2000]
 
 /**
- * The same log, which names this node as its leader while a quorum confirms that it is up to date. Otherwise it names
- * none, so that clients leave a node that is cut off. It also names none until `mayServe` has ended.
+ * Wraps a log so that it names this node as its leader while a quorum confirms that it is up to date. Otherwise it
+ * names none, so that clients leave a node that is cut off. It also names none until `mayServe` has ended.
  */
 export const ledBy: (
   self: NodeId,

@@ -11,7 +11,7 @@ import { maxUnreadBytes } from "./limits.ts"
 
 /** A connection. */
 export interface OpenSocket {
-  /** That of its latest client. A proxy may use one connection for several. */
+  /** The address of its latest client. A proxy may use one connection for several. */
   address: string
   readonly socket: Socket
   /** Whether no request is under way. Idle connections go first. */

@@ -84,13 +84,13 @@ export const maxAddresses = 10_000
  */
 export const assuredGuestRequests = 8
 
-/** The same for all guests together. */
+/** Requests of all guests together that wait for their answer. */
 export const sharedGuestRequests = 4096
 
 /** Watches and live queries. Each counts once per 1,024 UTF-16 units of its request, rounded up. */
 export const assuredGuestWatches = 16
 
-/** The same for all guests together. */
+/** Watches and live queries of all guests together. */
 export const sharedGuestWatches = 32_768
 
 /** The part of `maxKeptLength` that all guests may hold, with the bytes of frames that are still arriving. */

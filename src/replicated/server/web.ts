@@ -223,7 +223,7 @@ export const sendProblem = (outgoing: ServerResponse, status: number, detail: st
   req.on("end", () => outgoing.end()).resume()
 }
 
-/** The same answer as raw text, for a connection without a parsed request. */
+/** A problem response as raw text, for a connection without a parsed request. */
 export const problemText = (status: number, detail: string, more: HeaderFields = {}): string => {
   const { body, headers } = problemOf(status, detail)
   const all = { ...headers, "content-length": `${Buffer.byteLength(body)}`, ...more }

@@ -20,9 +20,9 @@ const ServiceVersion = Schema.Struct({
    * peers with other versions get these.
    */
   payloads: Schema.optionalKey(Schema.Record(Schema.String, Schema.NullOr(Schema.String))),
-  /** The same for each read-only procedure. Within a transaction, its calls go into the log too. */
+  /** For each read-only procedure, the JSON Schema of its payload. Within a transaction, its calls go into the log too. */
   reads: Schema.optionalKey(Schema.Record(Schema.String, Schema.NullOr(Schema.String))),
-  /** The same for each service that its middleware provides to handlers. */
+  /** The JSON Schema of each service that its middleware provides to handlers. */
   provided: Schema.optionalKey(Schema.Record(Schema.String, Schema.NullOr(Schema.String))),
   /** The names of its migrations. Absent if there are none. */
   migrations: Schema.optionalKey(Schema.Array(Schema.String)),

@@ -22,7 +22,7 @@ export const Cluster = Schema.Struct({ name: Schema.String, id: Name })
 export type Cluster = typeof Cluster.Type
 
 const attemptFields = {
-  /** The same for all attempts. Whoever knows it can settle them, so only their client and their clusters do. */
+  /** Shared by all attempts. Whoever knows it can settle them, so only their client and their clusters do. */
   id: Schema.String.check(Schema.isPattern(/^\w{1,32}$/)),
   /** Counts the attempts from 1. */
   number: Schema.Natural,
@@ -115,7 +115,7 @@ export interface Identified {
 }
 
 const Listed = Schema.Struct({
-  /** The same in all clusters. */
+  /** Identifies the transaction in all clusters. */
   name: Schema.String,
   /** "committed" while its home has not told all other clusters. */
   state: Schema.Literals(["open", "committed"]),

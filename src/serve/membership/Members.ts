@@ -360,7 +360,7 @@ const resolve = Effect.fnUntraced(
   },
 )
 
-/** The same in a cluster without views. Its protocol may share out slots by the names, so none can ever change. */
+/** Finds the members of a cluster without views. Its protocol may share out slots by the names, so none can ever change. */
 const resolveFixed = Effect.fnUntraced(function* (settings: Settings, { newDiskId }: Dependencies) {
   const { protocol } = settings
   const members = settings.members.toSorted((one, other) => one.id < other.id ? -1 : 1)

@@ -27,7 +27,7 @@ export interface MembershipRecord {
   readonly update: <A>(
     change: (current: Membership) => Effect.Effect<readonly [Membership, A], StorageError>,
   ) => Effect.Effect<A, StorageError>
-  /** The same for a plain function. */
+  /** Changes the record with a plain function, and syncs it. */
   readonly modify: (change: (current: Membership) => Membership) => Effect.Effect<void>
   /** Stops the node. */
   readonly fail: (error: DiskRetired | StorageError) => Effect.Effect<void>

@@ -275,7 +275,7 @@ export const reachOf = Effect.fnUntraced(function* (settings: Settings) {
   }
 })
 
-/** The same for the nodes of another cluster. It shows them none of this node's own tokens. */
+/** How this node reaches the nodes of another cluster. It shows them none of its own tokens. */
 const reachOtherOf = Effect.fnUntraced(function* (settings: Settings, cluster: OtherCluster) {
   const { hasTls, token } = cluster
   const authority = yield* Certificates.trustedAt(settings, cluster)

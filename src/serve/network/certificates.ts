@@ -97,7 +97,7 @@ export const trusted = ({ clientAuthority }: Settings) =>
       Effect.flatMap(read("clientAuthority", file), (authority) => checked({ authority }, ofClient))),
   )
 
-/** The same when it connects to the nodes of another cluster. */
+/** The authorities that this node trusts when it connects to the nodes of another cluster. */
 export const trustedAt = Effect.fnUntraced(function* (settings: Settings, { authority }: OtherCluster) {
   if (Option.isNone(authority)) return yield* trusted(settings)
   const tls = { authority: yield* read("clusterAuthorities", authority.value) }

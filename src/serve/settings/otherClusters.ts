@@ -44,7 +44,7 @@ const entriesOf = Effect.fnUntraced(function* (setting: Name, given: Option.Opti
   return entries
 })
 
-/** The same for a setting that adds to the entries of `clusters`. */
+/** The entries of a setting that adds to those of `clusters`. */
 const additionsTo = Effect.fnUntraced(function* (
   clusters: ReadonlyMap<string, string>,
   setting: Name,

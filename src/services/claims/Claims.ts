@@ -159,7 +159,7 @@ export const expire = (all: Claims, name: string, nowMs: number, index: number):
   return withdraw(all, name, new Set(on(all, name).map(({ claim }) => claim).filter(isOver)), index)
 }
 
-/** The same for all things, in the order in which their first claims have expired. */
+/** Removes the expired claims on all things, in the order in which their first claims have expired. */
 export const expireAll = (all: Claims, nowMs: number, index: number): Settled => {
   const names = new Set(Array.from(Table.range(all.leases, { index: "due", lte: nowMs }), ({ holds }) => holds.name))
   const changes: Array<Change> = []

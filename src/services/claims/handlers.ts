@@ -88,7 +88,7 @@ const onDue: OnDue<Claims.Claims, Claims.Change> = {
   },
 }
 
-/** The same for entries under older rules, which removed all at once. */
+/** Removes expired claims in entries under older rules, which removed all at once. */
 const deadlines: Deadlines<Claims.Claims, Claims.Change> = {
   isReplaced: true,
   next: ({ leases }) => Table.nextDueMs(leases),

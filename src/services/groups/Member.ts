@@ -111,7 +111,7 @@ export interface Member<in Message, out State = undefined, in Question = never, 
 
 /** The unread events of a member, for `merge`. */
 export interface Feed<out A> {
-  /** The same for all members of one process. */
+  /** An identity that all members of one process share. */
   readonly process: object
   /** The place of the next event, or of the end, in the order of the process. `undefined` if neither has come. */
   readonly nextPlace: () => number | undefined

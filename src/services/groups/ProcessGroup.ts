@@ -58,7 +58,7 @@ export interface Group<Name extends string, Message, State = undefined, Question
     JoinError,
     Process | Scope.Scope | R
   >
-  /** The same for a member that needs no events, because it only sends, asks, answers or reads the state. */
+  /** Joins as a member that needs no events, because it only sends, asks, answers or reads the state. */
   readonly enlist: <R = never>(
     options?: JoinOptions<State, Question, Answer, R>,
   ) => Effect.Effect<Member<Message, State, Question, Answer>, JoinError, Process | Scope.Scope | R>

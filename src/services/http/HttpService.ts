@@ -61,7 +61,7 @@ const failuresOf = (service: string, errors: Schema.Top, otherwise: number): Rea
 /** The status of a procedure's errors, unless their Schemas ask for another. */
 const failureStatus = 409
 
-/** The same for the errors of middleware. */
+/** The status of a middleware's errors, unless their Schemas ask for another. */
 const denialStatus = 403
 
 /** The problem for an error in JSON. A node with another version of the service may send one of an unknown kind. */
@@ -151,7 +151,7 @@ export interface Access {
   readonly showsToken?: boolean | undefined
 }
 
-/** That of the current request. Default: the node has no token. */
+/** What the current request may do. Default: the node has no token. */
 export const Access: Context.Reference<Access> = Context.Reference<Access>("@synod/synod/services/http/Access", {
   defaultValue: () => ({}),
 })

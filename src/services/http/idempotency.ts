@@ -43,8 +43,9 @@ export const callWithKey = (
 }
 
 /**
- * The same client, whose calls have the key of the request that they serve. It is for the endpoints that older versions serve
- * too, whose clients must keep working during an upgrade. So beside an older member it ignores the key, as that member does.
+ * Wraps a client so that its calls have the key of the request that they serve. It is for the endpoints that older
+ * versions serve too, whose clients must keep working during an upgrade. So beside an older member it ignores the key,
+ * as that member does.
  */
 export const keyedOnceUpgraded = (client: ReplicatedClientService, versions: Versions): ReplicatedClientService => ({
   ...client,

@@ -46,5 +46,5 @@ export const make: (options: Options) => Effect.Effect<Handler, never, Replicate
     return async (request, access = {}) => (await (router ??= load())).handler(request, Context.make(Access, access))
   })
 
-/** The same with only the endpoints for keys, locks, elections and members. */
+/** The HTTP API with only the endpoints for keys, locks, elections and members. */
 export const handler: Effect.Effect<Handler, never, ReplicatedClient | Scope.Scope> = make({ readyMade: [], own: [] })

@@ -93,7 +93,7 @@ export const ofCluster = [
 
 const KeyReused = client.Rejected.check(Schema.makeFilter(({ reason }) => reason === "KeyReused"))
 
-/** The same for requests that make a call, which may have an `Idempotency-Key`. The first that matches counts. */
+/** The errors of requests that make a call, which may have an `Idempotency-Key`. The first that matches counts. */
 export const ofCalls = [
   problem(KeyReused, "KeyReused", 422, "The key belongs to another request"),
   ...ofCluster,
@@ -101,7 +101,7 @@ export const ofCalls = [
 
 const Unconfirmed = client.Unavailable.check(Schema.makeFilter(({ mayTakeEffect }) => mayTakeEffect === true))
 
-/** The same for changes of the members or the protocol. Nobody can take back a change that a node has proposed. */
+/** The errors of changes of the members or the protocol. Nobody can take back a change that a node has proposed. */
 export const ofChanges = [
   problem(Unconfirmed, "Unavailable", 503, "The change may still take effect", "UnconfirmedProblem"),
   ...ofCluster,

@@ -86,5 +86,5 @@ const gaugeOf = (measure: (tally: Counted) => number) =>
 /** The amount of work, with one series for each name and state. */
 export const countGauge = gaugeOf(({ count }) => count)
 
-/** The same for the age of the oldest, in seconds. */
+/** The age of the oldest work in seconds, with one series for each name and state. */
 export const ageGauge = gaugeOf(({ ageMs }) => ageMs === null ? 0 : Math.max(ageMs, 0) / 1000)

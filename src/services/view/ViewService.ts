@@ -66,7 +66,7 @@ const Group = Schema.Struct({
   group: Schema.String,
   view: View,
   roster: Roster.Roster,
-  /** That of the call which created the group. After a further restore, the service could decide a view a second time. */
+  /** The restore index of the call that created the group. After a further restore, the service could decide a view a second time. */
   restoreIndex: Schema.optionalKey(Schema.Natural),
 })
 /** What the service knows about a group. */

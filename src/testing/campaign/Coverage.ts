@@ -113,7 +113,7 @@ const formatWith = (coverage: Coverage, ofCluster: ReadonlyArray<string>): strin
 /** Formats the coverage, one line for each situation. Situations that never occurred come last, marked NEVER. */
 export const format = (coverage: Coverage): string => formatWith(coverage, [])
 
-/** The same for the author of a service. It only names the situations of the cluster under the service. */
+/** Formats the coverage for the author of a service. It only names the situations of the cluster under the service. */
 export const formatForService = (coverage: Coverage): string => {
   const { situations } = coverage
   const list = (verb: string, isListed: (count: Count) => boolean) => {

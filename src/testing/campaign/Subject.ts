@@ -31,7 +31,7 @@ export interface Subject {
   readonly situations: ReadonlyArray<string>
   /** The protocol by whose claims its days are drawn and judged, if it has one. */
   readonly protocol?: Protocol
-  /** The same, for a kind of protocol that the type `Protocol` does not have. Default: `protocol`. */
+  /** Stands in for `protocol` if that is of a kind that the type `Protocol` does not have. Default: `protocol`. */
   readonly claims?: AnyProtocol
   /** Whether it is a service whose `draw` follows `onProtocol`. Default: false. */
   readonly takesProtocol?: boolean

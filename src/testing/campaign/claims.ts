@@ -59,7 +59,7 @@ const needs: { readonly [situation: string]: (claims: LogClaims) => boolean } = 
   "a read index given": ({ reads }) => reads !== "none",
 }
 
-/** Those of the situations that a protocol with these claims can reach. */
+/** The situations that a protocol with these claims can reach. */
 export const reachable = (claims: LogClaims, situations: ReadonlyArray<string>): ReadonlyArray<string> =>
   situations.filter((situation) => needs[situation]?.(claims) ?? true)
 

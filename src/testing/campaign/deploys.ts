@@ -92,7 +92,7 @@ const rowsOf = ({ records }: StateMachine): Rows | undefined => {
 
 const generationIn = ({ records }: StateMachine): number => records.get(depot(0).name)?.data.migrations.length ?? 0
 
-/** The same machine, which tells `onMigrated` how many migrations the data has had, and whether it is the first data. */
+/** Wraps a machine so that it tells `onMigrated` how many migrations the data has had, and whether it is the first data. */
 const counting = (
   Base: typeof StateMachine,
   { situations, violated }: Stage,

@@ -75,7 +75,7 @@ export class WrongNodeCount extends Schema.TaggedError<WrongNodeCount>()("WrongN
   }
 }
 
-/** The same subject, with this many nodes on every day. Fails if the subject needs more, or would ignore the number. */
+/** Gives a subject this many nodes on every day. Fails if the subject needs more, or would ignore the number. */
 export const withNodeCount: (subject: Subject, nodes: number) => Effect.Effect<Subject, WrongNodeCount> = Effect
   .fnUntraced(function* (subject, nodes) {
     const refuse = (problem: string) => new WrongNodeCount({ subject: subject.name, nodes, problem })
@@ -141,8 +141,8 @@ const enoughFor = ({ protocol, claims = protocol }: Subject, liars: number): num
 }
 
 /**
- * The same subject, with this many liars on every day. If any lie and the number of nodes is not fixed yet, there are
- * 3 × `liars` + 1 nodes. Fails if the subject's checks would judge the liars, or if no correct node is left.
+ * Gives a subject this many liars on every day. If any lie and the number of nodes is not fixed yet, there are 3 ×
+ * `liars` + 1 nodes. Fails if the subject's checks would judge the liars, or if no correct node is left.
  */
 export const withLiars: (subject: Subject, liars: number) => Effect.Effect<Subject, WrongLiars | WrongNodeCount> =
   Effect

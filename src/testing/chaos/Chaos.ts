@@ -180,7 +180,7 @@ export interface Options extends NodeOptions {
   readonly nodes: number
   /** How long faults strike. */
   readonly seconds: number
-  /** The same seed draws the same faults and requests. Their effects still depend on timing. */
+  /** Decides which faults and requests are drawn. Their effects still depend on timing. */
   readonly seed: number
   readonly service: keyof typeof services | Scenario
   /** The claims of the protocol. They limit the faults and the changes. Default: those of the built-in protocols. */

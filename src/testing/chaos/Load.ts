@@ -68,7 +68,7 @@ export type Connect = (
 /** The addresses of a cluster's nodes. */
 export interface Urls {
   readonly all: ReadonlyArray<string>
-  /** Those of the nodes that do not lie. */
+  /** The addresses of the nodes that do not lie. */
   readonly correct: ReadonlyArray<string>
   /** Those that a client may use without the others. None if it must compare their answers. */
   readonly alone: ReadonlyArray<string>

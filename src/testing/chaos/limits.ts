@@ -7,7 +7,7 @@
 /** How long a cluster may take to recover once all faults have ended, in real milliseconds. */
 export const recoveryMs = 30_000
 
-/** The same limit if the processor is overloaded all the time. */
+/** How long a cluster may take to recover if the processor is overloaded all the time. */
 export const maxRecoveryMs = 300_000
 
 /** A liar may lead when the other faults end, and by then the timeout that replaces it may have grown to this. */

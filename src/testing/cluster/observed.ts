@@ -28,7 +28,7 @@ export interface Observer {
   readonly defect?: (where: string, defect: unknown) => void
 }
 
-/** The same machine, under observation. */
+/** Wraps a machine so that it reports to an observer. */
 export const observed = (Base: typeof StateMachine, observer: Observer): typeof StateMachine => {
   const byId = new Map<string, Evaluated>()
   /** The batch that is being evaluated. Only one node runs at a time. */

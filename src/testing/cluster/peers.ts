@@ -250,7 +250,7 @@ export const make: (
   }
 })
 
-/** The same datagram between other ends. Most machines have the name of their node, so most datagrams stay as they are. */
+/** Readdresses a datagram. Most machines have the name of their node, so most datagrams stay as they are. */
 const between = (from: NodeId, to: NodeId, envelope: Envelope): Envelope =>
   envelope.from.node === from && envelope.to.node === to
     ? envelope

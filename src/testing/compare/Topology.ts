@@ -105,7 +105,7 @@ export const lan: Topology = {
 /** North America, Europe and Asia: Washington DC, Frankfurt, Tokyo. */
 export const threeRegions: Topology = between(3)
 
-/** The same three regions, with Sydney and São Paulo. */
+/** Washington DC, Frankfurt, Tokyo, Sydney and São Paulo. */
 export const fiveRegions: Topology = between(5)
 
 /** All topologies, from the shortest round trips to the longest. */

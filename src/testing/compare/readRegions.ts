@@ -250,7 +250,7 @@ export const readRegions = (
     return topologyOf(tableIn(textOf(bytes)), file, options)
   })
 
-/** The same for a directory with a file of pings per region. */
+/** Reads round trips from a directory with a file of pings per region. */
 export const readPings = (
   files: ReadonlyArray<readonly [name: string, bytes: Uint8Array]>,
   directory: string,

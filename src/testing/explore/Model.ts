@@ -290,7 +290,7 @@ export const make = <H = undefined>(options: Definition<H>): Model<H> => {
   }
 }
 
-/** The same model without the type of its history, so that it can stand in a list with other models. */
+/** Drops the type of a model's history, so that it can stand in a list with other models. */
 // The explorer shows the properties only values of the model's own history.
 export const erase = <H>(model: Model<H>): Model => model as Model
 

@@ -50,7 +50,7 @@ export const causeOf = (happenings: ReadonlyArray<Happening>): string =>
 export const readingsIn = (happenings: ReadonlyArray<Happening>): ReadonlyArray<number> =>
   happenings.flatMap((one) => "role" in one && one.nowMs !== undefined ? [one.nowMs] : [])
 
-/** The same, and whether the step duplicates a message. */
+/** Names a step by its cause, and by whether it duplicates a message. */
 export const choiceOf = ({ happenings, keepsCopy }: Step): string => `${causeOf(happenings)} ${keepsCopy}`
 
 /** The message that a role receives in this event, from the network or from a client. */

@@ -33,7 +33,7 @@ export class Dice {
     return others[this.below(others.length + 1) - 1] ?? first
   }
 
-  /** The same elements in random order. */
+  /** A copy of the elements in random order. */
   shuffled<A>(all: ReadonlyArray<A>): Array<A> {
     const left = [...all]
     return all.flatMap(() => left.splice(this.below(left.length), 1))

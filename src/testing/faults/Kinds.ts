@@ -232,7 +232,7 @@ export const drawLie = (
   return (node) => ({ _tag: tag, node, likelihood })
 }
 
-/** Those of these lies that may occur in the run. */
+/** The lies among these that may occur in the run. */
 export const toleratedOf = (
   lies: ReadonlyArray<Lie["_tag"]>,
   { bears, liars }: LyingOptions,

@@ -34,7 +34,7 @@ export const Schedule = Schema.Struct({
    * The nodes that may suffer what only a minority may: lost or damaged disks, wrong answers, lies, permanent faults.
    */
   faulty: Schema.Array(NodeId),
-  /** Those of them that lie. No check judges them, and no client asks them. Default: none. */
+  /** The nodes of that minority that lie. No check judges them, and no client asks them. Default: none. */
   liars: Schema.optionalKey(Schema.Array(NodeId)),
   /** The wall clocks stay this close to each other, whatever `Drift` and `Jump` do. Default: no bound. */
   maxSkewMs: Schema.optionalKey(Schema.Natural),

@@ -100,7 +100,7 @@ export class Signatures {
     return this.padded([first, ...others.slice(0, -1)], others.length + 1)
   }
 
-  /** The same statement in the name of another node, or with a wrong signature. */
+  /** Forges a statement: in the name of another node, or with a wrong signature. */
   falsified(signed: Signed.Signed): Signed.Signed {
     const signer = this.#dice.isDrawn(1 / 2) ? signed.signer : this.#dice.oneOf(signed.signer, ...this.#peers)
     return { ...signed, signer, signature: signer === signed.signer ? this.#keys.sign("") : signed.signature }

@@ -25,7 +25,7 @@ const drawSteps = (dice: Dice, node: NodeId, skewMs: number, atMs: number, forMs
   return dice.oneOf([], [stay], [stay], again.times > 0 ? [stay, steps] : [stay])
 }
 
-/** The same schedule with this bound on its clocks, and with steps to the edges from this time on. */
+/** Adds this bound on the clocks to a schedule, and steps to the edges from this time on. */
 export const withSkew = (
   dice: Dice,
   schedule: Schedule,

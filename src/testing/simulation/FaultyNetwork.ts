@@ -177,7 +177,7 @@ class Replayer {
 /** The fault that gives a node a twin. */
 export type Twin = Extract<Fault, { readonly _tag: "Twin" }>
 
-/** The same address on another node. */
+/** Moves an address to another node. */
 const at = (node: NodeId, address: Address.Address): Address.Address =>
   address.node === node ? address : { ...address, node }
 

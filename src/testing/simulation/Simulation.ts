@@ -32,7 +32,7 @@ const forms: Forms<SimulationOptions> = {
  * and how fibers interleave. The program inherits nothing from the host. Timers that are due at the same time fire in
  * the order in which they were set; the seed decides the order of everything else.
  *
- * The same program with the same seed behaves the same, provided that it creates everything that it uses, such as its
+ * A program always behaves the same with one seed, provided that it creates everything that it uses, such as its
  * queues. If the host interrupts the simulation, the world stops for good and its finalizers do not run.
  */
 export const runExit: <A, E>(

@@ -42,7 +42,7 @@ export interface Row {
 export interface RowGroup {
   readonly title: string
   readonly detail: string
-  /** The same as data, for a single message. It is new if the last step has sent it. */
+  /** The group as data, if it is a single message. That is new if the last step has sent it. */
   readonly sent?: { readonly from: string; readonly message: Schema.Json; readonly isNew: boolean }
   readonly rows: ReadonlyArray<Row>
 }

@@ -179,7 +179,7 @@ export class ServerClient {
     return answer
   }
 
-  /** The same, but it shows a refusal. */
+  /** Asks for the state of the page, and shows a refusal if there is one. */
   async ask(path: string, asked: Position): Promise<PageState | undefined> {
     const answer = await this.latest(path, asked)
     if (typeof answer !== "string") return answer

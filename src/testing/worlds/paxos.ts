@@ -105,7 +105,7 @@ export const duel = (name: string, options: World = {}): Model.Model<Acceptances
   })
 }
 
-/** The same world with a learner. Checks that the learner decides only the chosen value. */
+/** Adds a learner to a world. Checks that the learner decides only the chosen value. */
 export const overheard = (
   model: Model.Model<Acceptances>,
   quorums: Quorums = majority(3),

@@ -8,7 +8,7 @@ import { Ballot, Slot } from "../../role/mod.ts"
 import type { Value, Vote } from "./messages.ts"
 import { isNoOp, type Options, type State } from "./state.ts"
 
-/** The same value in `turns` slots of one owner, from its `slot` on. */
+/** One value in `turns` slots of one owner, from its `slot` on. */
 interface Run<V> {
   readonly value: V
   readonly turns: number

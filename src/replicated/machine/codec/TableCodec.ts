@@ -42,7 +42,7 @@ export interface Parts {
   readonly path: ReadonlyArray<string> | undefined
 }
 
-/** The same rows, with these indexes no longer complete. */
+/** Marks these indexes of the rows as incomplete. */
 export const without = (rows: Rows, indexes: ReadonlySet<string>): Rows => {
   const { header } = rows
   if (!indexes.values().some((name) => Object.hasOwn(header.built, name))) return rows

@@ -77,7 +77,7 @@ export class DecodedState extends State {
     throw new Error(`the state of service "${service.name}" does not match its Schema: ${fault}; ${cure}`)
   }
 
-  /** The same state under these rules. If it cannot be frozen, `onFault` gets the reason. */
+  /** This state under other rules. If it cannot be frozen, `onFault` gets the reason. */
   under(rules: number, onFault: (fault: Error) => void): DecodedState {
     const { isFrozen, service, value } = this
     const isFirst = rules === ClusterVersion.first

@@ -258,7 +258,7 @@ export interface Digested {
   readonly difference: Difference
   /** A digest of the Schemas of its state, its answers and its changes. */
   readonly schemas: number
-  /** The same for its state alone. */
+  /** A digest of the Schema of its state alone. */
   readonly stateSchema: number
 }
 

@@ -146,7 +146,7 @@ export class OpenTransaction implements Claim {
     return undefined
   }
 
-  /** The same without the locks that it holds already, and the rows that the call replaces. */
+  /** The limit that one more call would break, not counting the locks that it holds already and the rows that it replaces. */
   exactExcessOf({ lockSet, uncommitted }: Grant): string | undefined {
     let replacedLength = 0
     for (const writes of uncommitted) {
@@ -289,7 +289,7 @@ export const WaiterImage = Schema.Struct({
 })
 export type WaiterImage = typeof WaiterImage.Type
 
-/** The same for all entries of one job. */
+/** A name that all entries of one job share. */
 export const nameOfJob = (job: Job): string =>
   job._tag === "Call" ? `Call ${job.session} ${job.request}` : `${job._tag} ${job.name}`
 

@@ -25,7 +25,7 @@ const lastReplyOf = ({ replies }: Mail, { lastReply, requestId }: Message): Repl
 export const requestsOf = (mail: Mail, requestIds: ReadonlyArray<string>): ReadonlyArray<Message> =>
   requestIds.flatMap((requestId) => requestOf(mail, requestId) ?? [])
 
-/** Those of these requests for which a runner has work to do, in order. */
+/** The requests among these for which a runner has work to do, in order. */
 export const pendingRequestsOf = (
   mail: Mail,
   requestIds: ReadonlyArray<string>,

@@ -92,7 +92,7 @@ class TransactionChecker {
     this.#stage = stage
   }
 
-  /** The same machine, under inspection. */
+  /** Wraps a machine so that it is inspected. */
   machine(Base: typeof StateMachine): typeof StateMachine {
     const { reached } = this.#stage.situations
     const installing: Observer["installing"] = (machine, evaluated, install) => {

@@ -47,7 +47,7 @@ export class Traffic implements Watcher {
     this.#count = { all: 0, data: 0, learned: 0 }
   }
 
-  /** The same network, with its datagrams counted. */
+  /** Wraps a network so that its datagrams are counted. */
   counted({ attach, send }: NetworkService): NetworkService {
     return {
       attach,

@@ -22,8 +22,8 @@ export const electionTimeoutMs = 1000
 export const boundMs: number = 10 * electionTimeoutMs
 
 /**
- * The same for a protocol with these claims. One that bears lies doubles its timeouts while nothing is decided, here up
- * to 16-fold. Each liar may then lead in turn, and do nothing for two such timeouts.
+ * How soon a protocol with these claims makes progress. A Byzantine fault tolerant one doubles its timeouts while
+ * nothing is decided, here up to 16-fold. Each liar may then lead in turn, and do nothing for two such timeouts.
  */
 export const boundMsOf = (claims: Claims, nodes: number): number =>
   boundMs + (toleratesByzantine(claims) ? claims.nodesThatMayFail(nodes) * 2 * 16 * electionTimeoutMs : 0)

@@ -154,7 +154,7 @@ export const Probe = ReplicatedService.make("OperatorProbe", {
 export interface Software {
   /** Each takes the place of a ready-made service of its name. */
   readonly services: Services
-  /** Those of a node that starts now, if the nodes run different versions. */
+  /** The services of a node that starts now, if the nodes run different versions. */
   readonly servicesAt?: (node: NodeId) => Services
   /** Limits the time of a batch. Default: no limit. */
   readonly within?: NonNullable<Timers["within"]>

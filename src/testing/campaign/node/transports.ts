@@ -273,7 +273,7 @@ export class FaultyTransport {
     Effect.scoped,
   )
 
-  /** The same transport, over this link. Nothing leaves a client that `isDead`. */
+  /** Sends a transport's messages over this link. Nothing leaves a client that `isDead`. */
   carrying({ address, connect }: Transport, isDead: () => boolean = () => false): Transport {
     const { dice } = this.#world
     const delayBy = (fault: LinkFault) => dice.below(this.#fault === fault ? this.#delayMs : this.#latencyMs)

@@ -86,7 +86,7 @@ class LogFaults {
   }
 }
 
-/** The same log, in which a write set has a fault with the present likelihood. Where all propose, a batch has. */
+/** Wraps a log so that a write set has a fault with the present likelihood. Where all nodes propose, a batch has. */
 const withLogFaults = (
   log: ReplicatedLogService,
   likelihood: () => number,

@@ -32,7 +32,7 @@ export const needsCallers = (service: ReplicatedService.Any): boolean =>
     PrimaryKey.isPrimaryKey(Reflect.get(propsOf(rpc).payloadSchema, "prototype"))
   )
 
-/** The same service with a stand-in for each of its middleware. */
+/** Replaces each middleware of a service with a stand-in. */
 const bypassed = (service: ReplicatedService.Any): ReplicatedService.Any => {
   const keys = middlewareOf(service)
   if (keys.length === 0) return service
@@ -60,7 +60,7 @@ export interface ProgramUnderTest {
   readonly obstacle?: string | undefined
 }
 
-/** Those of the subject that is being drawn. Default: none. */
+/** The program of the subject that is being drawn. Default: none. */
 export const ProgramUnderTest: Context.Reference<ProgramUnderTest> = Context.Reference(
   "@synod/synod/testing/ProgramUnderTest",
   {

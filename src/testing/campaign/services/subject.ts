@@ -430,7 +430,7 @@ export const ChosenProtocol: Context.Reference<LogProtocol | undefined> = Contex
 /** The protocol under a service. */
 export const UnderlyingProtocol: Effect.Effect<LogProtocol> = Effect.map(ChosenProtocol, (one) => one ?? multiPaxos)
 
-/** The same service with the same clients, on another protocol. Its name then ends with that of the protocol. */
+/** Runs a service and its clients on another protocol. The subject's name then ends with that of the protocol. */
 export const onProtocol = (subject: Subject, given: Literal.LogProtocol): Subject => {
   const protocol = withClaims(given)
   const bears = subject.bears.filter((one) => protocol.bears.includes(one))

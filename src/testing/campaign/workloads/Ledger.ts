@@ -26,7 +26,7 @@ const accountsOf = (city: City, letters: string): ReadonlyArray<string> =>
 const openingOf = (city: City): Balances =>
   Object.fromEntries(accountsOf(city, city === "lima" ? "" : "ae").map((account) => [account, 5 * coin]))
 
-/** Those of both banks. */
+/** The accounts with which both banks start. */
 const opening: Balances = { ...openingOf("paris"), ...openingOf("tokyo") }
 
 /** The service of a cluster, with the first accounts of these banks. */
@@ -35,7 +35,7 @@ export const bankOf = (...all: ReadonlyArray<City>): typeof Bank => {
   return { ...Bank, initial: Table.setMany(Bank.initial, accounts.map(([account, balance]) => ({ account, balance }))) }
 }
 
-/** The same balances in whole coins. */
+/** Rounds balances to whole coins. */
 export const inCoins = (balances: Balances): Balances => Record.map(balances, (cents) => Math.round(cents / coin))
 
 /** The number of all coins. */

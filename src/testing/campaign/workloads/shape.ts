@@ -40,7 +40,7 @@ export const drawShaped = <S extends Shape>(
     return Effect.map(draw, (setup) => ({ ...setup, mix: { ...setup.mix, shape } }))
   })
 
-/** The same subject, which draws each small day in one of these ways. */
+/** Has a subject draw each small day in one of these ways. */
 export const withSmallDays = (
   subject: Subject,
   ...draws: Array.NonEmptyReadonlyArray<Effect.Effect<Setup>>

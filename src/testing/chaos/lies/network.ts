@@ -104,7 +104,7 @@ export const lyingConnect = (
 // ---------------------------------------------------------------------------------------------------------------------
 // Its network, which tells the lies of a simulated liar to real peers.
 
-/** The same network, with the lies that `orders` names at each moment. A node tells itself the truth. */
+/** Wraps a network so that it tells the lies that `orders` names at each moment. A node tells itself the truth. */
 export const lyingNetwork = (
   network: NetworkService,
   means: LiarOptions,

@@ -12,7 +12,7 @@ export interface Cell {
   readonly row: number
   readonly column: number
   readonly text: string
-  /** The same for all spellings of the region that it names. */
+  /** A key that all spellings of its region share. */
   readonly key: string
   /** Its file, if there are several. */
   readonly file?: string

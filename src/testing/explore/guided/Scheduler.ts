@@ -15,7 +15,7 @@ import type { Run, Runs } from "./Runs.ts"
 /** A run, and its packets that have not arrived. The state cannot tell, since a "set" network keeps every packet. */
 export interface Position {
   readonly run: Run
-  /** Those of the current chain. */
+  /** The packets of the current chain. */
   readonly prompt: ReadonlyArray<number>
   readonly late: ReadonlyArray<number>
 }

@@ -193,7 +193,7 @@ export const follows = (
   return (typeof restarts === "number" ? restarts : restarts.times) === count
 }
 
-/** The same budget for every timer of these roles, whatever its name. */
+/** One budget for every timer of these roles, whatever its name. */
 export const everyTimer = (roles: ReadonlyArray<Role>, firings: Model.Firings): Record<string, Model.Firings> =>
   Object.fromEntries(roles.flatMap(({ timers }) => timers.map((name) => [name, firings])))
 
@@ -296,7 +296,7 @@ const phaseAfter = (stage: RestartPhase, event: Event, node: string, hasAchieved
   return stage
 }
 
-/** The same world, in which this node may restart so many times. Some run must achieve more once the node is back. */
+/** Lets this node of a world restart so many times. Some run must achieve more once the node is back. */
 export const restarting = <H extends object>(
   node: string,
   times: number,

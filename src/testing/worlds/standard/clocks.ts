@@ -15,12 +15,12 @@ const readsClocks = (world: StandardWorld): Effect.Effect<boolean> =>
     onFailure: () => false,
   })
 
-/** The same world with any number of timeouts. A guided search of the free one rarely meets the end of a lease. */
+/** Allows a world any number of timeouts. A guided search of the free one rarely meets the end of a lease. */
 const withoutEnd = ({ leftOut, name, ...world }: StandardWorld): StandardWorld => (
   { ...world, name: `${name}-endless`, timers: {}, leftOut: leftOut.filter((one) => one !== "further timeouts") }
 )
 
-/** The same worlds with clocks. The `timed` ones become standard if the protocol claims a bound, or is seen to read clocks. */
+/** Adds clocks to worlds. The `timed` ones become standard if the protocol claims a bound, or is seen to read clocks. */
 export const withClocks: (worlds: Worlds, claims: Claims) => Effect.Effect<Worlds> = Effect.fnUntraced(
   function* ({ endless = [], free, standard, timed = [] }, claims) {
     const maxSkewMs = skewOf(claims)

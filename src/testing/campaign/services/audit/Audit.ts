@@ -129,7 +129,7 @@ const failureOf = (program: Program, steps: ReadonlyArray<Step>, renaming: Renam
 /** A number may be an id or an amount, so there is more than one way to rename. */
 const renamed = [["string"], ["string", "number"], []]
 
-/** The same failure after steps of which none can be left out; `undefined` if its steps do not cause it again. */
+/** Shrinks a failure until no step can be left out; `undefined` if its steps do not cause it again. */
 const fewestCalls = (program: Program, failure: Failure): Failure | undefined => {
   let smallest = failure
   let taken = 0

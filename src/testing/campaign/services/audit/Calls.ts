@@ -45,7 +45,7 @@ export class Calls {
     this.#journal = journal
   }
 
-  /** The same client, with a record under this name. */
+  /** Wraps a client so that its calls are recorded under this name. */
   recording(own: ReplicatedClientService, client: string): ReplicatedClientService {
     return {
       ...own,

@@ -51,7 +51,7 @@ export interface Failure {
   readonly steps: ReadonlyArray<Step>
   /** The states that show it. */
   readonly states: ReadonlyArray<readonly [service: Compiled, state: unknown]>
-  /** Those of the second machine, if they differ. */
+  /** The states of the second machine, if they differ. */
   readonly secondStates: Failure["states"]
 }
 

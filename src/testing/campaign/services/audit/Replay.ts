@@ -140,7 +140,7 @@ export const withoutSession = (call: Procedure, provided: Call["provided"], requ
   return { _tag: "Call", session: "", request, settled: 0, service, procedure, payload, provided }
 }
 
-/** The same for all entries of one call. */
+/** A name that all entries of one call share. */
 export const requestOf = ({ request, session }: Call): string => `${session} ${request}`
 
 /** Why an invariant does not hold; `undefined` if it does. */
