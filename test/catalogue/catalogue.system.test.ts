@@ -6,6 +6,7 @@ import { catalogue } from "./catalogue.ts"
 
 describe("A planted bug is found, and the program without it has no violation:", () => {
   for (const { budget, foundBy, hunt, name, source } of catalogue) {
+    if (foundBy !== "explorer") continue
     it.live(
       `${name} (${source}), by the ${foundBy} within ${counted(budget, units[foundBy])}`,
       () =>

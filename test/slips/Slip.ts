@@ -33,6 +33,6 @@ export const edited = (file: string, text: string, edits: ReadonlyArray<Edit>): 
     const parts = before.split(from)
     if (parts.length === 2) return parts.join(to)
     throw new Error(
-      `the text of an edit occurs ${parts.length - 1} times in its file; make the same slip in today's code`,
+      `the text of an edit occurs ${parts.length - 1} times in ${file}; make the same slip in today's code`,
     )
   }, text)

@@ -1,15 +1,18 @@
 /** Plants each slip in a copy of the project, and prints how soon `simulate` finds it. README.md has the flags. */
 import { execFileSync } from "node:child_process"
+import { readFileSync } from "node:fs"
+import { join } from "node:path"
 import process from "node:process"
 import { parseArgs } from "node:util"
 import { copyProject, root } from "../support/copyProject.ts"
 import { denoRun, search } from "./search.ts"
-import { edited, load, namesIn, type Slip } from "./Slip.ts"
+import { edited, type Folder, load, namesIn, type Slip } from "./Slip.ts"
 
 const { positionals: words, values: flags } = parseArgs({
   allowPositionals: true,
   options: {
     "held-out": { type: "boolean" },
+    fit: { type: "boolean" },
     witnesses: { type: "boolean" },
     seconds: { type: "string", default: "600" },
     from: { type: "string", default: "0" },
@@ -19,7 +22,9 @@ const { positionals: words, values: flags } = parseArgs({
 const options = { seconds: Number(flags.seconds), from: Number(flags.from) }
 if (!Object.values(options).every(Number.isInteger)) throw new Error("--seconds and --from take whole numbers")
 
-const names = namesIn(flags["held-out"] ? "held-out" : "open")
+// Checking the fit gives nothing away, so it covers both folders.
+const folders: ReadonlyArray<Folder> = flags["held-out"] ? ["held-out"] : flags.fit ? ["open", "held-out"] : ["open"]
+const names = folders.flatMap(namesIn)
   .filter((name) => words.length === 0 || words.some((word) => name.includes(word)))
 if (names.length === 0) throw new Error(`no slip has ${words.join(" or ")} in its name`)
 
@@ -32,6 +37,31 @@ const harmsIn = (cwd: string, ...some: ReadonlyArray<string>): ReadonlyArray<str
 /** Prints a row. Its details would give a held-out slip away. */
 const printRow = (name: string, result: string, details?: string | null) =>
   console.log(`${name.padEnd(64)} ${result.padStart(13)}  ${flags["held-out"] ? "" : details?.slice(0, 200) ?? ""}`)
+
+/** Why a slip cannot be planted in today's code, or `undefined` if it can. */
+const misfitOf = async (name: string): Promise<string | undefined> => {
+  try {
+    const { edits } = await load(name)
+    for (const { file } of edits) {
+      const text = readFileSync(join(root, file), "utf8")
+      if (edited(file, text, edits) === text) return `its edits leave ${file} as it is`
+    }
+  } catch (error) {
+    return error instanceof Error ? error.message : String(error)
+  }
+}
+
+/** Prints each slip that no longer fits, and returns whether all do. */
+const checkFit = async (): Promise<boolean> => {
+  let fitting = 0
+  for (const name of names) {
+    const misfit = await misfitOf(name)
+    if (misfit === undefined) fitting++
+    else console.log(`${name}: ${misfit}`)
+  }
+  console.log(`${fitting} of ${names.length} slips fit the code`)
+  return fitting === names.length
+}
 
 const checkWitnesses = async () => {
   const unchanged = harmsIn(root, ...names)
@@ -55,4 +85,5 @@ const measure = async () => {
   console.log(`${times.length} of ${names.length} found within ${options.seconds} s, and ${soon} within a minute`)
 }
 
-await (flags.witnesses ? checkWitnesses() : measure())
+if (!await checkFit()) process.exitCode = 1
+else if (!flags.fit) await (flags.witnesses ? checkWitnesses() : measure())
