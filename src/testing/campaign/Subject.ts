@@ -97,6 +97,11 @@ export interface Setup {
   readonly start: (stage: Stage, liars?: ReadonlyArray<NodeId>) => Effect.Effect<Trial, unknown, Scope.Scope>
 }
 
+/** A setup whose trial also has its cluster or its clients in full, so that a script can drive them. */
+export interface SetupWith<Parts> extends Omit<Setup, "start"> {
+  readonly start: (stage: Stage, liars?: ReadonlyArray<NodeId>) => Effect.Effect<Trial & Parts, unknown, Scope.Scope>
+}
+
 /** Receives what a trial observes. */
 export interface Stage {
   readonly situations: Situations<string>

@@ -12,7 +12,7 @@ import { between, calm, oneOf, sleepAbout } from "./chance.ts"
 import type { CommitProtocol } from "./commitProtocols.ts"
 import type { Situations } from "./Situations.ts"
 import { drawNodeCount } from "./sizes.ts"
-import { type Minority, type Stage, type Subject, type Tampering, tamperingForms } from "./Subject.ts"
+import { type Minority, type Setup, type Stage, type Subject, type Tampering, tamperingForms } from "./Subject.ts"
 import { names, restarts, valueIn, watchedCluster, type Watcher } from "./watchedCluster.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -249,6 +249,50 @@ const drawConfig = Effect.fnUntraced(function* ({ isFaultTolerant }: CommitProto
   }
 })
 
+type CommitConfig = Effect.Success<ReturnType<typeof drawConfig>>
+
+/** The day with these settings. `tampering` can plant a bug. */
+export const setupOf = (protocol: CommitProtocol, config: CommitConfig, tampering?: Tampering): Setup => {
+  const { defects, faults, maxDown, maxDrift, minority } = config
+  const members = names(config.nodes)
+  return {
+    mix: config,
+    nodes: members,
+    // A participant's vote is on its own disk only.
+    limits: { canLose: faults, canLoseDisks: false, maxDown, maxDrift },
+    minority,
+    boundMs,
+    restoreMs: boundMs,
+    start: Effect.fnUntraced(function* (stage) {
+      const resources = new Resources(stage.violated)
+      const layer = (id: NodeId) =>
+        Layer.provide(
+          protocol.layer({ id, members, faults, stepTimeout, restarts }),
+          resources.layer(id, config.resourceMs),
+        )
+      const options = { nodes: members, layer, links: calm, syncTime: config.syncMs, defects }
+      const cluster = yield* watchedCluster(options, watcherOf(stage, resources), tampering)
+      const clients = new Clients(cluster, resources, stage.situations.reached)
+      const load = yield* Effect.forkScoped(clients.load(config.thinkMs))
+      const collected = Effect.gen(function* () {
+        const left = () => leftovers(cluster, clients.names)
+        for (let ms = 0; ms < boundMs && left().length > 0; ms += stepTimeout) yield* Effect.sleep(stepTimeout)
+        const [first, ...others] = left()
+        if (first === undefined) return
+        stage.violated(`records of ended transactions remain: ${first}, and ${others.length} more`, "liveness")
+      })
+      return {
+        cluster,
+        insist: (node) => clients.insist(node),
+        rest: Fiber.interrupt(load),
+        settle: clients.settle,
+        // The resources report each violation when it happens.
+        verdict: Effect.as(protocol.deletesRecords === true ? collected : Effect.void, []),
+      }
+    }),
+  }
+}
+
 /** A commit protocol as a subject. `tampering` can plant a bug. */
 export const ofCommit = (protocol: CommitProtocol, tampering?: Tampering): Subject => {
   checkOptions("ofCommit", tampering, tamperingForms)
@@ -257,45 +301,6 @@ export const ofCommit = (protocol: CommitProtocol, tampering?: Tampering): Subje
     kind: "protocol",
     bears: protocol.bears,
     situations: [...situations, timedOut, restarted],
-    draw: Effect.map(drawConfig(protocol), (config) => {
-      const { defects, faults, maxDown, maxDrift, minority } = config
-      const members = names(config.nodes)
-      return {
-        mix: config,
-        nodes: members,
-        // A participant's vote is on its own disk only.
-        limits: { canLose: faults, canLoseDisks: false, maxDown, maxDrift },
-        minority,
-        boundMs,
-        restoreMs: boundMs,
-        start: Effect.fnUntraced(function* (stage) {
-          const resources = new Resources(stage.violated)
-          const layer = (id: NodeId) =>
-            Layer.provide(
-              protocol.layer({ id, members, faults, stepTimeout, restarts }),
-              resources.layer(id, config.resourceMs),
-            )
-          const options = { nodes: members, layer, links: calm, syncTime: config.syncMs, defects }
-          const cluster = yield* watchedCluster(options, watcherOf(stage, resources), tampering)
-          const clients = new Clients(cluster, resources, stage.situations.reached)
-          const load = yield* Effect.forkScoped(clients.load(config.thinkMs))
-          const collected = Effect.gen(function* () {
-            const left = () => leftovers(cluster, clients.names)
-            for (let ms = 0; ms < boundMs && left().length > 0; ms += stepTimeout) yield* Effect.sleep(stepTimeout)
-            const [first, ...others] = left()
-            if (first === undefined) return
-            stage.violated(`records of ended transactions remain: ${first}, and ${others.length} more`, "liveness")
-          })
-          return {
-            cluster,
-            insist: (node) => clients.insist(node),
-            rest: Fiber.interrupt(load),
-            settle: clients.settle,
-            // The resources report each violation when it happens.
-            verdict: Effect.as(protocol.deletesRecords === true ? collected : Effect.void, []),
-          }
-        }),
-      }
-    }),
+    draw: Effect.map(drawConfig(protocol), (config) => setupOf(protocol, config, tampering)),
   }
 }

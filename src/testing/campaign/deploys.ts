@@ -29,7 +29,7 @@ import { drawDayOfRows } from "./workloads/rows.ts"
 import { withSmallDays } from "./workloads/shape.ts"
 import { loadOn, setupOf, UnderlyingProtocol } from "./services/subject.ts"
 import { Clients } from "./services/Workload.ts"
-import type { Stage, Subject, Trial } from "./Subject.ts"
+import type { SetupWith, Stage, Subject, Trial } from "./Subject.ts"
 
 /** Which version of the depot each machine runs, and how far the data has been migrated. */
 class Fleet {
@@ -152,7 +152,8 @@ export interface Bug {
   readonly machine?: typeof StateMachine
 }
 
-interface RolloutConfig extends DeploymentConfig {
+/** The settings of a day. */
+export interface RolloutConfig extends DeploymentConfig {
   readonly stock: TableSize
   readonly deployEveryMs: number
   /** The longest command that the log takes; `null` for the protocol's own limit. */
@@ -266,8 +267,18 @@ const start = Effect.fnUntraced(function* (config: RolloutConfig, protocol: LogP
   // The restart of all nodes is the last deploy.
   const finish = Effect.map(Fiber.interrupt(deploying), () => nodes.forEach((node) => fleet.give(node, rollouts.final)))
   const faultsEnded = () => void Deferred.doneUnsafe(calm, Effect.void)
-  return { ...trial, ...judgesOf(clients), faultsEnded, rest: Effect.andThen(trial.rest, finish) } satisfies Trial
+  return { ...trial, ...judgesOf(clients), deployment, clients, faultsEnded, rest: Effect.andThen(trial.rest, finish) }
 })
+
+/** The machines of a day, and their clients. */
+export interface DeployParts {
+  readonly deployment: Deployment
+  readonly clients: DepotClients
+}
+
+/** The day with these settings. */
+export const setupOfDeploys = (config: RolloutConfig, protocol: LogProtocol, bug: Bug): SetupWith<DeployParts> =>
+  setupOf(config, (stage) => start(config, protocol, bug, ignoringUndeclared(stage)))
 
 /** Deploys of one service's versions as a subject. `bug` can plant a bug. */
 export const deploys = (bug: Bug = {}): Subject => {
@@ -279,8 +290,7 @@ export const deploys = (bug: Bug = {}): Subject => {
     ...serviceClaims([...rolloutSituations, ...machineSituations, ...logFaultSituations, ...depotSituations]),
     draw: Effect.gen(function* () {
       const protocol = yield* UnderlyingProtocol
-      const config = yield* drawConfig(protocol)
-      return setupOf(config, (stage) => start(config, protocol, bug, ignoringUndeclared(stage)))
+      return setupOfDeploys(yield* drawConfig(protocol), protocol, bug)
     }),
   }
   return withSmallDays(subject, subject.draw, subject.draw, subject.draw, drawDayOfRows("call"))

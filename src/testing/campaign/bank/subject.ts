@@ -32,7 +32,7 @@ import { bankOf, Ledger } from "../workloads/Ledger.ts"
 import { drawDayOfRows } from "../workloads/rows.ts"
 import { withSmallDays } from "../workloads/shape.ts"
 import { answerMs, ChosenProtocol } from "../services/subject.ts"
-import type { Stage, Subject, Trial } from "../Subject.ts"
+import type { SetupWith, Stage, Subject, Trial } from "../Subject.ts"
 import { combineTargets } from "../watchedCluster.ts"
 import {
   at,
@@ -299,62 +299,86 @@ const work = Effect.fnUntraced(function* (day: Day, clients: BankClients, index:
   return yield* Effect.forever(Effect.scoped(life))
 })
 
+/** The clusters of a day, and their clients. */
+export interface BankParts {
+  readonly clusters: Both<Deployment>
+  readonly clients: BankClients
+}
+
 const start: (
   config: BankConfig,
   protocols: Both<LogProtocol>,
   bug: Bug,
   stage: Stage,
-) => Effect.Effect<Trial, never, Scope.Scope> = Effect.fnUntraced(function* (config, protocols, bug, stage) {
-  const sites = yield* deploy(config, protocols, bug, stage)
-  const cities = citiesOf(config)
-  const trials = cities.map((city) => at(sites, city).trial)
-  const ledger = new Ledger(yield* Clock.Clock, stage)
-  const linkFaults = yield* FiberSet.make<never>()
-  const { troubleEveryMs } = config
-  let isCalm = false
-  const expose = (link: FaultyTransport) =>
-    troubleEveryMs === null || isCalm
-      ? Effect.void
-      : Effect.asVoid(FiberSet.run(linkFaults, link.injectFaults(troubleEveryMs)))
-  const [clusters, dice] = [perCity(sites, (_, { deployment }) => deployment), new Dice(yield* Random.Random)]
-  const { client = (same) => same } = bug
-  const day: Day = { config, clusters, dice, stage, expose, client, isCalm: () => isCalm }
-  const clients = new BankClients({
-    ...day,
-    ledger,
-    connect: (city) => Effect.map(connect(at(clusters, city)), client),
-  })
-  const fork = (client: Effect.Effect<void>) =>
-    Effect.forkScoped(
-      Effect.catchDefect(client, (defect) => Effect.sync(() => stage.violated(`a client died: ${defect}`, "defect"))),
+) => Effect.Effect<Trial & BankParts, never, Scope.Scope> = Effect.fnUntraced(
+  function* (config, protocols, bug, stage) {
+    const sites = yield* deploy(config, protocols, bug, stage)
+    const cities = citiesOf(config)
+    const trials = cities.map((city) => at(sites, city).trial)
+    const ledger = new Ledger(yield* Clock.Clock, stage)
+    const linkFaults = yield* FiberSet.make<never>()
+    const { troubleEveryMs } = config
+    let isCalm = false
+    const expose = (link: FaultyTransport) =>
+      troubleEveryMs === null || isCalm
+        ? Effect.void
+        : Effect.asVoid(FiberSet.run(linkFaults, link.injectFaults(troubleEveryMs)))
+    const [clusters, dice] = [perCity(sites, (_, { deployment }) => deployment), new Dice(yield* Random.Random)]
+    const { client = (same) => same } = bug
+    const day: Day = { config, clusters, dice, stage, expose, client, isCalm: () => isCalm }
+    const clients = new BankClients({
+      ...day,
+      ledger,
+      connect: (city) => Effect.map(connect(at(clusters, city)), client),
+    })
+    const fork = (client: Effect.Effect<void>) =>
+      Effect.forkScoped(
+        Effect.catchDefect(client, (defect) => Effect.sync(() => stage.violated(`a client died: ${defect}`, "defect"))),
+      )
+    yield* Effect.forEach(
+      cities,
+      (city) =>
+        at(sites, city).links.reduceRight(
+          (rest, link) => Effect.andThen(expose(link), rest),
+          fork(clients.watch(city)),
+        ),
     )
-  yield* Effect.forEach(
-    cities,
-    (city) =>
-      at(sites, city).links.reduceRight((rest, link) => Effect.andThen(expose(link), rest), fork(clients.watch(city))),
-  )
-  const load = yield* Effect.all(Array.from({ length: config.clients }, (_, index) => fork(work(day, clients, index))))
-  const cleanup = awaitCleanup(perCity(sites, (_, { checker }) => checker), stage)
-  const calm = Effect.andThen(Effect.sync(() => isCalm = true), FiberSet.clear(linkFaults))
-  const contend = yield* Effect.cached(clients.contend(config))
-  return {
-    cluster: combineTargets(trials.map(({ cluster }) => cluster)),
-    insist: (node) =>
-      Effect.all([calm, Effect.forEach(trials, ({ insist }) => insist(node), all), contend], { discard: true }),
-    rest: Effect.all([Fiber.interruptAll(load), cleanup, Effect.forEach(trials, ({ rest }) => rest, all)], {
-      discard: true,
-    }),
-    settle: Effect.all([Effect.forEach(trials, ({ settle }) => settle, all), clients.close, cleanup], {
-      discard: true,
-    }),
-    verdict: Effect.sync(() => ledger.verdict()),
-    judged: () => ({
-      ...ledger.judged,
-      "that contending transactions get through once faults have ended": 1,
-      "that no record and no lock is left": 1,
-    }),
-    told: () => ledger.told,
-  }
+    const load = yield* Effect.all(
+      Array.from({ length: config.clients }, (_, index) => fork(work(day, clients, index))),
+    )
+    const cleanup = awaitCleanup(perCity(sites, (_, { checker }) => checker), stage)
+    const calm = Effect.andThen(Effect.sync(() => isCalm = true), FiberSet.clear(linkFaults))
+    const contend = yield* Effect.cached(clients.contend(config))
+    return {
+      clusters,
+      clients,
+      cluster: combineTargets(trials.map(({ cluster }) => cluster)),
+      insist: (node) =>
+        Effect.all([calm, Effect.forEach(trials, ({ insist }) => insist(node), all), contend], { discard: true }),
+      rest: Effect.all([Fiber.interruptAll(load), cleanup, Effect.forEach(trials, ({ rest }) => rest, all)], {
+        discard: true,
+      }),
+      settle: Effect.all([Effect.forEach(trials, ({ settle }) => settle, all), clients.close, cleanup], {
+        discard: true,
+      }),
+      verdict: Effect.sync(() => ledger.verdict()),
+      judged: () => ({
+        ...ledger.judged,
+        "that contending transactions get through once faults have ended": 1,
+        "that no record and no lock is left": 1,
+      }),
+      told: () => ledger.told,
+    }
+  },
+)
+
+/** The day with these settings. */
+export const setupOf = (config: BankConfig, protocols: Both<LogProtocol>, bug: Bug): SetupWith<BankParts> => ({
+  mix: config,
+  ...faultsOf(config),
+  boundMs: recoveryMs + answerMs,
+  restoreMs: recoveryMs + answerMs + cleanupMs,
+  start: (stage) => start(config, protocols, bug, ignoringUndeclared(stage)),
 })
 
 /** Two banks, each in a cluster of its own, and transactions over both. `bug` can plant a bug. */
@@ -371,14 +395,7 @@ export const bank = (bug: Bug = {}): Subject => {
     draw: Effect.gen(function* () {
       const chosen = yield* ChosenProtocol
       const protocols = yield* drawProtocols(chosen === undefined ? builtIn : [chosen])
-      const config = yield* drawBankConfig(protocols)
-      return {
-        mix: config,
-        ...faultsOf(config),
-        boundMs: recoveryMs + answerMs,
-        restoreMs: recoveryMs + answerMs + cleanupMs,
-        start: (stage) => start(config, protocols, bug, ignoringUndeclared(stage)),
-      }
+      return setupOf(yield* drawBankConfig(protocols), protocols, bug)
     }),
   }
   return withSmallDays(subject, subject.draw, drawDayOfRows("transaction"))

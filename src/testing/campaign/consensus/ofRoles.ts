@@ -14,7 +14,7 @@ import type { Storage } from "../../../storage/Storage.ts"
 import type { Cluster } from "../../simulation/mod.ts"
 import { bySize, calm, oneOf } from "../chance.ts"
 import { drawSizes, neededOf, type Sizes, spareOf } from "../sizes.ts"
-import type { ClientOperations, Stage, Subject, Tampering } from "../Subject.ts"
+import type { ClientOperations, Setup, Stage, Subject, Tampering } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
 import { combineWatchers, names, restarts, unplannedCrash, watchedCluster, type Watcher } from "../watchedCluster.ts"
 
@@ -132,6 +132,53 @@ const crashes = (stage: Stage): Watcher => ({
   loaded: () => {},
 })
 
+/** The day with these settings. `tampering` can plant a bug. */
+export const setupOf = <R>(
+  protocol: AnyProtocol,
+  usage: Usage<R>,
+  config: RolesConfig,
+  tampering?: Tampering,
+): Setup => {
+  const { canLoseDisks, defects, maxDown, maxDrift, minority, quorums, syncMs: syncTime } = config
+  const members = names(config.nodes)
+  const spare = spareOf(protocol, config)
+  const losses = { canLose: canLoseDisks ? 1 : spare, canLoseForEver: spare > 0, canLoseDisks }
+  return {
+    mix: config,
+    nodes: members,
+    limits: { ...losses, maxDown, maxDrift, needed: neededOf(protocol, members) },
+    minority,
+    away: spare,
+    boundMs: usage.boundMs ?? boundMs,
+    restoreMs,
+    start: Effect.fnUntraced(function* (stage, liars = []) {
+      const correct = members.filter((node) => !liars.includes(node))
+      const layer = (id: NodeId) => usage.layer({ id, members, quorums, patience, timeout: clientTimeoutMs, restarts })
+      const checks = usage.checks?.(config, stage, liars) ?? { watchers: [], judged: {} }
+      const cluster = yield* watchedCluster(
+        { nodes: members, layer, links: calm, syncTime, defects, liars },
+        combineWatchers(crashes(stage), ...checks.watchers),
+        tampering,
+      )
+      const clients = usage.clients(cluster, config, stage, liars)
+      const fibers = yield* Effect.forEach(correct, (node) => Effect.forkScoped(clients.client(node)))
+      return {
+        cluster: { ...cluster, allLead: protocol.kind === "generic" },
+        faultsEnded: () => clients.faultsEnded?.(),
+        insist: (node) => clients.insist(node),
+        rest: Effect.andThen(Fiber.interruptAll(fibers), () => clients.rested?.() ?? Effect.void),
+        settle: Effect.forEach(correct, (node) => clients.insistOnAll(node), {
+          concurrency: "unbounded",
+          discard: true,
+        }),
+        verdict: Effect.sync(() => clients.verdict()),
+        judged: () => ({ ...clients.judged(), ...checks.judged }),
+        told: () => clients.told?.() ?? { operations: [], wrong: [] },
+      }
+    }),
+  }
+}
+
 /** A protocol without a log as a subject. */
 export const ofRoles = <R>(
   protocol: AnyProtocol,
@@ -144,45 +191,5 @@ export const ofRoles = <R>(
   bears: protocol.bears,
   situations: usage.situations,
   takesLiars: true,
-  draw: Effect.map(draw(protocol), (config) => {
-    const { canLoseDisks, defects, maxDown, maxDrift, minority, quorums, syncMs: syncTime } = config
-    const members = names(config.nodes)
-    const spare = spareOf(protocol, config)
-    const losses = { canLose: canLoseDisks ? 1 : spare, canLoseForEver: spare > 0, canLoseDisks }
-    return {
-      mix: config,
-      nodes: members,
-      limits: { ...losses, maxDown, maxDrift, needed: neededOf(protocol, members) },
-      minority,
-      away: spare,
-      boundMs: usage.boundMs ?? boundMs,
-      restoreMs,
-      start: Effect.fnUntraced(function* (stage, liars = []) {
-        const correct = members.filter((node) => !liars.includes(node))
-        const layer = (id: NodeId) =>
-          usage.layer({ id, members, quorums, patience, timeout: clientTimeoutMs, restarts })
-        const checks = usage.checks?.(config, stage, liars) ?? { watchers: [], judged: {} }
-        const cluster = yield* watchedCluster(
-          { nodes: members, layer, links: calm, syncTime, defects, liars },
-          combineWatchers(crashes(stage), ...checks.watchers),
-          tampering,
-        )
-        const clients = usage.clients(cluster, config, stage, liars)
-        const fibers = yield* Effect.forEach(correct, (node) => Effect.forkScoped(clients.client(node)))
-        return {
-          cluster: { ...cluster, allLead: protocol.kind === "generic" },
-          faultsEnded: () => clients.faultsEnded?.(),
-          insist: (node) => clients.insist(node),
-          rest: Effect.andThen(Fiber.interruptAll(fibers), () => clients.rested?.() ?? Effect.void),
-          settle: Effect.forEach(correct, (node) => clients.insistOnAll(node), {
-            concurrency: "unbounded",
-            discard: true,
-          }),
-          verdict: Effect.sync(() => clients.verdict()),
-          judged: () => ({ ...clients.judged(), ...checks.judged }),
-          told: () => clients.told?.() ?? { operations: [], wrong: [] },
-        }
-      }),
-    }
-  }),
+  draw: Effect.map(draw(protocol), (config) => setupOf(protocol, usage, config, tampering)),
 })

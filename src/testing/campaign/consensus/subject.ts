@@ -15,7 +15,7 @@ import type { Cluster } from "../../simulation/mod.ts"
 import { sleepAbout } from "../chance.ts"
 import { type Stage, type Subject, type Tampering, tamperingForms } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
-import { type Clients, currentInstances, ofRoles, type RolesConfig } from "./ofRoles.ts"
+import { type Clients, currentInstances, ofRoles, type RolesConfig, type Usage } from "./ofRoles.ts"
 import { followsPaxos, PaxosChecker, paxosSituations } from "./PaxosChecker.ts"
 
 /** The situations that a campaign of any consensus protocol should reach. */
@@ -106,15 +106,11 @@ class ConsensusClients implements Clients, ConsensusHistory.ConsensusHistory {
   }
 }
 
-/**
- * A protocol for consensus as a subject. It is judged by what its clients learn. If its roles follow Paxos, their
- * messages and disks are checked too. `tampering` can plant a bug.
- */
-export const ofConsensus = (protocol: ConsensusProtocol, tampering?: Tampering): Subject => {
-  checkOptions("ofConsensus", tampering, tamperingForms)
+/** How a protocol for consensus is used and judged. */
+export const usageOf = (protocol: ConsensusProtocol): Usage<Consensus> => {
   const size = nearestSize(protocol, 3)
   const isPaxos = followsPaxos(protocol, size, majority(size))
-  return ofRoles(protocol, {
+  return {
     layer: protocol.layer,
     situations: [...isPaxos ? paxosSituations : [], ...situations],
     clients: (cluster, config, stage, liars) => new ConsensusClients(cluster, config, stage, liars.length > 0),
@@ -122,5 +118,14 @@ export const ofConsensus = (protocol: ConsensusProtocol, tampering?: Tampering):
       isPaxos && liars.length === 0 && !canLoseDisks && followsPaxos(protocol, nodes, quorums)
         ? { watchers: [new PaxosChecker(stage, quorums.phase2)], judged: { "the roles' messages and disks": 1 } }
         : { watchers: [], judged: { "the roles' messages and disks": 0 } },
-  }, tampering)
+  }
+}
+
+/**
+ * A protocol for consensus as a subject. It is judged by what its clients learn. If its roles follow Paxos, their
+ * messages and disks are checked too. `tampering` can plant a bug.
+ */
+export const ofConsensus = (protocol: ConsensusProtocol, tampering?: Tampering): Subject => {
+  checkOptions("ofConsensus", tampering, tamperingForms)
+  return ofRoles(protocol, usageOf(protocol), tampering)
 }

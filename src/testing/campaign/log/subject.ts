@@ -10,15 +10,16 @@ import { allPropose, hasFixedMembers } from "../../../protocols/Claims.ts"
 import { Decided, Following, Leading } from "../../../protocols/log/events.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { settle } from "../../../protocols/log/settings.ts"
+import type { ReplicatedLog } from "../../../protocols/ReplicatedLog.ts"
 import { is } from "../../../role/Message.ts"
 import { LogHistory } from "../../checking/mod.ts"
 import * as Scenarios from "../../faults/Scenarios.ts"
 import { Events } from "../../simulation/Events.ts"
-import type { Nemesis } from "../../simulation/mod.ts"
+import type { Cluster, Nemesis } from "../../simulation/mod.ts"
 import { oneOf } from "../chance.ts"
 import { ignoringUndeclared, logSituations, reachable } from "../claims.ts"
 import { drawNodeCountWithin, neededOf, spareOf } from "../sizes.ts"
-import type { Setup, Stage, Subject, Tampering } from "../Subject.ts"
+import type { SetupWith, Stage, Subject, Tampering } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
 import { names } from "../watchedCluster.ts"
 import { drawResignEveryMs, startCluster, startHandovers } from "./cluster.ts"
@@ -60,7 +61,7 @@ const foundAgain = ({ loseDisk, nodes, restart }: Nemesis.Target<unknown>): Effe
   })
 
 /** The settings of the log, and those of its readers and its handovers. */
-interface DayConfig extends LogConfig, Snapshots {
+export interface DayConfig extends LogConfig, Snapshots {
   readonly resignEveryMs: number
   /** Whether the nodes found their cluster together. */
   readonly founds: boolean
@@ -95,8 +96,14 @@ const withAnyCommands = ({ acknowledged, readings, refused }: LogHistory.LogHist
   proposed: new Set(readings.flatMap(({ told }) => told.map(({ command }) => command))),
 })
 
+/** The cluster of a day, and its clients. */
+export interface LogParts {
+  readonly cluster: Cluster.Cluster<ReplicatedLog, unknown>
+  readonly clients: LogClients
+}
+
 /** The day with these settings. `tampering` can plant a bug. */
-const setupOf = (protocol: LogProtocol, config: DayConfig, tampering?: Tampering): Setup => {
+export const setupOf = (protocol: LogProtocol, config: DayConfig, tampering?: Tampering): SetupWith<LogParts> => {
   const { founds, maxDown, maxDrift, minority, nodes } = config
   const canLoseDisks = config.canLoseDisks && protocol.disksThatMayBeLost(nodes) > 0
   // One of two members may lose its disk, but the other cannot go on without it.
@@ -128,6 +135,7 @@ const setupOf = (protocol: LogProtocol, config: DayConfig, tampering?: Tampering
       const calm = liars.length > 0 ? Effect.void : checkCalm(traffic, nodes, stage)
       return {
         cluster,
+        clients: logClients,
         faultsEnded: () => traffic.begin(),
         insist: (node) =>
           claimed.allPropose

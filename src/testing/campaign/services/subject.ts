@@ -40,7 +40,15 @@ import { recoveryMs } from "../node/Operator.ts"
 import { forwarding, scattering, withTwin, withWrongAnswers } from "../node/transports.ts"
 import { type Load, start } from "../node/trial.ts"
 import { spareOf } from "../sizes.ts"
-import { type Setup, type Stage, type Subject, type Tampering, tamperingForms, type Trial } from "../Subject.ts"
+import {
+  type Setup,
+  type SetupWith,
+  type Stage,
+  type Subject,
+  type Tampering,
+  tamperingForms,
+  type Trial,
+} from "../Subject.ts"
 import { traffic } from "../unjudged.ts"
 import { combineWatchers, names, watchedCluster } from "../watchedCluster.ts"
 import { checkApprovals } from "./approvals.ts"
@@ -367,7 +375,7 @@ export const loadOn = (
 }
 
 /** A day on deployed nodes. */
-export const setupOf = (config: DeploymentConfig, start: Setup["start"]): Setup => ({
+export const setupOf = <Parts>(config: DeploymentConfig, start: SetupWith<Parts>["start"]): SetupWith<Parts> => ({
   mix: config,
   nodes: machinesOf(config),
   limits: limitsOf(config),
@@ -393,6 +401,22 @@ const startWithApplication = Effect.fnUntraced(
   },
 )
 
+/** The day of a suite with these settings, without singletons and routes. */
+export const setupOfSuite = (
+  base: Base,
+  suite: Suite,
+  config: DeploymentConfig,
+): SetupWith<{ readonly deployment: Deployment }> =>
+  setupOf(
+    config,
+    Effect.fnUntraced(function* (stage) {
+      const [workload, own] = [yield* startAudited(suite, stage), ignoringUndeclared(stage)]
+      const software = { ...base, services: suite.services, machine: workload.machine }
+      const trial = yield* start(config, software, own, (deployment) => loadOn(deployment, workload, config, own))
+      return { ...trial, ...workload.judges }
+    }),
+  )
+
 const drawDeployed: (base: Base, suite: Suite, maxDrift: number) => Effect.Effect<Setup> = Effect
   .fnUntraced(function* (base, suite, maxDrift) {
     const drawn = yield* drawDeploymentConfig(base.protocol)
@@ -410,15 +434,7 @@ const drawDeployed: (base: Base, suite: Suite, maxDrift: number) => Effect.Effec
     if (partsOf(suite.application).length > 0 && config.accident === null) {
       return setupOf(config, (stage) => startWithApplication(base, suite, config, stage))
     }
-    return setupOf(
-      config,
-      Effect.fnUntraced(function* (stage) {
-        const [workload, own] = [yield* startAudited(suite, stage), ignoringUndeclared(stage)]
-        const software = { ...base, services: suite.services, machine: workload.machine }
-        const trial = yield* start(config, software, own, (deployment) => loadOn(deployment, workload, config, own))
-        return { ...trial, ...workload.judges }
-      }),
-    )
+    return setupOfSuite(base, suite, config)
   })
 
 /** The protocol that `onProtocol` has chosen, if any. */
