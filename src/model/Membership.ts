@@ -226,13 +226,13 @@ export const isPeerBehind = (membership: Membership, peer: NodeId, { disk, start
 }
 
 /** Explains that a node runs on an older copy of its disk. */
-const rolledBack = ({ protocol }: Membership, node: NodeId, witness: NodeId): string =>
+export const rolledBack = (node: NodeId, witness: NodeId, protocol?: string): string =>
   `${node} runs on an older copy of its disk: ${witness} has met it on a later one. It may have forgotten votes and ` +
   "acknowledged writes. " +
   (cureUnder(protocol) ?? `Move its directory away, and start ${node} on an empty one with --disk replaced`)
 
 /** Explains that a peer has another cluster id. Two nodes cannot tell which of them is in the wrong place. */
-const otherCluster = ({ protocol }: Membership, peer: NodeId, theirs: string, own: string): string =>
+export const otherCluster = (peer: NodeId, theirs: string, own: string, protocol?: string): string =>
   `${peer} belongs to another cluster of the same name (id ${theirs}, not ${own}). Either node may be the stray, so ` +
   "empty no directory yet: synod status, with the addresses of all members, shows which cluster most of them belong to. " +
   "Then correct the address or the directory of the stray. " +
@@ -250,7 +250,9 @@ export const conflictWith = (
   told: Introduction | undefined,
 ): string | undefined => {
   if (told === undefined) return undefined
-  if (isBehind(membership, told) && !isPeerBehind(membership, peer, told)) return rolledBack(membership, node, peer)
+  if (isBehind(membership, told) && !isPeerBehind(membership, peer, told)) {
+    return rolledBack(node, peer, membership.protocol)
+  }
   // A cluster of several nodes is as real as the peer's. The two only refuse each other.
   if (told.past !== "run" || (membership.cluster !== undefined && membership.others.length > 0)) return undefined
   // Several founders wait for each other, so they cannot start the same cluster again. A single one can.
@@ -293,7 +295,7 @@ const clusterMismatch = (
   }
   if (told === undefined) return undefined
   if (cluster !== undefined && told.cluster !== undefined && cluster.id !== told.cluster.id) {
-    return otherCluster(membership, peer, told.cluster.id, cluster.id)
+    return otherCluster(peer, told.cluster.id, cluster.id, membership.protocol)
   }
   const haveData = [past, told.past].every((past) => past === "run" || past === "restored")
   if (source !== undefined && told.source !== undefined && source.contents !== told.source.contents) {
@@ -399,8 +401,8 @@ export const meet = (self: Self, peer: NodeId, told: Introduction | undefined): 
         "apart. To make a cluster from a copy, use synod restore",
     )
   }
-  if (isPeerBehind(membership, peer, told)) return refuse(rolledBack(membership, peer, node))
-  if (isBehind(membership, told)) return refuse(rolledBack(membership, node, peer))
+  if (isPeerBehind(membership, peer, told)) return refuse(rolledBack(peer, node, membership.protocol))
+  if (isBehind(membership, told)) return refuse(rolledBack(node, peer, membership.protocol))
   if (isNewcomer(past, known, told.past, told.disk)) return refuse(newcomer(node, peer, known))
   if (isNewcomer(told.past, told.yours, past, membership.disk)) return refuse(newcomer(peer, node, told.yours))
   const numbered = renumbered(self, told)

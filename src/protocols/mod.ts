@@ -13,7 +13,7 @@ export * from "./Views.ts"
 
 // The protocols
 export * as Paxos from "./paxos/mod.ts"
-export * as MultiPaxos from "./multipaxos/mod.ts"
+export * as MultiPaxos from "./multipaxos/namespace.ts"
 export * as Raft from "./raft/mod.ts"
 export * as Viewstamped from "./viewstamped/mod.ts"
 export * as Pbft from "./pbft/mod.ts"
@@ -34,7 +34,7 @@ export * as LogProtocol from "./log/LogProtocol.ts"
 export * as RegisterProtocol from "./register/RegisterProtocol.ts"
 
 // The parts that protocols share
-export * as LogParts from "./log/mod.ts"
+export * as LogParts from "./log/namespace.ts"
 export * as OrderedLog from "./log/ordered/mod.ts"
 export * as CommitParts from "./commit/mod.ts"
 export type { RuleChange } from "../role/variants.ts"

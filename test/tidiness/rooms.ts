@@ -42,7 +42,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("runtime", ["role", "model", "network", "storage", "internal/time", "modules of Node"]),
   // With the files that put a protocol's value together.
   room("protocol layers", protocols, {
-    files: /^src\/protocols\/(.+\/)?(layer|\w+Layer|\w*Protocol|mod|Changeable|make|variant)\.ts$/,
+    files: /^src\/protocols\/(.+\/)?(layer|\w+Layer|\w*Protocol|mod|namespace|Changeable|make|variant)\.ts$/,
   }),
   // With the claims, limits and timeouts of protocols, which roles and interfaces both need.
   room("detector role", ["role", "model"], {

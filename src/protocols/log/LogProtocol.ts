@@ -35,6 +35,9 @@ export interface LogProtocol extends Protocol, LogClaims {
   readonly engineOf: (options: ReplicaOptions) => Engine
 }
 
+/** The fields that a protocol may leave out if it is written as a literal. The tools fill in their defaults. */
+export type Optional = Exclude<keyof LogClaims, "disksThatMayBeLost"> | "kind" | "madeOf"
+
 /** What makes a protocol. */
 export interface Definition<State extends Replaceable, Receives extends Message.Any>
   extends Pick<LogProtocol, "name" | "latest" | "leastToElect">, Partial<LogClaims> {
