@@ -62,6 +62,7 @@ it.effect("A node does not start again after a violation, until it runs another 
     failures.clear()
     yield* restart("a")
     expect(failures.get("a")).toMatch(/must not run on its disk.*a colour was proposed.*--disk replaced/)
+    expect(failures.get("a")).toMatch(/a corrected program, in place of [\d.]+ \(build [\da-f]{12}\)/)
 
     failures.clear()
     programs.a = founder("a", "a", { ...picky, references: Context.make(Version, "corrected") })

@@ -44,6 +44,7 @@ import { NodeServices } from "../services.ts"
 import { InvalidSetting, selfOf } from "../settings/load.ts"
 import { contactOf } from "../settings/Member.ts"
 import type { Settings } from "../settings/settings.ts"
+import { buildOf } from "../build.ts"
 import { Version } from "../version.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -192,7 +193,8 @@ const makeIdentity = Effect.fnUntraced(function* (settings: Settings, signatorie
     identity: () => ({ name, id: signatories.id, ancestors: [] }),
     admission,
     conflict: record.failure,
-    noteViolation: (problem) => record.modify((current) => ({ ...current, violation: { problem, version } })),
+    noteViolation: (problem) =>
+      record.modify((current) => ({ ...current, violation: { problem, version: buildOf(version) } })),
   }
   return { identity, warnings: Effect.sync(() => refusals.among(() => true)) }
 })

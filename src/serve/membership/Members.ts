@@ -22,6 +22,7 @@ import { type Protocols, settingsFor } from "../protocols.ts"
 import { InvalidSetting, selfOf } from "../settings/load.ts"
 import { contactOf, type Member } from "../settings/Member.ts"
 import type { Settings } from "../settings/settings.ts"
+import { buildOf } from "../build.ts"
 import { Version } from "../version.ts"
 import { AddressBook } from "./AddressBook.ts"
 import * as Admissions from "./admission.ts"
@@ -245,7 +246,7 @@ const fromSettings = Effect.fnUntraced(
 /**
  * Refuses to start a node on a disk whose record forbids that.
  *
- * A violated invariant bars only the version that violated it. A bug can stop all nodes although their disks are sound,
+ * A violated invariant bars only the build that violated it. A bug can stop all nodes although their disks are sound,
  * and a corrected program must be able to go on from them.
  */
 export const checkDisk = Effect.fnUntraced(
@@ -260,11 +261,11 @@ export const checkDisk = Effect.fnUntraced(
         `its protocol: start the node with ${recorded.protocol}`
       return yield* new InvalidSetting({ setting: "protocol", problem })
     }
-    if (violation !== undefined && violation.version === (yield* Version)) {
+    if (violation !== undefined && violation.version === buildOf(yield* Version)) {
       const cure = (yield* Membership.CureOfLoss) ??
         `Keep the directory for a bug report, and start ${node} on an empty one with --disk replaced`
       const problem = `${violation.problem}. ${cure}. ` +
-        `If most nodes have stopped, start them with another version than ${violation.version} ` +
+        `If most nodes have stopped, start them with a corrected program, in place of ${violation.version} ` +
         "(docs/monitoring.md#a-violated-invariant)"
       return yield* new MembershipRecord.DiskRetired({ problem })
     }
@@ -420,7 +421,8 @@ const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Depe
     hasMetAll: () => Membership.hasMetAll(record.current()),
     notePeers: (peers: ReadonlyArray<Status>, decided: number) =>
       Effect.map(noteMarks(peers, decided), () => withTrustedDigests(record, peers)),
-    noteViolation: (problem: string) => record.modify((current) => ({ ...current, violation: { problem, version } })),
+    noteViolation: (problem: string) =>
+      record.modify((current) => ({ ...current, violation: { problem, version: buildOf(version) } })),
     outdated: Effect.sync(() =>
       record.current().others.flatMap(({ node, number }) => number === 0 && View.lists(book.view, node) ? [node] : [])
     ),
