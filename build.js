@@ -28,3 +28,7 @@ for (const name of readdirSync("dist", { recursive: true, encoding: "utf8" })) {
     rewrite(`dist/${name}`, /__rewriteRelativeImportExtension\(("[^"]+)\.ts"(?:, true)?\)/g, '$1.js"')
   }
 }
+
+// TypeScript copies the manifest for the module that reads the version. The copy would make `dist` a package of its own.
+rmSync("dist/package.json")
+rewrite("dist/src/serve/version.js", "../../package.json", "../../../package.json")

@@ -5,6 +5,7 @@
  */
 import { Console, Effect, Option, Schema, Struct } from "effect"
 import { Argument, CliError, Command, Flag } from "effect/cli"
+import { release } from "../src/serve/version.ts"
 import { against } from "./against/suite.ts"
 import { allLogs, ChosenLogs, logs } from "./protocols.ts"
 import { headlineSuites } from "./page/contents.ts"
@@ -148,4 +149,4 @@ const command = (suites: Suites) => {
 }
 
 /** Runs the bench with the arguments of its command line. Bad input is answered with the fault and the usage. */
-export const runCommand = (suites: Suites) => Command.runWith(command(suites), { version: "0.1.0" })
+export const runCommand = (suites: Suites) => Command.runWith(command(suites), { version: release })

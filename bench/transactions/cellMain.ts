@@ -9,6 +9,7 @@ import { Console, Effect, Option, Schema, Struct } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { WebSocketClient } from "../../src/mod.ts"
 import { leaveAsyncContext } from "../../src/runtime/AsyncContext.ts"
+import { release } from "../../src/serve/version.ts"
 import { tableText } from "../../src/testing/compare/report/terminal.ts"
 import { platform } from "../harness/platform.ts"
 import { leader } from "../live/standing.ts"
@@ -76,7 +77,7 @@ const measure = Effect.fnUntraced(function* (given: Command.Command.Config.Infer
 }, Effect.scoped)
 
 leaveAsyncContext()
-Command.runWith(Command.make("cellMain.ts", options, measure), { version: "0.1.0" })(Deno.args).pipe(
+Command.runWith(Command.make("cellMain.ts", options, measure), { version: release })(Deno.args).pipe(
   Effect.provide(platform),
   NodeRuntime.runMain,
 )

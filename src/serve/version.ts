@@ -4,13 +4,14 @@
  * @module
  */
 import { Context } from "effect"
+import manifest from "../../package.json" with { type: "json" }
 
-/** The version of this package, as in `deno.json`. */
-export const release = "0.1.0"
+/** The version of this package. */
+export const release: string = manifest.version
 
 /**
- * The version of the program that runs the node. `synod status` shows it, and a disk refuses a version that has violated
- * an invariant on it. Default: the version of this package.
+ * The version of the program that runs the node. `synod status` shows it. A disk on which an invariant was violated
+ * refuses the program until its version or its code changes. Default: the version of this package.
  */
 export const Version: Context.Reference<string> = Context.Reference("@synod/synod/serve/Version", {
   defaultValue: () => release,

@@ -14,8 +14,9 @@ const fault = (...args: ReadonlyArray<string>) =>
     return (yield* TestConsole.errorLines).join("\n")
   }).pipe(Effect.provide(platform))
 
-it("the version is the one of deno.json", () => {
-  expect(release).toBe(JSON.parse(readFileSync("deno.json", "utf8")).version)
+it("the version is the one of package.json. deno.json has none, so a linked clone serves a program that names any", () => {
+  const versions = ["package.json", "deno.json"].map((file) => JSON.parse(readFileSync(file, "utf8")).version)
+  expect(versions).toEqual([release, undefined])
 })
 
 it.effect.each(["1 millis", "99 millis", "31 days"])(

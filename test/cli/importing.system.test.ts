@@ -1,5 +1,6 @@
 /** Only a program that is run starts the command line, not one that a test or a client imports. */
 import { expect, it } from "vitest"
+import { release } from "../../src/serve/version.ts"
 import { seats } from "./importing/theatre.ts"
 import { output } from "./program.ts"
 
@@ -22,7 +23,7 @@ it("main runs the command line, even if it is called in a function or after an a
 })
 
 it("the commands work if the main module only imports the one that calls main", async () => {
-  expect(await run("launcher", "--version")).toMatchObject({ code: 0, out: "synod v0.1.0" })
+  expect(await run("launcher", "--version")).toMatchObject({ code: 0, out: `synod v${release}` })
   expect(await run("launcher", "serve", "--help")).toMatchObject({ code: 0, out: expect.stringContaining("--members") })
 })
 
