@@ -15,6 +15,9 @@ class LongestFirst extends BaseSequencer {
 /** System tests take long, or need more than the clone: other programs, a registry, or Linux. */
 const system = "test/**/*.system.test.ts"
 
+/** These need the servers of Kubernetes, and are no part of the gate. */
+const kubernetes = "test/**/*.kubernetes.test.ts"
+
 /** Files that need a process of their own. */
 const alone = [
   // It patches the runtime for good.
@@ -29,14 +32,15 @@ const alone = [
 const quick = [
   {
     extends: true,
-    test: { name: "shared", include: ["test/**/*.test.ts"], exclude: [system, ...alone], isolate: false },
+    test: { name: "shared", include: ["test/**/*.test.ts"], exclude: [system, kubernetes, ...alone], isolate: false },
   },
   { extends: true, test: { name: "alone", include: alone } },
 ] satisfies Array<TestProjectConfiguration>
 
 export default defineConfig(({ mode }) => ({
   test: {
-    ...mode === "system" ? { include: [system], isolate: false } : { projects: quick },
+    ...{ system: { include: [system], isolate: false }, kubernetes: { include: [kubernetes] } }[mode] ??
+      { projects: quick },
     // Otherwise a Deno that a test starts may report downloads and locks among the output of its program.
     env: { DENO_LOG: "error" },
     // `threads` is flaky under Deno; `forks` is not.

@@ -3,13 +3,15 @@
  *
  * @module
  */
-import { basename, join, relative, resolve } from "node:path"
+import { basename, join, posix, relative, resolve } from "node:path"
 import { fileURLToPath } from "node:url"
-import { Console, Effect, FileSystem, Schema } from "effect"
+import { gzipSync } from "node:zlib"
+import { Console, Effect, FileSystem, Schema, Stream } from "effect"
+import * as Tar from "effect/encoding/Tar"
+import type { PlatformError } from "effect/PlatformError"
 import * as Durable from "../internal/durable.ts"
 import { escape } from "../internal/escape.ts"
 import { type NotWritten, problemOf, writing } from "../internal/files.ts"
-import * as Process from "../internal/Process.ts"
 import { release } from "../serve/version.ts"
 import * as Containers from "./containers.ts"
 
@@ -189,16 +191,28 @@ export class NoProject extends Schema.TaggedError<NoProject>()("NoProject", {
 const isBuilt = import.meta.url.endsWith(".js")
 const root = fileURLToPath(new URL(isBuilt ? "../../.." : "../..", import.meta.url))
 
-/** Packs the installed package again. It packs a copy, because npm skips the hard links that pnpm installs. */
-const pack = Effect.fnUntraced(function* () {
-  const files = yield* FileSystem.FileSystem
-  const scratch = yield* files.makeTempDirectoryScoped()
-  for (const name of yield* files.readDirectory(root)) {
-    if (name !== "node_modules") yield* files.copy(join(root, name), join(scratch, "package", name))
-  }
-  yield* Process.output({ command: "tar", args: ["czf", join(scratch, tarball), "-C", scratch, "package"] })
-  return yield* files.readFile(join(scratch, tarball))
-}, Effect.scoped)
+/** The files below a directory of the package, as entries of its tarball. */
+const entriesIn: (directory: string) => Effect.Effect<ReadonlyArray<Tar.Entry>, PlatformError, FileSystem.FileSystem> =
+  Effect.fnUntraced(function* (directory) {
+    const files = yield* FileSystem.FileSystem
+    const entries: Array<Tar.Entry> = []
+    for (const name of (yield* files.readDirectory(join(root, directory))).toSorted()) {
+      if (name === "node_modules") continue
+      const path = posix.join(directory, name)
+      const { mode, type } = yield* files.stat(join(root, path))
+      if (type === "Directory") entries.push(...yield* entriesIn(path))
+      else entries.push(Tar.file(`package/${path}`, yield* files.readFile(join(root, path)), { mode: mode & 0o755 }))
+    }
+    return entries
+  })
+
+/** Packs the installed package again. */
+const pack = Stream.fromIterableEffect(entriesIn(".")).pipe(
+  Stream.pipeThroughChannel(Tar.encode()),
+  Stream.catchTag("TarError", (error) => Stream.die(error)),
+  Stream.mkUint8Array,
+  Effect.map((archive) => gzipSync(archive)),
+)
 
 /** A name that npm takes. */
 const nameOf = (directory: string): string =>
@@ -215,7 +229,7 @@ const write = Effect.fnUntraced(function* (directory: string) {
       return yield* refuse(`it is not empty (it holds "${first}"); choose a new or an empty directory`)
     }
   }
-  const packed = isBuilt ? yield* pack() : undefined
+  const packed = isBuilt ? yield* pack : undefined
   const code = join(root, "examples", "starter")
   const sources = yield* files.readDirectory(code)
   yield* files.makeDirectory(directory, { recursive: true })
@@ -232,12 +246,12 @@ const write = Effect.fnUntraced(function* (directory: string) {
 /** Writes the project to a new or an empty directory, and prints what to do next. */
 export const init = (
   directory: string,
-): Effect.Effect<void, NoProject | NotWritten, FileSystem.FileSystem | Process.Spawner> =>
+): Effect.Effect<void, NoProject | NotWritten, FileSystem.FileSystem> =>
   write(directory).pipe(
-    Effect.catchTags({
-      PlatformError: (error) => new NoProject({ directory, problem: `${problemOf(error)}; choose another path` }),
-      ProcessFailed: ({ message }) => new NoProject({ directory, problem: `it needs the program tar: ${message}` }),
-    }),
+    Effect.catchTag(
+      "PlatformError",
+      (error) => new NoProject({ directory, problem: `${problemOf(error)}; choose another path` }),
+    ),
     Effect.flatMap((commands) =>
       Console.log(
         `Wrote a project to ${escape(resolve(directory))}. In that directory, run:\n\n${commands.replace(/^/gm, "  ")}`,

@@ -4,7 +4,6 @@
  * @module
  */
 import { Effect, Schema, Stream } from "effect"
-import { markdownTable } from "markdown-table"
 import { counted } from "../internal/counted.ts"
 import { majority } from "../model/Quorum.ts"
 import {
@@ -21,6 +20,7 @@ import * as View from "../model/View.ts"
 import * as Members from "../replicated/client/Members.ts"
 import { logs } from "./lazyLogs.ts"
 import { print } from "./output.ts"
+import { tableOf } from "./table.ts"
 
 /** The members that seem to be away may be well, and serve without the node that says so. */
 const cureOfNoMajority = "Start the members that are down. If they run, give their addresses by --nodes. " +
@@ -67,9 +67,9 @@ export const summaryOf = (roster: Roster): string => {
 /** Prints the members with their state. */
 export const list = Effect.flatMap(Members.list, (roster) =>
   print(roster, ({ part }) => {
-    const rows = roster.nodes.map((one) => [one.node, part(one.address), roleOf(roster, one), one.state])
+    const rows = roster.nodes.map((one) => [one.node, one.address, roleOf(roster, one), one.state])
     const problems = roster.nodes.flatMap(({ node, problem }) => problem === undefined ? [] : [`${node}: ${problem}`])
-    const table = markdownTable([["node", "address", "role", "state"], ...rows])
+    const table = tableOf([["node", "address", "role", "state"], ...rows], part)
     return [table, "", ...[...problems, summaryOf(roster)].map(part)].join("\n")
   }))
 

@@ -4,7 +4,6 @@
  * @module
  */
 import { Clock, Console, Context, Duration, Effect, Stdio, Stream } from "effect"
-import { markdownTable } from "markdown-table"
 import { escape, escapeLines } from "../internal/escape.ts"
 import { monotonicMs } from "../internal/time/monotonicMs.ts"
 
@@ -63,11 +62,7 @@ export const printError = (line: string): Effect.Effect<void, never, Stdio.Stdio
   })
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Tables and fields. Names, ids, values and errors are text of others, so they are always escaped.
-
-/** A table. Its first row is the head. */
-export const tableOf = (rows: ReadonlyArray<ReadonlyArray<string>>): string =>
-  markdownTable(rows.map((row) => row.map(escape)))
+// Fields. Names, ids, values and errors are text of others, so they are always escaped.
 
 /** Named values, one below the other. It leaves out those that are `null`. */
 export const fieldsOf = (fields: { readonly [name: string]: string | null }): string => {

@@ -18,7 +18,8 @@ import {
   type Selection,
   type TableInfo,
 } from "../replicated/wire/rows.ts"
-import { Json, print, printAll, printError, startOf, tableOf } from "./output.ts"
+import { Json, print, printAll, printError, startOf } from "./output.ts"
+import { tableOf } from "./table.ts"
 
 const indented = (json: Schema.Json): string => escapeLines(JSON.stringify(json, undefined, 2))
 

@@ -4,7 +4,6 @@
  * @module
  */
 import { Array, Effect, Result, Schema, Struct } from "effect"
-import { markdownTable } from "markdown-table"
 import { majority } from "../model/Quorum.ts"
 import * as View from "../model/View.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
@@ -14,6 +13,7 @@ import { maxAheadMs } from "../replicated/wire/limits.ts"
 import type { Status } from "../replicated/wire/messages.ts"
 import { lackOf } from "../replicated/wire/wording.ts"
 import { print, printError } from "./output.ts"
+import { tableOf } from "./table.ts"
 
 /** Warns if two clocks are too far apart for a cluster whose nodes may lie. A slow answer causes none. */
 export const warningOfClocks = (nodes: ReadonlyArray<NodeStatus>): string | undefined => {
@@ -201,7 +201,7 @@ export const status = Effect.gen(function* () {
   yield* print(
     data,
     ({ part }) =>
-      tables.flatMap((rows) => rows.length === 0 ? [] : [markdownTable(rows.map((row) => row.map(part)))])
+      tables.flatMap((rows) => rows.length === 0 ? [] : [tableOf(rows, part)])
         .toSpliced(1, 0, ...problems.map(part)).join("\n\n"),
   )
   for (const { diskBytes, keptBytes, mostBytes, mostDiskBytes = Infinity, node, warnings } of answers) {

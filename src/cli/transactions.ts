@@ -7,7 +7,8 @@ import { Effect } from "effect"
 import { counted } from "../internal/counted.ts"
 import { escape } from "../internal/escape.ts"
 import * as Transaction from "../replicated/client/transactions/Transaction.ts"
-import { ageOf, print, printAll, tableOf } from "./output.ts"
+import { ageOf, print, printAll } from "./output.ts"
+import { tableOf } from "./table.ts"
 
 const head = ["transaction", "state", "home", "age", "locks", "waits for"]
 

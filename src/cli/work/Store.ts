@@ -7,7 +7,8 @@ import { Array as Arr, Effect, type Stdio } from "effect"
 import { counted } from "../../internal/counted.ts"
 import type { Cursor } from "../../model/Table.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
-import { ageOf, print, printAll, printError, tableOf } from "../output.ts"
+import { ageOf, print, printAll, printError } from "../output.ts"
+import { tableOf } from "../table.ts"
 
 /** The words and states of a kind of work. */
 export interface Kind<State extends string> {

@@ -7,7 +7,8 @@ import { Effect } from "effect"
 import { counted } from "../../internal/counted.ts"
 import type { Details, Named, Status, Summary } from "../../services/stores/workflow/operators.ts"
 import { Workflows } from "../../services/stores/workflow/service.ts"
-import { ageOf, fieldsOf, print, startOf, tableOf } from "../output.ts"
+import { ageOf, fieldsOf, print, startOf } from "../output.ts"
+import { tableOf } from "../table.ts"
 import type { Filter, Store } from "./Store.ts"
 
 const withWorkflow = <F extends Filter<Status>>({ name, ...rest }: F) => ({

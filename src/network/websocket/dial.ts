@@ -15,11 +15,12 @@ import { maxAnswerBytes } from "../limits.ts"
 import { Closed, isIncompatible, isRefusal } from "./Closed.ts"
 import { Connection, socketOptions, withoutMask } from "./Connection.ts"
 import * as Handshake from "./Handshake.ts"
+import { usagesOf } from "./keyUsages.ts"
 import * as Heartbeat from "./Heartbeat.ts"
 import * as metrics from "./metrics.ts"
 import type { Peer } from "./Peer.ts"
 import type { Settings } from "./settings.ts"
-import { type Failure, isOfTls, isPlain, problemOf, secured } from "./tls.ts"
+import { certificateIn, type Failure, isOfTls, isPlain, problemOf, secured } from "./tls.ts"
 import { closeTimeoutMs, ws } from "./WebSocketPort.ts"
 
 /** Fails if the other side's certificate is not the peer's. Otherwise any node could pass for another. */
@@ -72,20 +73,26 @@ const openAt = (url: string, { handshakeMs, tls }: Settings): Effect.Effect<Conn
     { interruptible: true },
   )
 
+/** Explains why a connection failed to open. */
+const explain = Effect.fnUntraced(function* (failure: Failure, { tls }: Settings) {
+  const usages = tls === undefined ? undefined : yield* usagesOf(certificateIn(tls.certificate))
+  const caller = { ...cures, isSecure: tls !== undefined, hasCertificate: tls !== undefined, usages }
+  return yield* new Closed({
+    end: "Lost",
+    problem: problemOf(failure, caller),
+    isIncompatible: isOfTls(failure, caller),
+  })
+})
+
 /** Opens a WebSocket, without TLS if the peer has none and the settings allow that. */
-const open = (url: string, settings: Settings): Effect.Effect<Connection, Closed, Scope.Scope> => {
-  const { tls } = settings
-  const caller = { ...cures, isSecure: tls !== undefined, certificate: tls?.certificate }
-  return openAt(url, settings).pipe(
+const open = (url: string, settings: Settings): Effect.Effect<Connection, Closed, Scope.Scope> =>
+  openAt(url, settings).pipe(
     Effect.catchIf(
-      (failure) => tls?.optional === true && isPlain(failure),
+      (failure) => settings.tls?.optional === true && isPlain(failure),
       () => openAt(url.replace(/^wss:/, "ws:"), { ...settings, tls: undefined }),
     ),
-    Effect.mapError((failure) =>
-      new Closed({ end: "Lost", problem: problemOf(failure, caller), isIncompatible: isOfTls(failure, caller) })
-    ),
+    Effect.catch((failure) => explain(failure, settings)),
   )
-}
 
 /** Opens one connection, and fails with the reason when it ends. */
 const connectOnce = Effect.fnUntraced(

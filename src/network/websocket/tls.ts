@@ -90,27 +90,8 @@ export const secured = (
   },
 })
 
-const { Buffer } = builtin("node:buffer")
-
 /** A side of TLS, by the name of its usage. */
 export type Usage = "serverAuth" | "clientAuth"
-
-/** The DER encodings of these identifiers. */
-const extension = "0603551d25"
-const usages = { serverAuth: "06082b06010505070301", clientAuth: "06082b06010505070302" }
-
-/**
- * The sides that a certificate is valid for: those in its extended key usage (RFC 5280, 4.2.1.12), or both if it has
- * none. Deno 2.9.6 does not read that extension.
- */
-export const usagesOf = ({ raw }: Pick<X509Certificate, "raw">): ReadonlyArray<Usage> => {
-  const all: ReadonlyArray<Usage> = ["serverAuth", "clientAuth"]
-  const [, list] = Buffer.from(raw).toString("hex").split(extension)
-  // After the identifier come a flag, if the extension is critical, and the list, with its length in one or two bytes.
-  const [, length = "", rest = ""] = /^(?:0101ff)?04(?:81)?(..)(.*)$/.exec(list ?? "") ?? []
-  const listed = rest.slice(0, 2 * parseInt(length, 16))
-  return list === undefined ? all : all.filter((usage) => listed.includes(usages[usage]))
-}
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Explains why TLS has failed.
@@ -138,14 +119,17 @@ const lacks = (usage: Usage) =>
 const otherHost =
   "its certificate is for another host: connect by a name or address in it, or issue one for this address"
 const hungUp = "it hung up without an answer, as a node that stops does, or a proxy whose node is down"
-const silent = "it hung up, perhaps because it rejected this side's certificate: see its log"
+const silent = "it hung up, perhaps because it rejected this side's certificate: see its log, " +
+  "and check that the certificate is valid for clientAuth"
 
 /** The side that connects. */
 export interface Caller {
   /** Whether it connects with TLS. */
   readonly isSecure: boolean
-  /** The certificate that it showed, as PEM text. */
-  readonly certificate: string | undefined
+  /** Whether it showed a certificate. */
+  readonly hasCertificate: boolean
+  /** The sides that this certificate is valid for, if they are known. */
+  readonly usages?: ReadonlyArray<Usage> | undefined
   /** What to do if the other side uses TLS and this one does not. */
   readonly toTls: string
   /** What to do if this side uses TLS and the other one does not. */
@@ -167,8 +151,9 @@ const alerts =
 
 const isAlert = ({ message }: Failure): boolean => new RegExp(`fatal alert: (${alerts})$`).test(message)
 
-const reasonOf = (failure: Failure, { certificate, isSecure, toPlain, toTls }: Caller): string | undefined => {
+const reasonOf = (failure: Failure, caller: Caller): string | undefined => {
   const { code } = failure
+  const { hasCertificate, isSecure, toPlain, toTls, usages } = caller
   if (isDistrust(failure)) return theirs("serverAuth")
   if (isAlert(failure)) return ours("clientAuth")
   if (code === "HPE_INVALID_CONSTANT") return `its answer is not HTTP, so it may use TLS: ${toTls}`
@@ -178,8 +163,8 @@ const reasonOf = (failure: Failure, { certificate, isSecure, toPlain, toTls }: C
   if (code !== "ECONNRESET") return undefined
   // Node hangs up on a client without TLS. Deno answers with an alert first.
   if (!isSecure) return `${hungUp}. If it runs and uses TLS, ${toTls}`
-  if (certificate === undefined) return undefined
-  return usagesOf(certificateIn(certificate)).includes("clientAuth") ? silent : lacks("clientAuth")
+  if (!hasCertificate) return undefined
+  return usages === undefined || usages.includes("clientAuth") ? silent : lacks("clientAuth")
 }
 
 /** Whether TLS is the likely reason why a connection failed to open. A node that dies meanwhile resets it too. */

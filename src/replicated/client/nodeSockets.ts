@@ -181,7 +181,8 @@ class SocketTransport implements Transport {
   }
 
   private explain(failure: Failure, at: string): string {
-    return problemOf(failure, { ...cures, isSecure: isSecure(at), certificate: this.#with.tls.certificate })
+    const hasCertificate = this.#with.tls.certificate !== undefined
+    return problemOf(failure, { ...cures, isSecure: isSecure(at), hasCertificate })
   }
 
   private warn(ends: InClear.Ends): void {

@@ -10,7 +10,8 @@ import { problemOf } from "../../internal/files.ts"
 import { readText } from "../../internal/text.ts"
 import { bare } from "../../model/Location.ts"
 import type { NodeId } from "../../model/NodeId.ts"
-import { certificateIn, faultOf, secured, type Tls, type Usage, usagesOf } from "../../network/websocket/tls.ts"
+import { usagesOf } from "../../network/websocket/keyUsages.ts"
+import { certificateIn, faultOf, secured, type Tls, type Usage } from "../../network/websocket/tls.ts"
 import { InvalidSetting, selfOf } from "../settings/load.ts"
 import type { Member } from "../settings/Member.ts"
 import type { OtherCluster } from "../settings/otherClusters.ts"
@@ -130,7 +131,7 @@ const own = (setting: string, tls: Tls, usages: Own["usages"], names: Own["names
   names,
 })
 
-const faultsOf = ({ certificate, names, usages }: Own, now: number): ReadonlyArray<string> => {
+const faultsOf = ({ certificate, names, usages }: Own, validFor: Own["usages"], now: number): ReadonlyArray<string> => {
   const { subjectAltName, validFromDate: from, validToDate: to } = certificate
   const leftMs = to.getTime() - now
   const faults: Array<string> = []
@@ -151,7 +152,7 @@ const faultsOf = ({ certificate, names, usages }: Own, now: number): ReadonlyArr
       }: other nodes refuse it; ${renewal}`,
     )
   }
-  const lacking = usages.filter((usage) => !usagesOf(certificate).includes(usage))
+  const lacking = usages.filter((usage) => !validFor.includes(usage))
   if (lacking.length > 0) {
     faults.push(`lacks ${lacking.join(" and ")} in its extended key usage: other nodes refuse it; ${renewal}`)
   }
@@ -176,7 +177,7 @@ export const watchOwnCertificates = Effect.fnUntraced(function* (settings: Setti
   const look = Effect.gen(function* () {
     const now = yield* Clock.currentTimeMillis
     for (const one of all) {
-      for (const fault of faultsOf(one, now)) {
+      for (const fault of faultsOf(one, yield* usagesOf(one.certificate), now)) {
         yield* Effect.logWarning(`its own certificate (setting "${one.setting}") ${fault}`)
       }
     }

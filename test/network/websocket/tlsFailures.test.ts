@@ -1,9 +1,8 @@
 /** The explanations that an operator gets for errors of Node's modules. */
 import { expect, it } from "vitest"
-import { problemOf } from "../../../src/network/websocket/tls.ts"
-import { makeAuthority, makeIdentity, type Usages } from "./certificates.ts"
+import { problemOf, type Usage } from "../../../src/network/websocket/tls.ts"
 
-const caller = { isSecure: true, certificate: undefined, toTls: "talk TLS", toPlain: "talk none" }
+const caller = { isSecure: true, hasCertificate: false, toTls: "talk TLS", toPlain: "talk none" }
 
 it.each([
   ["HPE_INVALID_CONSTANT", /so it may use TLS: talk TLS \(it failed\)$/],
@@ -18,16 +17,14 @@ it.each([
   },
 )
 
-it("if the other side hangs up, the cause may be this side's certificate, if it has shown one", async () => {
+it("if the other side hangs up, the cause may be this side's certificate, if it has shown one", () => {
   const hungUp = { code: "ECONNRESET", message: "socket hang up" }
-  const problemWith = async (usages: Usages) => {
-    const { certificate } = await makeIdentity("a.test", await makeAuthority(), { usages })
-    return problemOf(hungUp, { ...caller, certificate })
-  }
-  expect(await problemWith({ serverAuth: true, clientAuth: true })).toMatch(
+  const problemWith = (usages?: Array<Usage>) => problemOf(hungUp, { ...caller, hasCertificate: true, usages })
+  expect(problemWith()).toMatch(/^it hung up, perhaps .* check that the certificate is valid for clientAuth/)
+  expect(problemWith(["serverAuth", "clientAuth"])).toMatch(
     /^it hung up, perhaps because it rejected this side's certificate/,
   )
-  expect(await problemWith({ serverAuth: true })).toMatch(
+  expect(problemWith(["serverAuth"])).toMatch(
     /^the other side rejected this side's certificate, which lacks clientAuth in its extended key usage: issue one for/,
   )
   expect(problemOf(hungUp, caller)).toBe("socket hang up")

@@ -5,6 +5,7 @@
  */
 import { DateTime } from "effect"
 import { markdownTable } from "markdown-table"
+import stringWidth from "string-width"
 import { marked, warningsOf } from "./marks.ts"
 import {
   type BenchReport,
@@ -18,15 +19,6 @@ import {
   type Table,
 } from "./Report.ts"
 
-const wide = /[\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}\p{Script=Hangul}\p{Emoji_Presentation}]/u
-
-/** About how many columns of a terminal a text takes. */
-const widthOf = (text: string): number =>
-  Array.from(text.replace(/[\p{Mn}\p{Cf}]/gu, "")).reduce(
-    (width, character) => width + (wide.test(character) ? 2 : 1),
-    0,
-  )
-
 /** A table with its figures aligned right. */
 export const tableText = (table: Table): string =>
   markdownTable(
@@ -34,7 +26,7 @@ export const tableText = (table: Table): string =>
       table.columns.map(formatColumn),
       ...table.rows.map((row) => table.columns.map((column, index) => formatCell(row[index] ?? null, column))),
     ].map((row) => row.map((text) => text.replaceAll("|", "\\|"))),
-    { align: isNumeric(table).map((numeric) => numeric ? "r" : "l"), stringLength: widthOf },
+    { align: isNumeric(table).map((numeric) => numeric ? "r" : "l"), stringLength: stringWidth },
   )
 
 /** Joins the parts that are not empty, with blank lines between them. */
