@@ -86,6 +86,15 @@ it.effect.each([["kv", "get", "--help"], ["kv", "put", "--json", "-h"], ["start"
     }).pipe(Effect.provide(platform)),
 )
 
+it.effect("the manual lists every command, and no other", () =>
+  Effect.gen(function* () {
+    yield* run(["--help"])
+    const commands = (yield* TestConsole.logLines).join("\n").match(/(?<=^ {2})[a-z]+(?= {2})/gm)
+    const [section = ""] = /^## Commands$.*?^## /ms.exec(readFileSync("docs/README.md", "utf8")) ?? []
+    expect(commands).toContain("serve")
+    expect(section.match(/(?<=\[`)[a-z]+/g)?.toSorted()).toEqual(commands?.toSorted())
+  }).pipe(Effect.provide(platform)))
+
 it.effect.each(["-v", "--help", "-1x"])("a flag accepts %s as its value", (value) =>
   Effect.gen(function* () {
     const said = yield* fault("kv", "get", "name", "--nodes", value)
