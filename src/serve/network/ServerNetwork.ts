@@ -18,6 +18,7 @@ import * as Server from "../../replicated/server/mod.ts"
 import { directRoutes } from "../../services/http/direct.ts"
 import * as Http from "../../services/http/mod.ts"
 import { CurrentSurvey } from "../../services/http/status.ts"
+import { fileLimitIn, limitsFile } from "../../storage/limits.ts"
 import * as Following from "../backup/following.ts"
 import { path as backupPath, snapshotPath } from "../backup/format.ts"
 import { logPath } from "../backup/pages.ts"
@@ -100,12 +101,6 @@ const peerPortOf = Effect.fnUntraced(function* (settings: Settings, keys?: Keys)
 // A node turns clients away before it runs out of files. Otherwise Deno 2.9.6 stops taking connections at a port,
 // without a word, as soon as one comes for which no file can be opened. It does not start again when others leave.
 
-/**
- * Linux has the limit here, on the line "Max open files", the one in force first (proc(5)). Other systems lack this
- * file.
- */
-const limitsFile = "/proc/self/limits"
-
 const cure = "raise that limit (ulimit -n; LimitNOFILE of systemd)"
 
 /** The process may open too few files to serve clients. */
@@ -117,8 +112,8 @@ class TooFewFiles extends Schema.TaggedError<TooFewFiles>()("TooFewFiles", { fil
 
 /** The number of clients that a text of that file leaves room for, at most `maxClients`. */
 export const roomIn = (text: string, maxClients: number): number => {
-  const files = /^Max open files\s+(\d+)/m.exec(text)?.[1]
-  return files === undefined ? maxClients : Math.min(maxClients, Number(files) - reservedFiles)
+  const files = fileLimitIn(text)
+  return files === undefined ? maxClients : Math.min(maxClients, files - reservedFiles)
 }
 
 /** The number of clients that this process has room for, at most `maxClients`. Warns if it is fewer. */

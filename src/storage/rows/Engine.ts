@@ -8,6 +8,9 @@ import type { Interval, Pair } from "../../model/RowStore.ts"
 import * as Tree from "../../model/table/tree.ts"
 import type { Source } from "../../model/Text.ts"
 
+/** Whether a reader has thrown this because of its disk. A handler may also overflow the stack, or be stopped, while it reads a row. */
+export const isOfDisk = (thrown: unknown): thrown is Error => thrown instanceof Error && !(thrown instanceof RangeError)
+
 /** Sorted texts. Its methods throw if the disk fails or is damaged. */
 export interface Reader {
   get(key: string): string | undefined
@@ -20,6 +23,8 @@ export interface Reader {
 export interface Database extends Reader {
   getMany(keys: ReadonlyArray<string>): ReadonlyArray<string | undefined>
   set(key: string, text: string | undefined): void
+  /** Prepares to read the pairs that it was opened with, of which none is longer than this. */
+  reserve(length: number): void
   /** Makes a durable copy. */
   checkpoint(name: string): Effect.Effect<void, Error>
   /** Frees the space of the texts that were removed from an interval. */
@@ -77,6 +82,7 @@ export class MemoryEngine implements Engine {
       ...readerOf(texts),
       getMany: (keys) => keys.map((key) => texts.get(key)),
       set: (key, text) => void (text === undefined ? texts.delete(key) : texts.set(key, text)),
+      reserve: () => {},
       checkpoint: (name) => Effect.map(this.wait, () => void this.kept.set(name, texts.clone())),
       compact: () => this.wait,
     }

@@ -17,18 +17,15 @@ import {
   unlinkSync,
 } from "node:fs"
 import { rm } from "node:fs/promises"
-import { createRequire } from "node:module"
 import { crc32 } from "node:zlib"
-import type * as Rocks from "@harperfast/rocksdb-js"
 import { Effect } from "effect"
-import { once } from "../../internal/memoize.ts"
 import { messageOf } from "../../internal/messageOf.ts"
-import type { Interval, Pair } from "../../model/RowStore.ts"
 import type { Source } from "../../model/Text.ts"
 import { Damage, Missing } from "../sqlite/failures.ts"
 import { clearRows, isCheckpoint, namesIn, ownerOnly, syncNames, writeWhole } from "../sqlite/files.ts"
+import { Connection, loadBinding } from "./binding.ts"
 import { collectSooner } from "./collecting.ts"
-import type { Database, Engine, Reader } from "./Engine.ts"
+import { type Database, type Engine, isOfDisk, type Reader } from "./Engine.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Texts that leave the heap for a while. They are in files without a name, and a file goes once all its texts are garbage.
@@ -88,100 +85,6 @@ class ScratchFiles {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Opens RocksDB with texts as keys and values. Its native code is loaded only then, so a node with small tables never pays for it.
-
-/** Loads the package. */
-const loadBinding: () => typeof Rocks = once(() => {
-  try {
-    const rocks: typeof Rocks = createRequire(import.meta.url)("@harperfast/rocksdb-js")
-    rocks.RocksDatabase.config({ occValidation: "serial" })
-    return rocks
-  } catch (cause) {
-    const cure =
-      "install the package with its optional dependencies (npm skips them on an old Node), leave it out of bundles, and on Deno pass --allow-ffi"
-    throw new Error(`@harperfast/rocksdb-js cannot be loaded (${messageOf(cause).split("\n")[0]}); ${cure}`, { cause })
-  }
-})
-
-/** The binding passes a key, or both bounds of a range, in one buffer of this size. */
-const keyBytes = 4096
-const maxBoundLength = keyBytes / 2 - 1
-
-const encodingBuffer = Buffer.alloc(2 ** 16)
-
-const options: Rocks.RocksDatabaseOptions = {
-  // The node's log is durable already.
-  disableWAL: true,
-  // The system's cache has the blocks, and the node's own has the rows. A third one, or compression, makes reads slower.
-  noBlockCache: true,
-  compression: "none",
-  // Each checkpoint empties the buffer, usually before it is full.
-  writeBufferSize: 2 ** 25,
-  maxWriteBufferNumber: 3,
-  maxWriteBufferSizeToMaintain: 1,
-  parallelismThreads: 2,
-  infoLogLevel: 2,
-  keyEncoder: {
-    readKey: (source, start, end) => source.toString("latin1", start, end),
-    writeKey: (key, target, start) => {
-      const text = String(key)
-      for (let at = 0; at < text.length; at++) target[start + at] = text.charCodeAt(at)
-      return start + text.length
-    },
-  },
-}
-
-const encode = (text: string): Buffer =>
-  3 * text.length > encodingBuffer.length ? Buffer.from(text) : encodingBuffer.subarray(0, encodingBuffer.write(text))
-
-/** Opens a database. One that is only read is read in order, and needs neither filters nor many files at once. */
-const connect = (path: string, readOnly: boolean): Rocks.RocksDatabase => {
-  const { RocksDatabase, Store } = loadBinding()
-  const store = new Store(path, {
-    ...options,
-    ...readOnly && { readOnly, bloomFilterBitsPerKey: 0, maxOpenFiles: 64 },
-    encoder: { encode, decode: (bytes) => bytes.toString("utf8", 0, bytes.end) },
-  })
-  const encodeShort = store.encodeKey.bind(store)
-  store.encodeKey = (key) => {
-    if (typeof key !== "string" || key.length <= keyBytes) return encodeShort(key)
-    const bytes = Buffer.alloc(key.length, key, "latin1")
-    return Object.assign(bytes, { start: 0, end: key.length, dataView: new DataView(bytes.buffer) })
-  }
-  return RocksDatabase.open(store)
-}
-
-/** The binding's own `getSync` and `putSync` first ask its native code whether it is open, which that checks anyway. */
-const get = ({ store }: Rocks.RocksDatabase, key: string): string | undefined =>
-  store.decodeValue(store.getSync(store.db, key))
-
-const put = ({ store }: Rocks.RocksDatabase, key: string, text: string): void =>
-  store.db.putSync(store.encodeKey(key), encode(text), undefined)
-
-/** Bounds that the binding takes, and that include the interval. */
-const boundsOf = ({ from, to }: Interval): { readonly start: string; readonly end: string } => ({
-  start: from.slice(0, maxBoundLength),
-  end: to.length > maxBoundLength ? `${to.slice(0, maxBoundLength)}~` : to,
-})
-
-/** Use this for counting too: at a damaged block, the binding's `getKeysCount` returns a lower count and no error (2.15.0). */
-const scan = (
-  db: Rocks.RocksDatabase,
-  interval: Interval,
-  limit: number,
-  reverse: boolean,
-): ReadonlyArray<Pair> => {
-  const { end, start } = boundsOf(interval)
-  const bounds = reverse ? { start: end, end: start, reverse, exclusiveStart: false } : { start, end }
-  const range: Iterable<{ readonly key: string; readonly value: string }> = db.getRange(bounds)
-  const pairs: Array<Pair> = []
-  for (const { key, value } of range) {
-    if (key >= interval.from && key < interval.to && pairs.push([key, value]) === limit) break
-  }
-  return pairs
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
 // The engine.
 
 /** Files that RocksDB never changes. */
@@ -191,10 +94,10 @@ const immutable = /\.(sst|blob)$/
 const seal = "~checkpoint"
 
 /** Opens the files of a checkpoint, and checks that they are complete. */
-const connectTo = (checkpoint: string, path: string, readOnly: boolean): Rocks.RocksDatabase => {
+const connectTo = (checkpoint: string, path: string, readOnly: boolean): Connection => {
   try {
-    const db = connect(path, readOnly)
-    if (get(db, seal) === checkpoint) return db
+    const db = new Connection(path, readOnly)
+    if (db.get(seal) === checkpoint) return db
     db.close()
   } catch (cause) {
     if (!/No such file|does not exist/i.test(messageOf(cause))) throw cause
@@ -229,20 +132,20 @@ export class RocksEngine implements Engine {
       const from = checkpoint === undefined ? undefined : this.existing(checkpoint)
       mkdirSync(path, { recursive: true, mode: 0o700 })
       if (from !== undefined) this.copy(from, path)
-      return checkpoint === undefined ? connect(path, false) : connectTo(checkpoint, path, false)
+      return checkpoint === undefined ? new Connection(path, false) : connectTo(checkpoint, path, false)
     })
     return {
       ...this.readerOf(db, () => db.destroy()),
-      getMany: (keys) => this.attempt(() => db.getManySync([...keys])),
-      set: (key, text) => this.attempt(() => text === undefined ? db.removeSync(key) : put(db, key, text)),
+      getMany: (keys) => this.attempt(() => db.getMany(keys)),
+      set: (key, text) => this.attempt(() => db.set(key, text)),
+      reserve: (length) => db.reserve(length),
       checkpoint: (name) =>
         this.await(async () => {
-          put(db, seal, name)
-          await db.createCheckpoint(this.pathOf(name))
+          db.set(seal, name)
+          await db.checkpoint(this.pathOf(name))
           syncNames(this.directory)
         }),
-      // Long texts are in files of their own, which only a compaction of the bottom level frees.
-      compact: (interval) => this.await(() => db.compact({ ...boundsOf(interval), bottommost: true })),
+      compact: (interval) => this.await(() => db.compact(interval)),
     }
   }
 
@@ -268,10 +171,10 @@ export class RocksEngine implements Engine {
     clearRows(this.directory)
   }
 
-  private readerOf(db: Rocks.RocksDatabase, close: () => void): Reader {
+  private readerOf(db: Connection, close: () => void): Reader {
     const reader: Reader = {
-      get: (key) => this.attempt(() => get(db, key)),
-      scan: (...request) => this.attempt(() => scan(db, ...request)),
+      get: (key) => this.attempt(() => db.get(key)),
+      scan: (...request) => this.attempt(() => db.scan(...request)),
       close: () => void (this.readers.delete(reader) && this.attempt(close)),
     }
     this.readers.add(reader)
@@ -304,7 +207,7 @@ export class RocksEngine implements Engine {
     try {
       return run()
     } catch (cause) {
-      throw cause instanceof RangeError ? cause : this.explain(cause)
+      throw isOfDisk(cause) ? this.explain(cause) : cause
     }
   }
 

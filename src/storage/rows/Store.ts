@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Result, Schema } from "effect"
+import { Effect, Schema } from "effect"
 import { crc32 } from "../../internal/hashes.ts"
 import { invariant } from "../../internal/invariant.ts"
 import { rest } from "../../internal/time/rest.ts"
@@ -17,7 +17,7 @@ import {
   under,
 } from "../../model/RowStore.ts"
 import type { Source } from "../../model/Text.ts"
-import type { Database, Engine, Reader } from "./Engine.ts"
+import { type Database, type Engine, isOfDisk, type Reader } from "./Engine.ts"
 import { after, intervalOf, lengthOf, savedIn, spaceOf, type Stretch, Stretches } from "./Stretches.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -175,6 +175,7 @@ export class Store implements RowStore {
     this.db = db
     this.stretches = new Stretches(db, stretches)
     this.garbage = new Garbage(db)
+    db.reserve(stretches.reduce((longest, { length }) => Math.max(longest, length), 0))
   }
 
   get spaces(): ReadonlyArray<string> {
@@ -188,8 +189,14 @@ export class Store implements RowStore {
   }
 
   prefetch(keys: ReadonlyArray<string>): void {
-    const found = Result.getOrUndefined(Result.try(() => this.guarded(() => this.db.getMany(keys))))
-    this.ahead = found && { texts: new Map(keys.map((key, at) => [key, found[at]])), asked: [] }
+    this.ahead = undefined
+    try {
+      const found = this.guarded(() => this.db.getMany(keys))
+      this.ahead = { texts: new Map(keys.map((key, at) => [key, found[at]])), asked: [] }
+    } catch (thrown) {
+      // Anything else is a stop by the time limit.
+      if (!(thrown instanceof Error)) throw thrown
+    }
   }
 
   endPrefetch(): ReadonlyArray<string> {
@@ -286,8 +293,7 @@ export class Store implements RowStore {
     try {
       return run()
     } catch (cause) {
-      // A handler may overflow the stack while it reads a row.
-      if (cause instanceof Error && !(cause instanceof RangeError)) this.failure = cause
+      if (isOfDisk(cause)) this.failure = cause
       throw cause
     }
   }

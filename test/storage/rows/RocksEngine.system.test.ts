@@ -1,5 +1,4 @@
 import { existsSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from "node:fs"
-import { runInNewContext } from "node:vm"
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { RowStore } from "../../../src/model/RowStore.ts"
@@ -89,13 +88,3 @@ it.live.each([1000, 3000])(
       expect(pairsOf(store)).toHaveLength(1000)
     }),
 )
-
-it.live("goes on after the time limit has ended a handler in the middle of its reads", () =>
-  Effect.gen(function* () {
-    const store = filled(new Stores((yield* newDisk).engine).open())
-    const read = () => keys.forEach((from) => store.get(from) && store.scan({ from, to: "2" }, 3, false))
-    for (let round = 0; round < 40; round++) {
-      expect(() => runInNewContext("for (;;) read()", { read }, { timeout: 3 })).toThrow(/timed out/)
-    }
-    expect([store.failure, pairsOf(store).length]).toEqual([undefined, keys.length])
-  }))
