@@ -46,7 +46,7 @@ const bare = Effect.map(
   },
 )
 
-const part = (name: string, check: (bare: Effect.Success<typeof bare>) => void) =>
+const part = (name: string, check: (given: Effect.Success<typeof bare>) => void) =>
   it.live(name, () => Effect.map(bare, check))
 
 const bounded = (text: string) => {
