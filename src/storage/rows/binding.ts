@@ -16,9 +16,9 @@ import type * as Rocks from "@harperfast/rocksdb-js"
 import { Result } from "effect"
 import { invariant } from "../../internal/invariant.ts"
 import { once } from "../../internal/memoize.ts"
-import { messageOf } from "../../internal/messageOf.ts"
 import type { Interval, Pair } from "../../model/RowStore.ts"
 import { fileLimitIn, filesOfStore, limitsFile } from "../limits.ts"
+import { whyNotLoaded } from "./platform.ts"
 
 /** Loads the package. */
 export const loadBinding: () => typeof Rocks = once(() => {
@@ -27,9 +27,7 @@ export const loadBinding: () => typeof Rocks = once(() => {
     rocks.RocksDatabase.config({ occValidation: "serial" })
     return rocks
   } catch (cause) {
-    const cure =
-      "install the package with its optional dependencies (npm skips them on an old Node), leave it out of bundles, and on Deno pass --allow-ffi"
-    throw new Error(`@harperfast/rocksdb-js cannot be loaded (${messageOf(cause).split("\n")[0]}); ${cure}`, { cause })
+    throw new Error(`@harperfast/rocksdb-js cannot be loaded: ${whyNotLoaded(cause)}`, { cause })
   }
 })
 
