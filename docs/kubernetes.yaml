@@ -33,6 +33,38 @@ spec:
   selector:
     matchLabels: { app: synod }
 ---
+# The budget does not cover updates, and a Parallel StatefulSet takes a pod even while another one is down.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: synod-keeps-its-majority
+spec:
+  paramKind: { apiVersion: apps/v1, kind: StatefulSet }
+  matchConstraints:
+    objectSelector:
+      matchLabels: { app: synod }
+    resourceRules:
+      - { apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [DELETE] }
+  matchConditions:
+    - name: pod-is-ready
+      expression: >-
+        !has(oldObject.metadata.deletionTimestamp) && has(oldObject.status.conditions) &&
+        oldObject.status.conditions.exists(c, c.type == "Ready" && c.status == "True")
+  validations:
+    - expression: >-
+        has(params.metadata.deletionTimestamp) || params.status.?readyReplicas.orValue(0) >= params.spec.replicas
+      message: Another node of Synod is not ready, so this one must stay. Repair or delete that pod first.
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: synod-keeps-its-majority
+spec:
+  policyName: synod-keeps-its-majority
+  # The StatefulSet in the pod's namespace.
+  paramRef: { name: synod, parameterNotFoundAction: Allow }
+  validationActions: [Deny]
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -40,6 +72,7 @@ metadata:
 spec:
   serviceName: synod
   replicas: 3
+  # A pod is ready only with a majority, so it must not wait for the one before it.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: synod }
@@ -49,7 +82,14 @@ spec:
     spec:
       # Otherwise Kubernetes sets variables such as SYNOD_CLIENTS_PORT, which look like settings.
       enableServiceLinks: false
-      securityContext: { runAsNonRoot: true, runAsUser: 1993, runAsGroup: 1993, fsGroup: 1993 }
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 60
+      # The image names its user. The group lets that user write to the volume.
+      securityContext:
+        runAsNonRoot: true
+        fsGroup: 1993
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -58,11 +98,16 @@ spec:
             matchLabels: { app: synod }
       containers:
         - name: synod
-          image: registry.example/synod:0.1.0
+          image: registry.example/synod:1
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
           command: [sh, -c]
           args:
             - |
                 disk="$EMPTY_VOLUME"
+                # Founders have nobody to ask.
+                if [ "$disk" = new ]; then unset SYNOD_JOIN; fi
                 if [ -e "$SYNOD_DIRECTORY/synod.db" ]; then disk=existing; fi
                 exec synod serve --disk "$disk"
           env:
@@ -75,6 +120,9 @@ spec:
                 synod-0=synod-0.synod:7100:7200,
                 synod-1=synod-1.synod:7100:7200,
                 synod-2=synod-2.synod:7100:7200
+            # A further pod asks these nodes for the members, and commands in a pod call them.
+            - { name: SYNOD_JOIN, value: "synod-0.synod:7200,synod-1.synod:7200,synod-2.synod:7200" }
+            - { name: SYNOD_NODES, value: "synod-0.synod:7200,synod-1.synod:7200,synod-2.synod:7200" }
             - name: SYNOD_SECRET
               valueFrom: { secretKeyRef: { name: synod, key: secret } }
             - name: SYNOD_TOKEN
@@ -83,10 +131,11 @@ spec:
             - { name: SYNOD_DIRECTORY, value: /data/synod }
             - { name: SYNOD_LISTEN, value: 0.0.0.0 }
             - { name: SYNOD_LOG, value: json }
-            # The heap in MiB: three quarters of the memory below.
+            # The heap in MiB: three quarters of the memory below. The image for Node sets its own.
             - { name: DENO_V8_FLAGS, value: --max-old-space-size=3072 }
           resources:
-            requests: { memory: 4Gi }
+            # No limit on the processor: a throttled leader misses its heartbeats.
+            requests: { cpu: "1", memory: 4Gi }
             limits: { memory: 4Gi }
           ports:
             - { name: peers, containerPort: 7100 }

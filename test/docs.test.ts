@@ -123,6 +123,6 @@ it("README and docs name tasks that exist, and the Deno that runs them", () => {
 
 it("an image for Kubernetes gets synod by the command that installs it on a machine", () => {
   const [install = ""] = commandsOf("docs/operating.md")
-  expect(install).toMatch(/^deno install /)
+  expect(install).toMatch(/^deno run .* install\.js /)
   expect(blocksOf("docs/operating.md", "dockerfile").join("\n")).toContain(`RUN ${install}\n`)
 })

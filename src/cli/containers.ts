@@ -46,9 +46,10 @@ export const onDeno = (clone: string): Image => {
     base: "denoland/deno:2.9.6",
     user: 1993,
     install: `# The context "synod" is the clone that deno.json links. Without Compose, pass it by --build-context.
-COPY --chown=deno --from=synod ${list(["deno.json", "deno.lock", "package.json", inClone("./")])}
-RUN ${list(["deno", "install", "--config", inClone("deno.json")])}
-COPY --chown=deno --from=synod ${list(["src", inClone("src")])}
+COPY --from=synod deno.json deno.lock install.js package.json /tmp/synod/
+COPY --from=synod examples/starter /tmp/synod/examples/starter
+COPY --from=synod src /tmp/synod/src
+RUN ${list(["deno", "run", "-A", "--no-config", "/tmp/synod/install.js", inClone(".")])}
 COPY --chown=deno . .
 RUN ${list(["deno", "cache", "main.ts", inClone("src/**/*.ts")])}
 RUN chown -R deno . "$DENO_DIR"`,
@@ -68,6 +69,8 @@ const dockerfile = ({ base, evaluate, install, run, user }: Image): string =>
 WORKDIR ${workdir}
 ${install}
 
+RUN printf '#!/bin/sh\\nexec ${run.join(" ")} ${workdir}/main.ts "$@"\\n' > /usr/local/bin/synod \\
+  && chmod 755 /usr/local/bin/synod
 RUN install -d -m 700 -o ${user} -g ${user} /data
 USER ${user}:${user}
 VOLUME /data
@@ -76,7 +79,7 @@ EXPOSE 7100 7200
 # A node checks its whole disk before it serves.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=10m \\
   CMD ${list([...evaluate, probe])}
-ENTRYPOINT ${list([...run, "main.ts"])}
+ENTRYPOINT ["synod"]
 CMD ["serve"]
 `
 

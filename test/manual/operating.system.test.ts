@@ -58,11 +58,8 @@ it("the commands of the pages found a cluster, back it up, replace a disk, and r
   const startAll = (command: string) => Promise.all(names.map((name) => start(name, command)))
   const stop = async (name: string) => expect(await nodes.get(name)?.stop("SIGTERM")).toBe(130)
 
-  const install = line("operating", "deno install")
-  await run("a", install)
-  const larger = line("limits", "--v8-flags")
-  expect(larger.replace(/ --v8-flags=\S+/, "")).toBe(install)
-  await run("a", larger.replace("--global", "--global --force"))
+  mkdirSync(`${root}/usr/local/bin`, { recursive: true })
+  await run("a", line("operating", "install.js"))
   const configure = (change: (settings: string) => string) => {
     for (const name of names) {
       const settings = change(first("operating", "toml").replace(`node = "a"`, `node = "${name}"`))

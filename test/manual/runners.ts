@@ -21,7 +21,7 @@ export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
   [/^deno task synod /, "test/manual/readme.system.test.ts"],
   [/^((npx -y deno@[\d.]+|deno) task start$|curl .*localhost:7201)/, "test/manual/http.system.test.ts"],
   [
-    /^(synod (serve|backup|restore)|systemctl|deno install|set -a;|curl --header) /,
+    /^(synod (serve|backup|restore)|systemctl|deno run -A --no-config install\.js|set -a;|curl --header) /,
     "test/manual/operating.system.test.ts",
   ],
   [/^synod start --protocol primary-backup\b/, "test/cli/protocols.system.test.ts"],
@@ -30,7 +30,7 @@ export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
   [/^(deno task certificates|cat new\/authority\.pem) /, "test/cli/tls.system.test.ts"],
   [/^synod compare\b/, "test/cli/compare.test.ts"],
   [/^OTEL_\w+=/, "test/serve/observability/openTelemetry.test.ts"],
-  [/^kubectl /, "needs Kubernetes; test/cli/kubernetes.system.test.ts starts the pods of the manifest"],
+  [/^kubectl /, "test/kubernetes/operating.kubernetes.test.ts"],
   [/^npm i -g /, "changes the machine"],
   [/^(npx -y deno@[\d.]+|deno) task (test|ok)\b/, "is this very run"],
   [/^npx -y deno@[\d.]+ task bench$/, "test/bench/command.test.ts"],
