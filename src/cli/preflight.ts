@@ -3,14 +3,18 @@
  *
  * @module
  */
-import { Data, Effect } from "effect"
+import { Data, Effect, Result } from "effect"
 import { counted } from "../internal/counted.ts"
 import { rest } from "../internal/time/rest.ts"
 import { allPropose } from "../protocols/Claims.ts"
 import type { Decided } from "../protocols/log/Engine.ts"
+import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { type Finding, type Preflight, preflight } from "../replicated/machine/deploy/preflight.ts"
+import type { Room } from "../replicated/machine/deploy/room.ts"
 import { inSlices } from "../replicated/replica/core.ts"
 import { compileAll } from "../replicated/replica/options.ts"
+import type { Status } from "../replicated/wire/messages.ts"
+import { MaxMemoryBytes } from "../serve/limits.ts"
 import * as Services from "../serve/services.ts"
 import { fetchBackup } from "./backup/fetch.ts"
 import { type Backup, decidedOf, open, temporaryStores } from "./backup/open.ts"
@@ -51,9 +55,18 @@ const ofManyLeaders: Finding = {
     "follow the steps in docs/many-leaders.md#changing-a-handler",
 }
 
+/** This process stands in for a node, so its own memory counts too. */
+const roomOf = (nodes: ReadonlyArray<Status>): Effect.Effect<Room> =>
+  MaxMemoryBytes.useSync((own) => ({
+    memoryBytes: Math.min(own, ...nodes.map(({ mostBytes }) => mostBytes || Infinity)),
+    diskBytes: Math.min(
+      ...nodes.map(({ diskBytes, mostDiskBytes = Infinity }) => Math.max(0, mostDiskBytes - diskBytes)),
+    ),
+  }))
+
 /** Prints the findings, and returns the exit code. */
 const check = Effect.fnUntraced(
-  function* ({ cluster, node, protocol, time }: Omit<Backup, "kept">, decided: Decided) {
+  function* ({ cluster, node, protocol, time }: Omit<Backup, "kept">, decided: Decided, room: Room) {
     const services = Services.including((yield* Extensions).services)
     const program = yield* Effect.mapError(
       Effect.fromResult(compileAll({ id: node, services })),
@@ -62,7 +75,7 @@ const check = Effect.fnUntraced(
     const { slots, snapshot: { end, parts } } = decided
     const snapshot = end === 0 ? undefined : { parts, stores: yield* Effect.orDie(temporaryStores()) }
     // A signal is heard only between slices.
-    const inData = yield* Effect.orDie(inSlices(preflight(program, snapshot, slots.flat()), rest))
+    const inData = yield* Effect.orDie(inSlices(preflight(program, snapshot, slots.flat(), room), rest))
     const runsCalls = (yield* Logs).some((log) => log.name === protocol && allPropose(log))
     const found = runsCalls ? { ...inData, findings: [...inData.findings, ofManyLeaders] } : inData
     yield* print(
@@ -79,7 +92,7 @@ const check = Effect.fnUntraced(
 export const ofBackup = Effect.fnUntraced(function* (from: string, until: Until | undefined) {
   const explained = Effect.mapError((problem: string) => new NotChecked({ problem: `"${from}": ${problem}` }))
   const backup = yield* explained(open(from, until))
-  return yield* check(backup, yield* explained(decidedOf(backup)))
+  return yield* check(backup, yield* explained(decidedOf(backup)), yield* roomOf([]))
 }, Effect.scoped)
 
 /** Checks against the running cluster. */
@@ -89,5 +102,8 @@ export const ofCluster = Effect.fnUntraced(function* (access: ClusterAccess) {
     "NotFetched",
     ({ message }) => new NotChecked({ problem: message }),
   )
-  return yield* check({ ...header, cluster: header.cluster.name }, decided)
+  const nodes = (yield* (yield* ReplicatedClient).status).flatMap(({ status }) =>
+    Result.isSuccess(status) ? [status.success] : []
+  )
+  return yield* check({ ...header, cluster: header.cluster.name }, decided, yield* roomOf(nodes))
 })

@@ -87,7 +87,10 @@ const checked = (json: unknown): WriteSet => isWriteSet()(json) ? json : Schema.
 export const toCommands = (writeSet: WriteSet, after: string, partLength: number): ReadonlyArray<Schema.Json> => {
   // Locks hold the ranges that handlers have asked for. All else has passed a Schema, or is our own.
   const texts = compact.stringify(writeSet.transactions.length > 0 ? checked(writeSet) : writeSet)
-  const header = `synod ${ClusterVersion.withWriteSets} ${idOf(writeSet.head)} ${after}`
+  const hasMoves = writeSet.services.some(({ moves }) => moves !== undefined)
+  const header = `synod ${hasMoves ? ClusterVersion.withMoves : ClusterVersion.withWriteSets} ${
+    idOf(writeSet.head)
+  } ${after}`
   if (JsonLength.ofAll(texts) <= partLength) return [[`${header} 0/1`, ...texts]]
   const pieces = Array.from(cut(piecesOf(texts), partLength))
   return pieces.map((piece, index) => [`${header} ${index}/${pieces.length}`, piece])
@@ -111,7 +114,7 @@ export const toPart = (command: unknown): LoggedPart | undefined => {
   if (found === null || !areTexts(texts)) return undefined
   const { 1: rules, 2: id, 3: after, 4: index, 5: count } = found
   if (id === undefined || after === undefined) violated("a header has matched without its groups")
-  refuseLaterRules(Number(rules), "a batch")
+  if (Number(rules) !== ClusterVersion.withMoves) refuseLaterRules(Number(rules), "a batch")
   return { id, after, index: Number(index), count: Number(count), text: texts[0], texts }
 }
 

@@ -50,7 +50,13 @@ export const withWriteSets = 3
 export const withRestorations = 3
 
 /**
- * The latest rules.
+ * Only the command of a write set that moves a table names these rules, so that an older version stops there. No cluster
+ * adopts them, and no snapshot needs them.
+ */
+export const withMoves = 4
+
+/**
+ * The latest rules that a cluster adopts.
  *
  * 1: A call dies if the Schema would not store its new state completely. If a handler changes its state in place, it
  * changes a copy. Records in a state have no prototype.

@@ -9,6 +9,7 @@ import { violated } from "../../internal/invariant.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import * as TransactionWire from "../wire/transactions.ts"
 import type { Answer, Batch } from "./Batch.ts"
+import { movesBetween } from "./deploy/room.ts"
 import { storedStateOf, Upkeep } from "./deploy/Upkeep.ts"
 import { type Due, nothingDue } from "./DueWork.ts"
 import { Evaluator, type Run } from "./Evaluator.ts"
@@ -17,6 +18,7 @@ import type { MachineState } from "./MachineState.ts"
 import type { Obstacle } from "./Obstacle.ts"
 import type { ServiceInstance } from "./ServiceInstance.ts"
 import type { ServiceRecord } from "./ServiceRecord.ts"
+import { withMoves } from "./stored/moves.ts"
 import { diff } from "./stored/Patch.ts"
 import { type Data, readerOf, StoredState, unused } from "./StoredState.ts"
 import type { UncommittedWrites } from "./transactions/UncommittedWrites.ts"
@@ -49,7 +51,7 @@ export class LeaderEvaluator extends Evaluator {
 
   constructor(installed: MachineState, records: ReadonlyMap<string, ServiceRecord>, policy: Policy) {
     super(installed, ({ service, state }) => {
-      const reader = readerOf(service, installed.surroundings.obstacles, true)
+      const reader = readerOf(service, installed.surroundings, true)
       return state instanceof StoredState ? state.readBy(reader) : new StoredState(service, unused, reader)
     })
     for (const name of this.services.keys()) this.written.set(name, { data: unused, due: nothingDue })
@@ -65,7 +67,7 @@ export class LeaderEvaluator extends Evaluator {
     }
     this.active.find()
     const become = (service: ServiceInstance, state: StoredState) => this.commit([{ service, state, published: [] }])
-    this.upkeep = new Upkeep(this.services.values(), this.transactions, become)
+    this.upkeep = new Upkeep(this.services.values(), this.transactions, become, this.surroundings)
   }
 
   /** The latest handler to begin in this batch. */
@@ -153,9 +155,12 @@ export class LeaderEvaluator extends Evaluator {
 
   private writeOf(service: string, data: Data, due: Due): ServiceWrite {
     const written = this.writtenOf(service)
-    const patch = data.stored === undefined ? undefined : diff(data.stored, written.data.stored)
+    const hasMigrated = data.migrations.length > written.data.migrations.length
+    const moves = hasMigrated ? movesBetween(data.stored, written.data.stored) : undefined
+    const before = moves === undefined ? written.data.stored : withMoves(written.data.stored, moves)
+    const patch = data.stored === undefined ? undefined : diff(data.stored, before)
     let write: ServiceWrite = patch === undefined ? { service } : { service, patch }
-    if (data.migrations.length > written.data.migrations.length) write = { ...write, migrations: data.migrations }
+    if (hasMigrated) write = { ...write, migrations: data.migrations, ...moves && { moves } }
     if (due !== written.due) write = { ...write, due }
     written.data = data
     written.due = due

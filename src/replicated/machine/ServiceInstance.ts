@@ -7,6 +7,7 @@ import { Cause, Exit, Option } from "effect"
 import type * as messages from "../wire/messages.ts"
 import { type Changes, makeTopicFinder, type TopicFinder } from "./Changes.ts"
 import type { ServiceDigests } from "./commands/Digest.ts"
+import type { Resources } from "./deploy/room.ts"
 import { DueWork } from "./DueWork.ts"
 import { describeDefect } from "./EntryContext.ts"
 import type { Frame, Step } from "./Frame.ts"
@@ -40,7 +41,7 @@ export interface ServiceResult {
 }
 
 /** The ways from the services of a state machine to its node. */
-export interface Surroundings {
+export interface Surroundings extends Resources {
   readonly onDefect: OnDefect
   readonly onCopy: OnCopy
   readonly onSlowState: OnSlowState

@@ -10,6 +10,7 @@ import { ChangeHistory, ChangesImage, type TopicFinder } from "./Changes.ts"
 import { Due, nothingDue } from "./DueWork.ts"
 import type { Work } from "./snapshot/Work.ts"
 import { imageOf, restoring, StoredImage } from "./stored/image.ts"
+import { type Move, withMoves } from "./stored/moves.ts"
 import { apply } from "./stored/Patch.ts"
 import { difference } from "./stored/Stored.ts"
 import { type Data, rawIn, unused } from "./StoredState.ts"
@@ -80,9 +81,18 @@ export class ServiceRecord {
   }
 
   /** `known` is the data to which the write leads, if this node has evaluated it. */
-  install({ due = this.due, migrations = this.data.migrations, patch }: ServiceWrite, known: Data | undefined): void {
+  install(write: ServiceWrite, known: Data | undefined): void {
+    const { due = this.due, migrations = this.data.migrations, moves, patch } = write
+    if (moves !== undefined) this.move(moves)
     const { stored } = this.data
     this.data = known ?? { stored: patch === undefined ? stored : apply(patch, stored), migrations }
     this.due = due
+  }
+
+  /** A digest compares what is at the same place. If a table both moved and changed between two, it would read all rows. */
+  private move(moves: ReadonlyArray<Move>): void {
+    this.digest()
+    this.data = { stored: withMoves(this.data.stored, moves), migrations: this.data.migrations }
+    this.digest()
   }
 }

@@ -16,6 +16,7 @@ import { CommandEvaluator, DecodedState } from "./commands/CommandEvaluator.ts"
 import { placed } from "./commands/concurrent.ts"
 import { converting } from "./commands/conversion.ts"
 import * as CommandSnapshots from "./commands/snapshots.ts"
+import { offline, type Resources } from "./deploy/room.ts"
 import { nothingDue } from "./DueWork.ts"
 import type { Evaluation } from "./Evaluator.ts"
 import { IdempotencyCache } from "./IdempotencyCache.ts"
@@ -70,9 +71,10 @@ export class StateMachine extends MachineState {
     onCopy: OnCopy = onDefect,
     onSlowState: OnSlowState = () => {},
     telemetry?: TelemetrySink,
+    resources: Resources = offline(),
   ) {
     const states = services.map((service) => [service, finish(DecodedState.restoring(service, undefined))] as const)
-    super(states, { onDefect, onCopy, onSlowState, telemetry, obstacles: { met: undefined } })
+    super(states, { onDefect, onCopy, onSlowState, telemetry, obstacles: { met: undefined }, ...resources })
     this.onChanges = onChanges
     this.follow(this.commands = new CommandEvaluator(this))
   }
@@ -341,7 +343,7 @@ export class StateMachine extends MachineState {
   readRecords(): void {
     this.commands = undefined
     for (const [name, instance] of this.services) {
-      const reader = readerOf(instance.service, this.surroundings.obstacles)
+      const reader = readerOf(instance.service, this.surroundings)
       instance.state = new StoredState(instance.service, this.recordOf(name).data, reader)
     }
     this.findDue()

@@ -15,6 +15,7 @@ import { type Context, faultOf, type Pair } from "./codec/Codec.ts"
 import type { PlacedTable } from "./codec/Codecs.ts"
 import type { TableCodec } from "./codec/TableCodec.ts"
 import type { Migration } from "./deploy/Migration.ts"
+import { Meter, type Resources } from "./deploy/room.ts"
 import type { Obstacle, Obstacles } from "./Obstacle.ts"
 import type { Compiled } from "./Procedure.ts"
 import { type Rest, State, toDefect, type Written } from "./State.ts"
@@ -46,9 +47,15 @@ export interface Reader extends Context {
 }
 
 /** Makes a reader. One that evaluates notes the mutable rows that its handlers get. */
-export const readerOf = (service: Compiled, obstacles: Obstacles, evaluates = false): Reader => ({
+export const readerOf = (
+  service: Compiled,
+  { allowance, beginSlice, obstacles }: Resources & Pick<Reader, "obstacles">,
+  evaluates = false,
+): Reader => ({
   migrate: (name, row) => service.migrations.convertRow(name, row),
   onIncomplete: (why) => obstacles.met = { why: `in service "${service.name}", ${why}`, isLasting: false },
+  onLoad: (part) => new Meter(allowance.room).load(part),
+  beginSlice,
   obstacles,
   ...evaluates && { lent: new Map() },
 })
@@ -120,8 +127,8 @@ export class StoredState extends State implements Data {
     return this.stored === undefined ? [] : this.service.migrations.pendingAfter(this.migrations)
   }
 
-  /** The state once they have all begun. If one fails, or the result does not fit the program, none does. */
-  migrated(): StoredState {
+  /** The state once they have all begun. If one fails or has no room, or the result does not fit the program, none does. */
+  migrated(meter: Meter = new Meter()): StoredState {
     const { migrations, name: service } = this.service
     const refused = (name: string, fault: string) => {
       const same = this.withData(this)
@@ -137,7 +144,9 @@ export class StoredState extends State implements Data {
     if (stored === undefined || last === undefined) return this
     for (const migration of this.pending) {
       try {
-        stored = migrations.begin(migration, stored)
+        const before = stored
+        stored = migrations.begin(migration, before, (part) => meter.load(part))
+        if (migration.table === undefined) meter.add(stored, before)
         if (migration === last) this.checkFit(stored)
       } catch (error) {
         return refused(migration.name, faultOf(error))

@@ -10,6 +10,7 @@ import { Head } from "./Batch.ts"
 import { Due } from "./DueWork.ts"
 import { Key } from "./IdempotencyCache.ts"
 import { Limits } from "./limits.ts"
+import { Move } from "./stored/moves.ts"
 import { Patch } from "./stored/Patch.ts"
 import { TransactionWrite } from "./transactions/Transactions.ts"
 
@@ -38,6 +39,8 @@ export type ClientWrite = typeof ClientWrite.Type
 /** What has changed in a service. */
 export const ServiceWrite = Schema.Struct({
   service: Schema.String,
+  /** They come before the patch. */
+  moves: Schema.optionalKey(Schema.Array(Move)),
   patch: Schema.optionalKey(Patch),
   migrations: Schema.optionalKey(Schema.Array(Schema.String)),
   due: Schema.optionalKey(Due),

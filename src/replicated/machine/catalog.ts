@@ -57,8 +57,9 @@ const describe = memoize((service: Service.Any): ServiceVersion => {
   )
   const unique = uniqueIndexesIn(state).map(({ name }) => name).sort()
   const migrations = service.migrations === undefined ? [] : service.migrations.map(({ name }) => name)
+  const movesTables = service.migrations?.some(({ table }) => table === undefined) === true
   const parts = [textOf(state), textOf(changes), payloads, reads, answers, provided, ...unique, ...migrations]
-  const digest = ofText(JSON.stringify(parts))
+  const digest = ofText(JSON.stringify(movesTables ? [...parts, movesTables] : parts))
   const hex = (digest >>> 0).toString(16).padStart(8, "0")
   const version = label === undefined ? hex : `${label} (${hex})`
   return {
@@ -69,6 +70,7 @@ const describe = memoize((service: Service.Any): ServiceVersion => {
     provided,
     ...unique.length > 0 && { unique },
     ...migrations.length > 0 && { migrations },
+    ...movesTables && { movesTables },
   }
 })
 

@@ -9,16 +9,18 @@ import { counted } from "../../internal/counted.ts"
 import { rest } from "../../internal/time/rest.ts"
 import { indexInWords } from "../machine/codec/TableCodec.ts"
 import { type Faults, inspect, type Report } from "../machine/deploy/inspect.ts"
+import { Meter } from "../machine/deploy/room.ts"
 import { storedStateOf } from "../machine/deploy/Upkeep.ts"
 import type { ServiceInstance } from "../machine/ServiceInstance.ts"
 import type { Progress } from "../wire/Status.ts"
+import { lackOf } from "../wire/wording.ts"
 import { type Core, inSlices } from "./core.ts"
 import type { Peer } from "./PeerMonitor.ts"
 import type { Proposer } from "./Proposer.ts"
 import type { Reads } from "./Reads.ts"
 import type { CommonServices } from "./versions.ts"
 
-interface Dependencies extends Pick<Core, "log" | "machine" | "nowMs" | "fork"> {
+interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "nowMs" | "fork"> {
   readonly proposer: Proposer
   readonly reads: Reads
   readonly commonServices: CommonServices
@@ -40,6 +42,9 @@ interface Inspected {
 
 /** Repeated inspections take at most about this share of a node's time. */
 const share = 1 / 20
+
+/** A node tries a pending migration of the state only this far, since that is one step. */
+const [roomForTrial, trialMs] = [{ memoryBytes: 2 ** 22, diskBytes: Infinity }, 30]
 
 /** A member that lags by at most this many slots can take over. */
 const usualLag = 64
@@ -109,17 +114,32 @@ export class Compatibility {
     return [
       ...lacking.map((name) => `this version lacks the service "${name}", whose data it keeps`),
       ...this.incompatibilities,
+      ...this.pauses,
     ]
+  }
+
+  private get pauses(): ReadonlyArray<string> {
+    const { full } = this.with.budget
+    return full === undefined
+      ? []
+      : this.progress.map(({ service, table, work }) =>
+        `${work} of ${table} in service "${service}" takes no further room while node "${full.node}" has no ` +
+        `${lackOf(full).what}. Make room, or take the change back (docs/changing-a-service.md#room)`
+      )
   }
 
   private get incompatibilities(): ReadonlyArray<string> {
     return this.used.flatMap((instance) => {
       const [{ name }, { obstacle, pending: [next] }] = [instance.service, storedStateOf(instance)]
       const report = this.inspected.get(instance)?.report
-      const faults = report === undefined ? [] : faultsIn(name, report)
+      const faults = report === undefined
+        ? []
+        : [...faultsIn(name, report), ...report.unnamed.map((text) => `in service "${name}", ${text}`)]
       if (obstacle === undefined) return faults
       if (next === undefined) return [obstacle.why]
       if (report?.obstacle !== undefined) return [report.obstacle]
+      const met = this.with.proposer.pipeline.evaluator?.services.get(name)?.state.obstacle
+      if (met?.isLasting === true) return [met.why]
       const lacking = this.with.commonServices.lacking(name, next.name)
       return lacking.length === 0 ? faults : [`${obstacle.why}; not yet: ${lacking.join(", ")}`, ...faults]
     })
@@ -213,8 +233,9 @@ export class Compatibility {
     const [{ name }, version, beganMs] = [service.service, this.versionOf(service), nowMs()]
     // Reading a store takes minutes, so it leaves most of the time to calls.
     const pause = this.with.machine.tables === undefined ? rest : Effect.sleep("20 millis")
+    const meter = new Meter(roomForTrial, this.with.machine.surroundings.beginSlice(trialMs))
     this.wanted.delete(service)
-    return Effect.map(Effect.orDie(inSlices(inspect(storedStateOf(service)), pause)), (report) => {
+    return Effect.map(Effect.orDie(inSlices(inspect(storedStateOf(service), false, meter), pause)), (report) => {
       const isClean = report.obstacle === undefined && faultsIn(name, report).length === 0 &&
         !report.tables.some(({ isPartial }) => isPartial)
       this.inspected.set(service, {

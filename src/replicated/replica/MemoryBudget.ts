@@ -8,6 +8,7 @@
  */
 import type { NodeId } from "../../model/NodeId.ts"
 import { isObject } from "../../model/storable/freeze.ts"
+import type { Allowance, Room } from "../machine/deploy/room.ts"
 import type { Fullness } from "../machine/Service.ts"
 
 /**
@@ -16,6 +17,12 @@ import type { Fullness } from "../machine/Service.ts"
  */
 const restMs = 15_000
 const bytesPerMs = 5000
+
+/** A rewritten row is in the log and in the store, beside its old version. */
+const copiesOfRewritten = 3
+
+/** How far upkeep may take a disk beyond its limit, as a share of that. A node keeps a tenth of its disk free. */
+const shareOfReserve = 1 / 16
 
 /** The memory that a node has for data. */
 type Size = Pick<Fullness, "node" | "mostBytes">
@@ -36,12 +43,16 @@ export interface Mark {
  * The memory of a node, and of the other nodes as far as they have reported it. All replicas keep about the same data. So a leader
  * compares its own data with the smallest node, and need not wait for a node that is too busy to answer.
  */
-export class MemoryBudget {
+export class MemoryBudget implements Allowance {
   private readonly self: Size
   private readonly nowMs: () => number
   private readonly sizes = new Map<NodeId, Size>()
   private smallest: Size
   private fullDisk: Fullness | undefined
+  /** The least space that a disk has left until it is full, and the size of the smallest; `undefined` until they are measured. */
+  private disks: { readonly leftBytes: number; readonly mostBytes: number } | undefined
+  /** What upkeep has rewritten in this round and the last one. The figures of a disk may be that old. */
+  private rewritten: readonly [number, number] = [0, 0]
   private snapshotBytes = 0
   private logBytes = 0
   private calls = 0
@@ -52,6 +63,7 @@ export class MemoryBudget {
     this.self = { node, mostBytes }
     this.smallest = this.self
     this.nowMs = nowMs
+    if (mostBytes === Infinity) this.hearOfDisks([])
   }
 
   /** How full this node is. */
@@ -63,6 +75,24 @@ export class MemoryBudget {
   get full(): Fullness | undefined {
     const { keptBytes } = this.own
     return keptBytes >= this.smallest.mostBytes ? { ...this.smallest, keptBytes } : this.fullDisk
+  }
+
+  get room(): Room {
+    return { memoryBytes: this.smallest.mostBytes, diskBytes: Math.max(0, this.disks?.leftBytes ?? Infinity) }
+  }
+
+  /** Upkeep could fill a disk between two rounds. So it gets only what is left, or else a part of the reserve. */
+  get permits(): Allowance["permits"] {
+    const { disks, rewritten: [now, last] } = this
+    if (disks === undefined) return "nothing"
+    if (copiesOfRewritten * (now + last) >= Math.max(disks.leftBytes, disks.mostBytes * shareOfReserve)) {
+      return "nothing"
+    }
+    return this.full === undefined ? "anything" : "no growth"
+  }
+
+  rewrote(bytes: number): void {
+    this.rewritten = [this.rewritten[0] + bytes, this.rewritten[1]]
   }
 
   /** Whether a node is full, but a new snapshot could be shorter than the last one and the commands since then. */
@@ -87,13 +117,18 @@ export class MemoryBudget {
 
   /** Notes the disks of the nodes that have answered. One that is down holds up no writes. */
   hearOfDisks(disks: ReadonlyArray<Partial<DiskUse> & { readonly node: NodeId }>): void {
-    this.fullDisk = disks.map(({ diskBytes = 0, mostDiskBytes = Infinity, node }) => ({
+    const all = disks.map(({ diskBytes = 0, mostDiskBytes = Infinity, node }) => ({
       node,
       keptBytes: diskBytes,
       mostBytes: mostDiskBytes,
       isDisk: true,
     }))
-      .find(({ keptBytes, mostBytes }) => keptBytes >= mostBytes)
+    this.fullDisk = all.find(({ keptBytes, mostBytes }) => keptBytes >= mostBytes)
+    this.disks = {
+      leftBytes: Math.min(...all.map(({ keptBytes, mostBytes }) => mostBytes - keptBytes)),
+      mostBytes: Math.min(...all.map(({ mostBytes }) => mostBytes)),
+    }
+    this.rewritten = [0, this.rewritten[0]]
   }
 
   /** Notes that a command of this size, with this many calls, has been applied. */

@@ -18,6 +18,7 @@ import {
   Stream,
 } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import { slicesOf } from "../../internal/time/slice.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { ChangesInPlace } from "../../model/ChangesInPlace.ts"
 import type { NodeId } from "../../model/NodeId.ts"
@@ -112,7 +113,9 @@ export const makeCore: (
       fork(Effect.logWarning(`service "${service}" is slow: ${advice}`))
     const origin = Math.abs(seed()).toString(36)
     const onChanges: OnChanges = (...change) => watches.changed(...change)
-    const machine = new Machine(services, onDefect, onChanges, onCopy, onSlowState, makeTelemetrySink(origin, context))
+    const telemetry = makeTelemetrySink(origin, context)
+    const resources = { allowance: budget, beginSlice: slicesOf(timers, hostClock) }
+    const machine = new Machine(services, onDefect, onChanges, onCopy, onSlowState, telemetry, resources)
     return {
       ...{ self, origin, log, machine, watches, budget, backlogs, onDefect, compactAfterLength, results },
       ...{ hostClock, timers, after: timers.after, nowMs, seed, draw, runFork, fork, forkSoon, broken },
@@ -150,12 +153,16 @@ export function* supervise<E>(
   return failure
 }
 
-/** The cost of a slice. It takes some milliseconds, and does not depend on a clock, so simulations can repeat it. */
+/** The most that a slice may cost. It takes some milliseconds, and in a simulation nothing else ends a slice. */
 const costOfSlice = 524_288
 
 /** Runs long work in slices: the first at once, with a rest after each. Fails with whatever the work throws. */
 export const inSlices = <A>(work: Work<A>, rest: Effect.Effect<void>): Effect.Effect<A, unknown> =>
-  Effect.flatMap(
-    Effect.try({ try: () => advance(work, costOfSlice), catch: (error) => error }),
-    (result) => result.done === true ? Effect.succeed(result.value) : Effect.andThen(rest, inSlices(work, rest)),
-  )
+  Effect.gen(function* () {
+    const beginSlice = slicesOf(yield* Timers, yield* Clock.Clock)
+    const slice = Effect.try({ try: () => advance(work, costOfSlice, beginSlice()), catch: (error) => error })
+    for (;; yield* rest) {
+      const result = yield* slice
+      if (result.done === true) return result.value
+    }
+  })

@@ -167,12 +167,14 @@ export class CommonServices {
     return this.others.some((node) => this.with.digests.get(node) !== this.digest)
   }
 
-  /** The members that are not known to have a migration of this node's. */
+  /** The members that are not known to have a migration of this node's, and a version of Synod that can follow it. */
   lacking(service: string, migration: string): ReadonlyArray<NodeId> {
+    const own = this.with.own.find(({ name }) => name === service)
     return this.others.filter((node) => {
       const [digest, heard] = [this.with.digests.get(node), this.heard.get(node)]
       const theirs = heard?.digest === digest ? heard?.catalog.find(({ name }) => name === service) : undefined
-      return digest !== this.digest && theirs?.migrations?.includes(migration) !== true
+      return digest !== this.digest &&
+        (theirs?.migrations?.includes(migration) !== true || (own?.movesTables === true && theirs.movesTables !== true))
     })
   }
 

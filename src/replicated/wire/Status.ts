@@ -26,6 +26,8 @@ const ServiceVersion = Schema.Struct({
   provided: Schema.optionalKey(Schema.Record(Schema.String, Schema.NullOr(Schema.String))),
   /** The names of its migrations. Absent if there are none. */
   migrations: Schema.optionalKey(Schema.Array(Schema.String)),
+  /** Set if one of those converts the state, and the node knows the write sets that move a table. */
+  movesTables: Schema.optionalKey(Schema.Boolean),
   /** The names of the unique indexes in its state, sorted. Absent if there are none. */
   unique: Schema.optionalKey(Schema.Array(Schema.String)),
 })

@@ -7,6 +7,7 @@
 import { Cause, Exit, type Schema, type SchemaAST } from "effect"
 import { once } from "../../../internal/memoize.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
+import type { BeginSlice } from "../../../internal/time/slice.ts"
 import { isObject, isPlain, NotStorable } from "../../../model/storable/freeze.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
 import type { Key } from "../../../model/table/Key.ts"
@@ -15,7 +16,7 @@ import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import * as Exact from "../Exact.ts"
 import { schemaOf } from "../schemaParts.ts"
 import { diff } from "../stored/Patch.ts"
-import { align, isFields, toJson } from "../stored/Stored.ts"
+import { align, isFields, isFlat, toJson } from "../stored/Stored.ts"
 
 /** A value and its stored form. */
 export interface Pair {
@@ -29,6 +30,10 @@ export interface Context {
   readonly migrate: (name: string, row: Stored) => Stored
   /** Hears that a handler needs an index which is being built. The handler may catch the error, so that would not do. */
   readonly onIncomplete: (why: string) => void
+  /** Hears of a value whose tables are about to be read whole, and of each row that a migration reads. It may throw. */
+  readonly onLoad?: ((part: Row | Stored) => void) | undefined
+  /** Limits the time for samples, and for indexes that are built at once. */
+  readonly beginSlice?: BeginSlice
   /** The rows with mutable parts that handlers have got in this batch. Only an evaluator has them. */
   readonly lent?: Map<Row, readonly [key: Key, value: unknown]>
   /** Whether to look for changes in place, within parts that are the same objects as before. */
@@ -130,8 +135,9 @@ export class Whole implements Codec {
     return { ...Object.fromEntries(fields.filter(([name]) => !Object.hasOwn(known, name))), ...json }
   }
 
-  load(stored: Stored, last: Pair | undefined, { isMigration }: Context): unknown {
+  load(stored: Stored, last: Pair | undefined, { isMigration, onLoad }: Context): unknown {
     if (stored === last?.stored) return last.value
+    if (!isFlat(stored)) onLoad?.(stored)
     const decoded = (isMigration === true ? this.exact() : this.lenient()).decode(toJson(stored))
     if (Exit.isSuccess(decoded)) return decoded.value
     const fault = Cause.prettyErrors(decoded.cause)[0]?.message.replace(/\s+/g, " ").slice(0, 200)

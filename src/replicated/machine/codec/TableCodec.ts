@@ -8,6 +8,7 @@
  */
 import { Result } from "effect"
 import { messageOf } from "../../../internal/messageOf.ts"
+import { type IsOver, untimed } from "../../../internal/time/slice.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
 import { type Definition, weights } from "../../../model/table/Definition.ts"
 import { compare, type Key } from "../../../model/table/Key.ts"
@@ -23,6 +24,15 @@ const sampledRows = 256
 
 /** The size of later samples of a table in a store. A follower takes one for each read, if much has changed meanwhile. */
 const sampledAgain = 8
+
+/** A sample ends after this time, and so does the attempt to build indexes at once. */
+const sampleMs = 20
+
+/** Ask it before each row. The first row may compile its Schema, so the time begins with the second. */
+const sliceOf = ({ beginSlice = untimed }: Context): IsOver => {
+  let [count, isOver]: [number, IsOver | undefined] = [0, undefined]
+  return () => count++ > 0 && (isOver ??= beginSlice(sampleMs))()
+}
 
 /** A row is stored under another key than this program gives it. */
 class OtherKey extends NotStorable {}
@@ -169,9 +179,13 @@ export class TableCodec implements Codec {
     return rows.draft({ ...rows.header, built: this.definition.header.built })
   }
 
+  /** If that takes too long, it leaves the rows to the leader's slices. An inner table has none. */
   private rebuilt(rows: Rows, context: Context): Rows {
-    const draft = this.completed(rows)
-    for (const [key, row] of rows.entries()) draft.put(key, this.renewed(key, row, rows.header, context), row)
+    const [draft, isOver] = [this.completed(rows), sliceOf(context)]
+    for (const [key, row] of rows.entries()) {
+      if (this.parts.path !== undefined && isOver()) return rows
+      draft.put(key, this.renewed(key, row, rows.header, context), row)
+    }
     return draft
   }
 
@@ -184,9 +198,10 @@ export class TableCodec implements Codec {
       : undefined
     const trusted = (seen ?? this.definition).header.built
     const found = new Set(Object.keys(header.built).filter((name) => header.built[name] !== fieldOf(trusted, name)))
+    const isOver = sliceOf(context)
     let left = sampledRows
     const look = (key: Key, row: Row | undefined) => {
-      if (row === undefined || left-- <= 0) return
+      if (row === undefined || left-- <= 0 || (this.parts.path !== undefined && isOver())) return
       const decoded = this.decode(key, row, header, context)
       if (Result.isSuccess(decoded)) this.mismatchesOf(row, decoded.success.value).forEach((name) => found.add(name))
       else if (decoded.failure instanceof OtherKey) throw decoded.failure
@@ -198,8 +213,9 @@ export class TableCodec implements Codec {
 
   private hasOlderForm(rows: Rows, context: Context): boolean {
     const [first] = this.parts.hasOlderForm ? rows.entries() : []
-    return first !== undefined && Result.isFailure(this.decode(...first, rows.header, context)) &&
-      Result.isSuccess(Result.try(() => this.parts.whole.load(rows, undefined, context)))
+    if (first === undefined || Result.isSuccess(this.decode(...first, rows.header, context))) return false
+    context.onLoad?.(rows)
+    return Result.isSuccess(Result.try(() => this.parts.whole.load(rows, undefined, context)))
   }
 
   private sourceOf(header: Header, given: Context): Source {
@@ -215,6 +231,7 @@ export class TableCodec implements Codec {
   }
 
   private read(key: Key, row: Row, header: Header, context: Context): unknown {
+    if (context.isMigration === true) context.onLoad?.(row)
     const decoded = this.decode(key, row, header, context)
     if (Result.isFailure(decoded)) {
       throw new Error(

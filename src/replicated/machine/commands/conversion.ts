@@ -9,6 +9,7 @@ import { Rows } from "../../../model/table/Rows.ts"
 import { TableValue } from "../../../model/table/value.ts"
 import type { Context } from "../codec/Codec.ts"
 import type { TableCodec } from "../codec/TableCodec.ts"
+import { offline } from "../deploy/room.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import { costOfRow, rowsPerStep, type Work } from "../snapshot/Work.ts"
 import { apply, diff, whole } from "../stored/Patch.ts"
@@ -34,7 +35,8 @@ function* storing({ rows }: TableValue, codec: TableCodec, context: Context): Wo
 export function* converting(instance: ServiceInstance): Work<Data> {
   if (!instance.hasRun) return unused
   const { service, service: { codecs, initial, thaw, validateAndFreeze } } = instance
-  const [state, reader] = [decodedStateOf(instance), { ...readerOf(service, { met: undefined }), isCanonical: true }]
+  const state = decodedStateOf(instance)
+  const reader = { ...readerOf(service, { ...offline(), obstacles: { met: undefined } }), isCanonical: true }
   const text = state.isFrozen ? undefined : state.image.raw
   if (text !== undefined) return { stored: { [raw]: text }, migrations: [] }
   const value = state.isFrozen ? state.value : validateAndFreeze(thaw(state.value))

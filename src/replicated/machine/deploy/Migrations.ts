@@ -11,7 +11,7 @@ import { type Context, faultOf } from "../codec/Codec.ts"
 import { Codecs } from "../codec/Codecs.ts"
 import type { Obstacle } from "../Obstacle.ts"
 import { diff } from "../stored/Patch.ts"
-import { fieldOf, isFields, isRows, pathTo, withPart } from "../stored/Stored.ts"
+import { fieldOf, isFields, isRows, pathTo, rowsWithin, withPart } from "../stored/Stored.ts"
 import type { Migration } from "./Migration.ts"
 
 type Convert = (stored: Stored) => Stored
@@ -43,7 +43,9 @@ const joined = (others: StoredFields, converted: Stored): Stored => {
   }
   for (const [name, part] of Object.entries(converted)) {
     const old = fieldOf(others, name)
-    if (old === undefined || (old instanceof Rows && old.size === 0) || diff(part, old) === undefined) continue
+    if (old === undefined || (old instanceof Rows && old.size === 0)) continue
+    // Comparing two tables reads both.
+    if (rowsWithin(part) === rowsWithin(old) && diff(part, old) === undefined) continue
     throw new Error(`it would overwrite the stored field "${name}"; name that in "from"`)
   }
   return { ...others, ...converted }
@@ -95,6 +97,7 @@ export class Migrations {
   private readonly all: ReadonlyArray<Migration>
   private readonly service: string
   private readonly placesAt: (step: Migration) => ReadonlyArray<string>
+  private readonly context: Context = { migrate: this.convertRow.bind(this), onIncomplete: () => {}, isMigration: true }
   private readonly converters: ReadonlyMap<string, () => Convert>
 
   /** `tables` lists the places of the service's tables. */
@@ -112,11 +115,10 @@ export class Migrations {
       const places = this.placesAt(step).join(", ") || "none"
       throw refuse(`its migration "${step.name}" names the table "${step.table}", but at that step it has ${places}`)
     }
-    const context = { migrate: this.convertRow.bind(this), onIncomplete: () => {}, isMigration: true }
     this.names = all.map(({ name }) => name)
     this.all = all
     this.service = service
-    this.converters = new Map(all.map((one) => [one.name, once(() => converterOf(one, context))]))
+    this.converters = new Map(all.map((one) => [one.name, once(() => converterOf(one, this.context))]))
   }
 
   /** Those that data has yet to get; none if it has had others than these. */
@@ -153,9 +155,11 @@ export class Migrations {
   }
 
   /** Runs a migration of the state, or marks the rows of a table for theirs. Throws if it does not fit the data. */
-  begin(step: Migration, stored: Stored): Stored {
+  begin(step: Migration, stored: Stored, onLoad: Context["onLoad"]): Stored {
     const { name, table } = step
-    if (table === undefined) return this.converter(name)(withEmptyTables(stored, step, this.placesAt(step)))
+    if (table === undefined) {
+      return converterOf(step, { ...this.context, onLoad })(withEmptyTables(stored, step, this.placesAt(step)))
+    }
     const path = pathTo(stored, table.split(".").slice(1))
     const rows = Storable.partAt(stored, path)
     // A table that no version has stored yet has no old rows.

@@ -4,19 +4,19 @@
  * @module
  */
 import { violated } from "../../../internal/invariant.ts"
-import * as JsonLength from "../../../model/JsonLength.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { type Key, spanOf } from "../../../model/table/Key.ts"
 import type { Rows } from "../../../model/table/Rows.ts"
 import type { Context } from "../codec/Codec.ts"
 import { type TableCodec, without } from "../codec/TableCodec.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
-import { isFlat, withPart } from "../stored/Stored.ts"
+import { withPart } from "../stored/Stored.ts"
 import { StoredState } from "../StoredState.ts"
 import type { TransactionRecords } from "../transactions/Transactions.ts"
+import { bytesOfRow, Meter, type Resources } from "./room.ts"
 
-/** A slice ends after so many rows, or so many that need a migration, or with the row that brings it to this length. */
-const [rowsPerSlice, convertedPerSlice, lengthPerSlice] = [512, 128, 524_288]
+/** Besides its time, a slice ends after so many rows, or so many that need a migration, or at this size. */
+const [rowsPerSlice, convertedPerSlice, bytesPerSlice] = [512, 128, 524_288]
 
 /** How far the backfill of a table has come. */
 interface Cursor {
@@ -33,14 +33,27 @@ const isBehind = (rows: Rows, codec: TableCodec): boolean =>
  * gives them the index keys and weights of this version. Each row records how far it has come, so the next leader skips
  * what is done.
  *
- * A leader visits each table once, since it may be unable to convert some rows.
+ * A leader visits each table once, since it may be unable to convert some rows. While a node is full, it goes on only as
+ * far as no row grows. So it can still drop an index, or reverse the migration that has filled the node.
  */
 class Backfill {
   private readonly cursors = new Map<TableCodec, Cursor>()
   private readonly finished = new Set<TableCodec>()
+  /** The tables whose next row would grow. */
+  private readonly growing = new Set<TableCodec>()
+  private readonly resources: Resources
+
+  constructor(resources: Resources) {
+    this.resources = resources
+  }
 
   /** Whether there is more to do. */
   concerns(state: StoredState): boolean {
+    return this.tablesBehind(state).length > 0
+  }
+
+  /** Whether there is room for any of that. */
+  canAdvance(state: StoredState): boolean {
     return this.nextTable(state) !== undefined
   }
 
@@ -63,27 +76,39 @@ class Backfill {
     return withTable(state, table.path, this.slice(table.rows, table.codec, state.reader))
   }
 
-  private nextTable({ stored, tables }: StoredState): StoredState["tables"][number] | undefined {
-    return tables.find(({ codec, path, rows }) =>
+  private tablesBehind({ stored, tables }: StoredState): StoredState["tables"] {
+    return tables.filter(({ codec, path, rows }) =>
       !this.finished.has(codec) && (rows !== partAt(stored, path) || isBehind(rows, codec))
     )
   }
 
+  private nextTable(state: StoredState): StoredState["tables"][number] | undefined {
+    const { permits } = this.resources.allowance
+    if (permits === "anything") this.growing.clear()
+    return permits === "nothing" ? undefined : this.tablesBehind(state).find(({ codec }) => !this.growing.has(codec))
+  }
+
   private slice(rows: Rows, codec: TableCodec, context: Context): Rows {
+    const { allowance, allowance: { permits }, beginSlice } = this.resources
     const { done, last } = this.cursors.get(codec) ?? { last: undefined, done: 0 }
-    const draft = rows.draft()
-    let [count, converted, length, latest] = [0, 0, 0, last]
+    const [draft, isOver] = [rows.draft(), beginSlice()]
+    let [count, converted, bytes] = [0, 0, 0]
     for (const [key, row] of rows.contents.rows(spanOf({ after: last === undefined ? undefined : [last, last] }))) {
-      if (count === rowsPerSlice || converted === convertedPerSlice || length >= lengthPerSlice) {
-        this.cursors.set(codec, { last: latest, done: done + count })
-        return draft
-      }
+      if (count === rowsPerSlice || converted === convertedPerSlice || bytes >= bytesPerSlice) return draft
+      if (count > 0 && isOver()) return draft
       const renewed = codec.renewed(key, row, rows.header, context)
-      if (renewed !== row) draft.put(key, renewed, row)
-      latest = key
-      count++
+      if (renewed !== row) {
+        const size = bytesOfRow(key, renewed)
+        if (permits !== "anything" && size > bytesOfRow(key, row)) {
+          this.growing.add(codec)
+          return draft
+        }
+        draft.put(key, renewed, row)
+        allowance.rewrote(size)
+        bytes += size
+      }
+      this.cursors.set(codec, { last: key, done: done + ++count })
       if (row.version < rows.header.migrations.length) converted++
-      if (isFlat(renewed.data)) length += JsonLength.of(renewed.data)
     }
     this.cursors.set(codec, { last: undefined, done: done + count })
     this.finished.add(codec)
@@ -124,12 +149,19 @@ export class Upkeep {
   private readonly open: Map<ServiceInstance, Backfill>
   private readonly transactions: TransactionRecords
   private readonly become: (service: ServiceInstance, state: StoredState) => void
+  private readonly resources: Resources
 
-  constructor(services: Iterable<ServiceInstance>, transactions: TransactionRecords, become: Upkeep["become"]) {
-    this.backfills = new Map(Array.from(services, (service) => [service, new Backfill()]))
+  constructor(
+    services: Iterable<ServiceInstance>,
+    transactions: TransactionRecords,
+    become: Upkeep["become"],
+    resources: Resources,
+  ) {
+    this.backfills = new Map(Array.from(services, (service) => [service, new Backfill(resources)]))
     this.open = new Map(this.backfills)
     this.transactions = transactions
     this.become = become
+    this.resources = resources
   }
 
   /** Whether nothing is left, not even for later. */
@@ -139,7 +171,7 @@ export class Upkeep {
 
   /** Begins anew with a service that has got rows from another version. */
   reopen(service: ServiceInstance): void {
-    const backfill = new Backfill()
+    const backfill = new Backfill(this.resources)
     this.backfills.set(service, backfill)
     this.open.set(service, backfill)
   }
@@ -166,10 +198,12 @@ export class Upkeep {
         // The rows of an open transaction have the old form.
         if (uncommitted.some(Boolean) || !state.pending.every((migration) => isCommon(name, migration.name))) continue
         const mayBeLong = state.pending.some(({ table }) => table === undefined)
-        return { mayBeLong, run: () => this.become(service, state.migrated()) }
+        const { permits, room } = this.resources.allowance
+        if (mayBeLong && permits === "nothing") continue
+        return { mayBeLong, run: () => this.become(service, state.migrated(new Meter(room))) }
       }
       if (!backfill.concerns(state)) this.open.delete(service)
-      else if (!uncommitted.some((writes) => writes?.rest?.patch !== undefined)) {
+      else if (backfill.canAdvance(state) && !uncommitted.some((writes) => writes?.rest?.patch !== undefined)) {
         return { mayBeLong: false, run: () => this.advance(service, backfill) }
       }
     }

@@ -12,11 +12,16 @@ import { partAt } from "../../../model/storable/Storable.ts"
 import { collision, weights } from "../../../model/table/Definition.ts"
 import { isSame, type Key } from "../../../model/table/Key.ts"
 import { type Row, Rows } from "../../../model/table/Rows.ts"
+import { TableValue } from "../../../model/table/value.ts"
 import type { Context } from "../codec/Codec.ts"
 import type { TableCodec } from "../codec/TableCodec.ts"
 import { duplicatesOf, OnStore, rowsOf } from "../rows/OnStore.ts"
 import { costOfRow, type Work } from "../snapshot/Work.ts"
+import { tablesWithin } from "../stored/moves.ts"
+import { diff } from "../stored/Patch.ts"
+import { untransformed } from "../stored/Stored.ts"
 import type { StoredState } from "../StoredState.ts"
+import { bytesOfRow, Meter } from "./room.ts"
 
 /** A row that must be converted counts as so many rows, since that runs the user's code. */
 const costOfConverting = 8
@@ -45,6 +50,8 @@ export interface TableReport {
   readonly rebuilt: ReadonlySet<string>
   /** The stored indexes that it does not have. */
   readonly dropped: ReadonlyArray<string>
+  /** The size on a disk of the rows that will be rewritten, now and afterwards. */
+  readonly rewritten: { before: number; after: number }
   /** Whether a unique index must be built before its collisions show. */
   readonly isPartial?: boolean
 }
@@ -56,6 +63,8 @@ export interface Report {
   /** Why it cannot serve at all, even after those. */
   readonly obstacle: string | undefined
   readonly tables: ReadonlyArray<TableReport>
+  /** The stored tables with rows that its Schema does not name, in words. */
+  readonly unnamed: ReadonlyArray<string>
 }
 
 const note = (faults: Faults, describe: () => string): void => {
@@ -96,9 +105,9 @@ const indexed = (
   rows: Rows,
   context: Context,
 ): Result.Result<Row, NotStorable> =>
-  Result.flatMap(codec.decode(key, row, rows.header, context), ({ value }) =>
+  Result.flatMap(codec.decode(key, row, rows.header, context), ({ stored, value }) =>
     Result.try({
-      try: () => codec.definition.rowOf(value, rows.header),
+      try: () => Object.assign(codec.definition.rowOf(value, rows.header), { data: stored }),
       catch: (error) => new NotStorable(`makes a function of its table throw (${messageOf(error)})`, [key]),
     }))
 
@@ -114,6 +123,7 @@ function* inspectRows(
   const collisions: Faults = { count: 0, first: [], omitted: 0 }
   const rebuilt = new Set(codec.incompleteIn(rows))
   const owners = new Map<string, Key>()
+  const rewritten = { before: 0, after: 0 }
   for (const [key, row] of rowsOf(rows)) {
     yield 4 * row.length + (row.version < rows.header.migrations.length ? costOfConverting * costOfRow : costOfRow)
     const own = indexed(codec, key, row, rows, context)
@@ -122,6 +132,10 @@ function* inspectRows(
       continue
     }
     if (own.success.weight !== row.weight) rebuilt.add(weights)
+    if (own.success.version !== row.version || diff(own.success.keys, row.keys) !== undefined) {
+      rewritten.before += bytesOfRow(key, row)
+      rewritten.after += bytesOfRow(key, own.success)
+    }
     for (const [at, { isUnique, name }] of indexes.entries()) {
       const indexKey = own.success.keyIn(name)
       if (!isSame(indexKey, row.keyIn(name))) rebuilt.add(name)
@@ -133,7 +147,15 @@ function* inspectRows(
     }
   }
   const dropped = Object.keys(rows.header.built).filter((name) => !Object.hasOwn(built, name))
-  return { table: codec.name, rows: rows.size, refused: refusals.describe(codec), collisions, rebuilt, dropped }
+  return {
+    table: codec.name,
+    rows: rows.size,
+    refused: refusals.describe(codec),
+    collisions,
+    rebuilt,
+    dropped,
+    rewritten,
+  }
 }
 
 /** A table in a store may have more keys than fit into memory. Its stored indexes show their collisions, once they are built. */
@@ -155,13 +177,30 @@ function* inspectTable(codec: TableCodec, rows: Rows, context: Context, isAhead:
   return { ...report, isPartial: !isAhead && unique.some(isRebuilt) }
 }
 
-/** Inspects a state as it would be once its pending migrations have begun. Ahead of a deploy, it cannot wait for new indexes. */
-export function* inspect(present: StoredState, isAhead = false): Work<Report> {
-  const state = present.migrated()
+/** `Table.migrate` may have made a table of the struct around a stored one. */
+const isRead = (value: unknown, [name, ...rest]: ReadonlyArray<string>): boolean =>
+  name === undefined || value instanceof TableValue ? value !== undefined : isRead(partAt(value, [name]), rest)
+
+const unnamedIn = (state: StoredState): ReadonlyArray<string> =>
+  tablesWithin(state.obstacle === undefined ? state.stored : undefined).flatMap(({ path, rows: { size } }) => {
+    const names = path.filter((name) => name !== untransformed)
+    return size === 0 || isRead(state.value, names) ? [] : [
+      `the table ${["state", ...names].join(".")} is not in the Schema. It keeps its ${counted(size, "row")}, which ` +
+      "a version with the table would see again. To delete them, drop it with Migration.state",
+    ]
+  }).toArray()
+
+/**
+ * Inspects a state as it would be once its pending migrations have begun. Ahead of a deploy, it cannot wait for new indexes.
+ * Otherwise it leaves a step that is too much for the meter to the leader.
+ */
+export function* inspect(present: StoredState, isAhead = false, meter: Meter = new Meter()): Work<Report> {
+  const state = present.migrated(meter)
   const tables: Array<TableReport> = []
   for (const { codec, path } of state.tables) {
     const rows = partAt(state.stored, path)
     if (rows instanceof Rows) tables.push(yield* inspectTable(codec, rows, state.reader, isAhead))
   }
-  return { migrations: present.pending.map(({ name }) => name), obstacle: state.obstacle?.why, tables }
+  const obstacle = meter.hasStopped && !isAhead ? undefined : state.obstacle?.why
+  return { migrations: present.pending.map(({ name }) => name), obstacle, tables, unnamed: unnamedIn(state) }
 }

@@ -4,7 +4,7 @@
  * @module
  */
 import { Cause, Exit, Predicate } from "effect"
-import { counted } from "../../../internal/counted.ts"
+import { counted, sizeOf } from "../../../internal/counted.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import type { RowStores } from "../../../model/RowStore.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
@@ -20,14 +20,15 @@ import { StateMachine } from "../StateMachine.ts"
 import { isRows } from "../stored/Stored.ts"
 import type { StoredState } from "../StoredState.ts"
 import { type Faults, inspect, type Report, type TableReport } from "./inspect.ts"
+import { Meter, offline, type Room } from "./room.ts"
 import { storedStateOf } from "./Upkeep.ts"
 
 /** One thing that a deploy would meet. */
 export interface Finding {
   /** `null` if it concerns the whole log. */
   readonly service: string | null
-  readonly kind: "migration" | "index" | "unserved" | "commands" | "refused" | "collision" | "unreadable"
-  /** Whether calls would fail because of it, or might get other results. */
+  readonly kind: "migration" | "index" | "room" | "unserved" | "commands" | "refused" | "collision" | "unreadable"
+  /** Whether calls would fail because of it, might get other results, or could no longer reach some rows. */
   readonly fails: boolean
   readonly text: string
 }
@@ -53,7 +54,7 @@ const ofTable = ({ collisions, dropped, rebuilt, refused, rows, table }: TableRe
   ...listed(collisions, "collision", table),
 ]
 
-const ofReport = ({ migrations, obstacle, tables }: Report): ReadonlyArray<OfService> =>
+const ofReport = ({ migrations, obstacle, tables, unnamed }: Report): ReadonlyArray<OfService> =>
   obstacle !== undefined ? [{ kind: "unreadable", fails: true, text: obstacle }] : [
     ...migrations.map((name): OfService => ({
       kind: "migration",
@@ -61,7 +62,34 @@ const ofReport = ({ migrations, obstacle, tables }: Report): ReadonlyArray<OfSer
       text: `the migration "${name}" will run; after that, a version without it cannot serve`,
     })),
     ...tables.flatMap(ofTable),
+    ...unnamed.map((text): OfService => ({ kind: "unserved", fails: true, text })),
   ]
+
+/** Less is not worth a note. */
+const minNotedBytes = 2 ** 20
+
+const ofMemory = ({ memoryBytes }: Room): ReadonlyArray<OfService> =>
+  memoryBytes < minNotedBytes ? [] : [{
+    kind: "room",
+    fails: false,
+    text: `its migrations need ${sizeOf(memoryBytes)} of each node's memory for data, and all writes wait for them`,
+  }]
+
+/** Old rows stay on a disk for a while after they are rewritten. */
+const ofDisk = (grown: number, rewritten: number, left: number): ReadonlyArray<Finding> => {
+  const fails = grown > left
+  if (grown + rewritten < minNotedBytes && !fails) return []
+  const needs = `each node needs about ${sizeOf(Math.max(grown, 0))} more on its disk, and up to ${
+    sizeOf(grown + rewritten)
+  } meanwhile`
+  const has = left === Infinity ? "" : `. The fullest has room for ${sizeOf(left)}`
+  const outcome = fails
+    ? ", so it would refuse writes, and the work would stop halfway. Delete data first, or give the nodes larger disks"
+    : grown + rewritten > left
+    ? ", so it may refuse writes at times"
+    : ""
+  return [{ service: null, kind: "room", fails, text: needs + has + outcome }]
+}
 
 /** A snapshot, and a place for the tables that its node had in a store. */
 export interface Source {
@@ -122,14 +150,17 @@ const isConverted = ({ obstacle, stored }: StoredState, { codecs }: Compiled): b
     Predicate.isNotNullish(partAt(stored, path)) && !isRows(partAt(stored, path), "Table")
   )
 
-/** Holds a program against a snapshot, if there is one, and the commands after it. */
+/** Holds a program against a snapshot, if there is one, and the commands after it. `room` is what the nodes have. */
 export function* preflight(
   program: ReadonlyArray<Compiled>,
   snapshot: Source | undefined,
   commands: Iterable<unknown>,
+  room?: Room,
 ): Work<Preflight> {
+  const resources = offline(room)
   // Old commands die again as they did the first time.
-  const machine = new StateMachine(program, () => {}, () => {})
+  const machine = new StateMachine(program, () => {}, () => {}, undefined, undefined, undefined, resources)
+  let [grown, rewritten] = [0, 0]
   const [services, findings]: [Array<Preflight["services"][number]>, Array<Finding>] = [[], []]
   try {
     const calls = yield* replay(machine, snapshot, commands)
@@ -149,12 +180,16 @@ export function* preflight(
       })
       continue
     }
-    const report = yield* inspect(storedStateOf(instance), true)
+    const meter = new Meter(room)
+    const report = yield* inspect(storedStateOf(instance), true, meter)
+    const needs = report.obstacle === undefined ? meter.needs : { memoryBytes: 0, diskBytes: 0 }
+    grown += report.tables.reduce((sum, { rewritten: { after, before } }) => sum + after - before, needs.diskBytes)
+    rewritten += report.tables.reduce((sum, { rewritten: { before } }) => sum + before, needs.diskBytes)
     if (isConverted(storedStateOf(instance), instance.service)) {
       findings.push({ service, kind: "migration", fails: false, text: converted })
     }
     services.push({ name: service, rows: report.tables.reduce((sum, { rows }) => sum + rows, 0) })
-    findings.push(...ofReport(report).map((finding) => ({ service, ...finding })))
+    findings.push(...[...ofReport(report), ...ofMemory(needs)].map((finding) => ({ service, ...finding })))
   }
-  return { services, findings }
+  return { services, findings: [...findings, ...ofDisk(grown, rewritten, resources.allowance.room.diskBytes)] }
 }

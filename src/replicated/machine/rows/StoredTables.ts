@@ -15,7 +15,8 @@ import type * as Batch from "../Batch.ts"
 import { maxInnerRows } from "../limits.ts"
 import type { ServiceRecord } from "../ServiceRecord.ts"
 import { costOfRow, type Work } from "../snapshot/Work.ts"
-import { digestOf, isFields, isRows, rowsWithin, withPart } from "../stored/Stored.ts"
+import { tablesWithin } from "../stored/moves.ts"
+import { digestOf, rowsWithin, withPart } from "../stored/Stored.ts"
 import { Base, encode, type Progress, RowCache } from "./Base.ts"
 import * as Keys from "./keys.ts"
 import { OnStore } from "./OnStore.ts"
@@ -109,18 +110,10 @@ interface Placed extends Place {
   readonly rows: Rows
 }
 
-function* within(stored: Stored | undefined, service: string, path: ReadonlyArray<string>): Generator<Placed> {
-  if (isRows(stored, "Table")) yield { service, path, rows: stored }
-  else if (isFields(stored)) {
-    for (const name in stored) {
-      if (typeof stored[name] === "object") yield* within(stored[name], service, [...path, name])
-    }
-  }
-}
-
 /** All such tables. */
 export const tablesIn = (records: ReadonlyMap<string, ServiceRecord>): ReadonlyArray<Placed> =>
-  records.values().flatMap(({ data, name }) => within(data.stored, name, [])).toArray()
+  records.values().flatMap(({ data, name }) => tablesWithin(data.stored).map((one) => ({ service: name, ...one })))
+    .toArray()
 
 /** The length that a table would have in a store, by a sample. */
 const lengthOf = ({ contents, size }: Rows): number => {

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { type IsOver, untimed } from "../../../internal/time/slice.ts"
 
 /** After each step it yields what the step has cost, as the characters of JSON that take as long to write or read. */
 export type Work<A> = Generator<number, A, void>
@@ -13,10 +14,10 @@ export const costOfRow = 512
 /** How many rows of a large table one step builds or converts. */
 export const rowsPerStep = 256
 
-/** Does steps until they have cost this much, or until the work is done. */
-export const advance = <A>(work: Work<A>, cost: number): IteratorResult<number, A> => {
+/** Does steps until they have cost this much, their time is over, or the work is done. */
+export const advance = <A>(work: Work<A>, cost: number, isOver: IsOver = untimed()): IteratorResult<number, A> => {
   let result = work.next()
-  for (let left = cost; result.done !== true && (left -= result.value) > 0;) result = work.next()
+  for (let left = cost; result.done !== true && (left -= result.value) > 0 && !isOver();) result = work.next()
   return result
 }
 
