@@ -7,6 +7,7 @@
 import { Result } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import { messageOf } from "../../internal/messageOf.ts"
+import { lentRows } from "../../model/table/Rows.ts"
 import * as TransactionWire from "../wire/transactions.ts"
 import type { Answer, Batch } from "./Batch.ts"
 import { movesBetween } from "./deploy/room.ts"
@@ -88,6 +89,13 @@ export class LeaderEvaluator extends Evaluator {
         entry._tag === "Call" && entry.service !== TransactionWire.service &&
         this.services.get(entry.service)?.service.procedures.get(entry.procedure)?.timeLimitMs !== Infinity
       )
+  }
+
+  /** Call it after a time limit has stopped this evaluator. The cache would keep the rows that it has lent for good. */
+  discard(): void {
+    for (const service of this.services.values()) {
+      storedStateOf(service).reader.lent?.forEach((_, row) => lentRows.delete(row))
+    }
   }
 
   protected begin(run: Run, frame: Frame<ServiceInstance>): Frame<ServiceInstance> {

@@ -19,7 +19,7 @@ import {
   Tracer,
 } from "effect"
 
-/** Runs an effect at once with the node's own services, or drops it if another replica speaks for the handler. */
+/** Runs an effect in its turn with the node's own services, or drops it if another replica speaks for the handler. */
 export type Emit = (effect: Effect.Effect<unknown>) => void
 
 /** Names a new span. The function that it returns gives 32 hexadecimal digits, the same on every replica. */
@@ -36,18 +36,15 @@ class MirroredSpan extends Tracer.NativeSpan {
     this.id = id
     this.emit = emit
     const { annotations, kind, links, name, parent, sampled } = options
-    const place = Option.match(parent, {
-      onNone: () => ({ root: true }),
-      onSome: (span) => ({ parent: MirroredSpan.atNode(span) }),
-    })
-    const made = Effect.makeSpan(name, {
-      ...place,
-      ...!sampled && { sampled },
-      annotations,
-      kind,
-      links: linksAtNode(links),
-    })
-    emit(Effect.map(made, (mirror) => this.mirror = mirror))
+    const make = () =>
+      Effect.makeSpan(name, {
+        ...Option.isSome(parent) ? { parent: MirroredSpan.atNode(parent.value) } : { root: true },
+        ...!sampled && { sampled },
+        annotations,
+        kind,
+        links: linksAtNode(links),
+      })
+    emit(Effect.map(Effect.suspend(make), (mirror) => this.mirror = mirror))
   }
 
   static atNode(span: Tracer.AnySpan): Tracer.AnySpan {
@@ -83,8 +80,7 @@ class MirroredSpan extends Tracer.NativeSpan {
   }
 
   private repeat(use: (mirror: Tracer.Span, now: bigint) => void): void {
-    const { mirror } = this
-    if (mirror !== undefined) this.emit(Effect.map(Clock.currentTimeNanos, (now) => use(mirror, now)))
+    this.emit(Effect.map(Clock.currentTimeNanos, (now) => this.mirror && use(this.mirror, now)))
   }
 }
 
@@ -102,8 +98,8 @@ const loggerOf = (emit: Emit): Logger.Logger<unknown, void> =>
       fiber.getRef(References.CurrentLogAnnotations),
     )
     for (const [label] of fiber.getRef(References.CurrentLogSpans)) line = Effect.withLogSpan(line, label)
-    if (span !== undefined) line = Effect.withParentSpan(line, MirroredSpan.atNode(span))
-    emit(minLevel === "All" ? line : Effect.provideService(line, References.MinimumLogLevel, minLevel))
+    if (minLevel !== "All") line = Effect.provideService(line, References.MinimumLogLevel, minLevel)
+    emit(span === undefined ? line : Effect.suspend(() => Effect.withParentSpan(line, MirroredSpan.atNode(span))))
   })
 
 const consoleOf = (emit: Emit): Console.Console =>
@@ -167,14 +163,18 @@ export class WriteOnlyMetrics extends Map<string, Series> {
 export interface TelemetrySink {
   /** The origin of the batches that it proposes. */
   readonly origin: string
-  /** Runs an effect at once, with the node's services. Never throws. */
+  /** Runs an effect with the node's services: at once, unless a time limit could stop it. Never throws. */
   readonly run: (effect: Effect.Effect<unknown>) => void
 }
 
-/** Makes the sink of a node with these services. */
-export const makeTelemetrySink = (origin: string, services: Context.Context<never>): TelemetrySink => {
+/** Makes the sink of a node with these services. `safely` runs a task where no time limit stops it. */
+export const makeTelemetrySink = (
+  origin: string,
+  services: Context.Context<never>,
+  safely: (task: () => void) => void,
+): TelemetrySink => {
   // A fiber that yields would be overtaken by the next one.
   const runFork = Effect.runForkWith(Context.add(services, Scheduler.PreventSchedulerYield, true))
   const guarded = Effect.catchCause((cause) => Effect.logWarning("a handler's log, span or metric is lost", cause))
-  return { origin, run: (effect) => void runFork(guarded(effect)) }
+  return { origin, run: (effect) => safely(() => runFork(guarded(effect))) }
 }

@@ -6,6 +6,7 @@
 import { Clock, Effect, FiberSet, Formatter, Metric, type Scope } from "effect"
 import { logSafely } from "../../internal/logging.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import { safely } from "../../internal/time/timeLimit.ts"
 import type { Evaluator } from "../machine/Evaluator.ts"
 import { maxDueRowsPerBatch } from "../machine/limits.ts"
 
@@ -46,7 +47,7 @@ export const make: Effect.Effect<Report, never, Scope.Scope> = Effect.gen(functi
     periods.set(where, period)
     return period
   }
-  return (where, defect, outcome = "which changed nothing") => {
+  const report: Report = (where, defect, outcome = "which changed nothing") => {
     counted(where).updateUnsafe(1, context)
     const nowMs = monotonicMs(clock)
     const period = periodOf(where, nowMs)
@@ -63,6 +64,7 @@ export const make: Effect.Effect<Report, never, Scope.Scope> = Effect.gen(functi
       runScoped(Effect.delay(summary, period.untilMs - nowMs))
     }
   }
+  return (...reported) => safely(() => report(...reported))
 })
 
 /** A backlog may last so long, by the service's clock. */

@@ -235,7 +235,10 @@ export class Pipeline {
       ? undefined
       : evaluator.upkeep.next(isCommon)
     if (task?.mayBeLong !== true || holdsLog || timers.within === undefined) task?.run()
-    else if (Option.isNone(timers.within(briefMs / 2, task.run))) return this.needHold(unlimitedHoldMs)
+    else if (Option.isNone(timers.within(briefMs / 2, task.run))) {
+      evaluator.discard()
+      return this.needHold(unlimitedHoldMs)
+    }
     if (queue.isEmpty && !holdsLog && task === undefined && !evaluator.hasNews) return Effect.void
     const draft = queue.take(ClusterVersion.withWriteSets, evaluator)
     const evaluation = this.evaluate(evaluator, draft)
@@ -272,8 +275,9 @@ export class Pipeline {
    * Handles a batch that ran out of time. It asks for a hold with the full time limit of the handler that was running.
    * If the handler has had that time already, its call fails with a defect.
    */
-  private timedOut({ running }: LeaderEvaluator, draft: Draft): Effect.Effect<void> {
-    const { hold, queue } = this
+  private timedOut(evaluator: LeaderEvaluator, draft: Draft): Effect.Effect<void> {
+    const [{ hold, queue }, { running }] = [this, evaluator]
+    evaluator.discard()
     const limitMs = running === undefined || running.limitMs === Infinity ? unlimitedHoldMs : running.limitMs
     if (hold === undefined || hold.limitMs < limitMs) {
       queue.retry(draft.requests)

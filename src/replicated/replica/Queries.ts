@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { type Context, Option } from "effect"
+import { type Context, Exit, Option } from "effect"
 import { Sha256 } from "../../internal/hashes.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import type { Obstacle } from "../machine/Obstacle.ts"
@@ -39,7 +39,7 @@ interface Dependencies extends Pick<Core, "machine" | "timers" | "nowMs" | "seed
 }
 
 interface Queued {
-  readonly query: Query
+  query: Query
   readonly awaited: ReadonlyArray<Lock> | undefined
   readonly then: (reading: Reading) => void
 }
@@ -105,15 +105,22 @@ export class Queries {
     const { queued, with: { machine: { tables }, nowMs, timers: { within } } } = this
     const [requests, untilMs] = [queued.map(({ query }) => query.request), nowMs() + sliceMs]
     const readings: Array<Reading> = []
+    let inTime = 0
     const run = () => {
       for (const { awaited, query } of queued) {
         tables?.prefetcher.before(requests, readings.length)
         readings.push(this.read(query, awaited))
         if (nowMs() >= untilMs) return
+        inTime++
       }
     }
     if (queued.every(({ query }) => limitOf(query) === Infinity)) run()
-    else within?.(togetherMs, run)
+    else if (within !== undefined && Option.isNone(within(togetherMs, run))) {
+      // A handler that has ended since may have caught the stop as an error.
+      readings.length = inTime
+      const stopped = queued[inTime]
+      if (stopped !== undefined) stopped.query = decodedAgain(stopped.query)
+    }
     tables?.prefetcher.learn()
     return readings
   }
@@ -150,6 +157,12 @@ export class Queries {
     this.with.machine.surroundings.onDefect(query.accepted.located.procedure.fullName, defect)
     return died(defect.message)
   }
+}
+
+/** A handler may have changed its payload before it was stopped. */
+const decodedAgain = (query: Query): Query => {
+  const decoded = query.accepted.located.procedure.payload.decode(query.request.payload)
+  return Exit.isSuccess(decoded) ? { ...query, accepted: { ...query.accepted, payload: decoded.value } } : query
 }
 
 const nameOf = ({ request: { payload, procedure, service } }: Query): string =>

@@ -19,6 +19,7 @@ import {
 } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { slicesOf } from "../../internal/time/slice.ts"
+import { safely } from "../../internal/time/timeLimit.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { ChangesInPlace } from "../../model/ChangesInPlace.ts"
 import type { NodeId } from "../../model/NodeId.ts"
@@ -110,10 +111,10 @@ export const makeCore: (
       onDefect(where, why, "which ran again on a copy of the state")
     }
     const onSlowState = (service: string, advice: string) =>
-      fork(Effect.logWarning(`service "${service}" is slow: ${advice}`))
+      safely(() => fork(Effect.logWarning(`service "${service}" is slow: ${advice}`)))
     const origin = Math.abs(seed()).toString(36)
     const onChanges: OnChanges = (...change) => watches.changed(...change)
-    const telemetry = makeTelemetrySink(origin, context)
+    const telemetry = makeTelemetrySink(origin, context, safely)
     const resources = { allowance: budget, beginSlice: slicesOf(timers, hostClock) }
     const machine = new Machine(services, onDefect, onChanges, onCopy, onSlowState, telemetry, resources)
     return {

@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer"
 import { readdirSync, readFileSync } from "node:fs"
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Option, Result } from "effect"
-import { Timers } from "../../../src/internal/time/Timers.ts"
+import { graceMs, within } from "../../../src/internal/time/timeLimit.ts"
 import { type RowStore, under } from "../../../src/model/RowStore.ts"
 import { maxConnections } from "../../../src/replicated/server/limits.ts"
 import { reservedFiles } from "../../../src/serve/limits.ts"
@@ -90,7 +90,7 @@ describe("rocksdb-js still has", () => {
 })
 
 describe("A time limit", () => {
-  const { within } = Effect.runSync(Effect.service(Timers))
+  const limitMs = 1 - graceMs
   const [longKey, longText] = ["2:".padEnd(70_000, "k"), "é".repeat(100_000)]
   const reads: Record<string, (store: RowStore, round: number) => unknown> = {
     "a get of a long text": (store) => store.get("1:a"),
@@ -118,7 +118,7 @@ describe("A time limit", () => {
             Result.mapError(Result.try(() => reads[name]!(store, round)), (thrown) => caught.push(thrown))
           }
         }
-        for (let stops = 0; stops < 30; stops++) within!(1, handler)
+        for (let stops = 0; stops < 30; stops++) within(limitMs, handler)
         expect([caught, store.failure, pairsOf(store).length]).toEqual([[], undefined, 6])
       }),
   )
@@ -130,7 +130,9 @@ describe("A time limit", () => {
         expect.unreachable("it ran on")
       }
       const startMs = performance.now()
-      for (let stops = 0; stops < 60; stops++) expect(within!(1, prefetching(startMs + 60_000))).toEqual(Option.none())
+      for (let stops = 0; stops < 60; stops++) {
+        expect(within(limitMs, prefetching(startMs + 60_000))).toEqual(Option.none())
+      }
       expect([store.failure, store.get("1:a") === longText]).toEqual([undefined, true])
     }))
 
@@ -140,7 +142,7 @@ describe("A time limit", () => {
       const scanning = () => {
         for (;;) db.scan(under("1:"), Infinity, false)
       }
-      for (let stops = 0; stops < 20; stops++) within!(1, scanning)
+      for (let stops = 0; stops < 20; stops++) within(limitMs, scanning)
       db.set("1:0", undefined)
       db["db"].flushSync()
       // An open iterator keeps the set of files that it began with.

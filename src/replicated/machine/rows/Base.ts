@@ -59,7 +59,12 @@ class Generations {
 
   private rotate(): void {
     const { newer, next, older } = this
-    older.forEach((row, key) => lentRows.has(row) && (next === this ? newer.set(key, row) : next.add(key, row)))
+    older.forEach((row, key) => {
+      // A time limit may end this at any point, and must not leave a row in two places.
+      if (!lentRows.has(row) || !older.delete(key)) return
+      if (next === this) newer.set(key, row)
+      else next.add(key, row)
+    })
     this.older = newer
     this.newer = new Map()
     this.length = 0

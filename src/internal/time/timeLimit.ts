@@ -1,0 +1,78 @@
+/**
+ * Stops a function that runs for too long. The stop comes at any point, and no `catch` or `finally` block runs. So code under a
+ * limit keeps to three rules:
+ *
+ * - It changes only what its caller discards after a stop, such as an evaluator.
+ * - A cache that outlives it takes each entry in one assignment, once that is complete.
+ * - It passes all else to `safely`: loggers, streams and timers cannot be left half way.
+ *
+ * @module
+ */
+import { Option, Predicate } from "effect"
+import { builtin, hasBuiltins } from "../builtin.ts"
+import { once } from "../memoize.ts"
+import { markGlobals } from "./effectGlobals.ts"
+
+/** The stop comes this long after the limit. */
+export const graceMs = 10
+
+/** How long to wait for a stop. It may have come already, if native code has turned it into an error. */
+const maxWaitMs = 250
+
+/**
+ * Only a script can have a timeout. This one calls whatever function its context holds.
+ *
+ * If a script ends just as its timeout does, Deno 2.9.6 stops the code after it, and so ends the process. So a function that ends
+ * after its limit waits for the stop, and one that ends in time has `graceMs` to get out.
+ */
+const caller = once(() => {
+  const { createContext, Script } = builtin("node:vm")
+  const [script, holder] = [new Script("holder.run()"), { run: () => {} }]
+  const [context, neverSet] = [createContext({ holder }), new Int32Array(new SharedArrayBuffer(4))]
+  return (run: () => void, limitMs: number): void => {
+    const untilMs = performance.now() + limitMs
+    holder.run = () => {
+      try {
+        run()
+      } finally {
+        if (performance.now() > untilMs) Atomics.wait(neverSet, 0, 0, maxWaitMs)
+      }
+    }
+    script.runInContext(context, { timeout: Math.min(Math.ceil(limitMs + graceMs), 2 ** 31 - 1), displayErrors: false })
+  }
+})
+
+/** A task of `safely` has at least this long to end. A longer time would let more of them pile up. */
+const marginOf = (limitMs: number): number => Math.min(Math.max(limitMs / 2, 50), 250)
+
+/** The function that is running under a limit: when its stop comes near, and the tasks that wait for its end. */
+let running: { readonly nearMs: number; readonly tasks: Array<() => void> } | undefined
+
+/** Runs a task at once, unless a stop is near. Then it waits until the function has ended, and is dropped if that is stopped. */
+export const safely = (task: () => void): void => {
+  if (running === undefined || performance.now() < running.nearMs) task()
+  else running.tasks.push(task)
+}
+
+/** Returns the result of a function, or nothing if its time was up. Each call starts a thread. In a web page there is no limit. */
+export const within = <A>(limitMs: number, run: () => A): Option.Option<A> => {
+  if (!hasBuiltins) return Option.some(run())
+  const [outer, resetGlobals, untilMs] = [running, markGlobals(), performance.now() + limitMs]
+  const tasks: Array<() => void> = []
+  let result = Option.none<A>()
+  const keep = (value: A) => {
+    // After that, native code may have turned the stop into an error that the function has caught.
+    if (performance.now() < untilMs + graceMs) result = Option.some(value)
+  }
+  try {
+    running = { nearMs: untilMs - marginOf(limitMs), tasks }
+    caller()(() => keep(run()), limitMs)
+  } catch (error) {
+    if (!Predicate.hasProperty(error, "code") || error.code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error
+  } finally {
+    running = outer
+  }
+  if (Option.isNone(result)) resetGlobals()
+  else tasks.forEach(safely)
+  return result
+}
