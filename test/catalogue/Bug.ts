@@ -11,6 +11,11 @@ export interface Bug {
   readonly budget: number
   /** Searches for the bug within its budget. Returns `undefined` if the bug escapes. */
   readonly hunt: Effect.Effect<Found | undefined>
+  /**
+   * Runs the scripted witness of a bug that a campaign hunts, with the bug and without it. Returns what is wrong: nothing,
+   * if only the first run shows the bug. The seed orders the fibers, and must not matter.
+   */
+  readonly witness?: (seed: number) => Effect.Effect<ReadonlyArray<string>>
 }
 
 /** A planted bug that was found. */

@@ -7,6 +7,7 @@ import { Trace } from "../../src/trace/mod.ts"
 import { counted } from "../../src/internal/counted.ts"
 import type { Bug, Found, Shortest } from "./Bug.ts"
 import type { Schedules } from "./schedules.ts"
+import { testify, type Witness } from "./witnesses/Witness.ts"
 
 /** A bug in a protocol or service under test. */
 export interface Mistake {
@@ -21,6 +22,8 @@ export interface Mistake {
   readonly wrong: Subject
   /** The faults, in place of those drawn from the seeds. */
   readonly faults?: Schedules
+  /** A script that shows the bug without a search, on the program with it and on the one without it. */
+  readonly witness: { readonly right: Witness; readonly wrong: Witness }
 }
 
 /** How long faults strike on each day, in virtual milliseconds. */
@@ -34,7 +37,7 @@ const whatOf = ({ violations }: Verdict.Verdict): ReadonlyArray<string> => viola
 /** Plants a bug in a protocol or a service. */
 export const campaigning = (
   name: string,
-  { faults, from = 0, right, seeds, source, violation, wrong }: Mistake,
+  { faults, from = 0, right, seeds, source, violation, witness, wrong }: Mistake,
 ): Bug => {
   const lives = (subject: Subject, seed: number, schedule: Schedule.Schedule | undefined) =>
     Plan.plan(subject, seed, { durationMs, ...schedule && { schedule } }).pipe(
@@ -59,6 +62,15 @@ export const campaigning = (
         }
       }
     }).pipe(Effect.orDie),
+    witness: Effect.fnUntraced(function* (seed) {
+      const planted = yield* testify(wrong, witness.wrong, seed, { endsAtViolation: violation })
+      // A script that fails or never ends is a defect.
+      const isShown = planted.some(({ kind, what }) => kind !== "defect" && violation.test(what))
+      return [
+        ...isShown ? [] : [`with the bug, no violation matches ${violation}`, ...planted.map(({ what }) => what)],
+        ...(yield* testify(right, witness.right, seed)).map(({ what }) => `without the bug: ${what}`),
+      ]
+    }),
   }
 }
 

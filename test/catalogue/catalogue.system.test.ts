@@ -5,8 +5,11 @@ import { units } from "./Bug.ts"
 import { catalogue } from "./catalogue.ts"
 
 describe("A planted bug is found, and the program without it has no violation:", () => {
-  for (const { budget, foundBy, hunt, name, source } of catalogue) {
-    if (foundBy !== "explorer") continue
+  for (const { budget, foundBy, hunt, name, source, witness } of catalogue) {
+    if (witness !== undefined) {
+      it.live(`${name} (${source}), by its witness`, () => Effect.map(witness(0), (wrong) => expect(wrong).toEqual([])))
+      continue
+    }
     it.live(
       `${name} (${source}), by the ${foundBy} within ${counted(budget, units[foundBy])}`,
       () =>

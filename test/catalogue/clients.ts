@@ -1,5 +1,6 @@
-/** Clients that do not keep to the rules of a session. */
+/** Clients of a counter. One does not keep to the rules of a session. */
 import { Effect, Schedule, Schema } from "effect"
+import type { ReplicatedClient } from "../../src/replicated/client/ReplicatedClient.ts"
 import { type MakeWorkload, Operations } from "../../src/testing/campaign/mod.ts"
 import { type Model, refused } from "../../src/testing/checking/mod.ts"
 import { Counter } from "../replicated/services.ts"
@@ -17,15 +18,18 @@ const counting: Model<number, null, number> = {
   isRead: () => false,
 }
 
-/** A client that adds one, and calls again as if for the first time whenever it does not know the outcome. */
-export const impatient: MakeWorkload = () => {
+const addOne = Effect.flatMap(Counter.client, ({ Add }) => Add({ by: 1 }))
+
+const adding = (call: Effect.Effect<number, { readonly _tag: string }, ReplicatedClient>): MakeWorkload => () => {
   const operations = new Operations(counting)
-  const add = (client: string) => {
-    const added = Effect.flatMap(Counter.client, ({ Add }) => Add({ by: 1 })).pipe(
-      Effect.timeout("100 millis"),
-      Effect.retry({ schedule: Schedule.recurs(5) }),
-    )
-    return operations.note(client, null, added)
-  }
+  const add = (client: string) => operations.note(client, null, call)
   return { act: add, look: add, verdict: () => operations.verdict() }
 }
+
+/** A client that adds one, and waits for the answer. */
+export const patient: MakeWorkload = adding(addOne)
+
+/** A client that adds one, and calls again as if for the first time whenever it does not know the outcome. */
+export const impatient: MakeWorkload = adding(
+  addOne.pipe(Effect.timeout("100 millis"), Effect.retry({ schedule: Schedule.recurs(5) })),
+)

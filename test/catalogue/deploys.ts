@@ -6,6 +6,7 @@ import { StateMachine } from "../../src/replicated/machine/StateMachine.ts"
 import { deploys, type Subject } from "../../src/testing/campaign/mod.ts"
 import type { Bug } from "./Bug.ts"
 import { campaigning, type Mistake } from "./campaigning.ts"
+import { type DeployScript, lostBatch, onDeploys, repeatedEntry } from "./witnesses/deploys.ts"
 
 const isCheap = Schema.is(Schema.Struct({
   nodes: Schema.Literal(1),
@@ -23,8 +24,15 @@ const cheap = (machine: typeof StateMachine): Subject => {
 const planted = (
   name: string,
   machine: typeof StateMachine,
-  told: Pick<Mistake, "from" | "source" | "violation">,
-): Bug => campaigning(name, { ...told, seeds: 20, right: cheap(StateMachine), wrong: cheap(machine) })
+  { script, ...told }: Pick<Mistake, "from" | "source" | "violation"> & { readonly script: DeployScript },
+): Bug =>
+  campaigning(name, {
+    ...told,
+    seeds: 20,
+    right: cheap(StateMachine),
+    wrong: cheap(machine),
+    witness: { right: onDeploys(script), wrong: onDeploys(script, { machine }) },
+  })
 
 class Unchained extends StateMachine {
   override link(part: Part) {
@@ -43,12 +51,14 @@ class Stubborn extends StateMachine {
 export const ofDeploys: ReadonlyArray<Bug> = [
   planted("a duplicate log entry that is applied twice", Unchained, {
     source: "Ongaro 2014, 6.3; rabbitmq/ra#145",
+    script: repeatedEntry,
     violation: /took effect twice/,
     // On most days, a replica stops before the judge sees that.
     from: 52,
   }),
   planted("speculation that survives a lost batch", Stubborn, {
     source: "Junqueira, Reed and Serafini, DSN 2011 (primary order)",
+    script: lostBatch,
     violation: /was acknowledged, but is lost|but the calls before it give/,
     from: 21,
   }),

@@ -6,15 +6,26 @@ import type { Changed } from "../../src/replicated/wire/messages.ts"
 import { expel, ProcessGroups } from "../../src/services/groups/service.ts"
 import { multicast, withNodeCount } from "../../src/testing/campaign/mod.ts"
 import type { Bug } from "./Bug.ts"
-import { campaigning } from "./campaigning.ts"
+import { campaigning, type Mistake } from "./campaigning.ts"
+import * as Groups from "./witnesses/groups.ts"
 
 type Planted = Parameters<typeof multicast>[0]
 
 /** None of these bugs needs more, and such days are short. */
 const onOneNode = (bug?: Planted) => Effect.runSync(withNodeCount(multicast(bug), 1))
 
-const planted = (name: string, source: string, violation: RegExp, bug: Planted, from = 0): Bug =>
-  campaigning(name, { source, violation, seeds: 5, from, right: onOneNode(), wrong: onOneNode(bug) })
+const planted = (
+  name: string,
+  bug: Planted,
+  { script, ...told }: Pick<Mistake, "from" | "source" | "violation"> & { readonly script: Groups.Script },
+): Bug =>
+  campaigning(name, {
+    ...told,
+    seeds: 5,
+    right: onOneNode(),
+    wrong: onOneNode(bug),
+    witness: { right: Groups.onGroups(script), wrong: Groups.onGroups(script, bug) },
+  })
 
 const { handlers } = ProcessGroups
 
@@ -88,17 +99,31 @@ const lossyState = (client: ReplicatedClientService): ReplicatedClientService =>
 })
 
 export const ofMulticast: ReadonlyArray<Bug> = [
-  planted("a repeated call that sends its messages again", "Ongaro 2014, 6.3", /^sender's order/m, {
-    service: forgetsTurns,
+  planted("a repeated call that sends its messages again", { service: forgetsTurns }, {
+    source: "Ongaro 2014, 6.3",
+    script: Groups.repeatedSend,
+    violation: /^sender's order/m,
   }),
-  planted("a view that misses the oldest member", "JGroups, ReliableViewInstallation.txt", /^(agreement|views)/m, {
-    service: skipsTheOldest,
-  }, 5),
-  planted("a view that is overtaken by the next change", "belaban/JGroups#1048", /^(agreement|views)/m, {
-    client: lateViews,
+  planted("a view that misses the oldest member", { service: skipsTheOldest }, {
+    source: "JGroups, ReliableViewInstallation.txt",
+    from: 5,
+    script: Groups.expulsion,
+    violation: /^(agreement|views)/m,
   }),
-  planted("a watch for each group", "Garcia-Molina and Spauster 1991", /^cycle/m, { client: watchPerGroup }, 2),
-  planted("a state that lacks a message of the old view", "Derecho-Project/derecho#22", /^state transfer/m, {
-    client: lossyState,
+  planted("a view that is overtaken by the next change", { client: lateViews }, {
+    source: "belaban/JGroups#1048",
+    script: Groups.messageAfterLeaving,
+    violation: /^(agreement|views)/m,
+  }),
+  planted("a watch for each group", { client: watchPerGroup }, {
+    source: "Garcia-Molina and Spauster 1991",
+    from: 2,
+    script: Groups.twoGroupsAtOnce,
+    violation: /^cycle/m,
+  }),
+  planted("a state that lacks a message of the old view", { client: lossyState }, {
+    source: "Derecho-Project/derecho#22",
+    script: Groups.newcomer,
+    violation: /^state transfer/m,
   }),
 ]

@@ -9,6 +9,7 @@ import { paxos, threePhase, twoPhase } from "../../../src/testing/worlds/commit.
 import type { Bug } from "../../catalogue/Bug.ts"
 import { campaigning } from "../../catalogue/campaigning.ts"
 import { exploring } from "../../catalogue/exploring.ts"
+import { onTwoPhaseCommit, restartInDoubt } from "../../catalogue/witnesses/consensus.ts"
 import { losingCell } from "../../support/tampering.ts"
 
 /** Makes roles that take the mistake's step wherever it has one. */
@@ -112,5 +113,9 @@ export const mutants: ReadonlyArray<Bug> = [
     violation: /is committed for .+, but aborted|is aborted for .+, but committed/,
     right: ofCommit(CommitProtocols.twoPhase),
     wrong: ofCommit(CommitProtocols.twoPhase, losingCell("Participant.status")),
+    witness: {
+      right: onTwoPhaseCommit(restartInDoubt),
+      wrong: onTwoPhaseCommit(restartInDoubt, losingCell("Participant.status")),
+    },
   }),
 ]

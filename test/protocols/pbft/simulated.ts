@@ -1,7 +1,7 @@
 /** Too many liars, and PBFT with a mistake that others have made: a simulated day has to find every one. */
 import { Effect } from "effect"
 import * as Log from "../../../src/model/Log.ts"
-import { NodeId } from "../../../src/model/NodeId.ts"
+import type { NodeId } from "../../../src/model/NodeId.ts"
 import { maxLiars } from "../../../src/protocols/Claims.ts"
 import { ReadAt } from "../../../src/protocols/log/messages.ts"
 import { multiPaxos } from "../../../src/protocols/multipaxos/layer.ts"
@@ -15,8 +15,9 @@ import { ofProtocol, ofTwins, type Subject, withLiars, withNodeCount } from "../
 import type { Fault, Schedule } from "../../../src/testing/faults/mod.ts"
 import type { Bug } from "../../catalogue/Bug.ts"
 import { campaigning, type Mistake } from "../../catalogue/campaigning.ts"
-
-const [a, b, c, d] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c"), NodeId.make("d")]
+import { type LogScript, onLog, twins, twoProposals } from "../../catalogue/witnesses/logs.ts"
+import { a, b, c, d, e, f } from "../../catalogue/witnesses/Witness.ts"
+import * as Scripts from "./witnesses.ts"
 
 /** These short days never make timeouts grow, so progress must come sooner than the subject claims. */
 const boundMs = 4000
@@ -30,22 +31,27 @@ const disagreement = /decides .+ for slot \d+, but others decided/
 const noProgress = /no new operation completed/
 
 type Told = Pick<Mistake, "from" | "source" | "violation"> & {
+  readonly script: LogScript
   /** The faults, in place of a scenario of Twins. */
   readonly schedule?: Schedule.Schedule
   /** How many members may lie. Default: 1. */
-  readonly f?: number
+  readonly liars?: number
 }
 
 /** A variant of PBFT, from a day on that is known to show its bug. */
-const planted = (name: string, changes: Omit<Changes, "name">, { f = 1, schedule, ...told }: Told): Bug =>
-  campaigning(name, {
+const planted = (name: string, changes: Omit<Changes, "name">, { liars = 1, schedule, script, ...told }: Told): Bug => {
+  const [nodes, variant] = [3 * liars + 1, pbft.variant({ name: pbft.name, ...changes })]
+  const hurried = { boundMs, settings: { nodes }, ...script }
+  return campaigning(name, {
     ...told,
     // With given faults, the bug may also need a request at the right moment.
     seeds: schedule === undefined ? 1 : 100,
-    right: sized(ofTwins(pbft), 3 * f + 1, f),
-    wrong: sized(ofTwins(pbft.variant({ name: pbft.name, ...changes })), 3 * f + 1, f),
+    right: sized(ofTwins(pbft), nodes, liars),
+    wrong: sized(ofTwins(variant), nodes, liars),
     ...schedule && { faults: { right: schedule, wrong: schedule } },
+    witness: { right: onLog(pbft, hurried), wrong: onLog(variant, hurried) },
   })
+}
 
 const during = (atMs: number, forMs: number, ...faults: ReadonlyArray<Fault.Fault>): ReadonlyArray<Schedule.Strike> =>
   faults.map((fault) => ({ atMs, forMs, fault }))
@@ -111,6 +117,7 @@ export const simulated: ReadonlyArray<Bug> = [
     violation: disagreement,
     right: ofTwins(pbft),
     wrong: sized(ofTwins(pbft), 4, 2),
+    witness: { right: onLog(pbft, twins([a], [c, b], [d])), wrong: onLog(pbft, twins([a, b], [c], [d])) },
   }),
   campaigning("Multi-Paxos with a twin", {
     source: "Bano et al., OPODIS 2021",
@@ -119,6 +126,7 @@ export const simulated: ReadonlyArray<Bug> = [
     violation: disagreement,
     right: sized(ofTwins(multiPaxos), 3, 0),
     wrong: sized(ofTwins(multiPaxos), 3, 1),
+    witness: { right: onLog(multiPaxos, twins([], [b, a], [c])), wrong: onLog(multiPaxos, twins([a], [b], [c])) },
   }),
   campaigning("Multi-Paxos with one liar among four nodes", {
     source: "Winter et al., OOPSLA 2023",
@@ -127,15 +135,23 @@ export const simulated: ReadonlyArray<Bug> = [
     violation: disagreement,
     right: sized(ofProtocol(multiPaxos), 4, 0),
     wrong: sized(ofProtocol(multiPaxos), 4, 1),
+    witness: { right: onLog(multiPaxos, twoProposals([])), wrong: onLog(multiPaxos, twoProposals([a])) },
   }),
   planted("PBFT with quorums of 2f, among twins", { rules: () => ({ quorum: (members) => 2 * maxLiars(members) }) }, {
     source: "Castro and Liskov 1999, 4.2",
     from: 2,
+    script: twins([a], [b], [c, d]),
     violation: disagreement,
   }),
   planted("a quorum that is right for four nodes only, where f + 1 is 2f", {
     rules: () => ({ quorum: (members) => maxLiars(members) + 2 }),
-  }, { source: "hyperledger-archives/sawtooth-pbft#98", f: 2, from: 14, violation: disagreement }),
+  }, {
+    source: "hyperledger-archives/sawtooth-pbft#98",
+    liars: 2,
+    from: 14,
+    script: twins([a, b], [c, d], [e, f], 7),
+    violation: disagreement,
+  }),
   planted("a primary that begins its view again for a late view change", {
     on: {
       *ViewChange(state, message, { members, self }, { original, rules }) {
@@ -152,6 +168,7 @@ export const simulated: ReadonlyArray<Bug> = [
   }, {
     source: "hyperledger-archives/sawtooth-pbft#98",
     from: 2,
+    script: Scripts.lateViewChange,
     violation: /begins view \d+ in two ways/,
     schedule: preparedByOne,
   }),
@@ -162,10 +179,16 @@ export const simulated: ReadonlyArray<Bug> = [
         ...Array.from(state.votes).flatMap((vote) => vote?.prepared ? [[vote.prepared[0]] as const] : []),
       ],
     }),
-  }, { source: "hyperledger-archives/fabric#1111", violation: noProgress, schedule: mutePrimary }),
+  }, {
+    source: "hyperledger-archives/fabric#1111",
+    script: Scripts.mutePrimary,
+    violation: noProgress,
+    schedule: mutePrimary,
+  }),
   planted("a view change that drops its prepared certificates, among twins", { rules: () => ({ brings: () => [] }) }, {
     source: "johnhenry/raijin#8",
     from: 27_138,
+    script: Scripts.preparedByAll,
     violation: /but another was committed/,
   }),
   planted("an invalid certificate that hides the valid ones", {
@@ -182,15 +205,27 @@ export const simulated: ReadonlyArray<Bug> = [
   }, {
     source: "vmware/concord-bft#50",
     from: 52,
+    script: Scripts.invalidCertificate,
     violation: /but another was committed/,
     schedule: missedByNextPrimary,
   }),
   planted("a state transfer that counts answers, equal or not", {
     rules: () => ({ certifies: (votes, { members, rules }) => votes.length >= rules.quorum(members.length) }),
-  }, { source: "bft-smart/library#62", from: 45, violation: disagreement, schedule: fetchingFromLiar }),
+  }, {
+    source: "bft-smart/library#62",
+    from: 45,
+    script: Scripts.mixedCertificate,
+    violation: disagreement,
+    schedule: fetchingFromLiar,
+  }),
   planted("a forged certificate that passes with one signer three times", {
     rules: () => ({ certifies: (votes, { members, rules }) => votes.length >= rules.quorum(members.length) }),
-  }, { source: "Castro and Liskov 1999, 4.2", violation: /without the commits of a quorum/, schedule: forging(8) }),
+  }, {
+    source: "Castro and Liskov 1999, 4.2",
+    script: Scripts.oneSignerThrice,
+    violation: /without the commits of a quorum/,
+    schedule: forging(8),
+  }),
   planted("a forged certificate that passes with one prepare too few", {
     rules: ({ certifies, quorum }) => ({
       certifies: (votes, context) =>
@@ -199,17 +234,24 @@ export const simulated: ReadonlyArray<Bug> = [
   }, {
     source: "Castro and Liskov 1999, 4.4",
     from: 9,
+    script: Scripts.twoVotes,
     violation: /that has no valid certificate/,
     schedule: forging(4),
   }),
   planted("a forged status that takes all replicas to another view", { rules: () => ({ joinAt: maxLiars }) }, {
     source: "Castro and Liskov 1999, 4.5.2",
+    script: Scripts.farWish,
     violation: /which only a liar has asked for/,
     schedule: forging(22),
   }),
   planted("a view change that leaves out the decided slots", {
     rules: ({ brings }) => ({ brings: (state) => brings(state).filter(([one]) => one.statement.slot >= state.chosen) }),
-  }, { source: "Castro and Liskov 1999, 4.4", violation: /out of a view change/, schedule: missedByNextPrimary }),
+  }, {
+    source: "Castro and Liskov 1999, 4.4",
+    script: Scripts.missedByNextPrimary,
+    violation: /out of a view change/,
+    schedule: missedByNextPrimary,
+  }),
   planted("a commit rule that decides a batch once it is prepared", {
     on: {
       *Prepare(state, message, _, { original }) {
@@ -219,7 +261,13 @@ export const simulated: ReadonlyArray<Bug> = [
         return yield* decide(next, { batch: at(next.log, next.chosen), commits: [own] })
       },
     },
-  }, { source: "relab/hotstuff#249", from: 4, violation: disagreement, schedule: preparedByOne }),
+  }, {
+    source: "relab/hotstuff#249",
+    from: 4,
+    script: Scripts.preparedByOne,
+    violation: disagreement,
+    schedule: preparedByOne,
+  }),
   planted("a read that does not go through the log", {
     on: {
       *ReadIndex(state, { client, request }) {
@@ -227,11 +275,17 @@ export const simulated: ReadonlyArray<Bug> = [
         return state
       },
     },
-  }, { source: "Castro and Liskov 1999, 5.1", violation: /a read at d returned slot/, schedule: deafBackup }),
+  }, {
+    source: "Castro and Liskov 1999, 5.1",
+    script: Scripts.readAtDeafBackup,
+    violation: /a read at d returned slot/,
+    schedule: deafBackup,
+  }),
   planted("a replica that the primary leaves out, and that fetches no decisions", {
     on: { Slots: Role.ignore, Manifest: Role.ignore },
   }, {
     source: "Berger, Reiser and Bessani, arXiv 2107.11144",
+    script: Scripts.backupLeftOut,
     violation: noProgress,
     schedule: { faulty: [a], liars: [a], strikes: during(0, 1000, { _tag: "Twin", node: a, seenBy: [d] }) },
   }),
@@ -242,9 +296,15 @@ export const simulated: ReadonlyArray<Bug> = [
       Status: (state, status, _, { original }) => original(state, { ...status, wish: 0, suspects: 0 }),
       Slots: (state, slots, _, { original }) => isActive(state) ? original(state, slots) : Role.ignore(state),
     },
-  }, { source: "hyperledger-labs/SmartBFT#622", violation: noProgress, schedule: deafBackup }),
+  }, {
+    source: "hyperledger-labs/SmartBFT#622",
+    script: Scripts.backupSuspectsAlone,
+    violation: noProgress,
+    schedule: deafBackup,
+  }),
   planted("a view change that waits for a node that is cut off", { rules: () => ({ leaveAt: (members) => members }) }, {
     source: "bft-smart/library#19",
+    script: Scripts.mutePrimary,
     violation: noProgress,
     schedule: mutePrimary,
   }),

@@ -14,6 +14,7 @@ import { reads, snapshots, stage, takeover, type World } from "../../../src/test
 import type { Bug } from "../../catalogue/Bug.ts"
 import { campaigning } from "../../catalogue/campaigning.ts"
 import { exploring } from "../../catalogue/exploring.ts"
+import { handoversInACircle, onLog } from "../../catalogue/witnesses/logs.ts"
 import { meddling } from "../log/meddle.ts"
 import { ballot } from "../log/Replicas.ts"
 import * as worlds from "./worlds.ts"
@@ -95,6 +96,8 @@ const transferring: typeof makeReplica = (options) => {
     return isTransferring && asked === "Propose" ? undefined : handle(state, stimulus, context)
   })(options)
 }
+
+const stuckInTransfer = LogProtocol.make({ ...typed, makeReplica: transferring })
 
 /** Refuses a pre-vote for a term that is not above its own, and does not say why. The nonce carries that term. */
 const secretive = meddle(function* (handle, state, stimulus, context) {
@@ -208,6 +211,7 @@ export const mutants: ReadonlyArray<Bug> = [
     seeds: 20,
     violation: /within 10000 ms/,
     right: ofProtocol(raft),
-    wrong: ofProtocol(LogProtocol.make({ ...typed, makeReplica: transferring })),
+    wrong: ofProtocol(stuckInTransfer),
+    witness: { right: onLog(raft, handoversInACircle), wrong: onLog(stuckInTransfer, handoversInACircle) },
   }),
 ]

@@ -12,6 +12,7 @@ import type { Bug as Planted } from "../../../src/testing/campaign/bank/subject.
 import { bank, type Subject, withNodeCount } from "../../../src/testing/campaign/mod.ts"
 import type { Bug } from "../../catalogue/Bug.ts"
 import { campaigning, type Mistake } from "../../catalogue/campaigning.ts"
+import * as Scripts from "./witnesses.ts"
 
 const { expire, join } = Transactions.prototype
 
@@ -141,8 +142,16 @@ const busy = (bug?: Planted): Subject => {
   }
 }
 
-const ofBank = (name: string, bug: Planted, told: Pick<Mistake, "from" | "source" | "violation">): Bug =>
-  campaigning(name, { ...told, seeds: 60, right: busy(), wrong: busy(bug) })
+type Told = Pick<Mistake, "from" | "source" | "violation"> & { readonly script: Scripts.Script }
+
+const ofBank = (name: string, bug: Planted, { script, ...told }: Told): Bug =>
+  campaigning(name, {
+    ...told,
+    seeds: 60,
+    right: busy(),
+    wrong: busy(bug),
+    witness: { right: Scripts.onBanks(script), wrong: Scripts.onBanks(script, bug) },
+  })
 
 const partly = /committed, but the watches saw/
 
@@ -150,46 +159,55 @@ export const mutants: ReadonlyArray<Bug> = [
   ofBank("a commit whose answer is lost counts as failed", despairing, {
     source: "cockroachdb/cockroach#103817",
     from: 60,
+    script: Scripts.unansweredCommit,
     violation: /failed, but the watches saw/,
   }),
   ofBank("a write of an earlier attempt counts for the retry", inheriting, {
     source: "cockroachdb/cockroach#46596",
     from: 1,
+    script: Scripts.secondAttempt,
     violation: /a watch saw .+ pay/,
   }),
   ofBank("the record of a commit is deleted too early", hasty, {
     source: "cockroachdb/cockroach#37866",
     from: 7,
+    script: Scripts.participantDown,
     violation: partly,
   }),
   ofBank("a rollback overtakes the first call, and leaves no record", overtaken, {
     source: "vitessio/vitess#20647",
     from: 47,
+    script: Scripts.woundedBeforeFirstCall,
     violation: partly,
   }),
   ofBank("a plain read does not wait for a lagging participant", impatient, {
     source: "citusdata/citus#3780",
     from: 7,
+    script: Scripts.readAtUntoldParticipant,
     violation: /not strictly serializable/,
   }),
   ofBank("a delayed call opens a transaction that has ended", reopening, {
     source: "pingcap/tidb#43540",
     from: 0,
+    script: Scripts.woundedBeforeFirstCall,
     violation: partly,
   }),
   ofBank("locks are lost when a node becomes the leader", unlocked, {
     source: "ydb-platform/ydb#29108",
     from: 8,
+    script: Scripts.restartBetweenReads,
     violation: /two replicas of \w+ differ|not strictly serializable/,
   }),
   ofBank("a transaction takes no locks on ranges", withoutRanges, {
     source: "Hermitage, PMP and G2",
     from: 5,
+    script: Scripts.phantom,
     violation: /total: .+ instead of/,
   }),
   ofBank("a typed failure is returned without the home's confirmation", unconfirmed, {
     source: "Guerraoui and Kapalka, PPoPP 2008 (opacity)",
     from: 13,
+    script: Scripts.woundedAudit,
     violation: /total: .+ instead of/,
   }),
 ]

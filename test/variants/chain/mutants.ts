@@ -7,6 +7,7 @@ import { Ack, type Missing, type Pass, type State, typed as chain } from "../../
 import type { Bug } from "../../catalogue/Bug.ts"
 import { campaigning } from "../../catalogue/campaigning.ts"
 import { exploring } from "../../catalogue/exploring.ts"
+import { followerGone, onLog } from "../../catalogue/witnesses/logs.ts"
 
 type Internal = Raft.Internal<Pass | Ack | Missing>
 
@@ -37,6 +38,17 @@ const twoHeads: Log.World<State, Internal> = {
   faults: {},
   isLost: (message) => Log.isHeartbeat(message) || message._tag === "Outdated" || message._tag === "CatchUp",
 }
+
+/** Any answer counts for all servers. */
+const trusting = chain.variant({
+  name: "chain",
+  on: {
+    Confirmed: (state, answer, _, { original }) =>
+      state.mode._tag === "Leader"
+        ? original({ ...state, links: state.links.map((link) => ({ ...link, silence: 0 })) }, answer)
+        : Role.ignore(state),
+  },
+})
 
 export const mutants: ReadonlyArray<Bug> = [
   mutant("a chain that has shrunk below a quorum still commits", {
@@ -96,15 +108,7 @@ export const mutants: ReadonlyArray<Bug> = [
     from: 5,
     violation: /within \d+ ms/,
     right: ofProtocol(chain),
-    wrong: ofProtocol(chain.variant({
-      name: "chain",
-      // Any answer counts for all servers.
-      on: {
-        Confirmed: (state, answer, _, { original }) =>
-          state.mode._tag === "Leader"
-            ? original({ ...state, links: state.links.map((link) => ({ ...link, silence: 0 })) }, answer)
-            : Role.ignore(state),
-      },
-    })),
+    wrong: ofProtocol(trusting),
+    witness: { right: onLog(chain, followerGone), wrong: onLog(trusting, followerGone) },
   }),
 ]
