@@ -78,7 +78,8 @@ export class ScriptedNetwork {
   }
 
   #arrive(sent: Envelope): void {
-    const envelope = this.#rules.values().reduce((one: Envelope | undefined, rule) => one && rule(one), sent)
+    // A script that waits for this message may add rules at once. They are for later ones.
+    const envelope = [...this.#rules].reduce((one: Envelope | undefined, rule) => one && rule(one), sent)
     if (envelope !== undefined) this.deliver(envelope)
   }
 }
