@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest"
 import * as Membership from "../../src/model/Membership.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
+import { type Pinned, pinned } from "../support/pinned.ts"
 import { explore, type Start } from "./membershipWorld.ts"
 
 const id = (name: string) => NodeId.make(name)
@@ -132,32 +133,38 @@ describe("No write is lost, in whatever order machines start, meet, vote and wri
   const [a, b, c] = ["a", "b", "c"].map((name): Start => ({ name, past: "new" }))
   const machines = [a, b, c].flatMap((one) => one === undefined ? [] : [one])
   const restored = machines.map((one): Start => ({ ...one, past: "restored" }))
-  it.each<readonly [string, ReadonlyArray<Start>, number]>([
-    ["three new ones", machines, 505],
-    ["and one more that replaces the third, which goes on", [...machines, { name: "c", past: "replaced" }], 11_409],
+  it.each<readonly [string, ReadonlyArray<Start>, Pinned]>([
+    ["three new ones", machines, pinned(505)],
+    [
+      "and one more that replaces the third, which goes on",
+      [...machines, { name: "c", past: "replaced" }],
+      pinned(11_409),
+    ],
     [
       "and one more that is started as new under the name of the third",
       [...machines, { name: "c", past: "new" }],
-      27_911,
+      pinned(27_911),
     ],
     ["and one more that replaces the third, and knows that it is later", [...machines, {
       name: "c",
       past: "replaced",
       number: 9,
-    }], 7707],
-    ["three restored ones", restored, 12],
+    }], pinned(7707)],
+    ["three restored ones", restored, pinned(12)],
     [
       "and the third is restored once more, and the first one goes on",
       [...restored, { name: "c", past: "restored" }],
-      28,
+      pinned(28),
     ],
     [
       "and one more that replaces the third restored one",
       [...restored, { name: "c", past: "replaced", number: 9 }],
-      217,
+      pinned(217),
     ],
-  ])("%s", (_, starts, states) => {
-    expect(explore(starts)).toEqual({ states, isWritten: true, lost: undefined })
+  ])("%s", (_, starts, count) => {
+    const { states, ...found } = explore(starts)
+    expect(found).toEqual({ isWritten: true, lost: undefined })
+    count.expect(states)
   })
 })
 

@@ -4,20 +4,22 @@ import { type Alive, type AreYouAlive, makeDetector } from "../../../src/protoco
 import type { Role } from "../../../src/role/mod.ts"
 import { Explore, type Model } from "../../../src/testing/explore/mod.ts"
 import { doubt, silence } from "../../../src/testing/worlds/failureDetector.ts"
+import { type Pinned, pinned } from "../../support/pinned.ts"
 
-const explored = <H>(model: Model.Model<H>, states: number) =>
+const explored = <H>(model: Model.Model<H>, states: Pinned) =>
   it.effect(`Failure detectors, explored exhaustively: ${model.name}`, () =>
     Effect.gen(function* () {
       const { counterexamples, unreached, ...report } = yield* Explore.check(model)
       expect({ counterexamples, unreached }).toEqual({ counterexamples: [], unreached: [] })
-      expect(report).toMatchObject({ verdict: "holds", states })
+      expect(report.verdict).toBe("holds")
+      states.expect(report.states)
     }))
 
-explored(doubt("two members that push", { hearing: "push", beats: 3 }), 1_770)
-explored(doubt("two members that pull", { hearing: "pull" }), 2_550)
-explored(doubt("a growing timeout", { hearing: "push", growthTicks: 1 }), 2_650)
-explored(silence("a third member that never starts, while two push", { hearing: "push" }), 594)
-explored(silence("a third member that never starts, while two pull", { hearing: "pull" }), 1_062)
+explored(doubt("two members that push", { hearing: "push", beats: 3 }), pinned(1_770))
+explored(doubt("two members that pull", { hearing: "pull" }), pinned(2_550))
+explored(doubt("a growing timeout", { hearing: "push", growthTicks: 1 }), pinned(2_650))
+explored(silence("a third member that never starts, while two push", { hearing: "push" }), pinned(594))
+explored(silence("a third member that never starts, while two pull", { hearing: "pull" }), pinned(1_062))
 
 /** A detector that mistakes one stimulus for another, or ignores it if `undefined` replaces it. */
 const hearing = (

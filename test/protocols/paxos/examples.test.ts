@@ -3,6 +3,7 @@ import { Effect } from "effect"
 import { weighted } from "../../../examples/flexible-paxos.ts"
 import { firstProposal, oneAcceptor, paxos } from "../../../examples/strawmen.ts"
 import { Explore } from "../../../src/testing/explore/mod.ts"
+import { pinned } from "../../support/pinned.ts"
 
 it.effect("Strawman: a single acceptor blocks when its node crashes, three do not (PMS 2.2)", () =>
   Effect.gen(function* () {
@@ -23,7 +24,9 @@ it.effect("Strawman: if acceptors accept only their first proposal, the vote can
 
 it.effect("Flexible Paxos: weighted votes are safe only if the phases' quorums intersect (section 3)", () =>
   Effect.gen(function* () {
-    expect(yield* Explore.check(weighted(3))).toMatchObject({ verdict: "holds", states: 174_766, unreached: [] })
+    const report = yield* Explore.check(weighted(3))
+    expect(report).toMatchObject({ verdict: "holds", unreached: [] })
+    pinned(174_766).expect(report.states)
     const { counterexamples: [counterexample] } = yield* Explore.check(weighted(2))
     expect(counterexample).toMatchObject({ property: "agreement: only a single value is chosen" })
   }))

@@ -5,6 +5,7 @@ import { type Pbft, pbft } from "../../../src/protocols/pbft/mod.ts"
 import { Explore } from "../../../src/testing/explore/mod.ts"
 import type { View } from "../../../src/testing/explore/Property.ts"
 import { standardWorlds } from "../../../src/testing/worlds/mod.ts"
+import { pinned } from "../../support/pinned.ts"
 
 /** Only the runs in which c and d hear the second twin, b hears no commit in the storm, and then does not hear d. */
 const narrow = (role: ReturnType<Pbft["makeReplica"]>) => ({ state }: View): boolean => {
@@ -31,7 +32,11 @@ it.effect(
 
 it.effect(
   "a lying primary and a view change break nothing",
-  () => Effect.map(explore(pbft, "takeover"), ({ broken, states }) => expect([broken, states]).toEqual([[], 4984])),
+  () =>
+    Effect.map(explore(pbft, "takeover"), ({ broken, states }) => {
+      expect(broken).toEqual([])
+      pinned(4984).expect(states)
+    }),
   120_000,
 )
 

@@ -2,13 +2,14 @@ import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { link } from "../../../src/replicated/machine/Chain.ts"
 import * as Explore from "../../../src/testing/explore/Explore.ts"
+import { pinned } from "../../support/pinned.ts"
 import { chainOfWriteSets, type Variant } from "./chainModel.ts"
 
 it.effect("the chain is safe with two leaders, on a log that repeats, drops and reorders", () =>
-  Effect.map(
-    Explore.check(chainOfWriteSets()),
-    (report) => expect(report).toMatchObject({ verdict: "holds", states: 1689 }),
-  ))
+  Effect.map(Explore.check(chainOfWriteSets()), ({ states, verdict }) => {
+    expect(verdict).toBe("holds")
+    pinned(1689).expect(states)
+  }))
 
 const whole = "a write set is installed whole, on the state that it was computed from"
 
