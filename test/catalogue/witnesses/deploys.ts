@@ -44,12 +44,15 @@ export const lostBatch: DeployScript = {
     wire.hold("responses")
     const writing = yield* Effect.forkScoped(run(clients.probe))
     yield* (yield* connect(deployment, others)).run(clients.probe)
+    // Only the first leader can take over from the second.
+    const rejoin = partition(deployment.site, [first, yield* leaderOf(deployment, others)])
     heal()
     yield* until(Effect.gen(function* () {
       const leader = yield* leaderOf(deployment)
       if (leader !== first) yield* deployment.site.on(leader)(ReplicatedLog.use(({ resign }) => resign))
       return leader === first
     }))
+    rejoin()
     wire.cut()
     yield* Fiber.join(writing)
   }),

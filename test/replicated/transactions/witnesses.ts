@@ -5,7 +5,7 @@ import { multiPaxos } from "../../../src/protocols/multipaxos/layer.ts"
 import { OutcomeUnknown } from "../../../src/replicated/client/errors.ts"
 import type { ReplicatedClientService } from "../../../src/replicated/client/ReplicatedClientService.ts"
 import * as Wire from "../../../src/replicated/wire/transactions.ts"
-import { at, type BankConfig, type City } from "../../../src/testing/campaign/bank/config.ts"
+import { at, type BankConfig } from "../../../src/testing/campaign/bank/config.ts"
 import { type BankParts, type Bug, setupOf } from "../../../src/testing/campaign/bank/subject.ts"
 import type { Trial } from "../../../src/testing/campaign/mod.ts"
 import { allOf, type Input, type TransactionPlan } from "../../../src/testing/campaign/workloads/Ledger.ts"
@@ -28,21 +28,23 @@ const config: BankConfig = {
 
 type Answer = ReturnType<ReplicatedClientService["call"]>
 
-/** Stands between a client and a bank. `step` is the procedure of a transaction's call, or the tag of its order. */
-type Intercept = (answer: Answer, step: string, city: City) => Answer
+/** What a request is to its transaction. */
+type Step = Wire.Order["_tag"] | "call at home" | "call abroad" | "plain call"
 
-const stepOf = ({ payload, procedure, service }: Parameters<ReplicatedClientService["call"]>[0]) =>
-  service === Wire.service && procedure === "Order"
-    ? Effect.runSync(Wire.addressed().decode(payload)).order._tag
-    : service === Wire.service
-    ? Effect.runSync(Wire.call().decode(payload)).procedure
-    : procedure
+/** Stands between a client and a bank. Running `answer` sends the request. */
+type Intercept = (answer: Answer, step: Step) => Answer
+
+const stepOf = ({ payload, procedure, service }: Parameters<ReplicatedClientService["call"]>[0]): Step => {
+  if (service !== Wire.service) return "plain call"
+  if (procedure === "Order") return Effect.runSync(Wire.addressed().decode(payload)).order._tag
+  return Effect.runSync(Wire.call().decode(payload)).ticket.home === null ? "call at home" : "call abroad"
+}
 
 const newClient = ({ clients, clusters }: BankParts, { client: planted = (same) => same }: Bug, intercept: Intercept) =>
   clients.clientWith((city) =>
     Effect.map(
       connect(at(clusters, city)),
-      ({ client }) => planted({ ...client, call: (call) => intercept(client.call(call), stepOf(call), city) }),
+      ({ client }) => planted({ ...client, call: (call) => intercept(client.call(call), stepOf(call)) }),
     )
   )
 
@@ -106,7 +108,7 @@ export const unansweredCommit: Script = Effect.fnUntraced(function* (client) {
 /** A transaction writes, loses the answer to its next call, and commits at the second attempt. */
 export const secondAttempt: Script = Effect.fnUntraced(function* (client) {
   let calls = 0
-  const own = yield* client((answer, step) => step === "Deposit" && ++calls === 2 ? Effect.fail(lost) : answer)
+  const own = yield* client((answer, step) => step === "call at home" && ++calls === 2 ? Effect.fail(lost) : answer)
   yield* own.transact(inTurn(deposit("paris/a"), deposit("paris/e")), options)
 })
 
@@ -135,16 +137,21 @@ export const readAtUntoldParticipant: Script = Effect.fnUntraced(function* (clie
 })
 
 /**
- * A transaction calls both banks at once, and its call to Paris, the home, is delayed. An older one needs its lock in Tokyo,
- * so Tokyo has Paris abort it. Then the delayed call arrives.
+ * A transaction calls both banks at once, and the call to its home is delayed. An older one needs its lock at the other bank,
+ * which has the home abort it. Then the delayed call arrives.
  */
 export const woundedBeforeFirstCall: Script = Effect.fnUntraced(function* (client) {
-  const finishOlder = yield* begin(client, inTurn({ _tag: "Balance", account: "tokyo/e" }, deposit("tokyo/a")))
-  const [delay, locked] = [makeStop(), yield* Deferred.make<void>()]
-  const younger = yield* client((answer, _, city) =>
-    city === "paris" ? Effect.andThen(delay.pass, answer) : Effect.tap(answer, Deferred.succeed(locked, undefined))
-  )
   const both = { steps: [[deposit("paris/a"), deposit("tokyo/a")]], isAudit: false }
+  const finishOlder = yield* begin(client, {
+    ...both,
+    steps: [[{ _tag: "Balance", account: "tokyo/e" }], ...both.steps],
+  })
+  const [delay, locked] = [makeStop(), yield* Deferred.make<void>()]
+  const younger = yield* client((answer, step) =>
+    step === "call at home"
+      ? Effect.andThen(delay.pass, answer)
+      : Effect.tap(answer, Deferred.succeed(locked, undefined))
+  )
   const running = yield* Effect.forkScoped(younger.transact(both, options))
   yield* Deferred.await(locked)
   yield* finishOlder
