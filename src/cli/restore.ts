@@ -17,8 +17,8 @@ import { restore as restored } from "../protocols/log/Engine.ts"
 import * as ViewsDisk from "../protocols/reconfiguration/diskLayer.ts"
 import * as Protocols from "../serve/protocols.ts"
 import { checkLocal } from "../serve/ServerDisk.ts"
-import { Storage, type Write } from "../storage/mod.ts"
-import { explain, startAgain } from "../storage/sqlite/failures.ts"
+import { Storage, StorageError, type Write } from "../storage/mod.ts"
+import { cureOfDamage, explain, startAgain } from "../storage/sqlite/failures.ts"
 import { copyInto, filesOf, rowsIn } from "../storage/sqlite/files.ts"
 import { SqliteDisk, SqliteStorage } from "../storage/sqlite/mod.ts"
 import { type Backup, holdsCalls, open } from "./backup/open.ts"
@@ -124,7 +124,10 @@ const copyRows = Effect.fnUntraced(function* ({ from, name, parts }: NonNullable
       for (let index = 0; index < parts; index++) rows?.part(name, index)
     },
     catch: (cause) => {
-      const [fault] = messageOf(cause).split(";")
+      if (cause instanceof StorageError && cause.operation === "sync") {
+        return new Unfinished({ directory, problem: cause.problem })
+      }
+      const fault = messageOf(cause).replace(`; ${cureOfDamage}`, "")
       const cure = `remove "${directory}", and use a whole copy with its folder "rows"`
       return new NotRestored({ from, problem: `its rows cannot be copied (${fault}); ${cure}` })
     },

@@ -4,7 +4,8 @@
  * @module
  */
 import { readdirSync, writeFileSync } from "node:fs"
-import { Context, Effect, FileSystem, PlatformError, Predicate, Schema } from "effect"
+import { Context, Effect, FileSystem, PlatformError, Schema } from "effect"
+import { codeOf } from "./codeOf.ts"
 import { makeDirectory } from "./durable.ts"
 import { messageOf } from "./messageOf.ts"
 
@@ -27,11 +28,11 @@ const faults: ReadonlyArray<readonly [codes: ReadonlyArray<string>, fault: Fault
   [["EISDIR", "ENOTDIR"], { problem: "it is a directory, or its path leads through a file" }],
   [["EACCES", "EPERM"], { problem: "this user has no permission for it" }],
   [["EROFS"], { problem: "its file system is read-only" }],
-  [["ENOSPC", "EDQUOT", "No space left on device"], {
+  [["ENOSPC", "EDQUOT"], {
     problem: "its disk is full",
     cure: "make room, or choose another path",
   }],
-  [["EFBIG", "File too large"], {
+  [["EFBIG"], {
     problem: "it would be too large",
     cure: "raise the limit (ulimit -f), or choose another disk",
   }],
@@ -40,10 +41,7 @@ const faults: ReadonlyArray<readonly [codes: ReadonlyArray<string>, fault: Fault
 
 const faultOf = (error: unknown): Fault => {
   const cause = error instanceof PlatformError.PlatformError ? error.reason.cause ?? error : error
-  const code = Predicate.hasProperty(cause, "code") ? `${cause.code}` : ""
-  // On Deno, a failed write may have only the system's words.
-  const words = messageOf(cause).replace(/ \(os error \d+\).*/s, "")
-  return faults.find(([codes]) => codes.includes(code) || codes.includes(words))?.[1] ?? { problem: messageOf(cause) }
+  return faults.find(([codes]) => codes.includes(codeOf(cause)))?.[1] ?? { problem: messageOf(cause) }
 }
 
 /** Explains an error about a file, from `FileSystem` or from Node. */

@@ -22,6 +22,7 @@ import * as Protocols from "../../serve/protocols.ts"
 import { RocksEngine } from "../../storage/rows/RocksEngine.ts"
 import { Stores } from "../../storage/rows/Store.ts"
 import { readBackup, wasKilled } from "../../storage/sqlite/backup.ts"
+import * as Failures from "../../storage/sqlite/failures.ts"
 import { copyInto, filesOf, rowsIn } from "../../storage/sqlite/files.ts"
 import { Logs } from "../logs.ts"
 import { printError } from "../output.ts"
@@ -120,7 +121,12 @@ export const open: (from: string, until?: Until) => Effect.Effect<Backup, string
 export const temporaryStores: (rows?: Backup["rows"]) => Effect.Effect<Stores, string, Scope.Scope> = Effect.fnUntraced(
   function* (rows) {
     const directory = join(tmpdir(), `synod-rows-${crypto.randomUUID()}`)
-    const explain = (cause: unknown) => `its temporary copy has failed (see TMPDIR): ${messageOf(cause)}`
+    const explain = (cause: unknown) => {
+      const { isDamage, problem } = Failures.explain(cause, undefined, Failures.cureOfCopy)
+      return isDamage && rows !== undefined
+        ? problem
+        : `its temporary copy has failed (see TMPDIR): ${messageOf(cause)}`
+    }
     yield* Effect.addFinalizer(() => Effect.sync(() => rmSync(directory, { recursive: true, force: true })))
     if (rows !== undefined) {
       const files = filesOf(rows.from)

@@ -192,7 +192,7 @@ export class Reader {
     if (written !== undefined && written > version) {
       return invalid(
         `it has format ${written}, and this version reads format ${version}`,
-        "use a newer version of synod",
+        "use a newer version of synod. If none has written it, it is damaged: use another backup",
       )
     }
     this.header = Option.getOrUndefined(lines.header(line))

@@ -22,7 +22,7 @@ import { makeDirectory } from "../../internal/durable.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { syncsBetweenFsyncs } from "../limits.ts"
-import { Damage, DirectoryRefused, explain, type Reason, writeError, writeMore } from "./failures.ts"
+import { cureOfDamage, Damage, DirectoryRefused, explain, type Reason, writeError, writeMore } from "./failures.ts"
 import {
   clearRows,
   dataIn,
@@ -191,7 +191,7 @@ export class Marker {
     const line = `${text} ${this.checksumOf(text)}\n`
     for (let at = 0; at < markerBytes; at++) this.bytes[at] = line.charCodeAt(at)
     if (writeSync(this.file, this.bytes, 0, markerBytes, 0) !== markerBytes) {
-      throw new Error(`"synced" was only written in part: No space left`)
+      throw new Error(`No space left on device: "synced" was only written in part`)
     }
     this.count = count
   }
@@ -326,7 +326,8 @@ const isOlder = (files: Files, refuse: Refuse): boolean => {
   if (format <= Format.latest) return format < Format.latest
   throw refuse(
     "TooNew",
-    `its format is version ${format}, and this program knows versions up to ${Format.latest}; run the newer program`,
+    `its format is version ${format}, and this program knows versions up to ${Format.latest}; run the newer program. ` +
+      `If none has run here, "synod.db" is damaged: ${cureOfDamage}`,
   )
 }
 

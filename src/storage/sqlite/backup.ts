@@ -10,7 +10,7 @@ import { Effect, Result } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
 import type { Contents } from "../Storage.ts"
 import { isDatabaseLocked, Marker, metaOf, open, ownerOf, type Refuse, tryShare } from "./Directory.ts"
-import { cureOfDamage, DirectoryRefused, explain, startAgain } from "./failures.ts"
+import { cureOfCopy, cureOfDamage, DirectoryRefused, explain, startAgain } from "./failures.ts"
 import { copyInto, dataIn, type Files, filesOf, segmentsIn, sizeOf } from "./files.ts"
 
 /** The contents of the copy of a node's directory. */
@@ -78,7 +78,7 @@ export const readBackup = (directory: string): Effect.Effect<Backup, DirectoryRe
     } catch (cause) {
       const { reason, problem } = cause instanceof DirectoryRefused ? cause : toRefusal(cause, refuse)
       // These cures are for a node's own disk. Other nodes cannot repair a copy.
-      const cured = problem.replace(cureOfDamage, "use another copy, or one of another node")
+      const cured = problem.replace(cureOfDamage, cureOfCopy)
       return Effect.fail(refuse(reason, cured.replace(startAgain, "restore it again")))
     }
   })
@@ -100,10 +100,12 @@ export const clusterIn = (directory: string, guess: Pick<Backup, "cluster" | "no
 
 /**
  * Whether the node did not stop in order before its directory was copied. An orderly stop empties the file that names the
- * process. In formats without a journal, it removes the write-ahead log.
+ * process. A copy that lacks this file does not show how the node stopped. In formats without a journal, an orderly stop
+ * removes the write-ahead log.
  */
 export const wasKilled = (directory: string): boolean => {
   const files = filesOf(directory)
-  const leftover = sizeOf(segmentsIn(files).length > 0 ? files.user : files.writeAheadLog)
+  if (segmentsIn(files).length > 0) return sizeOf(files.user) !== 0
+  const leftover = sizeOf(files.writeAheadLog)
   return leftover !== undefined && leftover > 0
 }

@@ -5,6 +5,7 @@
  */
 import { fsyncSync, ftruncateSync, readSync } from "node:fs"
 import { Schema } from "effect"
+import { codeFor, codeOf } from "../../internal/codeOf.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { dataIn, type Files, remove, sizeOf, withFile, writeWhole } from "./files.ts"
 
@@ -20,7 +21,7 @@ const attempt = (problem: string, run: () => void): Error | undefined => {
   try {
     run()
   } catch (cause) {
-    return new Error(`${problem}: ${messageOf(cause)}`, { cause })
+    return Object.assign(new Error(`${problem}: ${messageOf(cause)}`, { cause }), { code: diskCodeOf(cause) })
   }
 }
 
@@ -90,7 +91,11 @@ export class Missing extends Damage {}
 
 /** What to do about a damaged disk. */
 export const cureOfDamage =
-  'check the disk, move the directory away, and start the node as "replaced" (synod serve --disk replaced): it recovers from the others'
+  'check the disk, move the directory away, and start the node as "replaced" (synod serve --disk replaced): it recovers from the others' +
+  ". If the cluster has no other node, restore a backup (synod restore)"
+
+/** What to do about a damaged copy of a directory, which no other node repairs. */
+export const cureOfCopy = "use another copy, or one of another node"
 
 /** What to do while a node is running. Its next start reads the whole disk, and knows more. */
 export const cureOfDamageWhileRunning =
@@ -99,43 +104,67 @@ export const cureOfDamageWhileRunning =
 /** A part of most cures. For backups, another text replaces it. */
 export const startAgain = "start the node again"
 
-/** SQLite's messages about a damaged file. */
-const malformed =
-  /malformed|not a database|corrupt|unsupported file format|no such (table|column)|out of range|invalid utf/i
+/** The status of RocksDB, behind the name of the operation that has failed. Both come before any path. */
+const rocksStatus = /^(?:[A-Za-z ]+ failed: |Failed to [a-z ]+: )*(?:(Corruption)|IO error): (.*)/s
+
+/** RocksDB has no codes. Its errors begin with a status, and those of the system end with the system's words. */
+const rocksCodeOf = (message: string): string | undefined => {
+  const [, status, rest] = rocksStatus.exec(message) ?? []
+  const system = codeFor(message.replace(/.*: /s, ""))
+  // The file of options has no checksum, so damage shows only as an option that makes no sense.
+  if (message.startsWith("Failed to load persisted column family options")) return system ?? "Corruption"
+  // A file of long texts is opened only when one of them is read.
+  if (rest?.startsWith("No such file or directory: While open a file for random read")) return "Corruption"
+  return rest && (status ?? system ?? "EIO")
+}
+
+const diskCodeOf = (cause: unknown): string =>
+  cause instanceof Error && ["NotCapable", "PermissionDenied"].includes(cause.name)
+    ? "EACCES"
+    : rocksCodeOf(messageOf(cause)) ?? codeOf(cause)
+
+/** On Deno 2.9.6, some errors of SQLite have no number, but each begins with fixed words. */
+const damaged = [
+  "Corruption",
+  "database disk image is malformed",
+  "malformed database schema",
+  "file is not a database",
+  "unsupported file format",
+  "no such table",
+  "no such column",
+]
 
 /** SQLite's code for a file that ends in the middle of a page. Its message is the same as for a disk that fails. */
 const shortRead = 522
 
 const isDamage = (cause: unknown): boolean =>
-  cause instanceof Damage ||
-  (cause instanceof Error && (malformed.test(cause.message) || ("errcode" in cause && cause.errcode === shortRead)))
+  cause instanceof Damage || damaged.includes(diskCodeOf(cause)) ||
+  (cause instanceof Error && "errcode" in cause && cause.errcode === shortRead)
 
-const full = /disk is full|No space left|quota|system error -122\b/i
+const isFull = "database or disk is full"
 
-/** What to do, by the message of the system or SQLite. The first match counts. */
-const cures: ReadonlyArray<readonly [words: RegExp, cure: string]> = [
-  [full, `make room on the disk and ${startAgain}`],
-  [/File too large/i, `raise the limit on the size of a file (ulimit -f), or make room on the disk, and ${startAgain}`],
+const checkDisk =
+  `the data may be undamaged: check the disk (the system's log says more) and ${startAgain}, which checks all of the data`
+
+/** What to do, by the code of the system or the words of SQLite. */
+const cures: ReadonlyArray<readonly [codes: ReadonlyArray<string>, cure: string]> = [
+  [["ENOSPC", "EDQUOT", isFull], `make room on the disk and ${startAgain}`],
+  [["EFBIG"], `raise the limit on the size of a file (ulimit -f), or make room on the disk, and ${startAgain}`],
   [
-    /Read-only file system/i,
+    ["EROFS"],
     `make the file system writable and ${startAgain}; the system itself makes one read-only when its disk fails, so check ` +
     "the disk first",
   ],
   [
-    /readonly|read-only|permission|denied|not permitted|requires .* access/i,
+    ["EACCES", "EPERM", "attempt to write a readonly database", "access permission denied"],
     "let the node's user write the directory and the files in it",
   ],
-  [/Too many open files/i, `raise the limit on open files (ulimit -n) and ${startAgain}`],
-  // Linux has several codes for a disk that fails. Their words say little, and Node knows only some.
-  [
-    /(I\/O|input\/output) error|cannot be read|\b(os error |system error -)(6|19|61|74|110|117|121)\b|\bE(NXIO|NODEV|NODATA|BADMSG|TIMEDOUT|REMOTEIO)\b/i,
-    `the data may be undamaged: check the disk (the system's log says more) and ${startAgain}, which checks all of the data`,
-  ],
+  [["EMFILE", "ENFILE"], `raise the limit on open files (ulimit -n) and ${startAgain}`],
+  // Linux has several codes for a disk that fails.
+  [["EIO", "ENXIO", "ENODEV", "ENODATA", "EBADMSG", "ETIMEDOUT", "EUCLEAN", "EREMOTEIO", "disk I/O error"], checkDisk],
 ]
 
-const cureOf = (problem: string): string =>
-  cures.find(([words]) => words.test(problem))?.[1] ??
-    "make sure that the directory is on a local disk and can be written"
+const cureOf = (cause: unknown): string | undefined => cures.find(([codes]) => codes.includes(diskCodeOf(cause)))?.[1]
 
 /** What went wrong, and whether the data is damaged. */
 export interface Explanation {
@@ -147,8 +176,7 @@ export interface Explanation {
  * Whether an error shows its cause. Errors of files have the system's code, such as EIO, and SQLite recognizes a full
  * disk.
  */
-const isClear = (cause: unknown): boolean =>
-  (cause instanceof Error && "code" in cause && /^E[A-Z]+$/.test(`${cause.code}`)) || full.test(messageOf(cause))
+const isClear = (cause: unknown): boolean => /^E[A-Z]+$/.test(diskCodeOf(cause)) || codeOf(cause) === isFull
 
 /**
  * Explains an error of the disk. If the error is unclear and the files are given, it asks the system, because a page
@@ -157,11 +185,18 @@ const isClear = (cause: unknown): boolean =>
 export const explain = (cause: unknown, files?: Files, whatIfDamaged: string = cureOfDamage): Explanation => {
   const asked = isClear(cause) ? undefined : files
   const unreadable = asked && readError(asked)
-  if (unreadable === undefined && isDamage(cause)) {
-    return { isDamage: true, problem: `${messageOf(cause)}; ${whatIfDamaged}` }
+  if (unreadable !== undefined) {
+    return { isDamage: false, problem: `${unreadable.message}; ${cureOf(unreadable) ?? checkDisk}` }
   }
-  const problem = messageOf(unreadable ?? (asked && writeError(asked)) ?? cause)
-  return { isDamage: false, problem: `${problem}; ${cureOf(problem)}` }
+  if (isDamage(cause)) {
+    const isOfRows = diskCodeOf(cause) === "Corruption"
+    const fault = isOfRows ? `a file of its rows is damaged or missing (${messageOf(cause)})` : messageOf(cause)
+    return { isDamage: true, problem: `${fault}; ${whatIfDamaged}` }
+  }
+  const error = (asked && writeError(asked)) ?? cause
+  const cure = cureOf(error) ??
+    "make sure that the directory is on a local disk and can be written"
+  return { isDamage: false, problem: `${messageOf(error)}; ${cure}` }
 }
 
 /** Why the directory is refused. docs/monitoring.md#disk-errors says what to do about each reason. */

@@ -15,6 +15,7 @@ import {
   writeSync,
 } from "node:fs"
 import { dirname } from "node:path"
+import { codeOf } from "../../internal/codeOf.ts"
 import { makeDirectory, sync } from "../../internal/durable.ts"
 
 /** Where each file of a directory is. */
@@ -69,7 +70,7 @@ export const namesIn = (directory: string): ReadonlyArray<string> => {
   try {
     return readdirSync(directory)
   } catch (cause) {
-    if (hasCode(cause, "ENOENT")) return []
+    if (codeOf(cause) === "ENOENT") return []
     throw cause
   }
 }
@@ -97,16 +98,12 @@ export const dataIn = (files: Files): ReadonlyArray<string> => [
   ...segmentsIn(files).map((segment) => segmentOf(files, segment)),
 ]
 
-/** Whether an error of the system has one of these codes. */
-const hasCode = (cause: unknown, ...codes: ReadonlyArray<string>): boolean =>
-  cause instanceof Error && "code" in cause && codes.includes(`${cause.code}`)
-
 /** The size of a file; `undefined` if there is none. */
 export const sizeOf = (path: string): number | undefined => {
   try {
     return statSync(path).size
   } catch (cause) {
-    if (hasCode(cause, "ENOENT")) return undefined
+    if (codeOf(cause) === "ENOENT") return undefined
     throw cause
   }
 }
@@ -138,7 +135,7 @@ export const makePrivate = (files: Files): void => {
     try {
       chmodSync(path, found.mode & 0o700)
     } catch (cause) {
-      if (!hasCode(cause, "EPERM", "EACCES")) throw cause
+      if (!["EPERM", "EACCES"].includes(codeOf(cause))) throw cause
     }
   }
 }

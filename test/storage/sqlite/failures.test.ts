@@ -26,3 +26,40 @@ describe("Errors of the system and of SQLite are explained with a cure:", () => 
     expect(explain(new Error(message))).toEqual({ isDamage: true, problem: expect.stringMatching(/as "replaced"/) })
   })
 })
+
+describe.each([
+  "orders",
+  "anticorruption",
+  "malformed: quota",
+  "Corruption: x",
+  "x: No space left on device (os error 28)",
+])(
+  "No word in a path changes what an error is taken for (%s):",
+  (name) => {
+    const path = `${name}/rows/open.1/000009.sst`
+    it.each([
+      [`Create checkpoint failed: IO error: While appending to file: ${path}: File too large`, /ulimit -f/],
+      [
+        `Put failed: IO error: No space left on device: While appending to file: ${path}: No space left on device`,
+        /make room/,
+      ],
+      [`Get failed: IO error: While pread offset 0 len 9: ${path}: Input/output error`, /may be undamaged/],
+      [`IO error: While open a file for random read: ${path}: Too many open files`, /ulimit -n/],
+      [
+        `Failed to load persisted column family options for "${name}": IO error: ${path}: Permission denied`,
+        /user write/,
+      ],
+      [`unable to open database file: ${name}/synod.db`, /local disk/],
+      [`Permission denied (os error 13): copy '${path}' -> 'b'`, /user write/],
+      [`Get failed: Corruption: block checksum mismatch in ${path} offset 0 size 554`, /replaced/],
+      [
+        `Get failed: IO error: No such file or directory: While open a file for random read: ${path}: No such file or directory`,
+        /replaced/,
+      ],
+    ])("%s", (message, cure) => {
+      const { isDamage, problem } = explain(new Error(message))
+      expect(problem.replace(message, "")).toMatch(cure)
+      expect(isDamage).toBe(cure.source === "replaced")
+    })
+  },
+)
