@@ -19,11 +19,11 @@ import {
 import { rm } from "node:fs/promises"
 import { crc32 } from "node:zlib"
 import { Effect } from "effect"
-import { messageOf } from "../../internal/messageOf.ts"
 import type { Source } from "../../model/Text.ts"
 import { Damage, Missing } from "../sqlite/failures.ts"
 import { clearRows, isCheckpoint, namesIn, ownerOnly, syncNames, writeWhole } from "../sqlite/files.ts"
 import { Connection, loadBinding } from "./binding.ts"
+import { checkFiles } from "./checkFiles.ts"
 import { collectSooner } from "./collecting.ts"
 import { type Database, type Engine, isOfDisk, type Reader } from "./Engine.ts"
 
@@ -95,14 +95,10 @@ const seal = "~checkpoint"
 
 /** Opens the files of a checkpoint, and checks that they are complete. */
 const connectTo = (checkpoint: string, path: string, readOnly: boolean): Connection => {
-  try {
-    const db = new Connection(path, readOnly)
-    if (db.get(seal) === checkpoint) return db
-    db.close()
-  } catch (cause) {
-    if (!/No such file|does not exist/i.test(messageOf(cause))) throw cause
-  }
-  throw new Damage(`the checkpoint "${checkpoint}" is incomplete`)
+  const db = new Connection(path, readOnly)
+  if (db.get(seal) === checkpoint) return db
+  db.close()
+  throw new Damage(`the checkpoint "${checkpoint}" is incomplete: its MANIFEST is cut short, or from an older copy`)
 }
 
 /** The engine of a directory that nobody else uses. */
@@ -189,8 +185,12 @@ export class RocksEngine implements Engine {
 
   /** Without this file, RocksDB would make an empty database. */
   private existing(checkpoint: string): string {
-    if (existsSync(`${this.pathOf(checkpoint)}/CURRENT`)) return this.pathOf(checkpoint)
-    throw new Missing(`the checkpoint "${checkpoint}" is missing from the folder "rows"`)
+    const path = this.pathOf(checkpoint)
+    if (!existsSync(`${path}/CURRENT`)) {
+      throw new Missing(`the checkpoint "${checkpoint}" is missing from the folder "rows", or its file CURRENT is`)
+    }
+    checkFiles(path)
+    return path
   }
 
   private pathOf(checkpoint: string): string {

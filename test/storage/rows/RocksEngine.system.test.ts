@@ -1,7 +1,9 @@
 import { existsSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from "node:fs"
+import { dirname } from "node:path"
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { RowStore } from "../../../src/model/RowStore.ts"
+import { checkFiles } from "../../../src/storage/rows/checkFiles.ts"
 import { Stores } from "../../../src/storage/rows/Store.ts"
 import { filesOf, rowsIn } from "../../../src/storage/sqlite/files.ts"
 import { make } from "../../../src/storage/sqlite/serve.ts"
@@ -56,6 +58,27 @@ it.live.each(
       expect(yield* Effect.flip(make(optionsFor(directory)))).toMatchObject({ reason: "Damaged" })
     }),
 )
+
+it.live("refuses each wrong bit in a list of files, which may fill several blocks, before RocksDB reads it", () =>
+  Effect.gen(function* () {
+    const directory = yield* temporaryDirectory
+    const db = (yield* make(optionsFor(directory, "new"))).engine.open(undefined)
+    // The list names the first key of each file.
+    db.set(`1:${"k".repeat(40_000)}`, "v")
+    yield* db.checkpoint("c")
+    const path = String(rowsIn(filesOf(directory), (name) => name === "c").find((path) => path.includes("MANIFEST")))
+    const [check, intact] = [() => checkFiles(dirname(path)), readFileSync(path)]
+    expect(intact.length).toBeGreaterThan(2 ** 15)
+    check()
+    for (
+      const at of [0, 2 ** 15, intact.length - 16].flatMap((from) => Array.from({ length: 16 }, (_, at) => from + at))
+    ) {
+      for (let bit = 1; bit < 256; bit *= 2) {
+        writeFileSync(path, intact.map((byte, index) => index === at ? byte ^ bit : byte))
+        expect(check).toThrow(/the file "rows\/c\/MANIFEST-\d+" is damaged at byte/)
+      }
+    }
+  }))
 
 it.live("opens again once its missing folder is back", () =>
   Effect.gen(function* () {
