@@ -5,6 +5,7 @@
  */
 import { closeSync, existsSync, openSync, readFileSync, renameSync, rmSync, statfsSync, writeFileSync } from "node:fs"
 import { dirname, join, resolve } from "node:path"
+import { crc32 } from "node:zlib"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { Context, Effect, FileSystem, Layer, Option, Schema, type Scope } from "effect"
 import { fileMode } from "../internal/files.ts"
@@ -85,7 +86,16 @@ const decodeResult = Schema.decodeOption(Schema.fromJsonString(BatchResult))
 const keyOf = (slot: number, seed: number): string => `${slot} ${seed}`
 
 /** Each line begins with its line break, so one that a crash has cut off spoils no other. */
-const lineOf = (result: BatchResult): string => `\n${JSON.stringify(result)}`
+const lineOf = (result: BatchResult): string => {
+  const fields = JSON.stringify(result).slice(0, -1)
+  return `\n${fields},"crc":${crc32(fields)}}`
+}
+
+/** A damaged line would blame a service, so it counts as lost. Lines of older versions have no checksum. */
+const isIntact = (line: string): boolean => {
+  const [, fields, crc] = /^(.*),"crc":(.*)}$/s.exec(line) ?? []
+  return fields === undefined || crc === `${crc32(fields)}`
+}
 
 class ResultFile implements ResultLog {
   readonly path: string
@@ -94,7 +104,7 @@ class ResultFile implements ResultLog {
 
   constructor(path: string) {
     this.path = path
-    for (const line of existsSync(path) ? readFileSync(path, "utf8").split("\n") : []) {
+    for (const line of existsSync(path) ? readFileSync(path, "utf8").split("\n").filter(isIntact) : []) {
       Option.map(decodeResult(line), (result) => this.results.set(keyOf(result.slot, result.seed), result))
     }
   }
