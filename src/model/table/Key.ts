@@ -116,9 +116,24 @@ const sides: Record<Condition, (key: Key, bound: Key) => number> = {
 
 const isCursor = Schema.is(Cursor)
 
-/** In the order of a table's own keys, both parts of a cursor are the same. */
-const checkedCursor = (after: Cursor, index: string | undefined): Cursor => {
-  if (isCursor(after) && (index !== undefined || compare(after[0], after[1]) === 0)) return after
+let refusesCursorsOfIndexes = false
+
+/** Runs a batch of commands. There, the cursor of an index kills a call that uses it without one, and old entries keep that outcome. */
+export const asInCommands = <A>(run: () => A): A => {
+  refusesCursorsOfIndexes = true
+  try {
+    return run()
+  } finally {
+    refusesCursorsOfIndexes = false
+  }
+}
+
+/** Where a range continues. A client may send any cursor. In the order of a table's own keys, only the key of its row counts. */
+export const positionOf = (after: Cursor, index: string | undefined): Cursor => {
+  if (isCursor(after)) {
+    if (index !== undefined || compare(after[0], after[1]) === 0) return after
+    if (!refusesCursorsOfIndexes) return [after[1], after[1]]
+  }
   throw new TypeError(
     `"after" of a range is ${Formatter.format(after)}; use the cursor in "next" of a page of the same index, ` +
       `without its Option, or "gt" for a key`,
@@ -131,7 +146,7 @@ const sideOfCursor = ([lastIndexKey, lastKey]: Cursor, direction: number): Side 
 /** Where positions lie. If the conditions contradict each other, a position can be on both sides, and counts as below. */
 export const sideOf = (range: AnyRange): Side => {
   const { after, index, reverse } = range
-  const tests: Array<Side> = after === undefined ? [] : [sideOfCursor(checkedCursor(after, index), reverse ? -1 : 1)]
+  const tests: Array<Side> = after === undefined ? [] : [sideOfCursor(positionOf(after, index), reverse ? -1 : 1)]
   for (const condition of conditions) {
     const bound = range[condition]
     if (bound === undefined) continue

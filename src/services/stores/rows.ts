@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { Duration, Effect, Formatter, Iterable, Option, Schema, SchemaTransformation } from "effect"
+import { Duration, Effect, Formatter, Iterable, Option, Result, Schema, SchemaTransformation } from "effect"
 import { nestsAtMost } from "../../model/Json.ts"
 import * as Table from "../../model/Table.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
@@ -93,7 +93,8 @@ const maxLevels = maxDepth - 8
 
 /**
  * A JSON text that travels as the value which it spells, so that it is not escaped a second time. Rows keep the text, which
- * takes less memory than the value. A value that nests too deeply for a call travels as text.
+ * takes less memory than the value. A value that nests too deeply for a call travels as text, and so does
+ * a text that is not JSON.
  */
 export const Embedded: Schema.Codec<string, string | readonly [Schema.Json]> = Schema.Union([
   Schema.Tuple([Schema.Json]),
@@ -103,8 +104,8 @@ export const Embedded: Schema.Codec<string, string | readonly [Schema.Json]> = S
   SchemaTransformation.transform<string, string | readonly [Schema.Json]>({
     decode: (sent) => typeof sent === "string" ? sent : JSON.stringify(sent[0]),
     encode: (text) => {
-      const value: Schema.Json = JSON.parse(text)
-      return nestsAtMost(value, maxLevels) ? [value] : text
+      const parsed = Result.try((): Schema.Json => JSON.parse(text))
+      return Result.isSuccess(parsed) && nestsAtMost(parsed.success, maxLevels) ? [parsed.success] : text
     },
   }),
 ))

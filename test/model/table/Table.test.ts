@@ -214,7 +214,7 @@ describe("A table", () => {
       /^the function of modify returned nothing/,
       () => Table.modify(Table.make(Seats, ada), ["A", 10], () => undefined as never),
     ],
-    [/^"after" of a range is \["A",10\]/, () => Table.first(Table.empty(Seats), { after: ["A", 10] })],
+    [/^"after" of a range is \["A"\]/, () => Table.first(Table.empty(Seats), { after: ["A"] as never })],
     [/^"after" of a range is none/, () => Table.first(Table.empty(Seats), { after: Option.none() as never })],
     [/^"a" is both in/, () => withOptions({ indexes: { a: () => 1 }, unique: { a: () => 1 } })],
   ])("refuses misuse: %s", (message, misuse) => expect(misuse).toThrow(message))

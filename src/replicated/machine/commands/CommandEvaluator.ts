@@ -8,6 +8,7 @@ import { Cause, Equal, Exit, Schema } from "effect"
 import { violated } from "../../../internal/invariant.ts"
 import * as StructuredText from "../../../internal/structuredText.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
+import { asInCommands } from "../../../model/table/Key.ts"
 import type { ServiceDigest } from "../../wire/Status.ts"
 import type { Answer, Batch, Call, Head } from "../Batch.ts"
 import { ChangesImage } from "../Changes.ts"
@@ -180,7 +181,7 @@ export class CommandEvaluator extends Evaluator {
 
   /** Throws an `UnsupportedEntry` if this replica would differ from the others. After that it must not be used. */
   override evaluate(batch: Batch): Evaluation {
-    const evaluation = super.evaluate(batch)
+    const evaluation = asInCommands(() => super.evaluate(batch))
     stopAt(this.unique.conflict)
     return evaluation
   }

@@ -4,7 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
-import { type AnyRange, compare, Cursor, Key, type Side, sideOf } from "../../../model/table/Key.ts"
+import { type AnyRange, compare, Cursor, Key, positionOf, type Side, sideOf } from "../../../model/table/Key.ts"
 import { maxTransactionLocks } from "../limits.ts"
 
 const bound = Schema.optionalKey(Key)
@@ -46,8 +46,11 @@ export type Lock = typeof Lock.Type
 const rangeFields = Object.keys(Range.fields)
 
 /** A copy of a handler's query as a lock holds it: without other fields, and without those that are `undefined`. */
-export const rangeOf = (query: AnyRange): AnyRange =>
-  JSON.parse(JSON.stringify({ ...query, reverse: query.reverse === true }, rangeFields))
+export const rangeOf = (query: AnyRange): AnyRange => {
+  // Older versions cannot install a lock whose cursor is not a position in its range.
+  const after = query.after && positionOf(query.after, query.index)
+  return JSON.parse(JSON.stringify({ ...query, after, reverse: query.reverse === true }, rangeFields))
+}
 
 /** A lock on a range, ready to test rows. */
 interface Scan {
