@@ -82,8 +82,8 @@ export interface Contents<Row> {
   entries(span: Span): Iterable<Entry>
   first(span: Span): Entry | undefined
   count(span: Span): number
-  /** Visits at most `maxCount` rows from all over the table. */
-  sample(maxCount: number, visit: (key: Key, row: Row | undefined) => void): void
+  /** Visits at most `maxCount` rows from all over the table. It reads no more from a store once `isOver` says so. */
+  sample(maxCount: number, visit: (key: Key, row: Row | undefined) => void, isOver?: () => boolean): void
   /** A copy that its owner may change with `put`. O(1). */
   draft(): Contents<Row>
   /** Sets or removes a row of a draft. `before` is the row that has the key now. */

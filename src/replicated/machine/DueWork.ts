@@ -5,6 +5,7 @@
  */
 import { Cause, Exit, Schema } from "effect"
 import type { Key } from "../../model/table/Key.ts"
+import type { IsOver } from "../../internal/time/slice.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { type DueRow, DueRows, Skipped } from "./DueRows.ts"
 import { describeDefect } from "./EntryContext.ts"
@@ -71,7 +72,7 @@ const attempt = <A>(use: () => A): Exit.Exit<A> => {
 
 /** Knows when a service is next due, and runs it then. */
 export class DueWork<Frame> {
-  /** How many due rows the latest batch has handled. */
+  /** How many due rows the latest batch has handled, together with those before it that ran out of time. */
   handledRows = 0
   /** When `deadlines` next run, in milliseconds since 1970. Where rows have replaced them, only a snapshot asks. */
   private knownDeadline: number | undefined | "outdated"
@@ -153,16 +154,18 @@ export class DueWork<Frame> {
     this.schedule()
   }
 
-  /** Runs all overdue deadlines, and handles as many due rows as the batch may. */
-  runOverdue(timestamp: Timestamp, next: NextFrame<Frame>): void {
+  /** Runs all overdue deadlines, and handles as many due rows as the batch may. Returns false if the time was over first. */
+  runOverdue(timestamp: Timestamp, next: NextFrame<Frame>, isOver?: IsOver): boolean {
     this.runDeadlines(timestamp.nowMs, next)
     while (this.runsRows && this.handledRows < maxDueRowsPerBatch) {
       const row = this.rows.firstAt(timestamp)
-      if (row === undefined) return
+      if (row === undefined) break
+      if (isOver?.() === true) return false
       this.handledRows++
       this.runRow(row, timestamp, next(`${this.service.name}.${row.table.name}`, row.key))
       this.runDeadlines(timestamp.nowMs, next)
     }
+    return true
   }
 
   private get deadline(): number | undefined {

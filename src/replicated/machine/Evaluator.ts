@@ -8,6 +8,7 @@
  * @module
  */
 import { Cause, type Context, Exit, Option } from "effect"
+import type { IsOver } from "../../internal/time/slice.ts"
 import type { Key } from "../../model/table/Key.ts"
 import type * as messages from "../wire/messages.ts"
 import * as TransactionWire from "../wire/transactions.ts"
@@ -88,6 +89,8 @@ export abstract class Evaluator extends MachineState {
   readonly transactions: Transactions
   readonly active: ActiveServices
   readonly scheduler: Scheduler
+  /** Whether the latest batch has left due rows for lack of time. */
+  isSweeping = false
   protected published: Array<Publication> = []
   private clients: Array<ClientWrite> = []
   /** The seed of the batch that is being evaluated. */
@@ -121,18 +124,24 @@ export abstract class Evaluator extends MachineState {
     return next
   }
 
-  /** Runs what is due, and then the entries of a batch. It leaves the rest of them once `takes` says no. */
-  evaluate({ entries, ...head }: Batch, takes?: (index: number) => boolean): Evaluation {
+  /**
+   * Runs what is due, and then the entries of a batch. It leaves the rest of them once `takes` says no. If the time for due rows
+   * is over, it leaves them too, and the next batch goes on with those rows. So calls see what they would see without a limit.
+   */
+  evaluate({ entries, ...head }: Batch, takes?: (index: number) => boolean, isOver?: IsOver): Evaluation {
     const { active, scheduler } = this
     this.enter(head)
     this.seed = head.seed
-    for (const { dueWork } of active.services) dueWork.handledRows = 0
+    if (!this.isSweeping) { for (const { dueWork } of active.services) dueWork.handledRows = 0 }
+    const handledBefore = this.handledRows
     scheduler.enter(head.rules)
-    for (const service of active.services) this.runDue(service, head.seed)
+    this.sweep(isOver)
     scheduler.wake()
     const answers: Array<Answer> = []
     for (const entry of entries) {
-      if (takes?.(answers.length) === false) break
+      // The last call may have made many rows due.
+      if (isOver !== undefined && answers.length > 0) this.sweep(isOver)
+      if (this.isSweeping || takes?.(answers.length) === false) break
       answers.push(this.answer(entry, head.seed))
       scheduler.wake()
     }
@@ -141,7 +150,7 @@ export abstract class Evaluator extends MachineState {
     this.published = []
     const services = this.takeWrites()
     const transactions = this.transactions.takeWrites()
-    const dueRows = active.services.reduce((sum, { dueWork }) => sum + dueWork.handledRows, 0)
+    const dueRows = this.handledRows - handledBefore
     return {
       // A trace shows only the start of a command, so what says most comes first.
       writeSet: { published, services, clients, transactions, head, entries: answers.length, dueRows, ordinal },
@@ -149,6 +158,10 @@ export abstract class Evaluator extends MachineState {
       late: scheduler.late,
       states: services.map(({ service }) => this.services.get(service)?.state),
     }
+  }
+
+  private get handledRows(): number {
+    return this.active.services.reduce((sum, { dueWork }) => sum + dueWork.handledRows, 0)
   }
 
   /** What has changed in the services since the last batch. */
@@ -297,12 +310,16 @@ export abstract class Evaluator extends MachineState {
     return kept.exit._tag === "Died" && this.obstacle !== undefined ? this.answerToObstacle(this.obstacle) : kept
   }
 
-  private runDue(service: ServiceInstance, seed: number): void {
-    if (service.dueWork.nextMs(this) > this.nowMs) return
-    service.dueWork.runOverdue(this, (where, cause) => {
+  private sweep(isOver: IsOver | undefined): void {
+    this.isSweeping = !this.active.services.every((service) => this.runDue(service, this.seed, isOver))
+  }
+
+  private runDue(service: ServiceInstance, seed: number, isOver?: IsOver): boolean {
+    if (service.dueWork.nextMs(this) > this.nowMs) return true
+    return service.dueWork.runOverdue(this, (where, cause) => {
       const speculation = this.mayMeetLocks(service) ? this.scheduler.speculationOfDueWork(service) : undefined
       return this.nextFrame({ service, where, cause, limitMs: defaultTimeLimitMs }, seed, undefined, speculation)
-    })
+    }, isOver)
   }
 
   /** Prepares the next run of a handler. The services that it may call do their due work first, each for itself. */

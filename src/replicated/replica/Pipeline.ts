@@ -87,7 +87,7 @@ export interface PipelineDependencies extends Pick<Core, "origin" | "log" | "mac
   readonly isDeploying: () => boolean
 }
 
-/** A batch takes no further entries once it has run for this long. */
+/** A batch takes no further entries or due rows once it has run for this long. */
 const enoughMs = 25
 
 /** A batch that runs longer needs a hold. It is half an election timeout. */
@@ -102,7 +102,7 @@ const marginMs = 3000
 /** The pause before a command is proposed again, or the log is tried after it has refused one. */
 const pauseMs = 100
 
-/** The rest after a slice of upkeep. Without one, a node would hardly look at its sockets. */
+/** The rest after a slice of upkeep, or of due rows. Without one, a node would hardly look at its sockets. */
 const restMs = 2
 
 /** A write set that is proposed and not yet installed. Its evaluation holds the answers to its requests. */
@@ -203,6 +203,7 @@ export class Pipeline {
     if (first !== undefined) {
       if (holdMs !== undefined) this.hold = { limitMs: holdMs - marginMs, isGranted: true }
       if (first.hasUpkeep) this.restFromUpkeep()
+      if (this.evaluator?.isSweeping === true) this.pause(restMs)
       return this.queue.answer(first.requests, first.evaluation.answers)
     }
     this.abandon()
@@ -250,6 +251,7 @@ export class Pipeline {
     if (taken < draft.requests.length) queue.retry(draft.requests.slice(taken))
     else if (!queue.isEmpty) queue.wake()
     this.hold = undefined
+    if (evaluator.isSweeping) this.pause(restMs)
     return this.send(evaluation, draft.requests.slice(0, taken), holdsLog, task !== undefined)
   }
 
@@ -265,7 +267,8 @@ export class Pipeline {
       tables?.prefetcher.before(batch.entries, index)
       return true
     }
-    const run = () => evaluator.evaluate(batch, takes)
+    const isOver = isTimed && !this.holdsLog ? () => nowMs() > untilMs : undefined
+    const run = () => evaluator.evaluate(batch, takes, isOver)
     const evaluation = isTimed ? Option.getOrUndefined(within(this.hold?.limitMs ?? briefMs, run)) : run()
     tables?.prefetcher.learn()
     return evaluation

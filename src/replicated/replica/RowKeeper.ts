@@ -94,7 +94,8 @@ export class RowKeeper {
     // A digest is updated from the version of the rows that it last saw, so it must catch up before the store moves.
     machine.catchUp()
     if (tables !== undefined && tables === this.frozen) return
-    const waiting = tables === undefined ? 0 : tables.write(records, { batches, underWay: pipeline.underWay })
+    const progress = { batches, underWay: pipeline.underWay, isOver: machine.surroundings.beginSlice() }
+    const waiting = tables === undefined ? 0 : tables.write(records, progress)
     if (tables !== undefined) this.follow(tables)
     this.isBehind = waiting > 1
     this.isMovingIn &&= this.isBehind

@@ -5,6 +5,7 @@
  * @module
  */
 import { invariant } from "../../../internal/invariant.ts"
+import type { IsOver } from "../../../internal/time/slice.ts"
 import { type Interval, type Pair, type RowStore, under } from "../../../model/RowStore.ts"
 import type { Contents } from "../../../model/table/Contents.ts"
 import { isSame, type Key } from "../../../model/table/Key.ts"
@@ -137,6 +138,8 @@ export interface Change {
 export interface Progress {
   readonly batches: number
   readonly underWay: number
+  /** Ends the move of a table into the store for this turn. It still takes as many rows as calls have added. */
+  readonly isOver?: IsOver
 }
 
 interface Step {
@@ -251,13 +254,14 @@ export class Base {
   }
 
   /** Takes a step with the first of these changes, of which there are about `count`. Returns whether those were all. */
-  advance(pending: Iterable<Change>, count: number, { batches, underWay }: Progress): boolean {
+  advance(pending: Iterable<Change>, count: number, { batches, isOver, underWay }: Progress): boolean {
     const arrived = this.backlog === undefined ? Infinity : Math.max(0, count - this.backlog)
     const limit = Math.min(changesPerStep, arrived + movedPerStep)
     const changes: Array<Change> = []
     let [length, isDone] = [0, true]
     for (const change of pending) {
-      if (!(isDone = changes.length < limit && length < lengthPerStep)) break
+      isDone = changes.length < limit && length < lengthPerStep && (changes.length < arrived || isOver?.() !== true)
+      if (!isDone) break
       length += this.write(change)
       changes.push(change)
     }

@@ -7,6 +7,7 @@
  */
 import { Iterable } from "effect"
 import { invariant } from "../../../internal/invariant.ts"
+import { type IsOver, untimed } from "../../../internal/time/slice.ts"
 import type { Interval } from "../../../model/RowStore.ts"
 import { type Contents, duplicatesIn, type Entry, InHeap, order } from "../../../model/table/Contents.ts"
 import { all, compare, type Cursor, type Key, type Span, spanOf } from "../../../model/table/Key.ts"
@@ -123,9 +124,11 @@ export class OnStore implements Contents<Row> {
     return base.store.count(Keys.intervalOf(base.spaceOf(span.index), span)) - hidden.count(span) + added.count(span)
   }
 
-  sample(maxCount: number, visit: (key: Key, row: Row | undefined) => void): void {
+  sample(maxCount: number, visit: (key: Key, row: Row | undefined) => void, isOver: IsOver = untimed()): void {
     const { base, overlay: { added } } = this
-    if (this.size <= maxCount) return Iterable.forEach(this.rows(all), ([key, row]) => visit(key, row))
+    if (this.size <= maxCount) {
+      return Iterable.forEach(Iterable.takeWhile(this.rows(all), () => !isOver()), ([key, row]) => visit(key, row))
+    }
     const [space, ofAdded] = [base.spaceOf(undefined), Math.ceil(maxCount * added.size / this.size)]
     if (ofAdded > 0) added.sample(ofAdded, visit)
     const landmarks = base.store.landmarks(space, Math.ceil(maxCount / runLength))
@@ -133,7 +136,10 @@ export class OnStore implements Contents<Row> {
       const run = this.found("sample", all, { from, to: `${space}~` }).take(
         Math.floor((maxCount - ofAdded) / landmarks.length),
       )
-      for (const { isHidden, key, place, text } of run) if (!isHidden) visit(key, base.rowAt(place, text))
+      for (const { isHidden, key, place, text } of run) {
+        if (isOver()) return
+        if (!isHidden) visit(key, base.rowAt(place, text))
+      }
     }
   }
 

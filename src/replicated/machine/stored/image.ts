@@ -10,7 +10,7 @@ import { noKeys, Row, Rows, type Stored } from "../../../model/table/Rows.ts"
 import { itemsAtOnce, itemsOf, LazyJson, listed, piecesOf } from "../snapshot/json.ts"
 import { costOfRow, rowsPerStep, type Work } from "../snapshot/Work.ts"
 import { apply, isBracketed, type Patch } from "./Patch.ts"
-import { digestOf, isFields, isFlat, isList, setField } from "./Stored.ts"
+import { digestOf, digestOfRow, isFields, isFlat, isList, setField } from "./Stored.ts"
 
 /** It is lazy until it is written. */
 export type StoredImage = Patch | LazyJson
@@ -33,18 +33,28 @@ const piecesWithRows = (stored: Stored): Iterable<string> => {
   return listed(`["new rows",${JSON.stringify(stored.header)},[`, chunksOf(stored), "]]")
 }
 
+/** Rows are written several at a time, but only while they are shorter than this together. */
+const lengthAtOnce = 65_536
+
 function* chunksOf(table: Rows): Generator<Iterable<string>> {
-  for (const pairs of Iterable.chunksOf(table.entries(), itemsAtOnce)) {
+  const entries = Iterator.from(table.entries())
+  for (let count = 1, next; (next = entries.next()).done !== true;) {
+    const pairs = [next.value]
+    while (pairs.length < count && (next = entries.next()).done !== true) pairs.push(next.value)
     const rows = pairs.map(([key, { keys, stored, version, weight }]) =>
       keys === noKeys ? [key, imageOf(stored), weight, version] : [key, imageOf(stored), weight, version, keys]
     )
-    if (rows.some((row) => row[1] instanceof LazyJson)) yield* rows.map((row) => piecesOf(row, 1))
-    else yield [itemsOf(rows)]
+    const text = rows.some((row) => row[1] instanceof LazyJson) ? undefined : itemsOf(rows)
+    yield* text === undefined ? rows.map((row) => piecesOf(row, 1)) : [[text]]
+    count = text !== undefined && text.length > lengthAtOnce ? 1 : Math.min(2 * count, itemsAtOnce)
   }
 }
 
 const hasRows = (image: Patch): boolean =>
   typeof image === "object" && image !== null && !(isBracketed(image) && image.length === 1)
+
+/** Reading the clock after each row would slow down a start. */
+const rowsPerYield = 8
 
 const damaged = (): Error => new Error("a snapshot refers to data that it does not have")
 
@@ -60,6 +70,14 @@ export function* restoring(image: StoredImage): Work<Stored> {
     }
     return fields
   }
+  if (image.length === 2 && image[0] === "list") {
+    const list: Array<Stored> = []
+    for (const [, , element] of image[1]) {
+      if (element === undefined) throw damaged()
+      list.push(yield* restoring(element))
+    }
+    return list
+  }
   if (image.length !== 3 || image[0] !== "new rows" || image[1] === null) return apply(image, undefined)
   let rows = Rows.of(image[1])
   for (const chunk of Iterable.chunksOf(image[2], rowsPerStep)) {
@@ -69,11 +87,13 @@ export function* restoring(image: StoredImage): Work<Stored> {
       const [key, data, weight, version, keys = noKeys] = patch
       if (isBracketed(data) && data.length === 0) throw damaged()
       const stored = hasRows(data) ? yield* restoring(data) : apply(data, undefined)
-      draft.put(key, new Row(stored, keys, weight, version), undefined)
+      const row = new Row(stored, keys, weight, version)
+      draft.put(key, row, undefined)
+      digestOfRow(row, undefined)
+      if (draft.size % rowsPerYield === 0) yield rowsPerYield * costOfRow
     }
     digestOf(draft, rows)
     rows = draft
-    yield chunk.length * costOfRow
   }
   return rows
 }
