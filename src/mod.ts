@@ -39,7 +39,7 @@ export {
 } from "./replicated/client/errors.ts"
 export * as Transaction from "./replicated/client/transactions/Transaction.ts"
 export { TransactionAborted } from "./replicated/client/transactions/Attempt.ts"
-export { leaveAsyncContext } from "./runtime/AsyncContext.ts"
+export { inFlatMemory, leaveAsyncContext } from "./runtime/AsyncContext.ts"
 
 // The cluster
 export * as Members from "./replicated/client/Members.ts"

@@ -16,7 +16,7 @@ import { checkOptions, type Forms } from "../internal/options.ts"
 import type * as Literal from "../protocols/log/LiteralProtocol.ts"
 import type { AnyProtocol } from "../protocols/Protocol.ts"
 import type { Invariant } from "../replicated/Invariant.ts"
-import { leaveAsyncContext } from "../runtime/AsyncContext.ts"
+import { inFlatMemory } from "../runtime/AsyncContext.ts"
 import type { Application } from "../serve/Application.ts"
 import type { Services } from "../serve/services.ts"
 import type { Subject } from "../testing/campaign/mod.ts"
@@ -120,8 +120,6 @@ export const main = (options: Options = {}): void => {
   const { invariants, openRoutes, protocols: listed, routes, services = [], singletons, subjects = [] } = options
   // Only warnings, because released programs may pass further fields, such as `protocol`.
   checkOptions("main", options, forms, "none")
-  // The fibers of a node live for as long as it does.
-  leaveAsyncContext()
   Self.stopAtHangup()
   skipTeardown()
   const args = process.argv.slice(2)
@@ -137,6 +135,7 @@ export const main = (options: Options = {}): void => {
     Effect.provide(platform),
     Effect.tapCause(logUnreported),
     logAs("text"),
+    inFlatMemory,
     NodeRuntime.runMain({ disableErrorReporting: true }),
   )
 }

@@ -3,11 +3,12 @@
  *
  * @module
  */
-import { Cause, type Duration, Effect, Exit, Layer, Predicate, RcMap, Semaphore } from "effect"
+import { Cause, type Duration, Effect, Exit, Layer, RcMap, Semaphore } from "effect"
 import { PersistedQueue } from "effect/persistence"
 import { logSafely } from "../internal/logging.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import { checkOptions } from "../internal/options.ts"
+import { undecodable } from "../internal/private/effect.ts"
 import type { ReplicatedClient } from "../replicated/mod.ts"
 import { maxReasonLength, maxRowsPerCall } from "../services/limits.ts"
 import { type Failure, isDurable, nameOf, type Outcome } from "../services/stores/queue/procedures.ts"
@@ -29,13 +30,6 @@ type Taker = Parameters<PersistedQueue.PersistedQueueStore["Service"]["take"]>[0
 const orStoreError = Effect.mapError((cause) =>
   new PersistedQueue.PersistedQueueError({ message: messageOf(cause), cause })
 )
-
-/** Why a worker could not decode an element, if that is how its attempt ended. Effect 4.1.0 has no test for this. */
-const undecodable = (cause: Cause.Cause<unknown>): Cause.Cause<unknown> | undefined => {
-  const signal = cause.reasons.filter(Cause.isFailReason).map(({ error }) => error)
-    .find(Predicate.isTagged("~effect/persistence/PersistedQueue/DeadLetter"))
-  return Predicate.hasProperty(signal, "cause") && Cause.isCause(signal.cause) ? signal.cause : undefined
-}
 
 /** Tells the group how an attempt has ended. */
 const report = Effect.fnUntraced(function* (

@@ -6,6 +6,7 @@
  */
 
 interface Modules {
+  readonly "node:async_hooks": typeof import("node:async_hooks")
   readonly "node:buffer": typeof import("node:buffer")
   readonly "node:crypto": typeof import("node:crypto")
   readonly "node:http": typeof import("node:http")

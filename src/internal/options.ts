@@ -137,7 +137,8 @@ const warned = new Set<string>()
 /** Names may come from a program's data, so there may be no end to them. */
 const maxWarnings = 1000
 
-const warnOnce = (warning: string): void => {
+/** Prints a warning, unless it has been printed before. */
+export const warnOnce = (warning: string): void => {
   if (warned.has(warning) || warned.size === maxWarnings) return
   warned.add(warning)
   console.warn(warning)

@@ -4,6 +4,7 @@
  * @module
  */
 import { Context, Effect, Schema } from "effect"
+import { compiled } from "../internal/compiled.ts"
 
 /** The call learned of no decision in time. There may be one, or the proposal may still win later. */
 export class Timeout extends Schema.TaggedError<Timeout>()("Timeout", { instance: Schema.String }) {
@@ -60,7 +61,7 @@ export class Consensus extends Context.Service<Consensus, ConsensusService>()("@
   /** Consensus on values of one type. They are sent and stored as the JSON of its Schema. */
   static readonly over = <A>(type: Schema.Codec<A, unknown>): Effect.Effect<TypedConsensus<A>, never, Consensus> =>
     Effect.map(Consensus, ({ decided, propose }) => {
-      const codec = Schema.toCodecJson(type)
+      const codec = compiled(Schema.toCodecJson(type))
       const encode = Schema.encodeSync(codec)
       const decode = Schema.decodeEffect(codec)
       const typed = (instance: string) => (value: Schema.Json) =>

@@ -4,6 +4,7 @@
  * @module
  */
 import { Context, Effect, Layer, Schema, Stream } from "effect"
+import { compiled } from "../internal/compiled.ts"
 import { NodeId } from "../model/NodeId.ts"
 import type { NodeFailed } from "../runtime/Node.ts"
 import { maxPartLength } from "./limits.ts"
@@ -42,7 +43,7 @@ export class ReplicatedLog
     type: Schema.Codec<A, unknown>,
   ): Effect.Effect<TypedReplicatedLog<A, ForeignCommand>, never, ReplicatedLog> =>
     Effect.map(ReplicatedLog, ({ decided, decidedSlots, propose, ...log }) => {
-      const codec = Schema.toCodecJson(type)
+      const codec = compiled(Schema.toCodecJson(type))
       const encode = Schema.encodeSync(codec)
       const decode = Schema.decodeEffect(codec)
       const typed = ({ command, index, slot }: Decided<Schema.Json>) =>

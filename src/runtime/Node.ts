@@ -13,6 +13,7 @@ import type * as Message from "../role/Message.ts"
 import { unknownFields } from "../role/mistakes.ts"
 import type { Role } from "../role/Role.ts"
 import { Storage, type StorageService } from "../storage/Storage.ts"
+import { inFlatMemory } from "./AsyncContext.ts"
 import * as Durable from "./Durable.ts"
 import * as GroupCommit from "./GroupCommit.ts"
 import { defaultMailboxCapacity } from "./limits.ts"
@@ -232,6 +233,7 @@ export const make: (
       },
       onEvent: router.onEvent,
       failure: Deferred.await(failure),
-    }
+    } satisfies Node
   },
+  inFlatMemory,
 )

@@ -3,10 +3,8 @@
  *
  * @module
  */
-// Compiled codecs are faster: decoding a ballot's message took 226 ns interpreted, and 88 ns compiled (`deno task bench
-// core`).
-import "effect/schema/SchemaJITCompiler/enable"
 import { Cause, Exit, Schema, type SchemaAST } from "effect"
+import { compiled } from "../internal/compiled.ts"
 import { Copier } from "./plain.ts"
 
 /** Converts values to and from the JSON that their Schema describes. */
@@ -26,9 +24,9 @@ export interface JsonCodec<A> extends SchemaCodec<A> {
 
 /** Makes the codec of a Schema. Only values that are not plain, and errors, need Effect's own. */
 export const make = <A>(schema: Schema.Codec<A, unknown>, options?: SchemaAST.ParseOptions): JsonCodec<A> => {
-  const json = Schema.toCodecJson(schema)
+  const json = compiled(Schema.toCodecJson(schema))
   const [encode, decode] = [Schema.encodeSync(json, options), Schema.decodeUnknownExit(json, options)]
-  const [is, plain] = [Schema.is(schema), new Copier<A>(schema.ast, options)]
+  const [is, plain] = [Schema.is(compiled(schema)), new Copier<A>(schema.ast, options)]
   const withoutOptions = options === undefined ? plain : new Copier(schema.ast)
   return {
     admits: (value) => withoutOptions.copy(value) !== undefined || is(value),

@@ -31,6 +31,7 @@ import { withClaims } from "../protocols/Protocol.ts"
 import { ReplicatedLog } from "../protocols/ReplicatedLog.ts"
 import { Replica, ReplicatedClient, type ReplicatedService } from "../replicated/mod.ts"
 import { check as checkServices } from "../replicated/replica/options.ts"
+import { inFlatMemory } from "../runtime/AsyncContext.ts"
 import { ViewService } from "../services/view/mod.ts"
 import * as Application from "./Application.ts"
 import { ByzantineModule } from "./byzantine/module.ts"
@@ -159,7 +160,7 @@ const start = Effect.fnUntraced(
     // Nodes in one program must not share any layer.
     const build = Layer.buildWithScope(Layer.fresh(layer), scope)
     const { scheduler = yield* Scheduler.Scheduler } = yield* ServerNetwork
-    const node = yield* Effect.provideService(build, Scheduler.Scheduler, scheduler)
+    const node = yield* Effect.provideService(inFlatMemory(build), Scheduler.Scheduler, scheduler)
     // A node that joins has only now learned its address.
     if (isJoining) yield* warn(Context.get(node, NodeIdentity).self)
     yield* supervise(
@@ -182,38 +183,44 @@ const problemWith = (options: Options): string | undefined => {
   return Application.problemWith(options)
 }
 
-const make = Effect.fnUntraced(function* (options: Options) {
-  const problem = problemWith(options)
-  if (problem !== undefined) return yield* Effect.fail(new Error(problem))
-  const { onFailure = exit, protocols: listed = [], spans = false } = options
-  const ownProtocols = listed.map(withClaims<LogProtocol>)
-  const given = yield* parse(options.settings)
-  if (given.variants === "all") {
-    const problem = 'only the command serve loads variants: pass those that you need in the option "protocols"'
-    return yield* new InvalidSetting({ setting: "variants", problem })
-  }
-  const protocols = yield* Protocols.including(ownProtocols)
-  const settings = { ...given, protocol: Protocols.chosen(protocols, given) }
-  const own = settings.serves === "views" ? { services: [ViewService] } : options
-  const services = Services.including(own.services ?? [])
-  yield* checkServices({ id: settings.node, services })
-  const fixed = ownProtocols.find((protocol) => protocol.name === settings.protocol && hasFixedMembers(protocol))
-  const ofKeys = (["privateKey", "publicKeys", "allowedClients"] as const).find((name) => Option.isSome(settings[name]))
-  if ((fixed === undefined || !toleratesByzantine(fixed)) && ofKeys !== undefined) {
-    const fault = options.settings.protocol === undefined
-      ? '"protocol" is not set: set it to one such as pbft'
-      : `this node knows none named "${settings.protocol}": set "protocol" to one such as pbft, which a program adds ` +
-        'by the option "protocols"'
-    const problem = `keys are for a protocol that bears lies, and ${fault}. Otherwise, use "secret" in their place`
-    return yield* new InvalidSetting({ setting: ofKeys, problem })
-  }
-  return yield* start({ ...own, settings, protocols, services, spans }, fixed, onFailure).pipe(
-    Effect.provideService(CureOfLoss, fixed && allPropose(fixed) ? cureUnder(fixed.name) : undefined),
-    withFormat(settings),
-    // With the seed of its program, a node would repeat its nonces after each restart.
-    Effect.provideService(Random.Random, yield* Entropy),
-  )
-}, Effect.mapError(failed))
+const make = Effect.fnUntraced(
+  function* (options: Options) {
+    const problem = problemWith(options)
+    if (problem !== undefined) return yield* Effect.fail(new Error(problem))
+    const { onFailure = exit, protocols: listed = [], spans = false } = options
+    const ownProtocols = listed.map(withClaims<LogProtocol>)
+    const given = yield* parse(options.settings)
+    if (given.variants === "all") {
+      const problem = 'only the command serve loads variants: pass those that you need in the option "protocols"'
+      return yield* new InvalidSetting({ setting: "variants", problem })
+    }
+    const protocols = yield* Protocols.including(ownProtocols)
+    const settings = { ...given, protocol: Protocols.chosen(protocols, given) }
+    const own = settings.serves === "views" ? { services: [ViewService] } : options
+    const services = Services.including(own.services ?? [])
+    yield* checkServices({ id: settings.node, services })
+    const fixed = ownProtocols.find((protocol) => protocol.name === settings.protocol && hasFixedMembers(protocol))
+    const ofKeys = (["privateKey", "publicKeys", "allowedClients"] as const).find((name) =>
+      Option.isSome(settings[name])
+    )
+    if ((fixed === undefined || !toleratesByzantine(fixed)) && ofKeys !== undefined) {
+      const fault = options.settings.protocol === undefined
+        ? '"protocol" is not set: set it to one such as pbft'
+        : `this node knows none named "${settings.protocol}": set "protocol" to one such as pbft, which a program adds ` +
+          'by the option "protocols"'
+      const problem = `keys are for a protocol that bears lies, and ${fault}. Otherwise, use "secret" in their place`
+      return yield* new InvalidSetting({ setting: ofKeys, problem })
+    }
+    return yield* start({ ...own, settings, protocols, services, spans }, fixed, onFailure).pipe(
+      Effect.provideService(CureOfLoss, fixed && allPropose(fixed) ? cureUnder(fixed.name) : undefined),
+      withFormat(settings),
+      // With the seed of its program, a node would repeat its nonces after each restart.
+      Effect.provideService(Random.Random, yield* Entropy),
+    )
+  },
+  Effect.mapError(failed),
+  inFlatMemory,
+)
 
 /**
  * Runs a node until the scope closes, and provides a client of its cluster. A leader hands over before it stops.

@@ -1,6 +1,5 @@
-/** Unless Synod steps in, a fiber on Deno keeps a resource for each of its suspensions. */
+/** A program may give up its asynchronous context. */
 import { AsyncLocalStorage } from "node:async_hooks"
-import { execFileSync } from "node:child_process"
 import { describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { leaveAsyncContext } from "../../src/runtime/mod.ts"
@@ -20,13 +19,6 @@ const afterSuspension = (): Promise<string | undefined> => {
   resume()
   return found
 }
-
-it("a fiber that calls in a loop stays flat in memory, and keeps what AsyncLocalStorage holds", () => {
-  const flags = ["run", "-A", "--node-modules-dir=manual", "--v8-flags=--expose-gc", "test/runtime/loopMain.ts"]
-  const { bytesPerCall, held } = JSON.parse(execFileSync(Deno.execPath(), flags, { encoding: "utf8" }))
-  expect(bytesPerCall).toBeLessThan(50)
-  expect(held).toEqual(["one", "other"])
-})
 
 describe("leaveAsyncContext", () => {
   it("a resumed fiber stays in the context that resumes it, so no resource is kept for it", async () => {

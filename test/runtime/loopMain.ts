@@ -1,42 +1,72 @@
-/** Two fibers ask one client in a loop. Prints how much the heap grows, and what `AsyncLocalStorage` holds for each. */
+/** Runs loops that suspend in each round. Prints how much the heap grows per round, and what `AsyncLocalStorage` holds. */
 import { AsyncLocalStorage } from "node:async_hooks"
-import { Effect } from "effect"
+import { Deferred, Effect, Layer, Stream } from "effect"
+import { inFlatMemory } from "../../src/mod.ts"
 import { ReplicatedClient } from "../../src/replicated/client/ReplicatedClient.ts"
 import type { ReplicaService } from "../../src/replicated/wire/Connection.ts"
-import { Answered } from "../../src/replicated/wire/messages.ts"
+import { Answered, Changed, Watching } from "../../src/replicated/wire/messages.ts"
+import { Server, ServerDisk, ServerNetwork } from "../../src/serve/mod.ts"
 
 declare const gc: () => void
 
-const calls = 5000
 const storage = new AsyncLocalStorage<string>()
+
+let change = () => {}
 
 const replica: ReplicaService = {
   connect: (respond) => ({
-    request: ({ id }) =>
-      queueMicrotask(() => respond(Answered({ id, exit: { _tag: "Success", value: null }, ageMs: 0 }))),
+    request: ({ _tag, id }) => {
+      if (_tag !== "Watch") {
+        return queueMicrotask(() => respond(Answered({ id, exit: { _tag: "Success", value: null }, ageMs: 0 })))
+      }
+      let index = 0
+      change = () => queueMicrotask(() => respond(Changed({ id, index: index++, changes: [null] })))
+      queueMicrotask(() => respond(Watching({ id, next: 0 })))
+      change()
+    },
     close: () => {},
   }),
 }
 
 /** Finalizers run between two collections. */
 const heap = Effect.andThen(
-  Effect.replicateEffect(Effect.andThen(Effect.sync(() => gc()), Effect.sleep(1)), 3),
+  Effect.replicateEffect(Effect.andThen(Effect.sync(() => gc()), Effect.sleep(1)), 2),
   Effect.sync(() => Deno.memoryUsage().heapUsed),
 )
 
-const measure = Effect.gen(function* () {
-  const { query } = yield* ReplicatedClient
-  const ask = query({ service: "Any", procedure: "Get", payload: null }, "stale")
-  const loop = Effect.gen(function* () {
-    yield* Effect.replicateEffect(ask, calls, { discard: true })
-    const before = yield* heap
-    yield* Effect.replicateEffect(ask, calls, { discard: true })
-    return { bytes: (yield* heap) - before, held: storage.getStore() }
-  })
-  const loops = ["one", "other"].map((name) => storage.run(name, () => Effect.runPromise(loop)))
-  const results = yield* Effect.promise(() => Promise.all(loops))
-  const bytesPerCall = Math.max(...results.map(({ bytes }) => bytes)) / (2 * calls)
-  console.log(JSON.stringify({ bytesPerCall, held: results.map(({ held }) => held) }))
+const measure = Effect.fnUntraced(function* (round: Effect.Effect<unknown, unknown>, rounds = 3000) {
+  yield* Effect.replicateEffect(round, rounds, { discard: true })
+  const before = yield* heap
+  yield* Effect.replicateEffect(round, rounds, { discard: true })
+  return { bytes: ((yield* heap) - before) / rounds, held: storage.getStore() }
 })
 
-await Effect.runPromise(Effect.provide(measure, ReplicatedClient.layerMemory({ a: replica })))
+const ofClient = (use: (client: ReplicatedClient["Service"]) => Effect.Effect<unknown, unknown>) =>
+  Effect.provide(ReplicatedClient.use(use), ReplicatedClient.layerMemory({ a: replica }))
+
+const ofSingleton = Effect.flatMap(Deferred.make<unknown, unknown>(), (done) => {
+  const [members, directory] = Deno.args
+  const settings = { node: "a", members, directory, secret: "a secret of 16 and more characters", disk: "new" }
+  const node = Server.layer({
+    settings,
+    singletons: { loop: () => Deferred.into(measure(Effect.yieldNow, 20_000), done) },
+  })
+  return Effect.provide(
+    Deferred.await(done),
+    Layer.provide(node, [ServerNetwork.layerWebSocket, ServerDisk.layerSqlite]),
+  )
+})
+
+const loops = {
+  withoutSynod: measure(Effect.yieldNow),
+  wrapped: inFlatMemory(measure(Effect.yieldNow)),
+  calls: ofClient(({ query }) => measure(query({ service: "Any", procedure: "Get", payload: null }, "stale"))),
+  watch: ofClient(({ watch }) =>
+    Effect.scoped(Effect.flatMap(Stream.toPull(watch("Any", 0)), (pull) => measure(Effect.map(pull, () => change()))))
+  ),
+  singleton: ofSingleton,
+}
+
+const results: Record<string, unknown> = {}
+for (const [name, loop] of Object.entries(loops)) results[name] = await storage.run(name, () => Effect.runPromise(loop))
+console.log(JSON.stringify(results))

@@ -25,10 +25,10 @@ const room = (
 export const rooms: ReadonlyArray<Room> = [
   room("pure helpers", [], {
     files:
-      /^src\/internal\/(bindMetric|counted|escape|InFlight|invariant|lazy|memoize|messageOf|options|redacted|Rows|TaggedError)\.ts$/,
+      /^src\/internal\/(bindMetric|compiled|counted|escape|InFlight|invariant|lazy|memoize|messageOf|options|private\/effect|redacted|Rows|TaggedError)\.ts$/,
     pure: true,
   }),
-  room("modules of Node", [], { files: /^src\/internal\/builtin\.ts$/ }),
+  room("modules of Node", [], { files: /^src\/internal\/(builtin|private\/deno)\.ts$/ }),
   room("internal/time", ["modules of Node"]),
   room("encodings", ["modules of Node"], { files: /^src\/internal\/(hashes|structuredText)\.ts$/ }),
   room("log formats", ["modules of Node"], { files: /^src\/internal\/logging\.ts$/ }),

@@ -7,6 +7,7 @@ import { Effect, Exit, Layer, Option } from "effect"
 import { type Workflow, WorkflowEngine } from "effect/workflow"
 import { checkOptions, type Forms } from "../../internal/options.ts"
 import { type ReplicatedClient, Unavailable } from "../../replicated/mod.ts"
+import { inFlatMemory } from "../../runtime/AsyncContext.ts"
 import { isDurable } from "../../services/stores/queue/procedures.ts"
 import { keyOf, toMs } from "../../services/stores/rows.ts"
 import { type Interruption, signal, stepName, type Trace } from "../../services/stores/workflow/Execution.ts"
@@ -164,5 +165,5 @@ export const layer = (
   options: SharedOptions = {},
 ): Layer.Layer<WorkflowEngine.WorkflowEngine, never, ReplicatedClient> => {
   checkOptions("WorkflowEngine.layer", options, forms)
-  return Layer.effect(WorkflowEngine.WorkflowEngine, make(options))
+  return Layer.effect(WorkflowEngine.WorkflowEngine, inFlatMemory(make(options)))
 }

@@ -5,6 +5,7 @@
  */
 import { Cause, Effect, Exit, Schema } from "effect"
 import { Workflow } from "effect/workflow"
+import { compiled } from "../../internal/compiled.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { exceeding } from "../../services/LimitExceeded.ts"
 import { Embedded } from "../../services/stores/rows.ts"
@@ -52,7 +53,7 @@ export const describe = (cause: Cause.Cause<unknown>): string =>
  */
 const jsonOf = <A>({ ast }: Schema.Top): Json<A> => {
   const text = Schema.fromJsonString(Schema.toCodecJson(Schema.make<Schema.Codec<A, unknown>>(ast)))
-  const [encode, decode] = [Schema.encodeEffect(text), Schema.decodeEffect(text)]
+  const [encode, decode] = [Schema.encodeEffect(compiled(text)), Schema.decodeEffect(text)]
   return {
     write: (value, place) => Effect.flatMap(Effect.orDie(encode(value)), (json) => withinLimit(json, place)),
     read: (json) => Effect.orDie(decode(json)),
@@ -76,13 +77,13 @@ export interface OfWorkflow {
   readonly result: Json<Workflow.Result<unknown, unknown>>
 }
 
-const compiled = new WeakMap<Workflow.Any, OfWorkflow>()
+const known = new WeakMap<Workflow.Any, OfWorkflow>()
 
 export const ofWorkflow = (workflow: Workflow.Any): OfWorkflow => {
-  const json: OfWorkflow = compiled.get(workflow) ?? {
+  const json: OfWorkflow = known.get(workflow) ?? {
     payload: jsonOf(workflow.payloadSchema),
     result: jsonOf(Workflow.Result({ success: workflow.successSchema, error: workflow.errorSchema })),
   }
-  compiled.set(workflow, json)
+  known.set(workflow, json)
   return json
 }

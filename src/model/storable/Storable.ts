@@ -8,6 +8,7 @@
  * @module
  */
 import { Cause, Equal, Exit, Formatter, Hash, Option, Schema, SchemaAST } from "effect"
+import { compiled } from "../../internal/compiled.ts"
 import { once } from "../../internal/memoize.ts"
 import { type Definition, definitionOf } from "../table/Definition.ts"
 import { compare } from "../table/Key.ts"
@@ -121,7 +122,7 @@ export const partAt = (state: unknown, path: ReadonlyArray<string>): unknown => 
 // ---------------------------------------------------------------------------------------------------------------------
 // The check of each kind of Schema.
 
-const schemaOf = (ast: SchemaAST.AST): Schema.Codec<unknown, unknown> => Schema.make(ast)
+const schemaOf = (ast: SchemaAST.AST): Schema.Codec<unknown, unknown> => compiled(Schema.make(ast))
 
 /** Counts the values inside `value` up to `max`. Returns how many of `max` are left, and stops at 0 or at a table. */
 const countOff = (value: unknown, max: number): number => {
@@ -167,7 +168,7 @@ const validateString: Validate = (now) => {
 
 /** Checks a value by encoding it, decoding it and comparing the result. */
 const roundTripOf = (ast: SchemaAST.AST): Validate => {
-  const codec = Schema.toCodecJson(schemaOf(ast))
+  const codec = compiled(Schema.toCodecJson(schemaOf(ast)))
   const encode = Schema.encodeUnknownExit(codec)
   const decode = Schema.decodeUnknownExit(codec)
   return (now) => {

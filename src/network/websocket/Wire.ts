@@ -9,6 +9,7 @@
  * @module
  */
 import { Schema } from "effect"
+import { compiled } from "../../internal/compiled.ts"
 import type * as Address from "../../model/Address.ts"
 import * as JsonText from "../../model/JsonText.ts"
 import type { NodeId } from "../../model/NodeId.ts"
@@ -40,7 +41,7 @@ const Frame = Schema.Array(
   Schema.Tuple([Schema.String, Schema.String, Schema.String, Schema.String, Schema.Unknown]),
 )
 
-const isFrame = Schema.is(Frame)
+const isFrame = Schema.is(compiled(Frame))
 
 /** Decodes the datagrams of a frame; `undefined` if the text is not a frame. */
 export const decode = (text: string): ReadonlyArray<Datagram> | undefined => {

@@ -8,6 +8,7 @@
  */
 import { checkServerIdentity } from "node:tls"
 import { Clock, Effect, Metric, Schedule, type Scope } from "effect"
+import { releaseSuspensions } from "../../internal/private/deno.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import type { NodeId } from "../../model/NodeId.ts"
@@ -176,6 +177,7 @@ export const dial: (
   while (true) {
     const pause = yield* Schedule.toStepWithSleep(backoff(settings))
     while (!(yield* Effect.isSuccess(attempt))) {
+      releaseSuspensions()
       yield* Effect.raceFirst(Effect.ignore(pause(undefined)), peer.untilSeen)
     }
   }

@@ -19,12 +19,13 @@ import {
   SubscriptionRef,
 } from "effect"
 import { checkOptions, type Forms } from "../../internal/options.ts"
+import { releaseSuspensions } from "../../internal/private/deno.ts"
 import { Deadlines } from "../../internal/time/Deadlines.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { NodeId } from "../../model/NodeId.ts"
-import { releaseAsyncResources } from "../../runtime/AsyncContext.ts"
+import { inFlatMemory } from "../../runtime/AsyncContext.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
 import type * as messages from "../wire/messages.ts"
 import * as Transactions from "../wire/transactions.ts"
@@ -115,7 +116,6 @@ export const make: (
 ) => Effect.Effect<ReplicatedClientService, never, Scope.Scope> = Effect.fnUntraced(
   function* (transports, options = {}) {
     const { isFirstNearest = false, metrics = false, timeout = "10 seconds" } = options
-    releaseAsyncResources()
     const clock = yield* Clock.Clock
     const { after } = yield* Timers
     const fork = Effect.runForkWith(yield* Effect.context<never>())
@@ -133,6 +133,7 @@ export const make: (
     const client: ReplicatedClientService = { ...requests, outage: SubscriptionRef.changes(outage) }
     return metrics ? yield* measured(client) : client
   },
+  inFlatMemory,
 )
 
 /** Brings the routes back to a link within a second, once its node takes calls again. */
@@ -168,6 +169,7 @@ const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers[
     call: (procedure) =>
       Effect.callback((resume) => {
         if (isClosed) return resume(closed)
+        releaseSuspensions()
         const { sessions, limiter } = laneOf(procedure, calls)
         const call = new PendingCall(procedure, sessions, leader, limiter, resume)
         limiter.enter(call)
@@ -176,6 +178,7 @@ const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers[
     query: (procedure, consistency) =>
       Effect.callback((resume) => {
         if (isClosed) return resume(closed)
+        releaseSuspensions()
         const [route, own] = consistency === "stale" ? [any, staleQueries] : [leader, queries]
         const { limiter } = laneOf(procedure, own)
         const query = new PendingQuery(procedure, consistency, route, limiter, resume)

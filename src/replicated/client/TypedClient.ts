@@ -11,6 +11,7 @@ import type * as RpcGroup from "effect/rpc/RpcGroup"
 import type { Request, RequestId } from "effect/rpc/RpcMessage"
 import { messageOf } from "../../internal/messageOf.ts"
 import { checkOptions, type Forms, IfObject } from "../../internal/options.ts"
+import { clientKeyOf, currentHeadersKey } from "../../internal/private/effect.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import {
   attributesOf,
@@ -310,7 +311,10 @@ const makeStub = (service: string, rpc: Rpc.Any): Stub => {
   const [payloads, successes, errors] = [codec(payloadSchema), codec(successSchema), codec(Middleware.errorOf(rpc))]
   const defectSchema = defectSchemaOf(rpc)
   const defects = defectSchema && codec(defectSchema)
-  const isTransactional = !Context.get(annotations, NonTransactional)
+  const [isReadOnly, isTransactional] = [
+    Context.get(annotations, ReadOnly),
+    !Context.get(annotations, NonTransactional),
+  ]
   const prepareIn = makePrepare(service, propsOf(rpc))
   const checked = <A>(use: (payload: unknown) => A) => (payload: unknown): A => {
     try {
@@ -335,7 +339,7 @@ const makeStub = (service: string, rpc: Rpc.Any): Stub => {
   }
   return {
     name: procedure,
-    isReadOnly: Context.get(annotations, ReadOnly),
+    isReadOnly,
     bind: (context) => {
       const prepare = prepareIn(context)
       return (payload, options, ask) =>
@@ -345,7 +349,7 @@ const makeStub = (service: string, rpc: Rpc.Any): Stub => {
             options,
             (made, caller) => {
               const asked = { service, procedure, payload: encode(made), ...caller }
-              return ask(asked, isTransactional ? transactionFor(fiber, asked) : undefined)
+              return ask(asked, isTransactional ? transactionFor(fiber, asked, isReadOnly) : undefined)
             },
           )
         )
@@ -372,8 +376,7 @@ const orMismatch = <A>(
 // ---------------------------------------------------------------------------------------------------------------------
 // What happens to a request before it is sent: its headers, its middleware, and its span.
 
-/** `RpcClient.CurrentHeaders`. Its module would load Effect's sockets, workers and HTTP client. */
-const CurrentHeaders = Context.Reference("effect/rpc/RpcClient/CurrentHeaders", { defaultValue: () => Headers.empty })
+const CurrentHeaders = Context.Reference(currentHeadersKey, { defaultValue: () => Headers.empty })
 
 type RpcRequest = Omit<Request<Rpc.Any>, "tag" | "payload"> & { readonly tag: string; readonly payload: unknown }
 
@@ -400,7 +403,7 @@ let lastRequest = 0
 
 const middlewareOf = (service: string, { middlewares }: Rpc.AnyWithProps, context: Context.Context<never>) =>
   Array.from(middlewares).flatMap(({ key, requiredForClient }) => {
-    const middleware = Context.getOrUndefined(context, Context.Service<ClientMiddleware>(`${key}/Client`))
+    const middleware = Context.getOrUndefined(context, Context.Service<ClientMiddleware>(clientKeyOf(key)))
     if (middleware !== undefined) return [middleware]
     if (!requiredForClient) return []
     throw new Error(

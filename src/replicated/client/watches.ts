@@ -5,6 +5,7 @@
  * @module
  */
 import { Array as Arr, Effect, Stream } from "effect"
+import { releaseSuspensions } from "../../internal/private/deno.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import type { Caller } from "../wire/calls.ts"
 import { type Answered, Changed, type Exit, type Request, Unwatch, Watch, type Watching } from "../wire/messages.ts"
@@ -19,6 +20,8 @@ import type { Route } from "./Route.ts"
 export interface OpenStream {
   readonly fail: (error: Unavailable) => void
 }
+
+const release = Effect.sync(releaseSuspensions)
 
 /** Makes a request whenever the stream is run, and ends it with the stream. In between, the request is in `open`. */
 const streamOf = <A, E>(
@@ -37,7 +40,7 @@ const streamOf = <A, E>(
       open.delete(pending)
       pending.end()
     }))
-  return Stream.unwrap(Effect.map(scoped, ({ read }) => Stream.fromPull(Effect.succeed(read))))
+  return Stream.unwrap(Effect.map(scoped, ({ read }) => Stream.fromPull(Effect.succeed(Effect.andThen(release, read)))))
 }
 
 /** Options of a watch. */

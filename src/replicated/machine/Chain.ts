@@ -8,6 +8,7 @@
  * @module
  */
 import { Predicate, Schema } from "effect"
+import { compiled } from "../../internal/compiled.ts"
 import { violated } from "../../internal/invariant.ts"
 import { once } from "../../internal/memoize.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
@@ -79,7 +80,7 @@ export const maxHeaderLength = 100
 /** The id of a batch, and of its write set. */
 export const idOf = ({ number, origin }: Pick<Head, "number" | "origin">): string => `${origin}.${number}`
 
-const isWriteSet = once(() => Schema.is(WriteSet))
+const isWriteSet = once(() => Schema.is(compiled(WriteSet)))
 
 const checked = (json: unknown): WriteSet => isWriteSet()(json) ? json : Schema.decodeUnknownSync(WriteSet)(json)
 

@@ -5,6 +5,7 @@
  * @module
  */
 import { Exit, Schema, SchemaAST } from "effect"
+import { compiled } from "../../internal/compiled.ts"
 import { isAnyJson } from "../../model/storable/collections.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { partsOf } from "./schemaParts.ts"
@@ -20,7 +21,7 @@ export const make = <A>(
   // For Effect, a struct without fields accepts any value except null.
   const named = names?.size === 0 ? Schema.Record(Schema.String, Schema.Never) : encoded
   // Checks only the input, not the intermediate values of a transformation.
-  const check = Schema.decodeUnknownExit(named, { ...options, onExcessProperty: "error" })
+  const check = Schema.decodeUnknownExit(compiled(named), { ...options, onExcessProperty: "error" })
   return {
     ...lenient,
     decode: (input) => {

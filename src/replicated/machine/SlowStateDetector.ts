@@ -5,7 +5,7 @@
  * @module
  */
 import { Chunk, HashMap, HashSet, Iterable } from "effect"
-import { newEntries, newValues } from "../../model/storable/collections.ts"
+import { newEntries, newValues } from "../../internal/private/effect.ts"
 import { isData, isObject, isPlain } from "../../model/storable/freeze.ts"
 import { TableValue } from "../../model/table/value.ts"
 

@@ -5,13 +5,10 @@
  */
 import { Context, type Duration, Schema, type SchemaAST } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
+import { ParseOptions, TracingEnabled } from "../../internal/private/effect.ts"
 
 /** A procedure with its Schemas and its middleware. Every procedure of an RpcGroup has these properties. */
 export const propsOf = (rpc: Rpc.Any): Rpc.AnyWithProps => rpc as Rpc.AnyWithProps
-
-/** Effect's annotations are found by their keys, since older versions of Effect lack some of them. */
-const ParseOptions = Context.Service<SchemaAST.ParseOptions>("effect/rpc/Rpc/ParseOptions")
-const TracingEnabled = Context.Service<string>("effect/rpc/Rpc/TracingEnabled")
 
 /** The option `defect`, unless it has its default. Its Schema needs no services. */
 export const defectSchemaOf = (rpc: Rpc.Any): Schema.Codec<unknown, unknown> | undefined => {

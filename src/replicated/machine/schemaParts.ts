@@ -4,6 +4,7 @@
  * @module
  */
 import { Schema, SchemaAST } from "effect"
+import { compiled } from "../../internal/compiled.ts"
 
 /** Enough for any Schema that was written by hand. A Schema made by a recursive function may have no end. */
 const maxParts = 4096
@@ -42,4 +43,4 @@ const innerOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> => {
 }
 
 /** The Schema of a part. */
-export const schemaOf = (ast: SchemaAST.AST): Schema.Codec<unknown, unknown> => Schema.make(ast)
+export const schemaOf = (ast: SchemaAST.AST): Schema.Codec<unknown, unknown> => compiled(Schema.make(ast))

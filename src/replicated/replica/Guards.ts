@@ -7,6 +7,7 @@ import { Context, Effect, Layer, References, Schedule, Scope, Tracer } from "eff
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import { messageOf } from "../../internal/messageOf.ts"
+import { isKeyOfEffect } from "../../internal/private/effect.ts"
 import * as ThrottledLog from "../../internal/time/ThrottledLog.ts"
 import { isTraced, propsOf, ReadOnly } from "../machine/annotations.ts"
 import { watchOf } from "../machine/Middleware.ts"
@@ -22,8 +23,6 @@ const incidental: ReadonlySet<string> = new Set(
     .map(({ key }) => key),
 )
 
-const isOfEffect = (key: string): boolean => /^[~@]?effect\//.test(key)
-
 /** Makes the check for a service. Middleware may set Effect's references for its own use, so they only cause a warning. */
 const makeProvidedCheck: (service: Service.Any) => Effect.Effect<ProvidedCheck> = Effect.fnUntraced(
   function* ({ name, provided = {} }) {
@@ -33,7 +32,7 @@ const makeProvidedCheck: (service: Service.Any) => Effect.Effect<ProvidedCheck> 
         if (Object.is(outside.mapUnsafe.get(key), value) || Object.hasOwn(provided, key) || incidental.has(key)) {
           continue
         }
-        if (!isOfEffect(key)) {
+        if (!isKeyOfEffect(key)) {
           throw new Error(
             `it provides "${key}", which would not reach the handler; list that key in "provided" of service ` +
               `"${name}", with a Schema, or with null if no handler needs it`,

@@ -14,6 +14,7 @@ import { checkOptions } from "../../internal/options.ts"
 import { irreplaceable } from "../../model/Membership.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
+import { inFlatMemory } from "../../runtime/AsyncContext.ts"
 import type { Batch, Call } from "../machine/Batch.ts"
 import * as Catalogs from "../machine/catalog.ts"
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
@@ -67,7 +68,7 @@ export class Replica extends Context.Service<Replica, RunningReplica>()("@synod/
    */
   static readonly layer = (options: Options): Layer.Layer<Replica, InvalidReplica | InvalidImage, ReplicatedLog> => {
     checkOptions("Replica.layer", options, replicaForms)
-    return Layer.effect(Replica, makeReplica(options))
+    return Layer.effect(Replica, inFlatMemory(makeReplica(options)))
   }
 }
 

@@ -8,6 +8,7 @@ import { checkOptions } from "../../internal/options.ts"
 import type { QueryError } from "../../replicated/client/errors.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type * as ReplicatedService from "../../replicated/ReplicatedService.ts"
+import { inFlatMemory } from "../../runtime/AsyncContext.ts"
 import { type Connector, makeConnector } from "./Connection.ts"
 import type { JoinError, MembershipError } from "./errors.ts"
 import type { Definition, Event, JoinOptions, Listener, Member, Office, Peer } from "./Member.ts"
@@ -46,7 +47,7 @@ export interface ProcessOptions {
 export const layer = (options: ProcessOptions = {}): Layer.Layer<Process, never, ReplicatedClient> => {
   checkOptions("ProcessGroup.layer", options, { timeToLive: "duration" }, "all")
   const { timeToLive = "10 seconds" } = options
-  return Layer.effect(ThisProcess, makeConnector(Math.round(Duration.toMillis(timeToLive))))
+  return Layer.effect(ThisProcess, inFlatMemory(makeConnector(Math.round(Duration.toMillis(timeToLive)))))
 }
 
 /** A group of processes. It exists while it has members. */
@@ -122,7 +123,7 @@ export const make = <const Name extends string, Message = never, State = undefin
       checkOptions(`a member of "${name}"`, options, { name: "string", answer: "function", capacity: "number" }, "all")
       return Effect.flatMap(
         connect,
-        (connection) => inOwnScope(enter(connection, order, compiled, { ...options, ...role })),
+        (connection) => inOwnScope(inFlatMemory(enter(connection, order, compiled, { ...options, ...role }))),
       )
     })
   return {

@@ -6,6 +6,7 @@
 import { Effect, Layer, Option, Schema, Stream } from "effect"
 import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder"
 import type { HttpServerResponse } from "effect/http/HttpServerResponse"
+import { compiled } from "../../internal/compiled.ts"
 import { type QueryError, Unavailable } from "../../replicated/client/errors.ts"
 import * as Members from "../../replicated/client/Members.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
@@ -19,7 +20,7 @@ import { compacted, eventIdOf, type Part, respond, startTimeout } from "./events
 import { KeyNotFound } from "./problems.ts"
 import { clusterStatusOf, CurrentSurvey, surveyBy } from "./status.ts"
 
-const encodeKeyEvent = Schema.encodeSync(KeyEvent)
+const encodeKeyEvent = Schema.encodeSync(compiled(KeyEvent))
 
 const partOf = ({ changes, epoch, revision }: Revision): Part => {
   const id = eventIdOf({ index: revision, epoch })

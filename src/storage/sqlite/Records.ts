@@ -5,6 +5,7 @@
  * @module
  */
 import { Schema } from "effect"
+import { compiled } from "../../internal/compiled.ts"
 import { violated } from "../../internal/invariant.ts"
 import * as JsonText from "../../model/JsonText.ts"
 import { Membership } from "../../model/Membership.ts"
@@ -28,7 +29,7 @@ const Subject = Schema.Union([
 /** What a record is about. The bounds of a log drop the entries outside them. */
 type Subject = typeof Subject.Type
 
-const decodeSubject = Schema.decodeUnknownSync(Subject)
+const decodeSubject = Schema.decodeUnknownSync(compiled(Subject))
 
 /** A record, with its text. */
 interface Line {

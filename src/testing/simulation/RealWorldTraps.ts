@@ -9,6 +9,7 @@
  * @module
  */
 import { Context, Result } from "effect"
+import { effectFile, isEffectIdentity } from "../../internal/private/effect.ts"
 import { RealWorld } from "./SimulationError.ts"
 
 const useClock = "read the time from Effect's Clock or DateTime.now, or in a role with `yield* now`"
@@ -79,20 +80,11 @@ const find = (path: string): Original | undefined => {
 
 const ownFolder = new URL(".", import.meta.url).pathname
 
-/** Matches a source file of Effect. Its folder is `effect` in `node_modules`, and `effect/4.2.1` in Deno's cache. */
-const effectFile = /[\\/]effect[\\/](?:\d[^\\/]*[\\/])?(?:dist|src)[\\/](\S+?)\.[jt]s/
-
 /** The stack frame of the program itself: the first one outside this folder and Effect. */
 const callerIn = (stack: string): string =>
   stack.split("\n").slice(1).map((line) => line.trim())
     .find((frame) => !frame.includes(ownFolder) && !effectFile.test(frame) && !frame.includes("<anonymous>")) ??
     "in Effect.promise or the like"
-
-/** Whether Effect itself draws the number, to give an object, a span or a runner its identity. */
-const isEffectIdentity = (stack: string): boolean =>
-  stack.split("\n").some((frame) =>
-    /^(Hash|encoding[\\/]Hex|cluster[\\/]Snowflake)$/.test(effectFile.exec(frame)?.[1] ?? "")
-  )
 
 /** Receives what the traps catch. */
 export interface TrapListener {

@@ -80,9 +80,15 @@ describe("a resolver", () => {
   const batching = (call: Stage["pay"]): Resolver => RequestResolver.make(serving(call)).pipe(unhurried)
   const unhurried = RequestResolver.setDelay("10 millis")
 
-  /** As if it had been made before Synod was loaded. */
-  const early = (call: Stage["pay"], size = Infinity): Resolver =>
-    Object.assign(RequestResolver.batchN(batching(call), size), { runAll: serving(call) })
+  const [split, ofTwo] = [Transaction.resolver, RequestResolver.batchN(2)]
+
+  /** Makes the calls in forks, and answers only when all have ended. */
+  const forking = (call: Stage["pay"]): Resolver =>
+    RequestResolver.make<Named>((entries) =>
+      Effect.forEach(entries, ({ request }) => call(request.name), { concurrency: "unbounded" }).pipe(
+        Effect.map((answers) => entries.forEach((entry, at) => entry.completeUnsafe(Exit.succeed(answers[at])))),
+      )
+    ).pipe(unhurried)
 
   /** One batch with the requests of these callers, in this order. */
   const share = (resolver: Resolver, ...callers: ReadonlyArray<"plain" | "commits" | "fails">) => {
@@ -100,10 +106,12 @@ describe("a resolver", () => {
       const each = RequestResolver.fromEffect<Named>(({ request }) => pay(request.name))
       for (
         const resolver of [
-          batching(pay),
-          RequestResolver.batchN(batching(pay), 2),
+          split(batching(pay)),
+          ofTwo(split(batching(pay))),
+          split(forking(pay)),
+          split(unhurried(each)),
+          // It runs each request in the context of its caller.
           unhurried(each),
-          Transaction.resolver(early(pay)),
         ]
       ) {
         for (const callers of [["fails", "plain", "commits"], ["plain", "commits", "fails"]] as const) {
@@ -116,11 +124,11 @@ describe("a resolver", () => {
 
   test("still batches the requests of one transaction, and those of plain callers", function* ({ paid, pay }) {
     const sizes: Array<number> = []
-    const resolver = RequestResolver.around(
+    const resolver = split(RequestResolver.around(
       batching(pay),
       ({ length }) => Effect.sync(() => sizes.push(length)),
       () => Effect.void,
-    )
+    ))
     const askAll = (...names: Array<string>) => Effect.forEach(names, (name) => ask(resolver, name), { concurrency: 3 })
     yield* Effect.all([Transaction.run(askAll("a", "b")), askAll("c", "d", "e")], { concurrency: 2 })
     expect([sizes.toSorted(), yield* paid]).toEqual([[2, 3], ["a", "b", "c", "d", "e"]])
@@ -128,35 +136,59 @@ describe("a resolver", () => {
 
   test("may run another one in a transaction of its own", function* ({ paid, pay }) {
     const regretting = RequestResolver.make<Named>((entries, key) =>
-      Transaction.run(Effect.andThen(batching(pay).runAll(entries, key), Effect.fail("no")))
+      Transaction.run(Effect.andThen(split(batching(pay)).runAll(entries, key), Effect.fail("no")))
     )
-    yield* share(regretting, "plain")
+    yield* share(split(regretting), "plain")
     expect(yield* paid).toEqual([])
   })
 
-  test("that is older than Synod cannot write in a batch that a transaction has begun", function* ({ paid, pay }) {
-    for (const resolver of [early(pay), early(pay, 2)]) {
-      for (const exit of yield* share(resolver, "fails", "plain")) {
+  describe("that is not wrapped", () => {
+    test("cannot write in a batch that a transaction has begun, or has joined", function* ({ paid, pay }) {
+      for (const resolver of [batching(pay), ofTwo(batching(pay))]) {
+        const exits = [...yield* share(resolver, "fails", "plain"), ...yield* share(resolver, "plain", "fails")]
+        for (const exit of exits) expect(defectOf(exit)).toContain("Transaction.resolver")
+      }
+      for (const exit of yield* share(forking(pay), "fails", "plain")) {
         expect(defectOf(exit)).toContain("Transaction.resolver")
       }
-    }
-    expect(yield* paid).toEqual([])
-  })
+      expect(yield* paid).toEqual([])
+    })
 
-  test("that is older is logged if it reads in such a batch", function* ({ bank, logged }) {
-    expect(yield* share(early((name) => bank.Balance({ name })), "commits")).toEqual([Exit.succeed(0)])
-    expect(logged).toEqual([expect.stringMatching(/Bank.Balance .*Transaction.resolver/)])
-  })
+    test("is logged if it reads in a transaction's own batch", function* ({ bank, logged }) {
+      expect(yield* share(batching((name) => bank.Balance({ name })), "commits")).toEqual([Exit.succeed(0)])
+      expect(logged).toEqual([expect.stringMatching(/Bank.Balance .*Transaction.resolver/)])
+    })
 
-  test(
-    "that is older is logged if it serves a transaction in the batch of a plain caller",
-    function* ({ logged, pay }) {
-      yield* share(early(pay), "plain", "fails")
-      expect(logged).toEqual([expect.stringMatching(/Bank.Add outside it.*Transaction.resolver/)])
-    },
-  )
+    test("keeps a transaction from committing on what it has read in another's batch", function* ({ bank }) {
+      for (const resolver of [batching, forking].map((make) => make((name) => bank.Balance({ name })))) {
+        for (const first of ["plain", "fails"] as const) {
+          const [, second] = yield* share(resolver, first, "commits")
+          expect(defectOf(second!)).toMatch(/TransactionAborted.*Bank.Balance outside it.*Transaction.resolver/)
+        }
+      }
+    })
 
-  test("that calls no service is left alone", function* ({ logged }) {
-    expect([yield* share(batching(Effect.succeed), "commits"), logged]).toEqual([[Exit.succeed("commits")], []])
+    test("is logged if its forks write for a transaction in a plain caller's batch", function* ({ logged, pay }) {
+      yield* share(forking(pay), "plain", "fails")
+      yield* share(ofTwo(forking(pay)), "plain", "fails")
+      yield* share(forking((name) => Effect.withSpan(pay(name), "in a context of its own")), "plain", "fails")
+      expect(logged).toEqual(Array(3).fill(expect.stringMatching(/Bank.Add outside it.*Transaction.resolver/)))
+    })
+
+    test("serves plain callers while a transaction waits for something else", function* ({ logged, paid, pay }) {
+      const slow = Transaction.run(Effect.delay(pay("ada"), 100))
+      yield* Effect.all([slow, share(batching(pay), "plain")], { concurrency: 2 })
+      expect([yield* paid, logged]).toEqual([["ada", "plain"], []])
+    })
+
+    test("may write outside all transactions if it says so", function* ({ paid, pay }) {
+      yield* share(batching((name) => Transaction.outside(pay(name))), "plain", "fails")
+      expect(yield* paid).toEqual(["fails", "plain"])
+    })
+
+    test("is left alone if it calls no service", function* ({ logged }) {
+      const exits = yield* share(batching(Effect.succeed), "plain", "commits")
+      expect([exits, logged]).toEqual([[Exit.succeed("plain"), Exit.succeed("commits")], []])
+    })
   })
 })

@@ -30,7 +30,7 @@ import * as Requests from "./requests.ts"
  * - "TooLong": its own code took longer than `timeout`.
  * - "GaveUp": no attempt got through within `retryFor`. You may run it again.
  * - "Incomplete": it went on after one of its calls was interrupted, a nested transaction had failed, or a client had
- *   closed. Or a fork made a call after its effect had ended.
+ *   closed. Or a fork made a call after its effect had ended, or the batch of a resolver made one outside it.
  */
 export class TransactionAborted extends Schema.TaggedError<TransactionAborted>()("TransactionAborted", {
   reason: Schema.Literals(["TooLong", "GaveUp", "Incomplete"]),

@@ -5,18 +5,24 @@
  *
  * @module
  */
-import { Context, Effect, Fiber, Scheduler } from "effect"
+import { Effect, Fiber } from "effect"
+import { warnOnce } from "../../../internal/options.ts"
+import { awaitsBatch, isRunning, provideToFiber, startsBatch } from "../../../internal/private/effect.ts"
 import type { Procedure } from "../calls.ts"
-import { Current, type Enclosing, plainCalls } from "./Current.ts"
+import { Current, during, type Enclosing, outsideCalls, resolverCure, type Watcher } from "./Current.ts"
 
 type AnyFiber = Fiber.Fiber<unknown, unknown>
 
-/** Effect has supervisors from version 4.1.2 on, and this file must also compile with an older one. */
+/** Effect has supervisors from version 4.2.0 on, and this file must also compile with an older one. */
 interface AnyVersion extends Pick<typeof Effect, "void"> {
   readonly withSupervisor?: <A, E, R>(effect: Effect.Effect<A, E, R>, supervisor: Fibers) => Effect.Effect<A, E, R>
 }
 
-const resolverCure = "wrap the resolver in Transaction.resolver, or the request in Transaction.outside"
+const { withSupervisor }: AnyVersion = Effect
+
+const unsupervised =
+  "Transaction.run: with this version of Effect, the calls of a RequestResolver or of a late fork can " +
+  "escape a transaction unnoticed. Upgrade to Effect 4.2, or join every fork and wrap every resolver in Transaction.resolver"
 
 const inBatch = ({ procedure, service }: Procedure): string =>
   `a RequestResolver called ${service}.${procedure} in a transaction, but its batch may serve other callers too; ${resolverCure}`
@@ -25,18 +31,19 @@ const escaped = ({ procedure, service }: Procedure): string =>
   `a transaction waited for a fiber that called ${service}.${procedure} outside it, so that call is neither isolated ` +
   `nor rolled back. If a RequestResolver made it, ${resolverCure}`
 
+const perhapsEscaped = ({ procedure, service }: Procedure): string =>
+  `a transaction waited for another caller's batch, which may have called ${service}.${procedure} outside it; ${resolverCure}`
+
 const leftBehind = "a transaction delayed its commit for a fork that did not end, and whose later calls are no part " +
   "of it; join or interrupt the fork, or wrap it in Transaction.outside"
 
-/** Effect starts a batch from within a caller, but without a parent, and in a new context that names a scheduler. */
-const isBatch = ({ context }: AnyFiber, starter: AnyFiber | undefined): boolean =>
-  starter !== undefined && starter.context !== context && context.mapUnsafe.has(Scheduler.Scheduler.key)
-
 /** The supervisor of one attempt. */
-export class Fibers {
+export class Fibers implements Watcher {
   private readonly forks = new Set<AnyFiber>()
-  /** The fibers that wait for a callback, and how many plain calls had been made by then. */
-  private readonly blocked = new Map<AnyFiber, number>()
+  /** The fibers that wait for a callback. */
+  private readonly blocked = new Set<AnyFiber>()
+  /** How many outside calls had been made when a fiber last started or woke up. */
+  private readonly counts = new WeakMap<AnyFiber, number>()
   private readonly warnings = new Set<string>()
   private readonly attempt: Enclosing
   private readonly isCalling: (fiber: AnyFiber) => boolean
@@ -48,12 +55,16 @@ export class Fibers {
 
   /** Runs an effect within the attempt, and then logs the warnings about it. */
   run<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
-    const withSupervisor = (Effect as AnyVersion).withSupervisor
-    const supervised = withSupervisor === undefined ? effect : withSupervisor(effect, this)
-    return plainCalls.during(supervised).pipe(
-      Effect.provideService(Current, this.attempt),
-      Effect.onExit(() => Effect.forEach(this.warnings, (warning) => Effect.logWarning(warning), { discard: true })),
+    if (withSupervisor === undefined) warnOnce(unsupervised)
+    return Effect.onExit(
+      during(this.attempt, this, withSupervisor === undefined ? effect : withSupervisor(effect, this)),
+      () => Effect.forEach(this.warnings, (warning) => Effect.logWarning(warning), { discard: true }),
     )
+  }
+
+  mayAwaitBatch(): boolean {
+    return withSupervisor === undefined || this.blocked.values().some(awaitsBatch) ||
+      this.forks.values().some(isRunning)
   }
 
   /** Waits for the other fibers that could still make a call, for at most this long. */
@@ -69,11 +80,12 @@ export class Fibers {
   }
 
   onStart(fiber: AnyFiber, parent: AnyFiber | undefined): void {
+    this.counts.set(fiber, outsideCalls.count)
     if (parent !== undefined) return void this.forks.add(fiber)
-    if (!this.isWithin(fiber) || !isBatch(fiber, Fiber.getCurrent())) return
+    if (!this.isWithin(fiber) || !startsBatch(fiber, Fiber.getCurrent())) return
     // A supervisor should only observe. But the fiber has not run yet, and only a mark in its context goes away when a
     // resolver enters the context of a request, as `RequestResolver.fromEffect` does.
-    fiber.setContext(Context.add(fiber.context, Current, this.forBatch))
+    provideToFiber(fiber, Current, this.forBatch)
   }
 
   onEnd(fiber: AnyFiber): void {
@@ -81,31 +93,35 @@ export class Fibers {
   }
 
   onBlock(fiber: AnyFiber, blockedOn: object | undefined): void {
-    if (blockedOn === undefined && this.isWithin(fiber)) this.blocked.set(fiber, plainCalls.count)
+    if (blockedOn === undefined && this.isWithin(fiber)) this.blocked.add(fiber)
   }
 
-  /** A batch that a plain caller has begun shows itself only when it completes the attempt's request. */
+  /** A batch that another caller has begun shows itself only when it completes the attempt's request. */
   onUnblock(fiber: AnyFiber): void {
-    const [count, waker] = [this.blocked.get(fiber), Fiber.getCurrent()]
-    this.blocked.delete(fiber)
-    if (count === undefined || waker === undefined || this.isWithin(waker) || this.isCalling(fiber)) return
-    const procedure = plainCalls.latestOf(waker, count)
-    if (procedure !== undefined) this.warnings.add(escaped(procedure))
+    const [count, waker] = [this.counts.get(fiber), Fiber.getCurrent()]
+    this.counts.set(fiber, outsideCalls.count)
+    if (!this.blocked.delete(fiber) || count === undefined || waker === undefined || this.isCalling(fiber)) return
+    if (this.isWithin(waker) || waker.getRef(Current) === this.forBatch) return
+    const [certain, likely] = [outsideCalls.latestOf(waker, count), outsideCalls.latestOfBatches(count)]
+    if (certain !== undefined) {
+      this.warnings.add(escaped(certain))
+      if (awaitsBatch(fiber)) this.attempt.spoil(escaped(certain))
+    } else if (likely !== undefined && awaitsBatch(fiber)) this.warnings.add(perhapsEscaped(likely))
   }
 
   private isWithin(fiber: AnyFiber): boolean {
     return fiber.getRef(Current) === this.attempt
   }
 
-  /** The attempt as a batch sees it. A rollback could undo a write that another caller has been told of. */
-  private get forBatch(): Enclosing {
-    return {
-      spoil: (problem) => this.attempt.spoil(problem),
-      call: (client, procedure, isReadOnly) => {
+  /** A rollback could undo a write that another caller has been told of. */
+  readonly forBatch: Enclosing = {
+    spoil: (problem) => this.attempt.spoil(problem),
+    call: (client, procedure, isReadOnly) =>
+      Effect.withFiber((fiber) => {
         if (!isReadOnly) return Effect.die(new Error(inBatch(procedure)))
         this.warnings.add(inBatch(procedure))
+        outsideCalls.note(fiber, procedure)
         return this.attempt.call(client, procedure, isReadOnly)
-      },
-    }
+      }),
   }
 }

@@ -132,19 +132,16 @@ export const run: {
 
 /** Runs an effect outside the transaction around it. Its calls take effect at once, and wait for that transaction's locks. */
 export const outside = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-  Effect.provideService(effect, Current, undefined)
+  Batches.place(effect, undefined)
 
 /**
- * Makes a resolver split each batch by the transactions of its callers, and run each part in its own. Only a resolver that was
- * created before Synod was imported needs this: later ones do it by themselves.
+ * Makes a resolver split each batch by the transactions of its callers, and run each part in its own. In a program with
+ * transactions, every resolver that calls a service needs this. Effect would run the whole batch as its first caller.
  */
 export const resolver = <A extends Request.Any>(
   self: RequestResolver.RequestResolver<A>,
 ): RequestResolver.RequestResolver<A> =>
   RequestResolver.makeWith({ ...self, runAll: Batches.split(self.runAll.bind(self)) })
-
-// Programs create their resolvers before their first transaction.
-Batches.splitAll()
 
 /** The transactions that are open in a cluster, and its commits that other clusters have yet to finish. */
 export const list: Effect.Effect<ReadonlyArray<Listed>, QueryError, ReplicatedClient> = ReplicatedClient.use(

@@ -4,9 +4,10 @@
  *
  * @module
  */
-import { Array as Arr, Context, Effect, Exit, type Request, RequestResolver } from "effect"
+import { Array as Arr, Context, Effect, Exit, Fiber, type Request, type RequestResolver } from "effect"
 import { violated } from "../../../internal/invariant.ts"
-import { Current } from "./Current.ts"
+import { runsBatch } from "../../../internal/private/effect.ts"
+import { Current, type Enclosing } from "./Current.ts"
 
 type Resolver<A extends Request.Any> = RequestResolver.RequestResolver<A>
 
@@ -14,6 +15,16 @@ type Resolver<A extends Request.Any> = RequestResolver.RequestResolver<A>
 const placed = new WeakSet<object>()
 
 const transactionOf = <A extends Request.Any>({ context }: Request.Entry<A>) => Context.get(context, Current)
+
+/** Runs an effect in this transaction, or in none. The calls of a batch's own fiber would count as those of an unsplit one. */
+export const place = <A, E, R>(
+  effect: Effect.Effect<A, E, R>,
+  transaction: Enclosing | undefined,
+): Effect.Effect<A, E, R> =>
+  Effect.withFiber((fiber) => {
+    const own = Effect.provideService(effect, Current, transaction)
+    return runsBatch(fiber) ? Effect.flatMap(Effect.forkChild(own, { startImmediately: true }), Fiber.join) : own
+  })
 
 /** Runs each part of a batch in its own transaction. The failure of one part leaves the others alone. */
 export const split = <A extends Request.Any>(runAll: Resolver<A>["runAll"]): Resolver<A>["runAll"] => {
@@ -25,33 +36,13 @@ export const split = <A extends Request.Any>(runAll: Resolver<A>["runAll"]): Res
       (cause) => Effect.sync(() => entries.forEach((entry) => entry.completeUnsafe(Exit.failCause(cause)))),
     )
   return (all, key) =>
-    Effect.withFiber((fiber) => {
+    Effect.suspend(() => {
       if (placed.has(all[0])) return runAll(all, key)
       for (const entry of all) placed.add(entry)
-      const current = fiber.getRef(Current)
-      return all.every((entry) => transactionOf(entry) === current) ? runAll(all, key) : Effect.forEach(
+      return Effect.forEach(
         Map.groupBy(all, transactionOf),
-        ([transaction, entries]) => Effect.provideService(runPart(entries, key), Current, transaction),
+        ([transaction, entries]) => place(runPart(entries, key), transaction),
         { concurrency: "unbounded", discard: true },
       )
     })
-}
-
-/**
- * Makes every resolver that is created from now on split its batches. A batch without a transaction runs as before.
- *
- * Only a resolver sees who shares a batch, and Effect has no hook for that. But its constructors assign `runAll` to objects of
- * one prototype, so a setter there can wrap it. `Fibers` watches for the resolvers that this misses.
- */
-export const splitAll = (): void => {
-  const prototype: object = Object.getPrototypeOf(RequestResolver.make(() => Effect.void))
-  // A later Effect may build its resolvers in another way.
-  if (prototype === Object.prototype || "runAll" in prototype) return
-  Reflect.defineProperty(prototype, "runAll", {
-    configurable: true,
-    set(this: object, runAll: Resolver<Request.Any>["runAll"]) {
-      const value = split(runAll.bind(this))
-      Object.defineProperty(this, "runAll", { value, configurable: true, enumerable: true, writable: true })
-    },
-  })
 }

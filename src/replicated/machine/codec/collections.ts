@@ -6,7 +6,7 @@
 import { Equal, HashMap, HashSet, Option, Predicate } from "effect"
 import { invariant } from "../../../internal/invariant.ts"
 import * as Log from "../../../model/Log.ts"
-import { newEntries, newValues } from "../../../model/storable/collections.ts"
+import { newEntries, newValues } from "../../../internal/private/effect.ts"
 import type { Key } from "../../../model/table/Key.ts"
 import { noKeys, Row, Rows, type Stored } from "../../../model/table/Rows.ts"
 import { isFields, isList, isRows, toJson } from "../stored/Stored.ts"

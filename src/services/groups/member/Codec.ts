@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect, type Equivalence, Predicate, Result, Schema } from "effect"
+import { enable } from "effect/schema/SchemaJITCompiler"
 import { TooLarge, Undecodable } from "../errors.ts"
 import { maxMessageLength, maxStateLength } from "../limits.ts"
 import type { Definition, Peer, SharedState } from "../Member.ts"
@@ -24,6 +25,7 @@ const codecOf = <A>(
   { isExact = false, maxLength = maxMessageLength } = {},
 ): Codec<A> => {
   const json = Schema.fromJsonString(Schema.toCodecJson(schema))
+  for (const { ast } of [json, Schema.flip(json)]) enable(ast)
   const encode = Schema.encodeResult(json)
   const decode = Schema.decodeResult(json, isExact ? { onExcessProperty: "error" } : undefined)
   const mismatch = (cause: Schema.SchemaError) =>

@@ -1,0 +1,180 @@
+/**
+ * Every part of Effect that Synod uses although Effect does not promise it. Each has a test by its name, which runs on the
+ * oldest and the newest version that the package allows.
+ *
+ * @module
+ */
+import {
+  Cause,
+  Context,
+  Effect,
+  type Fiber,
+  HashMap,
+  type HashSet,
+  Predicate,
+  Request,
+  RequestResolver,
+  Scheduler,
+  type SchemaAST,
+} from "effect"
+import { violated } from "../invariant.ts"
+import { once } from "../memoize.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Finds the new entries in a version of Effect's HashMap or HashSet. Both are hash tries with a branching factor of 32,
+// whose versions share nodes.
+
+type Entry = readonly [key: unknown, value: unknown]
+
+/**
+ * The properties of a trie's node that are read here. A branch has children, and a bitmap if they are stored without
+ * gaps.
+ */
+interface Node {
+  readonly bitmap?: number
+  readonly children?: ReadonlyArray<Node | undefined>
+  /** Entries with the same hash. */
+  readonly entries?: ReadonlyArray<Entry>
+  readonly key?: unknown
+  readonly value?: unknown
+}
+
+const slotsOf = ({ bitmap, children = [] }: Node): ReadonlyArray<Node | undefined> => {
+  if (bitmap === undefined) return children
+  let next = 0
+  return Array.from({ length: 32 }, (_, slot) => (bitmap >>> slot & 1) === 0 ? undefined : children[next++])
+}
+
+function* unshared(now: Node | undefined, before: Node | undefined): Iterable<Entry> {
+  if (now === undefined || now === before) return
+  if (now.children === undefined) return yield* now.entries ?? ("key" in now ? [[now.key, now.value]] : [])
+  // If both bitmaps are equal, the children line up.
+  const isAligned = before?.children !== undefined && before.bitmap === now.bitmap
+  const known = (isAligned ? before.children : before && slotsOf(before)) ?? []
+  const children = isAligned ? now.children : slotsOf(now)
+  for (let slot = 0; slot < children.length; slot++) {
+    if (children[slot] !== known[slot]) yield* unshared(children[slot], known[slot])
+  }
+}
+
+/** Effect's types do not include the root. If it is missing, all entries count as new. */
+const rootOf = (map: HashMap.HashMap<unknown, unknown>): Node | undefined =>
+  "_root" in map ? map._root as Node : undefined
+
+/** The entries of `now` that are not in `before`, and perhaps a few others. The cost follows the difference. */
+export const newEntries = (
+  now: HashMap.HashMap<unknown, unknown>,
+  before: HashMap.HashMap<unknown, unknown>,
+): Iterable<Entry> => {
+  const root = rootOf(now)
+  return root === undefined ? now : unshared(root, rootOf(before))
+}
+
+/** Like `newEntries`, for the values of a set. */
+export const newValues = (now: HashSet.HashSet<unknown>, before: HashSet.HashSet<unknown>): Iterable<unknown> => {
+  const [map, known] = [mapOf(now), mapOf(before)]
+  return map === undefined || known === undefined ? now : Array.from(newEntries(map, known), ([value]) => value)
+}
+
+/** A HashSet stores its values as the keys of a HashMap. */
+const mapOf = (set: HashSet.HashSet<unknown>): HashMap.HashMap<unknown, unknown> | undefined =>
+  "keyMap" in set && HashMap.isHashMap(set.keyMap) ? set.keyMap : undefined
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Fibers, and the batches of a `RequestResolver`.
+
+type AnyFiber = Fiber.Fiber<unknown, unknown>
+
+/** The type of the `AsyncResource` in which a fiber resumes. */
+export const fiberResource = "effect/Fiber"
+
+const propertyOf = (owner: unknown, key: string): unknown => Predicate.hasProperty(owner, key) ? owner[key] : undefined
+
+/** What a fiber will do once its present effect has ended, the outermost first. */
+const frameOf = (fiber: AnyFiber, at: 0 | -1): unknown => {
+  const stack = propertyOf(fiber, "_stack")
+  return Array.isArray(stack) ? stack.at(at) : undefined
+}
+
+const args = "~effect/Effect/args"
+
+const codeOf = (value: unknown): string | undefined => Predicate.isFunction(value) ? String(value) : undefined
+
+const outermostFinalizer = (fiber: AnyFiber) => codeOf(propertyOf(frameOf(fiber, 0), "onExit"))
+
+const canceller = (fiber: AnyFiber) => codeOf(propertyOf(propertyOf(frameOf(fiber, -1), args), args))
+
+/** Effect hides batches in closures, so only the code of those tells them apart. A sample has it even after minifying. */
+const sample = once(() => {
+  let batch: string | undefined
+  const resolver = RequestResolver.make<Request.Request<void>>(() =>
+    Effect.withFiber((fiber) => {
+      batch = outermostFinalizer(fiber)
+      return Effect.never
+    })
+  )
+  const caller = Effect.runFork(
+    Effect.request(Request.of<Request.Request<void>>()(), RequestResolver.setDelayEffect(resolver, Effect.void)),
+  )
+  return { batch, request: canceller(caller) }
+})
+
+const unknownBatches = (): never => violated("this version of Effect runs batches in a way that Synod does not know")
+
+/** Whether this very fiber runs a batch. False for its forks. */
+export const runsBatch = (fiber: AnyFiber): boolean =>
+  outermostFinalizer(fiber) === (sample().batch ?? unknownBatches())
+
+/** Whether a fiber is suspended in `Effect.request`. Only supervisors ask, so this needs Effect 4.2. */
+export const awaitsBatch = (fiber: AnyFiber): boolean => canceller(fiber) === (sample().request ?? unknownBatches())
+
+/** Whether a fiber is running, or has called the code that is. A request that fills a batch runs it in that way. */
+export const isRunning = (fiber: AnyFiber): boolean => propertyOf(fiber, "_running") === true
+
+/** False for every fiber outside a batch, unless it has been given a scheduler, as those of a node have. */
+export const mayBeInBatch = ({ context }: AnyFiber): boolean => context.mapUnsafe.has(Scheduler.Scheduler.key)
+
+/** Effect starts a batch from within a caller, but without a parent, and in a new context that names a scheduler. */
+export const startsBatch = (fiber: AnyFiber, starter: AnyFiber | undefined): boolean =>
+  starter !== undefined && starter.context !== fiber.context && mayBeInBatch(fiber)
+
+/** Changes the context of a fiber that has not run yet. */
+export const provideToFiber = <I, S>(fiber: AnyFiber, key: Context.Key<I, S>, service: S): void =>
+  fiber.setContext(Context.add(fiber.context, key, service))
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Keys and tags.
+
+/** Whether a key of a context is one of Effect's own. */
+export const isKeyOfEffect = (key: string): boolean => /^[~@]?effect\//.test(key)
+
+/** `Rpc.ParseOptions`. */
+export const ParseOptions: Context.Key<unknown, SchemaAST.ParseOptions> = Context.Service("effect/rpc/Rpc/ParseOptions")
+
+/** `Rpc.TracingEnabled`, without its default. Older versions of Effect lack it. */
+export const TracingEnabled: Context.Key<unknown, string> = Context.Service("effect/rpc/Rpc/TracingEnabled")
+
+/** The key of `RpcClient.CurrentHeaders`. Its module would load Effect's sockets, workers and HTTP client. */
+export const currentHeadersKey = "effect/rpc/RpcClient/CurrentHeaders"
+
+/** The key under which `RpcMiddleware.layerClient` provides the client's part of a middleware. */
+export const clientKeyOf = (middleware: string): string => `${middleware}/Client`
+
+/** Why the worker of a `PersistedQueue` could not decode an element, if that is how its attempt ended. */
+export const undecodable = (cause: Cause.Cause<unknown>): Cause.Cause<unknown> | undefined => {
+  const signal = cause.reasons.filter(Cause.isFailReason).map(({ error }) => error)
+    .find(Predicate.isTagged("~effect/persistence/PersistedQueue/DeadLetter"))
+  return Predicate.hasProperty(signal, "cause") && Cause.isCause(signal.cause) ? signal.cause : undefined
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Effect's files in stack traces.
+
+/** Matches a source file of Effect. Its folder is `effect` in `node_modules`, and `effect/4.2.1` in Deno's cache. */
+export const effectFile: RegExp = /[\\/]effect[\\/](?:\d[^\\/]*[\\/])?(?:dist|src)[\\/](\S+?)\.[jt]s/
+
+/** Whether Effect itself draws a random number, to give an object, a span or a runner its identity. */
+export const isEffectIdentity = (stack: string): boolean =>
+  stack.split("\n").some((frame) =>
+    /^(Hash|encoding[\\/]Hex|cluster[\\/]Snowflake)$/.test(effectFile.exec(frame)?.[1] ?? "")
+  )

@@ -1,0 +1,147 @@
+/** A check for each private part of Effect and Deno that Synod uses. They need no test runner, so any Effect can run them. */
+import assert from "node:assert/strict"
+import { AsyncLocalStorage, AsyncResource, executionAsyncResource } from "node:async_hooks"
+import {
+  Cause,
+  Context,
+  Effect,
+  Exit,
+  type Fiber,
+  Hash,
+  HashMap,
+  HashSet,
+  Layer,
+  Request,
+  RequestResolver,
+  Schema,
+  Scope,
+} from "effect"
+import { PersistedQueue } from "effect/persistence"
+import { Rpc, RpcClient, RpcMiddleware } from "effect/rpc"
+import { keepsSuspensions, releaseSuspensions } from "../../src/internal/private/deno.ts"
+import * as Private from "../../src/internal/private/effect.ts"
+import { nameOf } from "../../src/model/storable/collections.ts"
+
+const numbers = Array.from({ length: 2000 }, (_, at) => at)
+
+/** Asks a resolver. `look` gets the fiber of the batch, and that of its caller. */
+const inBatch = <A>(
+  look: (batch: Fiber.Fiber<unknown, unknown>, caller: Fiber.Fiber<unknown, unknown>) => A,
+  size = 2,
+) =>
+  Effect.runPromise(Effect.withFiber((caller) => {
+    const resolver = RequestResolver.make<Request.Request<A>>(([entry]) =>
+      Effect.withFiber((batch) => Request.succeed(entry, look(batch, caller)))
+    )
+    return Effect.request(Request.of<Request.Request<A>>()(), RequestResolver.batchN(resolver, size))
+  }))
+
+const afterSuspension = <A>(look: () => A) => Effect.runPromise(Effect.map(Effect.yieldNow, look))
+
+/** The cause with which a queue ends the attempt of a store that offers it these elements in turn. */
+const causeOfTaking = Effect.fnUntraced(function* (...elements: Array<unknown>) {
+  let cause: Cause.Cause<unknown> = Cause.empty
+  const note = (exit: Exit.Exit<unknown, unknown>) => Effect.sync(() => Exit.isFailure(exit) && (cause = exit.cause))
+  const take = () => Effect.map(Effect.addFinalizer(note), () => ({ id: "a", attempts: 1, element: elements.shift() }))
+  const store = Layer.succeed(PersistedQueue.PersistedQueueStore, { take } as never)
+  const queue = yield* Effect.provide(
+    PersistedQueue.make({ name: "queue", schema: Schema.String }),
+    Layer.provide(PersistedQueue.layer, store),
+  )
+  yield* queue.take(() => Effect.void)
+  return cause
+})
+
+const stackOfRandom = (draw: () => unknown) => {
+  const { random } = Math
+  let stack = ""
+  Math.random = () => (stack = `${new Error().stack}`, random())
+  draw()
+  Math.random = random
+  return stack
+}
+
+export const privateParts: Record<string, () => unknown> = {
+  "Effect: the nodes of a HashMap": () => {
+    const before = HashMap.fromIterable(numbers.map((at) => [at, at]))
+    const news = [...Private.newEntries(HashMap.set(before, 7, -1), before)]
+    assert(news.length < 10 && news.some(([key, value]) => key === 7 && value === -1))
+    assert.equal([...Private.newEntries(before, HashMap.empty())].length, numbers.length)
+  },
+  "Effect: the HashMap in a HashSet": () => {
+    const before = HashSet.fromIterable(numbers)
+    const news = [...Private.newValues(HashSet.add(before, -1), before)]
+    assert(news.length < 10 && news.includes(-1))
+  },
+  "Effect: the names of its Schemas": () => {
+    const { Chunk, HashMap, HashSet, Option, ReadonlyMap, ReadonlySet, String } = Schema
+    const generic = Object.entries<(...parts: [Schema.String, Schema.String]) => Schema.Top>({
+      Chunk,
+      HashMap,
+      HashSet,
+      Option,
+      ReadonlyMap,
+      ReadonlySet,
+    })
+    for (const [name, make] of generic) assert.equal(nameOf(make(String, String).ast), `effect/schema/${name}`)
+    for (const name of ["DateTimeUtc", "Json", "MutableJson", "Uint8Array"] as const) {
+      assert.equal(nameOf(Schema[name].ast), `effect/schema/${name}`)
+    }
+  },
+  "Effect: the type of a fiber's AsyncResource": async () =>
+    assert.equal(await afterSuspension(() => Reflect.get(executionAsyncResource(), "type")), Private.fiberResource),
+  "Effect: the stack of a batch": async () =>
+    assert.deepEqual(await inBatch((...both) => both.map(Private.runsBatch)), [true, false]),
+  "Effect: the stack of a fiber that waits for a batch": async () => {
+    if (!("withSupervisor" in Effect)) return
+    assert.deepEqual(await inBatch((...both) => both.map(Private.awaitsBatch)), [false, true])
+    assert(!Private.awaitsBatch(Effect.runFork(Effect.callback(() => Effect.sync(() => {})))))
+  },
+  "Effect: the flag of a running fiber": async () => {
+    const isCallerRunning = (size: number) => inBatch((_, caller) => Private.isRunning(caller), size)
+    assert.deepEqual([await isCallerRunning(1), await isCallerRunning(2)], [true, false])
+  },
+  "Effect: the scheduler in the context of a batch": async () =>
+    assert.deepEqual(
+      await inBatch((batch, caller) => [Private.startsBatch(batch, caller), Private.mayBeInBatch(caller)]),
+      [true, false],
+    ),
+  "Effect: setting the context of a fiber": () => {
+    const Name = Context.Reference("Name", { defaultValue: () => "none" })
+    const named = Effect.withFiber((fiber) => (Private.provideToFiber(fiber, Name, "ada"), Name))
+    assert.equal(Effect.runSync(named), "ada")
+  },
+  "Effect: the prefix of its keys": () => {
+    for (const { key } of [Scope.Scope, RpcClient.CurrentHeaders, Layer.CurrentMemoMap]) {
+      assert(Private.isKeyOfEffect(key))
+    }
+  },
+  "Effect: the keys of Rpc's annotations and headers": () => {
+    assert.equal(Private.ParseOptions.key, Rpc.ParseOptions.key)
+    assert.equal(Private.currentHeadersKey, RpcClient.CurrentHeaders.key)
+    if ("TracingEnabled" in Rpc) assert.equal(Private.TracingEnabled.key, Rpc.TracingEnabled.key)
+  },
+  "Effect: the key of a client's middleware": async () => {
+    class Auth extends RpcMiddleware.Service<Auth>()("Auth") {}
+    const layer = RpcMiddleware.layerClient(Auth, ({ next, request }) => next(request))
+    const context = await Effect.runPromise(Effect.scoped(Layer.build(layer)))
+    assert(context.mapUnsafe.has(Private.clientKeyOf(Auth.key)))
+  },
+  "Effect: the tag of a queue's dead letter": async () => {
+    const cause = Private.undecodable(await Effect.runPromise(causeOfTaking(1, "one")))
+    assert.match(Cause.pretty(cause ?? Cause.empty), /Expected string/)
+  },
+  "Effect: the names of its files in a stack": () => {
+    assert(Private.isEffectIdentity(stackOfRandom(() => Hash.random({}))))
+    assert(!Private.isEffectIdentity(stackOfRandom(() => Effect.runSync(Effect.sync(() => Math.random())))))
+  },
+  "Deno: the variables of the asynchronous context": async () => {
+    assert(keepsSuspensions)
+    const storage = new AsyncLocalStorage<string>()
+    const afterRelease =
+      () => (releaseSuspensions(), [executionAsyncResource() instanceof AsyncResource, storage.getStore()])
+    assert.deepEqual(await storage.run("kept", () => afterSuspension(afterRelease)), [false, "kept"])
+    // The resources of other code stay.
+    assert.deepEqual(new AsyncResource("Other").runInAsyncScope(afterRelease), [true, undefined])
+  },
+}
