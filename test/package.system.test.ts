@@ -167,7 +167,7 @@ describe("the project of synod init", () => {
 it("on the oldest Node and Effect that it allows, a program of one's own serves workflows and a failing job", async () => {
   const cwd = temporaryDirectory()
   const { engines, peerDependencies } = JSON.parse(readFileSync("package.json", "utf8"))
-  const [node, effect] = [engines.node, peerDependencies.effect].map((range) => range.replace(/^(>=|\^)/, ""))
+  const [node, effect] = [engines.node, peerDependencies.effect].map((range) => range.replace(/^>=| <.*/g, ""))
   writeFileSync(`${cwd}/package.json`, `{ "type": "module" }`)
   const packages = [...globSync(`${project}/*.tgz`), `node@${node}`, `effect@${effect}`]
   const installed = await execute("npm", ["install", "--no-audit", "--prefer-offline", ...packages], { cwd })

@@ -4,7 +4,7 @@ const pinned = /^npm:(@[\w-]+\/)?[\w.-]+@\d+\.\d+\.\d+(-[\w.]+)?(\/.+)?$/
 
 /**
  * Effect may be a range, which the lock file pins. A program and Synod must share one copy of it, in the version that the
- * program chooses.
+ * program chooses. Deno has no way to write the narrower range of package.json.
  */
 const shared = /^npm:effect@\^\d+\.\d+\.\d+$/
 
@@ -21,7 +21,8 @@ export const pins: Rule = perFile("deno.json pins exact versions", (path) => pat
 
 const read = (tree: ReadonlyArray<File>, path: string) => tree.find((file) => file.path === path)?.text ?? "{}"
 
-const versionOf = (specifier: string): string => specifier.replace(/^npm:@?[^@]+@/, "").replace("^", "")
+/** The lowest version of a range. */
+const versionOf = (specifier: string): string => specifier.replace(/^npm:@?[^@]+@/, "").replace(/^(\^|>=)| <.*/g, "")
 
 /** What npm installs for a user is then what the tests ran with, or newer. */
 export const versions: Rule = {
