@@ -53,6 +53,20 @@ const reading = {
     Flag.filter((given) => /^[^"\r\n]$/.test(given), () => 'one character other than a quote, or "tab"'),
     orUndefined,
   ),
+  quoting: choice(
+    "quoting",
+    ["csv", "backslash", "both", "single", "none"],
+    "What protects a delimiter within a cell: double quotes, a backslash, both, single quotes or nothing (default: csv, unless the file leaves a doubt)",
+  ),
+  columns: text("columns", "A,B,C", "The columns of a file that has no header, in their order").pipe(
+    Flag.map((given) => given.split(",")),
+    orUndefined,
+  ),
+  nulls: text("null", "TEXT", "How the file writes a missing value, such as \\N. It can be given more than once").pipe(
+    Flag.atLeast(0),
+  ),
+  isVerbatim: boolean("verbatim", "Keep the apostrophe in a cell such as '=A1, which synod export adds"),
+  repeatedHeader: choice("repeated-header", ["skip", "keep"], "Whether a later line like the header is one, or a row"),
   encoding: text("encoding", "NAME", "The encoding of the file (default: UTF-8, UTF-16 or Windows-1252)").pipe(
     Flag.filterMap(
       Option.liftThrowable((name) => new TextDecoder(name).encoding),

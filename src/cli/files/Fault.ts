@@ -21,15 +21,19 @@ export interface Fault {
 export interface Entry {
   readonly line: number
   readonly row: Schema.Json
+  /** For a merge: the fields that the file names, and leaves without a value. */
+  readonly absent?: ReadonlyArray<string>
 }
 
 /** An open file. */
 export interface Contents {
   readonly entries: Iterable<Entry | Fault>
-  /** The column of a field, as in "C", if it has one. */
-  readonly columnOf: (path: Path) => string | undefined
-  /** What was assumed about the file. */
+  /** What was assumed about the file. It grows as the entries are read. */
   readonly notes: ReadonlyArray<string>
+  /** The column of a field on a line that has been read, as in "C", if it has one. */
+  readonly columnOf?: (path: Path, line: number) => string | undefined
+  /** The fields that have no column. */
+  readonly lacking?: ReadonlyArray<string>
 }
 
 /** Turns an `Unreadable` into a fault, and throws any other error. */

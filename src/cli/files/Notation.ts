@@ -1,10 +1,10 @@
 /**
  * Reads numbers and dates as people write them in many countries. Where a text has two meanings, a flag decides, or
- * another value of the same file that has only one.
+ * another value of the same column that has only one.
  *
  * @module
  */
-import { DateTime, Option } from "effect"
+import { BigDecimal, DateTime, Option } from "effect"
 import { ambiguous, type Mark, Unreadable } from "../../internal/spreadsheet.ts"
 import { quoted } from "./Fault.ts"
 
@@ -15,10 +15,10 @@ export interface Conventions {
   readonly timeZone?: DateTime.TimeZone | undefined
 }
 
-/** One of two ways to write something. A file must keep to one. */
+/** One of two ways to write something. A column must keep to one. */
 class Habit<A extends string> {
   value: A | undefined
-  private witness: string
+  witness: string
   private readonly flag: string
 
   constructor(flag: string, given: A | undefined) {
@@ -61,7 +61,18 @@ export const fitsNumber = (text: string): boolean => {
   return Number.isFinite(number) && (/e/i.test(text) || BigInt(text.replace(/\..*/, "")) === BigInt(number))
 }
 
-/** The error for a number that does not. */
+/** An exponent beyond this would only fill the memory with zeros. */
+const maxExponent = 1000
+
+/** A plain number as the digits of a `BigInt`, if it is whole. */
+export const wholeDigits = (text: string): string => {
+  if (/^-?\d+$/.test(text)) return text
+  const found = Option.getOrUndefined(Option.map(BigDecimal.fromString(text), BigDecimal.normalize))
+  const isWhole = found !== undefined && found.scale <= 0 && found.scale >= -maxExponent
+  return isWhole ? found.value + "0".repeat(-found.scale) : text
+}
+
+/** The error for a number that does not fit. */
 export const losesDigits = (text: string): Unreadable =>
   new Unreadable(
     `${quoted(text)} would become ${Number(text)}, as a number has only about 16 digits. ` +
@@ -75,7 +86,7 @@ const months = "january february march april may june july august september octo
 
 const days = [
   /^(?<year>\d{4})([-/.])(?<month>\d\d?)\2(?<day>\d\d?)/,
-  /^(?<day>\d\d?)\. ?(?<month>\d\d?)\. ?(?<year>\d{4})/,
+  /^(?<day>\d\d?)(?<either>\.) ?(?<month>\d\d?)\. ?(?<year>\d{4})/,
   /^(?<day>\d\d?)(?<either>[-/])(?<month>\d\d?)\2(?<year>\d{4})/,
   /^(?:[a-z]+, )?(?<day>\d\d?)[- ](?<month>[a-z]{3,})\.?[- ](?<year>\d{4})/i,
   /^(?:[a-z]+, )?(?<month>[a-z]{3,})\.? (?<day>\d\d?),? (?<year>\d{4})/i,
@@ -99,18 +110,49 @@ const hourOf = (hour: number, half: string | undefined): number =>
 const offsetOf = (zone: string): string =>
   /\d/.test(zone) ? `${zone.slice(0, 3)}:${zone.length > 3 ? zone.slice(-2) : "00"}` : "Z"
 
-/** The way in which one file writes numbers and dates. Its methods throw an `Unreadable` if they are in doubt. */
+/** What the columns of a file share. One may raise a doubt about another, but never settles it. */
+export interface Shared {
+  readonly conventions: Conventions
+  readonly notes: Array<string>
+  /** Whether commas separate the cells, so that `1.234` is most likely a fraction. */
+  readonly hasCommas: boolean
+  /** Whether the first rows have had their chance to show otherwise. */
+  isPrimed?: boolean
+  /** A value that has a decimal comma, and one that was taken for a fraction without proof. */
+  withComma?: string
+  presumed?: string
+}
+
+/** The way in which one column writes numbers and dates. Its methods throw an `Unreadable` if they are in doubt. */
 export class Notation {
-  /** Whether `1.234` is a fraction unless the file shows otherwise. */
-  presumesPoint = false
+  readonly conventions: Conventions
   private readonly mark: Habit<"point" | "comma">
   private readonly order: Habit<"day-first" | "month-first">
-  private readonly timeZone: DateTime.TimeZone | undefined
+  private readonly shared: Shared
+  private readonly path: ReadonlyArray<string>
+  private readonly fields = new Map<string, Notation>()
+  private readonly topics = new Set<string>()
 
-  constructor({ dates, decimal, timeZone }: Conventions) {
-    this.mark = new Habit("--decimal", decimal)
-    this.order = new Habit("--dates", dates)
-    this.timeZone = timeZone
+  constructor(shared: Shared, path: ReadonlyArray<string> = []) {
+    this.conventions = shared.conventions
+    this.mark = new Habit("--decimal", this.conventions.decimal)
+    this.order = new Habit("--dates", this.conventions.dates)
+    this.shared = shared
+    this.path = path
+  }
+
+  /** The notation of a field within. */
+  at(name: string): Notation {
+    let field = this.fields.get(name)
+    if (field === undefined) this.fields.set(name, field = new Notation(this.shared, [...this.path, name]))
+    return field
+  }
+
+  /** Notes the column's first guess on a topic. */
+  assume(topic: string, guess: () => string): void {
+    if (this.topics.has(topic)) return
+    this.topics.add(topic)
+    this.shared.notes.push(`In ${this.path.join(".") || "the rows"}, ${guess()}.`)
   }
 
   /** A number with a decimal point and no separators, if the text is one. */
@@ -123,7 +165,10 @@ export class Notation {
       ? "point"
       : ambiguous.test(digits)
       ? this.markOf(text, isWhole)
-      : this.mark.learn(read.point === undefined ? "comma" : "point", text)
+      : this.learn(read.point === undefined ? "comma" : "point", text)
+    if (/^E\+(1[1-9]|[2-9]\d)$/.test(exponent)) {
+      this.assume("exponent", () => `${quoted(text)} is taken as exact, but spreadsheets round long numbers like this`)
+    }
     return read[mark] && (sign === "-" || sign === "−" ? "-" : "") + read[mark] + exponent
   }
 
@@ -137,13 +182,35 @@ export class Notation {
     const wall = `${this.dayOf(date.groups, text)}T${two(hourOf(Number(hour ?? 0), half))}:${minute}:${second}.` +
       fraction.padEnd(3, "0").slice(0, 3)
     if (!isIso(`${wall}Z`)) return undefined
+    if (/[1-9]/.test(fraction.slice(3))) this.assume("fraction", () => `${quoted(text)} is cut to whole milliseconds`)
     if (zone !== undefined) return new Date(wall + offsetOf(zone)).toJSON() ?? undefined
     return this.inZone(`${wall}Z`, text, hour !== undefined)
   }
 
+  private learn(mark: "point" | "comma", text: string): "point" | "comma" {
+    const { shared } = this
+    this.mark.learn(mark, text)
+    if (mark === "point") return mark
+    shared.withComma = text
+    if (shared.presumed === undefined) return mark
+    throw new Unreadable(
+      `${quoted(text)} has a decimal comma, so ${quoted(shared.presumed)} is ambiguous. Pass --decimal`,
+    )
+  }
+
   private markOf(text: string, isWhole: boolean): "point" | "comma" {
-    if (this.mark.value !== undefined) return this.mark.value
-    if (this.presumesPoint && !isWhole && text.includes(".")) return this.mark.learn("point", text)
+    const { conventions: { decimal }, mark, shared } = this
+    if (decimal !== undefined) return decimal
+    const looksFractional = shared.hasCommas && !isWhole && text.includes(".")
+    if (looksFractional && mark.value === undefined && shared.isPrimed && shared.withComma === undefined) {
+      mark.learn("point", shared.presumed = text)
+      mark.witness = "the comma between cells"
+    }
+    const { value, witness } = mark
+    if (value === "point" || (value === "comma" && !looksFractional)) {
+      this.assume("mark", () => `${quoted(text)} is read with --decimal ${value}, as ${witness} implies`)
+      return value
+    }
     const [whole, part] = text.includes(",") ? ["point", "comma"] : ["comma", "point"]
     throw new Unreadable(
       `${quoted(text)} is ambiguous. Pass --decimal ${whole} if it means ${text.replace(/[.,]/, "")}, ` +
@@ -155,13 +222,22 @@ export class Notation {
     const first = Number(day)
     const second = Number(month) || months.findIndex((name) => name.startsWith(month.toLowerCase())) + 1
     const isSwapped = either !== undefined && first !== second && Math.min(first, second) <= 12 &&
-      this.orderOf(first, second, text) === "month-first"
+      this.orderOf(first, second, text, either) === "month-first"
     return isSwapped ? `${year}-${two(first)}-${two(second)}` : `${year}-${two(second)}-${two(first)}`
   }
 
-  private orderOf(first: number, second: number, text: string): "day-first" | "month-first" {
+  private orderOf(first: number, second: number, text: string, separator: string): "day-first" | "month-first" {
+    const { conventions: { dates }, order: { value, witness } } = this
+    if (separator === "." && dates === undefined) {
+      if (first <= 12) this.assume("dots", () => `${quoted(text)} is read with --dates day-first, as its dots imply`)
+      return "day-first"
+    }
     if (first > 12 || second > 12) return this.order.learn(first > 12 ? "day-first" : "month-first", text)
-    if (this.order.value !== undefined) return this.order.value
+    if (dates !== undefined) return dates
+    if (value !== undefined) {
+      this.assume("order", () => `${quoted(text)} is read with --dates ${value}, as ${witness} implies`)
+      return value
+    }
     throw new Unreadable(
       `${
         quoted(text)
@@ -170,10 +246,13 @@ export class Notation {
   }
 
   private inZone(wall: string, text: string, hasTime: boolean): string {
-    const { timeZone } = this
+    const { timeZone } = this.conventions
     if (timeZone === undefined) {
-      if (!hasTime) return wall
-      throw new Unreadable(`${quoted(text)} has no time zone. Pass --time-zone, such as UTC or Europe/Berlin`)
+      if (hasTime) {
+        throw new Unreadable(`${quoted(text)} has no time zone. Pass --time-zone, such as UTC or Europe/Berlin`)
+      }
+      this.assume("zone", () => `${quoted(text)} is read as midnight in UTC. For another zone, pass --time-zone`)
+      return wall
     }
     const disambiguation = hasTime ? "reject" : "compatible"
     const zoned = DateTime.makeZoned(wall, { timeZone, adjustForTimeZone: true, disambiguation })

@@ -63,10 +63,11 @@ export class Shape {
   readonly required: ReadonlyArray<string>
   /** Whether it allows other fields too. */
   readonly isOpen: boolean
+  /** How many of the first elements have shapes of their own. */
+  readonly tupleLength: number
   private readonly kinds: ReadonlySet<unknown>
   private readonly objects: ReadonlyArray<Node>
   private readonly arrays: ReadonlyArray<Node>
-  private readonly tupleLength: number
   private readonly definitions: Node
   private readonly parts = new Map<string | number | undefined, Shape>()
 
@@ -107,6 +108,11 @@ export class Shape {
 
   get isOption(): boolean {
     return this.allowsOnly("object") && this.names.length === 2 && this.at("_tag").words.join() === "Some,None"
+  }
+
+  /** The shape of the value within an `Option`. Any other shape is its own. */
+  get inner(): Shape {
+    return this.isOption ? this.at("value") : this
   }
 
   /** Each of its structs alone. */

@@ -5,7 +5,7 @@
  *     (nothing)           a missing field
  *     42  true  null      themselves
  *     [1]  {}             an array or an object, as JSON
- *     "42"  "null"  ""    in the quotes of CSV: a text that looks like one of the first two lines
+ *     "42"  "null"  ""    in the quotes of CSV: a text that looks like one of the first two lines, or like `\N`
  *     '=A1  '[1]          after an apostrophe: a text that a spreadsheet would run, or that looks like JSON
  *     "\ud800"            as JSON: a text that no text file can hold
  *
@@ -16,7 +16,8 @@ import { escape } from "../../internal/escape.ts"
 import { type Cell, Unreadable } from "../../internal/spreadsheet.ts"
 import { quoted } from "./Fault.ts"
 import { isJsonText, readJson } from "./json.ts"
-import { fitsNumber, losesDigits, notATime, type Notation } from "./Notation.ts"
+import { fitsNumber, losesDigits, notATime, type Notation, wholeDigits } from "./Notation.ts"
+import type { Field, Nulls } from "./Nulls.ts"
 import type { Shape } from "./Shape.ts"
 
 const number = /^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?$/
@@ -48,7 +49,7 @@ export const writeCell = (value: Schema.Json | undefined): string => {
   if (value === undefined) return ""
   if (value === null || typeof value === "number" || typeof value === "boolean") return String(value)
   const text = typeof value === "string" ? guarded(value) : JSON.stringify(value)
-  const isPlain = !needsQuotes.test(text) && !number.test(text) && !/^(true|false|null)$/.test(text)
+  const isPlain = !needsQuotes.test(text) && !number.test(text) && !/^(true|false|null|\\N|sep=)$/i.test(text)
   return isPlain ? text : `"${text.replaceAll('"', '""')}"`
 }
 
@@ -56,16 +57,18 @@ export const writeCell = (value: Schema.Json | undefined): string => {
 // Reading. First comes what an export would mean by a cell, and then what a person may mean.
 
 const truths = new Map([
-  ...["true", "yes", "y", "t", "1", "on", "wahr", "vrai"].map((word) => [word, true] as const),
-  ...["false", "no", "n", "f", "0", "off", "falsch", "faux"].map((word) => [word, false] as const),
+  ..."true yes y t 1 on wahr vrai verdadero verdadeiro vero waar".split(" ").map((word) => [word, true] as const),
+  ..."false no n f 0 off falsch faux falso onwaar".split(" ").map((word) => [word, false] as const),
 ])
 
 /** Where any text is allowed, only the exact spelling of another value counts as that value. */
-const besideText = (text: string, shape: Shape): Schema.Json => {
-  if (text === "null" && shape.allows("null")) return null
+const besideText = (text: string, shape: Shape, notation: Notation): Schema.Json => {
   if ((text === "true" || text === "false") && shape.allows("boolean")) return text === "true"
-  if (!shape.allowsNumbers || !number.test(text) || !fitsNumber(text)) return text
-  return shape.allows("number") || Number.isSafeInteger(Number(text)) ? Number(text) : text
+  if (!shape.allowsNumbers) return text
+  const isLocal = notation.conventions.decimal !== undefined && /^-?\d+([.,]\d+)+$/.test(text)
+  const plain = isLocal ? notation.number(text, false) : text
+  if (plain === undefined || !number.test(plain) || !fitsNumber(plain)) return text
+  return shape.allows("number") || Number.isSafeInteger(Number(plain)) ? Number(plain) : text
 }
 
 const numberIn = ({ isQuoted, text }: Cell, shape: Shape, notation: Notation): Schema.Json | undefined => {
@@ -74,7 +77,7 @@ const numberIn = ({ isQuoted, text }: Cell, shape: Shape, notation: Notation): S
   if (plain === undefined) return undefined
   if (shape.allowsNumbers && fitsNumber(plain) && !(isQuoted && shape.allowsDigits)) return Number(plain)
   if (!shape.allowsDigits) throw losesDigits(plain)
-  return shape.allows("decimal") ? plain : plain.replace(/\.0+$/, "")
+  return shape.allows("decimal") ? plain : wholeDigits(plain)
 }
 
 const expected = (shape: Shape): string =>
@@ -95,7 +98,6 @@ const asPeopleWrite = (cell: Cell, shape: Shape, notation: Notation): Schema.Jso
   if (word !== undefined && other === undefined) return word
   const truth = truths.get(lower)
   if (truth !== undefined && shape.allows("boolean")) return truth
-  if ((lower === "null" || text === "\\N") && shape.allows("null")) return null
   if (mayBeNested(text, shape)) return readJson(text, shape, notation)
   throw shape.allows("date-time") ? notATime(text) : new Unreadable(`${quoted(text)} is not ${expected(shape)}`)
 }
@@ -103,32 +105,40 @@ const asPeopleWrite = (cell: Cell, shape: Shape, notation: Notation): Schema.Jso
 const mayBeNested = (text: string, shape: Shape): boolean =>
   text.startsWith("[") ? shape.allows("array") : text.startsWith("{") && shape.allows("object")
 
-const ofEmpty = (shape: Shape): Schema.Json => {
-  if (shape.allows("null")) return null
+/** An empty cell would rather leave its field out, and any other would rather be null. */
+const ofMissing = (text: string, { isRequired, shape }: Field): Schema.Json | undefined => {
+  if (shape.allows("null") && (isRequired || text !== "")) return null
+  if (!isRequired) return undefined
   if (shape.isOption) return { _tag: "None" }
-  if (shape.allows("string") || shape.words.includes("")) return ""
-  throw new Unreadable("it is empty, but the field needs a value")
+  if (text === "" && (shape.allows("string") || shape.words.includes(""))) return ""
+  throw new Unreadable(`${text === "" ? "it is empty" : `${quoted(text)} means null`}, but the field needs a value`)
+}
+
+/** `text` is that of the cell, without its guard. */
+const valueOf = (cell: Cell, text: string, shape: Shape, notation: Notation): Schema.Json => {
+  const { isQuoted } = cell
+  if (shape.allows("string") || shape.words.includes(text)) {
+    if (mayBeNested(cell.text, shape) && isNested(cell.text)) return readJson(text, shape, notation)
+    const value = isQuoted || text !== cell.text ? text : besideText(text, shape, notation)
+    if (value !== text) notation.assume("text", () => `${text} is read as a ${typeof value}. A text needs quotes`)
+    return value
+  }
+  if (shape.isOption && !/^\s*\{.*"_tag"/s.test(text)) {
+    return { _tag: "Some", value: valueOf(cell, text, shape.inner, notation) }
+  }
+  // A word such as "True" must not hide the value that an export means.
+  if (!isQuoted && (text === "true" || text === "false") && shape.allows("boolean")) return text === "true"
+  return asPeopleWrite({ text: text.trim(), isQuoted }, shape, notation)
 }
 
 /** The value of a cell; `undefined` to leave its field out. Throws an `Unreadable`. */
-export const readCell = (
-  cell: Cell,
-  shape: Shape,
-  isRequired: boolean,
-  notation: Notation,
-): Schema.Json | undefined => {
-  const { isQuoted } = cell
-  const text = unguarded(cell.text)
-  const mayBeText = shape.allows("string") || shape.words.includes(text)
-  if (mayBeText ? text === "" && !isQuoted : text.trim() === "") return isRequired ? ofEmpty(shape) : undefined
-  if (mayBeText) {
-    if (mayBeNested(cell.text, shape) && isNested(cell.text)) return readJson(text, shape, notation)
-    return isQuoted || text !== cell.text ? text : besideText(text, shape)
+export const readCell = (cell: Cell, field: Field, nulls: Nulls, isVerbatim: boolean): Schema.Json | undefined => {
+  const { notation, shape, shape: { inner } } = field
+  const text = isVerbatim ? cell.text : unguarded(cell.text)
+  if (text !== cell.text) {
+    notation.assume("guard", () => `${quoted(cell.text)} is read as ${quoted(text)}. To keep it, pass --verbatim`)
   }
-  if (shape.isOption && !/^\s*\{.*"_tag"/s.test(text)) {
-    return { _tag: "Some", value: readCell(cell, shape.at("value"), true, notation) ?? null }
-  }
-  // A word such as "True" must not hide the value that an export means.
-  const exact = isQuoted || number.test(text) ? text : besideText(text, shape)
-  return exact !== text ? exact : asPeopleWrite({ text: text.trim(), isQuoted }, shape, notation)
+  const mayBeText = inner.allows("string") || inner.words.includes(text)
+  const isMissing = mayBeText ? nulls.isMissingText(cell, field) : nulls.isMissing(text.trim(), field)
+  return isMissing ? ofMissing(text.trim(), field) : valueOf(cell, text, shape, notation)
 }

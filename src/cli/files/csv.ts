@@ -4,15 +4,17 @@
  * @module
  */
 import type { Schema } from "effect"
-import { counted } from "../../internal/counted.ts"
 import { type CsvRecord, recordsIn } from "../../internal/csv.ts"
-import { type Cell, letters } from "../../internal/spreadsheet.ts"
+import { type Cell, letters, Unreadable } from "../../internal/spreadsheet.ts"
 import { fieldOf, setField } from "../../replicated/machine/stored/Stored.ts"
 import { guarded, needsQuotes, readCell, unguarded, writeCell } from "./cells.ts"
-import { type Entry, type Fault, faultAt, quoted } from "./Fault.ts"
-import { type Header, wholeRow } from "./header.ts"
+import { type Entry, type Fault, faultAt, type Path } from "./Fault.ts"
+import { type Header, isBlank, type Layout, misfitOf, wholeRow } from "./header.ts"
+import { isJsonText } from "./json.ts"
 import { maxColumns } from "./limits.ts"
-import type { Notation } from "./Notation.ts"
+import { folded, without } from "./names.ts"
+import { Notation, type Shared } from "./Notation.ts"
+import { type Field, Nulls } from "./Nulls.ts"
 import { isStruct, type Shape } from "./Shape.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -43,8 +45,12 @@ export class Columns {
     const names = [...this.names]
     const hasFields = !this.isWhole && names.length > 0 && names.length <= maxColumns && names.every(isTitle)
     yield hasFields ? names.map(guarded).join() : wholeRow
+    const titles = new Set(["", ...hasFields ? names : [wholeRow]].map(folded))
     for (const row of rows) {
-      yield hasFields && isStruct(row) ? names.map((name) => writeCell(fieldOf(row, name))).join() : writeCell(row)
+      const cells = hasFields && isStruct(row) ? names.map((name) => writeCell(fieldOf(row, name))) : [writeCell(row)]
+      // Quotes tell a row from a repeated header.
+      const isLikeHeader = cells.every((cell) => titles.has(folded(unguarded(cell))))
+      yield (isLikeHeader ? cells.map((cell) => cell === "" || isJsonText(cell) ? cell : `"${cell}"`) : cells).join()
     }
   }
 }
@@ -52,21 +58,36 @@ export class Columns {
 // ---------------------------------------------------------------------------------------------------------------------
 // Reading.
 
-/** How to read the cells of a column. */
-interface Field {
-  readonly name: string
-  readonly shape: Shape
-  readonly isRequired: boolean
+/** What the user has said about the cells. */
+export interface Options extends Layout {
+  readonly nulls?: ReadonlyArray<string> | undefined
+  readonly isVerbatim?: boolean | undefined
+  readonly repeatedHeader?: "skip" | "keep" | undefined
 }
 
-type Fields = ReadonlyArray<Field | undefined>
+type Fields = ReadonlyArray<Field & { readonly name: string } | undefined>
 
-const fieldsOf = ({ columns, isWhole }: Header, row: Shape): Fields =>
-  columns.map(({ field: name }) =>
-    name === undefined
-      ? undefined
-      : { name, shape: isWhole ? row : row.at(name), isRequired: isWhole || row.required.includes(name) }
-  )
+/** The rows below one header. It has fields for each member of a union, and general ones. */
+interface Section {
+  readonly header: Header
+  readonly general: Fields
+  readonly members: ReadonlyArray<Fields>
+}
+
+const sectionOf = (header: Header, shape: Shape, notation: Notation): Section => {
+  const { columns, isWhole } = header
+  const fieldsOf = (row: Shape): Fields =>
+    columns.map(({ field: name }) =>
+      name === undefined ? undefined : isWhole ? { name, shape: row, isRequired: true, notation } : {
+        name,
+        shape: row.at(name),
+        isRequired: row.required.includes(name),
+        notation: notation.at(name),
+      }
+    )
+  const members = isWhole || shape.structs.length < 2 ? [] : shape.structs.map(fieldsOf)
+  return { header, general: fieldsOf(shape), members }
+}
 
 /** Whether the tags in a row are those of a member of a union. */
 const hasTags = (cells: ReadonlyArray<Cell>, member: Fields): boolean =>
@@ -75,60 +96,117 @@ const hasTags = (cells: ReadonlyArray<Cell>, member: Fields): boolean =>
     return !field?.isRequired || !field.shape.allowsOnly("word") || field.shape.words.includes(unguarded(text))
   })
 
-const isBlank = ({ isQuoted, text }: Cell): boolean => !isQuoted && text.trim() === ""
+/** Whether a row is the line below the head of a Markdown table, whose cells are padded. */
+const isRule = (cells: ReadonlyArray<Cell>, { delimiter }: Header): boolean =>
+  delimiter === "|" && /^\|(\s*:?-{3,}:?\s*\|)+$/.test(cells.map(({ text }) => text).join("|"))
 
-const misfitOf = (cells: ReadonlyArray<Cell>, { columns, delimiter }: Header): string | undefined => {
-  const isShort = cells.length <= columns.findLastIndex(({ field }) => field !== undefined)
-  const at = cells.findIndex((cell, at) =>
-    columns[at]?.field === undefined && !columns[at]?.isIgnored && !isBlank(cell)
-  )
-  if (!isShort && at < 0) return undefined
-  if (!isShort && at < columns.length) return `column ${letters(at)} has no title. Give it one, or pass --ignore ''`
-  return `it has ${counted(cells.length, "cell")}, and the header has ${columns.length}. ` +
-    (isShort ? "Complete the line, or remove it" : `Put quotes around each cell that contains ${quoted(delimiter)}`)
-}
+/** Whether a row is a line such as `sep=;`, with which a second file has begun. */
+const isDeclaration = (cells: ReadonlyArray<Cell>): boolean =>
+  cells.length === 2 && cells.every(({ isQuoted, text }, at) => !isQuoted && text === (at === 0 ? "sep=" : ""))
 
-const read = (
-  { cells, line }: CsvRecord,
-  fields: Fields,
-  isWhole: boolean,
-  notation: Notation,
-): ReadonlyArray<Entry | Fault> => {
-  const struct: Record<string, Schema.Json> = {}
-  const faults: Array<Fault> = []
-  let row: Schema.Json = struct
-  cells.forEach((cell, at) => {
-    const field = fields[at]
-    if (field === undefined) return
-    try {
-      const value = readCell(cell, field.shape, field.isRequired, notation)
-      if (value === undefined) return
-      if (isWhole) row = value
-      else setField(struct, field.name, value)
-    } catch (error) {
-      faults.push(isWhole ? faultAt(line, error) : faultAt(line, error, field.name))
+/** Reads the rows of a text that begins with its header. What it learns in one pass counts in the next. */
+export class Reader {
+  /** The headers below the first. */
+  private headers: Array<Header> = []
+  private readonly records: () => Generator<CsvRecord>
+  private readonly first: Header
+  private readonly shape: Shape
+  private readonly options: Options
+  private readonly notation: Notation
+  private readonly nulls: Nulls
+  /** If every cell has quotes, they say nothing. */
+  private readonly quotesAll: boolean
+  /** Only an export guards texts, and it writes CSV with a header. */
+  private readonly isVerbatim: boolean
+
+  constructor(text: () => Iterable<string>, header: Header, shape: Shape, options: Options, shared: Shared) {
+    this.records = () => recordsIn(text(), header, header.line)
+    this.first = header
+    this.shape = shape
+    this.options = options
+    this.notation = new Notation(shared)
+    this.nulls = new Nulls(options.nulls ?? [])
+    this.isVerbatim = options.isVerbatim === true || header.quoting !== "csv" || !header.isWritten
+    this.quotesAll = header.isQuoted && header.quoting === "csv" && this.hasOnlyQuotes()
+  }
+
+  columnOf([name]: Path, line: number): string | undefined {
+    const { columns } = this.headers.findLast((header) => header.line < line) ?? this.first
+    const at = columns.findIndex(({ field }) => field !== undefined && field === name)
+    return at < 0 ? undefined : letters(at)
+  }
+
+  *entries(): Generator<Entry | Fault> {
+    const { first, notation, quotesAll, shape } = this
+    let section = sectionOf(first, shape, notation)
+    this.headers = []
+    for (const record of this.records().drop(first.isWritten ? 1 : 0)) {
+      const { cells: written, isMarked, line } = record
+      const cells = quotesAll ? written.map(({ text }) => ({ text, isQuoted: false })) : written
+      if (cells.every(isBlank) || isDeclaration(cells)) {
+        continue
+      }
+      if (isMarked) notation.assume("joint", () => `the byte-order mark on line ${line} is dropped, and any later one`)
+      if (isRule(cells, first)) throw new Unreadable(`line ${line} shows that it is Markdown. Save the table as CSV`)
+      const next = section.header.repeatedBy(record)
+      if (next === undefined || !this.isHeader(record, section)) {
+        yield* this.read(cells, line, section)
+        continue
+      }
+      notation.assume("header", () => `line ${line} is read as another header, and so is any later line like it`)
+      this.headers.push(next)
+      section = sectionOf(next, shape, notation)
     }
-  })
-  return faults.length > 0 ? faults : [{ line, row }]
-}
+  }
 
-/** The rows of a text that begins with its header. */
-export function* entriesOf(
-  chunks: Iterable<string>,
-  header: Header,
-  shape: Shape,
-  notation: Notation,
-): Generator<Entry | Fault> {
-  const { isWhole } = header
-  const general = fieldsOf(header, shape)
-  const members = isWhole || shape.structs.length < 2 ? [] : shape.structs.map((struct) => fieldsOf(header, struct))
-  for (const { cells: written, line } of recordsIn(chunks, header, header.line).drop(1)) {
-    const quotesAll = header.isQuoted && written.every(({ isQuoted }) => isQuoted)
-    const cells = quotesAll ? written.map(({ text }) => ({ text, isQuoted: false })) : written
-    if (cells.every(isBlank)) continue
+  private hasOnlyQuotes(): boolean {
+    try {
+      return this.records().every(({ cells }) => cells.every(isBlank) || cells.every(({ isQuoted }) => isQuoted))
+    } catch (error) {
+      // It comes again, after the faults before it.
+      if (error instanceof Unreadable) return true
+      throw error
+    }
+  }
+
+  /** If all columns take any text, their titles would make a row too. */
+  private isHeader({ cells, isMarked, line }: CsvRecord, { general, header }: Section): boolean {
+    const { repeatedHeader } = this.options
+    if (repeatedHeader !== undefined) return repeatedHeader === "skip"
+    const texts = cells.map(({ text }) => isJsonText(text) ? "" : unguarded(text))
+    const mayBeRow = misfitOf(cells, header) === undefined && texts.every((text, at) => {
+      const shape = general[at]?.shape.inner
+      return shape === undefined || text.trim() === "" || shape.allows("string") || shape.words.includes(text)
+    })
+    if (isMarked || !mayBeRow) return true
+    const hasOwnQuotes = header.isWritten && !header.isQuoted && cells.some(({ isQuoted }) => isQuoted)
+    if (hasOwnQuotes || texts.join("") === "") return false
+    throw new Unreadable(
+      `line ${line} may be a row, or the header again. Pass --repeated-header skip or --repeated-header keep`,
+    )
+  }
+
+  private read(cells: ReadonlyArray<Cell>, line: number, section: Section): ReadonlyArray<Entry | Fault> {
+    const [{ general, header, members }, { ignore, isPartial }] = [section, this.options]
     const reason = misfitOf(cells, header)
+    if (reason !== undefined) return [{ line, path: [], reason }]
     const [member = general, other] = members.filter((member) => hasTags(cells, member))
-    if (reason !== undefined) yield { line, path: [], reason }
-    else yield* read({ cells, line }, other === undefined ? member : general, isWhole, notation)
+    const fields = other === undefined ? member : general
+    const struct: Record<string, Schema.Json> = {}
+    const [faults, absent]: [Array<Fault>, Array<string>] = [[], []]
+    let row: Schema.Json = struct
+    cells.forEach((cell, at) => {
+      const field = fields[at]
+      if (field === undefined) return
+      try {
+        const value = readCell(cell, field, this.nulls, this.isVerbatim)
+        if (value === undefined) absent.push(field.name)
+        else if (header.isWhole) row = without(value, ignore, this.shape)
+        else setField(struct, field.name, value)
+      } catch (error) {
+        faults.push(header.isWhole ? faultAt(line, error) : faultAt(line, error, field.name))
+      }
+    })
+    return faults.length > 0 ? faults : [isPartial ? { line, row, absent } : { line, row }]
   }
 }

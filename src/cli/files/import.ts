@@ -100,7 +100,7 @@ const check = Effect.fnUntraced(function* (table: Target, { entries }: Contents,
 
 const report = Effect.fnUntraced(function* (faults: ReadonlyArray<Fault>, { columnOf }: Contents) {
   for (const { line, path, reason } of faults.slice(0, maxFaults)) {
-    const [column = null, field] = [columnOf(path), path.join(".")]
+    const [column = null, field] = [columnOf?.(path, line), path.join(".")]
     const place = path.length === 0 ? "" : column === null ? `, field ${field}` : `, column ${column} (${field})`
     yield* (yield* Json)
       ? print({ line, column, path, reason }, "")
@@ -119,9 +119,9 @@ const prepare = Effect.fnUntraced(
     )
     yield* Stream.runForEach(bytesOf(options.file), (chunk) => attempt(() => scratch.addChunk(chunk)))
     const contents = yield* attempt(() => open(scratch.bytes, shape, options))
-    yield* Effect.forEach(contents.notes, printError)
     const plan = new Plan(scratch, options.mode)
-    yield* check(table, contents, plan)
+    const explain = Effect.suspend(() => Effect.forEach(contents.notes, (note) => printError(escape(note))))
+    yield* Effect.ensuring(check(table, contents, plan), explain)
     return plan.faults.length > 0 ? yield* report(plan.faults, contents) : plan
   },
   (effect, _table, _shape, { file }) =>

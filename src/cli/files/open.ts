@@ -4,19 +4,20 @@
  * @module
  */
 import { counted } from "../../internal/counted.ts"
-import { letters, Unreadable } from "../../internal/spreadsheet.ts"
+import { Unreadable } from "../../internal/spreadsheet.ts"
 import * as Csv from "./csv.ts"
 import { type Bytes, decode, encodingIn } from "./encoding.ts"
 import type { Contents, Entry, Fault } from "./Fault.ts"
-import { findHeader, type Layout } from "./header.ts"
+import { findHeader, type Header } from "./header.ts"
 import * as Json from "./json.ts"
-import { type Conventions, Notation } from "./Notation.ts"
+import { type Conventions, Notation, type Shared } from "./Notation.ts"
+import { checkQuoting } from "./quoting.ts"
 import type { Shape } from "./Shape.ts"
 
 type Format = "csv" | "tsv" | "jsonl" | "json"
 
 /** How to read a file. What is not given is found out. */
-export interface Reading extends Conventions, Layout {
+export interface Reading extends Conventions, Csv.Options {
   readonly file: string
   readonly format?: Format | undefined
   readonly encoding?: string | undefined
@@ -51,44 +52,66 @@ const formatOf = (start: string, file: string, shape: Shape): Format => {
 }
 
 /** Reads the first rows twice, since a later value may settle an earlier one. */
-function* primed(entries: () => Generator<Entry | Fault>, then?: () => void): Generator<Entry | Fault> {
+function* primed(entries: () => Generator<Entry | Fault>, shared: Shared): Generator<Entry | Fault> {
   try {
     entries().take(sampledRows).forEach(() => {})
   } catch (error) {
     // It comes again, after the faults before it.
     if (!(error instanceof Unreadable)) throw error
   }
-  then?.()
+  shared.isPrimed = true
   yield* entries()
+}
+
+type Text = () => Generator<string>
+
+const openJson = (text: Text, format: Format, shape: Shape, reading: Reading, notes: Array<string>): Contents => {
+  const { columns, delimiter, isVerbatim, nulls = [], quoting, repeatedHeader } = reading
+  if ((columns ?? delimiter ?? nulls[0] ?? quoting ?? repeatedHeader) !== undefined || isVerbatim) {
+    notes.push("The file is read as JSON, so the flags for CSV do not apply. If that is wrong, pass --format csv.")
+  }
+  const shared = { conventions: reading, notes, hasCommas: false }
+  const notation = new Notation(shared)
+  const arrays = format === "jsonl" ? "rows" : shape.allows("array") ? "list" : "lists"
+  return {
+    entries: primed(() => Json.entriesOf(Json.piecesIn(text(), arrays), shape, notation, reading), shared),
+    notes,
+  }
+}
+
+const notesOn = ({ isSpaced, line }: Header): ReadonlyArray<string> => [
+  ...line > 1 ? [`Skipped ${counted(line - 1, "line")} above the header.`] : [],
+  ...isSpaced ? ["The header has spaces after its delimiters, so the spaces that begin a cell are dropped."] : [],
+]
+
+const openCsv = (all: Text, start: string, shape: Shape, reading: Reading, notes: Array<string>): Contents => {
+  const found = findHeader(start, shape, reading)
+  // One column shows no delimiter.
+  const isTsv = found.columns.length === 1 && reading.delimiter === undefined && /\.tsv$/i.test(reading.file)
+  const header = isTsv ? { ...found, delimiter: "\t" } : found
+  const text = () => from(header.offset, all())
+  notes.push(...notesOn(header), ...reading.quoting === undefined ? checkQuoting(text, header) : [])
+  const shared = { conventions: reading, notes, hasCommas: header.delimiter === "," }
+  const reader = new Csv.Reader(text, header, shape, reading, shared)
+  return {
+    entries: primed(() => reader.entries(), shared),
+    notes,
+    columnOf: (path, line) => reader.columnOf(path, line),
+    lacking: header.isWhole ? [] : shape.names.filter((name) => !header.columns.some(({ field }) => field === name)),
+  }
 }
 
 /** Both this function and the entries throw an `Unreadable` if there is no way to go on. */
 export const open = (bytes: Bytes, shape: Shape, reading: Reading): Contents => {
   const encoding = encodingIn(bytes, reading.encoding)
   const text = () => decode(bytes, encoding)
-  const [start, notation] = [startOf(text()), new Notation(reading)]
+  const start = startOf(text())
   const notes = encoding === "windows-1252" && reading.encoding === undefined
     ? ["The file is not in UTF-8, so it is read as Windows-1252. If that is wrong, pass --encoding."]
     : []
-  const columnOf = () => undefined
-  if (text().every((chunk) => chunk.trim() === "")) return { entries: [], columnOf, notes: ["The file is empty."] }
-  const format = reading.format ?? formatOf(start.trimStart(), reading.file, shape)
-  if (format === "json" || format === "jsonl") {
-    const piecesIn = format === "json" ? Json.elementsIn : Json.linesIn
-    const read = (piece: string) => Json.readJson(piece, shape, notation, reading.ignore)
-    return { entries: primed(() => Json.entriesOf(piecesIn(text()), read)), columnOf, notes }
-  }
+  if (text().every((chunk) => chunk.trim() === "")) return { entries: [], notes: ["The file is empty."] }
+  const format = reading.format ?? (reading.columns ? "csv" : formatOf(start.trimStart(), reading.file, shape))
+  if (format === "json" || format === "jsonl") return openJson(text, format, shape, reading, notes)
   const delimiter = reading.delimiter ?? (format === "tsv" ? "\t" : undefined)
-  const header = findHeader(start, shape, { ...reading, delimiter })
-  return {
-    entries: primed(
-      () => Csv.entriesOf(from(header.offset, text()), header, shape, notation),
-      () => notation.presumesPoint = header.delimiter === ",",
-    ),
-    columnOf: ([name]) => {
-      const at = header.columns.findIndex(({ field }) => field !== undefined && field === name)
-      return at < 0 ? undefined : letters(at)
-    },
-    notes: header.line === 1 ? notes : [...notes, `Skipped ${counted(header.line - 1, "line")} above the header.`],
-  }
+  return openCsv(text, start, shape, { ...reading, delimiter }, notes)
 }

@@ -35,7 +35,7 @@ it.each<readonly [string | Uint8Array, RegExp]>([
   [Buffer.concat([Buffer.from(clean), Buffer.from("9,1,é\n", "latin1")]), /line 5 is not in utf-8.*--encoding/],
   ["PK\x03\x04", /workbook/],
   ['[{"id":"1"},\n{"id"', /never closed/],
-  ["[]\n[]", /line 2 has a stray/],
+  ["[]\n,[]", /line 2 has a stray/],
 ])("refuses %j", (file, why) => expect(() => read(Item, file)).toThrow(why))
 
 it("names the line on which a row begins, and goes on", () => {

@@ -15,9 +15,10 @@ const some = <A>(one: Effect.Effect<A>, min: number, max: number) =>
 
 const pieces = [
   ...`'"=+-@,;|\t\r\n \0\\\uFEFF\u00A0é😀a`,
-  ...`007 42 -5 1.234 1,234 1e3 null NULL true yes NaN [1] {} "\\ud800" \ud800 '= 03/04/2026 (row) sep= \r\n`.split(
-    " ",
-  ),
+  ...`007 42 -5 1.234 1,234 1e3 null NULL \\N \\n value true yes NaN [1] {} "\\ud800" \ud800 '= 03/04/2026 (row) sep= \r\n`
+    .split(
+      " ",
+    ),
 ]
 const text = Effect.map(some(pick(pieces), 0, 3), (parts) => parts.join(""))
 const name = Effect.flatMap(

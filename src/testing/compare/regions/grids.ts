@@ -24,7 +24,8 @@ export const delimited = (text: string, delimiter: string): Result.Result<Grid, 
   const [edge, blanks] = [`[\\n${delimiter}]`, `[^\\S\\n${delimiter}]*`]
   const quoted = new RegExp(`(?<=^|${edge})${blanks}("(?:[^"]|"")*")${blanks}(?=$|${edge})`, "g")
   try {
-    const records = [...recordsIn([text.replace(quoted, "$1")], { delimiter, isSpaced: false }, 1)]
+    const dialect = { delimiter, quoting: "csv", isSpaced: false, endsInLf: false } as const
+    const records = [...recordsIn([text.replace(quoted, "$1")], dialect, 1)]
     return Result.succeed(gridOf(delimiter, records.map(({ cells }) => cells.map(({ text }) => text))))
   } catch (error) {
     if (!(error instanceof Unreadable)) throw error
