@@ -90,14 +90,17 @@ export const importCommand = Command.make(
   {
     table,
     replaces: boolean("replace", "If a key exists with another row, replace that row"),
+    merges: boolean("merge", "If a key exists with another row, change only the columns that the file has"),
     skips: boolean("skip", "If a key exists with another row, keep that row"),
     isDryRun: boolean("dry-run", "Check the file, and change nothing"),
     reading,
     ...client,
   },
-  Effect.fnUntraced(function* ({ isDryRun, reading, replaces, skips, table, ...at }) {
-    if (replaces && skips) return yield* flagError("Give either --replace or --skip")
-    const mode = replaces ? "replace" : skips ? "skip" : "insert"
+  Effect.fnUntraced(function* ({ isDryRun, merges, reading, replaces, skips, table, ...at }) {
+    if ([replaces, merges, skips].filter(Boolean).length > 1) {
+      return yield* flagError("Give only one of --replace, --merge and --skip")
+    }
+    const mode = replaces ? "replace" : merges ? "merge" : skips ? "skip" : "insert"
     const { intoCluster } = yield* runCommand(Modules.importing)
     yield* asClient(at, intoCluster(table, { ...reading, isDryRun, mode }))
   }),

@@ -61,11 +61,14 @@ export class Plan {
     const first = key === undefined ? undefined : scratch.claim(null, key, line)
     if (first !== undefined) return refuse(`line ${first} has the key ${JSON.stringify(key)} too. Remove one of them`)
     if (status === "different" && mode === "insert") {
-      return refuse(`the key ${JSON.stringify(key)} already exists, with another row. Pass --replace or --skip`)
+      return refuse(
+        `the key ${JSON.stringify(key)} already exists, with another row. Pass --replace, --merge or --skip`,
+      )
     }
+    const replaces = mode === "replace" || mode === "merge"
     for (const { message, path, taken } of problems) {
       // If the earlier row keeps that key after all, it has claimed it.
-      if (mode === "replace" && taken && scratch.lineOf(null, taken.by) !== undefined) this.needsOrder = true
+      if (replaces && taken && scratch.lineOf(null, taken.by) !== undefined) this.needsOrder = true
       else if (taken) refuse(`${message}. Change this line, or that row first`, taken.index)
       else faults.push({ line, path, reason: message })
     }

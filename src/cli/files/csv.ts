@@ -45,12 +45,14 @@ export class Columns {
     const names = [...this.names]
     const hasFields = !this.isWhole && names.length > 0 && names.length <= maxColumns && names.every(isTitle)
     yield hasFields ? names.map(guarded).join() : wholeRow
-    const titles = new Set(["", ...hasFields ? names : [wholeRow]].map(folded))
+    const titles = new Set((hasFields ? names : [wholeRow]).map(folded))
+    // Quotes tell a row from a repeated header.
+    const cellOf = (value: Schema.Json | undefined): string => {
+      const cell = writeCell(value)
+      return typeof value === "string" && titles.has(folded(value)) && !cell.startsWith('"') ? `"${cell}"` : cell
+    }
     for (const row of rows) {
-      const cells = hasFields && isStruct(row) ? names.map((name) => writeCell(fieldOf(row, name))) : [writeCell(row)]
-      // Quotes tell a row from a repeated header.
-      const isLikeHeader = cells.every((cell) => titles.has(folded(unguarded(cell))))
-      yield (isLikeHeader ? cells.map((cell) => cell === "" || isJsonText(cell) ? cell : `"${cell}"`) : cells).join()
+      yield hasFields && isStruct(row) ? names.map((name) => cellOf(fieldOf(row, name))).join() : cellOf(row)
     }
   }
 }

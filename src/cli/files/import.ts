@@ -18,6 +18,7 @@ import { bytesOf } from "../pipes.ts"
 import type { Contents, Entry, Fault } from "./Fault.ts"
 import { maxFaults } from "./limits.ts"
 import { open, type Reading } from "./open.ts"
+import { Pace } from "./Pace.ts"
 import { Plan } from "./Plan.ts"
 import { progressOf } from "./progress.ts"
 import { Scratch } from "./Scratch.ts"
@@ -44,9 +45,6 @@ class CutOff extends Data.TaggedError("CutOff")<{ readonly done: number; readonl
 
 const again = "Run the same command again to import the rest"
 
-/** The leader serves nobody else while it works on a batch. */
-const rowsPerBatch = 250
-
 /** So many batches are on their way at once. */
 const concurrency = 2
 
@@ -62,15 +60,22 @@ const attempt = <A>(run: () => A): Effect.Effect<A, Refused> => Effect.try({ try
 
 const lengthOf = (one: Entry | Fault): number => "row" in one ? JsonLength.of(one.row) : 0
 
+const batchOf = (entries: ReadonlyArray<Entry>, mode: Batch["mode"]): Batch => ({
+  mode,
+  rows: entries.map(({ row }) => row),
+  ...mode === "merge" && { absent: entries.map(({ absent = [] }) => absent) },
+})
+
 // ---------------------------------------------------------------------------------------------------------------------
 // Checking.
 
 /** A row that is too long or too deep has its whole batch refused. Each row is then asked about alone. */
 const verdictsOf = (
   table: Target,
-  { mode, rows }: Batch,
+  rows: ReadonlyArray<Entry>,
+  mode: Batch["mode"],
 ): Effect.Effect<ReadonlyArray<Verdict>, Effect.Error<Target["describe"]>> =>
-  Effect.catchTag(Effect.map(table.check({ mode, rows }), ({ rows }) => rows), "RowsRefused", (error) => {
+  Effect.catchTag(Effect.map(table.check(batchOf(rows, mode)), ({ rows }) => rows), "RowsRefused", (error) => {
     if (error.reason !== "Invalid") return error
     if (rows.length === 1) {
       return Effect.succeed<ReadonlyArray<Verdict>>([{
@@ -78,19 +83,19 @@ const verdictsOf = (
         problems: [{ path: [], message: error.problem }],
       }])
     }
-    return Effect.flatMap(Effect.forEach(rows, (row) => verdictsOf(table, { mode, rows: [row] })), (each) => {
+    return Effect.flatMap(Effect.forEach(rows, (row) => verdictsOf(table, [row], mode)), (each) => {
       const all = each.flat()
       return all.some(({ status }) => status === "invalid") ? Effect.succeed(all) : error
     })
   })
 
 const check = Effect.fnUntraced(function* (table: Target, { entries }: Contents, plan: Plan) {
-  const count = yield* progressOf("checked")
-  const judged = (slice: ReadonlyArray<Entry | Fault>) => {
-    const rows = slice.filter((one) => "row" in one).map(({ row }) => row)
-    return Effect.map(verdictsOf(table, { rows, mode: plan.mode }), (verdicts) => ({ slice, verdicts }))
-  }
-  yield* slicesOf(entries, lengthOf, refused, rowsPerBatch).pipe(
+  const [count, pace] = [yield* progressOf("checked"), new Pace()]
+  const judged = (slice: ReadonlyArray<Entry | Fault>) =>
+    pace.send(slice.filter((one) => "row" in one), (rows) => verdictsOf(table, rows, plan.mode)).pipe(
+      Effect.map((parts) => ({ slice, verdicts: parts.flat() })),
+    )
+  yield* slicesOf(entries, lengthOf, refused, () => pace.rows).pipe(
     Stream.mapEffect(judged, { concurrency }),
     Stream.tap(({ slice, verdicts }) => attempt(() => plan.take(slice, verdicts))),
     Stream.takeUntil(() => plan.faults.length > maxFaults),
@@ -118,11 +123,20 @@ const prepare = Effect.fnUntraced(
       (made) => Effect.sync(() => made.close()),
     )
     yield* Stream.runForEach(bytesOf(options.file), (chunk) => attempt(() => scratch.addChunk(chunk)))
-    const contents = yield* attempt(() => open(scratch.bytes, shape, options))
+    const contents = yield* attempt(() =>
+      open(scratch.bytes, shape, { ...options, isPartial: options.mode === "merge" })
+    )
     const plan = new Plan(scratch, options.mode)
     const explain = Effect.suspend(() => Effect.forEach(contents.notes, (note) => printError(escape(note))))
     yield* Effect.ensuring(check(table, contents, plan), explain)
-    return plan.faults.length > 0 ? yield* report(plan.faults, contents) : plan
+    if (plan.faults.length > 0) return yield* report(plan.faults, contents)
+    const { lacking = [] } = contents
+    if (options.mode === "replace" && plan.counts.replaced > 0 && lacking.length > 0) {
+      yield* printError(
+        `The file has no column for ${lacking.join(", ")}. --replace removes those values, and --merge keeps them.`,
+      )
+    }
+    return plan
   },
   (effect, _table, _shape, { file }) =>
     Effect.mapError(
@@ -139,11 +153,11 @@ const prepare = Effect.fnUntraced(
 
 /** The table may have changed since the check, so the outcomes are counted again. */
 const write = Effect.fnUntraced(function* (table: Target, { counts: planned, mode, needsOrder, scratch }: Plan) {
-  const counts = { ...planned, inserted: 0, replaced: 0 }
+  const [counts, pace] = [{ ...planned, inserted: 0, replaced: 0 }, new Pace()]
   const count = yield* progressOf("imported", planned.inserted + planned.replaced)
   const send = Effect.fnUntraced(function* (slice: ReadonlyArray<Entry>) {
     const written = yield* Effect.mapError(
-      table.write({ rows: slice.map(({ row }) => row), mode }),
+      table.write(batchOf(slice, mode)),
       (error) =>
         error._tag === "RowsRefused" && error.at !== undefined && error.problems !== undefined
           ? `line ${slice[error.at]?.line} no longer fits the table: ${
@@ -154,8 +168,8 @@ const write = Effect.fnUntraced(function* (table: Target, { counts: planned, mod
     for (const outcome of Struct.keys(counts)) counts[outcome] += written[outcome]
     yield* count(slice.length)
   })
-  yield* slicesOf(scratch.entries, lengthOf, refused, rowsPerBatch).pipe(
-    Stream.mapEffect(send, { concurrency: needsOrder ? 1 : concurrency }),
+  yield* slicesOf(scratch.entries, lengthOf, refused, () => pace.rows).pipe(
+    Stream.mapEffect((slice) => pace.send(slice, send), { concurrency: needsOrder ? 1 : concurrency }),
     Stream.runDrain,
     Effect.mapError((error) => new CutOff({ done: counts.inserted + counts.replaced, problem: messageOf(error) })),
     Effect.onInterrupt(() => printNotice(`The import is incomplete. ${again}`)),

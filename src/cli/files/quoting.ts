@@ -81,7 +81,8 @@ export const checkQuoting = (text: Text, header: Header): ReadonlyArray<string> 
   const note = `Quotes and backslashes are read as in CSV. With --quoting ${first.quoting}, ${place} would be ` +
     startOf(JSON.stringify(first.text))
   if (possible.length === 0) return [note]
-  const has = (test: (cell: Cell) => boolean) => read("csv").some(({ cells }) => cells.some(test))
+  const has = (test: (cell: Cell) => boolean) =>
+    read("csv").drop(Number(header.isWritten)).some(({ cells }) => cells.some(test))
   const isCsv = fits(read("csv"), header)
   const isLikely = isUsual(header) ? !header.isQuoted : has(hasDoubledQuote)
   if (isCsv && isLikely && !has(isNullOfDump)) return [note]

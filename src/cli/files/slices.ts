@@ -12,12 +12,12 @@ const maxLength = 131_072
 function* cut<A>(
   items: Iterable<A>,
   lengthOf: (item: A) => number,
-  maxItems: number,
+  maxItems: () => number,
 ): Generator<ReadonlyArray<A>, undefined> {
   let [slice, length]: [Array<A>, number] = [[], 0]
   for (const item of items) {
     const own = lengthOf(item)
-    if (slice.length === maxItems || (slice.length > 0 && length + own > maxLength)) {
+    if (slice.length >= maxItems() || (slice.length > 0 && length + own > maxLength)) {
       yield slice
       slice = []
       length = 0
@@ -33,7 +33,7 @@ export const slicesOf = <A, E>(
   items: Iterable<A>,
   lengthOf: (item: A) => number,
   onError: (error: unknown) => E,
-  maxItems: number = 2000,
+  maxItems: () => number = () => 2000,
 ): Stream.Stream<ReadonlyArray<A>, E> =>
   Stream.unfold(
     cut(items, lengthOf, maxItems),

@@ -147,6 +147,9 @@ export const maxInnerRows = 1024
 /** The estimated length at which an operator's page of rows ends. */
 export const pageLength = 262_144
 
+/** The time after which such a page ends, in milliseconds. That is far within the time limit of its query. */
+export const pageMs = 250
+
 /** The most rows in such a page if the table is on the disk. A thousand, in the order of an index, took 50 ms. */
 export const maxPageRowsOnDisk = 250
 

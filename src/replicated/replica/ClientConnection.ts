@@ -32,7 +32,7 @@ import type { CommonRules, Refusal } from "./versions.ts"
 import type { Watcher } from "./Watches.ts"
 
 /** The parts of the replica that serve clients. */
-export interface ClientParts extends Pick<Core, "machine" | "watches" | "seed" | "fork"> {
+export interface ClientParts extends Pick<Core, "machine" | "watches" | "seed" | "fork" | "nowMs"> {
   readonly proposer: Proposer
   readonly reads: Reads
   readonly queries: Queries

@@ -3,10 +3,11 @@
  *
  * @module
  */
-import { Effect, Predicate, Schema } from "effect"
+import { Context, Effect, Predicate, Schema } from "effect"
 import { escape } from "../../internal/escape.ts"
 import { withWriteSets } from "../machine/ClusterVersion.ts"
 import { tablesOf } from "../machine/operator/NamedTable.ts"
+import { Stopwatch } from "../machine/operator/reading.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 import * as messages from "../wire/messages.ts"
 import { Changed, type Directory, directoryService, noWriteSets, Written } from "../wire/rows.ts"
@@ -34,7 +35,9 @@ const changeIn = (answer: Schema.Json): string | undefined => {
 
 /** The part of a client's connection for such requests. */
 export class OperatorConnection {
-  private readonly inner: ClientConnection
+  private readonly calls: ClientConnection
+  /** Only these may look at the real time. */
+  private readonly queries: ClientConnection
   /** The table of each call that is under way. */
   private readonly tables = new Map<number, string>()
   private isClosed = false
@@ -52,7 +55,9 @@ export class OperatorConnection {
       this.log(response)
       if (!this.isClosed) respond(response)
     }
-    this.inner = new ClientConnection(parts, this.respond, onParked, address)
+    this.calls = new ClientConnection(parts, this.respond, onParked, address)
+    const provided = { values: {}, services: Context.make(Stopwatch, parts.nowMs) }
+    this.queries = new ClientConnection(parts, this.respond, onParked, address, provided)
   }
 
   request(request: messages.Call | messages.Query): void {
@@ -78,10 +83,11 @@ export class OperatorConnection {
         this.respond(messages.Answered({ id, exit: { _tag: "Success", value: directoryOf(machine) }, ageMs: 0 }))
       return reads.whenCurrent({ onCurrent, onRefused })
     }
-    if (request._tag === "Call" && Predicate.hasProperty(payload, "table") && typeof payload.table === "string") {
+    if (request._tag === "Query") return this.queries.request(request)
+    if (Predicate.hasProperty(payload, "table") && typeof payload.table === "string") {
       this.tables.set(id, payload.table)
     }
-    this.inner.request(request)
+    this.calls.request(request)
   }
 
   /** A change that is under way is still logged. */

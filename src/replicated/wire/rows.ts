@@ -63,7 +63,7 @@ export const Selection = Schema.Struct({
   reverse: Schema.optionalKey(Schema.Boolean),
   /** The `next` of the page before. */
   after: text,
-  /** Default: 100. A page may have fewer if its rows are long, or on the disk. */
+  /** Default: 100. A page may have fewer if its rows are long, slow to read, or on the disk. */
   limit: Schema.optionalKey(Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: maxRows }))),
 })
 export type Selection = typeof Selection.Type
@@ -91,10 +91,15 @@ export const Changed = Schema.Struct({
 })
 export type Changed = typeof Changed.Type
 
-/** Rows to write, all or none. If a key has another row, "insert" refuses the batch, and "skip" leaves that row as it is. */
+/**
+ * Rows to write, all or none. If a key has another row, "insert" refuses the batch, and "skip" leaves that row as it is.
+ * "merge" sets only the fields that are given, so its rows need no others than those of the key.
+ */
 export const Batch = Schema.Struct({
   rows: Schema.Array(Schema.Json).check(Schema.isMaxLength(maxRows)),
-  mode: Schema.Literals(["insert", "replace", "skip"]),
+  mode: Schema.Literals(["insert", "replace", "skip", "merge"]),
+  /** For a merge: the fields to remove from each row. */
+  absent: Schema.optionalKey(Schema.Array(Schema.Array(Schema.String))),
 })
 export type Batch = typeof Batch.Type
 

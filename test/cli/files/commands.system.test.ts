@@ -61,7 +61,7 @@ it("checks the whole file first, and treats existing keys as it is told", async 
     'line 603, column A (id): line 2 has the key "000000000" too. Remove one of them',
     'line 604, column C (email): line 2 has "0@example.com" in the unique index "email" too. Change one of them',
     'line 605, column C (email): the row "b" already has "b@" in the unique index "email". Change this line, or that row first',
-    'line 606, column A (id): the key "a" already exists, with another row. Pass --replace or --skip',
+    'line 606, column A (id): the key "a" already exists, with another row. Pass --replace, --merge or --skip',
     expect.stringMatching(/^line 607: /),
   ])
   expect(JSON.parse((await load(faulty.slice(0, 1), "--json")).out)).toMatchObject({
@@ -76,6 +76,13 @@ it("checks the whole file first, and treats existing keys as it is told", async 
   expect((await load([a, lineOf("b", "a@")], "--replace")).err).toMatch(/line 3, column C \(email\): line 2 has "a@"/)
   expect(await load(moved, "--replace")).toMatchObject({ out: "Customers: 0 rows inserted, 2 replaced" })
   expect((await shell('"$@" export Customers --format csv')).out).toBe((header + moved.join("")).trimEnd())
+
+  writeFileSync(file, "id;balance\na;1,250\nb;0,5\n")
+  const note = 'In balance, "1,250" is read with --decimal comma, as "0,5" implies.'
+  expect(await command("import", "Customers", file, ...access, "--merge", "--dry-run")).toMatchObject({ err: note })
+  expect(await command("import", "Customers", file, ...access, "--merge")).toMatchObject({ code: 0, err: note })
+  expect((await shell('"$@" export Customers --format csv')).out)
+    .toBe((header + lineOf("a", "z@", "1.25") + lineOf("b", "a@", "0.5")).trimEnd())
 })
 
 it("finishes an import that was cut off, and gives the same file back from the cluster and from its disk", async () => {
@@ -85,7 +92,7 @@ it("finishes an import that was cut off, and gives the same file back from the c
     const table = yield* Rows.open("Customers")
     let batches = 0
     const write: typeof table.write = (batch) =>
-      ++batches > 16 ? new RowsRefused({ reason: "Conflict", problem: "cut" }) : table.write(batch)
+      ++batches > 18 ? new RowsRefused({ reason: "Conflict", problem: "cut" }) : table.write(batch)
     return yield* Effect.flip(into({ ...table, write }, { file, ignore: [], isDryRun: false, mode: "insert" }))
   }).pipe(Effect.provide([platform, WebSocketClient.layer({ urls: [`ws://${nodes}`] })]), Effect.runPromise)
   expect(failure.message).toMatch(/stopped after at least [\d,]+ rows: cut. Run the same command again/)

@@ -9,7 +9,7 @@ import { Shape } from "../../../src/cli/files/Shape.ts"
 import { Unreadable } from "../../../src/internal/spreadsheet.ts"
 import { jsonSchemaOf } from "../../../src/replicated/machine/operator/jsonSchema.ts"
 
-const opened = ({ ast }: Schema.Top, file: string | Uint8Array, reading: Partial<Reading>, size: number) => {
+export const opened = ({ ast }: Schema.Top, file: string | Uint8Array, reading: Partial<Reading>, size: number) => {
   const all = Buffer.from(file)
   const bytes = Array.from(
     { length: Math.ceil(all.length / size) },

@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer"
 import { DateTime, Schema, SchemaTransformation } from "effect"
 import { describe, expect, it } from "vitest"
 import type { Reading } from "../../../src/cli/files/open.ts"
-import { read } from "./fixture.ts"
+import { attempt, opened, read } from "./fixture.ts"
 
 const Item = Schema.Struct({ id: Schema.String, unitPrice: Schema.Number, note: Schema.NullOr(Schema.String) })
 const rows = [{ id: "007", unitPrice: 1.234, note: 'é, "€"\nb' }, { id: "8", unitPrice: -1200.5, note: null }]
@@ -60,6 +60,57 @@ it("reads each row of a union by its own member", () => {
   expect(read(Row, "_tag,x,y\nA,1,\nB,1,")).toEqual([{ _tag: "A", x: "1", y: "" }, { _tag: "B", x: 1 }])
 })
 
+it("ignores only the name that it is given, if the file has that", () => {
+  const Row = Schema.Struct({ id: Schema.optionalKey(Schema.Int) })
+  expect(read(Row, "_id,id\n1,2", { ignore: ["_id"] })).toEqual([{ id: 2 }])
+  expect(read(Row, '{"_id":1,"id":2}\n{"id":3,"Old Id":4}', { ignore: ["_id", "oldId"] })).toEqual([{ id: 2 }, {
+    id: 3,
+  }])
+  expect(read(Row, '(row)\n"{""id"":2,""b"":1}"', { ignore: ["b"] })).toEqual([{ id: 2 }])
+})
+
+it("says which fields a merge leaves without a value", () => {
+  const Row = Schema.Struct({ a: Schema.Int, b: Schema.optionalKey(Schema.Int), c: Schema.Int })
+  for (const file of ["a,b\n1,", '\n{"a":1,"b":null}']) {
+    expect([...opened(Row, file, { isPartial: true }, 7).entries]).toEqual([{ line: 2, row: { a: 1 }, absent: ["b"] }])
+  }
+})
+
+it("keeps a fault of JSON Lines to its own line", () => {
+  expect(read(Item, '{"id":"a\n{}\n{"id":"b"\n{}\noh no\n{}'))
+    .toEqual([fault(/^1 : /), {}, fault(/^3 : /), {}, fault(/^5 : /), {}])
+})
+
+it("names the cure for rows within an object, and for Markdown", () => {
+  expect(read(Item, JSON.stringify({ count: 2, data: rows }, null, 2))).toEqual([fault(/jq '.\["data"\]'/)])
+  expect(() => read(Item, "| id | unitPrice | note |\n|---|---|---|\n")).toThrow(/Markdown/)
+})
+
+it.for<readonly [Schema.Top, string, RegExp]>([
+  [Schema.Finite, "1.250", /"1.250" is read with --decimal point, as the comma between cells implies/],
+  [Schema.Finite, '"1,250",1\n"0,5"', /"1,250" is read with --decimal comma, as "0,5" implies/],
+  [Schema.BigInt, "1.23457E+15", /spreadsheets round/],
+  [Schema.Date, "03/04/2026 1:00Z,1\n25/04/2026 1:00Z", /--dates day-first, as "25.*implies/],
+  [Schema.Date, "3.4.2026 1:00Z", /--dates day-first, as its dots imply/],
+  [Schema.Date, "2026-04-03", /midnight in UTC.*--time-zone/],
+  [Schema.Date, "2026-04-03 14:30:00.123456+00", /cut to whole milliseconds/],
+  [Schema.String, "'=1", /"'=1" is read as "=1".*--verbatim/],
+  [Schema.String, "NULL", /"NULL" is read as a text.*--null NULL/],
+  [Schema.String, "C:\\new", /--quoting backslash, line 2, column A would be "C:\\new"/],
+  [Schema.String, "x,1\na,b\ny", /line 3 is read as another header/],
+  [Schema.NullOr(Schema.String), "", /an empty cell is read as a missing value.*--null/],
+  [Schema.Union([Schema.String, Schema.Int]), "7", /7 is read as a number/],
+])("prints its guess (%#)", ([a, cell, note]) => {
+  expect(attempt(Schema.Struct({ a, b: Schema.Int }), `a,b\n${cell},1\n`))
+    .toMatchObject({ faults: [], notes: [expect.stringMatching(note)] })
+})
+
+it("reads digits in JSON as it does in a cell", () => {
+  const Row = Schema.Struct({ a: Schema.BigInt, b: Schema.NumberFromString })
+  expect(read(Row, '{"a":1e21,"b":"1.250"}\n{"a":"1e3"}\n{"b":"n/a"}', { decimal: "comma" }))
+    .toEqual([{ a: "1000000000000000000000", b: "1250" }, { a: "1000" }, fault(/not a number/)])
+})
+
 describe("a cell", () => {
   const berlin = { timeZone: DateTime.zoneMakeNamedUnsafe("Europe/Berlin") }
   const Day = Schema.String.pipe(Schema.decodeTo(
@@ -84,6 +135,15 @@ describe("a cell", () => {
     ["", Schema.Finite, fault(/it is empty/)],
     ["9007199254740993", Schema.Finite, fault(/would become 9007199254740992/)],
     ["9 007 199 254 740 993", Schema.BigInt, "9007199254740993"],
+    ["1e3", Schema.BigInt, "1000"],
+    ["-1,50E+21", Schema.BigInt, "-1500000000000000000000"],
+    ["1,5", Schema.Union([Schema.String, Schema.Finite]), 1.5, { decimal: "comma" }],
+    ["NULL", Schema.optionalKey(Schema.Int), undefined],
+    ["\\N", Schema.String, fault(/--null '\\N'/)],
+    ["NA", Schema.NullOr(Schema.Int), null, { nulls: ["NA"] }],
+    ["NA", Schema.String, fault(/needs a value/), { nulls: ["NA"] }],
+    ['""', Schema.Option(Schema.String), { _tag: "Some", value: "" }],
+    ["3.4.2026", Schema.Date, "2026-03-04T00:00:00.000Z", { dates: "month-first" }],
     ["1.200,10", Schema.BigDecimal, "1200.10"],
     ["TRUE", Schema.Boolean, true],
     [" no ", Schema.Boolean, false],

@@ -1,10 +1,10 @@
 /** An operator beside other clients, in virtual time. */
 import { expect, it } from "@effect/vitest"
-import { Array as Arr, Clock, Effect, Fiber, Schema, Stream } from "effect"
+import { Array as Arr, Clock, Effect, Fiber, Schema, SchemaTransformation, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { intoCluster } from "../../../src/cli/files/import.ts"
 import * as Commands from "../../../src/cli/rows.ts"
-import { ReplicatedClient, ReplicatedService, Transaction } from "../../../src/mod.ts"
+import { ReplicatedClient, ReplicatedService, Table, Transaction } from "../../../src/mod.ts"
 import { Pbft } from "../../../src/protocols/mod.ts"
 import { Rejected } from "../../../src/replicated/client/errors.ts"
 import * as Rows from "../../../src/replicated/client/Rows.ts"
@@ -33,6 +33,31 @@ it.effect("A service that was never used shows its initial state, and live queri
     yield* users.delete({ key: "0", ifVersion: version })
     expect(yield* Fiber.join(counts)).toEqual([1, 0])
   }).pipe(inCluster))
+
+it.effect("A page ends in time, whatever its rows cost", () =>
+  Effect.gen(function* () {
+    let spentNanos = 0n
+    const Slow = Schema.Int.pipe(Schema.decode(SchemaTransformation.transform({
+      decode: (id) => id,
+      encode: (id) => (spentNanos += 100_000_000n, id),
+    })))
+    const Ids = Table.schema(Slow, { key: (id) => id })
+    const App = ReplicatedService.make("App", {
+      rpcs: RpcGroup.make(),
+      state: Ids,
+      initial: Table.fromIterable(Ids, [1, 2, 3, 4, 5]),
+      handlers: {},
+    })
+    const clock = yield* Clock.Clock
+    const working = Object.create(clock, {
+      monotonicTimeNanosUnsafe: { value: () => clock.monotonicTimeNanosUnsafe() + spentNanos },
+    })
+    const page = yield* Effect.flatMap(Rows.open("App"), (table) => table.list({})).pipe(
+      Effect.provide(TestCluster.layer({ services: [App] })),
+      Effect.provideService(Clock.Clock, working),
+    )
+    expect(page).toMatchObject({ rows: [{ row: 1 }, { row: 2 }, { row: 3 }], next: expect.any(String) })
+  }))
 
 it.effect("A change waits for the locks on its row and its unique keys, and for no others", () =>
   Effect.gen(function* () {

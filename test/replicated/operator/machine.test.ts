@@ -8,7 +8,7 @@ import { maxShownEntries } from "../../../src/replicated/machine/limits.ts"
 import { keyIn } from "../../../src/replicated/machine/operator/keys.ts"
 import { tablesOf } from "../../../src/replicated/machine/operator/NamedTable.ts"
 import { compile } from "../../../src/replicated/machine/Procedure.ts"
-import { procedures } from "../../../src/replicated/wire/rows.ts"
+import { procedures, type Verdict } from "../../../src/replicated/wire/rows.ts"
 import { builtIn } from "../../../src/serve/services.ts"
 import { type Bench, exitOf } from "../Bench.ts"
 import { Deployed, dice } from "../Deployed.ts"
@@ -99,6 +99,59 @@ describe("Pages", () => {
   it("end early if their rows are long", () => {
     const service = filled(3).do(Table.set(user(0, "x".repeat(300_000))))
     expect(ask(service, "list", {})).toMatchObject({ rows: [{ key: 0 }], next: expect.any(String) })
+  })
+})
+
+describe("A merge", () => {
+  const fields = { id: Schema.BigInt, name: Schema.String, note: Schema.optionalKey(Schema.String), age: Schema.Int }
+  class Person extends Schema.Class<Person>("Person")(fields) {}
+  const ada = { id: "1", name: "Ada", note: "a", age: 36 }
+  const start = (
+    row: Schema.Codec<{ readonly id: bigint; readonly name: string }, unknown> = Schema.Struct(fields),
+  ) => {
+    const People = Table.schema(row, { key: ({ id }) => `${id + 1n}`, unique: { name: ({ name }) => name } })
+    const service = new Deployed(People, none(People))
+    ask(service, "write", { mode: "insert", rows: [ada, { id: "2", name: "Bob", age: 1 }] })
+    return service
+  }
+
+  it.each([Schema.Struct(fields), Person, Schema.Union([Person, Schema.Struct({ ...fields, age: Schema.Null })])])(
+    "changes only the fields that it names (%#)",
+    (row) => {
+      const service = start(row)
+      const merge = (given: Schema.JsonObject, ...absent: Array<string>) => {
+        ask(service, "write", { mode: "merge", rows: [given], absent: [absent] })
+        return ask(service, "get", { key: "2" }).row
+      }
+      expect(merge({ id: "1", age: 37 })).toEqual({ ...ada, age: 37 })
+      expect(merge({ id: "1", name: "Eve", age: 36 })).toEqual({ ...ada, name: "Eve" })
+      expect(merge({ id: "1" }, "note")).toEqual({ id: "1", name: "Eve", age: 36 })
+    },
+  )
+
+  it("judges the merged row, and needs a whole one for a new key", () => {
+    const rows: Array<Schema.JsonObject> = [{ id: "1", age: 36 }, { id: "1", age: 0.5 }, { id: "1", name: "Bob" }, {
+      id: "3",
+    }, { age: 1 }]
+    const { rows: verdicts } = ask(start(), "check", {
+      mode: "merge",
+      rows: [...rows, { ...ada, id: "3", name: "Cy" }],
+    })
+    expect(verdicts.map(({ problems, status }: Verdict) => [status, problems?.[0]?.message])).toEqual([
+      ["equal", undefined],
+      ["invalid", expect.stringContaining("integer")],
+      ["different", expect.stringContaining('unique index "name"')],
+      ["invalid", expect.stringContaining('no row has the key "4"')],
+      ["invalid", expect.stringContaining("its fields give no key")],
+      ["new", undefined],
+    ])
+  })
+
+  it("never moves a row to another key", () => {
+    const Row = Schema.Struct({ id: Schema.Int, shift: Schema.optionalKey(Schema.Int) })
+    const Rows = Table.schema(Row, { key: ({ id, shift = 0 }) => id + shift })
+    const service = new Deployed(Rows, none(Rows)).do(Table.set({ id: 1, shift: 1 }))
+    expect(ask(service, "write", { mode: "merge", rows: [{ id: 2 }] }).problem).toContain("would change the key")
   })
 })
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Cause, Exit, Result, Schema, SchemaIssue } from "effect"
+import { Cause, Exit, Result, Schema, type SchemaAST, SchemaIssue } from "effect"
 import { memoize } from "effect/Function"
 import { invariant } from "../../../internal/invariant.ts"
 import { once } from "../../../internal/memoize.ts"
@@ -42,6 +42,15 @@ const replaced = (part: unknown, [name, ...rest]: ReadonlyArray<string>, table: 
   invariant(isObject(part), "a state has lost the way to its table")
   return Object.setPrototypeOf({ ...part, [name]: replaced(part[name], rest, table) }, Object.getPrototypeOf(part))
 }
+
+/** The fields of a struct, a class, or the members of a union. */
+const fieldsOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.PropertySignature> => {
+  if (ast._tag === "Objects") return ast.propertySignatures
+  if (ast._tag === "Suspend") return fieldsOf(ast.thunk())
+  return (ast._tag === "Union" ? ast.types : ast._tag === "Declaration" ? ast.typeParameters : []).flatMap(fieldsOf)
+}
+
+const codecOf = memoize((ast: SchemaAST.AST) => Exact.make(schemaOf(ast)))
 
 /** A table that has its own place in the state. One within a row or a collection is part of that. */
 export class NamedTable {
@@ -94,6 +103,16 @@ export class NamedTable {
     const first = this.quick().decode(json)
     const exit = Exit.isSuccess(first) ? first : this.thorough().decode(json)
     return Exit.isSuccess(exit) ? Result.succeed(exit.value) : Result.fail(problemsIn(Cause.squash(exit.cause)))
+  }
+
+  /** Decodes the fields that a part of a row has, each by itself. That is enough to find its key. */
+  decodePart(json: Schema.JsonObject): unknown {
+    return Object.fromEntries(
+      fieldsOf(this.codec.definition.row).flatMap(({ name, type }) => {
+        const exit = Object.hasOwn(json, name) ? codecOf(type).decode(Reflect.get(json, name)) : undefined
+        return exit !== undefined && Exit.isSuccess(exit) ? [[name, exit.value]] : []
+      }),
+    )
   }
 
   private badDatesIn(json: Schema.Json): ReadonlyArray<Problem> {

@@ -3,10 +3,10 @@
  *
  * @module
  */
-import { Result, type Schema } from "effect"
+import { Result, type Schema, Struct } from "effect"
 import { invariant } from "../../../internal/invariant.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
-import { sortedTextOf } from "../../../model/Json.ts"
+import { isArray, sortedTextOf } from "../../../model/Json.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
 import { compare, isSame, type Key, spanAt } from "../../../model/table/Key.ts"
 import type { Row } from "../../../model/table/Rows.ts"
@@ -46,6 +46,41 @@ const candidateOf = (opened: Opened, json: Schema.Json): Result.Result<Candidate
     return { key, row, old, status, hasUnknownFields: stored !== undefined }
   })
 }
+
+const isStruct = (json: Schema.Json): json is Schema.JsonObject =>
+  typeof json === "object" && json !== null && !isArray(json)
+
+/** The stored row with the given fields set, and the absent ones removed. Without a stored row, they must make a whole one. */
+const mergedOf = (
+  opened: Opened,
+  json: Schema.Json,
+  absent: ReadonlyArray<string>,
+): Result.Result<Candidate, Problems> => {
+  const [{ named, table }, whole] = [opened, candidateOf(opened, json)]
+  if (!isStruct(json)) return whole
+  const key = Result.isSuccess(whole)
+    ? whole.success.key
+    : Result.getOrUndefined(Result.try(() => table.definition.keyOf(named.decodePart(json))))
+  const old = key === undefined ? undefined : rowAt(table, key)
+  if (key === undefined || old === undefined) {
+    const why = key === undefined ? "its fields give no key" : `no row has the key ${JSON.stringify(key)}`
+    return Result.mapError(
+      whole,
+      (problems) => [{ path: [], message: `${why}, so it must be a whole, valid row` }, ...problems],
+    )
+  }
+  const { problem, row: before } = contentOf(opened, key, old)
+  const refuse = (why: string) => Result.fail([{ path: [], message: `${why}. Replace it instead` }])
+  if (problem !== undefined) return refuse(`nothing can be merged into the row ${JSON.stringify(key)}: ${problem}`)
+  if (!isStruct(before)) return whole
+  return Result.flatMap(
+    candidateOf(opened, { ...Struct.omit(before, absent), ...json }),
+    (merged) => isSame(merged.key, key) ? Result.succeed(merged) : refuse("a merge would change the key of the row"),
+  )
+}
+
+const candidateAt = (opened: Opened, { absent, mode }: Batch, json: Schema.Json, at: number) =>
+  mode === "merge" ? mergedOf(opened, json, absent?.[at] ?? []) : candidateOf(opened, json)
 
 const uniqueKeysOf = ({ definition }: TableValue, row: Row): ReadonlyArray<readonly [index: string, key: Key]> => {
   const keys: Array<readonly [string, Key]> = []
@@ -127,10 +162,11 @@ const requireVersion = (opened: Opened, key: Key, expected: Put["ifVersion"]): v
 }
 
 /** Judges each row against the stored table. */
-export const check = (opened: Opened, { mode, rows }: Batch): Checked => {
+export const check = (opened: Opened, batch: Batch): Checked => {
+  const { mode, rows } = batch
   requireUnprotected(opened)
-  const verdictOn = (json: Schema.Json): Verdict => {
-    const candidate = candidateOf(opened, json)
+  const verdictOn = (json: Schema.Json, at: number): Verdict => {
+    const candidate = candidateAt(opened, batch, json, at)
     if (Result.isFailure(candidate)) return { status: "invalid", problems: candidate.failure }
     const { key, row, status } = candidate.success
     const [unique, problems] = [uniqueKeysOf(opened.table, row), conflictsOf(opened, candidate.success, mode)]
@@ -148,14 +184,15 @@ export const check = (opened: Opened, { mode, rows }: Batch): Checked => {
 export type Change<Answer> = readonly [TableValue, Answer]
 
 /** Writes the rows in order, so each is judged against those before it too. */
-export const write = (given: Opened, { mode, rows }: Batch): Change<Written> => {
+export const write = (given: Opened, batch: Batch): Change<Written> => {
+  const { mode, rows } = batch
   requireUnprotected(given)
   const draft = given.table.rows.draft()
   const opened = { ...given, table: given.table.withRows(draft) }
   const counts = { inserted: 0, replaced: 0, unchanged: 0, skipped: 0 }
   rows.forEach((json, at) => {
     const candidate = Result.getOrThrowWith(
-      candidateOf(opened, json),
+      candidateAt(opened, batch, json, at),
       (faults) => refusal(opened, "Invalid", faults, at),
     )
     const conflicts = conflictsOf(opened, candidate, mode)

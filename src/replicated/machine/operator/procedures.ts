@@ -16,13 +16,14 @@ import type { ServiceInstance } from "../ServiceInstance.ts"
 import { StoredState } from "../StoredState.ts"
 import { type Change, check, put, remove, write } from "./changing.ts"
 import { tablesOf } from "./NamedTable.ts"
-import { get, infoOf, list, type Opened, restOf } from "./reading.ts"
+import { get, infoOf, list, type Opened, restOf, Stopwatch } from "./reading.ts"
 
 /** Returns the next state and the answer, or throws a `RowsRefused`. */
 type Handle<Payload, Success> = (
   instance: ServiceInstance,
   state: unknown,
   payload: Payload,
+  nowMs: () => number,
 ) => readonly [unknown, Success]
 
 interface OfTable {
@@ -47,9 +48,10 @@ const open = (instance: ServiceInstance, state: unknown, { table }: OfTable): Op
   throw new Wire.RowsRefused({ reason: "NotFound", problem })
 }
 
-const reading =
-  <Payload, Success>(read: (opened: Opened, payload: Payload) => Success): Handle<Payload & OfTable, Success> =>
-  (instance, state, payload) => [state, read(open(instance, state, payload), payload)]
+const reading = <Payload, Success>(
+  read: (opened: Opened, payload: Payload, nowMs: () => number) => Success,
+): Handle<Payload & OfTable, Success> =>
+(instance, state, payload, nowMs) => [state, read(open(instance, state, payload), payload, nowMs)]
 
 /** The Schema of the state may have checks of its own. If one fails, that is no defect of the service. */
 const changing = <Payload, Success>(
@@ -85,7 +87,7 @@ const implement = <Payload, Success>(
   *handle(state, decoded) {
     try {
       // The codec above has decoded it.
-      return handle(instance, state, decoded as Payload)
+      return handle(instance, state, decoded as Payload, yield* Stopwatch)
     } catch (error) {
       if (error instanceof Wire.RowsRefused) return yield* error
       throw error

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Record, Result, type Schema } from "effect"
+import { Context as Services, Record, Result, type Schema } from "effect"
 import { invariant } from "../../../internal/invariant.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
 import { sortedTextOf } from "../../../model/Json.ts"
@@ -14,7 +14,7 @@ import type { TableValue } from "../../../model/table/value.ts"
 import { type Found, type Page, type Rest, RowsRefused, type Selection, type TableInfo } from "../../wire/rows.ts"
 import type { Context } from "../codec/Codec.ts"
 import { digestOf } from "../IdempotencyCache.ts"
-import { maxPageRowsOnDisk, maxShownEntries, maxShownLength, pageLength } from "../limits.ts"
+import { maxPageRowsOnDisk, maxShownEntries, maxShownLength, pageLength, pageMs } from "../limits.ts"
 import { OnStore } from "../rows/OnStore.ts"
 import { diff } from "../stored/Patch.ts"
 import { digestOfRow, fieldOf, isList, rowsWithin, untransformed, withPart } from "../stored/Stored.ts"
@@ -98,15 +98,21 @@ export const get = (opened: Opened, asked: { readonly key: string }): Found => {
   return found
 }
 
+/** The node's monotonic clock, in milliseconds. A handler's own stands still, as this one does unless a node provides it. */
+export const Stopwatch: Services.Reference<() => number> = Services.Reference("@synod/synod/replicated/Stopwatch", {
+  defaultValue: () => () => 0,
+})
+
 /** The first rows of a selection. */
-export const list = (opened: Opened, selection: Selection): Page => {
+export const list = (opened: Opened, selection: Selection, nowMs: () => number): Page => {
+  const untilMs = nowMs() + pageMs
   const [{ table }, { limit: wanted = 100 }] = [opened, selection]
   const limit = table.rows.contents instanceof OnStore ? Math.min(wanted, maxPageRowsOnDisk) : wanted
   const rows: Array<Found> = []
   let length = 0
   let last: Cursor | undefined
   for (const [position, row] of table.scan(rangeOf(selection, table))) {
-    if (last !== undefined && (rows.length === limit || length >= pageLength)) {
+    if (last !== undefined && (rows.length === limit || length >= pageLength || nowMs() >= untilMs)) {
       return { rows, next: bookmarkOf(selection, last) }
     }
     invariant(row !== undefined, "an index names a row that its table lacks")
