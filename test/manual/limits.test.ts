@@ -80,6 +80,7 @@ const inCode = {
   "length of those that wait": [machine.maxWaitersLength],
   "rows in a batch or a page of [`/v1/tables`](rows.md)": [maxRows],
   "rows in a page of a table on the disk": [machine.maxPageRowsOnDisk],
+  "milliseconds after which a page ends": [machine.pageMs],
   "characters after which a page ends": [machine.pageLength],
   "entries shown of the HashMaps, HashSets and inner tables of a state or a row": [
     machine.maxShownEntries,

@@ -98,7 +98,7 @@ export const importCommand = Command.make(
   },
   Effect.fnUntraced(function* ({ isDryRun, merges, reading, replaces, skips, table, ...at }) {
     if ([replaces, merges, skips].filter(Boolean).length > 1) {
-      return yield* flagError("Give only one of --replace, --merge and --skip")
+      return yield* flagError("Give either --replace, --merge or --skip")
     }
     const mode = replaces ? "replace" : merges ? "merge" : skips ? "skip" : "insert"
     const { intoCluster } = yield* runCommand(Modules.importing)

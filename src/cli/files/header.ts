@@ -58,6 +58,7 @@ const delimiters = ",;\t|"
 
 const fieldFor = (title: string, { isOpen, names }: Shape): string | undefined => {
   if (names.includes(title) || (isOpen && title !== "")) return title
+  if (title === "") return undefined
   const alike = names.filter((name) => folded(name) === folded(title))
   return alike.length === 1 ? alike[0] : undefined
 }

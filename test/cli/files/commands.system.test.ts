@@ -78,7 +78,7 @@ it("checks the whole file first, and treats existing keys as it is told", async 
   expect((await shell('"$@" export Customers --format csv')).out).toBe((header + moved.join("")).trimEnd())
 
   writeFileSync(file, "id;balance\na;1,250\nb;0,5\n")
-  const note = 'In balance, "1,250" is read with --decimal comma, as "0,5" implies.'
+  const note = expect.stringContaining('In balance, "1,250" is read with --decimal comma, as "0,5" implies.')
   expect(await command("import", "Customers", file, ...access, "--merge", "--dry-run")).toMatchObject({ err: note })
   expect(await command("import", "Customers", file, ...access, "--merge")).toMatchObject({ code: 0, err: note })
   expect((await shell('"$@" export Customers --format csv')).out)

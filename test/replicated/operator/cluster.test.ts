@@ -34,30 +34,26 @@ it.effect("A service that was never used shows its initial state, and live queri
     expect(yield* Fiber.join(counts)).toEqual([1, 0])
   }).pipe(inCluster))
 
-it.effect("A page ends in time, whatever its rows cost", () =>
-  Effect.gen(function* () {
-    let spentNanos = 0n
-    const Slow = Schema.Int.pipe(Schema.decode(SchemaTransformation.transform({
-      decode: (id) => id,
-      encode: (id) => (spentNanos += 100_000_000n, id),
-    })))
-    const Ids = Table.schema(Slow, { key: (id) => id })
-    const App = ReplicatedService.make("App", {
-      rpcs: RpcGroup.make(),
-      state: Ids,
-      initial: Table.fromIterable(Ids, [1, 2, 3, 4, 5]),
-      handlers: {},
+it.effect("A page ends in time, whatever its rows cost", () => {
+  let onEncode = () => {}
+  const Slow = Schema.Int.pipe(
+    Schema.decode(SchemaTransformation.transform({ decode: (id) => id, encode: (id) => (onEncode(), id) })),
+  )
+  const Ids = Table.schema(Slow, { key: (id) => id })
+  const initial = Table.fromIterable(Ids, [1, 2, 3, 4, 5])
+  const App = ReplicatedService.make("App", { rpcs: RpcGroup.make(), state: Ids, initial, handlers: {} })
+  return Effect.gen(function* () {
+    const [table, clock] = [yield* Rows.open("App"), yield* Clock.Clock]
+    expect((yield* table.list({})).rows).toHaveLength(5)
+    let nanos = clock.monotonicTimeNanosUnsafe()
+    clock.monotonicTimeNanosUnsafe = () => nanos
+    onEncode = () => nanos += 100_000_000n
+    expect(yield* table.list({})).toMatchObject({
+      rows: [{ row: 1 }, { row: 2 }, { row: 3 }],
+      next: expect.any(String),
     })
-    const clock = yield* Clock.Clock
-    const working = Object.create(clock, {
-      monotonicTimeNanosUnsafe: { value: () => clock.monotonicTimeNanosUnsafe() + spentNanos },
-    })
-    const page = yield* Effect.flatMap(Rows.open("App"), (table) => table.list({})).pipe(
-      Effect.provide(TestCluster.layer({ services: [App] })),
-      Effect.provideService(Clock.Clock, working),
-    )
-    expect(page).toMatchObject({ rows: [{ row: 1 }, { row: 2 }, { row: 3 }], next: expect.any(String) })
-  }))
+  }).pipe(Effect.provide(TestCluster.layer({ services: [App] })))
+})
 
 it.effect("A change waits for the locks on its row and its unique keys, and for no others", () =>
   Effect.gen(function* () {
