@@ -306,6 +306,10 @@ class Compiler {
       case "Number":
       case "Boolean":
       case "Null":
+      case "Undefined":
+      case "Literal":
+      case "Enum":
+      case "BigInt":
         return primitive(ast)
       case "Any":
         return (now) => now
