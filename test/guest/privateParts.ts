@@ -5,8 +5,9 @@ import {
   Cause,
   Context,
   Effect,
+  Equal,
   Exit,
-  type Fiber,
+  Fiber,
   Hash,
   HashMap,
   HashSet,
@@ -20,6 +21,7 @@ import { PersistedQueue } from "effect/persistence"
 import { Rpc, RpcClient, RpcMiddleware } from "effect/rpc"
 import { keepsSuspensions, releaseSuspensions } from "../../src/internal/private/deno.ts"
 import * as Private from "../../src/internal/private/effect.ts"
+import { within } from "../../src/internal/time/timeLimit.ts"
 import { nameOf } from "../../src/model/storable/collections.ts"
 
 const numbers = Array.from({ length: 2000 }, (_, at) => at)
@@ -35,6 +37,24 @@ const inBatch = <A>(
     )
     return Effect.request(Request.of<Request.Request<A>>()(), RequestResolver.batchN(resolver, size))
   }))
+
+/** Stops a function by a time limit, once it has reached the call of its argument. */
+const stopIn = (run: (hang: () => never) => unknown) => {
+  let hasReached = false
+  const hang = () => {
+    for (;;) hasReached = true
+  }
+  for (let limitMs = 1; !hasReached; limitMs *= 2) within(limitMs, () => run(hang))
+}
+
+/** `{ part: 1 }`, after a function has been stopped while it read that field. */
+const stoppedIn = (use: (value: object) => unknown) => {
+  let read = () => 1
+  const value = Object.defineProperty({}, "part", { enumerable: true, get: () => read() })
+  stopIn((hang) => (read = hang, use(value)))
+  read = () => 1
+  return value
+}
 
 const afterSuspension = <A>(look: () => A) => Effect.runPromise(Effect.map(Effect.yieldNow, look))
 
@@ -134,6 +154,23 @@ export const privateParts: Record<string, () => unknown> = {
   "Effect: the names of its files in a stack": () => {
     assert(Private.isEffectIdentity(stackOfRandom(() => Hash.random({}))))
     assert(!Private.isEffectIdentity(stackOfRandom(() => Effect.runSync(Effect.sync(() => Math.random())))))
+  },
+  "Effect: its current fiber, after a stop": () => {
+    const fiber = Fiber.getCurrent()
+    stopIn((hang) => Effect.runSync(Effect.sync(hang)))
+    assert.equal(Fiber.getCurrent(), fiber)
+  },
+  "Effect: its changes to Error.stackTraceLimit, after a stop": () => {
+    const { stackTraceLimit } = Error
+    stopIn((hang) => (Error.stackTraceLimit = 0, hang()))
+    assert.equal(Error.stackTraceLimit, stackTraceLimit)
+  },
+  "Effect: the objects that Hash is visiting, after a stop": () => {
+    assert(HashSet.has(HashSet.make<Array<object>>({ part: 1 }), stoppedIn(Hash.hash)))
+  },
+  "Effect: the pairs that Equal is comparing, after a stop": () => {
+    const other = { part: 2 }
+    assert(!Equal.equals(stoppedIn((value) => Equal.equals(value, other)), other))
   },
   "Deno: the variables of the asynchronous context": async () => {
     assert(keepsSuspensions)

@@ -10,8 +10,8 @@
  */
 import { Option, Predicate } from "effect"
 import { builtin, hasBuiltins } from "../builtin.ts"
-import { once } from "../memoize.ts"
-import { markGlobals } from "./effectGlobals.ts"
+import { memoizeLast, once } from "../memoize.ts"
+import { markGlobals } from "../private/effect.ts"
 
 /** The stop comes this long after the limit. */
 export const graceMs = 10
@@ -54,11 +54,22 @@ export const safely = (task: () => void): void => {
   else running.tasks.push(task)
 }
 
+/** The console of a function under a limit. On Node, a stop within `console.log` would silence the process for good. */
+const safeConsoleOf = memoizeLast((own: Console) =>
+  new Proxy(own, {
+    get: (_, name): unknown => {
+      const member: unknown = Reflect.get(own, name)
+      if (!Predicate.isFunction(member) || name === "Console") return member
+      return (...args: ReadonlyArray<unknown>) => safely(() => Reflect.apply(member, own, args))
+    },
+  })
+)
+
 /** Returns the result of a function, or nothing if its time was up. Each call starts a thread. In a web page there is no limit. */
 export const within = <A>(limitMs: number, run: () => A): Option.Option<A> => {
   if (!hasBuiltins) return Option.some(run())
-  const [outer, resetGlobals, untilMs] = [running, markGlobals(), performance.now() + limitMs]
-  const tasks: Array<() => void> = []
+  const [outer, resetGlobals, untilMs] = [running, markGlobals(globalThis), performance.now() + limitMs]
+  const [tasks, { console }] = [new Array<() => void>(), globalThis]
   let result = Option.none<A>()
   const keep = (value: A) => {
     // After that, native code may have turned the stop into an error that the function has caught.
@@ -66,11 +77,13 @@ export const within = <A>(limitMs: number, run: () => A): Option.Option<A> => {
   }
   try {
     running = { nearMs: untilMs - marginOf(limitMs), tasks }
+    Reflect.set(globalThis, "console", safeConsoleOf(console))
     caller()(() => keep(run()), limitMs)
   } catch (error) {
     if (!Predicate.hasProperty(error, "code") || error.code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error
   } finally {
     running = outer
+    Reflect.set(globalThis, "console", console)
   }
   if (Option.isNone(result)) resetGlobals()
   else tasks.forEach(safely)

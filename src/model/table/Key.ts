@@ -72,7 +72,7 @@ export type Prefix<K> = K extends string ? string : K extends ReadonlyArray<unkn
 
 /**
  * The position of a row in a range. Clients can hold it between calls, and it stays valid when that row is changed or
- * removed.
+ * removed. Every range accepts every cursor; one without an index continues after the key of the cursor's row.
  */
 export const Cursor = Schema.Tuple([Key, Key])
 export type Cursor = typeof Cursor.Type

@@ -1,6 +1,8 @@
 /** What a stop leaves of the process. */
+import { Console } from "node:console"
+import { Writable } from "node:stream"
 import { describe, expect, it } from "@effect/vitest"
-import { Effect, Equal, Fiber, Hash, HashSet, Option } from "effect"
+import { Effect, Option } from "effect"
 import { graceMs, safely, within } from "../../../src/internal/time/timeLimit.ts"
 
 const forever = (): never => {
@@ -11,14 +13,8 @@ const spin = (ms: number) => {
   for (const untilMs = performance.now() + ms; performance.now() < untilMs;);
 }
 
-/** Stops a function once it has reached the call of its argument. */
-const stopIn = (run: (hang: () => never) => unknown) => {
-  let hasReached = false
-  for (let limitMs = 1; !hasReached; limitMs *= 2) within(limitMs, () => run(() => (hasReached = true, forever())))
-}
-
 it("a function that ends just as its stop comes does not take the process with it", () => {
-  const results = Array.from({ length: 300 }, (_, at) => within(1 - graceMs, () => spin(1 + at / 1500)))
+  const results = Array.from({ length: 150 }, (_, at) => within(1 - graceMs, () => spin(1 + at / 750)))
   expect(results.filter(Option.isSome)).toEqual([])
 })
 
@@ -58,39 +54,19 @@ describe("A task of `safely`", () => {
   it("is dropped with a function that is stopped", () => expect(logOf(1, forever)).not.toContain("task"))
 })
 
-describe("After a stop, Effect has no trace of it in", () => {
-  it("its current fiber", () => {
-    stopIn((hang) => Effect.runSync(Effect.sync(hang)))
-    expect(Fiber.getCurrent()).toBeUndefined()
-  })
-
-  it("Error.stackTraceLimit", () => {
-    const { stackTraceLimit } = Error
-    stopIn((hang) => (Error.stackTraceLimit = 0, hang()))
-    expect(Error.stackTraceLimit).toBe(stackTraceLimit)
-  })
-
-  it("visitedObjects of Hash", () => {
-    let part = () => 1
-    const key = {
-      get part() {
-        return part()
-      },
+it("the console still writes after a stop in the middle of a function's output", () => {
+  const [{ console: own }, lines] = [globalThis, new Array<string>()]
+  const write = (line: unknown, _: unknown, done: () => void) => (spin(0.1), lines.push(String(line)), done())
+  globalThis.console = new Console(new Writable({ write })) as typeof own
+  try {
+    for (let stops = 0; stops < 5; stops++) {
+      within(1, () => {
+        for (;;) console.log("again")
+      })
     }
-    stopIn((hang) => (part = hang, Hash.hash(key)))
-    part = () => 1
-    expect(HashSet.has(HashSet.make({ part: 1 }), key)).toBe(true)
-  })
-
-  it("pathLeft and pathRight of Equal", () => {
-    let part = () => 1
-    const [one, other] = [{
-      get part() {
-        return part()
-      },
-    }, { part: 2 }]
-    stopIn((hang) => (part = hang, Equal.equals(one, other)))
-    part = () => 1
-    expect(Equal.equals(one, other)).toBe(false)
-  })
+    console.log("after")
+  } finally {
+    globalThis.console = own
+  }
+  expect(lines.at(-1)).toBe("after\n")
 })

@@ -1,7 +1,7 @@
 /** A service whose calls are lists of steps, which between them reach all that a handler shares with its node. */
 import { Effect, Equal, HashSet, Iterable, Metric, Option, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { ReadOnly, ReplicatedService, Table, TimeLimit } from "@synod/synod"
+import { ReadOnly, ReplicatedService, Table, TimeLimit } from "../../../src/mod.ts"
 
 class Label extends Schema.Class<Label>("Label")({ colours: Schema.Array(Schema.Struct({ hue: Schema.Int })) }) {}
 
