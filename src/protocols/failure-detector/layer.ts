@@ -37,6 +37,23 @@ export const make: (
   },
 )
 
-/** Starts a node that only detects failures, and provides its `FailureDetector`. */
+/**
+ * Starts a node that only detects failures, and provides its `FailureDetector`.
+ *
+ * Its guarantees use the terms of Chandra and Toueg ("Unreliable failure detectors for reliable distributed systems", JACM
+ * 1996). `limit` is how long a member may be silent, `tick` is a tenth of `every`, and `delay` is the longest time that a
+ * heartbeat takes.
+ *
+ * - **Strong completeness.** On any network, all members that are up suspect a crashed one within `delay + limit + 2 tick`,
+ *   and for as long as it is down.
+ * - **No early suspicion.** A member that was heard within the last `limit` is not suspected.
+ * - **Eventually strong accuracy,** and with it ◇P. False suspicions end with a fixed timeout, once heartbeats arrive no
+ *   further apart than the timeout; with a growing timeout, once delays are bounded and nothing is lost (after at most
+ *   `(longest silence - timeout) / growth` mistakes per member, rounded up, where a member that was down counts too); and
+ *   with phi accrual, once no heartbeat is later than 5.6 times `minDeviation`, at φ = 8.
+ *
+ * Beyond that, phi accrual adapts to the deviation that it sees. One in 10^φ heartbeats causes a false suspicion if their
+ * intervals are normally distributed, and more if some are lost.
+ */
 export const layer = (options: NodeOptions): Layer.Layer<FailureDetector, Refused, Network | Storage> =>
   Layer.effect(FailureDetector, make(options))

@@ -237,8 +237,25 @@ const textOf = (bytes: Uint8Array): string => {
 }
 
 /**
- * Reads round trips from the bytes of a file: CSV, Markdown, or cells between spaces. It takes a matrix, a triangle, or a
- * list of pairs. Figures without a unit are in milliseconds. Errors and reports name the table as `file`.
+ * Reads round trips from the bytes of a file. Errors and reports name the table as `file`.
+ *
+ * - A matrix has regions across and down. One triangle is enough, and the other may be empty or all zeros. The diagonal is
+ *   ignored.
+ * - A list of pairs has rows such as `Dublin,Ohio,80`. With more columns, call the regions `from` and `to`. The figure is
+ *   `avg`, else `median`, else `rtt`.
+ * - A matrix or list may be CSV (commas, semicolons or tabs), Markdown, or columns between spaces, in UTF-8, UTF-16 or
+ *   Windows-1252.
+ * - All tables of a Markdown page count as one. Between spaces, a name with a space needs quotes, or two spaces between all
+ *   columns.
+ * - Figures are in milliseconds, unless each has a unit (`s`, `ms`, `µs`, `us`, `ns`). They may have a decimal comma. An
+ *   empty cell, a dash or `n/a` counts as missing.
+ * - There may be a title above the header, and remarks below the table or in a column of their own.
+ * - **If a pair has both directions, their mean counts,** and a message takes half of it either way. The report names the
+ *   pair that differs most.
+ *
+ * Round trips must be positive and at most ten seconds. Two directions may differ by a factor of five or a millisecond,
+ * whichever is more. It refuses missing pairs, two figures for one direction, rows of averages or totals, and ambiguous
+ * figures such as `1,234`. It names the cell to fix.
  */
 export const readRegions = (
   bytes: Uint8Array,
@@ -250,7 +267,10 @@ export const readRegions = (
     return topologyOf(tableIn(textOf(bytes)), file, options)
   })
 
-/** Reads round trips from a directory with a file of pings per region. */
+/**
+ * Reads round trips from a directory with a file `REGION.dat` per region. Its lines are `min/avg/max/mdev:REGION`, as in
+ * fantoch, and the average counts.
+ */
 export const readPings = (
   files: ReadonlyArray<readonly [name: string, bytes: Uint8Array]>,
   directory: string,

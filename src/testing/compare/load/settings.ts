@@ -7,7 +7,26 @@ import { Duration } from "effect"
 import type { Forms } from "../../../internal/options.ts"
 import { maxDurationMs } from "../limits.ts"
 
-/** The clients, and the speed of the nodes. */
+/**
+ * The clients, and the speed of the nodes. They set up this model:
+ *
+ * - **Clients never wait.** Commands arrive at random times, the same for every protocol. The load begins three round trips
+ *   before the measurement, and goes on after it. Here, a round trip is the longest of the network, or more where heartbeats
+ *   would burden the nodes.
+ * - **No command is dropped from the figures.** One that is not executed within eight round trips is unanswered. Failed and
+ *   unanswered commands have their own columns, and rank last. A percentile that falls on one is `"∞"`, also in the JSON,
+ *   and has no point in the plot.
+ * - **Execution** ends when the client's node has all commands that precede this one. For consensus and registers it equals
+ *   the commit. So it does for Mencius, which answers in the order of the log.
+ * - **A node has one queue** for sending and receiving. A broadcast costs one message per peer. Disks, computing, signatures
+ *   and the talk with clients are free. Nothing turns commands away, so throughput can fall beyond saturation.
+ * - **Batching is the same for all.** With `batch`, messages that wait for the same peer pay the cost of one message, and of
+ *   all their bytes. None waits for a batch to fill. Logs get a `window` of 4,096 slots, so they do not batch commands as a
+ *   deployed node does. PBFT still does, because it allows only eight slots in flight. The column "messages per command"
+ *   shows it.
+ * - **The crash** is for good, at the lowest rate, and takes the region's clients with it. The others do not retry. Timeouts
+ *   are four round trips, and up to six for elections. At steady rates they are too long to matter.
+ */
 export interface LoadOptions {
   /** Commands per second, of all regions together. Each gets a run. Default: rising until the protocol is saturated. */
   readonly rates?: ReadonlyArray<number> | undefined
