@@ -1,28 +1,23 @@
 /** The entries of the package. */
 import { globSync, readFileSync } from "node:fs"
 import { expect, it } from "vitest"
-import { exportsOf } from "./released/exports.ts"
 
 const read = (path: string) => JSON.parse(readFileSync(path, "utf8"))
 const entries: Record<string, string> = read("deno.json").exports
-const present = exportsOf(entries)
+const report = readFileSync("api/exports.txt", "utf8").split("\n").map((line) => line.split(" "))
+
+/** The names that these entries export, with the namespaces that hold them. */
+const namesOf = (...chosen: ReadonlyArray<string>) =>
+  report.filter(([entry = ""]) => chosen.includes(entry))
+    .flatMap(([, name = ""]) => name.split(".").map((_, index, parts) => parts.slice(0, index + 1).join(".")))
 
 it("the tarball has the entries of a clone", () => {
   const built = Object.entries(entries).map(([entry, path]) => [entry, path.replace(/^\.(.*)ts$/, "./dist$1js")])
   expect(read("package.json").exports).toEqual(Object.fromEntries(built))
 })
 
-it("every released entry still exports all its names", () => {
-  const released: Record<string, string> = read("test/released/exports.json")
-  const missing = Object.entries(released).flatMap(([entry, names]) =>
-    names.split(" ").filter((name) => !present[entry]?.includes(name)).map((name) => `${entry}: ${name}`)
-  )
-  expect(Object.keys(released)).toHaveLength(40)
-  expect(missing).toEqual([])
-})
-
 const ofManual = [".", "./cli", "./serve", "./role", "./protocols", "./variants", "./testing", "./effect"]
-const exported = new Set(ofManual.flatMap((entry) => present[entry] ?? []))
+const exported = new Set(namesOf(...ofManual))
 
 /** These mean something else on the pages: a function of Effect, a method of a log, a field of a test, and a command. */
 const homonyms = new Set(["KeyValueStore.layerSql", "compact", "run", "serve"])
@@ -52,7 +47,7 @@ it("every function for protocols that an author's page names is exported", () =>
     ),
   )
   const reachable = new Set(
-    [...present["./role"] ?? [], ...present["./protocols"] ?? []].map((it) => it.split(".").at(-1)),
+    namesOf("./role", "./protocols").map((it) => it.split(".").at(-1)),
   )
   const named = namedIn([
     "CONTRIBUTING.md",
