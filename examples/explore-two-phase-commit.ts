@@ -104,14 +104,14 @@ export const twoPhaseCommit: Model.Model<string> = Model.make<string>({
   ],
 })
 
-/** The same, but the transaction manager may crash for ever. Resource managers that have prepared are stuck. */
+/** Here the transaction manager may crash for ever. Resource managers that have prepared are stuck. */
 export const blocking: Model.Model<string> = {
   ...twoPhaseCommit,
   name: "Two-phase commit whose transaction manager may crash",
   faults: { stops: { times: 1, nodes: ["tm"] } },
 }
 
-/** The same, but resource managers give up when they are stuck. Now they disagree. */
+/** The manager may crash, and resource managers give up when they are stuck. Now they disagree. */
 export const impatient: Model.Model<string> = {
   ...twoPhaseCommit,
   name: "Two-phase commit with impatient resource managers",

@@ -21,7 +21,7 @@ class Trusting {
   }
 }
 
-/** The same resource, but it remembers the highest token that it has seen. */
+/** A resource that remembers the highest token that it has seen. */
 class Guarded extends Trusting {
   private seen = 0
 

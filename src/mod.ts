@@ -1,6 +1,27 @@
 /**
  * Define replicated services, and call them. This entry imports nothing from Node, so a web page can bundle it.
  *
+ * @example Define a service, and call it
+ * ```ts
+ * import { ReplicatedService, WebSocketClient } from "@synod/synod"
+ * import { Effect, Schema } from "effect"
+ * import { Rpc, RpcGroup } from "effect/rpc"
+ *
+ * const Tickets = ReplicatedService.make("Tickets", {
+ *   rpcs: RpcGroup.make(Rpc.make("Next", { success: Schema.Int })),
+ *   state: Schema.Int,
+ *   initial: 0,
+ *   handlers: {
+ *     *Next(last) {
+ *       return [last + 1, last + 1] // the new state, and the answer
+ *     },
+ *   },
+ * })
+ *
+ * const next = Effect.flatMap(Tickets.client, (tickets) => tickets.Next())
+ * const cluster = WebSocketClient.layer({ urls: ["ws://localhost:7200"] })
+ * await Effect.runPromise(Effect.provide(next, cluster))
+ * ```
  * @module
  */
 

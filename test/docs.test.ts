@@ -82,12 +82,14 @@ const entries = ["", "/cli", "/serve", "/role", "/protocols", "/variants", "/tes
 )
 
 it("pages, examples and docstrings name only the eight entries, and no example imports from src", () => {
-  const examples = globSync("examples/**/*.ts")
+  const [examples, { exports }] = [globSync("examples/**/*.ts"), JSON.parse(read("deno.json"))]
   const imported = [...pages, ...examples].flatMap((path) => found(path, /(?<=(from|import\(?) ?")[^"]*\bsrc\/[^"]*/g))
   // The keys of services begin with the package's name too, so in src only imports count.
   const named = [
     ...[...pages, ...examples].flatMap((path) => found(path, /@synod\/synod[\w/-]*/g)),
-    ...globSync("src/**/*.ts").flatMap((path) => found(path, /(?<=from ")@synod\/synod[\w/-]*/g)),
+    ...globSync("src/**/*.ts").flatMap((path) => found(path, /(?<=from ")@synod\/synod[\w/-]*/g))
+      // The example of an older entry imports that entry.
+      .filter(({ path, text }) => exports[text.replace("@synod/synod", ".")] !== `./${path}`),
   ]
   expect([...imported, ...named.filter(({ text }) => !entries.includes(text))]).toEqual([])
   expect(found("docs/installing.md", /(?<=^\| `)@synod[^`]+/gm).map(({ text }) => text)).toEqual(entries)

@@ -20,7 +20,7 @@ const importsOf = (path: string): ReadonlyArray<string> => {
   return found
 }
 
-/** The same for several files, and for all that they import in turn. */
+/** The modules that these files load, directly or through others. */
 const loadedBy = (...roots: ReadonlyArray<string>) => {
   const loaded = new Set(roots)
   for (const path of loaded) {

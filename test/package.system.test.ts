@@ -50,6 +50,11 @@ it("all that it exports has types", async () => {
   expect(checked).toMatchObject({ code: 0, err: "" })
 })
 
+it("it has the changelog, with a section for its version", () => {
+  const read = (file: string) => readFileSync(`${project}/node_modules/@synod/synod/${file}`, "utf8")
+  expect(read("CHANGELOG.md")).toContain(`\n## ${JSON.parse(read("package.json")).version}\n`)
+})
+
 it("the links of its README lead to files in it", () => {
   const root = `${project}/node_modules/@synod/synod`
   const links = readFileSync(`${root}/README.md`, "utf8").matchAll(/\]\((?![a-z]+:|#)([^)#]+)/g)

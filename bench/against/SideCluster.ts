@@ -43,7 +43,7 @@ export interface Load {
   readonly putsPerSecond: number
   /** The processor time of all nodes per put. */
   readonly cpuMicros: number
-  /** That of one follower: the mean of all nodes but the busiest. */
+  /** The processor time of one follower: the mean of all nodes but the busiest. */
   readonly followerMicros: number
   /** The mean memory of the nodes at the end. */
   readonly memoryMiB: number

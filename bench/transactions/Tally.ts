@@ -13,7 +13,7 @@ export class Tally {
   requests = 0
   roundTrips = 0
 
-  /** The same transport, counted here. */
+  /** Wraps a transport, so that this tally counts its traffic. */
   counting({ address, connect }: Transport): Transport {
     return {
       address,

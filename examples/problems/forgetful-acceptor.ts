@@ -18,7 +18,7 @@ const faults: Model.Faults = { restarts: { times: 1, nodes: ["a1", "a2", "a3"] }
 /** The acceptor of Paxos. It syncs its state before it answers. */
 export const remembers = PaxosWorlds.duel("An acceptor comes back with its disk", { faults })
 
-/** The same acceptor without a disk. */
+/** A duel in which an acceptor restarts without a disk. */
 export const forgets = PaxosWorlds.duel("An acceptor comes back with an empty disk", {
   acceptor: { ...Paxos.Acceptor, durable: [] },
   faults,

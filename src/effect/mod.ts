@@ -2,6 +2,14 @@
  * Effect's stores on a Synod group, in place of Redis or SQL. Each is a Layer that needs a client of the group, and `Group`
  * provides that client.
  *
+ * @example A rate limiter that several processes share
+ * ```ts
+ * import { Group, RateLimiterStore } from "@synod/synod/effect"
+ * import { Layer } from "effect"
+ * import { RateLimiter } from "effect/persistence"
+ *
+ * const Limiter = RateLimiter.layer.pipe(Layer.provide(RateLimiterStore.layer), Layer.provide(Group.layerEmbedded()))
+ * ```
  * @module
  */
 export * as CircuitBreakerStore from "./CircuitBreakerStore.ts"

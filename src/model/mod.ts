@@ -1,6 +1,12 @@
 /**
  * The basic types of consensus: nodes, addresses, ballots, quorums, slots and logs.
  *
+ * @example The first ballot of a node
+ * ```ts
+ * import { Ballot, NodeId } from "@synod/synod/model"
+ *
+ * const first = Ballot.above(Ballot.zero, NodeId.NodeId.make("a"))
+ * ```
  * @module
  */
 export * as Address from "./Address.ts"

@@ -1,6 +1,16 @@
 /**
  * The interfaces of the protocols, each protocol as a namespace, and the parts for a protocol of your own.
  *
+ * @example Agree on a value
+ * ```ts
+ * import { Consensus, Paxos } from "@synod/synod/protocols"
+ * import type { NodeId } from "@synod/synod/role"
+ * import { Effect, Schema } from "effect"
+ *
+ * // The program names the problem, and a layer supplies the protocol.
+ * const lunch = Effect.flatMap(Consensus.over(Schema.String), (dishes) => dishes.propose("lunch", "soup"))
+ * const at = (id: NodeId.NodeId, members: Array<NodeId.NodeId>) => Effect.provide(lunch, Paxos.layer({ id, members }))
+ * ```
  * @module
  */
 export * from "./AtomicCommit.ts"

@@ -1,6 +1,13 @@
 /**
  * Replicated services: typed state machines on any replicated log, with sessions, snapshots, reads and watches.
  *
+ * @example A replica of the key-value store
+ * ```ts
+ * import { KeyValue, NodeId } from "@synod/synod"
+ * import { Replica } from "@synod/synod/replicated"
+ *
+ * const replica = Replica.layer({ id: NodeId.NodeId.make("a"), services: [KeyValue] })
+ * ```
  * @module
  */
 export * as ReplicatedService from "./ReplicatedService.ts"

@@ -1,6 +1,28 @@
 /**
  * Roles, their messages and their commands: what you need to write a protocol.
  *
+ * @example A voter that grants each number once
+ * ```ts
+ * import { Message, reply, Role } from "@synod/synod/role"
+ * import { Schema } from "effect"
+ *
+ * const Claim = Message.make("Claim", { number: Schema.Natural })
+ * const Answer = Message.make("Answer", { isGranted: Schema.Boolean })
+ *
+ * const Voter = Role.make("Voter", {
+ *   receives: [Claim],
+ *   sends: [Answer],
+ *   state: { highest: Schema.Natural },
+ *   durable: ["highest"], // on the disk before the answer leaves
+ *   initial: () => ({ highest: 0 }),
+ *   on: {
+ *     *Claim({ highest }, { number }) {
+ *       yield* reply(Answer({ isGranted: number > highest }))
+ *       return { highest: Math.max(highest, number) }
+ *     },
+ *   },
+ * })
+ * ```
  * @module
  */
 import type { StepContext } from "./Step.ts"

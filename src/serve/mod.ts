@@ -1,6 +1,14 @@
 /**
  * Run a node inside your own program: the whole server, or a protocol on a network and a disk of your choice.
  *
+ * @example A node with its settings in the environment
+ * ```ts
+ * import { Server, ServerDisk, ServerNetwork } from "@synod/synod/serve"
+ * import { Effect, Layer } from "effect"
+ *
+ * const node = Layer.unwrap(Effect.map(Server.readSettings(), (settings) => Server.layer({ settings })))
+ * await Effect.runPromise(Layer.launch(Layer.provide(node, [ServerNetwork.layerWebSocket, ServerDisk.layerSqlite])))
+ * ```
  * @module
  */
 

@@ -1,6 +1,13 @@
 /**
  * The contract of a node's disk, and a disk in memory.
  *
+ * @example A disk in memory
+ * ```ts
+ * import { makeDisk, Storage } from "@synod/synod/storage"
+ *
+ * const disk = makeDisk() // It outlives the layer, so a node can restart on it.
+ * const storage = Storage.layerMemory(disk)
+ * ```
  * @module
  */
 export {

@@ -1,6 +1,19 @@
 /**
  * Test services and protocols: in a test cluster, in simulated days of faults, and in the explorer.
  *
+ * @example Write while the leader is down
+ * ```ts
+ * import { KeyValue } from "@synod/synod"
+ * import { TestCluster } from "@synod/synod/testing"
+ * import { Effect } from "effect"
+ *
+ * const test = Effect.gen(function* () {
+ *   const [store, cluster] = [yield* KeyValue.client, yield* TestCluster]
+ *   yield* cluster.crash(yield* cluster.leader)
+ *   yield* store.Put({ key: "colour", value: "green" })
+ * })
+ * await Effect.runPromise(Effect.provide(test, TestCluster.layer()))
+ * ```
  * @module
  */
 

@@ -1,6 +1,13 @@
 /**
  * Traces of events among nodes: stored as JSON, drawn as a page, or exported to ShiViz.
  *
+ * @example Draw a stored trace
+ * ```ts
+ * import { html, Trace } from "@synod/synod/trace"
+ * import { Effect } from "effect"
+ *
+ * const page = Effect.map(Trace.decode(await Deno.readTextFile("day.trace.json")), html)
+ * ```
  * @module
  */
 export { Recorder, type TraceEvent } from "../model/Trace.ts"

@@ -1,6 +1,13 @@
 /**
  * Variants of the classic protocols. Each uses only the public entries, as a protocol of your own would.
  *
+ * @example Run the conformance suite on EPaxos
+ * ```ts
+ * import { Conformance } from "@synod/synod/testing"
+ * import { epaxos } from "@synod/synod/variants"
+ *
+ * for (const { name, run } of Conformance.tests(epaxos)) Deno.test(name, run)
+ * ```
  * @module
  */
 export { casPaxos } from "./caspaxos.ts"

@@ -89,5 +89,5 @@ const Front = Role.make("Front", {
 /** The protocol, with its true claim. */
 export const abd = RegisterProtocol.make({ name: "abd", swaps: false, makeRoles: () => [Store, Front] })
 
-/** The same with nothing on the stores' disks. */
+/** ABD with nothing on the stores' disks. */
 export const volatile = RegisterProtocol.make({ ...abd, makeRoles: () => [{ ...Store, durable: [] }, Front] })

@@ -47,11 +47,11 @@ const add = (body: string): string => service({ add: `*Add(state, { by }, call) 
 const deadlines = (body: string): string =>
   service({ more: `deadlines: { next: ({ count }) => count, *onDue(state, call) { ${body} } },` })
 
-/** The same as an `Effect.fn`. */
+/** A service whose handler has this body, as an `Effect.fn`. */
 const addFn = (body: string): string =>
   service({ add: `Add: Effect.fn("Add")(function* (state, { by }) { ${body} }),` })
 
-/** The same in a service that uses these others. */
+/** A handler with this body, in a service that uses these others. */
 const using = (uses: string, body: string): string =>
   service({ add: `*Add(state, { by }) { ${body} },`, more: `uses: [${uses}],` })
 

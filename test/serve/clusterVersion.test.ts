@@ -7,7 +7,7 @@ import { ServeParts } from "../../src/serve/node.ts"
 import { addressOf, clientPortOf, type Program } from "../../src/testing/cluster/Site.ts"
 import { founder, id, joiner, machines, simulate } from "./simulated.ts"
 
-/** The same node in a version that knows only rules 1. */
+/** A node in a version that knows only rules 1. */
 const older = (program: Program): Program => ({
   ...program,
   references: Context.add(program.references, ServeParts, {

@@ -204,7 +204,7 @@ describe("A changed handler", () => {
       yield* Effect.sleep(1000 * seconds)
     })
     const read = Effect.flatMap(KeyValue.client, ({ Get }) => Get({ key: "k" }))
-    /** Those of these nodes that name a leader. If there is none, no read may succeed. */
+    /** The nodes among these that name a leader. If there is none, no read may succeed. */
     const serving = Effect.fnUntraced(function* (nodes: string) {
       const leaders = (yield* Effect.forEach(nodes, cluster.status)).map(({ leader }) => leader).join("")
       const isRead = yield* Effect.isSuccess(Effect.timeout(cluster.on(nodes.charAt(0))(read), "1 second"))

@@ -1,7 +1,7 @@
 /** Collects what a program logs, as lines. */
 import { Effect, Logger, References } from "effect"
 
-/** The same effect, which also adds what it logs to these lines. */
+/** Makes an effect also add what it logs to these lines. */
 export const loggedTo = <A, E, R>(lines: Array<string>, effect: Effect.Effect<A, E, R>) =>
   effect.pipe(
     Effect.provideService(

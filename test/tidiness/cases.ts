@@ -1,6 +1,7 @@
 import { addresses } from "./addresses.ts"
 import { arrows } from "./arrows.ts"
 import { benchCircles, circles } from "./circles.ts"
+import { openings, standalone } from "./docstrings.ts"
 import { entries } from "./entries.ts"
 import { groups } from "./groups.ts"
 import { assertion, noEvasion } from "./honesty.ts"
@@ -278,6 +279,31 @@ const versionsCases: ReadonlyArray<Case> = [
   { ...about(versions, "package.json")(`{ "dependencies": { "ws": "^8.23.4" } }`), others: [inDeno] },
 ]
 
+const entry = (lines: ReadonlyArray<string>, ...faults: ReadonlyArray<string>): Case => ({
+  ...about(openings, "src/mod.ts")(`/**\n${lines.map((line) => ` * ${line}\n`).join("")} */\nexport {}`, ...faults),
+  others: [{ path: "deno.json", text: `{ "exports": { ".": "./src/mod.ts" } }` }],
+})
+
+const example = (
+  language: string,
+) => ["@example Title", "```" + language, `import { Table } from "@synod/synod"`, "```"]
+const documented = about(standalone, "src/model/Slot.ts")
+
+const docstringCases: ReadonlyArray<Case> = [
+  entry(["Tables.", "", ...example("ts"), "@module"]),
+  entry(["Tables.", "", ...example("ts")], "1: does not open with a docstring for the module"),
+  entry([...example("ts"), "@module"], "1: does not say what it is for"),
+  entry(["Tables.", "", "@module"], "1: has no example that is type-checked"),
+  entry(["Tables.", "", ...example("ts ignore"), "@module"], "1: has no example that is type-checked"),
+  documented(`/** A slot. The same on every node. */\nconst text = "/** The same. */"`),
+  documented(`\n/**\n * The same, but later.\n */\nconst a = 1`, `2: has a docstring that begins with "The same"`),
+  documented(
+    `interface A {\n  /** That of b. */\n  a: 1\n  /** Those of a. */\n  b: 1\n}`,
+    `2: has a docstring that begins with "That of"`,
+    `4: has a docstring that begins with "Those of"`,
+  ),
+]
+
 export const cases: ReadonlyArray<Case> = [
   ...arrowCases,
   ...circleCases,
@@ -287,6 +313,7 @@ export const cases: ReadonlyArray<Case> = [
   ...honestyCases,
   ...addressCases,
   ...entriesCases,
+  ...docstringCases,
   ...variantsCases,
   ...groupsCases,
   ...pinsCases,

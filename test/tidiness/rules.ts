@@ -1,6 +1,7 @@
 import { addresses } from "./addresses.ts"
 import { arrows } from "./arrows.ts"
 import { benchCircles, circles } from "./circles.ts"
+import { openings, standalone } from "./docstrings.ts"
 import { entries } from "./entries.ts"
 import { groups } from "./groups.ts"
 import { assertion, noEvasion } from "./honesty.ts"
@@ -23,6 +24,8 @@ export const rules: ReadonlyArray<Rule> = [
   assertion,
   addresses,
   entries,
+  openings,
+  standalone,
   variants,
   groups,
   pins,

@@ -7,7 +7,7 @@ import { type Model, standardWorlds } from "../../src/testing/mod.ts"
 /** A protocol's roles. */
 export type MakeRoles = ConsensusProtocol.Definition["makeRoles"]
 
-/** The same roles, with a change to the one of this name. */
+/** Changes the role of this name, and keeps the others. */
 export const changing =
   (makeRoles: MakeRoles, name: string, change: (role: Role.Role) => Role.Role): MakeRoles => (options) =>
     makeRoles(options).map((role) => role.name === name ? change(role) : role)

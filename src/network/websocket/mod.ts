@@ -1,6 +1,13 @@
 /**
  * A network over WebSockets, for nodes that run as separate processes. `README.md` describes the protocol.
  *
+ * @example The network of one node
+ * ```ts
+ * import { type Options, WebSocketNetwork } from "@synod/synod/network/websocket"
+ *
+ * const network = (node: Pick<Options, "self" | "peers" | "secret">) =>
+ *   WebSocketNetwork.layer({ ...node, cluster: "shop", listen: { hostname: "127.0.0.1", port: 7100 } })
+ * ```
  * @module
  */
 export { ListenFailed } from "./port.ts"

@@ -1,6 +1,12 @@
 /**
  * The parts that all commit protocols share: their messages, the steps of a participant, and the node around it.
  *
+ * @example Read a participant's state
+ * ```ts
+ * import { Participant } from "@synod/synod/protocols/commit"
+ *
+ * const isInDoubt = ({ status }: Participant.State) => status === "prepared"
+ * ```
  * @module
  */
 export {

@@ -1,6 +1,12 @@
 /**
  * Failure detectors with a timeout or phi accrual, behind the `FailureDetector` interface.
  *
+ * @example Phi accrual on one node
+ * ```ts
+ * import { layer, type NodeOptions, phiAccrual } from "@synod/synod/protocols/failure-detector"
+ *
+ * const detector = ({ id, members }: NodeOptions) => layer({ id, members, detector: phiAccrual({ threshold: 8 }) })
+ * ```
  * @module
  */
 import type { PeerRecord } from "./Detector.ts"

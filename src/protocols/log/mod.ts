@@ -1,6 +1,12 @@
 /**
  * The common parts of replicated logs, for authors of their own protocols.
  *
+ * @example Read a replica's state
+ * ```ts
+ * import { leaderOf, type LogState } from "@synod/synod/protocols/log"
+ *
+ * const describe = (state: LogState) => `in mode ${state.mode._tag}, led by ${leaderOf(state)}`
+ * ```
  * @module
  */
 import type { LogRules } from "./Action.ts"

@@ -1,6 +1,12 @@
 /**
  * Multi-Paxos: a replicated log.
  *
+ * @example The log of one node
+ * ```ts
+ * import { layer, type Options } from "@synod/synod/protocols/multipaxos"
+ *
+ * const log = ({ id, members }: Options) => layer({ id, members, timeout: "5 seconds" })
+ * ```
  * @module
  */
 import type { Tuning } from "../log/settings.ts"

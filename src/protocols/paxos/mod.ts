@@ -1,6 +1,13 @@
 /**
  * Single-decree Paxos: its roles, its layer behind `Consensus`, and its invariants.
  *
+ * @example Change one rule
+ * ```ts
+ * import { variant } from "@synod/synod/protocols/paxos"
+ *
+ * // A bug for the explorer to find: the proposer ignores what the acceptors have accepted.
+ * const hasty = variant({ name: "hasty-paxos", rules: () => ({ select: (_, own) => own }) })
+ * ```
  * @module
  */
 import { defaultTimeouts, type Timeouts } from "../Timeouts.ts"

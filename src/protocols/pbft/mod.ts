@@ -1,6 +1,12 @@
 /**
  * PBFT: a replicated log whose members may lie.
  *
+ * @example Read a claim
+ * ```ts
+ * import { pbft } from "@synod/synod/protocols/pbft"
+ *
+ * pbft.nodesThatMayFail(4) // 1
+ * ```
  * @module
  */
 import type { PbftRules } from "./Action.ts"

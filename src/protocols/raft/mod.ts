@@ -1,6 +1,12 @@
 /**
  * Raft: a replicated log.
  *
+ * @example Change one rule
+ * ```ts
+ * import { variant } from "@synod/synod/protocols/raft"
+ *
+ * const eager = variant({ name: "eager-raft", rules: () => ({ wouldVote: () => true }) })
+ * ```
  * @module
  */
 export * as Election from "./election.ts"

@@ -1,6 +1,13 @@
 /**
  * Viewstamped Replication: a replicated log.
  *
+ * @example The log of one node
+ * ```ts
+ * import { layer } from "@synod/synod/protocols/viewstamped"
+ * import type { NodeId } from "@synod/synod/role"
+ *
+ * const log = (id: NodeId.NodeId, members: Array<NodeId.NodeId>) => layer({ id, members })
+ * ```
  * @module
  */
 import type { ViewstampedRules } from "./viewChange.ts"

@@ -1,6 +1,12 @@
 /**
  * The node's port for clients: WebSockets for its replica, and HTTP for its other routes.
  *
+ * @example Serve a replica
+ * ```ts
+ * import { type Options, ReplicaServer } from "@synod/synod/replicated/server"
+ *
+ * const server = (node: Options["node"]) => ReplicaServer.layer({ node, listen: { hostname: "::1", port: 7200 } })
+ * ```
  * @module
  */
 export { ListenFailed } from "../../network/websocket/port.ts"

@@ -1,6 +1,13 @@
 /**
  * Replicated elections. A master is elected for a time, and its term is a fencing token.
  *
+ * @example Work while elected
+ * ```ts
+ * import { Election } from "@synod/synod/services/election"
+ * import { Effect } from "effect"
+ *
+ * const lead = Election.campaign("scheduler", "ada")(({ token }) => Effect.log(`master in term ${token}`))
+ * ```
  * @module
  */
 export type { Change, Claim, Claimed, Claims, Holder, Line, Standing } from "../claims/Claims.ts"

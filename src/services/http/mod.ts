@@ -2,6 +2,13 @@
  * An HTTP and JSON API for all services, for clients in any language. `/docs` describes it to people, and
  * `/openapi.json` to programs.
  *
+ * @example Answer a request
+ * ```ts
+ * import { handler } from "@synod/synod/services/http"
+ * import { Effect } from "effect"
+ *
+ * const response = Effect.map(handler, (handle) => handle(new Request("http://localhost/v1/kv/colour")))
+ * ```
  * @module
  */
 import { Context, Effect, Layer, Logger, type Scope } from "effect"

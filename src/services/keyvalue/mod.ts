@@ -1,6 +1,13 @@
 /**
  * A replicated key-value store.
  *
+ * @example Write a key
+ * ```ts
+ * import { KeyValue } from "@synod/synod/services/keyvalue"
+ * import { Effect } from "effect"
+ *
+ * const put = Effect.flatMap(KeyValue.client, (store) => store.Put({ key: "colour", value: "green" }))
+ * ```
  * @module
  */
 export { CompareFailed, KeyWrittenTwice, LeaseNotFound } from "./model.ts"

@@ -1,6 +1,13 @@
 /**
  * Replicated locks with leases, fair waiting and fencing tokens.
  *
+ * @example Work under a lock
+ * ```ts
+ * import { LockServer } from "@synod/synod/services/lock"
+ * import { Effect } from "effect"
+ *
+ * const report = LockServer.withLock("report")(({ token }) => Effect.log(`writing with fencing token ${token}`))
+ * ```
  * @module
  */
 export type { Change, Claim, Claimed, Claims, Holder, Line, Standing } from "../claims/Claims.ts"

@@ -1,6 +1,13 @@
 /**
  * The view service: it decides who is primary and who is backup, for any number of groups.
  *
+ * @example Ask for the view of a group
+ * ```ts
+ * import { ViewService } from "@synod/synod/services/view"
+ * import { Effect } from "effect"
+ *
+ * const view = Effect.flatMap(ViewService.client, (views) => views.Get({ group: "orders" }))
+ * ```
  * @module
  */
 export type { Alive, Roster } from "../../protocols/primary-backup/Roster.ts"

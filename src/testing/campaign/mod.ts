@@ -1,6 +1,13 @@
 /**
  * Tests protocols and services in thousands of simulated days with faults. Each day can be repeated by its seed.
  *
+ * @example Simulate one day of Raft
+ * ```ts
+ * import { Day, Plan, raft } from "@synod/synod/campaign"
+ * import { Effect } from "effect"
+ *
+ * const { verdict } = await Effect.runPromise(Effect.flatMap(Plan.plan(raft(), 42), Day.live))
+ * ```
  * @module
  */
 export { bank } from "./bank/subject.ts"

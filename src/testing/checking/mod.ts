@@ -1,6 +1,15 @@
 /**
  * Checks whether a recorded history is possible for a correct service.
  *
+ * @example Judge a read
+ * ```ts
+ * import { Linearizability, Models } from "@synod/synod/checking"
+ *
+ * const verdict = Linearizability.check(Models.register, [
+ *   { _tag: "Invoked", atMs: 0, process: "ada", input: { _tag: "Read" } },
+ *   { _tag: "Returned", atMs: 5, process: "ada", output: "never written" },
+ * ])
+ * ```
  * @module
  */
 export * as BankHistory from "./BankHistory.ts"

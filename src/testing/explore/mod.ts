@@ -1,6 +1,13 @@
 /**
  * Explores every behaviour of a protocol's roles.
  *
+ * @example Explore a model
+ * ```ts
+ * import { Explore, type Model, Report } from "@synod/synod/explore"
+ * import { Effect } from "effect"
+ *
+ * const check = <History>(model: Model.Model<History>) => Effect.map(Explore.check(model), Report.format)
+ * ```
  * @module
  */
 export type * from "./Counterexample.ts"

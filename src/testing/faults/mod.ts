@@ -1,6 +1,12 @@
 /**
  * Faults, and schedules of when they strike.
  *
+ * @example Describe a schedule
+ * ```ts
+ * import { Schedule } from "@synod/synod/faults"
+ *
+ * const describe = ({ strikes }: Schedule.Schedule) => strikes.map(Schedule.format).join("\n")
+ * ```
  * @module
  */
 export * as Aim from "./Aim.ts"

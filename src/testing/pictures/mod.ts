@@ -1,6 +1,13 @@
 /**
  * Prints the result of an exploration and, on request, draws its counterexamples as pages for a browser.
  *
+ * @example Print a report
+ * ```ts
+ * import { printReport } from "@synod/synod/pictures"
+ * import type { Report } from "@synod/synod/testing"
+ *
+ * const print = (report: Report.Report) => printReport(report, Deno.args)
+ * ```
  * @module
  */
 import { mkdirSync, writeFileSync } from "node:fs"

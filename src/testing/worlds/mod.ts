@@ -1,6 +1,13 @@
 /**
  * Small worlds in which the explorer checks the protocols, with every fault that they claim to tolerate.
  *
+ * @example Explore a change of leader
+ * ```ts
+ * import { Explore } from "@synod/synod/testing"
+ * import { RaftWorlds } from "@synod/synod/worlds"
+ *
+ * const report = Explore.check(RaftWorlds.takeover("Raft"))
+ * ```
  * @module
  */
 export * as CommitWorlds from "./commit.ts"

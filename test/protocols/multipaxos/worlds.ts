@@ -116,7 +116,7 @@ export const batch: World = {
   },
 }
 
-/** The same without a crash, but with a second leader, which takes over what was accepted. */
+/** A batch without a crash, but with a second leader, which takes over what was accepted. */
 export const batchTakenOver: World = {
   ...batch,
   elections: 2,
@@ -188,5 +188,5 @@ export const foundingCrash: World = {
   mayStand: { a: ({ round }) => round === 0 },
 }
 
-/** The same, but one member may lose its disk at any moment, and then starts as if it had never run. */
+/** A founding in which one member may lose its disk at any moment, and then starts as if it had never run. */
 export const foundingWiped: World = { ...foundingCrash, faults: {}, wiped: "b" }

@@ -45,7 +45,7 @@ describe("RestartHistory: detects that", () => {
   ])("%s", (_, found, violation) => expect(found).toEqual([violation]))
 })
 
-/** The same writes as a history that ends with one read. */
+/** These writes as a history that ends with one read. */
 const historyOf = (writes: ReadonlyArray<RestartHistory.Write>, found: string | null) => {
   const events = writes.flatMap(({ acknowledgedMs, invokedMs, name, value }, index) => {
     const process = `${index}`

@@ -75,7 +75,7 @@ const historyOf = (events: typeof Events.Type) => {
   return recorder.history
 }
 
-/** The same transactions, each with a process of its own, and all begun before the first ends. */
+/** These transactions, each with a process of its own, and all begun before the first ends. */
 const overlapping = (events: typeof Events.Type): typeof Events.Type => {
   const ends = events.filter(({ type }) => type !== "invoke").map((event, process) => ({ ...event, process }))
   return [...ends.map((event) => ({ ...event, type: "invoke" as const })), ...ends]

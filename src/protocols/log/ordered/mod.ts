@@ -1,6 +1,12 @@
 /**
  * The common parts of logs whose followers take entries only in order.
  *
+ * @example Compare two logs before a vote
+ * ```ts
+ * import { type Extent, extentOf, isAtLeast, type OrderedState } from "@synod/synod/protocols/log/ordered"
+ *
+ * const mayVoteFor = (candidate: Extent, state: OrderedState) => isAtLeast(candidate, extentOf(state))
+ * ```
  * @module
  */
 export * from "./replication.ts"

@@ -5,7 +5,7 @@ import { decided, elected, electionTimeoutMs, Machine, machines, pace, startAll 
 
 const three = ["a", "b", "c"] as const
 
-/** The same node on a new disk, which knows that it has lost the old one. */
+/** Starts a node on a new disk, which knows that it has lost the old one. */
 const replaced = ({ id }: Machine, members: ReadonlyArray<Machine>) =>
   new Machine(id, { members: members.map(({ id }) => id), pace, rejoin: true })
 
