@@ -73,6 +73,9 @@ const entryLength = 150
 /** Digests and histories catch up after write sets of this length. */
 const lengthPerCatchUp = 65_536
 
+/** A short patch may change long rows. So the store catches up, and other work has a turn, after reading this much of them. */
+const readPerCatchUp = 524_288
+
 /** A snapshot with more parts takes seconds to read. */
 const manyParts = 256
 
@@ -240,7 +243,9 @@ export class Applier {
 
   private catchUpAfter(length: number): void {
     const { forkSoon, machine, rows } = this.with
-    if ((this.sinceCatchUp += length) < Math.min(lengthPerCatchUp, rows?.lengthPerLook ?? Infinity)) return
+    this.sinceCatchUp += length
+    if (machine.tables !== undefined && machine.tables.readLength > readPerCatchUp) this.sincePause = Infinity
+    else if (this.sinceCatchUp < Math.min(lengthPerCatchUp, rows?.lengthPerLook ?? Infinity)) return
     const { sinceCatchUp } = this
     this.sinceCatchUp = 0
     forkSoon(Effect.sync(() => rows === undefined ? machine.catchUp() : rows.installed(sinceCatchUp)))

@@ -1,9 +1,11 @@
 /** Migrations and index builds keep to the memory and the disks of the nodes. */
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Iterable, Option, Schema } from "effect"
+import { RpcGroup } from "effect/rpc"
 import { vi } from "vitest"
-import { Migration, Table } from "@synod/synod"
+import { Migration, ReplicatedService, Table } from "@synod/synod"
 import { NodeId } from "../../../src/model/NodeId.ts"
+import * as Catalogs from "../../../src/replicated/machine/catalog.ts"
 import { preflight } from "../../../src/replicated/machine/deploy/preflight.ts"
 import type { Room } from "../../../src/replicated/machine/deploy/room.ts"
 import { OnStore } from "../../../src/replicated/machine/rows/OnStore.ts"
@@ -11,6 +13,7 @@ import { StoredTables, tablesIn } from "../../../src/replicated/machine/rows/Sto
 import { finish } from "../../../src/replicated/machine/snapshot/Work.ts"
 import { difference } from "../../../src/replicated/machine/stored/Stored.ts"
 import { MemoryBudget } from "../../../src/replicated/replica/MemoryBudget.ts"
+import { CommonServices } from "../../../src/replicated/replica/versions.ts"
 import { MemoryEngine } from "../../../src/storage/rows/Engine.ts"
 import { Stores } from "../../../src/storage/rows/Store.ts"
 import { Deployed } from "../Deployed.ts"
@@ -122,6 +125,21 @@ describe("A migration that moves tables", () => {
     const outside = inside.deploy(Notes, none, [inward, outward])
     outside.bench.apply()
     expect([outside.written.length < 1000, outside.look((all) => [...all])]).toEqual([true, [...pair[0]]])
+  })
+
+  it("waits for a member that has the step, but runs a version of Synod that would stop at it", () => {
+    const rpcs = RpcGroup.make()
+    const own = Catalogs.of([
+      ReplicatedService.make("S", { rpcs, state: State, initial: { notes: none }, migrations: [inward], handlers: {} }),
+    ])
+    const other = NodeId.make("b")
+    const lacking = (services: typeof own) => {
+      const view = () => ({ members: [{ node }, { node: other }] }) as never
+      const common = new CommonServices({ self: node, own, digests: new Map([[other, 1]]), view, nowMs: () => 0 })
+      common.hear([{ node: other, services }], () => true)
+      return common.lacking("S", "in")
+    }
+    expect([lacking(own), lacking(own.map(({ movesTables: _, ...older }) => older))]).toEqual([[], [other]])
   })
 
   it("needs no later rules for a small table", () => {

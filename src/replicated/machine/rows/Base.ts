@@ -77,6 +77,8 @@ class Generations {
  * of a large table are gone before the garbage collector has to move them. Each key is in one place at most.
  */
 export class RowCache {
+  /** The length of the rows that it has taken since its owner last reset this. */
+  addedLength = 0
   private readonly usedAgain: Generations
   private readonly usedOnce: Generations
 
@@ -92,6 +94,7 @@ export class RowCache {
 
   /** Takes a row that `get` has not found. */
   add(key: string, row: Row): void {
+    this.addedLength += row.length
     this.usedOnce.add(key, row)
   }
 

@@ -204,6 +204,11 @@ export class StoredTables {
     return this.places.keys().reduce((sum, { changed }) => sum + changed, 0)
   }
 
+  /** The length of the rows that were read since the last write. Those that have changed stay in the heap until the next. */
+  get readLength(): number {
+    return this.cache.addedLength
+  }
+
   /** Gives a table of the heap an empty base. */
   adopt(records: Records, table: Placed): void {
     const rows = inHeap(table.rows)
@@ -235,6 +240,7 @@ export class StoredTables {
 
   /** Writes some of what the store lacks. Returns how many changes wait for a later turn, roughly. */
   write(records: Records, progress: Progress): number {
+    this.cache.addedLength = 0
     let waiting = 0
     for (const { contents } of this.installed(records)) {
       if (!contents.write(progress)) waiting += Math.max(contents.overlay.added.size, contents.overlay.hidden.size)
