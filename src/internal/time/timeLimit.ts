@@ -16,8 +16,8 @@ import { markGlobals } from "../private/effect.ts"
 /** The stop comes this long after the limit. */
 export const graceMs = 10
 
-/** How long to wait for a stop. It may have come already, if native code has turned it into an error. */
-const maxWaitMs = 250
+/** How long to wait for a stop. It may have come already, if native code has turned it into an error, and a leader must not stall. */
+const maxWaitMs = 50
 
 /**
  * Only a script can have a timeout. This one calls whatever function its context holds.
