@@ -86,6 +86,7 @@ const byDueTime = spanOf({ index: "due" })
 export const nextDueMs = (self: Table<unknown, Key, { readonly due: number }>): number | undefined => {
   const table = open(self)
   if (table.observer !== undefined) table.first({ index: "due" })
+  table.require("due")
   const time = table.firstIn(byDueTime)?.indexKey
   return time === undefined ? undefined : Number(time)
 }

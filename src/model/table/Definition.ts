@@ -35,6 +35,8 @@ export interface IndexDefinition {
   readonly isUnique: boolean
   /** The key of a row in the index, or `undefined` if the index leaves it out. */
   readonly keyOf: (row: unknown) => Key | undefined
+  /** The text of its function. */
+  readonly text: string
   /** Differs after an edit of the function itself, but not of one that it calls. */
   readonly fingerprint: number
   /** Its latest refusal, in any table of this process. Where every replica runs a handler, each looks at it before and after. */
@@ -43,6 +45,12 @@ export interface IndexDefinition {
 
 /** The name of the rows' weights in `Header.built`. */
 export const weights = "~weight"
+
+/** The entry of `Header.built` with the fingerprint of a table's own `weight`. Older versions expect 0 under `weights`. */
+export const weightFunction = "~weight function"
+
+/** The index that lists the rows whose keys in an index, or whose weights, a version could not find out. */
+export const unplacedIn = (index: string): string => `~unplaced in ${index}`
 
 /** Returns the key of a row in an index. Without one, the index leaves the row out. */
 export type KeyOf<Row> = (row: Row) => Key | null | undefined
@@ -70,6 +78,7 @@ const indexOf = (name: string, keyOf: KeyOf<unknown>, isUnique: boolean): IndexD
   return {
     name,
     isUnique,
+    text: String(keyOf),
     fingerprint: fingerprintOf(keyOf),
     refusal: undefined,
     keyOf: (row) => {
@@ -87,6 +96,7 @@ const dueIndexOf = (name: DueIndex, due: KeyOf<unknown>): IndexDefinition => ({
       `a row is due at ${Formatter.format(time)}; use milliseconds since 1970, or undefined for never`,
     )
   }, false),
+  text: String(due),
   fingerprint: fingerprintOf(due),
 })
 
@@ -104,6 +114,8 @@ export class Definition {
   /** The indexes that say when rows are due. */
   readonly dueIndexes: ReadonlyArray<DueIndex>
   readonly weightOf: (row: unknown) => number
+  /** The text of the option `weight`, or of its default. */
+  readonly weightText: string
   /** The header of a table whose rows all come from `rowOf`. */
   readonly header: Header
   /** Whether an operator may only read it. */
@@ -130,8 +142,10 @@ export class Definition {
     this.indexes = [...named, ...dueIndexes.flatMap((name) => options[name] ? [dueIndexOf(name, options[name])] : [])]
     this.dueIndexes = dueIndexes.filter((name) => options[name] !== undefined)
     this.weightOf = (row) => whole(weight(row))
+    this.weightText = String(weight)
     const built = Object.fromEntries(this.indexes.map(({ fingerprint, name }) => [name, fingerprint]))
-    this.header = { kind: "Table", built: { ...built, [weights]: 0 }, migrations: [] }
+    const weighs = options.weight && { [weightFunction]: fingerprintOf(weight) }
+    this.header = { kind: "Table", built: { ...built, [weights]: 0, ...weighs }, migrations: [] }
   }
 
   /** Throws if there is no index of that name. */

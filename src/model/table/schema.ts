@@ -73,7 +73,12 @@ const fromRows = <Row, K extends Key, I extends Indexes>(
         catch: (error) =>
           new SchemaIssue.InvalidValue({ message: error instanceof DuplicateKey ? error.problem : messageOf(error) }),
       }),
-    encode: (table) => Effect.succeed(Array.from(table)),
+    // Effect would hide the error of a stored row that this version cannot read.
+    encode: (table) =>
+      Effect.try({
+        try: () => Array.from(table),
+        catch: (error) => new SchemaIssue.InvalidValue({ message: messageOf(error) }),
+      }),
   })
   transformations.add(transformation)
   return transformation

@@ -6,7 +6,7 @@
  */
 import { Equal, Formatter, Hash, Inspectable, Iterable, Pipeable } from "effect"
 import { duplicatesIn, type Entry } from "./Contents.ts"
-import { collision, type Definition, DuplicateKey, type IndexDefinition, weights } from "./Definition.ts"
+import { collision, type Definition, DuplicateKey, type IndexDefinition, unplacedIn, weights } from "./Definition.ts"
 import { type AnyRange, compare, type Cursor, isSame, type Key, type Span, spanAt, spanOf } from "./Key.ts"
 import { keptTooLong, type Row, Rows } from "./Rows.ts"
 
@@ -50,6 +50,10 @@ export interface Source {
   readonly read: (key: Key, row: Row) => unknown
   /** Throws, because somebody needs an index that is not complete. */
   readonly lacks: (index: string) => never
+  /** The indexes that lacked the key of some row when the table was loaded. Handlers add no such rows. */
+  readonly withUnplaced: ReadonlyArray<string>
+  /** Throws, because somebody needs an index that lacks the key of this row. */
+  readonly misses: (index: string, key: Key, row: Row) => never
 }
 
 /** How many rows `toString` shows. */
@@ -141,7 +145,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   }
 
   get weight(): number {
-    this.#require(weights)
+    this.require(weights)
     return this.#rows.weight
   }
 
@@ -176,9 +180,30 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     return Object.hasOwn(this.#rows.header.built, name)
   }
 
-  /** The position of the first row in a span. The observer does not hear of it. */
+  /** Throws if an index is not complete, or if a row could belong anywhere in it. */
+  require(index: string): void {
+    this.#requireBuilt(index)
+    if (this.#source?.withUnplaced.includes(index) !== true) return
+    const key = this.#rows.contents.first(spanOf({ index: unplacedIn(index) }))?.key
+    const row = key === undefined ? undefined : this.#rows.get(key)
+    if (key !== undefined && row !== undefined) this.#source.misses(index, key, row)
+  }
+
+  /** The position of the first row in a span, of those whose keys are known. The observer does not hear of it. */
   firstIn(span: Span): Entry | undefined {
-    return this.#rows.contents.first(this.#checked(span))
+    if (span.index !== undefined) this.#requireBuilt(this.#definition.index(span.index).name)
+    return this.#rows.contents.first(span)
+  }
+
+  /**
+   * The key of the row that has a key in a unique index, which the replacement of `before` wants. If the key of `before` is unknown,
+   * that of other rows may be too, or two such rows could never be repaired.
+   */
+  holderOf(index: string, indexKey: Key, before: Row | undefined, rows: Rows = this.#rows): Key | undefined {
+    if (this.#source?.withUnplaced.includes(index) && before?.keyIn(unplacedIn(index))) this.#requireBuilt(index)
+    else this.require(index)
+    this.consulted({ index, equals: indexKey })
+    return rows.contents.first(spanAt(index, indexKey))?.key
   }
 
   /** Whether a row has this key. It need not match the Schema. */
@@ -230,7 +255,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   /** The first row of a range, if it has any. */
   first(range: AnyRange): unknown {
     if (this.#observer !== undefined) return Iterator.from(this.within(range)).next().value?.[1]
-    const key = this.firstIn(spanOf(range))?.key
+    const key = this.#rows.contents.first(this.#checked(spanOf(range)))?.key
     return key === undefined ? undefined : this.get(key)
   }
 
@@ -333,11 +358,11 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
 
   /** Throws if the span names an index that the table lacks, or that is not complete. */
   #checked(span: Span): Span {
-    if (span.index !== undefined) this.#require(this.#definition.index(span.index).name)
+    if (span.index !== undefined) this.require(this.#definition.index(span.index).name)
     return span
   }
 
-  #require(index: string): void {
+  #requireBuilt(index: string): void {
     if (this.#source !== undefined && !this.isBuilt(index)) this.#source.lacks(index)
   }
 
@@ -349,9 +374,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
       const to = isUnique ? row.keyIn(name) : undefined
       if (to === undefined) continue
       if (isSame(to, before && (this.isBuilt(name) ? before.keyIn(name) : keyOf(this.read(key, before))))) continue
-      this.#require(name)
-      this.consulted({ index: name, equals: to })
-      if (rows.contents.first(spanAt(name, to)) !== undefined) taken ??= [index, to]
+      if (this.holderOf(name, to, before, rows) !== undefined) taken ??= [index, to]
     }
     if (taken !== undefined) refuse(...taken)
   }

@@ -225,7 +225,7 @@ const compiled = (service: Any): Compiled => {
     watchError: SchemaCodec.make(errorOf(watchOf(service))),
     state,
     codecs,
-    migrations: new Migrations(name, migrations, () => codecs().tables.map(({ codec }) => codec.name), refuse),
+    migrations: new Migrations(name, migrations, () => codecs().tables.map(({ codec }) => codec), refuse),
     commands: compileForCommands(service, state.decode, answers),
     validateAndFreeze: Storable.make(service.state, { bareRecords: true }),
     thaw: Storable.isUnchecked(service.state) ? identity : (frozen) => SchemaCodec.copy(state, frozen),

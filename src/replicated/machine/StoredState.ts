@@ -53,6 +53,7 @@ export const readerOf = (
   evaluates = false,
 ): Reader => ({
   migrate: (name, row) => service.migrations.convertRow(name, row),
+  changedBy: (name) => service.migrations.changedBy(name),
   onIncomplete: (why) => obstacles.met = { why: `in service "${service.name}", ${why}`, isLasting: false },
   onLoad: (part) => new Meter(allowance.room).load(part),
   beginSlice,
@@ -164,6 +165,13 @@ export class StoredState extends State implements Data {
         isRows(partAt(this.stored, placed.path), "Table")
       return isStored ? [{ ...placed, rows: table.rows }] : []
     })
+  }
+
+  /** Loads it once more, for a context that listens. */
+  loadFor(context: Context): void {
+    if (this.obstacle === undefined && this.view !== undefined) {
+      this.service.codecs().root.load(this.view.stored, undefined, context)
+    }
   }
 
   restOf(frozen: unknown): Rest {

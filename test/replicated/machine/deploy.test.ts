@@ -1,7 +1,8 @@
 /** New code meets old data. */
 import { describe, expect, it } from "@effect/vitest"
-import { Effect, HashMap, Option, Result, Schema } from "effect"
+import { Effect, HashMap, Option, Result, Schema, SchemaTransformation } from "effect"
 import { Migration, Table } from "@synod/synod"
+import { fieldsReadBy } from "../../../src/replicated/machine/codec/Placement.ts"
 import { Deployed } from "../Deployed.ts"
 
 const fields = { id: Schema.Int, email: Schema.String }
@@ -138,6 +139,129 @@ describe("A row that the new Schema refuses", () => {
   })
 })
 
+describe("A row whose keys a version cannot find out", () => {
+  const Order = Schema.Struct({ id: Schema.Int, user: Schema.String, cents: Schema.Int })
+  const Old = Table.schema(Order, { key, indexes: { buyer: (order) => order.user } })
+  const to = Schema.Struct({ customer: Schema.String, cents: Schema.Natural })
+  const New = Table.schema(Schema.Struct({ id: Schema.Int, ...to.fields }), {
+    key,
+    indexes: { buyer: (order) => order.customer, odd: ({ id }) => id % 2 },
+    unique: { receipt: ({ cents, customer }) => [customer, cents] },
+    weight: ({ cents }) => cents,
+  })
+  const step = (cents: (old: number) => number) =>
+    Migration.rows("customers", {
+      table: "state",
+      from: Schema.Struct({ user: Schema.String, cents: Schema.Int }),
+      to,
+      convert: (old) => ({ customer: old.user, cents: cents(old.cents) }),
+    })
+  const orders = () =>
+    new Deployed(Old, none(Old)).do(Table.setMany([500, -200, -7].map((cents, id) => ({ id, user: "ann", cents }))))
+  const failed = () => orders().deploy(New, none(New), [step((cents) => cents)]).do((same) => same)
+  const reads: Record<string, (all: typeof New.Type) => unknown> = {
+    range: (all) => [...Table.range(all, { index: "buyer", equals: "ann" })],
+    keys: (all) => [...Table.keys(all, { index: "buyer" })],
+    count: (all) => Table.count(all, { index: "buyer", equals: "ann" }),
+    first: (all) => Table.first(all, { index: "buyer", reverse: true }),
+    getBy: (all) => Table.getBy(all, "receipt", ["ann", 200]),
+    weight: Table.weight,
+    insert: (all) => Table.insert(all, { id: 9, customer: "ann", cents: 200 }),
+  }
+
+  it.each(Object.entries(reads))("fails %s, which names it", (_, read) => {
+    expect(() => failed().look(read)).toThrow(/state\[1\] fails the migration "customers"/)
+    expect(() => orders().deploy(New, none(New)).look(read)).toThrow(/state\[[01]\] does not match its Schema/)
+  })
+
+  it("leaves an index alone whose function reads only its other fields", () => {
+    expect(failed().look((all) => [...Table.keys(all, { index: "odd" })])).toEqual([0, 2, 1])
+  })
+
+  it("can be replaced while another such row is left", () => {
+    const service = failed().do((all) => Table.set(all, { id: 1, customer: "ann", cents: 1 }))
+    expect(service.do((all) => Table.remove(all, 2)).look(Table.weight)).toBe(501)
+  })
+
+  it("gets them from a corrected migration", () => {
+    const service = failed().deploy(New, none(New), [step(Math.abs)])
+    expect([service.look(Table.weight), service.look(reads.count!)]).toEqual([707, 3])
+  })
+
+  it("fails only the index whose function throws for it", () => {
+    const Partial = Table.schema(Order, {
+      key,
+      indexes: { digits: ({ cents }) => "9".repeat(cents).length, amount: ({ cents }) => cents },
+    })
+    const service = orders().deploy(Partial, none(Partial))
+    expect(service.look((all) => [...Table.keys(all, { index: "amount" })])).toEqual([1, 2, 0])
+    expect(() => service.look((all) => Table.count(all, { index: "digits" }))).toThrow(/state\[1\] makes a function/)
+  })
+})
+
+it.each([
+  ["({ a, b: c }) => [a, c]", ["a", "b"]],
+  ["(row)=>row.a ? row?.größe.x : arrow", ["a", "größe"]],
+  ["r => r.a", ["a"]],
+  ["() => 1", []],
+  ["(row) => helper(row)", undefined],
+  ["(row) => row[name]", undefined],
+  ["({ a, ...rest }) => rest.b", undefined],
+  ["({ [name]: a }) => a", undefined],
+  ["function (row) { return arguments[0].b + row.a }", undefined],
+  ["function () { [native code] }", undefined],
+])("the function %s reads the fields %j", (text, fields) => {
+  expect(fieldsReadBy(text)).toEqual(fields)
+})
+
+describe("A transformation never gets stored data that its Schema refuses", () => {
+  const Text = Table.schema(Schema.Struct({ id: Schema.Int, price: Schema.String }), { key })
+  const Price = Schema.String.check(Schema.isPattern(/^\d+\.\d\d$/))
+  const Cents = Price.pipe(Schema.decodeTo(
+    Schema.Int,
+    SchemaTransformation.transform({
+      decode: (text) => Math.round(100 * parseFloat(text)),
+      encode: (cents) => (cents / 100).toFixed(2),
+    }),
+  ))
+  const New = Table.schema(Schema.Struct({ id: Schema.Int, price: Cents }), { key })
+  const stored = () =>
+    new Deployed(Text, none(Text)).do(Table.setMany([{ id: 1, price: "12.50" }, { id: 2, price: "1.299,50" }]))
+
+  it("in a row", () => {
+    expect(() => stored().deploy(New, none(New)).look((all) => Table.get(all, 2))).toThrow(/state\[2\]\.price/)
+  })
+
+  it.each([
+    ["a field", Schema.Struct({ price: Price })],
+    [
+      "all fields",
+      Schema.Struct({ price: Schema.String }).check(Schema.makeFilter(({ price }) => !price.includes(","))),
+    ],
+  ])("in a migration whose `from` has a check of %s", (_, from) => {
+    const to = Schema.Struct({ price: Schema.String })
+    const convert = ({ price }: typeof from.Type) => ({ price: parseFloat(price).toFixed(1) })
+    const service = stored().deploy(Text, none(Text), [Migration.rows("short", { table: "state", from, to, convert })])
+    expect(service.report.tables[0]?.refused.first).toEqual([expect.stringContaining("state[2] fails the migration")])
+    expect(service.do((same) => same).json).toEqual([{ id: 1, price: "12.5" }, { id: 2, price: "1.299,50" }])
+    const state = new Deployed(to, { price: "1.299,50" }).do((same) => same)
+    expect(state.deploy(to, { price: "" }, [Migration.state("short", { from, to, convert })]).report.obstacle)
+      .toContain("cannot begin")
+  })
+})
+
+describe("A refused row of an inner table", () => {
+  const Strict = Table.schema(Schema.Struct({ ...fields, email: Schema.String.check(Schema.isMaxLength(5)) }), { key })
+
+  it("is reported and named with the row around it", () => {
+    const [Old, New] = [Users, Strict].map((users) => Table.schema(Schema.Struct({ id: Schema.Int, users }), { key }))
+    const service = new Deployed(Old!, none(Old!)).do(Table.set({ id: 3, users: Table.fromIterable(Users, users(11)) }))
+      .deploy(New!, none(New!))
+    expect(service.report.tables[0]?.refused.first).toEqual([expect.stringMatching(/state\[3\].*table\[10\]\.email/)])
+    expect(() => service.look(Schema.encodeSync(New!))).toThrow(/in state\[3\], an inner table\[10\]\.email/)
+  })
+})
+
 describe("A version that cannot read the state at all refuses calls, and changes nothing:", () => {
   it("with another type outside the tables", () => {
     const service = new Deployed(Schema.Int, 0).do(() => 1).deploy(Schema.String, "")
@@ -148,6 +272,12 @@ describe("A version that cannot read the state at all refuses calls, and changes
   it("with another key for its rows", () => {
     const ByEmail = Table.schema(User, { key: ({ email }) => email })
     expect(() => filled(1).deploy(ByEmail, none(ByEmail)).do((all) => all)).toThrow(/would have the key "user0"/)
+  })
+
+  it("with a table that has left its struct", () => {
+    const [Old, New] = [Schema.Struct({ box: Schema.Struct({ users: Users }) }), Schema.Struct({ users: Users })]
+    const service = new Deployed(Old, { box: { users: Table.fromIterable(Users, users(1)) } }).do((same) => same)
+    expect(() => service.deploy(New, { users: none(Users) }).look((same) => same)).toThrow('the stored "box" is not in')
   })
 
   it("with a table under another name", () => {
@@ -190,6 +320,17 @@ describe("An index", () => {
     expect([exact.look(idOf("USER7")), exact.look(idOf("user7"))]).toEqual([undefined, 7])
   })
 
+  it("of weights is not trusted after its function has changed for one row", () => {
+    const Weighed = Table.schema(User, { key, weight: ({ id }) => id === 1401 ? 9 : 1 })
+    const Heavier = Table.schema(User, { key, weight: ({ id }) => id === 1401 ? 99 : 1 })
+    const service = filled(1500).deploy(Weighed, none(Weighed))
+    expect(() => service.look(Table.weight)).toThrow("the weight of state is being rebuilt")
+    service.settle()
+    expect(service.look(Table.weight)).toBe(1508)
+    expect(() => service.deploy(Heavier, none(Heavier)).look(Table.weight)).toThrow("is being rebuilt")
+    expect(() => service.deploy(Users, none(Users)).look(Table.weight)).toThrow("is being rebuilt")
+  })
+
   it("is complete again after a version without it has written rows", () => {
     const without = new Deployed(Exact, none(Exact)).do(Table.setMany(users(3000))).deploy(Users, none(Users))
     const again = without.do((all) => Table.set(all, { id: 5000, email: "new" })).deploy(Exact, none(Exact))
@@ -227,6 +368,36 @@ describe("A migration", () => {
     service = service.deploy(New, none(New), [rename, mark]).do((all) => Table.set(all, marked(3001)[3000]!))
     expect(service.settle()).toBeGreaterThan(2)
     expect(service.json).toEqual(marked(3001))
+  })
+
+  describe("that changes one row in thousands", () => {
+    const Indexed = Table.schema(User, {
+      key,
+      unique: { email: (user) => user.email },
+      indexes: { odd: ({ id }) => id % 2 },
+    })
+    const convert = ({ email }: typeof from.Type) => ({ email: email.toLowerCase() })
+    const lower = Migration.rows("lower", { table: "state", from, to: from, convert })
+    const stored = () =>
+      new Deployed(Indexed, none(Indexed)).do(Table.setMany(users(1500).with(1401, { id: 1401, email: "Ann" })))
+
+    it("makes calls wait for the indexes that read its fields, and for no others", () => {
+      const service = stored().deploy(Indexed, none(Indexed), [lower])
+      expect(() => service.do((all) => Table.set(all, { id: -1, email: "ann" }))).toThrow("is being rebuilt")
+      expect(service.look((all) => [Table.count(all, { index: "odd", equals: 1 }), Table.weight(all)])).toEqual([
+        750,
+        1500,
+      ])
+      service.settle()
+      expect(() => service.do((all) => Table.set(all, { id: -1, email: "ann" }))).toThrow("another row has the key")
+    })
+
+    it("gives a later step of the state the new keys", () => {
+      const drop = (all: typeof Indexed.Type) =>
+        Table.removeMany(all, Table.keys(all, { index: "email", equals: "ann" }))
+      const steps = [lower, Migration.state("drop", { from: Indexed, to: Indexed, convert: drop })]
+      expect(stored().deploy(Indexed, none(Indexed), steps).do((same) => same).look(Table.size)).toBe(1499)
+    })
   })
 
   it("shows in the digest, even if it leaves the rows as they were", () => {
@@ -341,6 +512,12 @@ describe("A migration", () => {
 
     it("takes a table as empty that is younger than the data", () => {
       expect(first().deploy(All, empty, [move]).do((same) => same).json).toEqual({ users: users(2), former: [] })
+    })
+
+    it("leaves it to the Schema what a missing table means, if that has a default", () => {
+      const from = Schema.Struct({ gone: Users.pipe(Schema.withDecodingDefaultKey(Effect.succeed(users(1)))) })
+      const step = Migration.state("move", { from, to: Former, convert: ({ gone }) => ({ former: gone }) })
+      expect(first().deploy(All, empty, [step]).do((same) => same).json).toEqual({ users: users(2), former: users(1) })
     })
 
     it("does not begin if it misspells the table that it renames", () => {

@@ -11,7 +11,7 @@ import type { BeginSlice } from "../../../internal/time/slice.ts"
 import { isObject, isPlain, NotStorable } from "../../../model/storable/freeze.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
 import type { Key } from "../../../model/table/Key.ts"
-import type { Row, Stored, StoredFields } from "../../../model/table/Rows.ts"
+import type { Row, Rows, Stored, StoredFields } from "../../../model/table/Rows.ts"
 import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import * as Exact from "../Exact.ts"
 import { schemaOf } from "../schemaParts.ts"
@@ -28,12 +28,20 @@ export interface Pair {
 export interface Context {
   /** Passes a stored row through the migration of this name. */
   readonly migrate: (name: string, row: Stored) => Stored
+  /** The fields of a row that a migration reads or writes; `undefined` if they could be any. */
+  readonly changedBy?: (name: string) => ReadonlyArray<string> | undefined
   /** Hears that a handler needs an index which is being built. The handler may catch the error, so that would not do. */
   readonly onIncomplete: (why: string) => void
   /** Hears of a value whose tables are about to be read whole, and of each row that a migration reads. It may throw. */
   readonly onLoad?: ((part: Row | Stored) => void) | undefined
   /** Limits the time for samples, and for indexes that are built at once. */
   readonly beginSlice?: BeginSlice
+  /** Whether even large tables get their indexes at once. */
+  readonly buildsIndexes?: boolean
+  /** Hears of each table within a collection or a row. */
+  readonly onInnerTable?: ((codec: Codec, rows: Rows) => void) | undefined
+  /** Names the row whose inner tables are being loaded. */
+  readonly outerRow?: () => string
   /** The rows with mutable parts that handlers have got in this batch. Only an evaluator has them. */
   readonly lent?: Map<Row, readonly [key: Key, value: unknown]>
   /** Whether to look for changes in place, within parts that are the same objects as before. */
@@ -111,13 +119,24 @@ export const wouldLoseFields = (): NotStorable =>
 export class Whole implements Codec {
   readonly isMutable: boolean
   private readonly lenient: () => SchemaCodec.JsonCodec<unknown>
+  private readonly checked: () => SchemaCodec.JsonCodec<unknown>
+  private readonly checkedExact: () => SchemaCodec.JsonCodec<unknown>
   private readonly exact: () => SchemaCodec.JsonCodec<unknown>
   private readonly strict: () => SchemaCodec.JsonCodec<unknown>
 
-  /** States pass their checks before they are stored, and after they are loaded. Only a change in place needs them here. */
+  /**
+   * States pass their checks before they are stored, so only a change in place and the encoded side of a transformation need them
+   * then. Loading always does: a transformation must not get what its Schema refuses.
+   */
   constructor(ast: SchemaAST.AST, isMutable: boolean) {
     this.isMutable = isMutable
-    this.lenient = once(() => SchemaCodec.make(schemaOf(ast), { disableChecks: !isMutable }))
+    this.lenient = once(() =>
+      SchemaCodec.make(schemaOf(ast), { disableChecks: !isMutable && ast.encoding === undefined })
+    )
+    // The check of the whole row or state says more about a plain number or string.
+    const disableChecks = ast.encoding === undefined && (ast._tag === "String" || ast._tag === "Number")
+    this.checked = disableChecks ? this.lenient : once(() => SchemaCodec.make(schemaOf(ast)))
+    this.checkedExact = once(() => Exact.make(schemaOf(ast)))
     this.exact = once(() => Exact.make(schemaOf(ast), { disableChecks: true }))
     this.strict = once(() => SchemaCodec.make(schemaOf(ast), { disableChecks: true, onExcessProperty: "error" }))
   }
@@ -138,7 +157,7 @@ export class Whole implements Codec {
   load(stored: Stored, last: Pair | undefined, { isMigration, onLoad }: Context): unknown {
     if (stored === last?.stored) return last.value
     if (!isFlat(stored)) onLoad?.(stored)
-    const decoded = (isMigration === true ? this.exact() : this.lenient()).decode(toJson(stored))
+    const decoded = (isMigration === true ? this.checkedExact() : this.checked()).decode(toJson(stored))
     if (Exit.isSuccess(decoded)) return decoded.value
     const fault = Cause.prettyErrors(decoded.cause)[0]?.message.replace(/\s+/g, " ").slice(0, 200)
     throw new NotStorable(`does not match its Schema (${fault})`)

@@ -28,12 +28,16 @@ interface Place {
   /** The fields that lead to it in a stored state; `undefined` within a collection. */
   readonly path: ReadonlyArray<string> | undefined
   readonly isChecked: boolean
+  /** Whether the field that has it may be missing. */
+  readonly mayGo?: boolean
 }
 
 /** A table that has its own place in a state. Only such tables are migrated and indexed in slices. */
 export interface PlacedTable {
   readonly path: ReadonlyArray<string>
   readonly codec: TableCodec
+  /** Whether the Schema says what it means if the table is missing. */
+  readonly isOptional: boolean
 }
 
 const contains = (ast: AST, test: (part: AST) => boolean): boolean =>
@@ -142,7 +146,7 @@ export class Codecs {
     const hasOwnCodec = !mayGo || links.every(isDefault) || contains(type, isStoredAsRows)
     return {
       name,
-      codec: hasOwnCodec ? this.of(type, { ...place, path: place.path && [...place.path, name] }) : undefined,
+      codec: hasOwnCodec ? this.of(type, { ...place, mayGo, path: place.path && [...place.path, name] }) : undefined,
       alone: new Whole(new SchemaAST.Objects([property], []), isMutable(type)),
       isOptional: SchemaAST.isOptional(type) && links.length === 0,
       empty: definition === undefined || mayGo ? undefined : () => TableValue.of(definition, [], "refused"),
@@ -235,12 +239,13 @@ export class Codecs {
     })
   }
 
-  private table(ast: AST, definition: Definition, { isChecked, path }: Place, whole: Whole): Codec {
+  private table(ast: AST, definition: Definition, { isChecked, mayGo = false, path }: Place, whole: Whole): Codec {
     const row = this.of(definition.row, { isChecked, path: undefined })
     const validateAndFreeze = isChecked ? Storable.make(schemaOf(definition.row), { bareRecords: true }) : identity
     const hasOlderForm = ast.encoding?.[0].to._tag === "Union" || !addedLinks(ast).every(isDefault)
-    const codec = new TableCodec({ definition, row, validateAndFreeze, whole, hasOlderForm, path })
-    if (path !== undefined) this.tables.push({ path, codec })
+    const hasInnerTables = contains(definition.row, (part) => definitionOf(part) !== undefined)
+    const codec = new TableCodec({ definition, row, validateAndFreeze, whole, hasOlderForm, hasInnerTables, path })
+    if (path !== undefined) this.tables.push({ path, codec, isOptional: mayGo })
     return codec
   }
 }

@@ -2,7 +2,7 @@
  * The codec of a table. Loading one decodes no rows: each is migrated, decoded and checked when somebody reads it.
  *
  * The stored rows are the truth, and this program must show that it fits them. It trusts a stored index only if its function
- * has the same fingerprint, and gives the stored keys for a sample of rows.
+ * has the same fingerprint, gives the stored keys for a sample of rows, and reads no field that a migration has changed since.
  *
  * @module
  */
@@ -10,7 +10,7 @@ import { Result } from "effect"
 import { messageOf } from "../../../internal/messageOf.ts"
 import { type IsOver, untimed } from "../../../internal/time/slice.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
-import { type Definition, weights } from "../../../model/table/Definition.ts"
+import { type Definition, unplacedIn, weightFunction, weights } from "../../../model/table/Definition.ts"
 import { compare, type Key } from "../../../model/table/Key.ts"
 import { type Header, lentRows, Row, type Rows, type Stored } from "../../../model/table/Rows.ts"
 import { type Source, TableValue } from "../../../model/table/value.ts"
@@ -18,6 +18,7 @@ import { OnStore } from "../rows/OnStore.ts"
 import { diff } from "../stored/Patch.ts"
 import { fieldOf, isFields, isRows, untransformed } from "../stored/Stored.ts"
 import { type Codec, type Context, expect, faultOf, mustRecheck, type Pair, storeAt, type Whole } from "./Codec.ts"
+import { Placement } from "./Placement.ts"
 
 /** The size of a sample. A table with no more rows gets new indexes at once. */
 const sampledRows = 256
@@ -48,6 +49,8 @@ export interface Parts {
   readonly whole: Whole
   /** Whether its Schema also decodes an older form, as after `Table.migrate`. */
   readonly hasOlderForm: boolean
+  /** Whether its rows may have tables within them. */
+  readonly hasInnerTables: boolean
   /** The fields that lead to it in a stored state; `undefined` within a collection. */
   readonly path: ReadonlyArray<string> | undefined
 }
@@ -60,6 +63,12 @@ export const without = (rows: Rows, indexes: ReadonlySet<string>): Rows => {
   return rows.draft({ ...header, built })
 }
 
+/** The data of a row after the migrations that it has yet to pass. Throws if one fails. */
+const migrated = ({ stored, version }: Row, { migrations }: Header, context: Context): Stored =>
+  version === migrations.length
+    ? stored
+    : migrations.slice(version).reduce((data, name) => context.migrate(name, data), stored)
+
 /** An index, or the weights, in words. */
 export const indexInWords = (name: string): string => name === weights ? "the weight" : `the index "${name}"`
 
@@ -69,6 +78,7 @@ export class TableCodec implements Codec {
   readonly definition: Definition
   /** As in "state.users". */
   readonly name: string
+  readonly placement: Placement
   private readonly parts: Parts
 
   constructor(parts: Parts) {
@@ -76,6 +86,7 @@ export class TableCodec implements Codec {
     this.isMutable = whole.isMutable
     this.definition = definition
     this.name = path ? ["state", ...path.filter((name) => name !== untransformed)].join(".") : "an inner table"
+    this.placement = new Placement(definition)
     this.parts = parts
   }
 
@@ -101,9 +112,9 @@ export class TableCodec implements Codec {
   storeOver(key: Key, row: Row, old: Row | undefined, header: Header, context: Context): void {
     const last = old && this.earlier(key, old, header, context)
     this.storeRow(key, row, last, context)
-    if (last === undefined && old?.version === row.version && isFields(old.data) && isFields(row.data)) {
-      row.data = { ...this.parts.row.unknownIn?.(old.data), ...row.data }
-    }
+    if (last !== undefined || old === undefined) return
+    const refused = Result.getOrUndefined(Result.try(() => migrated(old, header, context)))
+    if (isFields(refused) && isFields(row.data)) row.data = { ...this.parts.row.unknownIn?.(refused), ...row.data }
   }
 
   storeRow(key: Key, row: Row, last: Pair | undefined, context: Context): void {
@@ -116,23 +127,27 @@ export class TableCodec implements Codec {
       return this.parts.whole.load(stored, last, context)
     }
     const checked = without(stored, this.mismatchesIn(stored, last, context))
-    const isQuick = this.parts.path === undefined || stored.size <= sampledRows
-    const rows = isQuick && this.incompleteIn(checked).length > 0 ? this.rebuilt(checked, context) : checked
-    return new TableValue(this.definition, rows, this.sourceOf(rows.header, context))
+    const { path } = this.parts
+    const isQuick = path === undefined || stored.size <= sampledRows || context.buildsIndexes === true
+    const withUnplaced = this.placement.withUnplaced(checked)
+    const isRebuilt = isQuick && this.incompleteIn(checked).length + withUnplaced.length > 0
+    const rows = isRebuilt ? this.rebuilt(checked, context) : checked
+    if (path === undefined) context.onInnerTable?.(this, stored)
+    const source = this.sourceOf(rows.header, isRebuilt ? this.placement.withUnplaced(rows) : withUnplaced, context)
+    return new TableValue(this.definition, rows, source)
   }
 
   /** The indexes of this program that are not complete. */
   incompleteIn({ header }: Rows): ReadonlyArray<string> {
     const { built } = this.definition.header
-    return Object.keys(built).filter((name) => fieldOf(header.built, name) !== built[name])
+    return Object.keys(built).filter((name) => name !== weightFunction && fieldOf(header.built, name) !== built[name])
   }
 
   /** Migrates, decodes and checks a row. */
-  decode(key: Key, row: Row, { migrations }: Header, context: Context): Result.Result<Pair, NotStorable> {
+  decode(key: Key, row: Row, header: Header, context: Context): Result.Result<Pair, NotStorable> {
     try {
-      let { stored } = row
-      for (const name of migrations.slice(row.version)) stored = context.migrate(name, stored)
-      const loaded = this.parts.row.load(stored, undefined, context)
+      const stored = migrated(row, header, context)
+      const loaded = this.parts.row.load(stored, undefined, this.within(key, context))
       const value = loaded === stored && typeof loaded === "object" ? loaded : this.parts.validateAndFreeze(loaded)
       const own = this.definition.keyOf(value)
       if (compare(own, key) === 0) return Result.succeed({ value, stored })
@@ -152,26 +167,26 @@ export class TableCodec implements Codec {
   }
 
   /** An error of `decode`, in words. */
-  describe(error: NotStorable): string {
-    return this.name + faultOf(error).slice("state".length)
+  describe(error: NotStorable, { outerRow }: Pick<Context, "outerRow"> = {}): string {
+    return (outerRow === undefined ? "" : `in ${outerRow()}, `) + this.name + faultOf(error).slice("state".length)
   }
 
-  /** The indexes in which a row has other keys than this program gives it. If a function throws, there is nothing to compare. */
-  mismatchesOf(row: Row, value: unknown): ReadonlyArray<string> {
-    return Result.getOrElse(Result.try(() => this.definition.mismatchesOf(row, value)), () => [])
+  /** A row with the keys and the weight that this program gives it, and its data after all migrations. */
+  indexed(key: Key, row: Row, header: Header, context: Context): Result.Result<Row, NotStorable> {
+    return Result.flatMap(this.decode(key, row, header, context), ({ stored, value }) =>
+      Result.try({
+        try: () => Object.assign(this.definition.rowOf(value, header), { data: stored }),
+        catch: (error) => new NotStorable(`makes a function of its table throw (${messageOf(error)})`, [key]),
+      }))
   }
 
-  /**
-   * A row as this program would store it. One that it cannot read keeps its data. If the functions find keys in that data, it gets
-   * those, so that the calls which need it find it and fail.
-   */
+  /** A row as this program would store it. One that it cannot read keeps its data. */
   renewed(key: Key, row: Row, header: Header, context: Context): Row {
-    const decoded = this.decode(key, row, header, context)
-    const { stored, value } = Result.getOrElse(decoded, () => ({ stored: row.stored, value: row.stored }))
-    const version = Result.isSuccess(decoded) ? header.migrations.length : row.version
-    const { keys, weight } = Result.getOrElse(Result.try(() => this.definition.rowOf(value, header)), () => row)
+    const decoded = Result.getOrUndefined(this.decode(key, row, header, context))
+    const version = decoded === undefined ? row.version : header.migrations.length
+    const { keys, weight } = this.placement.of(row, decoded?.value, header, context)
     const isSame = version === row.version && weight === row.weight && diff(keys, row.keys) === undefined
-    return isSame ? row : new Row(stored, keys, weight, version)
+    return isSame ? row : new Row((decoded ?? row).stored, keys, weight, version)
   }
 
   /** The rows once all of them are renewed. */
@@ -181,6 +196,7 @@ export class TableCodec implements Codec {
 
   /** If that takes too long, it leaves the rows to the leader's slices. An inner table has none. */
   private rebuilt(rows: Rows, context: Context): Rows {
+    if (context.buildsIndexes === true) context.onLoad?.(rows)
     const [draft, isOver] = [this.completed(rows), sliceOf(context)]
     for (const [key, row] of rows.entries()) {
       if (this.parts.path !== undefined && isOver()) return rows
@@ -198,13 +214,17 @@ export class TableCodec implements Codec {
       : undefined
     const trusted = (seen ?? this.definition).header.built
     const found = new Set(Object.keys(header.built).filter((name) => header.built[name] !== fieldOf(trusted, name)))
+    // Without a function of its own, a table weighs as much as it has rows.
+    const wasUnweighted = weightFunction in trusted && !(weightFunction in header.built) && rows.weight === rows.size
+    if (found.has(weightFunction) || wasUnweighted) found.add(weights)
     const isOver = sliceOf(context)
     let left = sampledRows
     const look = (key: Key, row: Row | undefined) => {
       if (row === undefined || left-- <= 0 || (this.parts.path !== undefined && isOver())) return
       const decoded = this.decode(key, row, header, context)
-      if (Result.isSuccess(decoded)) this.mismatchesOf(row, decoded.success.value).forEach((name) => found.add(name))
-      else if (decoded.failure instanceof OtherKey) throw decoded.failure
+      if (Result.isFailure(decoded) && decoded.failure instanceof OtherKey) throw decoded.failure
+      const position = this.placement.of(row, Result.getOrUndefined(decoded)?.value, header, context)
+      for (const name of this.placement.differences(row, position)) found.add(name)
     }
     if (rows.ifNear(seen) === undefined) rows.contents.sample(seen === undefined ? sampledRows : sampledAgain, look)
     else rows.visitDifferences(seen, look)
@@ -218,28 +238,49 @@ export class TableCodec implements Codec {
     return Result.isSuccess(Result.try(() => this.parts.whole.load(rows, undefined, context)))
   }
 
-  private sourceOf(header: Header, given: Context): Source {
-    const context = given.rechecks === true ? { ...given, rechecks: false } : given
+  /** The context for the parts of a row. */
+  private within(key: Key, context: Context): Context {
+    if (!this.parts.hasInnerTables) return context
+    return { ...context, outerRow: () => this.describe(new NotStorable("", [key]), context).trimEnd() }
+  }
+
+  private sourceOf(header: Header, withUnplaced: Source["withUnplaced"], given: Context): Source {
+    const context = given.rechecks === true || given.onInnerTable !== undefined
+      ? { ...given, rechecks: false, onInnerTable: undefined }
+      : given
+    const lacks = (index: string) => {
+      const why = `${indexInWords(index)} of ${this.name} is being rebuilt for this version (see synod status)`
+      context.onIncomplete(why)
+      throw new Error(why)
+    }
     return {
       read: (key, row) => this.isMutable && context.lent?.get(row)?.[1] || this.read(key, row, header, context),
-      lacks: (index) => {
-        const why = `${indexInWords(index)} of ${this.name} is being rebuilt for this version (see synod status)`
-        context.onIncomplete(why)
-        throw new Error(why)
+      lacks,
+      withUnplaced,
+      misses: (index, key, row) => {
+        const indexed = this.indexed(key, row, header, context)
+        // Another version has left it unplaced, and the leader has yet to come to it.
+        if (Result.isSuccess(indexed) || !this.renewed(key, row, header, context).keyIn(unplacedIn(index))) {
+          return lacks(index)
+        }
+        const problem = `${indexInWords(index)} may need a row that this version cannot use`
+        throw this.refusal(problem, indexed.failure, row, header, context)
       },
     }
+  }
+
+  private refusal(problem: string, fault: NotStorable, row: Row, { migrations }: Header, context: Context): Error {
+    const cure = row.version < migrations.length
+      ? "correct its migration, under the same name"
+      : "let the Schema accept it, or convert it with a migration"
+    return new Error(`${problem}: ${this.describe(fault, context)}. The row is kept: ${cure}`)
   }
 
   private read(key: Key, row: Row, header: Header, context: Context): unknown {
     if (context.isMigration === true) context.onLoad?.(row)
     const decoded = this.decode(key, row, header, context)
     if (Result.isFailure(decoded)) {
-      throw new Error(
-        `this version cannot read a stored row: ${this.describe(decoded.failure)}. The row is kept: ` +
-          (row.version < header.migrations.length
-            ? "correct its migration, under the same name"
-            : "let the Schema accept it, or convert it with a migration"),
-      )
+      throw this.refusal("this version cannot read a stored row", decoded.failure, row, header, context)
     }
     const { value } = decoded.success
     if (this.isMutable) {

@@ -7,6 +7,7 @@ import { Array as Arr } from "effect"
 import { isObject, NotStorable, type Properties } from "../../../model/storable/freeze.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { Rows, type Stored, type StoredFields } from "../../../model/table/Rows.ts"
+import { tablesWithin } from "../stored/moves.ts"
 import { align, fieldOf, isFields, isFlat, isList, setField, untransformed } from "../stored/Stored.ts"
 import {
   type Codec,
@@ -100,7 +101,9 @@ export class Struct implements Codec {
   /** A new table begins empty, unless another one has gone: then it may have been renamed. */
   private loadAlone({ alone, empty, name }: Field, stored: StoredFields, context: Context): unknown {
     if (empty === undefined || context.isMigration === true) return alone.load(only(stored, name), undefined, context)
-    const gone = Object.keys(stored).find((other) => !this.names.has(other) && stored[other] instanceof Rows)
+    const gone = Object.keys(stored).find((other) =>
+      !this.names.has(other) && (stored[other] instanceof Rows || tablesWithin(stored[other]).some(() => true))
+    )
     if (gone === undefined) return { [name]: empty() }
     throw new NotStorable(`is new, and the stored "${gone}" is not in the Schema: rename or drop that`, [name])
   }

@@ -30,7 +30,7 @@ type Any = Schema.Codec<unknown, unknown>
 
 /**
  * Converts each row of a table, in slices, while the cluster serves. A row must keep its key. `table` is "state" if the state
- * is the table, or a place such as "state.users".
+ * is the table, or a place such as "state.users". Calls wait for the indexes whose functions may read a field of `from` or `to`.
  *
  * @example
  * ```ts

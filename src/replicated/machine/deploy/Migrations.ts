@@ -3,12 +3,16 @@
  *
  * @module
  */
-import { Array as Arr, Predicate, Schema, SchemaAST } from "effect"
+import { Array as Arr, Predicate, Result, Schema, SchemaAST } from "effect"
 import { once } from "../../../internal/memoize.ts"
+import { NotStorable } from "../../../model/storable/freeze.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
+import { weightFunction } from "../../../model/table/Definition.ts"
 import { Rows, type Stored, type StoredFields } from "../../../model/table/Rows.ts"
 import { type Context, faultOf } from "../codec/Codec.ts"
 import { Codecs } from "../codec/Codecs.ts"
+import { type FieldNames, fieldsOf } from "../codec/Placement.ts"
+import { type TableCodec, without } from "../codec/TableCodec.ts"
 import type { Obstacle } from "../Obstacle.ts"
 import { diff } from "../stored/Patch.ts"
 import { fieldOf, isFields, isRows, pathTo, rowsWithin, withPart } from "../stored/Stored.ts"
@@ -16,10 +20,22 @@ import type { Migration } from "./Migration.ts"
 
 type Convert = (stored: Stored) => Stored
 
+/** Codecs run only the checks that belong to a transformation. A round trip, as for a state, would ask too much of `from`. */
+const checkerOf = (from: Migration["from"]): (value: unknown) => unknown => {
+  const check = Schema.decodeUnknownResult(Schema.toType(from))
+  return (value) => {
+    const result = check(value)
+    if (Result.isSuccess(result)) return value
+    throw new NotStorable(
+      `does not match the Schema "from" (${result.failure.message.replace(/\s+/g, " ").slice(0, 200)})`,
+    )
+  }
+}
+
 const converterOf = ({ convert, from, table, to }: Migration, context: Context): Convert => {
   const of = table === undefined ? "state" : "row"
   const [reader, writer] = [new Codecs(from, of).root, new Codecs(to, of).root]
-  const validateAndFreeze = Storable.make(to, { bareRecords: true })
+  const [checked, validateAndFreeze] = [checkerOf(from), Storable.make(to, { bareRecords: true })]
   const namesNone = SchemaAST.isObjects(from.ast) &&
     from.ast.propertySignatures.length + from.ast.indexSignatures.length === 0
   return (stored) => {
@@ -28,7 +44,7 @@ const converterOf = ({ convert, from, table, to }: Migration, context: Context):
       ? Object.fromEntries(Object.entries(stored).filter(([name]) => !Object.hasOwn(others, name)))
       : stored
     const converted = writer.store(
-      validateAndFreeze(convert(reader.load(named, undefined, context))),
+      validateAndFreeze(convert(checked(reader.load(named, undefined, context)))),
       undefined,
       context,
     )
@@ -61,7 +77,7 @@ const placesBefore = (steps: ReadonlyArray<Migration>, after: ReadonlyArray<stri
 
 /** Adds the tables that a step reads and that are younger than the data. Beside an unexpected table, it is more likely a typo. */
 const withEmptyTables = (state: Stored, { from }: Migration, expected: ReadonlyArray<string>): Stored =>
-  new Codecs(from).tables.reduce((stored, { codec, path }) => {
+  new Codecs(from).tables.filter(({ isOptional }) => !isOptional).reduce((stored, { codec, path }) => {
     const parent = Storable.partAt(stored, path.slice(0, -1))
     const isExpected = ([name, part]: [string, unknown]) =>
       !isRows(part, "Table") || expected.includes(["state", ...path.with(-1, name)].join("."))
@@ -96,20 +112,26 @@ export class Migrations {
   readonly names: ReadonlyArray<string>
   private readonly all: ReadonlyArray<Migration>
   private readonly service: string
+  private readonly tables: () => ReadonlyArray<TableCodec>
   private readonly placesAt: (step: Migration) => ReadonlyArray<string>
-  private readonly context: Context = { migrate: this.convertRow.bind(this), onIncomplete: () => {}, isMigration: true }
+  private readonly context: Context = {
+    migrate: this.convertRow.bind(this),
+    changedBy: this.changedBy.bind(this),
+    onIncomplete: () => {},
+    isMigration: true,
+  }
   private readonly converters: ReadonlyMap<string, () => Convert>
 
-  /** `tables` lists the places of the service's tables. */
+  /** `tables` lists the service's tables that have a place. */
   constructor(
     service: string,
     all: ReadonlyArray<Migration>,
-    tables: () => ReadonlyArray<string>,
+    tables: () => ReadonlyArray<TableCodec>,
     refuse: (problem: string) => Error,
   ) {
     const problem = problemWith(all)
     if (problem !== undefined) throw refuse(problem)
-    this.placesAt = (step) => placesBefore(all.slice(all.indexOf(step)), tables())
+    this.placesAt = (step) => placesBefore(all.slice(all.indexOf(step)), tables().map(({ name }) => name))
     for (const step of all) {
       if (step.table === undefined || this.placesAt(step).includes(step.table)) continue
       const places = this.placesAt(step).join(", ") || "none"
@@ -118,6 +140,7 @@ export class Migrations {
     this.names = all.map(({ name }) => name)
     this.all = all
     this.service = service
+    this.tables = tables
     this.converters = new Map(all.map((one) => [one.name, once(() => converterOf(one, this.context))]))
   }
 
@@ -154,18 +177,40 @@ export class Migrations {
     }
   }
 
+  /** The fields that a step reads or writes. */
+  changedBy(name: string): FieldNames {
+    const step = this.all.find((one) => one.name === name)
+    const [from, to] = step === undefined ? [] : [fieldsOf(step.from.ast), fieldsOf(step.to.ast)]
+    return from && to && [...from, ...to].map((field) => String(field.name))
+  }
+
   /** Runs a migration of the state, or marks the rows of a table for theirs. Throws if it does not fit the data. */
   begin(step: Migration, stored: Stored, onLoad: Context["onLoad"]): Stored {
     const { name, table } = step
-    if (table === undefined) {
-      return converterOf(step, { ...this.context, onLoad })(withEmptyTables(stored, step, this.placesAt(step)))
-    }
+    if (table === undefined) return this.convertState(step, withEmptyTables(stored, step, this.placesAt(step)), onLoad)
     const path = pathTo(stored, table.split(".").slice(1))
     const rows = Storable.partAt(stored, path)
     // A table that no version has stored yet has no old rows.
     if (rows === undefined || rows === null) return stored
     if (!isRows(rows, "Table")) throw new Error(`${table} is not stored as a table; convert it with Migration.state`)
-    return withPart(stored, path, rows.draft({ ...rows.header, migrations: [...rows.header.migrations, name] }))
+    const { header } = rows
+    // No sample can show that a step leaves the keys of all rows as they are.
+    const kept = this.tables().find((codec) => codec.name === table)?.placement.unaffectedBy(
+      this.changedBy(name),
+      header,
+    )
+    const stale = Object.keys(header.built).filter((index) =>
+      index !== weightFunction && kept?.includes(index) !== true
+    )
+    const marked = rows.draft({ ...header, migrations: [...header.migrations, name] })
+    return withPart(stored, path, without(marked, new Set(stale)))
+  }
+
+  /** A step cannot wait for an index. If it needs one that is not complete, it runs again, and gets all of them at once. */
+  private convertState(step: Migration, stored: Stored, onLoad: Context["onLoad"]): Stored {
+    const [context, missed] = [{ ...this.context, onLoad }, new Set<string>()]
+    const first = Result.try(() => converterOf(step, { ...context, onIncomplete: (why) => missed.add(why) })(stored))
+    return missed.size === 0 ? Result.getOrThrow(first) : converterOf(step, { ...context, buildsIndexes: true })(stored)
   }
 
   private converter(name: string): Convert {

@@ -6,15 +6,14 @@
  */
 import { Result } from "effect"
 import { counted } from "../../../internal/counted.ts"
-import { messageOf } from "../../../internal/messageOf.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
-import { collision, weights } from "../../../model/table/Definition.ts"
-import { isSame, type Key } from "../../../model/table/Key.ts"
-import { type Row, Rows } from "../../../model/table/Rows.ts"
+import { collision, weightFunction } from "../../../model/table/Definition.ts"
+import type { Key } from "../../../model/table/Key.ts"
+import { Rows } from "../../../model/table/Rows.ts"
 import { TableValue } from "../../../model/table/value.ts"
 import type { Context } from "../codec/Codec.ts"
-import type { TableCodec } from "../codec/TableCodec.ts"
+import { TableCodec } from "../codec/TableCodec.ts"
 import { duplicatesOf, OnStore, rowsOf } from "../rows/OnStore.ts"
 import { costOfRow, type Work } from "../snapshot/Work.ts"
 import { tablesWithin } from "../stored/moves.ts"
@@ -97,19 +96,30 @@ class Refusals {
   }
 }
 
-/** A row as the program would index it. */
-const indexed = (
-  codec: TableCodec,
-  key: Key,
-  row: Row,
-  rows: Rows,
-  context: Context,
-): Result.Result<Row, NotStorable> =>
-  Result.flatMap(codec.decode(key, row, rows.header, context), ({ stored, value }) =>
-    Result.try({
-      try: () => Object.assign(codec.definition.rowOf(value, rows.header), { data: stored }),
-      catch: (error) => new NotStorable(`makes a function of its table throw (${messageOf(error)})`, [key]),
-    }))
+/** Collects the tables within what a context loads. */
+class InnerTables {
+  readonly context: Context
+  private readonly found: Array<readonly [TableCodec, Rows]> = []
+
+  constructor(outer: Context) {
+    this.context = {
+      ...outer,
+      onInnerTable: (codec, rows) => codec instanceof TableCodec && this.found.push([codec, rows]),
+    }
+  }
+
+  /** The reports on those since the last call that have any fault. */
+  *faulty(): Work<ReadonlyArray<TableReport>> {
+    const reports: Array<TableReport> = []
+    for (const [codec, rows] of this.found.splice(0)) {
+      const report = yield* inspectRows(codec, rows, this.context, () => true)
+      if (report.refused.count + report.collisions.count > 0) {
+        reports.push({ ...report, rebuilt: new Set(), dropped: [] })
+      }
+    }
+    return reports
+  }
+}
 
 /** Looks for collisions only in the indexes that pass a test. It keeps all keys of those in memory. */
 function* inspectRows(
@@ -119,26 +129,29 @@ function* inspectRows(
   isWanted: (index: string) => boolean,
 ): Work<TableReport> {
   const { header: { built }, indexes } = codec.definition
-  const refusals = new Refusals()
+  const [refusals, inner] = [new Refusals(), new InnerTables(context)]
   const collisions: Faults = { count: 0, first: [], omitted: 0 }
   const rebuilt = new Set(codec.incompleteIn(rows))
   const owners = new Map<string, Key>()
   const rewritten = { before: 0, after: 0 }
   for (const [key, row] of rowsOf(rows)) {
     yield 4 * row.length + (row.version < rows.header.migrations.length ? costOfConverting * costOfRow : costOfRow)
-    const own = indexed(codec, key, row, rows, context)
+    const own = codec.indexed(key, row, rows.header, inner.context)
+    const [within] = yield* inner.faulty()
+    const position = Result.getOrElse(own, () => codec.renewed(key, row, rows.header, context))
+    for (const name of codec.placement.differences(row, position)) rebuilt.add(name)
     if (Result.isFailure(own)) {
       refusals.add(key, own.failure)
       continue
     }
-    if (own.success.weight !== row.weight) rebuilt.add(weights)
+    const fault = within && (within.refused.first[0] ?? within.collisions.first[0])
+    if (fault !== undefined) refusals.add(key, new NotStorable(`has a fault: ${fault}`, [key]))
     if (own.success.version !== row.version || diff(own.success.keys, row.keys) !== undefined) {
       rewritten.before += bytesOfRow(key, row)
       rewritten.after += bytesOfRow(key, own.success)
     }
     for (const [at, { isUnique, name }] of indexes.entries()) {
       const indexKey = own.success.keyIn(name)
-      if (!isSame(indexKey, row.keyIn(name))) rebuilt.add(name)
       if (!isUnique || indexKey === undefined || !isWanted(name)) continue
       const text = JSON.stringify([at, indexKey])
       const owner = owners.get(text)
@@ -146,7 +159,9 @@ function* inspectRows(
       else note(collisions, () => `in ${codec.name}, ${collision(name, indexKey, [owner, key])}`)
     }
   }
-  const dropped = Object.keys(rows.header.built).filter((name) => !Object.hasOwn(built, name))
+  const dropped = Object.keys(rows.header.built).filter((name) =>
+    name !== weightFunction && !Object.hasOwn(built, name)
+  )
   return {
     table: codec.name,
     rows: rows.size,
@@ -200,6 +215,12 @@ export function* inspect(present: StoredState, isAhead = false, meter: Meter = n
   for (const { codec, path } of state.tables) {
     const rows = partAt(state.stored, path)
     if (rows instanceof Rows) tables.push(yield* inspectTable(codec, rows, state.reader, isAhead))
+  }
+  if (isAhead) {
+    // A node would load all that is outside its tables a second time, in one step.
+    const inner = new InnerTables(state.reader)
+    state.loadFor(inner.context)
+    tables.push(...yield* inner.faulty())
   }
   const obstacle = meter.hasStopped && !isAhead ? undefined : state.obstacle?.why
   return { migrations: present.pending.map(({ name }) => name), obstacle, tables, unnamed: unnamedIn(state) }

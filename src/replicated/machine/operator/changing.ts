@@ -8,7 +8,7 @@ import { invariant } from "../../../internal/invariant.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import { isArray, sortedTextOf } from "../../../model/Json.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
-import { compare, isSame, type Key, spanAt } from "../../../model/table/Key.ts"
+import { compare, isSame, type Key } from "../../../model/table/Key.ts"
 import type { Row } from "../../../model/table/Rows.ts"
 import type { TableValue } from "../../../model/table/value.ts"
 import type { Batch, Changed, Checked, Delete, Problem, Put, Verdict, Written } from "../../wire/rows.ts"
@@ -96,7 +96,7 @@ const collisionsOf = (table: TableValue, { key, old, row }: Candidate): Problems
   const problems: Array<Problem> = []
   for (const [index, equals] of uniqueKeysOf(table, row)) {
     if (table.isBuilt(index) && isSame(equals, old?.keyIn(index))) continue
-    const by = table.consulted({ index, equals }).firstIn(spanAt(index, equals))?.key
+    const by = table.holderOf(index, equals, old)
     if (by === undefined || compare(by, key) === 0) continue
     const message = `the row ${JSON.stringify(by)} already has ${JSON.stringify(equals)} in the unique index "${index}"`
     problems.push({ path: [], message, taken: { index, by } })
