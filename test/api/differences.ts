@@ -3,7 +3,7 @@
  * parameter, so those are compared by name, also where the flow is `neither`.
  */
 import ts from "typescript"
-import { both, type Flow, into, neither, out } from "./flow.ts"
+import { both, type Flow, into, neither, out, whole } from "./flow.ts"
 
 /** A break: where it is, and what is wrong there. */
 export type Break = readonly [place: string, fault: string]
@@ -140,7 +140,9 @@ export class Differences {
       }
     }
     for (const [name, member] of now!) {
-      if (flow & into && !before!.has(name) && !isOptional(member)) yield [placeOf(member), "is new and required"]
+      if (flow & (depth === 0 ? whole : into) && !before!.has(name) && !isOptional(member)) {
+        yield [placeOf(member), "is new and required"]
+      }
     }
     for (const { keyType, type } of this.#checker.getIndexInfosOfType(was)) {
       const other = this.#checker.getIndexInfosOfType(is).find((info) => info.keyType === keyType)

@@ -10,6 +10,8 @@ export const out: Flow = 1
 export const into: Flow = 2
 export const both: Flow = out | into
 export const neither: Flow = 0
+/** Added to `into` if users write every required member, and not only a part such as `Partial` makes. */
+export const whole: Flow = 4
 
 const flip = (flow: Flow): Flow => (flow & out ? into : neither) | (flow & into ? out : neither)
 
@@ -34,6 +36,9 @@ const isSealed = (node: ts.Node): boolean =>
 /** Users may provide a service, and read it too. If no entry names its shape, only Synod does, and just its names must stay. */
 const varianceOfService = (shape: ts.Node): Flow => /^\$[\w$]+$/.test(shape.getText()) ? neither : both
 
+const isPart = ({ parent }: ts.Node): boolean =>
+  ts.isIndexedAccessTypeNode(parent) || /^(Partial|Pick)</.test(parent.getText())
+
 /** The flow of `Name` and of `typeof Name`, given what is exported. A type that no export leads to may go both ways. */
 export const flowsOf = (
   statements: Statements,
@@ -55,13 +60,16 @@ export const flowsOf = (
     if (ts.isTypeQueryNode(node)) yield [`typeof ${node.exprName.getText().split(".")[0]}`, flow]
     if (ts.isTypeReferenceNode(node) || ts.isExpressionWithTypeArguments(node)) {
       const name = (ts.isTypeReferenceNode(node) ? node.typeName : node.expression).getText()
-      yield [name, flow]
+      yield [name, flow & into && !isPart(node) ? flow | whole : flow]
       if (ts.isClassDeclaration(node.parent.parent)) yield [`typeof ${name}`, flow]
       for (const [index, argument] of node.typeArguments?.entries() ?? []) {
         const variance = name.startsWith("Context.") ? varianceOfService(argument) : varianceOf(name, index)
         yield* usesIn(argument, through(flow, variance))
       }
       return
+    }
+    if (ts.isTypeOperatorNode(node) && node.operator === ts.SyntaxKind.KeyOfKeyword) {
+      return yield* usesIn(node.type, neither)
     }
     const isGiven = ts.isParameter(node) || (ts.isTypeParameterDeclaration(node) && ts.isFunctionLike(node.parent))
     const children: Array<ts.Node> = []
@@ -77,9 +85,9 @@ export const flowsOf = (
     if (own.length === 0 || (flows.has(key) && (known | flow) === known)) return
     flows.set(key, known | flow)
     if (own.some(ts.isClassDeclaration)) reach(name, flow)
-    for (const statement of own) for (const use of usesIn(statement, flow)) reach(...use)
+    for (const statement of own) for (const use of usesIn(statement, flow & both)) reach(...use)
   }
   for (const { hasValue, name } of exported) if (hasValue) reach(`typeof ${name}`, out)
-  for (const { name } of exported.filter(({ name }) => !flows.get(name))) reach(name, both)
+  for (const { name } of exported.filter(({ name }) => !flows.get(name))) reach(name, both | whole)
   return flows
 }

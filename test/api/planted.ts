@@ -69,6 +69,8 @@ export const additions: Record<string, string> = {
   "a member of a result": "export interface R<T> { a: T«|; b: T» }\nexport declare const f: <T>(t: T) => R<T>",
   "a member of what only the library makes":
     "export class A { #a = 1; «|m() {}» }\nexport declare const f: (a: A) => void",
+  "a member of a type of which users give only parts":
+    "export interface L { a: 1«|; b: 1» }\nexport declare const f: (l: Partial<L>, m: { [K in keyof L]?: 2 }) => L",
   "an overload": "export declare const f: { <T>(a: T): T«|; (): void» }",
   "a name for an inline type": "«|export interface O { a?: 1 }»\nexport declare const f: (o: «{ a?: 1 }|O») => void",
   "another name for an unexported symbol": "const «a|b» = Symbol()\nexport interface I { [«a|b»]: 1 }",
