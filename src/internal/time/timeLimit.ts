@@ -8,7 +8,7 @@
  *
  * @module
  */
-import { Option, Predicate } from "effect"
+import { Option, Predicate, Result } from "effect"
 import { builtin, hasBuiltins } from "../builtin.ts"
 import { memoizeLast, once } from "../memoize.ts"
 import { markGlobals } from "../private/effect.ts"
@@ -60,7 +60,9 @@ const safeConsoleOf = memoizeLast((own: Console) =>
     get: (_, name): unknown => {
       const member: unknown = Reflect.get(own, name)
       if (!Predicate.isFunction(member) || name === "Console") return member
-      return (...args: ReadonlyArray<unknown>) => safely(() => Reflect.apply(member, own, args))
+      // A task that has waited cannot throw to its caller.
+      return (...args: ReadonlyArray<unknown>) =>
+        safely(() => Result.mapError(Result.try(() => Reflect.apply(member, own, args)), (error) => own.error(error)))
     },
   })
 )

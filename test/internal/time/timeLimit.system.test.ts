@@ -54,7 +54,7 @@ describe("A task of `safely`", () => {
   it("is dropped with a function that is stopped", () => expect(logOf(1, forever)).not.toContain("task"))
 })
 
-it("the console still writes after a stop in the middle of a function's output", () => {
+it("the console still writes after a stop in the middle of a function's output, and after a value that throws", () => {
   const [{ console: own }, lines] = [globalThis, new Array<string>()]
   const write = (line: unknown, _: unknown, done: () => void) => (spin(0.1), lines.push(String(line)), done())
   globalThis.console = new Console(new Writable({ write })) as typeof own
@@ -64,9 +64,11 @@ it("the console still writes after a stop in the middle of a function's output",
         for (;;) console.log("again")
       })
     }
+    const unprintable = { toString: () => expect.unreachable("a value cannot be printed") }
+    while (Option.isNone(within(40, () => console.log("%s", unprintable))));
     console.log("after")
   } finally {
     globalThis.console = own
   }
-  expect(lines.at(-1)).toBe("after\n")
+  expect(lines.slice(-2)).toEqual([expect.stringContaining("cannot be printed"), "after\n"])
 })
