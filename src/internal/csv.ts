@@ -29,6 +29,8 @@ export interface Dialect {
   readonly isSpaced: boolean
   /** Whether lines end with LF alone. Without quotes, a CR is then part of its cell. */
   readonly endsInLf: boolean
+  /** What else the user can do about a stray quote. */
+  readonly otherCure?: string
 }
 
 /** The cells of a row, and its first line. */
@@ -105,7 +107,7 @@ class Splitter {
 
   /** A quote within a cell is text, as in `5" disk`. But one that has swallowed a delimiter or a line is a mistake. */
   private cellOf(start: number, closed: number, end: number, column: number): Cell {
-    const { dialect: { delimiter }, quote, rest } = this
+    const { dialect: { delimiter, otherCure = "" }, quote, rest } = this
     const written = rest.slice(start, end)
     if (quote !== undefined && closed === end) {
       return { text: this.unescaped(written.slice(1, -1), column, quote), isQuoted: true }
@@ -113,7 +115,7 @@ class Splitter {
     if (closed > end || (closed > start && (written.includes(delimiter) || /[\r\n]|""|"\s+$/.test(written)))) {
       throw new Unreadable(
         `line ${this.line}, column ${letters(column)} opens a quote, and does not close it at the end of the cell. ` +
-          `Close it, and write each ${quote} within as ${quote}${quote}`,
+          `Close it, and write each ${quote} within as ${quote}${quote}${otherCure}`,
       )
     }
     // So `\N`, with which databases write null, differs from the text that they write as `\\N`.

@@ -106,6 +106,12 @@ const isRule = (cells: ReadonlyArray<Cell>, { delimiter }: Header): boolean =>
 const isDeclaration = (cells: ReadonlyArray<Cell>): boolean =>
   cells.length === 2 && cells.every(({ isQuoted, text }, at) => !isQuoted && text === (at === 0 ? "sep=" : ""))
 
+/** Whether a cell may lie between two stray quotes. */
+const enclosesRows = ({ text }: Cell, { columns, delimiter }: Header): boolean =>
+  text.includes("\n") && text.split(delimiter).length >= columns.length
+
+const ifRows = "If they are rows, remove the quotes or pass --quoting none"
+
 /** Reads the rows of a text that begins with its header. What it learns in one pass counts in the next. */
 export class Reader {
   /** The headers below the first. */
@@ -122,7 +128,8 @@ export class Reader {
   private readonly isVerbatim: boolean
 
   constructor(text: () => Iterable<string>, header: Header, shape: Shape, options: Options, shared: Shared) {
-    this.records = () => recordsIn(text(), header, header.line)
+    const otherCure = ". If quotes are ordinary text in this file, pass --quoting none"
+    this.records = () => recordsIn(text(), { ...header, otherCure }, header.line)
     this.first = header
     this.shape = shape
     this.options = options
@@ -146,7 +153,14 @@ export class Reader {
       const { cells: written, isMarked, line } = record
       const cells = quotesAll ? written.map(({ text }) => ({ text, isQuoted: false })) : written
       if (cells.every(isBlank) || isDeclaration(cells)) {
+        if (first.columns.length === 1) notation.assume("empty", () => `empty lines are skipped, first line ${line}`)
         continue
+      }
+      if (this.options.quoting === undefined && written.some((cell) => enclosesRows(cell, first))) {
+        notation.assume(
+          "quotes",
+          () => `the quotes on line ${line} make one cell of lines that look like rows. ${ifRows}`,
+        )
       }
       if (isMarked) notation.assume("joint", () => `the byte-order mark on line ${line} is dropped, and any later one`)
       if (isRule(cells, first)) throw new Unreadable(`line ${line} shows that it is Markdown. Save the table as CSV`)

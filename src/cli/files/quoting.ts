@@ -62,8 +62,9 @@ const rivalsIn = (text: Text, header: Header): ReadonlyArray<Quoting> => {
   ]
 }
 
-/** A text that a database writes as it is hardly ever looks like `"5"" disk"`. */
-const hasDoubledQuote = ({ isQuoted, text }: Cell): boolean => isQuoted && text.includes('"') && /[^"]/.test(text)
+/** A text that a database writes as it is hardly ever looks like `"5"" disk"`. Several lines may. */
+const hasDoubledQuote = ({ isQuoted, text }: Cell): boolean =>
+  isQuoted && text.includes('"') && /[^"]/.test(text) && !text.includes("\n")
 const isNullOfDump = ({ isQuoted, text }: Cell): boolean => !isQuoted && text === "\\N"
 
 /** Returns a note if CSV is only the likeliest reading. Throws an `Unreadable` if it is not even that. */

@@ -30,7 +30,7 @@ it.each<readonly [string | Uint8Array, RegExp]>([
   ["id,price,note\n", /line 1, column B: "price" is no field.*--ignore price.*no column is named "unitPrice"/],
   ["id,unitPrice,note,ID\n", /column D: "ID" comes twice/],
   ["1,2,3\n", /is a header.*"id", "unitPrice"/],
-  [`${clean}9,1,"a\n10,1,b\n`, /line 5, column C opens a quote/],
+  [`${clean}9,1,"a\n10,1,b\n`, /line 5, column C opens a quote.*--quoting none/],
   [`${clean}9,1,"a\n10,1,"b"\n`, /line 5, column C opens a quote/],
   [Buffer.concat([Buffer.from(clean), Buffer.from("9,1,é\n", "latin1")]), /line 5 is not in utf-8.*--encoding/],
   ["PK\x03\x04", /workbook/],
@@ -98,6 +98,7 @@ it.for<readonly [Schema.Top, string, RegExp]>([
   [Schema.String, "NULL", /"NULL" is read as a text.*--null NULL/],
   [Schema.String, "C:\\new", /--quoting backslash, line 2, column A would be "C:\\new"/],
   [Schema.String, "x,1\na,b\ny", /line 3 is read as another header/],
+  [Schema.String, '"Evening,1\nNoon,2\n12"', /quotes on line 2 make one cell.*--quoting none/],
   [Schema.NullOr(Schema.String), "", /an empty cell is read as a missing value.*--null/],
   [Schema.Union([Schema.String, Schema.Int]), "7", /7 is read as a number/],
 ])("prints its guess (%#)", ([a, cell, note]) => {
