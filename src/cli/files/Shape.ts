@@ -107,7 +107,8 @@ export class Shape {
   }
 
   get isOption(): boolean {
-    return this.allowsOnly("object") && this.names.length === 2 && this.at("_tag").words.join() === "Some,None"
+    return this.allowsOnly("object") && this.names.join() === "_tag,value" && this.required.includes("_tag") &&
+      this.at("_tag").words.join() === "Some,None"
   }
 
   /** The shape of the value within an `Option`. Any other shape is its own. */

@@ -106,6 +106,11 @@ it.for<readonly [Schema.Top, string, RegExp]>([
     .toMatchObject({ faults: [], notes: [expect.stringMatching(note)] })
 })
 
+it("takes no other struct for the value of an Option", () => {
+  const a = Schema.Union([Schema.Option(Schema.Int), Schema.Struct({ value: Schema.Int })])
+  expect(read(Schema.Struct({ a }), '{"a":{"value":1}}')).toEqual([{ a: { value: 1 } }])
+})
+
 it("reads digits in JSON as it does in a cell", () => {
   const Row = Schema.Struct({ a: Schema.BigInt, b: Schema.NumberFromString })
   expect(read(Row, '{"a":1e21,"b":"1.250"}\n{"a":"1e3"}\n{"b":"n/a"}', { decimal: "comma" }))
