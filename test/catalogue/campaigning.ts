@@ -63,12 +63,12 @@ export const campaigning = (
       }
     }).pipe(Effect.orDie),
     witness: Effect.fnUntraced(function* (seed) {
-      const planted = yield* testify(wrong, witness.wrong, seed, { endsAtViolation: violation })
+      const planted = yield* testify(wrong, witness.wrong, { endsAtViolation: violation }, seed)
       // A script that fails or never ends is a defect.
-      const isShown = planted.some(({ kind, what }) => kind !== "defect" && violation.test(what))
+      const isShown = planted.violations.some(({ kind, what }) => kind !== "defect" && violation.test(what))
       return [
-        ...isShown ? [] : [`with the bug, no violation matches ${violation}`, ...planted.map(({ what }) => what)],
-        ...(yield* testify(right, witness.right, seed)).map(({ what }) => `without the bug: ${what}`),
+        ...isShown ? [] : [`with the bug, no violation matches ${violation}`, ...whatOf(planted)],
+        ...whatOf(yield* testify(right, witness.right, {}, seed)).map((what) => `without the bug: ${what}`),
       ]
     }),
   }

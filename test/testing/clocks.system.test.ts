@@ -13,6 +13,8 @@ import { invariant, now } from "../../src/role/mod.ts"
 import * as Finding from "../../src/testing/campaign/Finding.ts"
 import { SkewMeter } from "../../src/testing/faults/skew.ts"
 import { Day, Explore, ofProtocol, ofService, Plan, standardWorlds, withNodeCount } from "../../src/testing/mod.ts"
+import { onRegister, type RegisterScript } from "../catalogue/witnesses/consensus.ts"
+import { a, b, c, planOf, testify } from "../catalogue/witnesses/Witness.ts"
 import { platform } from "../cli/inProcess.ts"
 
 const [lease, hasty] = [withMargin("lease", 100), withMargin("lease", 0)]
@@ -51,23 +53,39 @@ const skewIn = ({ trace }: Day.Lived): number => {
   return meter.skewMs
 }
 
-const short = { durationMs: 8000 }
+/**
+ * Node a writes, and so holds the lease for 200 ms. The other clocks are ahead, so b can write before that time is over. Then a
+ * is asked to read.
+ */
+const readBehindOtherClocks = (skewMs: number): RegisterScript =>
+  Effect.fnUntraced(function* (call, { hardware }) {
+    for (const node of [b, c]) hardware(node).clock.jump(skewMs)
+    yield* call(a, "old")
+    yield* Effect.sleep(Math.max(0, 200 - skewMs))
+    yield* call(b, "new")
+    yield* call(a)
+  })
 
 it.effect("the same day passes with the margin, and has a stale read with a trace without it", () =>
   Effect.gen(function* () {
-    const safe = yield* Day.live(yield* Plan.plan(ofProtocol(lease), 121, short))
-    expect(safe.verdict.violations).toEqual([])
-    const [verdict, trace] = yield* Finding.trace(yield* Plan.plan(ofProtocol(hasty), 121, short))
+    const script = readBehindOtherClocks(100)
+    expect((yield* testify(ofProtocol(lease), onRegister(lease, script))).violations).toEqual([])
+    const [verdict, trace] = yield* Finding.trace(planOf(ofProtocol(hasty), onRegister(hasty, script)))
     expect(Finding.violations(verdict)).toContain("not linearizable")
     expect(verdict.beyondClaim).toBeUndefined()
     expect(trace).toContain("ClockRead")
   }))
 
-it.effect("a day beyond the bound fails and says why, also when it is repeated from its schedule", () =>
+it.effect("a day beyond the bound fails and says why, although its subject has not asked for that skew", () =>
   Effect.gen(function* () {
-    const { schedule } = yield* Plan.plan({ ...ofProtocol(lease), skewMs: 300 }, 45, short)
-    const { verdict } = yield* Day.live(yield* Plan.plan(ofProtocol(lease), 45, { schedule }))
+    const verdict = yield* testify(ofProtocol(lease), onRegister(lease, readBehindOtherClocks(300)))
     expect(Finding.violations(verdict)).toMatch(/not linearizable[^]*The claim was exceeded/)
+  }))
+
+it.effect("a subject that asks for more skew than its protocol claims gets it", () =>
+  Effect.gen(function* () {
+    const { schedule } = yield* Plan.plan({ ...ofProtocol(lease), skewMs: 300 }, 0)
+    expect(schedule.maxSkewMs).toBe(300)
   }))
 
 const timedRaft = Raft.variant({

@@ -50,6 +50,14 @@ export class ScriptedNetwork {
     )
   }
 
+  /** Lets these messages arrive twice. Returns a function that ends this. */
+  repeat(pattern: Pattern): () => void {
+    return this.#add((envelope) => {
+      if (fits(envelope, pattern)) this.deliver(envelope)
+      return envelope
+    })
+  }
+
   /** Begins to listen. The result waits for the first message of this kind that arrives from now on. */
   expect<A extends Message.Any>({ tag }: Message.Kind<A>, pattern: Pattern = {}): Effect.Effect<A> {
     const first = Deferred.makeUnsafe<A>()

@@ -7,7 +7,7 @@ import { NodeId } from "../../../src/model/NodeId.ts"
 import type { TraceEvent } from "../../../src/model/Trace.ts"
 import { Snapshotted } from "../../../src/protocols/log/events.ts"
 import { Message } from "../../../src/role/mod.ts"
-import { Day, type Setup, type Subject, type Trial } from "../../../src/testing/campaign/mod.ts"
+import { Day, type Plan, type Setup, type Stage, type Subject, type Trial } from "../../../src/testing/campaign/mod.ts"
 import type { SetupWith } from "../../../src/testing/campaign/Subject.ts"
 import type { Schedule } from "../../../src/testing/faults/mod.ts"
 import { Events } from "../../../src/testing/simulation/Events.ts"
@@ -24,17 +24,28 @@ export type Steps = Effect.Effect<unknown, unknown, Scope.Scope>
 /** Runs a script once the cluster has started. Recovery, the restart of all nodes and the verdict follow, as on any day. */
 export const scripted = <Parts>(
   setup: SetupWith<Parts>,
-  script: (trial: Trial & Parts) => Steps,
+  script: (trial: Trial & Parts, stage: Stage) => Steps,
   schedule: Partial<Schedule.Schedule> = {},
 ): ReturnType<Witness> => ({
-  setup: { ...setup, start: (...given) => Effect.tap(setup.start(...given), (trial) => Effect.scoped(script(trial))) },
+  setup: {
+    ...setup,
+    start: (stage, liars) => Effect.tap(setup.start(stage, liars), (trial) => Effect.scoped(script(trial, stage))),
+  },
   schedule: { faulty: schedule.liars ?? [], strikes: [], ...schedule },
 })
 
-/** Runs a witness as a day of this subject. */
-export const testify = (subject: Subject, witness: Witness, seed: number, options: Day.Options = {}) =>
-  Effect.suspend(() => Day.live({ subject, seed, durationMs: 0, ...witness() }, options)).pipe(
-    Effect.map(({ verdict }) => verdict.violations),
+/** A witness as a day of this subject. */
+export const planOf = (subject: Subject, witness: Witness, seed = 0): Plan.Plan => ({
+  subject,
+  seed,
+  durationMs: 0,
+  ...witness(),
+})
+
+/** Runs that day, and returns its verdict. */
+export const testify = (subject: Subject, witness: Witness, options: Day.Options = {}, seed = 0) =>
+  Effect.suspend(() => Day.live(planOf(subject, witness, seed), options)).pipe(
+    Effect.map(({ verdict }) => verdict),
     Effect.orDie,
   )
 

@@ -6,7 +6,7 @@ import { twinOf } from "../../../src/model/twin.ts"
 import type { LogProtocol } from "../../../src/protocols/log/LogProtocol.ts"
 import { ReplicatedLog } from "../../../src/protocols/ReplicatedLog.ts"
 import { type DayConfig, type LogParts, setupOf } from "../../../src/testing/campaign/log/subject.ts"
-import type { Tampering } from "../../../src/testing/campaign/mod.ts"
+import type { Stage, Tampering } from "../../../src/testing/campaign/mod.ts"
 import type { Schedule } from "../../../src/testing/faults/mod.ts"
 import { ScriptedNetwork } from "./ScriptedNetwork.ts"
 import {
@@ -29,6 +29,7 @@ import {
 export interface LogScene extends LogParts {
   readonly network: ScriptedNetwork
   readonly liars: ReadonlyArray<NodeId>
+  readonly stage: Stage
 }
 
 export interface LogScript extends Partial<Schedule.Schedule> {
@@ -64,8 +65,8 @@ export const onLog =
   () => {
     const network = new ScriptedNetwork()
     const setup = setupOf(protocol, { ...quiet(settings?.nodes ?? 3), ...settings }, network.under(tampering))
-    const script = (parts: LogParts) =>
-      Effect.map(steps({ ...parts, network, liars: schedule.liars ?? [] }), () => network.heal())
+    const script = (parts: LogParts, stage: Stage) =>
+      Effect.map(steps({ ...parts, network, stage, liars: schedule.liars ?? [] }), () => network.heal())
     return scripted({ ...setup, boundMs: boundMs ?? setup.boundMs }, script, schedule)
   }
 
@@ -76,7 +77,7 @@ const leaderAt = ({ cluster }: LogScene, node: NodeId) =>
   cluster.on(node)(ReplicatedLog.use(({ status }) => Effect.map(status, ({ leader }) => leader)))
 
 /** Lets only this node stand for election, until it leads. */
-const elect = (scene: LogScene, node: NodeId) =>
+export const elect = (scene: LogScene, node: NodeId) =>
   Effect.suspend(() => {
     const end = scene.network.lose({ kind: "PreVote", from: scene.cluster.nodes.filter((other) => other !== node) })
     return Effect.map(until(Effect.map(leaderAt(scene, node), Option.contains(node))), end)

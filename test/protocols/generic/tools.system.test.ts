@@ -7,6 +7,7 @@ import { Conformance, Day, draw, Explore, inMemory, ofProtocol, Plan, tracePage 
 import { allWorlds } from "../../../src/testing/worlds/standard/standardWorlds.ts"
 import { reading } from "../../testing/stepper/reader.ts"
 import { mutants } from "./mutants.ts"
+import { scripts, violationsOn } from "./witnesses.ts"
 
 const explore = Effect.fnUntraced(function* (protocol: GenericProtocol.GenericProtocol, name: string) {
   const { endless = [], standard } = yield* allWorlds(protocol, {})
@@ -104,12 +105,10 @@ describe.each(
     await expect(Array.fromAsync(tests, ({ run }) => run())).rejects.toThrow(words)
   })
 
-  it.effect("fails a small day", () =>
+  it.effect("fails a scripted day, which the correct protocol passes", () =>
     Effect.gen(function* () {
-      for (let seed = 0; seed < 20; seed++) {
-        if ((yield* live(protocol, seed, true)).violations.some(({ what }) => words.test(what))) return
-      }
-      expect.fail("no day has found it")
+      expect(yield* violationsOn(protocol, scripts[mistake])).toContainEqual(expect.stringMatching(words))
+      expect(yield* violationsOn(registrar, scripts[mistake])).toEqual([])
     }))
 })
 

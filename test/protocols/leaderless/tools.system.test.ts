@@ -14,6 +14,8 @@ import {
   Plan,
   standardWorlds,
 } from "../../../src/testing/mod.ts"
+import { compaction, followerGone, type LogScript, oneWrite, onLog, write } from "../../catalogue/witnesses/logs.ts"
+import { a, b, c, testify } from "../../catalogue/witnesses/Witness.ts"
 import { mistakes, silent } from "./mistakes.ts"
 
 const complaintsOf = ({ counterexamples, unreached }: Report) =>
@@ -68,19 +70,55 @@ describe("A round-robin log", () => {
   for (const { name, run } of Conformance.tests(roundRobin, [inMemory()])) it(name, run)
 })
 
+/** The last member proposes twice, so the others skip their slots. */
+const twoWrites: LogScript = { steps: (scene) => Effect.replicateEffect(write(scene, c), 2) }
+
+/** A member is gone for good. */
+const memberGone: LogScript = { ...followerGone, steps: oneWrite.steps }
+
+/** Member c misses the first slot, and is asked to read. Then it hears of the second slot, and its timer fires. */
+const missedSlot: LogScript = {
+  steps: Effect.fnUntraced(function* (scene) {
+    scene.network.lose({ from: [a], to: [c] })
+    yield* write(scene, a)
+    yield* scene.clients.readIndex(c)
+    yield* write(scene, b)
+    yield* Effect.sleep("1 second")
+  }),
+}
+
+it.effect("a round-robin log passes the scripts that show its mistakes", () =>
+  Effect.gen(function* () {
+    for (const script of [oneWrite, twoWrites, missedSlot]) {
+      expect((yield* testify(ofProtocol(roundRobin), onLog(roundRobin, script))).violations).toEqual([])
+    }
+  }))
+
 /** Where a tool finds a mistake, and what it says. */
 type Finding<Where> = readonly [Where, string]
 
-describe.each<[keyof typeof mistakes, world: Finding<string>, seed: Finding<number>, test: Finding<string>]>([
-  ["a log that is not durable", ["comeback", "agreement"], [1, "acknowledged data"], ["restarts", "was decided"]],
-  ["a false claim of fail-over", ["progress", "without c"], [2, "no new operation"], ["lost member", "waited"]],
-  ["skips that stay unreported", ["duel", "order"], [1, "instead of"], ["agreement", "as decided before"]],
-  ["an answer with the wrong slot", ["duel", "holds its command"], [1, "order"], ["order", "was decided"]],
-  ["skips that wait for a proposal", ["progress", "a gets"], [1, "starved"], ["no starvation", "waited"]],
-  ["a timeout that skips the slot of another", ["timers", "agreement"], [1, "but others"], ["agreement", "different"]],
-  ["reads that ask nobody", ["reads", "a read covers"], [1, "a read at"], ["retries", "gave the read index"]],
-  ["snapshots that are not durable", ["snapshot", "loses none"], [1, "had a snapshot"], ["snapshots", "lost its"]],
-])("%s", (mistake, [world, property], [seed, violation], [test, failure]) => {
+describe.each<[keyof typeof mistakes, world: Finding<string>, day: Finding<LogScript>, test: Finding<string>]>([
+  ["a log that is not durable", ["comeback", "agreement"], [oneWrite, "acknowledged data"], [
+    "restarts",
+    "was decided",
+  ]],
+  ["a false claim of fail-over", ["progress", "without c"], [memberGone, "no new operation"], [
+    "lost member",
+    "waited",
+  ]],
+  ["skips that stay unreported", ["duel", "order"], [twoWrites, "instead of"], ["agreement", "as decided before"]],
+  ["an answer with the wrong slot", ["duel", "holds its command"], [twoWrites, "order"], ["order", "was decided"]],
+  ["skips that wait for a proposal", ["progress", "a gets"], [oneWrite, "starved"], ["no starvation", "waited"]],
+  ["a timeout that skips the slot of another", ["timers", "agreement"], [missedSlot, "but others"], [
+    "agreement",
+    "different",
+  ]],
+  ["reads that ask nobody", ["reads", "a read covers"], [missedSlot, "a read at"], ["retries", "gave the read index"]],
+  ["snapshots that are not durable", ["snapshot", "loses none"], [compaction, "had a snapshot"], [
+    "snapshots",
+    "lost its",
+  ]],
+])("%s", (mistake, [world, property], [script, violation], [test, failure]) => {
   const protocol = mistakes[mistake]
 
   it.effect("is found by the explorer", () =>
@@ -88,7 +126,7 @@ describe.each<[keyof typeof mistakes, world: Finding<string>, seed: Finding<numb
 
   it.effect("is found by a day", () =>
     Effect.map(
-      dayOf(protocol, seed, { durationMs: 2000 }),
+      testify(ofProtocol(protocol), onLog(protocol, script), { endsAtViolation: true }),
       ({ violations }) => expect(violations[0]?.what).toContain(violation),
     ))
 

@@ -6,6 +6,8 @@ import { sequencer } from "../../../examples/fixed-sequencer.ts"
 import { Day, ofProtocol, Plan, type Subject, withNodeCount } from "../../../src/testing/campaign/mod.ts"
 import { classOf } from "../../../src/testing/faults/Fault.ts"
 import { epaxos, mencius } from "../../../src/variants/mod.ts"
+import { elect, type LogScene, onLog, write } from "../../catalogue/witnesses/logs.ts"
+import { a, c, testify } from "../../catalogue/witnesses/Witness.ts"
 
 const seeds = (count: number) => Array.from({ length: count }, (_, seed) => seed)
 
@@ -92,10 +94,19 @@ it.effect("a protocol that claims to go on without a majority is held to that", 
 
 it.effect("Multi-Paxos passes under another name, on a day on which two nodes lead in one round", () =>
   Effect.gen(function* () {
-    const plan = yield* Plan.plan(ofProtocol({ ...MultiPaxos.multiPaxos, name: "my-paxos" }), 10, {
-      durationMs: 20_000,
+    const renamed = { ...MultiPaxos.multiPaxos, name: "my-paxos" }
+    const leaders: Array<string> = []
+    // Node c never hears of the first ballot.
+    const steps = Effect.fnUntraced(function* (scene: LogScene) {
+      scene.network.lose({ from: [a], to: [c] })
+      for (const node of [a, c]) {
+        yield* Effect.andThen(elect(scene, node), write(scene, node))
+        leaders.push(JSON.stringify(scene.cluster.hardware(node).disk.copy().cells.get(renamed.latest)))
+        yield* scene.cluster.crash(node)
+      }
     })
-    expect((yield* Day.live(plan)).verdict.violations).toEqual([])
+    expect((yield* testify(ofProtocol(renamed), onLog(renamed, { steps }))).violations).toEqual([])
+    expect(leaders).toEqual(['{"round":1,"node":"a"}', '{"round":1,"node":"c"}'])
   }))
 
 const withLease = (maxClockDrift: number) =>

@@ -13,16 +13,20 @@ import {
   paxos,
   Plan,
   shrink,
+  type Stage,
   type Subject,
+  type Trial,
   views,
   withLiars,
   withNodeCount,
   WorkerPool,
 } from "../../../src/testing/campaign/mod.ts"
 import { Fault, type Schedule } from "../../../src/testing/faults/mod.ts"
+import { Nemesis } from "../../../src/testing/simulation/mod.ts"
 import { Trace } from "../../../src/trace/mod.ts"
 import { pictureOf } from "../../../src/trace/page/picture.ts"
-import { a, b, c } from "../faults/fixture.ts"
+import { type LogScene, type LogScript, onLog, write } from "../../catalogue/witnesses/logs.ts"
+import { a, attempt, b, c, d, scripted, testify, until } from "../../catalogue/witnesses/Witness.ts"
 
 const durationMs = 4000
 
@@ -37,6 +41,31 @@ const passed = Effect.fnUntraced(function* (subject: Subject, ...seeds: Readonly
   return coverage
 })
 
+/** Repeats a step until the day has reached a situation. If it never does, the day fails, because it does not end. */
+const reach = ({ situations }: Stage, situation: string, step: Effect.Effect<unknown>, times = 1) =>
+  until(Effect.map(step, () => Number(situations.counts[situation]) >= times))
+
+const splitVotes = "correct nodes that accepted different batches from a lying primary"
+
+/** Node d falls behind a snapshot, and catches up. Then the primary's twin talks to b alone, and the primary falls silent. */
+const throughAllPhases = Effect.fnUntraced(function* (scene: LogScene) {
+  const { cluster, network, stage } = scene
+  yield* write(scene, d)
+  const heal = network.lose({ to: [d] })
+  yield* reach(stage, "a stable checkpoint", write(scene, b))
+  yield* reach(stage, "a snapshot that a quorum signed", write(scene, b), 3)
+  heal()
+  yield* reach(stage, "a snapshot installed by a replica that was behind", Effect.void)
+  const end = network.lose({ kind: "PrePrepare", to: [d] })
+  yield* Effect.andThen(write(scene, b), reach(stage, "slots fetched with their certificates", Effect.void))
+  end()
+  const stop = yield* (yield* Nemesis.make(cluster)).strike({ _tag: "Twin", node: a, seenBy: [b] })
+  yield* reach(stage, splitVotes, Effect.all([b, c].map((node) => attempt(write(scene, node))), { concurrency: 2 }))
+  yield* stop
+  network.lose({ from: [a] })
+  yield* reach(stage, "a view that began with prepared certificates", write(scene, c))
+})
+
 describe("PBFT", () => {
   it.effect("is safe in a sample of the scenarios of Twins, which decide in all three rounds and in three views", () =>
     Effect.gen(function* () {
@@ -45,23 +74,17 @@ describe("PBFT", () => {
 
   it.effect("is safe and live with one liar of four, through equivocation, view changes and state transfer", () =>
     Effect.gen(function* () {
-      const strikes: Schedule.Schedule["strikes"] = [
-        { atMs: 500, forMs: 2500, fault: { _tag: "Partition", groups: [[a, b, c]] } },
-        { atMs: 3500, forMs: 2000, fault: { _tag: "Twin", node: a, seenBy: [b] } },
-        { atMs: 5500, fault: { _tag: "Equivocate", node: a, likelihood: 0.5 } },
-        { atMs: 5500, forMs: 2000, fault: { _tag: "Resend", node: a, likelihood: 0.2 } },
+      const lies: ReadonlyArray<Fault.Fault> = [
+        { _tag: "Equivocate", node: a, likelihood: 0.5 },
+        { _tag: "Resend", node: a, likelihood: 0.2 },
       ]
-      const subject = yield* withNodeCount(ofProtocol(pbft), 4)
-      const { verdict } = yield* Day.live(yield* Plan.plan(subject, 23, { schedule: { faulty: [a], strikes } }))
-      expect(verdict.violations).toEqual([])
-      const expected = [
-        "correct nodes that accepted different batches from a lying primary",
-        "a view that began with prepared certificates",
-        "a stable checkpoint",
-        "slots fetched with their certificates",
-        "a snapshot installed by a replica that was behind",
-      ]
-      expect(expected.filter((situation) => !verdict.situations[situation])).toEqual([])
+      const script: LogScript = {
+        liars: [a],
+        settings: { nodes: 4, compactEvery: 5 },
+        strikes: lies.map((fault) => ({ atMs: 0, fault })),
+        steps: throughAllPhases,
+      }
+      expect((yield* testify(ofProtocol(pbft), onLog(pbft, script))).violations).toEqual([])
     }))
 
   it.effect("is safe and live with two liars of seven", () =>
@@ -79,11 +102,14 @@ describe("The key-value store on deployed nodes with PBFT", () => {
         { _tag: "Twin", node: a, seenBy: [b] },
         { _tag: "Misanswer", node: a, likelihood: 1 },
       ]
-      const schedule = { faulty: [a], strikes: lies.map((fault) => ({ atMs: 500, forMs: 3000, fault })) }
-      const { verdict: { situations, violations } } = yield* Day.live(yield* Plan.plan(subject, 1, { schedule }))
-      expect(violations).toEqual([])
-      expect(situations["a wrong answer that a liar signed"]).toBeGreaterThan(0)
-      expect(situations["correct nodes that accepted different batches from a lying primary"]).toBeGreaterThan(0)
+      const { setup } = yield* Plan.plan(subject, 1)
+      const script = Effect.fnUntraced(function* ({ cluster, insist }: Trial, stage: Stage) {
+        const ends = yield* Effect.forEach(lies, (yield* Nemesis.make(cluster)).strike)
+        yield* reach(stage, splitVotes, insist(b))
+        yield* reach(stage, "a wrong answer that a liar signed", insist(b))
+        yield* Effect.all(ends)
+      })
+      expect((yield* testify(subject, () => scripted(setup, script, { liars: [a] }))).violations).toEqual([])
     }))
 })
 

@@ -1,14 +1,17 @@
 /** The days of protocols for consensus and for registers. */
 import { describe, expect, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Fiber } from "effect"
 import { arbiter } from "../../../examples/arbiter.ts"
 import { majority } from "../../../src/model/Quorum.ts"
 import { format } from "../../../src/protocols/Claims.ts"
 import { ConsensusProtocol, Paxos, type Protocol, RegisterProtocol } from "../../../src/protocols/mod.ts"
 import { Role } from "../../../src/role/mod.ts"
 import { followsPaxos } from "../../../src/testing/campaign/consensus/PaxosChecker.ts"
+import { usageOf } from "../../../src/testing/campaign/consensus/subject.ts"
 import { Day, ofProtocol, Plan } from "../../../src/testing/campaign/mod.ts"
 import { casPaxos, fastPaxos } from "../../../src/variants/mod.ts"
+import { onRegister, onRoles, type RegisterScript, type Script } from "../../catalogue/witnesses/consensus.ts"
+import { a, attempt, b, c, partition, testify, type Witness } from "../../catalogue/witnesses/Witness.ts"
 import { abd } from "../../protocols/abd.ts"
 import { repeating } from "../../variants/caspaxos/mutants.ts"
 import { smallFastQuorum } from "../../variants/fast-paxos/mutants.ts"
@@ -17,6 +20,34 @@ import { changing, type MakeRoles } from "../../variants/planting.ts"
 const dayOf = Effect.fnUntraced(function* (protocol: Protocol, seed: number, durationMs = 2000) {
   const { verdict } = yield* Day.live(yield* Plan.plan(ofProtocol(protocol), seed, { durationMs }))
   return { ...verdict, said: verdict.violations.map(({ what }) => what).join("\n") }
+})
+
+const saidOn = (protocol: Protocol, witness: Witness) =>
+  Effect.map(testify(ofProtocol(protocol), witness), ({ violations }) => violations.map(({ what }) => what).join("\n"))
+
+/** Node a votes for its own value alone, and b and c for that of c. Then a recovers with b, and finds a tie. */
+const tiedRecovery: Script = Effect.fnUntraced(function* ({ cluster, insist }, network) {
+  // Learners would tell a the value before it recovers.
+  network.lose({ kind: "Accepted", to: [b] }, { kind: "Ask" })
+  const heal = partition(cluster, [a], [b, c])
+  yield* attempt(insist(a), "50 millis")
+  yield* insist(c)
+  yield* cluster.crash(c)
+  heal()
+  yield* insist(a)
+})
+
+/** A write of a is accepted, but a does not hear that. It retries once b has read that value, and has written another. */
+const retryAfterAnotherWrite: RegisterScript = Effect.fnUntraced(function* (call, cluster, network) {
+  const accepted = Effect.all([b, c].map((node) => network.expect(Paxos.Accepted, { from: [node] })))
+  const end = network.lose({ kind: "Accepted", to: [a] })
+  const first = yield* Effect.forkScoped(call(a, "first"))
+  yield* accepted
+  const heal = partition(cluster, [b, c])
+  yield* Effect.all([call(b), call(b, "second")])
+  end()
+  heal()
+  yield* Fiber.join(first)
 })
 
 const setupsOf = (protocol: Protocol) =>
@@ -44,9 +75,9 @@ describe("The days of a protocol without a log", () => {
   it.effect("find a fast quorum that is too small, by what clients learn", () =>
     Effect.gen(function* () {
       const wrong = ConsensusProtocol.make({ ...fastPaxos, makeRoles: smallFastQuorum })
-      let seed = 8
-      while (!(yield* dayOf(wrong, seed)).said.includes("agreement")) expect(++seed).toBeLessThan(50)
-      expect((yield* dayOf(fastPaxos, seed)).said).toBe("")
+      const saidOf = (protocol: typeof wrong) => saidOn(protocol, onRoles(protocol, usageOf(protocol), tiedRecovery))
+      expect(yield* saidOf(wrong)).toContain("agreement")
+      expect(yield* saidOf(fastPaxos)).toBe("")
     }))
 
   it.effect("find an operation that a retry applies twice", () =>
@@ -55,8 +86,8 @@ describe("The days of a protocol without a log", () => {
       expect(said).toBe("")
       expect(judged?.["linearizability of calls during faults"]).toBeGreaterThan(0)
       const wrong = RegisterProtocol.make({ ...casPaxos, makeRoles: repeating })
-      let seed = 0
-      while (!(yield* dayOf(wrong, seed)).said.includes("not linearizable")) expect(++seed).toBeLessThan(10)
+      expect(yield* saidOn(wrong, onRegister(wrong, retryAfterAnotherWrite))).toContain("not linearizable")
+      expect(yield* saidOn(casPaxos, onRegister(casPaxos, retryAfterAnotherWrite))).toBe("")
     }))
 
   it.effect("swap only if the protocol claims swaps, and then one must complete", () =>

@@ -1,6 +1,6 @@
 /** The bank of chaos, on two clusters in this process. */
 import { describe, expect, it } from "@effect/vitest"
-import { Clock, Context, Effect, Layer, Random } from "effect"
+import { Clock, Context, Deferred, Effect, Layer, Random } from "effect"
 import { Unavailable } from "../../../src/replicated/client/errors.ts"
 import { ReplicatedClient, type ReplicatedClientService } from "../../../src/replicated/mod.ts"
 import * as Wire from "../../../src/replicated/wire/transactions.ts"
@@ -14,8 +14,12 @@ import { TestCluster } from "../../../src/testing/mod.ts"
 
 const services = [bankOf(...cities)]
 
-/** Lets clients work for some seconds of virtual time, and returns the verdict. */
-const banked = (seconds: number, wrap: (client: ReplicatedClientService) => ReplicatedClientService, seed = 1) =>
+/** Lets clients work until an effect has ended, and returns the verdict. */
+const banked = (
+  end: Effect.Effect<void>,
+  wrap: (client: ReplicatedClientService) => ReplicatedClientService,
+  seed = 1,
+) =>
   Effect.gen(function* () {
     const paris = wrap(yield* ReplicatedClient)
     const tokyo = wrap(Context.get((yield* TestCluster).other("tokyo"), ReplicatedClient))
@@ -27,7 +31,7 @@ const banked = (seconds: number, wrap: (client: ReplicatedClientService) => Repl
       limits: { withinMs: 10_000, maxMs: 10_000, overloadedMs: () => 0 },
       violated: (violation) => violations.push(violation),
     })
-    yield* Effect.sleep(seconds * 1000)
+    yield* end
     yield* load.stop
     const verdict = yield* load.judge
     return { ...verdict, violations: [...violations, ...verdict.violations] }
@@ -37,21 +41,42 @@ const banked = (seconds: number, wrap: (client: ReplicatedClientService) => Repl
     Effect.provide(TestCluster.layer({ services, others: { tokyo: { services } } })),
   )
 
-/** A planted fault: the commit names no other cluster, so the home forgets it before they have heard of it. */
-const forgetful = (client: ReplicatedClientService): ReplicatedClientService => ({
-  ...client,
-  call: (called) => {
-    if (called.service !== Wire.service || called.procedure !== "Order") return client.call(called)
-    const text = JSON.stringify(called.payload, (key, value) => key === "others" ? [] : value)
-    return client.call({ ...called, payload: JSON.parse(text) })
-  },
-})
+/**
+ * A planted fault: the commit of a transaction that pays at another cluster does not name that, so the home forgets it too
+ * early. `torn` waits until this has happened once.
+ */
+const forgetful = () => {
+  const [paying, torn] = [new Set<string>(), Deferred.makeUnsafe<void>()]
+  const wrap = (client: ReplicatedClientService): ReplicatedClientService => ({
+    ...client,
+    call: Effect.fnUntraced(function* (called) {
+      if (called.service !== Wire.service) return yield* client.call(called)
+      if (called.procedure === "Call") {
+        const { procedure, ticket } = yield* Effect.orDie(Wire.call().decode(called.payload))
+        if (ticket.home !== null && ["Deposit", "Withdraw"].includes(procedure)) paying.add(Wire.nameOf(ticket))
+        return yield* client.call(called)
+      }
+      const { order, to } = yield* Effect.orDie(Wire.addressed().decode(called.payload))
+      const isVictim = order._tag === "Commit" && paying.has(Wire.nameOf(order.attempt)) && !Deferred.isDoneUnsafe(torn)
+      if (!isVictim) return yield* client.call(called)
+      const exit = yield* client.call({
+        ...called,
+        payload: Wire.addressed().encode({ to, order: { ...order, others: [] } }),
+      })
+      const isCommitted = exit._tag === "Success" &&
+        (yield* Effect.orDie(Wire.receipt().decode(exit.value))).found[0] === "open"
+      if (isCommitted) yield* Deferred.succeed(torn, undefined)
+      return exit
+    }),
+  })
+  return { wrap, torn: Deferred.await(torn) }
+}
 
 describe("The clients of the bank", () => {
   it.effect("find nothing wrong with correct clusters, although one of them goes away in a transfer", () =>
     Effect.gen(function* () {
       for (let seed = 9; seed < 50; seed++) {
-        const { holds, undecided, violations } = yield* banked(1, (client) => client, seed)
+        const { holds, undecided, violations } = yield* banked(Effect.sleep("1 second"), (client) => client, seed)
         expect([violations, undecided], `seed ${seed}`).toEqual([[], []])
         if (holds.includes("no transaction stays open; 1 client went away in the middle of one")) return
       }
@@ -60,14 +85,18 @@ describe("The clients of the bank", () => {
 
   it.effect("find torn transfers and a wrong total if a home does not tell the other cluster", () =>
     Effect.gen(function* () {
-      const { violations } = yield* banked(1, forgetful)
-      expect(violations.join()).toMatch(/total: .+ committed, but the watches saw/s)
+      const { torn, wrap } = forgetful()
+      const { violations } = yield* banked(torn, wrap)
+      expect(violations.join()).toMatch(/total: .+ (committed|has an unknown outcome), but the watches saw/s)
     }))
 
   it.effect("do not pass silent clusters, and claim nothing that they have not seen", () =>
     Effect.gen(function* () {
       const silent = () => Effect.delay(Effect.fail(new Unavailable({ problem: "silent" })), 500)
-      const { holds, undecided, violations } = yield* banked(0, (own) => ({ ...own, call: silent, query: silent }))
+      const { holds, undecided, violations } = yield* banked(
+        Effect.void,
+        (own) => ({ ...own, call: silent, query: silent }),
+      )
       expect(violations.join()).toMatch(/did not succeed.+still open/)
       expect(holds.join()).not.toMatch(/total|transfers|open/)
       expect(undecided).toHaveLength(2)

@@ -16,7 +16,7 @@ import { oneOf, pick } from "../chance.ts"
 import type { Stage, Subject, Tampering } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
 import type { Watcher } from "../watchedCluster.ts"
-import { type Clients, currentInstances, ofRoles, type RolesConfig } from "./ofRoles.ts"
+import { type Clients, currentInstances, ofRoles, type RolesConfig, type Usage } from "./ofRoles.ts"
 
 type Milestone = "committed" | "executed"
 
@@ -137,14 +137,18 @@ const watcherOf = (checker: Checker, stage: Stage): Watcher => {
   }
 }
 
-/** A protocol for generic broadcast as a subject. `tampering` can plant a bug. */
-export const ofGeneric = (protocol: GenericProtocol, tampering?: Tampering): Subject => {
+/** How a protocol for generic broadcast is used and judged. */
+export const usageOf = (protocol: GenericProtocol): Usage<GenericBroadcast> => {
   const checkerOf = memoize((_: Stage) => new Checker({ ...readsAndWrites, orderedAt: protocol.orderedAt }))
-  return ofRoles(protocol, {
+  return {
     layer: (options) => protocol.layer({ ...options, ...readsAndWrites }),
     situations: Object.values(situations),
     boundMs,
     checks: (_, stage) => ({ watchers: [watcherOf(checkerOf(stage), stage)], judged: {} }),
     clients: (cluster, config, stage) => new GenericClients(cluster, config, stage, checkerOf(stage)),
-  }, tampering)
+  }
 }
+
+/** A protocol for generic broadcast as a subject. `tampering` can plant a bug. */
+export const ofGeneric = (protocol: GenericProtocol, tampering?: Tampering): Subject =>
+  ofRoles(protocol, usageOf(protocol), tampering)

@@ -14,7 +14,7 @@ import type { Storage } from "../../../storage/Storage.ts"
 import type { Cluster } from "../../simulation/mod.ts"
 import { bySize, calm, oneOf } from "../chance.ts"
 import { drawSizes, neededOf, type Sizes, spareOf } from "../sizes.ts"
-import type { ClientOperations, Setup, Stage, Subject, Tampering } from "../Subject.ts"
+import type { ClientOperations, SetupWith, Stage, Subject, Tampering } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
 import { combineWatchers, names, restarts, unplannedCrash, watchedCluster, type Watcher } from "../watchedCluster.ts"
 
@@ -138,7 +138,7 @@ export const setupOf = <R>(
   usage: Usage<R>,
   config: RolesConfig,
   tampering?: Tampering,
-): Setup => {
+): SetupWith<{ readonly cluster: Cluster.Cluster<R, unknown>; readonly clients: Clients }> => {
   const { canLoseDisks, defects, maxDown, maxDrift, minority, quorums, syncMs: syncTime } = config
   const members = names(config.nodes)
   const spare = spareOf(protocol, config)
@@ -164,6 +164,7 @@ export const setupOf = <R>(
       const fibers = yield* Effect.forEach(correct, (node) => Effect.forkScoped(clients.client(node)))
       return {
         cluster: { ...cluster, allLead: protocol.kind === "generic" },
+        clients,
         faultsEnded: () => clients.faultsEnded?.(),
         insist: (node) => clients.insist(node),
         rest: Effect.andThen(Fiber.interruptAll(fibers), () => clients.rested?.() ?? Effect.void),

@@ -15,7 +15,7 @@ import { oneOf, pick } from "../chance.ts"
 import { Operations } from "../services/Workload.ts"
 import { type ClientOperations, type Stage, type Subject, type Tampering, tamperingForms } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
-import { type Clients, currentInstances, ofRoles, type RolesConfig } from "./ofRoles.ts"
+import { type Clients, currentInstances, ofRoles, type RolesConfig, type Usage } from "./ofRoles.ts"
 
 /** The situations that a campaign of a protocol for registers should reach. */
 const situationsOf = ({ swaps }: RegisterClaims): ReadonlyArray<string> => [
@@ -45,7 +45,7 @@ const perform = (register: RegisterService, input: Input): Effect.Effect<Models.
 }
 
 /** Clients of registers. Each value is written only once, so that a write which takes effect twice can be seen. */
-class RegisterClients implements Clients {
+export class RegisterClients implements Clients {
   readonly #operations = new Operations({ ...Models.keyValue, name: "register" })
   /** For each register in use, the value that a client has seen or written last. */
   readonly #latest = new Map<string, string | null>()
@@ -86,11 +86,11 @@ class RegisterClients implements Clients {
       const name = yield* pick((yield* currentInstances(this.#config)).slice(0, 2))
       for (let calls = 0; calls < 3; calls++) {
         const _tag = yield* oneOf<Input["_tag"]>("Get", "Get", "Put", this.#change)
-        yield* this.#call(client, node, this.#input(_tag, client, name))
+        yield* this.call(client, node, this.#input(_tag, client, name))
       }
       for (let reads = 0; reads < this.#lateReads; reads++) {
         yield* Effect.sleep(yield* Random.nextBetween(1, periodMs / this.#lateReads))
-        if (!(yield* this.#call(client, node, { _tag: "Get", name }))) return
+        if (!(yield* this.call(client, node, { _tag: "Get", name }))) return
       }
     })
     return Effect.raceFirst(Effect.forever(burst(`${node}1`)), Effect.forever(burst(`${node}2`)))
@@ -100,11 +100,11 @@ class RegisterClients implements Clients {
   insist(node: NodeId): Effect.Effect<void> {
     const name = `${node}.last`
     const _tag = this.#insisted++ % 2 === 0 ? this.#change : "Put"
-    return this.#repeat(Effect.suspend(() => this.#call(name, node, this.#input(_tag, node, name))))
+    return this.#repeat(Effect.suspend(() => this.call(name, node, this.#input(_tag, node, name))))
   }
 
   insistOnAll(node: NodeId): Effect.Effect<void> {
-    const read = (name: string) => this.#repeat(this.#call(`${node}/${name}`, node, { _tag: "Get", name }))
+    const read = (name: string) => this.#repeat(this.call(`${node}/${name}`, node, { _tag: "Get", name }))
     return Effect.suspend(() =>
       Effect.forEach([...this.#latest.keys()], read, { concurrency: "unbounded", discard: true })
     )
@@ -146,7 +146,7 @@ class RegisterClients implements Clients {
   }
 
   /** Makes and records a call, unless its node is down. Returns whether the call has completed. */
-  #call(client: string, node: NodeId, input: Input): Effect.Effect<boolean> {
+  call(client: string, node: NodeId, input: Input): Effect.Effect<boolean> {
     return Effect.gen({ self: this }, function* () {
       const { on, up } = this.#cluster
       if (!(yield* up).includes(node)) return false
@@ -181,16 +181,15 @@ class RegisterClients implements Clients {
   }
 }
 
+/** How a protocol for registers is used and judged. */
+export const usageOf = (protocol: RegisterProtocol): Usage<Register> => ({
+  layer: protocol.layer,
+  situations: situationsOf(protocol),
+  clients: (cluster, config, stage) => new RegisterClients(cluster, config, stage, protocol),
+})
+
 /** A protocol for registers as a subject. What its clients observe must be linearizable. `tampering` can plant a bug. */
 export const ofRegister = (protocol: RegisterProtocol, tampering?: Tampering): Subject => {
   checkOptions("ofRegister", tampering, tamperingForms)
-  return ofRoles(
-    protocol,
-    {
-      layer: protocol.layer,
-      situations: situationsOf(protocol),
-      clients: (cluster, config, stage) => new RegisterClients(cluster, config, stage, protocol),
-    },
-    tampering,
-  )
+  return ofRoles(protocol, usageOf(protocol), tampering)
 }
