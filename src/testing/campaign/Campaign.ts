@@ -31,6 +31,10 @@ export interface Options {
   /**
    * Whether to add small days and their variations, and to spend the time where new states turn up. `seeds` is then the
    * mean number of days of a subject. Default: false.
+   *
+   * An abstract state is a kind of message, with the modes of its sender and receiver, and which of them is ahead in
+   * each ballot and log. Half of the time goes to the subjects and kinds of days that still reach new ones, and the
+   * rest is shared equally. The report says how many states the last days added.
    */
   readonly isGuided?: boolean
 }

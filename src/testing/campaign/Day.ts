@@ -236,7 +236,20 @@ export interface Options {
   readonly observes?: boolean
 }
 
-/** Simulates a day in a world of its own. The same plan always gives the same day, down to the last event. */
+/**
+ * Simulates a day in a world of its own. The same plan always gives the same day, down to the last event.
+ *
+ * Every event is checked:
+ *
+ * - Promises and ballots never decrease, and a disk holds what its node has claimed.
+ * - A ballot has one leader, which has the votes of a quorum, and is silent once it has handed over.
+ * - A slot has one decision, and snapshots of the same slots are equal.
+ * - No role crashes or violates an invariant, and messages do not multiply without end.
+ *
+ * Once all nodes are healed, each member must get its vote back, even if no client writes. From then on, nodes may send
+ * about four times the data that they have to learn, and little more than heartbeats while they are idle. A violation
+ * of these two bounds has `isCost`.
+ */
 export const live: (
   plan: Plan,
   options?: Options,

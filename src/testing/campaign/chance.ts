@@ -9,6 +9,20 @@ import { Link } from "../../network/mod.ts"
 /**
  * Whether the day that a subject draws is a small one. That lasts a few seconds, so it should have few nodes, rows and
  * clients, and many conflicts.
+ *
+ * A subject of your own can read this in its `draw`.
+ *
+ * Small days of services often have one node, tables on the disk, short sessions, and faulty links to clients.
+ * Ready-made services also draw the shape of their load: which procedures and keys it uses, and whether callers are
+ * interrupted. Their small days add:
+ *
+ * - `key-value`: leases, transactions, stale reads, live queries, and watches of some keys.
+ * - `key-value`, `bank`, `deploys`: the same for tables, with indexes, bounds, limits, both directions, and rows that
+ *   are due.
+ * - `lock-server`, `election`: short leases, and callers that hear answers late or are cut off.
+ * - `multicast`: several members per process, members that leave together or have no state, and large states.
+ * - `bank`: a third cluster.
+ * - `deploys`: transactions that outlast a deploy.
  */
 export const IsSmallDay: Context.Reference<boolean> = Context.Reference("synod/campaign/IsSmallDay", {
   defaultValue: () => false,

@@ -280,7 +280,25 @@ export interface DeployParts {
 export const setupOfDeploys = (config: RolloutConfig, protocol: LogProtocol, bug: Bug): SetupWith<DeployParts> =>
   setupOf(config, (stage) => start(config, protocol, bug, ignoringUndeclared(stage)))
 
-/** Deploys of one service's versions as a subject. `bug` can plant a bug. */
+/**
+ * Deploys of one service's versions as a subject. `bug` can plant a bug.
+ *
+ * Deploys go forwards and back, node by node or all at once, and some stop halfway. The versions differ in their
+ * handlers, an optional field, their indexes, and their migrations of rows and state. On some days the table takes
+ * several slices to migrate, or a write set travels in several parts. On most days the log also mishandles batches, and
+ * leaders resign with batches under way.
+ *
+ * Clients make calls, transactions and reads, and keep watches open. The checks use only their requests and the
+ * answers. A day fails unless:
+ *
+ * - each acknowledged call has taken effect once, with the result that its client got, and no failed call has taken
+ *   effect;
+ * - all watches see the same changes, also after the last restart;
+ * - every answer, refusal and index look-up matches a model that has no indexes and no migrations. So each migration
+ *   has run exactly once, and older versions have kept the field that they do not know;
+ * - the service answers again once the faults have ended. On some days only one member gets a version that fits the
+ *   data, and the others must hand over to it.
+ */
 export const deploys = (bug: Bug = {}): Subject => {
   checkOptions("deploys", bug, { machine: "object" })
   const subject: Subject = {

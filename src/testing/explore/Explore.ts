@@ -25,6 +25,11 @@ export interface Options {
   /**
    * A `"guided"` search is for worlds that are too large to finish. It draws runs, and varies those that reach something
    * new. It finds deep violations of `always` properties, but its verdict is never "holds". Default: `"exhaustive"`.
+   *
+   * What is new is an abstract state, such as a new order of the nodes' ballots and logs. If all durable fields of a
+   * role are logs, arrays or maps, as in EPaxos, each entry with a number in it has an abstract state of its own.
+   * Otherwise an array counts only as empty or not, so Mencius has few abstract states. When no new ones turn up, the
+   * search branches off from rare exact states, in which every field counts.
    */
   readonly search?: "exhaustive" | "guided"
   /** The seed of a guided search. The same model, seed and limits give the same result. Default: 0. */

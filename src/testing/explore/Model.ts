@@ -206,7 +206,8 @@ export interface World {
   readonly timely?: boolean
   /**
    * The messages that arrive before anything else happens, at one role after the other. This leaves out behaviours, and
-   * makes a model much smaller. Even a `"set"` network does not repeat them. Default: none.
+   * makes a model much smaller. Even a `"set"` network does not repeat them, and no crash comes between.
+   * Default: none.
    */
   readonly urgent?: (envelope: Envelope) => boolean
   /**
@@ -219,6 +220,10 @@ export interface World {
   /**
    * Whether states and messages count as different if only the order of their records, Sets or Maps differs. Default:
    * only in the fields whose reversal changes the result of a handler or a predicate.
+   *
+   * Handlers see these in the order in which they were built, as in a node. If reversing a field changes a result, the
+   * explorer starts again, keeps its orders apart, and says so. Reversing can miss a dependence, such as one on the
+   * middle entry. The keys and entries of the history are always sorted, and equal entries of a `Set` in it are one.
    */
   readonly distinctOrders?: boolean
   /** The requests that clients may send. */
@@ -230,6 +235,9 @@ export interface World {
    * by an exchange of such nodes are explored once. Every string in a state, message or history that equals a node's
    * name is taken for that node. Roles, history and properties must treat these nodes alike, so they must not compare
    * their names, as ballots do.
+   *
+   * The explorer refuses a model whose history, properties or constraint treat the nodes differently. If the roles do,
+   * the report warns that it may be wrong. Liveness with `fairness` needs a model without symmetry.
    */
   readonly symmetry?: ReadonlyArray<ReadonlyArray<string>>
 }

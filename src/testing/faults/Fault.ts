@@ -24,8 +24,17 @@ const cues = [
 ] as const
 
 /**
- * Something that a node does. A kind of message is new if the node has not sent it in its current mode, or not within
- * the last second. A leader is a node that has emitted the event `Leading`, as every log does.
+ * Something that a node does, and that an aimed fault waits for.
+ *
+ * - `changes its mode`: a role calls `become` with another mode.
+ * - `sends a new kind of message`: the node has not sent that tag in its current mode, or not within a second.
+ * - `is elected`: it emits an event with the tag `Leading`, as every log does.
+ * - `sends as a leader`, `decides as a leader`: it then sends a message or emits `Decided`, until it emits `Following`
+ *   or `Leaderless`.
+ *
+ * If every member proposes, and in generic broadcast, each member counts as a leader. It decides as one when it answers
+ * a client or emits `Committed`. Such days aim no fault at an election, and none at a change of mode unless a role has
+ * a `mode`.
  */
 export type Cue = typeof cues[number]
 

@@ -127,6 +127,25 @@ export const listen: (
 /**
  * Serves the page and prints its URL. It runs until it is interrupted.
  *
+ * The menu lists the steps that the model still allows. A step that changes nothing does not count against `faults`. A
+ * `"set"` network never forgets a message, so a search may still deliver one that you have lost. If you go back and
+ * choose another step, it replaces the later ones. The browser's Back button undoes anything.
+ *
+ * States and messages appear by their fields: a log by its slots, a map by its keys, and a ballot as `3.a`. What the
+ * last step changed is highlighted, with its old value, and the messages that it sent are marked "new". Large values
+ * are folded, and open where they changed. Click a fold, or press Enter on it, to keep it open or closed from step to
+ * step.
+ *
+ * The page judges each property on the steps so far. An `eventually` or `leadsTo` property is violated if it is due and
+ * nothing more has to happen. A handler that would fail in the next step is a violation too.
+ *
+ * "Search from here" also names the `sometimes` goals that it cannot reach. It gives up after `maxStates` states
+ * (`--max-states` on the command line), 512 MiB or a minute. In the endless world `free` it gives up after 30,000
+ * states, so it finds only what is a few steps away.
+ *
+ * The page's address holds the model's name and up to 1,000 steps. A reload repeats the steps for as long as they are
+ * possible. The server listens on 127.0.0.1 only, and keeps nothing between requests.
+ *
  * @example
  * ```ts
  * import { PaxosWorlds, RaftWorlds, Stepper } from "@synod/synod/testing"

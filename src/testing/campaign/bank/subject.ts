@@ -381,7 +381,24 @@ export const setupOf = (config: BankConfig, protocols: Both<LogProtocol>, bug: B
   start: (stage) => start(config, protocols, bug, ignoringUndeclared(stage)),
 })
 
-/** Two banks, each in a cluster of its own, and transactions over both. `bug` can plant a bug. */
+/**
+ * Two banks, each in a cluster of its own, and transactions over both. `bug` can plant a bug.
+ *
+ * Each cluster draws its own protocol and size, and on some days changes its members. With `--protocol`, all clusters
+ * start on that log. Besides the usual faults, the connections between the clusters, and those of clients, are cut,
+ * delay messages, or lose answers. Clients stall or die in the middle of a transaction. There are no restores, and no
+ * accidents of the operator.
+ *
+ * Clients transfer money, audit all accounts, read ranges, and make plain calls and reads. A watch follows each
+ * cluster. A day fails unless:
+ *
+ * - everything that clients saw is strictly serializable, and every audit finds the total. An undecided search fails
+ *   too;
+ * - the watches see each committed payment once, and no other. So no client was told that a committed transaction had
+ *   failed;
+ * - once faults have ended, contending transactions get through without giving up;
+ * - all replicas keep the same locks and records, and none is left at the end.
+ */
 export const bank = (bug: Bug = {}): Subject => {
   checkOptions("bank", bug, { machine: "object", client: "function" })
   const subject: Subject = {

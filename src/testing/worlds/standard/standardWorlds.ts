@@ -83,6 +83,17 @@ export const allWorlds = (
  * The standard worlds of a protocol. Each has only faults that the protocol claims to tolerate, and checks what its
  * interface promises.
  *
+ * If every member of a log proposes, commands arrive at any moment in all worlds but `progress`. Each adds something:
+ *
+ * - `duel`: nothing, so some command must be decided without a timer.
+ * - `timers`: each timer of one member.
+ * - `late-proposer`, `takeover`: a timeout while another member is slow, if fail-over is claimed.
+ * - `comeback`, `proposer-crash`, `acceptor-crash`: a restart.
+ * - `reads`, `snapshot`: those requests, if they are claimed.
+ *
+ * These judge only events and answers: agreement, validity, the order of slots, each client's position, reads and
+ * snapshots. They count no copies, so a missing one shows only when its slot is decided anew.
+ *
  * @example
  * ```ts
  * import { Raft } from "@synod/synod/protocols"
