@@ -14,7 +14,7 @@ export interface Mistake {
   readonly source: string
   /** How many days the campaign may run. */
   readonly seeds: number
-  /** The first seed, if one is known to show the bug. Default: 0. */
+  /** The first seed of the hunt, if one is known to show the bug. The gate does not use it. Default: 0. */
   readonly from?: number
   /** What a violation must say to count. */
   readonly violation: RegExp

@@ -28,4 +28,8 @@ describe("The catalogue of planted bugs", () => {
     const names = catalogue.map(({ name }) => name)
     expect(names).toEqual([...new Set(names)])
   })
+
+  it("leaves no hunt by seed to the gate", () => {
+    expect(catalogue.filter(({ foundBy, witness }) => foundBy === "campaign" && witness === undefined)).toEqual([])
+  })
 })

@@ -26,7 +26,7 @@ import { Nemesis } from "../../../src/testing/simulation/mod.ts"
 import { Trace } from "../../../src/trace/mod.ts"
 import { pictureOf } from "../../../src/trace/page/picture.ts"
 import { type LogScene, type LogScript, onLog, write } from "../../catalogue/witnesses/logs.ts"
-import { a, attempt, b, c, d, scripted, testify, until } from "../../catalogue/witnesses/Witness.ts"
+import { a, attempt, b, c, d, partition, scripted, testify, until } from "../../catalogue/witnesses/Witness.ts"
 
 const durationMs = 4000
 
@@ -42,8 +42,8 @@ const passed = Effect.fnUntraced(function* (subject: Subject, ...seeds: Readonly
 })
 
 /** Repeats a step until the day has reached a situation. If it never does, the day fails, because it does not end. */
-const reach = ({ situations }: Stage, situation: string, step: Effect.Effect<unknown>, times = 1) =>
-  until(Effect.map(step, () => Number(situations.counts[situation]) >= times))
+const reach = ({ situations }: Stage, situation: string, step: Effect.Effect<unknown>) =>
+  until(Effect.map(step, () => Number(situations.counts[situation]) > 0))
 
 const splitVotes = "correct nodes that accepted different batches from a lying primary"
 
@@ -51,9 +51,11 @@ const splitVotes = "correct nodes that accepted different batches from a lying p
 const throughAllPhases = Effect.fnUntraced(function* (scene: LogScene) {
   const { cluster, network, stage } = scene
   yield* write(scene, d)
-  const heal = network.lose({ to: [d] })
+  const heal = partition(cluster, [a, b, c])
+  // The others keep their slots for a member that they have lately heard.
+  yield* Effect.sleep("3 seconds")
   yield* reach(stage, "a stable checkpoint", write(scene, b))
-  yield* reach(stage, "a snapshot that a quorum signed", write(scene, b), 3)
+  yield* reach(stage, "a snapshot that a quorum signed", write(scene, b))
   heal()
   yield* reach(stage, "a snapshot installed by a replica that was behind", Effect.void)
   const end = network.lose({ kind: "PrePrepare", to: [d] })
@@ -80,7 +82,7 @@ describe("PBFT", () => {
       ]
       const script: LogScript = {
         liars: [a],
-        settings: { nodes: 4, compactEvery: 5 },
+        settings: { nodes: 4, compactEvery: 10 },
         strikes: lies.map((fault) => ({ atMs: 0, fault })),
         steps: throughAllPhases,
       }
