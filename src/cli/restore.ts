@@ -5,7 +5,7 @@
  * @module
  */
 import { createHash } from "node:crypto"
-import { Array as Arr, Console, Effect, FileSystem, Option, Schema, Stdio, Stream } from "effect"
+import { Array as Arr, Console, Effect, FileSystem, Option, Result, Schema, Stdio, Stream } from "effect"
 import { counted } from "../internal/counted.ts"
 import { shellWord } from "../internal/escape.ts"
 import { problemOf } from "../internal/files.ts"
@@ -21,7 +21,8 @@ import { Storage, StorageError, type Write } from "../storage/mod.ts"
 import { cureOfDamage, explain, startAgain } from "../storage/sqlite/failures.ts"
 import { copyInto, filesOf, rowsIn } from "../storage/sqlite/files.ts"
 import { SqliteDisk, SqliteStorage } from "../storage/sqlite/mod.ts"
-import { type Backup, holdsCalls, open } from "./backup/open.ts"
+import { type Backup, decidedIn, holdsCalls, open } from "./backup/open.ts"
+import * as Transactions from "./backup/transactions.ts"
 import type { Until } from "./backup/Until.ts"
 import { Logs, successorNamed } from "./logs.ts"
 import { print, printNotice } from "./output.ts"
@@ -210,7 +211,7 @@ export const create = Effect.fnUntraced(
   function* (target: Target, { backup, initial }: { readonly backup: Backup; readonly initial: InitialState }) {
     const { cluster, directory, node } = target
     const { dropped, logEnd, protocol, snapshotEnd, writes } = initial
-    const contents = digest(writes)
+    const [contents, cut] = [digest(writes), Transactions.cutIn(decidedIn(backup))]
     yield* make(target, writes, { end: logEnd, contents }, backup.rows)
     yield* print(
       {
@@ -223,6 +224,7 @@ export const create = Effect.fnUntraced(
         logEnd,
         dropped,
         contents,
+        cutTransactions: Result.getOrNull(cut),
       },
       ({ part }) =>
         [
@@ -233,6 +235,7 @@ export const create = Effect.fnUntraced(
           `  the log of the slots below ${logEnd}`,
           `  dropped: ${counted(dropped, "slot")} that node ${backup.node} had accepted but did not know to be decided`,
           `  contents ${contents}: start the nodes only if this is the same for all of them`,
+          ...Transactions.linesOf(cut),
         ].map(part).join("\n"),
     )
   },

@@ -99,7 +99,8 @@ const readCopy: (directory: string, known: Protocols.Protocols) => Effect.Effect
 export const kindOf: (from: string) => Effect.Effect<"file" | "disk" | "archive", string, FileSystem.FileSystem> =
   Effect
     .fnUntraced(function* (from) {
-      if ((yield* Effect.mapError(typeOf(from), problemOf)) !== "Directory") return "file"
+      const explain = (error: unknown) => `${problemOf(error)}; check the path, or use another backup`
+      if ((yield* Effect.mapError(typeOf(from), explain)) !== "Directory") return "file"
       return (yield* isArchive(from)) ? "archive" : "disk"
     })
 
@@ -145,17 +146,22 @@ const textsOf = (rows: NonNullable<Backup["rows"]>): Effect.Effect<ReadonlyArray
       Array.from({ length: rows.parts }, (_, index) => new Text.LongText(() => stores.part(rows.name, index))),
   )
 
+/** The decided slots of a backup, and its snapshot followed by these parts of a checkpoint. */
+export const decidedIn = ({ kept }: Pick<Backup, "kept">, rows: ReadonlyArray<Text.Text> = []): Decided => {
+  const { chosen, log, parts, snapshot: { end } } = restore(kept.state).state
+  return {
+    snapshot: { end, parts: Text.lazily([...parts, ...rows]) },
+    slots: Log.slice(log, end, chosen).map(({ commands }) => Seal.hide(commands)),
+  }
+}
+
 /** The snapshot and the slots of a backup, as a file would hold them. Reading a part throws if it is damaged. */
 export const decidedOf: (backup: Backup) => Effect.Effect<Decided, string, Scope.Scope | Stdio.Stdio> = Effect
   .fnUntraced(
     function* ({ kept, node, rows, wasKilled }) {
-      const { dropped, state: { chosen, log, parts, snapshot: { end } } } = restore(kept.state)
-      if (wasKilled === true && dropped > 0) {
+      if (wasKilled === true && restore(kept.state).dropped > 0) {
         yield* printError(`Node ${node} was killed, or copied while it ran, so its last writes may be missing`)
       }
-      return {
-        snapshot: { end, parts: Text.lazily([...parts, ...rows === undefined ? [] : yield* textsOf(rows)]) },
-        slots: Log.slice(log, end, chosen).map(({ commands }) => Seal.hide(commands)),
-      }
+      return decidedIn({ kept }, rows && (yield* textsOf(rows)))
     },
   )

@@ -5,6 +5,7 @@ import * as Manifest from "../../../src/cli/backup/Manifest.ts"
 import { rewind } from "../../../src/cli/backup/rewind.ts"
 import { KeyValue, Transaction, WebSocketClient } from "../../../src/mod.ts"
 import { toPart } from "../../../src/replicated/machine/Chain.ts"
+import { mencius } from "../../../src/variants/mod.ts"
 import { deployed } from "../../serve/fixture.ts"
 import { command, platform } from "../inProcess.ts"
 import { freePorts, run, temporaryDirectory } from "../program.ts"
@@ -23,7 +24,7 @@ const alone = (port: number, settings: Readonly<Record<string, string>>) => {
   const members = `a=127.0.0.1:${port}:${port + 100}`
   return Layer.provide(
     clientOf(port),
-    deployed({ node: "a", members, secret: "correct horse battery staple", ...settings }),
+    deployed({ node: "a", members, secret: "correct horse battery staple", ...settings }, { protocols: [mencius] }),
   )
 }
 
@@ -89,3 +90,39 @@ it("a transaction is restored as a whole or not at all, and leaves no lock", () 
     expect(Array.from(new Set(found))).toEqual(["0,0", `1,${long}`])
     expect(found).toEqual(found.toSorted())
   }).pipe(Effect.provide(platform), Effect.provideService(References.MinimumLogLevel, "None"), Effect.runPromise))
+
+it.for(["multi-paxos", "mencius"])(
+  "a restore names the transactions that it cuts (%s)",
+  (protocol) =>
+    Effect.gen(function* () {
+      const [root, paris, tokyo] = [temporaryDirectory(), freePorts(), freePorts()]
+      const storeOf = Effect.fnUntraced(function* (cluster: string, port: number, clusters: string) {
+        const node = alone(port, { cluster, clusters, protocol, directory: `${root}/${cluster}`, disk: "new" })
+        return yield* Effect.provide(KeyValue.client, yield* Layer.build(node))
+      })
+      const stores = [
+        yield* storeOf("paris", paris, `tokyo=127.0.0.1:${tokyo + 100}`),
+        yield* storeOf("tokyo", tokyo, `paris=127.0.0.1:${paris + 100}`),
+      ]
+      const restored = Effect.fnUntraced(function* (port: number, ...flags: ReadonlyArray<string>) {
+        const file = `${root}/${crypto.randomUUID()}`
+        yield* succeed("backup", file, "--nodes", `127.0.0.1:${port + 100}`)
+        return yield* restore(file, `${file}.disk`, "--same-handlers", "--protocol", "raft", ...flags)
+      })
+      const cutAt = (port: number) => Effect.map(restored(port, "--json"), (out) => JSON.parse(out).cutTransactions)
+      const whileOpen = Effect.gen(function* () {
+        for (const store of stores) yield* store.Put({ key: "ada", value: "moved" })
+        const { name } = JSON.parse(yield* succeed("transactions", "--json", "--nodes", `127.0.0.1:${tokyo + 100}`))
+        expect(yield* restored(tokyo)).toContain(`${name}: open here. Its home, cluster paris, may have committed it`)
+        yield* succeed("snapshot", "--nodes", `127.0.0.1:${tokyo + 100}`)
+        expect(yield* cutAt(tokyo)).toMatchObject([{ name, state: "open", home: { name: "paris" } }])
+        expect(yield* cutAt(paris)).toMatchObject([{ name, state: "open", home: null }])
+      })
+      yield* Transaction.run(whileOpen, { timeout: "1 minute" })
+      for (const port of [paris, tokyo]) {
+        const open = succeed("transactions", "--json", "--nodes", `127.0.0.1:${port + 100}`)
+        yield* Effect.repeat(open, { until: (out) => !out.includes("name"), schedule: Schedule.spaced(50) })
+        expect(yield* restored(port)).not.toContain("transaction")
+      }
+    }).pipe(Effect.scoped, Effect.provideService(References.MinimumLogLevel, "None"), Effect.runPromise),
+)

@@ -182,7 +182,7 @@ export class TransactionRequests {
 // Shows an operator the transactions of a cluster.
 
 /** Any client may list transactions. So the list hides their ids, which are enough to settle them. */
-const listedNameOf = (name: string): string => name.replace(/^\w+/, (id) => digestOf(id).slice(0, 16))
+export const listedNameOf = (name: string): string => name.replace(/^\w+/, (id) => digestOf(id).slice(0, 16))
 
 const nameOfClaim = (claim: OpenTransaction | Waiter): string => {
   if (claim instanceof OpenTransaction) return listedNameOf(claim.name)
