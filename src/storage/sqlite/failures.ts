@@ -113,6 +113,7 @@ const rocksCodeOf = (message: string): string | undefined => {
   const system = codeFor(message.replace(/.*: /s, ""))
   // The file of options has no checksum, so damage shows only as an option that makes no sense.
   if (message.startsWith("Failed to load persisted column family options")) return system ?? "Corruption"
+  if (message.startsWith("Read-only open failed: a file this open needed was already gone")) return "Corruption"
   // A file of long texts is opened only when one of them is read.
   if (rest?.startsWith("No such file or directory: While open a file for random read")) return "Corruption"
   return rest && (status ?? system ?? "EIO")
@@ -189,8 +190,9 @@ export const explain = (cause: unknown, files?: Files, whatIfDamaged: string = c
     return { isDamage: false, problem: `${unreadable.message}; ${cureOf(unreadable) ?? checkDisk}` }
   }
   if (isDamage(cause)) {
-    const isOfRows = diskCodeOf(cause) === "Corruption"
-    const fault = isOfRows ? `a file of its rows is damaged or missing (${messageOf(cause)})` : messageOf(cause)
+    // The binding's further advice is for a database that another process is writing.
+    const detail = messageOf(cause).replace(/\. If another process is actively writing.*/s, "")
+    const fault = diskCodeOf(cause) === "Corruption" ? `a file of its rows is damaged or missing (${detail})` : detail
     return { isDamage: true, problem: `${fault}; ${whatIfDamaged}` }
   }
   const error = (asked && writeError(asked)) ?? cause
