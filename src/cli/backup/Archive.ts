@@ -3,12 +3,12 @@
  *
  * @module
  */
-import { fsyncSync, ftruncateSync, readdirSync, renameSync } from "node:fs"
+import { existsSync, fsyncSync, readdirSync, renameSync, statSync } from "node:fs"
 import { join } from "node:path"
 import { Clock, Effect, type Scope } from "effect"
+import { constUndefined, identity } from "effect/Function"
 import * as Durable from "../../internal/durable.ts"
 import { NotWritten, writing } from "../../internal/files.ts"
-import { violated } from "../../internal/invariant.ts"
 import type { Identity } from "../../model/Identity.ts"
 import { checksumOf } from "../../serve/backup/pages.ts"
 import { check } from "../../serve/backup/Reader.ts"
@@ -17,6 +17,7 @@ import { filesOf, remove, sizeOf, withFile, writeWhole } from "../../storage/sql
 import * as Manifest from "./Manifest.ts"
 import { readBase } from "./rewind.ts"
 import * as Segment from "./Segment.ts"
+import { type Contents, contentsOf } from "./unlisted.ts"
 
 const dayMs = 86_400_000
 
@@ -26,6 +27,9 @@ const segmentBytes = 64 * 2 ** 20
 /** A new base is due when the log after the last one is as large as that, within these bounds. A restore holds that log in memory. */
 export const minLogBytes: number = 64 * 2 ** 20
 export const maxLogBytes: number = 256 * 2 ** 20
+
+/** A disk can damage a file without a trace in its size or its time. */
+const readBackEveryMs = 3_600_000
 
 const isUnfinished = (name: string): boolean => /^synod-\w+\.partial$/.test(name)
 
@@ -53,23 +57,6 @@ const lock = Effect.fnUntraced(function* (directory: string) {
   return yield* new NotWritten({ file: directory, problem, cure: "end that process, or choose another directory" })
 })
 
-/** Adds the slots that were written after the manifest, which lags after a crash or if it is an older copy. */
-const caughtUp = (directory: string, manifest: Manifest.Manifest): Manifest.Manifest => {
-  const { current, current: { bases, end, segments, untilMs }, id } = manifest
-  const candidates = [...segments.slice(-1), { first: end, end, afterMs: untilMs, bytes: 0 }]
-  const found = candidates.values().map((segment) => Segment.extended(directory, id, segment)).find(Boolean)
-  if (found === undefined || bases.length === 0) return manifest
-  const [segment, { afterMs, slots }] = found
-  Durable.sync(join(directory, Manifest.nameOf(segment)))
-  const longer = {
-    segments: [...segments.filter(({ first }) => first < segment.first), segment],
-    end: segment.end,
-    untilMs: Math.max(untilMs, afterMs),
-    last: checksumOf(slots.at(-1) ?? violated("a piece has slots")),
-  }
-  return caughtUp(directory, { ...manifest, current: { ...current, ...longer } })
-}
-
 /**
  * Removes what a crash has left. It spares and returns the unlisted files that are not too old: if the manifest is an older
  * copy, nothing else may hold their moments.
@@ -91,11 +78,22 @@ export class Archive {
   readonly directory: string
   /** The names of the files that it holds, and that its manifest lacks. */
   readonly unlisted: ReadonlyArray<string>
+  /** The names of the files that it has found and listed when it was opened. */
+  readonly added: ReadonlyArray<string>
   #manifest: Manifest.Manifest
-  /** The names of the bases that could not be read back. */
+  /** The names of the files that could not be read back. */
   readonly #damaged = new Set<string>()
+  /** When each of the others was last read back, and its time of change as we know it. */
+  readonly #intact = new Map<string, { readonly readMs: number; changedMs: number | undefined }>()
+  /** The first slot of the segment that this process has begun last. It changes no other. */
+  #ownSegment: number | undefined
 
-  private constructor(directory: string, manifest: Manifest.Manifest, unlisted: ReadonlyArray<string>) {
+  private constructor(
+    directory: string,
+    { added, manifest }: Omit<Contents, "unused">,
+    unlisted: ReadonlyArray<string>,
+  ) {
+    this.added = added
     this.directory = directory
     this.unlisted = unlisted
     this.#manifest = manifest
@@ -110,15 +108,19 @@ export class Archive {
     yield* lock(directory)
     const id = crypto.randomUUID().slice(0, 8)
     const empty: Manifest.Manifest = { id, cluster, keepMs: 7 * dayMs, past: [], current: Manifest.emptyAt(0) }
-    const stored = yield* Manifest.isArchive(directory).pipe(
-      Effect.flatMap((exists) => exists ? Manifest.read(directory) : Effect.succeed(empty)),
+    const { added, manifest } = yield* Manifest.isArchive(directory).pipe(
+      Effect.flatMap((exists) =>
+        exists ? contentsOf(directory) : Effect.succeed({ manifest: empty, added: [], unused: [] })
+      ),
       Effect.mapError((problem) =>
         new NotWritten({ file: directory, problem, cure: "to go on, choose a new directory" })
       ),
     )
-    const manifest = yield* writing(directory, () => caughtUp(directory, stored))
+    // Slots that were not listed may not have been synced.
+    const newest = [...added, ...manifest.current.segments.map(Manifest.nameOf)].map((name) => join(directory, name))
+    yield* writing(directory, () => newest.filter((path) => existsSync(path)).forEach(Durable.sync))
     const unlisted = yield* writing(directory, () => tidy(directory, manifest))
-    return new Archive(directory, { ...manifest, keepMs: keepMs ?? manifest.keepMs }, unlisted)
+    return new Archive(directory, { added, manifest: { ...manifest, keepMs: keepMs ?? manifest.keepMs } }, unlisted)
   })
 
   get manifest(): Manifest.Manifest {
@@ -130,13 +132,17 @@ export class Archive {
     return join(this.directory, "synod-base.partial")
   }
 
-  /** A file that the latest moment needs, and that is missing, cut or known to be damaged. */
-  get lost(): Effect.Effect<string | undefined, NotWritten> {
-    return writing(this.directory, () => {
-      const file = [...this.manifest.current.bases.slice(-1), ...this.sinceBase].find((file) => !this.isWhole(file))
-      return file && Manifest.nameOf(file)
-    })
-  }
+  /** A file that the latest moment needs, and that is missing or damaged. It reads back those that it does not trust. */
+  readonly lost: Effect.Effect<string | undefined, NotWritten> = Effect.gen({ self: this }, function* () {
+    const nowMs = yield* Clock.currentTimeMillis
+    for (const file of [...this.manifest.current.bases.slice(-1), ...this.sinceBase]) {
+      const [isWhole, isTrusted] = yield* writing(
+        this.directory,
+        () => [this.isWhole(file), this.isTrusted(file, nowMs)],
+      )
+      if (!isWhole || (!isTrusted && (yield* this.readBack(file)) !== undefined)) return Manifest.nameOf(file)
+    }
+  })
 
   get isBaseDue(): boolean {
     const { current: { bases, end, untilMs }, keepMs } = this.manifest
@@ -193,10 +199,8 @@ export class Archive {
       return Manifest.stretchesOf(next).flatMap(({ bases }) => bases.filter((base) => this.isWhole(base)).slice(0, 1))
     })
     for (const base of heirs) {
-      const found = yield* Effect.result(readBase(directory, base, check))
-      if (found._tag === "Success") continue
-      this.#damaged.add(Manifest.nameOf(base))
-      return `${Manifest.nameOf(base)}: ${found.failure}`
+      const problem = yield* this.readBack(base)
+      if (problem !== undefined) return `${Manifest.nameOf(base)}: ${problem}`
     }
     if (heirs.length > 0) yield* this.change((latest) => Manifest.pruned(latest, nowMs, (base) => heirs.includes(base)))
   })
@@ -210,6 +214,37 @@ export class Archive {
     return join(this.directory, Manifest.nameOf(file))
   }
 
+  private changedMsOf(file: Manifest.Base | Manifest.Segment): number | undefined {
+    return statSync(this.pathOf(file), { throwIfNoEntry: false })?.mtimeMs
+  }
+
+  /** Reads a file to its end, and returns its problem, if any. */
+  private readBack(file: Manifest.Base | Manifest.Segment): Effect.Effect<string | undefined, NotWritten> {
+    return Effect.gen({ self: this }, function* () {
+      const { directory, manifest: { cluster, id } } = this
+      const [readMs, changedMs] = [
+        yield* Clock.currentTimeMillis,
+        yield* writing(directory, () => this.changedMsOf(file)),
+      ]
+      const problem = "first" in file
+        ? Segment.read(directory, id, file).find((piece) => piece instanceof Segment.Hole)?.problem
+        : yield* Effect.match(readBase({ cluster, directory }, file, check), {
+          onSuccess: constUndefined,
+          onFailure: identity,
+        })
+      if (problem === undefined) this.#intact.set(Manifest.nameOf(file), { readMs, changedMs })
+      else this.#damaged.add(Manifest.nameOf(file))
+      return problem
+    })
+  }
+
+  /** Whether a file was read back lately, and nobody else has changed it since. */
+  private isTrusted(file: Manifest.Base | Manifest.Segment, nowMs: number): boolean {
+    const known = this.#intact.get(Manifest.nameOf(file))
+    return known !== undefined && known.changedMs === this.changedMsOf(file) &&
+      Math.abs(nowMs - known.readMs) < readBackEveryMs
+  }
+
   private isWhole(file: Manifest.Base | Manifest.Segment): boolean {
     const bytes = sizeOf(this.pathOf(file))
     return bytes !== undefined && bytes >= file.bytes && !this.#damaged.has(Manifest.nameOf(file))
@@ -219,15 +254,21 @@ export class Archive {
   private write(piece: Segment.Piece): ReadonlyArray<Manifest.Segment> {
     const { current: { bases, segments }, id } = this.manifest
     const [{ afterMs, first, slots }, last] = [piece, segments.at(-1)]
-    const goesOn = last !== undefined && last.bytes < segmentBytes && this.isWhole(last) &&
+    const goesOn = last !== undefined && last.first === this.#ownSegment && last.bytes < segmentBytes &&
+      this.isWhole(last) &&
       !bases.some(({ end }) => last.first < end && end <= first)
     const segment = goesOn ? last : { first, end: first, afterMs, bytes: 0 }
     const line = Segment.encode(id, piece)
-    withFile(this.pathOf(segment), goesOn ? "r+" : "w", (file) => {
-      ftruncateSync(file, segment.bytes)
+    const [path, known] = [this.pathOf(segment), this.#intact.get(Manifest.nameOf(segment))]
+    const isUntouched = known !== undefined && known.changedMs === this.changedMsOf(segment)
+    // Nothing else may hold what an unlisted file of this name does.
+    if (!goesOn && existsSync(path)) renameSync(path, `${path}.unlisted-${crypto.randomUUID().slice(0, 8)}`)
+    withFile(path, goesOn ? "r+" : "wx", (file) => {
       writeWhole(file, line, segment.bytes)
       fsyncSync(file)
     })
+    if (isUntouched) known.changedMs = this.changedMsOf(segment)
+    this.#ownSegment = segment.first
     const longer = { ...segment, end: first + slots.length, bytes: segment.bytes + line.length }
     return goesOn ? segments.with(-1, longer) : [...segments, longer]
   }
@@ -242,7 +283,10 @@ export class Archive {
       renameSync(temporary, join(directory, Manifest.fileName))
       Durable.sync(directory)
       this.#manifest = next
-      for (const name of names.difference(Manifest.namesIn(next))) remove(join(directory, name))
+      for (const name of names.difference(Manifest.namesIn(next))) {
+        remove(join(directory, name))
+        this.#intact.delete(name)
+      }
     })
   }
 }

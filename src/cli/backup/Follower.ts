@@ -294,11 +294,11 @@ export const follow: (
   const startedMs = yield* now
   const run: Run = { archive, cluster, warn, startedMs, source: undefined, awaited: null, oldCallsEnd: 0 }
   const { directory, manifest: { cluster: { name }, current, id, keepMs } } = archive
-  for (const file of archive.unlisted) {
-    yield* warn(
-      file,
-      `${fileName} does not list ${file}, so it may be an older copy. To keep that file, move it elsewhere`,
-    )
+  for (const file of [...archive.added, ...archive.unlisted]) {
+    const fate = archive.added.includes(file)
+      ? "That file is listed from now on"
+      : "To keep that file, move it elsewhere"
+    yield* warn(file, `${fileName} does not list ${file}, so it may be an older copy. ${fate}`)
   }
   if (current.bases.length === 0) yield* begin(run)
   yield* say(

@@ -3,8 +3,8 @@
  *
  * - bases, which are ordinary backups;
  * - segments, which hold the log (`Segment.ts`);
- * - this manifest. It is replaced after each of their syncs, and only what it lists counts. So a crash leaves no half of
- *   anything, a reader needs no lock, and a file that is missing or cut is noticed.
+ * - this manifest. It is replaced after each of their syncs. So a reader needs no lock, and a file that is missing or cut
+ *   is noticed. `unlisted.ts` finds what is newer.
  *
  * All times are readings of wall clocks.
  *
@@ -74,8 +74,16 @@ export const logAt = (first: number): string => `log-${padded(first)}`
 export const nameOf = (file: Base | Segment): string =>
   "first" in file ? logAt(file.first) : `base-${padded(file.end)}-${iso(file.timeMs).replace(/[-:.]/g, "")}`
 
+/** What the name of a segment or a base says; `undefined` for any other name. */
+export const parseName = (name: string): Pick<Segment, "first"> | Pick<Base, "end" | "timeMs"> | undefined => {
+  const [, first, end, time] = /^(?:log-(\d{12,})|base-(\d{12,})-(\d{8}T\d{9}Z))$/.exec(name) ?? []
+  if (time === undefined) return first === undefined ? undefined : { first: Number(first) }
+  const timeMs = Date.parse(time.replace(/(....)(..)(..T..)(..)(..)/, "$1-$2-$3:$4:$5."))
+  return Number.isNaN(timeMs) ? undefined : { end: Number(end), timeMs }
+}
+
 /** Whether a base or a segment could have this name. */
-export const isData = (name: string): boolean => /^(log-\d{12,}|base-\d{12,}-\d{8}T\d{9}Z)$/.test(name)
+export const isData = (name: string): boolean => parseName(name) !== undefined
 
 /** Whether only an archive has a file of this name. */
 export const isOwn = (name: string): boolean => name === fileName || isData(name)
@@ -107,7 +115,8 @@ export const read: (directory: string) => Effect.Effect<Manifest, string> = Effe
   const text = yield* Effect.try({ try: () => readFileSync(path, "utf8"), catch: problemOf })
   const file = Option.getOrUndefined(decodeFile(text))
   if (file !== undefined && file.version > version) {
-    return yield* Effect.fail(`${fileName} has format ${file.version}; use a newer version of synod`)
+    const cure = `use a newer version of synod. If none has written it, ${lost("damaged")}`
+    return yield* Effect.fail(`${fileName} has format ${file.version}; ${cure}`)
   }
   if (file?.version !== version || file.sha256 !== checksumOf(file.manifest)) return yield* Effect.fail(lost("damaged"))
   return yield* Effect.mapError(Schema.decodeUnknownEffect(Manifest)(file.manifest), () => lost("damaged"))

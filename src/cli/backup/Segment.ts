@@ -53,17 +53,26 @@ function* intactIn(id: string, bytes: Buffer): Generator<readonly [Piece, number
   }
 }
 
-/** If its file has further pieces, returns the longer segment and its last piece. */
-export const extended = (directory: string, id: string, listed: Segment): readonly [Segment, Piece] | undefined => {
+/** A segment with the further pieces that its file has. Damage among those shows as a hole when it is read. */
+interface Extended {
+  readonly segment: Segment
+  /** The last of them, if there are any. */
+  readonly last: Piece | undefined
+  /** Whether a whole line follows it. A crash leaves only half a line. */
+  readonly isRestDamaged: boolean
+}
+
+/** Reads what lies beyond the listed bytes of a segment. Throws the system's error. */
+export const extended = (directory: string, id: string, listed: Segment): Extended => {
   const path = join(directory, nameOf(listed))
-  if (!existsSync(path)) return undefined
+  const bytes = existsSync(path) ? readFileSync(path) : Buffer.alloc(0)
   let [segment, last]: [Segment, Piece?] = [listed]
-  for (const [piece, to] of intactIn(id, readFileSync(path).subarray(listed.bytes))) {
-    if (piece.first !== segment.end) break
+  for (const [piece, to] of intactIn(id, bytes.subarray(listed.bytes))) {
+    if (piece.first < segment.end) continue
     segment = { ...segment, end: piece.first + piece.slots.length, bytes: listed.bytes + to }
     last = piece
   }
-  return last && [segment, last]
+  return { segment, last, isRestDamaged: bytes.includes("\n", segment.bytes) }
 }
 
 /** All slots of a segment in order, as pieces or as holes. */

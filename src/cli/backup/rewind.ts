@@ -11,6 +11,7 @@ import { join } from "node:path"
 import { Effect, Exit, identity, Result, Stream } from "effect"
 import { problemOf } from "../../internal/files.ts"
 import { messageOf } from "../../internal/messageOf.ts"
+import * as Identity from "../../model/Identity.ts"
 import type { Head } from "../../replicated/machine/Batch.ts"
 import * as Chain from "../../replicated/machine/Chain.ts"
 import { toBatch } from "../../replicated/machine/commands/packing.ts"
@@ -19,12 +20,14 @@ import { InvalidBackup, read } from "../../serve/backup/Reader.ts"
 import { printError } from "../output.ts"
 import * as Manifest from "./Manifest.ts"
 import * as Segment from "./Segment.ts"
+import { contentsOf, whyUnused } from "./unlisted.ts"
 import type { Until } from "./Until.ts"
 
 /** A stretch of an archive, and what it covers. */
 interface Covered extends Manifest.Stretch {
   readonly directory: string
   readonly id: string
+  readonly cluster: Identity.Identity
   readonly span: Manifest.Span
 }
 
@@ -117,7 +120,7 @@ const nextOf = (file: number): Uint8Array => {
 
 /** Reads a base with `reader`, and checks that it is the one that the manifest means. Fails with the problem. */
 export const readBase = Effect.fnUntraced(function* <A extends { readonly header: Header }, E, R>(
-  directory: string,
+  { cluster, directory }: Pick<Covered, "cluster" | "directory">,
   base: Manifest.Base,
   reader: (bytes: ReturnType<typeof bytesOf>) => Effect.Effect<A, E, R>,
 ) {
@@ -127,7 +130,8 @@ export const readBase = Effect.fnUntraced(function* <A extends { readonly header
     reader(bytesOf(path)),
     (error) => error instanceof InvalidBackup ? error.problem : problemOf(error),
   )
-  const isSame = found.header.end === base.end && latestMsOf(found.header) <= base.timeMs
+  const isSame = found.header.end === base.end && latestMsOf(found.header) <= base.timeMs &&
+    Identity.mayBeSame(cluster, found.header.cluster)
   return isSame ? found : yield* Effect.fail("another backup has taken its place")
 })
 
@@ -143,7 +147,7 @@ const basesFor = ({ bases }: Covered, slot: number): ReadonlyArray<Manifest.Base
 const fromBase = Effect.fnUntraced(function* (covered: Covered, base: Manifest.Base, end: number) {
   const later = yield* slotsIn(covered, base.end, end)
   const { decided: { slots, snapshot }, ...more } = yield* Effect.mapError(
-    readBase(covered.directory, base, read),
+    readBase(covered, base, read),
     (problem) => unreadable({ file: Manifest.nameOf(base), problem }),
   )
   return { ...more, decided: { snapshot, slots: [...slots, ...later] } }
@@ -177,12 +181,13 @@ const notCovered = (until: Until, spans: ReadonlyArray<Manifest.Span>): string =
 
 /** The backup of a moment, or else of the latest one. A slot has no time. Fails with the problem. */
 export const rewind = Effect.fnUntraced(function* (directory: string, until: Until | undefined) {
-  const manifest = yield* Manifest.read(directory)
+  const { manifest, unused } = yield* contentsOf(directory)
   const all = Manifest.stretchesOf(manifest).flatMap((stretch): ReadonlyArray<Covered> =>
     stretch.bases.slice(0, 1).map((base) => ({
       ...stretch,
       directory,
       id: manifest.id,
+      cluster: manifest.cluster,
       span: Manifest.spanOf(base, stretch),
     }))
   )
@@ -195,6 +200,10 @@ export const rewind = Effect.fnUntraced(function* (directory: string, until: Unt
     if (ahead !== undefined) {
       const path = join(directory, Manifest.nameOf(ahead))
       yield* printError(`Warning: the last base holds later writes than the log. To get those, pass --from ${path}`)
+    }
+    for (const file of unused) yield* printError(`Warning: ${file}: ${whyUnused}`)
+    if (manifest.current.bases.length === 0) {
+      yield* printError("Warning: a gap follows that moment, and the writes after it have no base yet")
     }
     return { ...yield* upTo(latest, untilSlot), time: Manifest.iso(untilMs) }
   }

@@ -21,6 +21,7 @@ import * as Manifest from "./Manifest.ts"
 import { decidedOf, kindOf, open, readFile, temporaryStores } from "./open.ts"
 import { readBase, rewind } from "./rewind.ts"
 import * as Segment from "./Segment.ts"
+import { contentsOf, whyUnused } from "./unlisted.ts"
 
 /** A backup is unusable, or a part of it is. */
 class NotIntact extends Data.TaggedError("NotIntact")<{ readonly path: string; readonly problem: string }> {
@@ -66,26 +67,28 @@ const joined = (spans: ReadonlyArray<Manifest.Span>): ReadonlyArray<Manifest.Spa
   }, [])
 
 /** Reads all files of a stretch. Each intact base covers the log up to the next hole. */
-const checkStretch = Effect.fnUntraced(function* (directory: string, id: string, stretch: Manifest.Stretch) {
-  const holes: Array<Segment.Hole> = []
-  for (const segment of stretch.segments) {
-    for (const piece of Segment.read(directory, id, segment)) if (piece instanceof Segment.Hole) holes.push(piece)
-    // A signal is heard only between segments.
-    yield* rest
-  }
-  const faults = holes.map(({ file, problem }): Fault => ({ file, problem }))
-  const spans: Array<Manifest.Span> = []
-  for (const [index, base] of stretch.bases.entries()) {
-    const found = yield* Effect.result(readBase(directory, base, check))
-    const hole = holes.find(({ end }) => end > base.end)
-    const hasLog = base.end <= stretch.end && base.timeMs <= stretch.untilMs
-    if (Result.isFailure(found)) faults.push({ file: Manifest.nameOf(base), problem: found.failure })
-    else if (index === 0 || hasLog) {
-      spans.push(Manifest.spanOf(base, hole === undefined ? stretch : { end: hole.first, untilMs: hole.afterMs }))
+const checkStretch = Effect.fnUntraced(
+  function* (directory: string, { cluster, id }: Manifest.Manifest, stretch: Manifest.Stretch) {
+    const holes: Array<Segment.Hole> = []
+    for (const segment of stretch.segments) {
+      for (const piece of Segment.read(directory, id, segment)) if (piece instanceof Segment.Hole) holes.push(piece)
+      // A signal is heard only between segments.
+      yield* rest
     }
-  }
-  return { faults, spans: joined(spans) }
-})
+    const faults = holes.map(({ file, problem }): Fault => ({ file, problem }))
+    const spans: Array<Manifest.Span> = []
+    for (const [index, base] of stretch.bases.entries()) {
+      const found = yield* Effect.result(readBase({ cluster, directory }, base, check))
+      const hole = holes.find(({ end }) => end > base.end)
+      const hasLog = base.end <= stretch.end && base.timeMs <= stretch.untilMs
+      if (Result.isFailure(found)) faults.push({ file: Manifest.nameOf(base), problem: found.failure })
+      else if (index === 0 || hasLog) {
+        spans.push(Manifest.spanOf(base, hole === undefined ? stretch : { end: hole.first, untilMs: hole.afterMs }))
+      }
+    }
+    return { faults, spans: joined(spans) }
+  },
+)
 
 const gapBetween = (before: Manifest.Span, after: Manifest.Span): Manifest.Span => ({
   fromMs: before.untilMs,
@@ -107,12 +110,13 @@ const tablesAtEnd = Effect.fnUntraced(function* (directory: string, span: Manife
 })
 
 const ofArchive = Effect.fnUntraced(function* (directory: string) {
-  const manifest = yield* Manifest.read(directory)
+  const { manifest, unused } = yield* contentsOf(directory)
   const [{ cluster, current, id }, stretches] = [manifest, Manifest.stretchesOf(manifest)]
-  const checked = yield* Effect.forEach(stretches, (stretch) => checkStretch(directory, id, stretch))
+  const checked = yield* Effect.forEach(stretches, (stretch) => checkStretch(directory, manifest, stretch))
   // A follower may have removed old files meanwhile.
-  const listed = Manifest.namesIn(yield* Manifest.read(directory))
+  const listed = Manifest.namesIn((yield* contentsOf(directory)).manifest)
   const faults = checked.flatMap(({ faults }) => faults).filter(({ file }) => listed.has(file))
+    .concat(unused.map((file) => ({ file, problem: whyUnused })))
   const spans = checked.flatMap(({ spans }) => spans)
   const gaps = Array.zipWith(spans, spans.slice(1), gapBetween)
   const [bases, segments] = [stretches.flatMap(({ bases }) => bases), stretches.flatMap(({ segments }) => segments)]

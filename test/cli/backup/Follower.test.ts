@@ -1,5 +1,14 @@
 /** A follower on real files and in virtual time, and what `--until` and `verify` make of its directory. */
-import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs"
+import {
+  appendFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs"
 import { expect, it } from "@effect/vitest"
 import { Clock, Effect, Fiber, Metric, type Schema, Stream } from "effect"
 import * as PrometheusMetrics from "effect/observability/PrometheusMetrics"
@@ -240,7 +249,7 @@ scenario(
     expect((yield* Effect.flip(Fiber.join(first))).message).toContain(`cannot write ${directory}`)
     rmSync(`${directory}/synod-manifest.partial`, { recursive: true })
     appendFileSync(file("log", -1), "half a li")
-    expect(yield* commandsAt()).toEqual(all.slice(0, 1))
+    expect(yield* commandsAt()).toEqual(all)
     yield* Effect.andThen(write(), start())
     expect(yield* commandsAt()).toEqual(all)
     expect(yield* verify).toMatchObject({ code: 0 })
@@ -399,4 +408,109 @@ scenario("a base that the log has not reached is pointed out", function* ({ all,
   yield* Effect.andThen(b.log.propose("ahead"), pass(4))
   expect(yield* commandsAt()).toEqual(all)
   expect(yield* warnings).toContain(`pass --from ${file("base", 1)}`)
+})
+
+for (const isIdle of [false, true]) {
+  scenario(`each older copy of the manifest gives the latest moment (idle at the end: ${isIdle})`, function* (world) {
+    const { all, commandsAt, compact, directory, start, write } = world
+    const copies: Array<Uint8Array> = []
+    const live = Effect.fnUntraced(function* (seconds: number, writes: number) {
+      const follower = yield* start(2000)
+      for (let second = 0; second < seconds; second++) {
+        copies.push(readFileSync(`${directory}/archive.json`))
+        yield* Effect.andThen(write(writes), pass(1))
+      }
+      yield* Fiber.interrupt(follower)
+    })
+    // Old files go, a gap follows, and more go.
+    yield* live(5, 1)
+    yield* Effect.andThen(write(100), compact)
+    yield* live(5, isIdle ? 0 : 1)
+    for (const copy of copies) {
+      writeFileSync(`${directory}/archive.json`, copy)
+      expect(yield* commandsAt()).toEqual(all)
+    }
+    writeFileSync(`${directory}/archive.json`, copies[0]!)
+    yield* live(1, 1)
+    expect(yield* commandsAt()).toEqual(all)
+  })
+}
+
+scenario("damage in unlisted log is named, and no follower overwrites that file", function* (world) {
+  const { all, commandsAt, directory, file, start, verify, write } = world
+  const first = yield* start()
+  const older = readFileSync(`${directory}/archive.json`)
+  yield* Effect.repeat(Effect.andThen(write(), pass(1)), { times: 1 })
+  yield* Fiber.interrupt(first)
+  const path = file("log", 0)
+  const contents = () => readdirSync(directory).map((name) => readFileSync(`${directory}/${name}`, "utf8"))
+  for (const expected of ["slots 0 to 0 cannot be read", "later log than archive.json lists"]) {
+    writeFileSync(`${directory}/archive.json`, older)
+    flip(path)
+    expect(yield* verify).toMatchObject({ code: 1, out: expect.stringContaining(expected) })
+    expect(`${yield* Effect.catch(commandsAt(), Effect.succeed)} ${yield* warnings}`).toContain(expected)
+  }
+  const before = readFileSync(path, "utf8")
+  yield* start()
+  expect(contents()).toContain(before)
+  expect(yield* commandsAt()).toEqual(all)
+})
+
+scenario("unlisted log beyond a gap survives a new segment at its slot", function* (world) {
+  const { all, commandsAt, directory, file, start, write } = world
+  yield* Fiber.interrupt(yield* start())
+  const older = readFileSync(`${directory}/archive.json`)
+  for (let segment = 0; segment < 2; segment++) yield* Effect.andThen(write(), Effect.flatMap(start(), Fiber.interrupt))
+  const [path, before] = [file("log", 1), readFileSync(file("log", 1))]
+  rmSync(file("log", 0))
+  writeFileSync(`${directory}/archive.json`, older)
+  expect(yield* commandsAt()).toEqual([])
+  expect(yield* warnings).toContain("log-000000000001: it has later log")
+  yield* Effect.andThen(write(), start())
+  expect([readFileSync(path), yield* commandsAt()]).toEqual([before, all])
+})
+
+scenario("a base of another cluster is never restored", function* ({ commandsAt, file, start }) {
+  yield* Fiber.interrupt(yield* start())
+  const cluster = { ...origin.cluster, id: "0001" }
+  const foreign = fileOf(yield* capture((yield* makeNode("a")).log), {
+    cluster,
+    time: new Date(0).toISOString(),
+    captureMs: 0,
+  })
+  writeFileSync(file("base", 0), foreign)
+  expect(yield* Effect.flip(commandsAt())).toContain("another backup has taken its place")
+})
+
+for (const kind of ["base", "log"]) {
+  for (const isRunning of [false, true]) {
+    scenario(`a wrong bit in the last ${kind} brings a new base (while it runs: ${isRunning})`, function* (world) {
+      const { all, commandsAt, file, start, write } = world
+      yield* write()
+      const first = yield* start()
+      yield* Effect.andThen(write(), pass(1))
+      if (!isRunning) yield* Fiber.interrupt(first)
+      flip(file(kind, 0))
+      // The system's clock may not have ticked since the follower's own write.
+      utimesSync(file(kind, 0), 1, 1)
+      yield* isRunning ? pass(1) : start()
+      yield* Effect.andThen(write(), pass(1))
+      expect(yield* commandsAt()).toEqual(all)
+      expect(yield* warnings).toContain("is missing or damaged, so a new base follows")
+    })
+  }
+}
+
+scenario("damage that leaves no trace in a file's time is found within an hour", function* (world) {
+  const { directory, file, start, write } = world
+  yield* Effect.andThen(write(), Effect.flatMap(start(), Fiber.interrupt))
+  utimesSync(file("base", 0), 1, 1)
+  yield* Effect.scoped(Effect.gen(function* () {
+    const archive = yield* Archive.open(directory, origin.cluster)
+    expect(yield* archive.lost).toBeUndefined()
+    flip(file("base", 0))
+    utimesSync(file("base", 0), 1, 1)
+    yield* pass(3600)
+    expect(yield* archive.lost).toMatch(/^base-/)
+  }))
 })
