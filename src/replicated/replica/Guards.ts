@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Context, Effect, Layer, References, Schedule, Scope, Tracer } from "effect"
+import { Context, Effect, Layer, References, Schedule, SchemaAST, Scope, Tracer } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import { messageOf } from "../../internal/messageOf.ts"
@@ -134,6 +134,21 @@ export const warnOfGroups = (services: ReadonlyArray<Service.Any>): Effect.Effec
       Effect.logWarning(
         `service "${name}": ReadOnly annotates its group, and so none of its procedures; use annotateRpcs in place of ` +
           "annotate",
+      ),
+    { discard: true },
+  )
+
+/** Warns of open services whose watches pass only the middleware of their procedures, which rarely looks at topics. */
+export const warnOfWatches = (services: ReadonlyArray<Service.Any>): Effect.Effect<void> =>
+  Effect.forEach(
+    services.filter(({ changes, open, watchMiddleware }) =>
+      open === true && !SchemaAST.isNever(changes.ast) && watchMiddleware === undefined
+    ),
+    ({ name }) =>
+      Effect.logWarning(
+        `service "${name}": a guest who passes its middleware can watch every topic, since the checks of handlers do not ` +
+          'apply to watches. Give the service "topics", and a "watchMiddleware" that fails unless the caller may see the ' +
+          "topics in its payload. If all changes are public, list any of its middleware there",
       ),
     { discard: true },
   )

@@ -82,6 +82,7 @@ export const makeReplica: (
     const limits = yield* Effect.fromResult(settle(options))
     const guards = yield* Guards.make(options)
     yield* Guards.warnOfGroups(options.services)
+    yield* Guards.warnOfWatches(options.services)
     const log = yield* ReplicatedLog
     if (log.acksEarly === true) {
       const problem = "its log acknowledges commands that a fail-over may lose; run the log without ackEarly"

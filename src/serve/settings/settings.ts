@@ -341,6 +341,14 @@ const withoutToken = ({ listen, token }: Settings, { clientPort }: Member): stri
       "change all data. Make a token (openssl rand -base64 32) and add this line to the settings of every node: " +
       'token = "…". Clients pass it as SYNOD_TOKEN'
 
+/** A cluster with keys has no operator, and refuses all access to rows. */
+const withoutOperatorToken = ({ operatorToken, privateKey, token }: Settings): string | undefined =>
+  Option.isNone(token) || Option.isSome(operatorToken) || Option.isSome(privateKey)
+    ? undefined
+    : "every client with the token can read and change all rows, past any middleware, and change the members. Make a second " +
+      'token (openssl rand -base64 32) and add this line to the settings of every node: operatorToken = "…". Operators ' +
+      "pass it as SYNOD_OPERATOR_TOKEN"
+
 /**
  * Finds characters that are easy to miss. Two nodes whose texts look the same may differ in them, and refuse each
  * other.
@@ -369,6 +377,7 @@ export const cautionsOf = (settings: Settings, self: Member): ReadonlyArray<stri
   }
   return [
     withoutToken(settings, self),
+    withoutOperatorToken(settings),
     optionalTls(settings),
     ...Object.entries(texts).map(([name, value]) => unseen(name, value)),
   ]

@@ -33,9 +33,17 @@ it.effect.each(["0.0.0.0", "::", "10.0.0.1", "a.example"])(
           `can reach port 7200 at ${listen} can read and change all data.* add this line .* token = "…"`,
         ),
       ])
-      expect(yield* cautions({ listen, token: "sesame" })).toEqual([])
+      expect(yield* cautions({ listen, token: "sesame", operatorToken: "simsim" })).toEqual([])
     }),
 )
+
+it.effect("a node warns that the clients' token reaches all rows, unless it could not have an operator's", () =>
+  Effect.gen(function* () {
+    expect(yield* cautions({ token: "sesame" })).toEqual([
+      expect.stringMatching(/change all rows.* operatorToken = "…"/),
+    ])
+    expect(yield* cautions({ token: "sesame", privateKey: "a.key", publicKeys: "keys.json" })).toEqual([])
+  }))
 
 it.effect("a node that also talks without TLS warns about it until the setting is removed", () =>
   Effect.gen(function* () {
