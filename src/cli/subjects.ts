@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect, Option, Predicate, Schema } from "effect"
+import { meantBy } from "../internal/options.ts"
 import { hasFixedMembers, toleratesByzantine } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import type { AnyProtocol } from "../protocols/Protocol.ts"
@@ -156,6 +157,14 @@ const problemWithUnknownOptions = (
   }
 }
 
+/** A simulation without the program's own parts would pass. */
+const problemWithMisspellings = ({ options = {} }: Extensions): string | undefined => {
+  for (const name of Object.keys(options)) {
+    const meant = meantBy(name, ["services", "subjects", "singletons"])
+    if (meant !== undefined && !(meant in options)) return `main has no option "${name}": write "${meant}"`
+  }
+}
+
 /** Names an invariant that would not be judged, if there is one. */
 export const problemWithInvariants = (program: Extensions): string | undefined => {
   const { invariants = [], services } = program
@@ -166,7 +175,7 @@ export const problemWithInvariants = (program: Extensions): string | undefined =
     if (lacking === undefined) continue
     return `the invariant "${invariant.name}" is about the service "${lacking.name}": add that to the services of main`
   }
-  return problemWithUnknownOptions(program)
+  return problemWithUnknownOptions(program) ?? problemWithMisspellings(program)
 }
 
 /** The name of one protocol, of one service, or both. Without either name, the usual subjects are meant. */

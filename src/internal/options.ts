@@ -60,10 +60,20 @@ export type Forms<O> = {
 /**
  * Which faults a function refuses. It warns of the others. The types rule out a wrong form. But they allow a larger
  * object, so an unknown name may be harmless, however much it looks like a misspelling.
+ *
+ * - `"misspellings"`: wrong forms, and a name that seems to stand for an option that is not given. For a check, which would
+ *   otherwise pass without judging what it was asked to.
+ * - A list: the same, but only for these options and those within them. For options that keep callers out.
  */
-export type Refuses = "all" | "wrong forms" | "none"
+export type Refuses = "all" | "misspellings" | ReadonlyArray<string> | "wrong forms" | "none"
 
-type Report = (problem: string, isWrongForm: boolean) => void
+interface Fault {
+  readonly isWrongForm: boolean
+  /** The path of what an unknown name seems to ask for, unless that is given too. */
+  readonly meant?: string | undefined
+}
+
+type Report = (problem: string, fault: Fault) => void
 
 /** Whether one character is added, lost or changed, or two neighbours are swapped. */
 export const isOneTypoApart = (one: string, other: string): boolean => {
@@ -84,9 +94,37 @@ const resembles = (name: string, known: string): boolean =>
   Math.min(name.length, known.length) > 2 &&
   (name.startsWith(known) || plain(known).includes(plain(name)) || plain(known.replace(/\B[a-z]/g, "")) === name)
 
+/** Other names that people try for some of our options. */
+const synonyms = new Map(Object.entries({
+  tls: /^(ssl|https|tsl$)/,
+  authority: /^(ca|cacert|clientca)$/,
+  token: /^(auth|authorization|bearer|password|apikey)$/,
+  operatortoken: /^admin/,
+  restarts: /^crash/,
+}))
+
+/** Whether a name is a close relative of a known one: misspelled, cut short, with a word added, or a synonym. */
+const standsFor = (name: string, known: string): boolean => {
+  const [one, other] = [plain(name), plain(known)]
+  const isCutShort = other.startsWith(one) && one.length > 2 && 2 * one.length >= other.length
+  const isExtended = other.length > 2 && (one.startsWith(other) || one.endsWith(other))
+  const isTwoTyposApart = other.length > 6 && one.length < 2 * other.length &&
+    Array.from(one).some((_, at) =>
+      isOneTypoApart(one.slice(0, at) + one.slice(at + 1), other) ||
+      isOneTypoApart(one.slice(0, at) + other.charAt(at) + one.slice(at), other)
+    )
+  return misspells(name, known) || isCutShort || isExtended || isTwoTyposApart ||
+    synonyms.get(other)?.test(one) === true
+}
+
+/** The known name that an unknown one seems to stand for. */
+export const meantBy = (name: string, known: ReadonlyArray<string>): string | undefined =>
+  known.find((one) => misspells(name, one)) ??
+    known.toSorted((a, b) => b.length - a.length).find((one) => standsFor(name, one))
+
 /** A sentence to append, which suggests the known name that is like this one. Empty if there is none. */
 export const didYouMean = (name: string, known: ReadonlyArray<string>, path = ""): string => {
-  const meant = known.find((one) => misspells(name, one)) ?? known.find((one) => resembles(name, one))
+  const meant = meantBy(name, known) ?? known.find((one) => resembles(name, one))
   return meant === undefined ? "" : `. Did you mean "${path}${meant}"?`
 }
 
@@ -119,15 +157,26 @@ const mustBe = (form: Form, value: unknown): string => {
   return `must be ${words}, but got ${Duration.isDuration(value) ? "a duration" : describe(value, form)}`
 }
 
+/** What an unknown option seems to ask for in vain: a known one that is not given, or an invariant of its own. */
+const meantIn = (options: { readonly [name: string]: unknown }, name: string, table: Table): string | undefined => {
+  const [value, like] = [options[name], meantBy(name, namesIn(table))]
+  if (like === undefined || options[like] !== undefined) {
+    return [value].flat().some(Predicate.hasProperty("holds")) ? name : undefined
+  }
+  return table[like] !== "function" || Predicate.isFunction(value) ? like : undefined
+}
+
 const visit = (options: unknown, table: Table, path: string, report: Report): void => {
   if (!Predicate.isObject(options)) return
   for (const name of Object.keys(options)) {
     const value = options[name]
     if (value === undefined) continue
     const form = Object.hasOwn(table, name) ? table[name] : undefined
-    if (form === undefined) report(`there is ${noOption(name, namesIn(table), path)}`, false)
-    else if (form instanceof IfObject) visit(value, form.table, `${path}${name}.`, report)
-    else if (!fits(value, form)) report(`the option "${path}${name}" ${mustBe(form, value)}`, true)
+    if (form === undefined) {
+      const meant = meantIn(options, name, table)
+      report(`there is ${noOption(name, namesIn(table), path)}`, { isWrongForm: false, meant: meant && path + meant })
+    } else if (form instanceof IfObject) visit(value, form.table, `${path}${name}.`, report)
+    else if (!fits(value, form)) report(`the option "${path}${name}" ${mustBe(form, value)}`, { isWrongForm: true })
     else if (!Predicate.isString(form) && !isChoice(form)) visit(value, form, `${path}${name}.`, report)
   }
 }
@@ -144,6 +193,12 @@ export const warnOnce = (warning: string): void => {
   console.warn(warning)
 }
 
+const isRefused = ({ isWrongForm, meant }: Fault, refuses: Refuses): boolean => {
+  if (refuses === "all" || refuses === "none") return refuses === "all"
+  if (isWrongForm || meant === undefined || refuses === "wrong forms") return isWrongForm
+  return refuses === "misspellings" || refuses.some((name) => `${meant}.`.startsWith(`${name}.`))
+}
+
 /** The first fault that the function named `subject` refuses in its options. It warns once of each that it tolerates. */
 export const problemWithOptions = <O extends object>(
   subject: string,
@@ -155,12 +210,12 @@ export const problemWithOptions = <O extends object>(
   // The compiler cannot reduce `Forms` while `O` is unknown.
   const table = forms as Table
   let refusal: string | undefined
-  const report: Report = (problem, isWrongForm) => {
-    if (refuses === "all" || (refuses === "wrong forms" && isWrongForm)) refusal ??= `${subject}: ${problem}`
+  const report: Report = (problem, fault) => {
+    if (isRefused(fault, refuses)) refusal ??= `${subject}: ${problem}`
     else warnOnce(`${subject}: ${problem}`)
   }
   if (fits(options, table)) visit(options, table, "", report)
-  else report(`the options ${mustBe(table, options)}`, true)
+  else report(`the options ${mustBe(table, options)}`, { isWrongForm: true })
   return refusal
 }
 

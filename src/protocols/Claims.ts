@@ -87,11 +87,16 @@ export const formsOf = {
 } as const
 
 /**
- * Throws if a field has the wrong form, and warns of an unknown one. Call it where a protocol is used. A protocol is made
+ * Throws if a field has the wrong form, or a claim about faults is misspelled. It warns of other unknown fields. Call it where a protocol is used. A protocol is made
  * while its module loads, and a throw there would come before `main` can report it.
  */
 export const checkDefinition = (kind: keyof typeof formsOf, protocol: { readonly name: string }): void =>
-  checkOptions(protocol.name, protocol, formsOf[kind])
+  checkOptions(protocol.name, protocol, formsOf[kind], [
+    "bears",
+    "nodesThatMayFail",
+    "disksThatMayBeLost",
+    "maxClockSkewMs",
+  ])
 
 /** The claims of a protocol for a replicated log. */
 export interface LogClaims extends Claims {

@@ -143,7 +143,7 @@ export const make = <
   name: Name,
   definition: Definition<Rpcs, State, Change, Used>,
 ): ReplicatedService<Rpcs, State, Change, Name, Used> => {
-  checkOptions(`the service "${name}"`, definition, forms)
+  checkOptions(`the service "${name}"`, definition, forms, ["topics", "watchMiddleware"])
   const { deadlines, rpcs, stamp, whenFull } = definition
   checkOptions<object>(`the service "${name}"`, { deadlines, stamp, whenFull }, nestedForms(rpcs))
   const whole = { changes: Schema.Never, topics: undefined, uses: [], whenFull: {}, ...definition, name }

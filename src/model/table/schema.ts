@@ -128,7 +128,7 @@ export const schema = <
   type T = Table<Row["Type"], K, I>
   // The functions get only rows of this Schema.
   const erased = options as AnyOptions
-  checkOptions("Table.schema", erased, forms)
+  checkOptions("Table.schema", erased, forms, ["protected"])
   const definition = new Definition(row.ast, erased)
   const transformation = fromRows<Row["Type"], K, I>(definition)
   const declared = Schema.declare((u): u is T => u instanceof TableValue && u.definition === definition, {

@@ -4,7 +4,7 @@
  * @module
  */
 import { Duration, Effect, Predicate, Redacted, Schema } from "effect"
-import { checkOptions, type Forms } from "../../internal/options.ts"
+import { type Forms, problemWithOptions } from "../../internal/options.ts"
 import { redacted } from "../../internal/redacted.ts"
 import type { Keys } from "../../model/Keys.ts"
 import type { Introduction } from "../../model/Membership.ts"
@@ -161,6 +161,9 @@ function* problems({ cluster, heartbeatMs, listen, peers, reconnectMs, secret, t
   if (Redacted.isRedacted(secret) && Redacted.value(secret).length < minSecretLength) {
     yield `the secret has fewer than ${minSecretLength} characters; make one from 32 random bytes (openssl rand -base64 32)`
   }
+  if (listen.hostname === undefined) {
+    yield '"listen" has no "hostname"; give one, such as "127.0.0.1", or "0.0.0.0" for all'
+  }
   if (!Schema.is(Schema.Port)(listen.port)) yield `the port to listen on is ${listen.port}; choose one from 0 to 65535`
   for (const [peer, url] of peers) {
     const problem = problemWithUrl(peer, url, tls)
@@ -185,7 +188,8 @@ function* problems({ cluster, heartbeatMs, listen, peers, reconnectMs, secret, t
 /** Fills in the defaults, and checks the options. */
 export const resolveOptions: (options: Options) => Effect.Effect<Settings, InvalidNetwork> = Effect.fnUntraced(
   function* (given) {
-    checkOptions("WebSocketNetwork", given, forms)
+    const fault = problemWithOptions("WebSocketNetwork", given, forms, ["listen", "tls", "limits", "admission"])
+    if (fault !== undefined) return yield* new InvalidNetwork({ problem: fault })
     const { limits = {}, pace = {}, peers, tls, ...options } = given
     const [first, max] = pace.reconnect ?? ["50 millis", "5 seconds"]
     const settings: Settings = {

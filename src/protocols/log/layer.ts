@@ -220,7 +220,7 @@ function* leaderlessProblems(protocol: Stated, settings: ReplicaOptions, isTold:
 
 /** Checks the options and fills in the defaults. */
 const settled = Effect.fnUntraced(function* (protocol: Stated, options: Options) {
-  checkOptions(protocol.name, options, logForms)
+  checkOptions(protocol.name, options, logForms, ["checkCommand"])
   const { detector, founds = false, lease, members, pace, quorums, rejoin = false } = options
   if (options.checkCommand !== undefined) {
     const problem = `${protocol.name} trusts its members, and checks no commands: remove the option checkCommand`

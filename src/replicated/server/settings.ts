@@ -5,7 +5,7 @@
  */
 import { BlockList, isIP } from "node:net"
 import { Duration, Effect, Redacted, Schema } from "effect"
-import { checkOptions, type Forms } from "../../internal/options.ts"
+import { type Forms, problemWithOptions } from "../../internal/options.ts"
 import { redacted } from "../../internal/redacted.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { problemWithTls } from "../../network/websocket/tls.ts"
@@ -140,6 +140,20 @@ const forms: Forms<Options> = {
   },
 }
 
+/** Without these options, the server lets more in. */
+const guarding = [
+  "listen",
+  "token",
+  "operatorToken",
+  "operatorPaths",
+  "tls",
+  "peers.secret",
+  "peers.authority",
+  "limits",
+]
+
+const noHostname = '"listen" has no "hostname"; give one, such as "127.0.0.1", or "0.0.0.0" for all'
+
 /** Options with every default filled in. */
 export interface Settings extends Pick<Options, "node" | "listen"> {
   readonly token: Redacted.Redacted<string> | undefined
@@ -214,7 +228,9 @@ const nothing = () => Promise.resolve(new Response("not found\n", { status: 404 
 /** Fills in the defaults, and checks the settings. */
 export const settle: (options: Options) => Effect.Effect<Settings, InvalidServer> = Effect.fnUntraced(
   function* (options) {
-    checkOptions("ReplicaServer", options, forms)
+    const fault = problemWithOptions("ReplicaServer", options, forms, guarding)
+    if (fault !== undefined) return yield* new InvalidServer({ problem: fault })
+    if (options.listen.hostname === undefined) return yield* new InvalidServer({ problem: noHostname })
     const { limits = {}, listen, names = [], node, origins = [], routes = nothing, tls, ...access } = options
     const { directRoutes = () => undefined, isOpen = () => false, operatorPaths = [], operatorToken, token } = access
     const { nodePaths = [], peers, trustedProxies } = access

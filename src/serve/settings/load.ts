@@ -7,6 +7,7 @@ import { isUtf8 } from "node:buffer"
 import { ConfigProvider, Effect, FileSystem, Record, Redacted, Result, Schema, Struct } from "effect"
 import * as Toml from "effect/encoding/Toml"
 import { problemOf } from "../../internal/files.ts"
+import { isOneTypoApart, meantBy } from "../../internal/options.ts"
 import { lineAt, notUtf8, oddCharacterIn, readText, type Text } from "../../internal/text.ts"
 import type { Member } from "./Member.ts"
 import { quotaWithKeys, type Settings, settings } from "./settings.ts"
@@ -118,6 +119,38 @@ const fromEnvironment = Effect.fnUntraced(function* (environment: Sources["envir
   return Object.fromEntries(given)
 })
 
+/** Without these settings, a node lets more in. */
+const guarding: ReadonlySet<string> = new Set<keyof Settings>([
+  "token",
+  "operatorToken",
+  "allowedClients",
+  "peerCertificate",
+  "peerKey",
+  "peerAuthority",
+  "peerCertificateName",
+  "clientCertificate",
+  "clientKey",
+  "clientAuthority",
+])
+
+/** Variables of clients, which a node may find in its environment too. */
+const ofClients = ["nodes", "authority", "keys", "signingKey", "fencingToken"]
+
+/** Fails if a variable seems to stand for such a setting, and that is not given. Other programs may have variables with our prefix. */
+const refuseMisspelled = Effect.fnUntraced(function* (environment: Sources["environment"], given: Given) {
+  const known = [...names, ...ofClients]
+  const variables = new Set(known.map(variableOf))
+  for (const variable of Object.keys(environment).filter((variable) => !variables.has(variable))) {
+    const [, prefix = "", rest = ""] = /^(synod|[^_]*)_*(.*)$/is.exec(variable) ?? []
+    const meant = isOneTypoApart(prefix.toUpperCase(), "SYNOD") ? meantBy(rest, known) : undefined
+    if (meant === undefined || !guarding.has(meant) || given[meant] !== undefined) continue
+    return yield* invalid(
+      meant,
+      `the variable ${variable} is no setting, and "${meant}" is not set: correct its name, or remove it`,
+    )
+  }
+})
+
 /** The sources of settings. */
 export interface Sources {
   /** The given flags, by name of the setting. */
@@ -138,7 +171,9 @@ export const gather: (
 ) => Effect.Effect<Given, InvalidSetting | InvalidFile, FileSystem.FileSystem> = Effect.fnUntraced(
   function* ({ environment, file, flags }) {
     const filed = file === undefined ? {} : yield* readSettingsFile(file)
-    return { ...filed, ...yield* fromEnvironment(environment), ...flags }
+    const given = { ...filed, ...yield* fromEnvironment(environment), ...flags }
+    yield* refuseMisspelled(environment, given)
+    return given
   },
 )
 

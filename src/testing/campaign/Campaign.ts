@@ -103,7 +103,7 @@ export const run: <E = never, R = never>(
   pool: WorkerPool,
   onProgress: (progress: Progress, latest: Verdict) => Effect.Effect<void, E, R>,
 ) => Effect.Effect<Progress, Failure | E, R> = Effect.fnUntraced(function* (options, pool, onProgress) {
-  checkOptions("Campaign.run", options, forms)
+  checkOptions("Campaign.run", options, forms, "misspellings")
   const clock = yield* Clock.Clock
   const beganMs = monotonicMs(clock)
   const elapsedMs = () => monotonicMs(clock) - beganMs

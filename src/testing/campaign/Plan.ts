@@ -52,7 +52,7 @@ const seeded = (seed: string): Effect.Effect<Random.Random> => Random.withSeed(E
 /** Plans a day. The setup does not depend on the schedule, so a day can be repeated with a smaller one. */
 export const plan: (subject: Subject, seed: number, options?: Options) => Effect.Effect<Plan> = Effect.fnUntraced(
   function* (subject, seed, chosen = {}) {
-    checkOptions("Plan.plan", chosen, forms)
+    checkOptions("Plan.plan", chosen, forms, "misspellings")
     const { durationMs: longMs = usualDurationMs, schedule: given, small = false, variation } = chosen
     const name = `${small ? "small " : ""}${subject.name} ${seed}`
     const setup = yield* Random.withSeed(Effect.provideService(subject.draw, IsSmallDay, small), `mix of ${name}`)

@@ -295,7 +295,7 @@ export const setupOf = (protocol: CommitProtocol, config: CommitConfig, tamperin
 
 /** A commit protocol as a subject. `tampering` can plant a bug. */
 export const ofCommit = (protocol: CommitProtocol, tampering?: Tampering): Subject => {
-  checkOptions("ofCommit", tampering, tamperingForms)
+  checkOptions("ofCommit", tampering, tamperingForms, "misspellings")
   return {
     name: protocol.name,
     kind: "protocol",

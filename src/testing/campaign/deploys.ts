@@ -300,7 +300,7 @@ export const setupOfDeploys = (config: RolloutConfig, protocol: LogProtocol, bug
  *   data, and the others must hand over to it.
  */
 export const deploys = (bug: Bug = {}): Subject => {
-  checkOptions("deploys", bug, { machine: "object" })
+  checkOptions("deploys", bug, { machine: "object" }, "misspellings")
   const subject: Subject = {
     name: "deploys",
     takesProtocol: true,

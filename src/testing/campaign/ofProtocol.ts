@@ -19,7 +19,7 @@ import { type Subject, type Tampering, tamperingForms } from "./Subject.ts"
 
 /** A protocol as a subject, whose days are drawn and judged by its claims. `tampering` can plant a bug. */
 export const ofProtocol = (given: AnyProtocol | Literal.LogProtocol, tampering?: Tampering): Subject => {
-  checkOptions("ofProtocol", tampering, tamperingForms)
+  checkOptions("ofProtocol", tampering, tamperingForms, "misspellings")
   const protocol = withClaims<AnyProtocol>(given)
   checkDefinition(protocol.kind, protocol)
   switch (protocol.kind) {

@@ -212,13 +212,13 @@ const subject = (
 
 /** Primary/backup with a view service as a subject. `tampering` can plant a bug. */
 export const primaryBackup = (tampering?: Tampering): Subject => {
-  checkOptions("primaryBackup", tampering, tamperingForms)
+  checkOptions("primaryBackup", tampering, tamperingForms, "misspellings")
   return subject("primary-backup", viewNodes, fromService, tampering)
 }
 
 /** Primary/backup whose members decide the views as a subject. `tampering` can plant a bug. */
 export const primaryBackupPaxos = (tampering?: Tampering): Subject => {
-  checkOptions("primaryBackupPaxos", tampering, tamperingForms)
+  checkOptions("primaryBackupPaxos", tampering, tamperingForms, "misspellings")
   const views: Views = { layer: PrimaryBackup.layerPaxos, target: (servers) => servers }
   return subject("primary-backup-paxos", [], Effect.succeed(views), tampering)
 }

@@ -72,7 +72,7 @@ export class Checker {
       conflicts: "function",
       keysOf: "function",
       orderedAt: ["commit", "execution"],
-    })
+    }, "misspellings")
     this.#options = options
     this.#executed = new Map(Array.from(executed, ([replica, ids]) => [replica, new Set(ids)]))
     this.#violations = [...violations]

@@ -100,7 +100,7 @@ export const client = <State extends object, Receives extends Message.Any>(
     times: "number",
     optional: "boolean",
     when: "function",
-  })
+  }, "misspellings")
   return { ...request, name }
 }
 
@@ -129,7 +129,7 @@ export const action = <State extends object, Receives extends Message.Any, const
   run: (state: State, situation: StepContext) => AnyProgram<Next>,
   options: ActionOptions<State> = {},
 ): Action => {
-  checkOptions("Model.action", options, { when: "function", optional: "boolean" })
+  checkOptions("Model.action", options, { when: "function", optional: "boolean" }, "misspellings")
   const erased: { run(state: State, situation: StepContext): AnyProgram<State> } = { run }
   return { ...options, name, role, run: erased.run }
 }
@@ -290,7 +290,9 @@ const forms: Forms<Definition<unknown>> = {
 
 /** Makes a model, and infers the type of its history. */
 export const make = <H = undefined>(options: Definition<H>): Model<H> => {
-  checkOptions("Model.make", options, forms)
+  checkOptions("Model.make", options, forms, "misspellings")
+  // An unknown fault would not be explored.
+  checkOptions("Model.make", { faults: options.faults }, { faults: forms.faults }, "all")
   const { properties, ...rest } = options
   return {
     ...rest,

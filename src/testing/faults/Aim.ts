@@ -20,7 +20,7 @@ const [minEpisodeMs, maxEpisodeMs] = [5000, 15_000]
 
 /** Draws a schedule as `Draw.schedule` does, and on most runs replaces most of its strikes with aimed ones. Lies stay. */
 export const schedule = (random: Random.Random, options: Draw.Options): Schedule => {
-  checkOptions("Aim.schedule", options, drawForms)
+  checkOptions("Aim.schedule", options, drawForms, "misspellings")
   const { durationMs, maxDown, nodes } = options
   const unaimed = Draw.schedule(random, options)
   const { faulty } = unaimed

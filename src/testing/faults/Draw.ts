@@ -75,7 +75,7 @@ const downAtOnce = (down: ReadonlyArray<Strike>, strike: Strike): number => {
 
 /** Draws a schedule; the same random source gives the same schedule. */
 export const schedule = (random: Random.Random, options: Options): Schedule => {
-  checkOptions("Draw.schedule", options, drawForms)
+  checkOptions("Draw.schedule", options, drawForms, "misspellings")
   const { canLose, canLoseForEver = true, durationMs, maxDown, needed = [], nodes } = options
   const dice = new Dice(random)
   const faulty = dice.shuffled(nodes).filter((node) => !needed.includes(node)).slice(0, canLose)

@@ -275,7 +275,7 @@ export const make = <R, E>(options: Options<R, E>): Effect.Effect<Cluster<R, E>,
     layer: "function",
     links: new IfObject({ delay: "object", loss: "number", duplication: "number", reordering: "number" }),
     syncTime: "duration",
-  })
+  }, "misspellings")
   return Effect.gen(function* () {
     const { links, nodes, syncTime = 0 } = options
     const outer = yield* Effect.scope

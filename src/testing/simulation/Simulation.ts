@@ -39,7 +39,7 @@ export const runExit: <A, E>(
   program: Effect.Effect<A, E, Scope.Scope>,
   options: SimulationOptions,
 ) => Effect.Effect<Report<A, E>, InvalidOptions> = Effect.fnUntraced(function* (program, options) {
-  checkOptions("Simulation.run", options, forms)
+  checkOptions("Simulation.run", options, forms, ["seed", "preemptEvery"])
   const run = new Run(program, yield* settle(options))
   while (true) {
     const report = run.advance(stepsAtOnce)

@@ -148,7 +148,12 @@ export const twoPhase = (
   name: string,
   options: TwoPhaseWorld = {},
 ): Model.Model<Losses> => {
-  checkOptions("CommitWorlds.twoPhase", options, { ...forms, coordinator: "function", participant: "function" })
+  checkOptions(
+    "CommitWorlds.twoPhase",
+    options,
+    { ...forms, coordinator: "function", participant: "function" },
+    "misspellings",
+  )
   const { coordinator = makeCoordinator, participant = makeParticipant, ...world } = options
   return modelOf(name, world, participant(NodeId.make("c1"), timeout), { c1: [coordinator(timeout)] })
 }
@@ -160,7 +165,7 @@ export interface ThreePhaseWorld extends World {
 
 /** Three-phase commit, which `p1` coordinates. */
 export const threePhase = (name: string, options: ThreePhaseWorld = {}): Model.Model<Losses> => {
-  checkOptions("CommitWorlds.threePhase", options, { ...forms, site: "function" })
+  checkOptions("CommitWorlds.threePhase", options, { ...forms, site: "function" }, "misspellings")
   const { site = makeSite, ...world } = options
   return modelOf(name, world, site(timeout), {})
 }
@@ -172,7 +177,7 @@ export interface PaxosWorld extends World {
 
 /** Paxos Commit, with the coordinators `c1`, `c2` and `c3`. */
 export const paxos = (name: string, options: PaxosWorld = {}): Model.Model<Losses> => {
-  checkOptions("CommitWorlds.paxos", options, { ...forms, acceptor: "function" })
+  checkOptions("CommitWorlds.paxos", options, { ...forms, acceptor: "function" }, "misspellings")
   const { acceptor = makeAcceptor, ...world } = options
   const coordinators = names("c", 3)
   const nodes = Model.everywhere(coordinators, makeLeader(coordinators, timeout), acceptor(coordinators))

@@ -76,7 +76,7 @@ const nodes = ["a", "b"] as const
  * suspects, and that a suspicion may be right or wrong.
  */
 export const doubt = (name: string, world: World): Model.Model<Suspicions> => {
-  checkOptions("FailureDetectorWorlds.doubt", world, forms)
+  checkOptions("FailureDetectorWorlds.doubt", world, forms, "misspellings")
   const role = roleOf(world)
   const isSuspectedBy = (view: View<unknown>, isDown: boolean) =>
     suspects(view, role, "a", "b") && view.down("b") === isDown
@@ -109,7 +109,7 @@ export const doubt = (name: string, world: World): Model.Model<Suspicions> => {
  * from each other.
  */
 export const silence = (name: string, world: World): Model.Model<undefined> => {
-  checkOptions("FailureDetectorWorlds.silence", world, forms)
+  checkOptions("FailureDetectorWorlds.silence", world, forms, "misspellings")
   const role = roleOf(world)
   return Model.make({
     name,

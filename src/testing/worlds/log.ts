@@ -243,7 +243,7 @@ export const stage = <State extends Replaceable, Own extends Message.Any>(
   subject: Subject<State, Own>,
   options: World<State, Own>,
 ): Stage<State, Own> => {
-  checkOptions("a world of a log", options, forms)
+  checkOptions("a world of a log", options, forms, "misspellings")
   const {
     size = 3,
     batch = 1,
@@ -340,7 +340,7 @@ export const readsOn = <State extends object, Own extends Message.Any>(
   name: string,
   options: Readers,
 ): Model.Model<Readings> => {
-  checkOptions("a world with readers", options, { readers: "object", reaches: "object" })
+  checkOptions("a world with readers", options, { readers: "object", reaches: "object" }, "misspellings")
   const { reaches = {}, readers } = options
   const nodes = Object.entries(readers).flatMap(([node, count]) => Array.from({ length: count }, () => node))
   const asked = nodes.map((node, request) =>

@@ -76,7 +76,7 @@ const names = (letter: string, count: number) => Array.from({ length: count }, (
  * chosen, and only a proposed one.
  */
 export const duel = (name: string, options: World = {}): Model.Model<Acceptances> => {
-  checkOptions("PaxosWorlds.duel", options, forms)
+  checkOptions("PaxosWorlds.duel", options, forms, "misspellings")
   const {
     acceptor = Acceptor,
     acceptors = 3,

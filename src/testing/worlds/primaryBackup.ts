@@ -193,7 +193,7 @@ const safety = (server: Server, commands: ReadonlyArray<string>): ReadonlyArray<
 
 /** Servers that take over from each other while clients write and read. */
 export const failOver = (name: string, world: World = {}): Model.Model<History> => {
-  checkOptions("PrimaryBackupWorlds.failOver", world, forms)
+  checkOptions("PrimaryBackupWorlds.failOver", world, forms, "misspellings")
   const { ackEarly = false, backups = ["b"], changes = 1, faults = {}, idle = [], lost = [], reads = [] } = world
   const { mistake = (same) => same, suspects, wiped, writes = { a: "x", b: "y" } } = world
   const members = ["a", ...backups, ...idle]

@@ -135,7 +135,7 @@ const holdsState = ({ current, log }: State, decisions: Decisions): boolean =>
 
 /** Nodes that go from view to view. Checks that they agree on every slot and every view. */
 export const succession = (name: string, world: World): Model.Model<History> => {
-  checkOptions("ViewWorlds.succession", world, forms)
+  checkOptions("ViewWorlds.succession", world, forms, "misspellings")
   const {
     faults = {},
     founders,

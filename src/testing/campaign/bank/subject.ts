@@ -400,7 +400,7 @@ export const setupOf = (config: BankConfig, protocols: Both<LogProtocol>, bug: B
  * - all replicas keep the same locks and records, and none is left at the end.
  */
 export const bank = (bug: Bug = {}): Subject => {
-  checkOptions("bank", bug, { machine: "object", client: "function" })
+  checkOptions("bank", bug, { machine: "object", client: "function" }, "misspellings")
   const subject: Subject = {
     name: "bank",
     kind: "service",

@@ -190,6 +190,6 @@ export const usageOf = (protocol: RegisterProtocol): Usage<Register> => ({
 
 /** A protocol for registers as a subject. What its clients observe must be linearizable. `tampering` can plant a bug. */
 export const ofRegister = (protocol: RegisterProtocol, tampering?: Tampering): Subject => {
-  checkOptions("ofRegister", tampering, tamperingForms)
+  checkOptions("ofRegister", tampering, tamperingForms, "misspellings")
   return ofRoles(protocol, usageOf(protocol), tampering)
 }

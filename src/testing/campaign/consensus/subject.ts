@@ -126,6 +126,6 @@ export const usageOf = (protocol: ConsensusProtocol): Usage<Consensus> => {
  * messages and disks are checked too. `tampering` can plant a bug.
  */
 export const ofConsensus = (protocol: ConsensusProtocol, tampering?: Tampering): Subject => {
-  checkOptions("ofConsensus", tampering, tamperingForms)
+  checkOptions("ofConsensus", tampering, tamperingForms, "misspellings")
   return ofRoles(protocol, usageOf(protocol), tampering)
 }

@@ -546,7 +546,7 @@ export const multicast = (
     readonly client?: (client: ReplicatedClientService) => ReplicatedClientService
   } = {},
 ): Subject => {
-  checkOptions("multicast", bug, { service: "object", client: "function" })
+  checkOptions("multicast", bug, { service: "object", client: "function" }, "misspellings")
   const of = (shape: GroupShape) =>
     ofService(bug.service ?? ProcessGroups, {
       situations,

@@ -478,6 +478,8 @@ export const ofService = (
     tested: { service, workload, invariants, options },
     ...serviceClaims([...nodeSituations, ...logFaultSituations, ...situations]),
     draw: Effect.gen(function* () {
+      // Not earlier, or the program could not serve either.
+      checkOptions("ofService", options, forms, "misspellings")
       const [program, base] = [yield* ProgramUnderTest, { protocol: yield* UnderlyingProtocol, tampering, log }]
       const suite = suiteOf(
         service,

@@ -108,7 +108,7 @@ const start = Effect.fnUntraced(
 
 /** Views over Multi-Paxos, Raft and Viewstamped Replication. `tampering` can plant a bug. */
 export const views = (tampering?: Tampering): Subject => {
-  checkOptions("views", tampering, tamperingForms)
+  checkOptions("views", tampering, tamperingForms, "misspellings")
   return {
     name: "views",
     kind: "protocol",

@@ -110,7 +110,7 @@ export const standardWorlds = (
   protocol: AnyProtocol | Literal.LogProtocol,
   size: { readonly [K in keyof Size]?: Size[K] | undefined } = {},
 ): Effect.Effect<ReadonlyArray<StandardWorld>, NotExplorable> => {
-  checkOptions("standardWorlds", size, { nodes: "number", commands: "number", crashes: "number" })
+  checkOptions("standardWorlds", size, { nodes: "number", commands: "number", crashes: "number" }, "misspellings")
   const claimed = withClaims<AnyProtocol>(protocol)
   checkDefinition(claimed.kind, claimed)
   return Effect.map(allWorlds(claimed, size), ({ standard }) => standard)
@@ -121,7 +121,7 @@ export const endlessWorlds = (
   protocol: AnyProtocol,
   size: { readonly [K in keyof Size]?: Size[K] | undefined } = {},
 ): Effect.Effect<ReadonlyArray<StandardWorld>, NotExplorable> => {
-  checkOptions("endlessWorlds", size, { nodes: "number", commands: "number", crashes: "number" })
+  checkOptions("endlessWorlds", size, { nodes: "number", commands: "number", crashes: "number" }, "misspellings")
   checkDefinition(protocol.kind, protocol)
   return Effect.map(allWorlds(protocol, size), ({ endless = [], free }) => [...endless, free])
 }
