@@ -166,12 +166,25 @@ const validateString: Validate = (now) => {
   throw refusal(now, "Expected string")
 }
 
+/** Whether a value stands for none. Each of these gets the same verdict every time. */
+export const isBlank = (value: unknown): boolean => value === undefined || value === null || value === Option.none()
+
+/** Checks each blank value only once. */
+const sparingBlanks = (validate: Validate): Validate => {
+  const passed = new Set<unknown>()
+  return (now, before) => {
+    if (!isBlank(now)) return validate(now, before)
+    if (!passed.has(now)) passed.add(validate(now, before))
+    return now
+  }
+}
+
 /** Checks a value by encoding it, decoding it and comparing the result. */
 const roundTripOf = (ast: SchemaAST.AST): Validate => {
   const codec = compiled(Schema.toCodecJson(schemaOf(ast)))
   const encode = Schema.encodeUnknownExit(codec)
   const decode = Schema.decodeUnknownExit(codec)
-  return (now) => {
+  return sparingBlanks((now) => {
     const written = encode(now)
     if (Exit.isFailure(written)) throw refused(now, written.cause)
     const read = decode(inText(written.value))
@@ -181,7 +194,7 @@ const roundTripOf = (ast: SchemaAST.AST): Validate => {
     }
     // JSON has no -0.
     return now === 0 ? 0 : freeze(now)
-  }
+  })
 }
 
 /** Spares most values without parts the round trip, which would give the same result. */
@@ -383,11 +396,11 @@ class Compiler {
     const validate = this.validatorOf(field.type)
     if (field.type.encoding === undefined || this.options.isForCommands === true) return validate
     const roundTripAlone = once(() => roundTripOf(new SchemaAST.Objects([field], [])))
-    return (now, before) => {
-      if (!Option.isOption(now) || Option.isSome(now)) return validate(now, before)
+    const validateNone = sparingBlanks((now) => {
       roundTripAlone()({ [field.name]: now }, undefined)
       return now
-    }
+    })
+    return (now, before) => (Option.isOption(now) && Option.isNone(now) ? validateNone : validate)(now, before)
   }
 
   private array(ast: SchemaAST.Arrays): Validate | undefined {

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Cause, Exit, type Schema, type SchemaAST } from "effect"
+import { Cause, Exit, Schema, type SchemaAST, SchemaParser } from "effect"
 import { once } from "../../../internal/memoize.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import type { BeginSlice } from "../../../internal/time/slice.ts"
@@ -92,6 +92,9 @@ export const storeAt = (
   }
 }
 
+/** The blank values for which `null` has turned out to stand. */
+const blanks = new WeakMap<Codec, unknown>()
+
 /** Loads the part of a value at a key, unless it is as it was. */
 export const loadAt = (
   key: unknown,
@@ -101,8 +104,11 @@ export const loadAt = (
   context: Context,
 ): unknown => {
   if (stored === last?.stored && !mustRecheck(codec, context)) return last.value
+  if (stored === null && blanks.has(codec)) return blanks.get(codec)
   try {
-    return codec.load(stored, last, context)
+    const value = codec.load(stored, last, context)
+    if (stored === null && Storable.isBlank(value)) blanks.set(codec, value)
+    return value
   } catch (error) {
     throw within(error, key)
   }
@@ -198,12 +204,21 @@ const isJsonSince = (value: unknown, before: unknown): value is Schema.Json => {
   return true
 }
 
+/** Tests whether JSON is a value of a Schema, and has no further fields. */
+const exactTestOf = (ast: SchemaAST.AST): (stored: Stored) => boolean => {
+  const [is, parse] = [Schema.is(schemaOf(ast)), SchemaParser.decodeUnknownExit(schemaOf(ast))]
+  return (stored) =>
+    is(stored) && (typeof stored !== "object" || Exit.isSuccess(parse(stored, { onExcessProperty: "error" })))
+}
+
 /**
  * For a Schema without transformations. Nearly all its values are their own stored form, and take no further memory. The
  * others have a NaN, an `undefined` or unknown fields.
  */
 export const plain = (ast: SchemaAST.AST, general: () => Codec): Codec => {
   const validateAndFreeze = once(() => Storable.make(schemaOf(ast), { bareRecords: true }))
+  /** An error costs as much as twenty rows. So after the first, a test that makes none comes first, unless only a change is checked. */
+  let isOwnValue: ((stored: Stored) => boolean) | undefined
   return {
     isMutable: false,
     store: (value, last, context) => {
@@ -213,12 +228,15 @@ export const plain = (ast: SchemaAST.AST, general: () => Codec): Codec => {
       return diff(stored, value) === undefined ? value : stored
     },
     load: (stored, last, context) => {
+      const known = last?.value === last?.stored ? last?.stored : undefined
       try {
-        if (isJsonSince(stored, last?.value === last?.stored ? last?.stored : undefined)) {
+        if (isJsonSince(stored, known) && (last !== undefined || isOwnValue?.(stored) !== false)) {
           return validateAndFreeze()(stored, last?.value)
         }
       } catch (error) {
         if (!(error instanceof NotStorable)) throw error
+        // The test passes "12" in a union of BigInt and String, although that stands for 12n.
+        if (last === undefined) isOwnValue = isOwnValue === undefined ? exactTestOf(ast) : () => false
       }
       return general().load(stored, last, context)
     },

@@ -3,7 +3,18 @@
  *
  * @module
  */
-import { Array as Arr, Chunk, identity, Option, Predicate, Schema, SchemaAST, SchemaGetter } from "effect"
+import {
+  Array as Arr,
+  Chunk,
+  Exit,
+  identity,
+  Option,
+  Predicate,
+  Schema,
+  SchemaAST,
+  SchemaGetter,
+  SchemaParser,
+} from "effect"
 import { once } from "../../../internal/memoize.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import * as Log from "../../../model/Log.ts"
@@ -67,6 +78,10 @@ const addedLinks = (ast: AST): ReadonlyArray<SchemaAST.Link> =>
 const isDefault = ({ to, transformation }: SchemaAST.Link): boolean =>
   SchemaAST.isOptional(to) && transformation._tag === "Transformation" &&
   transformation.encode === SchemaGetter.passthrough()
+
+/** Whether Effect could refuse the JSON of a stored value that its codec loads. */
+const hasOwnForm = (ast: AST): boolean =>
+  definitionOf(ast) !== undefined || isLog(ast) || (!addedLinks(ast).every(isDefault) && contains(ast, isStoredAsRows))
 
 const isIterable: (value: unknown) => value is Iterable<unknown> = Predicate.isIterable
 const toArray = (value: unknown): Array<unknown> => Array.from(expect(value, isIterable))
@@ -159,10 +174,12 @@ export class Codecs {
     const members = types.map((type) => {
       const fitsJson = Storable.fitsOf(SchemaAST.toEncoded(Schema.toCodecJson(schemaOf(type)).ast))
       const hasRows = contains(type, isStoredAsRows)
+      const parse = once(() => SchemaParser.decodeUnknownExit(Schema.toCodecJson(schemaOf(type))))
       return {
         codec: this.of(type, isClear ? place : { ...place, path: undefined }),
         fits: Storable.fitsOf(SchemaAST.toType(type)),
         is: Schema.is(schemaOf(SchemaAST.toType(type))),
+        mayDecode: contains(type, hasOwnForm) ? () => true : (json: Schema.Json) => Exit.isSuccess(parse()(json)),
         mayLoad: (stored: Stored) =>
           fitsJson(stored) || (hasRows && isObject(stored) && (!isFields(stored) || untransformed in stored)),
       }

@@ -8,7 +8,7 @@
  */
 import { Result } from "effect"
 import { messageOf } from "../../../internal/messageOf.ts"
-import { type IsOver, untimed } from "../../../internal/time/slice.ts"
+import { type BeginSlice, type IsOver, untimed } from "../../../internal/time/slice.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
 import { type Definition, unplacedIn, weightFunction, weights } from "../../../model/table/Definition.ts"
 import { compare, type Key } from "../../../model/table/Key.ts"
@@ -26,13 +26,27 @@ const sampledRows = 256
 /** The size of later samples of a table in a store. A follower takes one for each read, if much has changed meanwhile. */
 const sampledAgain = 8
 
-/** A sample ends after this time, and so does the attempt to build indexes at once. */
-const sampleMs = 20
+/** A sample ends after `sampleMs`, or after two rows that took `slowRowMs`. So does an attempt to build indexes at once. */
+const [sampleMs, slowRowMs] = [20, 1]
 
-/** Ask it before each row. The first row may compile its Schema, so the time begins with the second. */
-const sliceOf = ({ beginSlice = untimed }: Context): IsOver => {
-  let [count, isOver]: [number, IsOver | undefined] = [0, undefined]
-  return () => count++ > 0 && (isOver ??= beginSlice(sampleMs))()
+/** The time for the rows that one load looks at. The first row may compile its Schema, so it does not count. */
+class Sampling {
+  isOver = false
+  private slowRows = 0
+  private isLate: IsOver | undefined
+  private readonly beginSlice: BeginSlice
+
+  constructor(beginSlice: BeginSlice = untimed) {
+    this.beginSlice = beginSlice
+  }
+
+  /** Does the work for a row. */
+  time<A>(work: () => A): A {
+    const [isSlow, result] = [this.beginSlice(slowRowMs), work()]
+    if (this.isLate === undefined) this.isLate = this.beginSlice(sampleMs)
+    else this.isOver = (isSlow() && ++this.slowRows === 2) || this.isLate()
+    return result
+  }
 }
 
 /** A row is stored under another key than this program gives it. */
@@ -126,12 +140,14 @@ export class TableCodec implements Codec {
     if (!isRows(stored, "Table") || this.hasOlderForm(stored, context)) {
       return this.parts.whole.load(stored, last, context)
     }
-    const checked = without(stored, this.mismatchesIn(stored, last, context))
     const { path } = this.parts
+    // The leader's slices do not reach an inner table.
+    const sampling = new Sampling(path === undefined ? undefined : context.beginSlice)
+    const checked = without(stored, this.mismatchesIn(stored, last, context, sampling))
     const isQuick = path === undefined || stored.size <= sampledRows || context.buildsIndexes === true
     const withUnplaced = this.placement.withUnplaced(checked)
     const isRebuilt = isQuick && this.incompleteIn(checked).length + withUnplaced.length > 0
-    const rows = isRebuilt ? this.rebuilt(checked, context) : checked
+    const rows = isRebuilt ? this.rebuilt(checked, context, sampling) : checked
     if (path === undefined) context.onInnerTable?.(this, stored)
     const source = this.sourceOf(rows.header, isRebuilt ? this.placement.withUnplaced(rows) : withUnplaced, context)
     return new TableValue(this.definition, rows, source)
@@ -194,19 +210,19 @@ export class TableCodec implements Codec {
     return rows.draft({ ...rows.header, built: this.definition.header.built })
   }
 
-  /** If that takes too long, it leaves the rows to the leader's slices. An inner table has none. */
-  private rebuilt(rows: Rows, context: Context): Rows {
+  /** If that takes too long, it leaves the rows to the leader's slices. */
+  private rebuilt(rows: Rows, context: Context, sampling: Sampling): Rows {
     if (context.buildsIndexes === true) context.onLoad?.(rows)
-    const [draft, isOver] = [this.completed(rows), sliceOf(context)]
+    const draft = this.completed(rows)
     for (const [key, row] of rows.entries()) {
-      if (this.parts.path !== undefined && isOver()) return rows
-      draft.put(key, this.renewed(key, row, rows.header, context), row)
+      if (sampling.isOver) return rows
+      draft.put(key, sampling.time(() => this.renewed(key, row, rows.header, context)), row)
     }
     return draft
   }
 
   /** Looks at the rows that have changed since the last look, or else at a sample. Throws if the table's own keys differ. */
-  private mismatchesIn(rows: Rows, last: Pair | undefined, context: Context): ReadonlySet<string> {
+  private mismatchesIn(rows: Rows, last: Pair | undefined, context: Context, sampling: Sampling): ReadonlySet<string> {
     const { header } = rows
     const seen = isTable(last?.value) && isRows(last.stored, "Table") && last.stored.header === header &&
         (last.value.rows === last.stored || this.incompleteIn(last.value.rows).length > 0)
@@ -217,16 +233,18 @@ export class TableCodec implements Codec {
     // Without a function of its own, a table weighs as much as it has rows.
     const wasUnweighted = weightFunction in trusted && !(weightFunction in header.built) && rows.weight === rows.size
     if (found.has(weightFunction) || wasUnweighted) found.add(weights)
-    const isOver = sliceOf(context)
     let left = sampledRows
-    const look = (key: Key, row: Row | undefined) => {
-      if (row === undefined || left-- <= 0 || (this.parts.path !== undefined && isOver())) return
+    const compareRow = (key: Key, row: Row) => {
       const decoded = this.decode(key, row, header, context)
       if (Result.isFailure(decoded) && decoded.failure instanceof OtherKey) throw decoded.failure
       const position = this.placement.of(row, Result.getOrUndefined(decoded)?.value, header, context)
       for (const name of this.placement.differences(row, position)) found.add(name)
     }
-    if (rows.ifNear(seen) === undefined) rows.contents.sample(seen === undefined ? sampledRows : sampledAgain, look)
+    const look = (key: Key, row: Row | undefined) => {
+      if (row !== undefined && left-- > 0 && !sampling.isOver) sampling.time(() => compareRow(key, row))
+    }
+    const count = seen === undefined ? sampledRows : sampledAgain
+    if (rows.ifNear(seen) === undefined) rows.contents.sample(count, look, () => sampling.isOver)
     else rows.visitDifferences(seen, look)
     return found
   }

@@ -3,12 +3,23 @@
  *
  * @module
  */
-import { Array as Arr } from "effect"
+import { Array as Arr, type Schema } from "effect"
 import { isObject, NotStorable, type Properties } from "../../../model/storable/freeze.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { Rows, type Stored, type StoredFields } from "../../../model/table/Rows.ts"
 import { tablesWithin } from "../stored/moves.ts"
-import { align, fieldOf, isFields, isFlat, isList, setField, untransformed } from "../stored/Stored.ts"
+import { maxInnerRows } from "../limits.ts"
+import {
+  align,
+  fieldOf,
+  isFields,
+  isFlat,
+  isList,
+  rowsWithin,
+  setField,
+  toJson,
+  untransformed,
+} from "../stored/Stored.ts"
 import {
   type Codec,
   type Context,
@@ -225,6 +236,15 @@ export interface Member {
   readonly fits: (value: unknown) => boolean
   readonly is: (value: unknown) => boolean
   readonly mayLoad: (stored: Stored) => boolean
+  /** Slower and seldom unsure. Unlike a load that fails, it makes no error. */
+  readonly mayDecode: (json: Schema.Json) => boolean
+}
+
+/** Leaves out the first members, if those cannot load a value. */
+const fromFirstLikely = (members: ReadonlyArray<Member>, stored: Stored): ReadonlyArray<Member> => {
+  if (rowsWithin(stored) > maxInnerRows) return members
+  const json = isFlat(stored) ? stored : toJson(stored)
+  return members.slice(Math.max(0, members.findIndex(({ mayDecode }) => mayDecode(json))))
 }
 
 /** The codec of a union. As in Effect, the first member that matches counts. */
@@ -253,7 +273,9 @@ export class Union implements Codec {
 
   load(stored: Stored, last: Pair | undefined, context: Context): unknown {
     const [candidates, before] = [this.members.filter(({ mayLoad }) => mayLoad(stored)), this.memberOfPair(last)]
-    for (const member of candidates) {
+    for (
+      const member of candidates.length > 1 && last === undefined ? fromFirstLikely(candidates, stored) : candidates
+    ) {
       try {
         const value = member.codec.load(stored, member === before ? last : undefined, context)
         if (candidates.length > 1 && !member.is(value)) continue
