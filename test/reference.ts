@@ -6,9 +6,12 @@ import { spawnSync } from "node:child_process"
 import { appendFileSync, globSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 
 const directory = "reference"
-const { exports, name }: { exports: Record<string, string>; name: string } = JSON.parse(readFileSync("deno.json", "utf8"))
+const { exports, name }: { exports: Record<string, string>; name: string } = JSON.parse(
+  readFileSync("deno.json", "utf8"),
+)
 
-const rewrite = (file: string, change: (text: string) => string) => writeFileSync(file, change(readFileSync(file, "utf8")))
+const rewrite = (file: string, change: (text: string) => string) =>
+  writeFileSync(file, change(readFileSync(file, "utf8")))
 
 rmSync(directory, { recursive: true, force: true })
 const args = ["doc", "--html", "--name=Synod", `--output=${directory}`, ...Object.values(exports)]

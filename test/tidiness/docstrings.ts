@@ -11,7 +11,9 @@ const faultOfOpening = (source: string): string | undefined => {
   if (!/^@module\b/m.test(text)) return "does not open with a docstring for the module"
   if (text.startsWith("@")) return "does not say what it is for"
   // `deno task doc` checks the types of such a block, but not of one that is marked `ts ignore`.
-  if (!/^@example\b.*\n```ts\n[^`]*from "@synod\/synod.*^```$/ms.test(text)) return "has no example that is type-checked"
+  if (!/^@example\b.*\n```ts\n[^`]*from "@synod\/synod.*^```$/ms.test(text)) {
+    return "has no example that is type-checked"
+  }
 }
 
 /** The reference shows this docstring first. */
@@ -30,13 +32,17 @@ export const openings: Rule = {
 const leaning = /^(The\s+same|That\s+of|Those\s+of)\b/
 
 /** An editor shows a docstring without the one above it. */
-export const standalone: Rule = perFile("every docstring stands by itself", (path) => path.endsWith(".ts"), function* (file) {
-  // Parsing takes long, and is needed only to tell a docstring from a text that quotes one.
-  if (!file.text.match(/\/\*\*.*?\*\//gs)?.some((comment) => leaning.test(textOf(comment)))) return
-  const docstrings = nodesOf(parse(file)).flatMap((node) => node.getChildren().filter(ts.isJSDoc))
-  for (const docstring of new Set(docstrings)) {
-    const [words] = leaning.exec(textOf(docstring.getText())) ?? []
-    if (words === undefined) continue
-    yield { line: lineOf(docstring), fault: `has a docstring that begins with "${words}"`, cure: "name the thing" }
-  }
-})
+export const standalone: Rule = perFile(
+  "every docstring stands by itself",
+  (path) => path.endsWith(".ts"),
+  function* (file) {
+    // Parsing takes long, and is needed only to tell a docstring from a text that quotes one.
+    if (!file.text.match(/\/\*\*.*?\*\//gs)?.some((comment) => leaning.test(textOf(comment)))) return
+    const docstrings = nodesOf(parse(file)).flatMap((node) => node.getChildren().filter(ts.isJSDoc))
+    for (const docstring of new Set(docstrings)) {
+      const [words] = leaning.exec(textOf(docstring.getText())) ?? []
+      if (words === undefined) continue
+      yield { line: lineOf(docstring), fault: `has a docstring that begins with "${words}"`, cure: "name the thing" }
+    }
+  },
+)
