@@ -28,7 +28,7 @@ export const edgeSection: Effect.Effect<Section> = Effect.gen(function* () {
     title: "Schemas of messages",
     measured:
       "Real time to encode a message as JSON values with its Schema, and to decode and check it. The table shows medians " +
-      "over the rounds. The runtime compiles its Schemas (`effect/schema/SchemaJITCompiler/enable`). Both variants are " +
+      "over the rounds. The runtime compiles its Schemas (`effect/schema/SchemaJITCompiler`). Both variants are " +
       "measured in one run, each in its own worker.",
     table: {
       columns: [

@@ -5,6 +5,7 @@
 import { AsyncLocalStorage, AsyncResource } from "node:async_hooks"
 import { readFileSync } from "node:fs"
 import process from "node:process"
+import { setFlagsFromString } from "node:v8"
 import { Effect } from "effect"
 import { watchProcess } from "./ProcessState.ts"
 
@@ -16,7 +17,7 @@ const { exports } = JSON.parse(readFileSync(new URL("deno.json", root), "utf8"))
 for (const path of Object.values<string>(exports)) await import(new URL(path, root).href)
 report.importing = changes()
 
-const { KeyValue, Transaction, WebSocketClient } = await import("../../src/mod.ts")
+const { KeyValue, leaveAsyncContext, Transaction, WebSocketClient } = await import("../../src/mod.ts")
 const { main } = await import("../../src/cli/mod.ts")
 const client = WebSocketClient.layer({ urls: [`ws://127.0.0.1:${process.argv.at(-1)?.split(":").at(-1)}`] })
 await Effect.runPromise(Effect.provide(KeyValue.client, client))
@@ -30,5 +31,12 @@ report.main = changes()
 const user = new AsyncLocalStorage<string>()
 const bound = ["ada", "bob"].map((name) => user.run(name, () => AsyncResource.bind(() => `${user.getStore()}`)))
 report.users = bound.map((callback) => callback())
+
+// The comparison must be able to fail.
+leaveAsyncContext()
+await import("effect/schema/SchemaJITCompiler/enable")
+setFlagsFromString("--stack-trace-limit=11")
+Error.stackTraceLimit = 12
+report.planted = changes()
 
 console.log(JSON.stringify(report))

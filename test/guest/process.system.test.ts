@@ -1,23 +1,39 @@
-/** Synod leaves its process as it found it. `deno task test:node` runs this on Node. */
+/** Synod leaves its process as it found it. */
+import { spawn } from "node:child_process"
+import process from "node:process"
 import { expect, it } from "vitest"
-import { freePorts, run, temporaryDirectory } from "../cli/program.ts"
+import { execute, follow, freePorts, running, temporaryDirectory } from "../cli/program.ts"
 
-it("importing every entry, making a client and serving a node change nothing but how the process ends", async () => {
-  const port = freePorts()
+const program = "test/guest/guestMain.ts"
+
+const hosts = [
+  { host: "Deno", command: () => running(program), ends: ["SIGHUP", "beforeExit", "SIGINT", "SIGTERM"] },
+  {
+    host: "Node",
+    command: async () => [(await execute("npx", ["-y", "node@24", "-p", "process.execPath"])).out, program],
+    ends: ["SIGHUP", "SIGINT", "SIGTERM"],
+  },
+]
+
+it.each(hosts)("on $host, Synod changes only how the process ends", async ({ command, ends, host }) => {
+  const [port, [runtime = "", ...start]] = [freePorts(), await command()]
   const members = `a=127.0.0.1:${port}:${port + 100}`
   const args = ["serve", "--node", "a", "--disk", "new", "--directory", temporaryDirectory(), "--members", members]
-  const program = run(
-    args,
-    { SYNOD_SECRET: "a secret of 16 and more characters" },
-    `${import.meta.dirname}/guestMain.ts`,
-  )
-  const [report = ""] = await program.printed(/^\{.*\}$/m)
-  const ends = ["SIGHUP", ..."Deno" in globalThis ? ["beforeExit"] : [], "SIGINT", "SIGTERM"]
+  const env = { ...process.env, SYNOD_SECRET: "a secret of 16 and more characters" }
+  const node = follow(spawn(runtime, [...start, ...args], { env, stdio: ["ignore", "pipe", "pipe"] }))
+  const [report] = await node.printed(/^\{.*\}$/)
   expect(JSON.parse(report)).toEqual({
     importing: [],
     client: [],
     main: ends.map((event) => `listeners of ${event}`),
     users: ["ada", "bob"],
+    planted: [
+      "whether Effect compiles every Schema",
+      // A program on Deno cannot set this flag.
+      ...host === "Node" ? ["V8's flags"] : [],
+      expect.stringMatching(/Error.stackTraceLimit$/),
+      "node:async_hooks.AsyncResource.prototype.runInAsyncScope",
+    ],
   })
-  await program.stop()
+  await node.stop()
 })

@@ -105,7 +105,7 @@ function* problems({ detector, founds, lease, rejoin }: Options): Generator<stri
 /** Checks the options and fills in the defaults. */
 const settled: (protocol: Protocol, options: Options) => Effect.Effect<Settings, Invalid> = Effect.fnUntraced(
   function* ({ name, sizes }, options) {
-    checkOptions(name, options, logForms)
+    checkOptions(name, options, logForms, ["checkCommand"])
     const { checkCommand, members, pace } = options
     const usual = majority(members.length)
     yield* configure({ name, sizes }, members, usual)

@@ -115,12 +115,12 @@ const layerOf = (makeRole: (options: ServerOptions & Policy) => Role, options: P
 
 /** A server whose views come from a view service. */
 export const layer = (options: Options): Layer.Layer<ReplicatedLog, Refused, Network | Storage | ViewSource> => {
-  checkOptions("PrimaryBackup.layer", options, forms)
+  checkOptions("PrimaryBackup.layer", options, forms, ["checkCommand"])
   return Layer.provide(layerOf(makeNewcomer, options), gateway(policyOf(options)))
 }
 
 /** A server that decides the views with the other members, by Paxos. The first of `members` founds the group. */
 export const layerPaxos = (options: PaxosOptions): Layer.Layer<ReplicatedLog, Refused, Network | Storage> => {
-  checkOptions("PrimaryBackup.layerPaxos", options, forms)
+  checkOptions("PrimaryBackup.layerPaxos", options, forms, ["checkCommand"])
   return layerOf(makeMember, options)
 }

@@ -149,7 +149,7 @@ export const make: (
   options: Options,
 ) => Effect.Effect<Context.Context<ReplicatedLog | Views>, LogLayer.Refused, Network | Storage | Scope.Scope> = Effect
   .fnUntraced(function* (options) {
-    checkOptions("Reconfiguration", options, forms)
+    checkOptions("Reconfiguration", options, forms, ["checkCommand"])
     const { first, id, pace, warning = Effect.undefined } = options
     const { objectionTo = () => Effect.undefined, obstacleOf = () => Effect.undefined } = options
     const problem = problemWith(options)
