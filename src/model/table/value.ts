@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Equal, Formatter, Hash, Inspectable, Iterable, Pipeable } from "effect"
+import { Equal, Formatter, Hash, Inspectable, Iterable, Pipeable, Result } from "effect"
 import { duplicatesIn, type Entry } from "./Contents.ts"
 import { collision, type Definition, DuplicateKey, type IndexDefinition, unplacedIn, weights } from "./Definition.ts"
 import { type AnyRange, compare, type Cursor, isSame, type Key, type Span, spanAt, spanOf } from "./Key.ts"
@@ -370,13 +370,18 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   #checkUnique(key: Key, row: Row, before: Row | undefined, rows: Rows): void {
     let taken: readonly [IndexDefinition, Key] | undefined
     for (const index of this.#definition.indexes) {
-      const { isUnique, keyOf, name } = index
+      const { isUnique, name } = index
       const to = isUnique ? row.keyIn(name) : undefined
       if (to === undefined) continue
-      if (isSame(to, before && (this.isBuilt(name) ? before.keyIn(name) : keyOf(this.read(key, before))))) continue
+      if (isSame(to, before && (this.isBuilt(name) ? before.keyIn(name) : this.#derive(index, key, before)))) continue
       if (this.holderOf(name, to, before, rows) !== undefined) taken ??= [index, to]
     }
     if (taken !== undefined) refuse(...taken)
+  }
+
+  /** The key that a row will have in an index that is being built. One that cannot be read must not block its own repair. */
+  #derive({ keyOf }: IndexDefinition, key: Key, row: Row): Key | undefined {
+    return Result.getOrUndefined(Result.try(() => keyOf(this.read(key, row))))
   }
 
   *#byKey(span: Span): Generator<readonly [Cursor, Row | undefined]> {

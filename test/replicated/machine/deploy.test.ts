@@ -183,6 +183,12 @@ describe("A row whose keys a version cannot find out", () => {
     expect(service.do((all) => Table.remove(all, 2)).look(Table.weight)).toBe(501)
   })
 
+  it("is replaced only once a unique index is complete, and the call waits for that", () => {
+    const many = Array.from({ length: 1500 }, (_, id) => ({ id, user: "ann", cents: id - 1 }))
+    const service = orders().do(Table.setMany(many)).deploy(New, none(New), [step((cents) => cents)])
+    expect(() => service.do((all) => Table.set(all, { id: 0, customer: "bob", cents: 1 }))).toThrow(/^Unavailable/)
+  })
+
   it("gets them from a corrected migration", () => {
     const service = failed().deploy(New, none(New), [step(Math.abs)])
     expect([service.look(Table.weight), service.look(reads.count!)]).toEqual([707, 3])
