@@ -37,6 +37,7 @@ export {
   ofService,
   Operations,
   Plan,
+  replayDeploys,
   type Stage,
   type Subject,
   Verdict,

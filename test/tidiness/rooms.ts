@@ -101,7 +101,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("testing/conformance", ["testing/loopback", "testing/simulation", "testing/checking", ...protocols]),
   room("testing/cluster", ["testing/simulation", "serve", ...services, ...protocols, "internal"]),
   room("testing/bank", [...services, "model"]),
-  room("testing/deploys", [...services, "model"]),
+  room("testing/deploys", ["testing/faults", ...services, "storage", "model"]),
   room("testing/campaign", [
     ...tools("simulation", "cluster", "faults", "search", "checking", "bank", "deploys"),
     "traps",

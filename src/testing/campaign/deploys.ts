@@ -21,6 +21,7 @@ import { generationOf, perGeneration } from "../deploys/orders.ts"
 import { Rollouts, rolloutSituations } from "../deploys/Rollouts.ts"
 import { between, bySize, IsSmallDay, oneOf } from "./chance.ts"
 import { ignoringUndeclared, logFaultSituations, serviceClaims } from "./claims.ts"
+import { withDrawnServices } from "./drawnServices.ts"
 import { type DeploymentConfig, drawDeploymentConfig, foundersOf, machinesOf } from "./node/config.ts"
 import type { Deployment, Software } from "./node/Deployment.ts"
 import * as Node from "./node/trial.ts"
@@ -223,7 +224,10 @@ const noting =
     violated(`migration ${generation} has begun, although ${lacking} has never had it`)
   }
 
-/** Whether a single member that fits the data is enough, because all are healed and the others hand over to it. */
+/** Whether a single member that fits the data is enough, because all are healed and the others hand over to it.
+ *
+ * Each day also plays a few histories of drawn services, and holds them to their plain twin.
+ */
 const isOneEnough = (
   { canLose, changeEveryMs, minority }: RolloutConfig,
   { failOver, handOver }: LogProtocol,
@@ -311,5 +315,7 @@ export const deploys = (bug: Bug = {}): Subject => {
       return setupOfDeploys(yield* drawConfig(protocol), protocol, bug)
     }),
   }
-  return withSmallDays(subject, subject.draw, subject.draw, subject.draw, drawDayOfRows("call"))
+  const days = withSmallDays(subject, subject.draw, subject.draw, subject.draw, drawDayOfRows("call"))
+  // A planted bug is for the cluster to find.
+  return bug.machine === undefined ? withDrawnServices(days) : days
 }

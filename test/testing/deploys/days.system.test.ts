@@ -1,5 +1,6 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { StateMachine } from "../../../src/replicated/machine/StateMachine.ts"
 import { logFaultSituations } from "../../../src/testing/campaign/claims.ts"
 import { machineSituations } from "../../../src/testing/campaign/deploys.ts"
 import { Day, deploys, keyValue, Plan, type Subject, withNodeCount } from "../../../src/testing/campaign/mod.ts"
@@ -22,7 +23,13 @@ const reach = Effect.fnUntraced(function* (subject: Subject, situations: Readonl
 })
 
 it.effect("days of deploys pass, and reach their situations", () =>
-  reach(deploys(), [...rolloutSituations, ...machineSituations, ...logFaultSituations, ...depotSituations]))
+  // With a machine of its own, the subject leaves out the drawn services, which have their own tests.
+  reach(deploys({ machine: StateMachine }), [
+    ...rolloutSituations,
+    ...machineSituations,
+    ...logFaultSituations,
+    ...depotSituations,
+  ]))
 
 it.effect("days of any other service meet the mishaps of a log too", () => reach(keyValue(), logFaultSituations))
 

@@ -1,0 +1,30 @@
+/** More drawn histories, also with tables that are sampled and take several slices. */
+import { replayDeploys } from "@synod/synod/testing"
+import { expect, it, onTestFinished, vi } from "vitest"
+import { Placement } from "../../../src/replicated/machine/codec/Placement.ts"
+import { draw } from "../../../src/testing/deploys/drawn/draw.ts"
+import { check, historySituations } from "../../../src/testing/deploys/drawn/Run.ts"
+import { report } from "../../../src/testing/deploys/drawn/shrink.ts"
+
+it("drawn services answer as their twins do, and reach their situations", () => {
+  const reached = new Set<string>()
+  for (let seed = 100; seed < 160; seed++) {
+    const history = draw(seed, seed % 15 === 0)
+    const failure = check(history, (situation) => reached.add(situation))
+    expect(failure && report(history, failure), `seed ${seed}`).toBeUndefined()
+  }
+  expect(reached).toEqual(new Set(historySituations))
+})
+
+it("a failure shrinks to a small program, which fails for as long as the bug is there", () => {
+  const bug = vi.spyOn(Placement.prototype, "withUnplaced").mockReturnValue([])
+  onTestFinished(() => bug.mockRestore())
+  const history = draw(3, false)
+  const printed = report(history, check(history)!)
+  const program = printed.slice(printed.indexOf("replayDeploys({"))
+  const run = () => new Function("replayDeploys", program)(replayDeploys)
+  expect(program.match(/_tag/g)!.length).toBeLessThan(7)
+  expect(run).toThrow("a read passes over a row that the version cannot read")
+  bug.mockRestore()
+  expect(run).not.toThrow()
+})
