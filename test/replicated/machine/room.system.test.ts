@@ -193,6 +193,17 @@ describe("A migration that needs all rows at once", () => {
     expect(service.do((same) => same).bench.machine.recordOf("S").data.migrations).toEqual(["step"])
   })
 
+  it("does not begin if its write set could outgrow a string, however large the nodes are", () => {
+    const text = "x".repeat(2 ** 17)
+    const [to, empty, steps] = step(
+      Notes,
+      (all) => Table.fromIterable(Notes, Iterable.map(all, ({ id }) => ({ id, text }))),
+    )
+    expect(findingsOf(old.deploy(to, empty, [...steps]))).toMatchObject([
+      { fails: true, text: expect.stringContaining("one step may write 256.0 MiB") },
+    ])
+  })
+
   it.each([
     ["an array", Schema.Array(Note), []],
     ["Table.migrate", Table.migrate(ByText, Notes, (all) => all), Table.empty(ByText)],
@@ -243,6 +254,14 @@ describe("Work that makes rows longer", () => {
     const check = (diskBytes: number) => findingsOf(deploy(), { memoryBytes: 1e9, diskBytes })
     expect([check(9e5), check(9e6)]).toMatchObject([[{ kind: "room", fails: true }], [{ kind: "room", fails: false }]])
   })
+})
+
+it("preflight finds the collisions among long keys of a new unique index", () => {
+  const Unique = Table.schema(Note, { key, unique: { text: ({ text }) => text } })
+  const old = new Deployed(Notes, Table.set(notes(9), { id: 9, text: "3".padEnd(500, "a") })).do((same) => same)
+  expect(findingsOf(old.deploy(Unique, Table.empty(Unique)))).toMatchObject([
+    { kind: "collision", text: expect.stringContaining("the rows 3 and 9 both") },
+  ])
 })
 
 it("preflight names a table that the Schema no longer has, until a migration drops it", () => {

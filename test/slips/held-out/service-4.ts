@@ -36,8 +36,8 @@ export const slip: Slip = {
   hint: { service: "deploys" },
   edits: [{
     file: "src/replicated/machine/codec/TableCodec.ts",
-    from: "migrations.slice(row.version)",
-    to: "row.version < migrations.length ? migrations : []",
+    from: "migrations.slice(version)",
+    to: "migrations",
   }],
   witness: Effect.gen(function* () {
     const [prices, cluster] = [yield* version().client, yield* TestCluster]

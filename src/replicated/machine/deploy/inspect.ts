@@ -6,6 +6,7 @@
  */
 import { Result } from "effect"
 import { counted } from "../../../internal/counted.ts"
+import { Sha256 } from "../../../internal/hashes.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { collision, weightFunction } from "../../../model/table/Definition.ts"
@@ -121,6 +122,14 @@ class InnerTables {
   }
 }
 
+/** Long keys would take as much memory as the table itself. */
+const shortened = (text: string): string => {
+  if (text.length <= 128) return text
+  const hash = new Sha256()
+  hash.add(text)
+  return hash.hex()
+}
+
 /** Looks for collisions only in the indexes that pass a test. It keeps all keys of those in memory. */
 function* inspectRows(
   codec: TableCodec,
@@ -153,7 +162,7 @@ function* inspectRows(
     for (const [at, { isUnique, name }] of indexes.entries()) {
       const indexKey = own.success.keyIn(name)
       if (!isUnique || indexKey === undefined || !isWanted(name)) continue
-      const text = JSON.stringify([at, indexKey])
+      const text = shortened(JSON.stringify([at, indexKey]))
       const owner = owners.get(text)
       if (owner === undefined) owners.set(text, key)
       else note(collisions, () => `in ${codec.name}, ${collision(name, indexKey, [owner, key])}`)

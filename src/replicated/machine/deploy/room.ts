@@ -74,6 +74,9 @@ export const bytesOfRow = (key: Key, { keys, stored }: Row): number => {
 /** A smaller table needs no room. If it moves, it travels whole, which older versions of Synod can read too. */
 const minBytes = 65_536
 
+/** A node joins the parts of a write set into one string, and V8 allows about twice this length. */
+const maxWrittenBytes = 2 ** 28
+
 /** The moves that a write set should name, if any. */
 export const movesBetween = (now: Stored | undefined, before: Stored | undefined): ReadonlyArray<Move> | undefined => {
   const large = compareTables(now, before).moved.filter(({ rows }) => bytesOfTable(rows, 0) > minBytes)
@@ -130,6 +133,12 @@ export class Meter {
       this.stop(
         `it would hold more than ${sizeOf(room.memoryBytes / 2)} of rows at once, which is half of a node's memory ` +
           "for data. Keep the table as it is and copy its rows in calls, or raise --max-old-space-size on all nodes",
+      )
+    }
+    if (needs.diskBytes > maxWrittenBytes) {
+      this.stop(
+        `it would write about ${sizeOf(needs.diskBytes)} of rows, and one step may write ${sizeOf(maxWrittenBytes)}. ` +
+          "Keep the table as it is and copy its rows in calls",
       )
     }
     if (needs.diskBytes > Math.max(room.diskBytes, minBytes)) {
