@@ -5,7 +5,6 @@
  */
 import { Cause, Exit, Schema } from "effect"
 import type { Key } from "../../model/table/Key.ts"
-import type { IsOver } from "../../internal/time/slice.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { type DueRow, DueRows, Skipped } from "./DueRows.ts"
 import { describeDefect } from "./EntryContext.ts"
@@ -13,6 +12,7 @@ import { maxDueRowsPerBatch, maxRunsPerDeadline } from "./limits.ts"
 import { checkOutcome } from "./outcome.ts"
 import type { Compiled, OnDefect } from "./Procedure.ts"
 import type { Body, Call, DueOutcome } from "./Service.ts"
+import type { IsOver } from "./slice.ts"
 import type { Handled, OnCopy, State } from "./State.ts"
 import { timeOf, type Timestamp } from "./Timestamp.ts"
 

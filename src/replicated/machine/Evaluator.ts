@@ -8,7 +8,6 @@
  * @module
  */
 import { Cause, type Context, Exit, Option } from "effect"
-import type { IsOver } from "../../internal/time/slice.ts"
 import type { Key } from "../../model/table/Key.ts"
 import type * as messages from "../wire/messages.ts"
 import * as TransactionWire from "../wire/transactions.ts"
@@ -29,6 +28,7 @@ import { MachineState } from "./MachineState.ts"
 import type { Obstacle } from "./Obstacle.ts"
 import type { ServiceInstance, ServiceResult } from "./ServiceInstance.ts"
 import { type KeptAnswer, measure, measureWithin, ownerOf } from "./Sessions.ts"
+import type { IsOver } from "./slice.ts"
 import type { State } from "./State.ts"
 import { type Late, Scheduler } from "./transactions/Scheduler.ts"
 import type { SpeculativeRun } from "./transactions/SpeculativeRun.ts"

@@ -18,7 +18,6 @@ import {
   Stream,
 } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
-import { slicesOf } from "../../internal/time/slice.ts"
 import { safely } from "../../internal/time/timeLimit.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { ChangesInPlace } from "../../model/ChangesInPlace.ts"
@@ -27,6 +26,7 @@ import { isChangeInPlace } from "../../model/storable/freeze.ts"
 import { type NodeFailed, ReplicatedLog, type ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import type { Compiled } from "../machine/Procedure.ts"
 import type { OnChanges } from "../machine/ServiceInstance.ts"
+import { type BeginSlice, untimed } from "../machine/slice.ts"
 import { advance, type Work } from "../machine/snapshot/Work.ts"
 import { StateMachine } from "../machine/StateMachine.ts"
 import { makeTelemetrySink } from "../machine/telemetry.ts"
@@ -153,6 +153,16 @@ export function* supervise<E>(
   )
   return failure
 }
+
+/** A node may stop for 50 ms. That leaves time for the last row of a slice, and for sending what it has changed. */
+const sliceMs = 10
+
+/** Under virtual timers, work takes no time. So a simulation repeats its slices exactly. */
+const slicesOf = ({ within }: Timers, clock: Clock.Clock): BeginSlice =>
+  within === undefined ? untimed : (limitMs = sliceMs) => {
+    const endMs = monotonicMs(clock) + limitMs
+    return () => monotonicMs(clock) > endMs
+  }
 
 /** The most that a slice may cost. It takes some milliseconds, and in a simulation nothing else ends a slice. */
 const costOfSlice = 524_288

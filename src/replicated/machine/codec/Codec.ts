@@ -7,7 +7,6 @@
 import { Cause, Exit, Schema, type SchemaAST, SchemaParser } from "effect"
 import { once } from "../../../internal/memoize.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
-import type { BeginSlice } from "../../../internal/time/slice.ts"
 import { isObject, isPlain, NotStorable } from "../../../model/storable/freeze.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
 import type { Key } from "../../../model/table/Key.ts"
@@ -15,6 +14,7 @@ import type { Row, Rows, Stored, StoredFields } from "../../../model/table/Rows.
 import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import * as Exact from "../Exact.ts"
 import { schemaOf } from "../schemaParts.ts"
+import type { BeginSlice } from "../slice.ts"
 import { diff } from "../stored/Patch.ts"
 import { align, isFields, isFlat, toJson } from "../stored/Stored.ts"
 

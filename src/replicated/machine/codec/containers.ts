@@ -242,7 +242,8 @@ export interface Member {
 
 /** Leaves out the first members, if those cannot load a value. */
 const fromFirstLikely = (members: ReadonlyArray<Member>, stored: Stored): ReadonlyArray<Member> => {
-  if (rowsWithin(stored) > maxInnerRows) return members
+  // A table may be on the disk.
+  if (tablesWithin(stored).some(() => true) || rowsWithin(stored) > maxInnerRows) return members
   const json = isFlat(stored) ? stored : toJson(stored)
   return members.slice(Math.max(0, members.findIndex(({ mayDecode }) => mayDecode(json))))
 }

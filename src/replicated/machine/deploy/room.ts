@@ -4,10 +4,10 @@
  * @module
  */
 import { sizeOf } from "../../../internal/counted.ts"
-import { type BeginSlice, type IsOver, untimed } from "../../../internal/time/slice.ts"
 import type { Key } from "../../../model/table/Key.ts"
 import { Row, Rows, type Stored } from "../../../model/table/Rows.ts"
 import * as Keys from "../rows/keys.ts"
+import { type BeginSlice, type IsOver, untimed } from "../slice.ts"
 import { compareTables, type Move, tablesWithin } from "../stored/moves.ts"
 import { isFlat } from "../stored/Stored.ts"
 

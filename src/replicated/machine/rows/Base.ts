@@ -5,11 +5,11 @@
  * @module
  */
 import { invariant } from "../../../internal/invariant.ts"
-import type { IsOver } from "../../../internal/time/slice.ts"
 import { type Interval, type Pair, type RowStore, under } from "../../../model/RowStore.ts"
 import type { Contents } from "../../../model/table/Contents.ts"
 import { isSame, type Key } from "../../../model/table/Key.ts"
 import { type IndexKeys, lentRows, noKeys, Row } from "../../../model/table/Rows.ts"
+import type { IsOver } from "../slice.ts"
 import { apply, type Patch, whole } from "../stored/Patch.ts"
 import { digestOfRow } from "../stored/Stored.ts"
 import * as Keys from "./keys.ts"
