@@ -7,8 +7,8 @@ import { Array as Arr, type Schema } from "effect"
 import { isObject, NotStorable, type Properties } from "../../../model/storable/freeze.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { Rows, type Stored, type StoredFields } from "../../../model/table/Rows.ts"
-import { tablesWithin } from "../stored/moves.ts"
 import { maxInnerRows } from "../limits.ts"
+import { tablesWithin } from "../stored/moves.ts"
 import {
   align,
   fieldOf,
