@@ -15,5 +15,5 @@ it.each(blocks(1, 8).flat())("a drawn service answers as its twin does (seed %i)
 it("the twin notices a migration that leaves the old keys of few rows in an index", () => {
   const bug = vi.spyOn(Placement.prototype, "unaffectedBy").mockImplementation((_, { built }) => Object.keys(built))
   onTestFinished(() => bug.mockRestore())
-  expect(check(draw(6, false))?.rule).toBe("a read finds other rows")
+  expect(check(draw(13, false))?.rule).toBe("a read finds other rows")
 })
