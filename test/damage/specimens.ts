@@ -61,7 +61,7 @@ export const succeed = (...args: ReadonlyArray<string>): Effect.Effect<void> =>
 
 const copy = (from: string, to: string) => Effect.sync(() => cpSync(from, to, { recursive: true }))
 
-/** Follows a node while a program runs, and until the archive has all of its writes and so many bases. */
+/** Runs a program once a follower has caught up with the node. It follows until the archive has all of its writes and so many bases. */
 export const following = Effect.fnUntraced(function* <A, E, R>(
   { port }: Site,
   { archive, bases = 1 }: { readonly archive: string; readonly bases?: number },
@@ -76,7 +76,7 @@ export const following = Effect.fnUntraced(function* <A, E, R>(
       Effect.retry(Schedule.spaced(50)),
       Effect.raceFirst(Fiber.join(follower)),
     )
-  yield* reaches(0, 1)
+  yield* reaches(Date.now(), 1)
   return yield* Effect.tap(program, () => reaches(Date.now(), bases))
 }, Effect.scoped)
 

@@ -1,5 +1,5 @@
 /** The node as a Layer. With impossible settings, it creates nothing. */
-import { appendFileSync, readdirSync, readFileSync } from "node:fs"
+import { appendFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { createServer, type Server as Listener } from "node:net"
 import { expect, it } from "@effect/vitest"
@@ -169,6 +169,12 @@ it.live("A node stops at a command that gives another result than it did, and go
     const onFailure = (error: Server.ServerFailed) => Effect.asVoid(Deferred.succeed(failure, error))
     yield* Layer.build(deployed(existing, { services: [sameAnswer], onFailure }))
     expect((yield* Deferred.await(failure)).message).toMatch(/service "Tally" gives another result for slot \d+ than/)
+    // A damaged record blames no service.
+    const results = `${settings.directory}/results`
+    writeFileSync(
+      results,
+      readFileSync(results, "utf8").replace(/(?<="outputs":-?\d*)\d(?!\d)/g, (digit) => `${+digit ^ 1}`),
+    )
     expect(yield* Effect.provide(increment, deployed(existing, { services: [Tally] }))).toBe(2)
   }).pipe(Effect.provide(withCommands), Effect.provideService(References.MinimumLogLevel, "None")))
 
