@@ -272,6 +272,7 @@ class Run {
     this.earlier = [before.code.version, ...this.earlier]
     this.mayWait = seesMore || said.findings.some(({ kind }) => kind === "index")
     if ((this.isSlow || twin.rows.length > 256) && isHidden(before.code.version, version)) cluster.settle()
+    if (twin.storeDefaults()) this.write((rows) => [rows, undefined])
     return true
   }
 }

@@ -116,6 +116,15 @@ export class Twin {
     this.state = { ...Record.filter(this.state, (_, name) => !(name in state)), ...encode(decode(jsonOf(state, n))) }
   }
 
+  /** Stores the defaults of the missing fields beside the table, as any write does. Returns whether there were any. */
+  storeDefaults(): boolean {
+    const missing = Record.filter(this.code.version.state, (_, name) => !(name in this.state))
+    const { decode, encode } = jsonCodecOf(Schema.Struct(schemasOf(missing)))
+    const defaults = encode(decode({}))
+    this.state = { ...this.state, ...defaults }
+    return Object.keys(defaults).length > 0
+  }
+
   /** The keys that an index may have for a row. If there are none, nobody can tell where the row belongs. */
   positionsOf(row: Row, name: string | undefined): ReadonlyArray<Position> {
     if (name === undefined) return [row.key]
