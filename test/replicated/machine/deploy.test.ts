@@ -105,6 +105,13 @@ it("a new field with a default needs nothing else", () => {
   expect(service.look((all) => [...Table.keys(all, { index: "points" })])).toEqual([1, 0])
 })
 
+it("a NaN is refused where other nodes would read it as a string", () => {
+  const State = Schema.Struct({ amount: Schema.Union([Schema.Number, Schema.String]) })
+  expect(() => new Deployed(State, { amount: 0 }).do(() => ({ amount: NaN }))).toThrow("state.amount is NaN, which")
+  const Plain = Schema.Struct({ amount: Schema.NullOr(Schema.Number) })
+  expect(new Deployed(Plain, { amount: 0 }).do(() => ({ amount: NaN })).look(({ amount }) => amount)).toBeNaN()
+})
+
 it("a change to `initial` has no effect once the service has been used", () => {
   expect(new Deployed(Schema.Int, 1).do((same) => same).deploy(Schema.Int, 2).look((state) => state)).toBe(1)
 })

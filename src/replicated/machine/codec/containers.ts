@@ -267,6 +267,12 @@ export class Union implements Codec {
     if (member === undefined) return this.whole.store(value, last)
     if (member === before) return member.codec.store(value, last, context)
     const stored = member.codec.store(value, undefined, context)
+    // What an older log has acknowledged must be stored anyway.
+    const isAmbiguous = typeof value === "number" && !Number.isFinite(value) && context.isCanonical !== true &&
+      this.members.some((other) => other !== member && other.fits(stored) && other.is(stored))
+    if (isAmbiguous) {
+      throw new NotStorable(`is ${value}, which would be read as a string; use Schema.Finite, or tag the members`)
+    }
     if (!isFields(stored) || !isFields(last?.stored)) return stored
     const unknown = before?.codec.unknownIn?.(last.stored)
     return unknown === undefined ? stored : { ...stored, ...member.codec.unknownIn?.(unknown) }
