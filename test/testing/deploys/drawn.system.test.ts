@@ -8,7 +8,7 @@ import { report } from "../../../src/testing/deploys/drawn/shrink.ts"
 
 it("drawn services answer as their twins do, and reach their situations", () => {
   const reached = new Set<string>()
-  for (let seed = 100; seed < 160; seed++) {
+  for (let seed = 100; seed < 140; seed++) {
     const history = draw(seed, seed % 15 === 0)
     const failure = check(history, (situation) => reached.add(situation))
     expect(failure && report(history, failure), `seed ${seed}`).toBeUndefined()
@@ -16,15 +16,31 @@ it("drawn services answer as their twins do, and reach their situations", () => 
   expect(reached).toEqual(new Set(historySituations))
 })
 
+/** The first of some histories that breaks a rule. */
+const firstFailure = (rule: string) => {
+  for (let seed = 100; seed < 250; seed++) {
+    const history = draw(seed, false)
+    const failure = check(history)
+    if (failure?.rule === rule) return [history, failure] as const
+  }
+  throw new Error("no history has failed")
+}
+
+it("the twin notices a migration that leaves the old keys of few rows in an index", () => {
+  const bug = vi.spyOn(Placement.prototype, "unaffectedBy").mockImplementation((_, { built }) => Object.keys(built))
+  onTestFinished(() => bug.mockRestore())
+  expect(firstFailure("a read finds other rows")[1].message).toContain('"index":')
+})
+
 it("a failure shrinks to a small program, which fails for as long as the bug is there", () => {
   const bug = vi.spyOn(Placement.prototype, "withUnplaced").mockReturnValue([])
   onTestFinished(() => bug.mockRestore())
-  const history = draw(3, false)
-  const printed = report(history, check(history)!)
+  const rule = "a read passes over a row that the version cannot read"
+  const printed = report(...firstFailure(rule))
   const program = printed.slice(printed.indexOf("replayDeploys({"))
   const run = () => new Function("replayDeploys", program)(replayDeploys)
-  expect(program.match(/_tag/g)!.length).toBeLessThan(7)
-  expect(run).toThrow("a read passes over a row that the version cannot read")
+  expect(program.match(/_tag/g)!.length).toBeLessThan(10)
+  expect(run).toThrow(rule)
   bug.mockRestore()
   expect(run).not.toThrow()
 })

@@ -36,7 +36,7 @@ class Author {
 
   constructor(dice: Dice, isLarge: boolean) {
     this.dice = dice
-    this.size = isLarge ? dice.oneOf(300, 300, 600) : dice.oneOf(1, 4, 6)
+    this.size = isLarge ? dice.oneOf(300, 300, 600) : dice.oneOf(1, 4, 6, 6)
     const place = dice.oneOf<Version["place"]>([], ["rows"], ["rows"], ["box", "rows"])
     this.version = firstOf({ place, key: dice.oneOf("number", "text", "tuple"), edits: [] })
   }
@@ -50,9 +50,15 @@ class Author {
       ...this.edits(dice.below(2), () => ({ _tag: "Reshape", shape: dice.oneOf("class", "union") })),
     ]
     const fill: Event = { _tag: "Put", id: 0, count: size, n: 1, padding: 0 }
-    const unusual = Arr.makeBy(1 + dice.below(3), () => this.put())
+    const unusual: Event = { ...fill, id: size - 1, count: dice.oneOf(1, 3), n: dice.oneOf(-3, -2, -1) }
     const later = Arr.makeBy(4 + dice.below(size > 256 ? 8 : 16), () => this.event())
-    return { place, key, isSlow: size <= 256 && dice.isDrawn(2 / 3), edits, events: [fill, ...unusual, ...later] }
+    return {
+      place,
+      key,
+      isSlow: size <= 256 && dice.isDrawn(2 / 3),
+      edits,
+      events: [fill, unusual, this.put(), ...later],
+    }
   }
 
   private event(): Event {
@@ -105,7 +111,9 @@ class Author {
     const of = version.place.length > 0 && dice.isDrawn(1 / 5) ? "state" : "rows"
     const add = () => this.addField(of, dice.oneOf("optionalKey", "optional", "default"))
     if (Object.keys(version[of]).length === 0) return add()
-    const [name, field] = this.pick(Object.entries(version[of]))
+    const all = Object.entries(version[of])
+    const indexed = Object.values(version.indexes).flatMap((index) => all.filter(([name]) => name === index.field))
+    const [name, field] = this.pick([...all, ...indexed])
     const convert = () => this.conversion(of, name, field)
     const isFaulty = version.forgotten.length > 0 ||
       version.steps.some((step) => "fault" in step && step.fault !== "none")
@@ -173,11 +181,11 @@ class Author {
       name: this.newName("step"),
       of,
       from: [name, field],
-      to: dice.oneOf([name, field], [name, field], [renamed, field], [name, retyped], [
+      to: dice.oneOf([name, field], [name, field], [name, field], [renamed, field], [name, retyped], [
         renamed,
         this.field("required"),
       ]),
-      changes: dice.oneOf("all", "few", "few", "none"),
+      changes: dice.oneOf("all", "few", "few", "few", "none"),
       fault: dice.isDrawn(1 / 2)
         ? "none"
         : dice.oneOf("from refuses some", "to refuses some", "throws for some", "throws"),

@@ -89,11 +89,17 @@ export type Fields = { readonly [name: string]: Field }
 /** A class or a table accepts only its own values, so equal fields share one Schema. */
 const types = new Map<string, Type>()
 
-/** A service refuses a place that may be `null` or `undefined`, since both have the same JSON. */
-const typeOf = ({ leaf, presence, wrappers: given }: Field): Type => {
-  const names = presence === "optional" || given.includes("undefinedOr")
-    ? given.filter((name) => name !== "nullOr")
-    : given
+/**
+ * A service refuses values that have the same JSON, such as `null` and `undefined`, or `NaN` and "NaN". Nor can it compare tables
+ * in a set if their rows have byte arrays.
+ */
+const isUsable = (name: Wrapper, { leaf, presence, wrappers: all }: Field): boolean =>
+  !(name === "nullOr" && (presence === "optional" || all.includes("undefinedOr"))) &&
+  !(name === "hashSet" && leaf === "bytes" && all.includes("table")) &&
+  !(name === "orText" && leaf === "number")
+
+const typeOf = (field: Field): Type => {
+  const [{ leaf }, names] = [field, field.wrappers.filter((name) => isUsable(name, field))]
   const id = [...names, leaf].join()
   const type = types.get(id) ?? names.reduceRight<Type>((inner, name) => wrappers[name](inner), leaves[leaf])
   types.set(id, type)
