@@ -341,6 +341,8 @@ describe("An index", () => {
     service.settle()
     expect(service.look(Table.weight)).toBe(1508)
     expect(() => service.deploy(Heavier, none(Heavier)).look(Table.weight)).toThrow("is being rebuilt")
+    const Reworded = Table.schema(User, { key, weight: ({ id }) => id !== 1401 ? 1 : 9 })
+    expect(service.deploy(Reworded, none(Reworded)).report.tables[0]?.rebuilt.size).toBe(1)
     expect(() => service.deploy(Users, none(Users)).look(Table.weight)).toThrow("is being rebuilt")
   })
 

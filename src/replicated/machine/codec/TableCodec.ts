@@ -154,9 +154,12 @@ export class TableCodec implements Codec {
   }
 
   /** The indexes of this program that are not complete. */
-  incompleteIn({ header }: Rows): ReadonlyArray<string> {
+  incompleteIn(rows: Rows): ReadonlyArray<string> {
     const { built } = this.definition.header
-    return Object.keys(built).filter((name) => name !== weightFunction && fieldOf(header.built, name) !== built[name])
+    return Object.keys(built).filter((name) =>
+      name !== weightFunction &&
+      (fieldOf(rows.header.built, name) !== built[name] || (name === weights && this.hasOtherWeights(rows)))
+    )
   }
 
   /** Migrates, decodes and checks a row. */
@@ -230,9 +233,7 @@ export class TableCodec implements Codec {
       : undefined
     const trusted = (seen ?? this.definition).header.built
     const found = new Set(Object.keys(header.built).filter((name) => header.built[name] !== fieldOf(trusted, name)))
-    // Without a function of its own, a table weighs as much as it has rows.
-    const wasUnweighted = weightFunction in trusted && !(weightFunction in header.built) && rows.weight === rows.size
-    if (found.has(weightFunction) || wasUnweighted) found.add(weights)
+    if (this.hasOtherWeights(rows)) found.add(weights)
     let left = sampledRows
     const compareRow = (key: Key, row: Row) => {
       const decoded = this.decode(key, row, header, context)
@@ -247,6 +248,12 @@ export class TableCodec implements Codec {
     if (rows.ifNear(seen) === undefined) rows.contents.sample(count, look, () => sampling.isOver)
     else rows.visitDifferences(seen, look)
     return found
+  }
+
+  /** Whether another function has given the weights. Older versions of Synod noted none, but the default gives each row 1. */
+  private hasOtherWeights({ header, size, weight }: Rows): boolean {
+    const [stored, own] = [header.built[weightFunction], this.definition.header.built[weightFunction]]
+    return stored !== own && (stored !== undefined || weight === size)
   }
 
   private hasOlderForm(rows: Rows, context: Context): boolean {
