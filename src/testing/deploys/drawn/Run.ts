@@ -207,12 +207,13 @@ class Run {
     twin.setState(n)
   }
 
-  /** Removes the rows that the handler of due rows has removed. */
-  private expire(): void {
+  /** Removes the rows that the handler of due rows has removed. Until a hidden change is found, it may run for others, in vain. */
+  private expire(mayBeEarly = false): void {
     const { cluster, twin } = this
     for (const [key, text] of twin.code.expired.splice(0)) {
       const row = twin.find(key)
       const isDue = row?.text === text && this.isDue(row)
+      if (mayBeEarly && !isDue) continue
       demand(isDue, "a row is handled that is not due", () => ({ key, text, nowMs: cluster.nowMs }))
       twin.put(key, undefined)
       this.reached("a due row of a drawn service")
@@ -271,7 +272,10 @@ class Run {
     this.twin = twin
     this.earlier = [before.code.version, ...this.earlier]
     this.mayWait = seesMore || said.findings.some(({ kind }) => kind === "index")
-    if ((this.isSlow || twin.rows.length > 256) && isHidden(before.code.version, version)) cluster.settle()
+    if ((this.isSlow || twin.rows.length > 256) && isHidden(before.code.version, version)) {
+      cluster.settle()
+      this.expire(true)
+    }
     if (twin.storeDefaults()) this.write((rows) => [rows, undefined])
     return true
   }

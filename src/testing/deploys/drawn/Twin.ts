@@ -138,8 +138,13 @@ export class Twin {
   private begin(rows: ReadonlyArray<Stored>, step: Step): ReadonlyArray<Stored> {
     if (String(step.before.place) !== String(this.place)) throw new Error("the table is elsewhere")
     if (step._tag === "Rekey") return this.rekeyed(rows, new Code(step.before), new Code(step.after))
-    if (step._tag !== "Conversion") this.place = step.after.place
-    else if (step.of === "state") this.state = this.convert(step, this.state)
+    if (step._tag !== "Conversion") {
+      // The table of `from` may build its indexes.
+      const from = new Twin(new Code(step.before))
+      this.place = step.after.place
+      return rows.map((row) => from.seen(this.migrated(row)))
+    }
+    if (step.of === "state") this.state = this.convert(step, this.state)
     else {
       return rows.map((row) => ({
         ...row,
