@@ -26,6 +26,7 @@ import {
   validateParts,
   validateProperties,
 } from "./freeze.ts"
+import { hasRival } from "./rivals.ts"
 
 /** Returns false only if the value cannot match the Schema. */
 type Fits = (value: unknown) => boolean
@@ -282,13 +283,18 @@ const json = (ast: SchemaAST.AST): Validate => {
 /** A value with a custom transformation in its Schema is checked as a whole if it has fewer parts than this. */
 const fewParts = 256
 
+/** Whether a value of this Schema has another type in JSON. */
+const changesType = (value: unknown, ast: SchemaAST.AST): boolean =>
+  ast.encoding !== undefined || typeof value === "bigint" || (typeof value === "number" && !Number.isFinite(value)) ||
+  (isObject(value) && !isPlain(value) && !Array.isArray(value))
+
 const hasTable = (value: unknown): boolean => !tablesIn(value).next().done
 
 interface Options {
   readonly bareRecords?: boolean
   /**
    * Refuses a `None` that is stored as a missing key, and takes a collection that is decoded from its own element for a class.
-   * Old log entries depend on both.
+   * Accepts a value that another member of its union would read. Old log entries depend on all three.
    */
   readonly isForCommands?: boolean
 }
@@ -417,15 +423,21 @@ class Compiler {
   }
 
   private union(ast: SchemaAST.Union): Validate {
-    const members = ast.types.map((type) => ({
-      fits: fitsOf(type),
-      is: Schema.is(schemaOf(SchemaAST.toType(type))),
-      validate: this.validatorOf(type),
-    }))
+    const mindsRivals = this.options.isForCommands !== true
+    const members = ast.types.map((type) => {
+      let isRivalled: boolean | undefined
+      return {
+        fits: fitsOf(type),
+        is: Schema.is(schemaOf(SchemaAST.toType(type))),
+        mayBeMistaken: (value: unknown) =>
+          mindsRivals && changesType(value, type) && (isRivalled ??= hasRival(type, ast)),
+        validate: this.validatorOf(type),
+      }
+    })
     const [check, roundTrip] = [checking(ast), roundTripOf(ast)]
     return (now, before) => {
       const fitting = members.filter(({ fits }) => fits(now))
-      const isClear = fitting.length === 1 && ast.checks === undefined
+      const isClear = fitting.length === 1 && ast.checks === undefined && !fitting.some((one) => one.mayBeMistaken(now))
       // A round trip would visit all rows of a table. The first member that matches is the one that stores the value.
       const member = isClear ? fitting[0] : hasTable(now) ? fitting.find(({ is }) => is(now)) : undefined
       if (member === undefined) return roundTrip(now, before)

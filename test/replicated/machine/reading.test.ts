@@ -156,8 +156,6 @@ it("no value makes an error when its row is read, or is visited more than a few 
       work.errors = work.visits = 0
       const again = read()
       const { errors, values, visits } = work
-      // In a union, the JSON of a BigInt may pass for a string. Such a row is refused, and that takes an error.
-      if (Result.isFailure(again) && /BigInt/.test(field.text)) continue
       if (errors > 0 || visits > 10 * values) {
         found.push(`seed ${seed}: ${errors} errors, ${visits} visits: ${field.text}`)
       }

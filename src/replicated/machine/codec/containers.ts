@@ -51,6 +51,13 @@ const only = <A>(fields: { readonly [name: string]: A }, name: string): Record<s
 const partOf = (last: Pair | undefined, name: string): Pair | undefined =>
   isFields(last?.stored) && isObject(last.value) ? pairOf(last.value[name], fieldOf(last.stored, name)) : undefined
 
+/**
+ * Whether a field would read the `null` that stands for `undefined` as `null`. Then only leaving it out keeps the two apart. A
+ * state that every replica converts must come out as in older versions.
+ */
+const takesNull = (codec: Codec, context: Context): boolean =>
+  context.isCanonical !== true && loadAt("", codec, null, undefined, context) === null
+
 /** The codec of a struct. */
 export class Struct implements Codec {
   readonly isMutable: boolean
@@ -70,13 +77,14 @@ export class Struct implements Codec {
     const stored: Record<string, Stored> = {}
     const old = isFields(last?.stored) ? last.stored : undefined
     const values = isObject(last?.value) ? last.value : undefined
-    for (const { alone, codec, name } of this.fields) {
+    for (const { alone, codec, isOptional, name } of this.fields) {
       const known = old && values && pairOf(values[name], fieldOf(old, name))
       if (codec === undefined) {
         const before = known && { value: { [name]: known.value }, stored: { [name]: known.stored } }
         const isSame = before !== undefined && known?.value === properties[name] && !alone.isMutable
         Object.assign(stored, isSame ? before.stored : alone.store(only(properties, name), before))
       } else if (Object.hasOwn(properties, name)) {
+        if (isOptional && properties[name] === undefined && takesNull(codec, context)) continue
         setField(stored, name, storeAt(name, codec, properties[name], known, context))
       }
     }
@@ -280,6 +288,8 @@ export class Union implements Codec {
 
   load(stored: Stored, last: Pair | undefined, context: Context): unknown {
     const [candidates, before] = [this.members.filter(({ mayLoad }) => mayLoad(stored)), this.memberOfPair(last)]
+    // Effect tries a BigInt first, wherever it stands.
+    if (typeof stored === "string" && candidates.length > 1) return this.whole.load(stored, undefined, context)
     for (
       const member of candidates.length > 1 && last === undefined ? fromFirstLikely(candidates, stored) : candidates
     ) {
