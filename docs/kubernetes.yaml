@@ -127,6 +127,8 @@ spec:
               valueFrom: { secretKeyRef: { name: synod, key: secret } }
             - name: SYNOD_TOKEN
               valueFrom: { secretKeyRef: { name: synod, key: token } }
+            - name: SYNOD_OPERATOR_TOKEN
+              valueFrom: { secretKeyRef: { name: synod, key: operator-token } }
             - { name: SYNOD_CLUSTER, value: payments }
             - { name: SYNOD_DIRECTORY, value: /data/synod }
             - { name: SYNOD_LISTEN, value: 0.0.0.0 }

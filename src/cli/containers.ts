@@ -122,6 +122,7 @@ x-settings: &settings
   SYNOD_MEMBERS: ${nodes.map((node) => `${node}=${node}:7100:7200`).join()}
   SYNOD_SECRET: \${SYNOD_SECRET:?set it in .env, for example by openssl rand -hex 32}
   SYNOD_TOKEN: \${SYNOD_TOKEN:?set it in .env, for example by openssl rand -hex 32}
+  SYNOD_OPERATOR_TOKEN: \${SYNOD_OPERATOR_TOKEN:?set it in .env, for example by openssl rand -hex 32}
 
 services:
 ${nodes.map(service).join("")}
@@ -134,6 +135,7 @@ export const filesOf = (image: Image): { readonly [name: string]: string } => ({
   "compose.yaml": compose(image),
 })
 
-/** The file `.env`, with a new secret and token. */
+/** The file `.env`, with a new secret and new tokens. */
 export const makeSecrets = (): string =>
-  ["SYNOD_SECRET", "SYNOD_TOKEN"].map((name) => `${name}=${randomBytes(32).toString("hex")}\n`).join("")
+  ["SYNOD_SECRET", "SYNOD_TOKEN", "SYNOD_OPERATOR_TOKEN"].map((name) => `${name}=${randomBytes(32).toString("hex")}\n`)
+    .join("")

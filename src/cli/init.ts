@@ -79,7 +79,7 @@ const patterns = (anywhere: string, atTheTop: string): string =>
 /** The README's paragraphs about Compose. `run` is the command that runs a module. */
 const inContainers = (run: string): ReadonlyArray<string> => [
   "## In containers\n",
-  "The file `.env` has the nodes' secret and the clients' token. Git ignores it.\n",
+  "The file `.env` has the nodes' secret, and the tokens of clients and of the operator. Git ignores it.\n",
   block(lines([
     ["EMPTY_VOLUME=new docker compose up --build --wait", "the first start"],
     ["docker compose up --wait", "right after it, so that a lost volume cannot pass for a new one"],

@@ -64,7 +64,7 @@ export class Machine {
 
   #optionsOf(pod: string, { env }: Container) {
     const variables = env.map(({ name, value, valueFrom = {} }) =>
-      [name, this.#local(pod, value ?? ("fieldRef" in valueFrom ? pod : "correct horse battery staple"))] as const
+      [name, this.#local(pod, value ?? ("fieldRef" in valueFrom ? pod : `correct horse ${name}`))] as const
     )
     const PATH = `${this.#directory}/bin:${dirname(process.execPath)}:${process.env["PATH"]}`
     return { cwd: `${this.#directory}/project`, env: { ...process.env, PATH, ...Object.fromEntries(variables) } }
