@@ -203,7 +203,9 @@ it.effect("a primary that withholds its ticks is replaced, and the lease ends", 
     cluster.proposes = () => undefined
     const before = cluster.decided.length
     yield* Effect.sleep("4 seconds")
-    expect([cluster.view, cluster.decided.length]).toEqual([1, before + 1])
+    expect(cluster.view).toBe(1)
+    // The new primary may tick again before it has applied its first tick.
+    expect(cluster.decided.slice(before).map(({ bundles }) => bundles)).toBeOneOf([[[]], [[], []]])
     expect(cluster.complaints[0]).toContain("does not put the time into the log")
     expect(yield* Get({ key: "k" })).toBe(null)
   }))
