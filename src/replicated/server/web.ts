@@ -87,7 +87,6 @@ export const requestOf = (
 ): Request => {
   const { method = "GET" } = incoming
   const gone = new AbortController()
-  outgoing.on("close", () => gone.abort(aborted))
   const init = {
     method,
     headers: headersOf(incoming),
@@ -96,7 +95,10 @@ export const requestOf = (
     // Node wants to be told that the response may begin before the request has ended.
     duplex: "half",
   } as const
-  return new Request(urlOf(incoming), init)
+  const request = new Request(urlOf(incoming), init)
+  // On Node, a request's signal follows ours only while something holds the request.
+  outgoing.on("close", () => request.signal.aborted || gone.abort(aborted))
+  return request
 }
 
 /** The body of a response: complete, as a stream, or none. */
