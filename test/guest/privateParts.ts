@@ -121,6 +121,12 @@ export const privateParts: Record<string, () => unknown> = {
     const isCallerRunning = (size: number) => inBatch((_, caller) => Private.isRunning(caller), size)
     assert.deepEqual([await isCallerRunning(1), await isCallerRunning(2)], [true, false])
   },
+  "Effect: the interruption of a fiber": () => {
+    const fiber = Effect.runFork(Effect.uninterruptible(Effect.callback(() => {})))
+    assert(!Private.isInterrupted(fiber))
+    fiber.interruptUnsafe()
+    assert(Private.isInterrupted(fiber))
+  },
   "Effect: the scheduler in the context of a batch": async () =>
     assert.deepEqual(
       await inBatch((batch, caller) => [Private.startsBatch(batch, caller), Private.mayBeInBatch(caller)]),

@@ -133,6 +133,9 @@ export const awaitsBatch = (fiber: AnyFiber): boolean => canceller(fiber) === (s
 /** Whether a fiber is running, or has called the code that is. A request that fills a batch runs it in that way. */
 export const isRunning = (fiber: AnyFiber): boolean => propertyOf(fiber, "_running") === true
 
+/** Whether a fiber has been told to stop. */
+export const isInterrupted = (fiber: AnyFiber): boolean => propertyOf(fiber, "_interruptedCause") !== undefined
+
 /** False for every fiber outside a batch, unless it has been given a scheduler, as those of a node have. */
 export const mayBeInBatch = ({ context }: AnyFiber): boolean => context.mapUnsafe.has(Scheduler.Scheduler.key)
 

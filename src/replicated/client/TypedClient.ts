@@ -30,7 +30,7 @@ import type { Procedure } from "./calls.ts"
 import type { CallError, QueryError, WatchError } from "./errors.ts"
 import { ReplicatedClient } from "./ReplicatedClient.ts"
 import type { ReplicatedClientService } from "./ReplicatedClientService.ts"
-import { type Enclosing, transactionFor } from "./transactions/Current.ts"
+import { type Enclosing, inTransaction } from "./transactions/Current.ts"
 
 /**
  * One function per procedure. A read-only procedure sees everything that was acknowledged before it began, and fails
@@ -349,7 +349,8 @@ const makeStub = (service: string, rpc: Rpc.Any): Stub => {
             options,
             (made, caller) => {
               const asked = { service, procedure, payload: encode(made), ...caller }
-              return ask(asked, isTransactional ? transactionFor(fiber, asked, isReadOnly) : undefined)
+              if (!isTransactional) return ask(asked, undefined)
+              return inTransaction(fiber, asked, isReadOnly, (transaction) => ask(asked, transaction))
             },
           )
         )

@@ -39,3 +39,6 @@ export const maxBalancerRetries = 10
 
 /** After this time, a request for a status is not repeated. */
 export const balancerRetryMs = 2000
+
+/** How long a write waits to learn whether it belongs to a batch that a transaction has joined. */
+export const maxBatchWaitMs = 1000

@@ -1,6 +1,6 @@
 /** Calls that other fibers make for a transaction. */
 import { describe, expect, it } from "@effect/vitest"
-import { Cause, Effect, Exit, Fiber, Logger, Request, RequestResolver } from "effect"
+import { Cause, Effect, Exit, Fiber, Logger, Request, RequestResolver, Scheduler } from "effect"
 import { type ReplicatedClient, Transaction } from "../../../src/mod.ts"
 import { TestCluster } from "../../../src/testing/mod.ts"
 import { Bank } from "./services.ts"
@@ -168,12 +168,43 @@ describe("a resolver", () => {
       }
     })
 
-    test("is logged if its forks write for a transaction in a plain caller's batch", function* ({ logged, pay }) {
-      yield* share(forking(pay), "plain", "fails")
-      yield* share(ofTwo(forking(pay)), "plain", "fails")
-      yield* share(forking((name) => Effect.withSpan(pay(name), "in a context of its own")), "plain", "fails")
-      expect(logged).toEqual(Array(3).fill(expect.stringMatching(/Bank.Add outside it.*Transaction.resolver/)))
+    test(
+      "cannot write from its forks in a plain caller's batch that a transaction has joined",
+      function* ({ paid, pay }) {
+        const spanned = forking((name) => Effect.withSpan(pay(name), "in a context of its own"))
+        for (const resolver of [forking(pay), ofTwo(forking(pay)), spanned]) {
+          for (const exit of yield* share(resolver, "plain", "fails")) {
+            expect(defectOf(exit)).toContain(
+              "Transaction.resolver",
+            )
+          }
+        }
+        expect(yield* paid).toEqual([])
+      },
+    )
+
+    test("cannot write from its forks for a transaction that is interrupted meanwhile", function* ({ paid, pay }) {
+      const resolver = forking(pay)
+      const impatient = Effect.delay(Effect.timeout(Transaction.run(ask(resolver, "impatient")), 100), 1)
+      yield* Effect.all([Effect.exit(ask(resolver, "plain")), Effect.exit(impatient)], { concurrency: 2 })
+      expect(yield* paid).toEqual([])
     })
+
+    test(
+      "only delays other writes if it calls no service, and not at all once it is wrapped",
+      function* ({ paid, pay }) {
+        const slow = (ms: number) => batching((name) => Effect.delay(Effect.succeed(name), ms))
+        for (const [name, resolver] of [["ada", slow(200)], ["bob", split(slow(3000))]] as const) {
+          const write = Effect.provideService(
+            Effect.delay(pay(name), 50),
+            Scheduler.Scheduler,
+            yield* Scheduler.Scheduler,
+          )
+          yield* Effect.all([Transaction.run(ask(resolver, "unrelated")), write], { concurrency: 2 })
+        }
+        expect(yield* paid).toEqual(["ada", "bob"])
+      },
+    )
 
     test("serves plain callers while a transaction waits for something else", function* ({ logged, paid, pay }) {
       const slow = Transaction.run(Effect.delay(pay("ada"), 100))

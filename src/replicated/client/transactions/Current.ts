@@ -7,6 +7,7 @@ import { Context, Effect, type Fiber } from "effect"
 import { mayBeInBatch, runsBatch } from "../../../internal/private/effect.ts"
 import type { Exit } from "../../wire/messages.ts"
 import type { Procedure } from "../calls.ts"
+import { maxBatchWaitMs } from "../limits.ts"
 import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
 
 /** A transaction, as typed clients and nested transactions see it. */
@@ -23,6 +24,11 @@ export const Current: Context.Reference<Enclosing | undefined> = Context.Referen
   { defaultValue: () => undefined },
 )
 
+/** Whether the program has said in which transaction a batch's calls run, or that they run in none. */
+export const IsPlaced: Context.Reference<boolean> = Context.Reference("@synod/synod/replicated/IsPlaced", {
+  defaultValue: () => false,
+})
+
 type AnyFiber = Fiber.Fiber<unknown, unknown>
 
 /** Watches the fibers of an attempt. */
@@ -31,6 +37,10 @@ export interface Watcher {
   readonly forBatch: Enclosing
   /** Whether one of its fibers may be waiting for a batch. */
   readonly mayAwaitBatch: () => boolean
+  /** Whether it would notice that a batch has read for it outside it. */
+  readonly noticesReads: boolean
+  /** For each of its requests to a resolver that is not wrapped: waits for the answer, and is false if there will be none. */
+  readonly unsplitRequests: () => ReadonlyArray<Effect.Effect<boolean>>
 }
 
 /** The attempts that run in this process. */
@@ -85,15 +95,40 @@ export const outsideCalls: OutsideCalls = new OutsideCalls()
 /** What to do about a batch that mixes the callers of several transactions, or of one and none. */
 export const resolverCure = "wrap the resolver in Transaction.resolver, or the request in Transaction.outside"
 
-/** The transaction in which a fiber makes this call. Throws for the write of a batch that may serve one, but runs in none. */
-export const transactionFor = (fiber: AnyFiber, procedure: Procedure, isReadOnly: boolean): Enclosing | undefined => {
+const outsideAny = ({ procedure, service }: Procedure): Error =>
+  new Error(
+    `a RequestResolver called ${service}.${procedure} in no transaction, but its batch may serve one; ${resolverCure}`,
+  )
+
+/**
+ * The fork of a batch looks like any other fiber. But if a transaction's request is answered while this write waits, the write
+ * was not made for it.
+ */
+const afterRequests = (requests: ReadonlyArray<Effect.Effect<boolean>>, procedure: Procedure): Effect.Effect<void> =>
+  Effect.all(requests, { concurrency: "unbounded" }).pipe(
+    Effect.timeoutOrElse({ duration: maxBatchWaitMs, orElse: () => Effect.succeed([false]) }),
+    Effect.flatMap((answered) => answered.every(Boolean) ? Effect.yieldNow : Effect.die(outsideAny(procedure))),
+  )
+
+/** Makes a call in its fiber's transaction, or in none. It dies if a batch makes it in none, and may serve one. */
+export const inTransaction = <A, E>(
+  fiber: AnyFiber,
+  procedure: Procedure,
+  isReadOnly: boolean,
+  call: (transaction: Enclosing | undefined) => Effect.Effect<A, E>,
+): Effect.Effect<A, E> => {
   const transaction = fiber.getRef(Current)
-  if (open.size === 0) return transaction
-  if (transaction !== undefined) return runsBatch(fiber) ? open.get(transaction)?.forBatch ?? transaction : transaction
-  if (!isReadOnly && runsBatch(fiber) && open.values().some((watcher) => watcher.mayAwaitBatch())) {
-    const call = `${procedure.service}.${procedure.procedure}`
-    throw new Error(`a RequestResolver called ${call} in no transaction, but its batch may serve one; ${resolverCure}`)
+  if (open.size === 0) return call(transaction)
+  if (transaction !== undefined) {
+    return call(runsBatch(fiber) ? open.get(transaction)?.forBatch ?? transaction : transaction)
   }
-  outsideCalls.note(fiber, procedure)
-  return undefined
+  const wouldEscape = (watcher: Watcher) => !(isReadOnly && watcher.noticesReads) && watcher.mayAwaitBatch()
+  if (runsBatch(fiber) && open.values().some(wouldEscape)) return Effect.die(outsideAny(procedure))
+  const outside = () => {
+    outsideCalls.note(fiber, procedure)
+    return call(undefined)
+  }
+  if (isReadOnly || !mayBeInBatch(fiber) || fiber.getRef(IsPlaced)) return outside()
+  const requests = [...open.values()].flatMap((watcher) => watcher.unsplitRequests())
+  return requests.length === 0 ? outside() : Effect.flatMap(afterRequests(requests, procedure), outside)
 }

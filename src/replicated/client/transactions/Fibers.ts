@@ -5,10 +5,11 @@
  *
  * @module
  */
-import { Effect, Fiber } from "effect"
+import { Deferred, Effect, Fiber } from "effect"
 import { warnOnce } from "../../../internal/options.ts"
-import { awaitsBatch, isRunning, provideToFiber, startsBatch } from "../../../internal/private/effect.ts"
+import { awaitsBatch, isInterrupted, isRunning, provideToFiber, startsBatch } from "../../../internal/private/effect.ts"
 import type { Procedure } from "../calls.ts"
+import { askersOfSplit } from "./batches.ts"
 import { Current, during, type Enclosing, outsideCalls, resolverCure, type Watcher } from "./Current.ts"
 
 type AnyFiber = Fiber.Fiber<unknown, unknown>
@@ -28,8 +29,8 @@ const inBatch = ({ procedure, service }: Procedure): string =>
   `a RequestResolver called ${service}.${procedure} in a transaction, but its batch may serve other callers too; ${resolverCure}`
 
 const escaped = ({ procedure, service }: Procedure): string =>
-  `a transaction waited for a fiber that called ${service}.${procedure} outside it, so that call is neither isolated ` +
-  `nor rolled back. If a RequestResolver made it, ${resolverCure}`
+  `a transaction waited for a fiber that called ${service}.${procedure} outside it, so that call is no part of it. ` +
+  `If a RequestResolver made it, ${resolverCure}`
 
 const perhapsEscaped = ({ procedure, service }: Procedure): string =>
   `a transaction waited for another caller's batch, which may have called ${service}.${procedure} outside it; ${resolverCure}`
@@ -39,9 +40,12 @@ const leftBehind = "a transaction delayed its commit for a fork that did not end
 
 /** The supervisor of one attempt. */
 export class Fibers implements Watcher {
+  readonly noticesReads: boolean = withSupervisor !== undefined
   private readonly forks = new Set<AnyFiber>()
   /** The fibers that wait for a callback. */
   private readonly blocked = new Set<AnyFiber>()
+  /** Of those, the ones that have not asked a wrapped resolver, each with what other fibers' writes wait for. */
+  private readonly unsplit = new Map<AnyFiber, Deferred.Deferred<boolean> | undefined>()
   /** How many outside calls had been made when a fiber last started or woke up. */
   private readonly counts = new WeakMap<AnyFiber, number>()
   private readonly warnings = new Set<string>()
@@ -65,6 +69,15 @@ export class Fibers implements Watcher {
   mayAwaitBatch(): boolean {
     return withSupervisor === undefined || this.blocked.values().some(awaitsBatch) ||
       this.forks.values().some(isRunning)
+  }
+
+  unsplitRequests(): ReadonlyArray<Effect.Effect<boolean>> {
+    return [...this.unsplit].filter(([fiber]) => awaitsBatch(fiber)).map(
+      ([fiber, answered = Deferred.makeUnsafe()]) => {
+        this.unsplit.set(fiber, answered)
+        return Deferred.await(answered)
+      },
+    )
   }
 
   /** Waits for the other fibers that could still make a call, for at most this long. */
@@ -93,11 +106,16 @@ export class Fibers implements Watcher {
   }
 
   onBlock(fiber: AnyFiber, blockedOn: object | undefined): void {
-    if (blockedOn === undefined && this.isWithin(fiber)) this.blocked.add(fiber)
+    if (blockedOn !== undefined || !this.isWithin(fiber)) return
+    this.blocked.add(fiber)
+    if (!askersOfSplit.delete(fiber)) this.unsplit.set(fiber, undefined)
   }
 
   /** A batch that another caller has begun shows itself only when it completes the attempt's request. */
   onUnblock(fiber: AnyFiber): void {
+    const answered = this.unsplit.get(fiber)
+    this.unsplit.delete(fiber)
+    if (answered !== undefined) Deferred.doneUnsafe(answered, Effect.succeed(!isInterrupted(fiber)))
     const [count, waker] = [this.counts.get(fiber), Fiber.getCurrent()]
     this.counts.set(fiber, outsideCalls.count)
     if (!this.blocked.delete(fiber) || count === undefined || waker === undefined || this.isCalling(fiber)) return

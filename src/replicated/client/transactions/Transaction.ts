@@ -141,7 +141,7 @@ export const outside = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<
 export const resolver = <A extends Request.Any>(
   self: RequestResolver.RequestResolver<A>,
 ): RequestResolver.RequestResolver<A> =>
-  RequestResolver.makeWith({ ...self, runAll: Batches.split(self.runAll.bind(self)) })
+  RequestResolver.makeWith({ ...self, preCheck: Batches.noting(self), runAll: Batches.split(self.runAll.bind(self)) })
 
 /** The transactions that are open in a cluster, and its commits that other clusters have yet to finish. */
 export const list: Effect.Effect<ReadonlyArray<Listed>, QueryError, ReplicatedClient> = ReplicatedClient.use(

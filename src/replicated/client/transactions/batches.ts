@@ -6,8 +6,8 @@
  */
 import { Array as Arr, Context, Effect, Exit, Fiber, type Request, type RequestResolver } from "effect"
 import { violated } from "../../../internal/invariant.ts"
-import { runsBatch } from "../../../internal/private/effect.ts"
-import { Current, type Enclosing } from "./Current.ts"
+import { mayBeInBatch, runsBatch } from "../../../internal/private/effect.ts"
+import { Current, type Enclosing, IsPlaced } from "./Current.ts"
 
 type Resolver<A extends Request.Any> = RequestResolver.RequestResolver<A>
 
@@ -22,9 +22,20 @@ export const place = <A, E, R>(
   transaction: Enclosing | undefined,
 ): Effect.Effect<A, E, R> =>
   Effect.withFiber((fiber) => {
-    const own = Effect.provideService(effect, Current, transaction)
+    const within = Effect.provideService(effect, Current, transaction)
+    const own = mayBeInBatch(fiber) ? Effect.provideService(within, IsPlaced, true) : within
     return runsBatch(fiber) ? Effect.flatMap(Effect.forkChild(own, { startImmediately: true }), Fiber.join) : own
   })
+
+/** The fibers whose latest request has gone to a resolver that splits its batches. */
+export const askersOfSplit: WeakSet<object> = new WeakSet()
+
+/** Notes the fiber that makes a request. */
+export const noting = <A extends Request.Any>(self: Resolver<A>): Resolver<A>["preCheck"] => (entry) => {
+  const fiber = Fiber.getCurrent()
+  if (fiber !== undefined) askersOfSplit.add(fiber)
+  return self.preCheck === undefined || self.preCheck(entry)
+}
 
 /** Runs each part of a batch in its own transaction. The failure of one part leaves the others alone. */
 export const split = <A extends Request.Any>(runAll: Resolver<A>["runAll"]): Resolver<A>["runAll"] => {
