@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Deferred, Effect, Layer, Logger, Struct } from "effect"
+import { Deferred, Effect, Layer, Logger, Predicate, Struct } from "effect"
 import { lazy } from "../internal/lazy.ts"
 import { loggers, withFormat } from "../internal/logging.ts"
 import { ProtocolMissing } from "../protocols/reconfiguration/claims.ts"
@@ -12,7 +12,15 @@ import { isTraced, type OpenTelemetry, openTelemetryOf } from "../serve/observab
 import { builtIn } from "../serve/protocols.ts"
 import * as Server from "../serve/Server.ts"
 import { ServerDisk } from "../serve/ServerDisk.ts"
-import { gather, parse, type Sources } from "../serve/settings/load.ts"
+import {
+  gather,
+  type Given,
+  guarding,
+  InvalidSetting,
+  parse,
+  type Sources,
+  variableOf,
+} from "../serve/settings/load.ts"
 import type { Settings } from "../serve/settings/settings.ts"
 import { release, Version } from "../serve/version.ts"
 import { deployedOf, Extensions } from "./Extensions.ts"
@@ -55,9 +63,22 @@ const run = Effect.fnUntraced(
   },
 )
 
+/** `main` takes no settings. If a program passes a token there, its node must not start without one. */
+const refuseSettingsOfMain = Effect.fnUntraced(function* (given: Given) {
+  const { options = {} } = yield* Extensions
+  const passed = { ...options, ...Predicate.hasProperty(options, "settings") && Object(options.settings) }
+  const setting = [...guarding].find((name) => passed[name] !== undefined && given[name] === undefined)
+  if (setting === undefined) return
+  const problem = `main has no option for it, so it is not set: give it as ${
+    variableOf(setting)
+  }, as a flag, or in the file`
+  return yield* new InvalidSetting({ setting, problem })
+})
+
 /** Runs the node that the settings describe, until it fails or is interrupted. */
 export const serve = Effect.fnUntraced(function* (sources: Sources) {
   const given = yield* gather(sources)
+  yield* refuseSettingsOfMain(given)
   const settings = yield* parse(given)
   const protocols = yield* protocolsOf(settings)
   const openTelemetry = openTelemetryOf(sources.environment)

@@ -99,7 +99,9 @@ const synonyms = new Map(Object.entries({
   tls: /^(ssl|https|tsl$)/,
   authority: /^(ca|cacert|clientca)$/,
   token: /^(auth|authorization|bearer|password|apikey)$/,
-  operatortoken: /^admin/,
+  operatortoken: /^(admin|op)(token|key|secret|password)$/,
+  clientcertificate: /^(tls|ssl|https)?cert(ificate)?(file|path)?$/,
+  clientkey: /^(tls|ssl|https)key(file|path)?$/,
   restarts: /^crash/,
 }))
 

@@ -81,6 +81,9 @@ const programsOf = <Rpcs extends Rpc.Any, State, Change, Used extends string>(
   return Object.fromEntries(programs)
 }
 
+const hasMiddleware = (rpc: object): boolean =>
+  "middlewares" in rpc && rpc.middlewares instanceof Set && rpc.middlewares.size > 0
+
 const forms = {
   rpcs: "object",
   version: "string",
@@ -145,6 +148,11 @@ export const make = <
 ): ReplicatedService<Rpcs, State, Change, Name, Used> => {
   checkOptions(`the service "${name}"`, definition, forms, ["topics", "watchMiddleware"])
   const { deadlines, rpcs, stamp, whenFull } = definition
+  if ("middleware" in definition && !rpcs.requests.values().some(hasMiddleware)) {
+    throw new TypeError(
+      `the service "${name}" has no option "middleware": add it to its rpcs, as in rpcs.middleware(Auth)`,
+    )
+  }
   checkOptions<object>(`the service "${name}"`, { deadlines, stamp, whenFull }, nestedForms(rpcs))
   const whole = { changes: Schema.Never, topics: undefined, uses: [], whenFull: {}, ...definition, name }
   const service: ReplicatedService<Rpcs, State, Change, Name, Used> = {

@@ -3,6 +3,8 @@ import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { Cause, Effect, Redacted, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { afterEach, beforeEach, expect, it, vi } from "vitest"
+import { Extensions } from "../../src/cli/Extensions.ts"
+import { serve } from "../../src/cli/serve.ts"
 import { problemWithInvariants } from "../../src/cli/subjects.ts"
 import { KeyValue, ReplicatedService, Table } from "../../src/mod.ts"
 import { resolveOptions } from "../../src/network/websocket/settings.ts"
@@ -32,6 +34,11 @@ const network = (more: object) =>
 const server = (more: object) => settle({ node: "a", listen, ...more } as never)
 const node = (environment: Record<string, string>) =>
   Effect.provide(gather({ flags: {}, environment }), NodeFileSystem.layer)
+const served = (options: object) =>
+  serve({ flags: {}, environment: {} }).pipe(
+    Effect.provideService(Extensions, { services: [], subjects: [], options }),
+    Effect.provide(NodeFileSystem.layer),
+  )
 const service = (more: object) =>
   ReplicatedService.make("Shop", { rpcs: RpcGroup.make(), state: Schema.Null, handlers: {}, ...more } as never)
 const model = (more: object) => Model.make({ name: "mine", nodes: {}, properties: [], ...more } as never)
@@ -59,6 +66,13 @@ it.each<readonly [string, () => unknown]>([
   ['"operatorToken" is not set', () => node({ SYNOD_TOKEN: secret, SYNOD_OPERATORTOKEN: secret })],
   ['"peerCertificate" is not set', () => node({ SYNOD_PEER_CERT: "a.pem" })],
   ['"allowedClients" is not set', () => node({ SYNOD_ALLOW_CLIENTS: "keys.json" })],
+  ['"operatorToken" is not set', () => node({ SYNOD_TOKEN: secret, SYNOD_OP_TOKEN: secret })],
+  ['"clientCertificate" is not set', () => node({ SYNOD_TLS_CERT: "a.pem" })],
+  ['"clientKey" is not set', () => node({ SYNOD_TLS_KEY: "a.key" })],
+  ["pass the file by --config", () => node({ SYNOD_CONFIG: "synod.toml" })],
+  ["as SYNOD_TOKEN", () => served({ token: secret })],
+  ["as SYNOD_TOKEN", () => served({ settings: { token: secret } })],
+  ["rpcs.middleware", () => service({ middleware: [] })],
   ['"watchMiddleware"', () => service({ watchMiddlewares: [] })],
   ['"topics"', () => service({ topic: () => [] })],
   ['"protected"', () => Table.schema(Schema.String, { key: String, protect: true } as never)],
@@ -82,6 +96,7 @@ it.each<() => unknown>([
   () => node({ SYNOD_AUTHORITY: "a.pem", SYNOD_KEYS: "k", SYNOD_SIGNING_KEY: "k", SYNOD_FENCING_TOKEN: "1" }),
   () => node({ SYNOD_PORT: "", SYNOD_CLIENTS_PORT_7200_TCP: "", SYNOD_PEER_SERVICE_HOST: "", SYNOD_CLIENT_PORT: "" }),
   () => node({ SYNOD_TOKEN: secret, SYNOD_TOKEN_FILE: "/token", SYNOD_URL: "", GITHUB_TOKEN: "" }),
+  () => node({ SYNOD_TOKEN: secret, SYNOD_ADMIN_EMAIL: "ada@example.com" }),
   () => service({ topic: "orders", title: "The shop" }),
   () => model({ title: "mine", faults: {}, fault: "none" }),
 ])("%#: harmless names are accepted", async (call) => expect(await outcomeOf(call)).not.toMatch(/no option|no setting/))

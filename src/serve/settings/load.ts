@@ -120,7 +120,7 @@ const fromEnvironment = Effect.fnUntraced(function* (environment: Sources["envir
 })
 
 /** Without these settings, a node lets more in. */
-const guarding: ReadonlySet<string> = new Set<keyof Settings>([
+export const guarding: ReadonlySet<string> = new Set<keyof Settings>([
   "token",
   "operatorToken",
   "allowedClients",
@@ -173,6 +173,12 @@ export const gather: (
     const filed = file === undefined ? {} : yield* readSettingsFile(file)
     const given = { ...filed, ...yield* fromEnvironment(environment), ...flags }
     yield* refuseMisspelled(environment, given)
+    const unread = file === undefined
+      ? Object.keys(environment).find((name) => /^SYNOD_CONFIG(_FILE)?$/.test(name))
+      : undefined
+    if (unread !== undefined) {
+      return yield* invalid("config", `the variable ${unread} is no setting: pass the file by --config`)
+    }
     return given
   },
 )
