@@ -17,8 +17,9 @@ export const progressOf = Effect.fnUntraced(function* (verb: string, total?: num
     done += rows
     if (done >= (total ?? Infinity) || monotonicMs(clock) < dueMs) return
     dueMs = monotonicMs(clock) + 100
-    yield* report(
-      `${verb} ${total === undefined ? "" : `${done.toLocaleString("en-US")} of `}${counted(total ?? done, "row")}`,
-    )
+    const soFar = total === undefined
+      ? `${counted(done, "row")} so far`
+      : `${done.toLocaleString("en-US")} of ${counted(total, "row")}`
+    yield* report(`${verb} ${soFar}`)
   })
 })

@@ -141,7 +141,8 @@ export class Compatibility {
       const met = this.with.proposer.pipeline.evaluator?.services.get(name)?.state.obstacle
       if (met?.isLasting === true) return [met.why]
       const lacking = this.with.commonServices.lacking(name, next.name)
-      return lacking.length === 0 ? faults : [`${obstacle.why}; not yet: ${lacking.join(", ")}`, ...faults]
+      const needsSynod = this.with.commonServices.movesTables(name) ? ". Those also need Synod 0.2.0 or later" : ""
+      return lacking.length === 0 ? faults : [`${obstacle.why}; not yet: ${lacking.join(", ")}${needsSynod}`, ...faults]
     })
   }
 

@@ -167,14 +167,18 @@ export class CommonServices {
     return this.others.some((node) => this.with.digests.get(node) !== this.digest)
   }
 
+  /** Whether this node's version of a service has a migration that older versions of Synod could not follow. */
+  movesTables(service: string): boolean {
+    return this.with.own.some(({ movesTables, name }) => name === service && movesTables === true)
+  }
+
   /** The members that are not known to have a migration of this node's, and a version of Synod that can follow it. */
   lacking(service: string, migration: string): ReadonlyArray<NodeId> {
-    const own = this.with.own.find(({ name }) => name === service)
     return this.others.filter((node) => {
       const [digest, heard] = [this.with.digests.get(node), this.heard.get(node)]
       const theirs = heard?.digest === digest ? heard?.catalog.find(({ name }) => name === service) : undefined
       return digest !== this.digest &&
-        (theirs?.migrations?.includes(migration) !== true || (own?.movesTables === true && theirs.movesTables !== true))
+        (theirs?.migrations?.includes(migration) !== true || (this.movesTables(service) && theirs.movesTables !== true))
     })
   }
 
