@@ -5,6 +5,7 @@
  * @module
  */
 import { Equal, Hash, Schema, SchemaTransformation } from "effect"
+import { unchecked } from "./storable/Storable.ts"
 
 /** A text that is shorter than this stays a string. */
 export const longLength = 16_384
@@ -81,6 +82,8 @@ export const lazily = (texts: ReadonlyArray<Text>): ReadonlyArray<string> => {
 export const schema: Schema.Codec<Text, unknown> = Schema.Union([
   Schema.String,
   Schema.instanceOf(LongText, {
+    // It comes back as a string, which is the same text.
+    ...unchecked,
     toCodec: () =>
       Schema.link<LongText>()(
         Schema.String,

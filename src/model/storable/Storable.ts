@@ -430,7 +430,7 @@ class Compiler {
         fits: fitsOf(type),
         is: Schema.is(schemaOf(SchemaAST.toType(type))),
         mayBeMistaken: (value: unknown) =>
-          mindsRivals && changesType(value, type) && (isRivalled ??= hasRival(type, ast)),
+          mindsRivals && changesType(value, type) && (isRivalled ??= !hasUncheckedMark(type) && hasRival(type, ast)),
         validate: this.validatorOf(type),
       }
     })
