@@ -28,6 +28,8 @@ world(
       let rules = ClusterVersion.first
       const others = Effect.sync(() => [{ node: other, keptBytes: 0, mostBytes: 0, rules }])
       const client = yield* scriptedOn(log, { services: [Account], others })
+      // Until it has heard from the other node, it assumes later rules.
+      yield* Effect.sleep("1 second")
       const session = yield* client.open
       expect(yield* client.call(session, 0, "Account.Withdraw")).toMatchObject({ exit: { _tag: "Success", value: -1 } })
       rules = ClusterVersion.latest
