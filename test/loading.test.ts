@@ -54,6 +54,12 @@ it("a node loads a server, but no test tool and no native package", () => {
   expect(loaded(/^src\/testing\/|ffi-rs/)).toEqual([])
 })
 
+it("neither a node nor synod kv loads what only tables or certificates need", () => {
+  expect(loadedBy("src/cli/main.ts", "src/cli/serve.ts", "src/cli/kv.ts")(/string-width|markdown-table|asn1/)).toEqual(
+    [],
+  )
+})
+
 it("a node loads Effect's HTTP server only for routes or requests that need it", () => {
   expect(loadedBy("src/serve/mod.ts")(/^effect\/http/)).toEqual(["effect/http/Headers"])
 })

@@ -47,6 +47,7 @@ export const trace = lazy<typeof import("../trace.ts")>(() => import("../trace.t
 export const transactions = lazy<typeof import("../transactions.ts")>(() =>
   import("../transactions.ts" satisfies string)
 )
+export const work = lazy<typeof import("../work/Store.ts")>(() => import("../work/Store.ts" satisfies string))
 export const workflows = lazy<typeof import("../work/workflows.ts")>(() =>
   import("../work/workflows.ts" satisfies string)
 )

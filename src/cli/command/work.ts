@@ -10,7 +10,7 @@ import { saysNoProcedure, saysNoService } from "../../replicated/wire/wording.ts
 import * as Jobs from "../../services/stores/queue/operators.ts"
 import { toMs } from "../../services/stores/rows.ts"
 import * as Executions from "../../services/stores/workflow/operators.ts"
-import { type Kind, printList, printOverview, purgeAll, type Store, type StoreCall } from "../work/Store.ts"
+import type { Kind, Store, StoreCall } from "../work/Store.ts"
 import { asClient, type Client, client } from "./asClient.ts"
 import { usageError } from "./ending.ts"
 import { anyDuration, boolean, countOr, text, withJson } from "./flags.ts"
@@ -31,8 +31,8 @@ const isAgreed = boolean("yes", "Delete it. Without this flag, the command only 
 /** The parts that both commands have. */
 const partsOf = <State extends string>(kind: Kind<State>, load: Effect.Effect<{ readonly store: Store<State> }>) => {
   const { endings, group, piece, underWay } = kind
-  const run = (at: Client, use: (store: Store<State>) => StoreCall<void>) =>
-    ask(at, Effect.flatMap(load, ({ store }) => use(store)))
+  const run = (at: Client, use: (store: Store<State>, work: Effect.Success<typeof Modules.work>) => StoreCall<void>) =>
+    ask(at, Effect.flatMap(Effect.zip(load, Modules.work), ([{ store }, work]) => use(store, work)))
   const states = [...underWay, ...endings]
   const name = Flag.optional(text(group, "NAME", `Only the ${piece}s of this ${group}`))
   const state = Flag.Literals("state", states).pipe(
@@ -55,7 +55,7 @@ const partsOf = <State extends string>(kind: Kind<State>, load: Effect.Effect<{ 
     },
     ({ limit, name, state, ...at }) => {
       const filter = { ...Record.getSomes({ name }), ...Record.getSomes({ state }) }
-      return run(at, (store) => printList(kind, store, filter, limit))
+      return run(at, (store, work) => work.printList(kind, store, filter, limit))
     },
   ).pipe(withJson, Command.withDescription(`Lists ${piece}s. Within a ${group} and a state, the oldest come first`))
 
@@ -77,7 +77,7 @@ const partsOf = <State extends string>(kind: Kind<State>, load: Effect.Effect<{ 
       }
       const olderThanMs = Option.map(olderThan, toMs)
       const filter = { state, ...Record.getSomes({ name }), ...Record.getSomes({ olderThanMs }) }
-      yield* run(at, (store) => purgeAll(kind, store, filter, isAgreed))
+      yield* run(at, (store, work) => work.purgeAll(kind, store, filter, isAgreed))
     }),
   ).pipe(withJson, Command.withDescription(`Deletes the ${piece}s in a state, for good`))
 
@@ -88,10 +88,11 @@ const partsOf = <State extends string>(kind: Kind<State>, load: Effect.Effect<{ 
       Command.withDescription(description),
     )
 
-  const overview = Command.make(`${group}s`, client, (at) => run(at, (store) => printOverview(kind, store))).pipe(
-    withJson,
-    Command.withDescription(`Counts the ${piece}s of Effect's ${group}s by state, or shows and mends them`),
-  )
+  const overview = Command.make(`${group}s`, client, (at) => run(at, (store, work) => work.printOverview(kind, store)))
+    .pipe(
+      withJson,
+      Command.withDescription(`Counts the ${piece}s of Effect's ${group}s by state, or shows and mends them`),
+    )
   return { overview, list, purge, forOne, one, run }
 }
 
