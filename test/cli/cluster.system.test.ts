@@ -5,6 +5,7 @@
 import process from "node:process"
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { describe, expect, it } from "vitest"
+import { release } from "../../src/serve/version.ts"
 import { collect } from "../serve/observability/collector.ts"
 import { needs } from "../support/programs.ts"
 import { command } from "./inProcess.ts"
@@ -38,7 +39,8 @@ describe("synod start", () => {
     expect(standing.map(({ node }) => node)).toEqual(["a", "b", "c"])
     expect(new Set(standing.map(({ leader }) => leader)).size).toBe(1)
     // A rolling upgrade is finished when all nodes report the same version.
-    const [, version = ""] = await cluster.printed(/serves clients at .*; version (0\.1\.0\S*)$/)
+    const [, version = ""] = await cluster.printed(/serves clients at .*; version (\S+)$/)
+    expect(version.split("+")[0]).toBe(release)
     expect(standing.map(({ version }) => version)).toEqual([version, version, version])
     // The status leaves out the fields of the request.
     expect(standing.flatMap((one) => Object.keys(one)).filter((key) => key === "_tag" || key === "id")).toEqual([])
@@ -128,7 +130,7 @@ describe("synod start", () => {
     const metrics = await (await get("/metrics")).text()
     expect(metrics).toMatch(/^synod_leader_known 1$/m)
     expect(metrics).toMatch(/^synod_votes 1$/m)
-    expect(metrics).toMatch(/^synod_build_info\{version="0\.1\.0.*"\} 1$/m)
+    expect(/^synod_build_info\{version="([^+"]+).*"\} 1$/m.exec(metrics)?.[1]).toBe(release)
     // The counter exists before the first event. An alert would miss the increase of one that starts at 1.
     expect(metrics).toMatch(/^synod_role_restarts_total\{role="Replica"\} 0$/m)
     const [alerts = ""] = readFileSync("docs/alerts.yaml", "utf8").split("name: synod-work")
