@@ -174,10 +174,14 @@ export const watchOwnCertificates = Effect.fnUntraced(function* (settings: Setti
     peer && own("peerCertificate", peer, ["serverAuth", "clientAuth"], names),
     client && own("clientCertificate", client, ["serverAuth"], [found]),
   ].filter((one) => one !== undefined)
+  const read = yield* Effect.forEach(
+    all,
+    (one) => Effect.map(usagesOf(one.certificate), (validFor) => ({ one, validFor })),
+  )
   const look = Effect.gen(function* () {
     const now = yield* Clock.currentTimeMillis
-    for (const one of all) {
-      for (const fault of faultsOf(one, yield* usagesOf(one.certificate), now)) {
+    for (const { one, validFor } of read) {
+      for (const fault of faultsOf(one, validFor, now)) {
         yield* Effect.logWarning(`its own certificate (setting "${one.setting}") ${fault}`)
       }
     }
