@@ -131,8 +131,13 @@ describe.each<[keyof typeof mistakes, world: Finding<string>, day: Finding<LogSc
     ))
 
   it("is found by the conformance suite", async () => {
-    const found = Conformance.tests(protocol, [inMemory()]).find(({ name }) => name.startsWith(test))
-    await expect(found?.run()).rejects.toThrow(failure)
+    // About every second order of messages shows the mistake.
+    const transports = Array.from({ length: 16 }, (_, seed) => inMemory(seed + 1))
+    let said = ""
+    for (const { name, run } of Conformance.tests(protocol, transports)) {
+      if (name.startsWith(test) && !said.includes(failure)) await run().catch((error) => said += error)
+    }
+    expect(said).toContain(failure)
   })
 })
 
