@@ -126,7 +126,7 @@ const tableOf = (row: Any, { indexes }: Version, key: (row: unknown) => Table.Ke
   const { due, dueDate, unique, weight, ...others } = Record.map(indexes, (index, name) => functionOf(name, index))
   // Those of `keyIn` give numbers.
   const options = Record.filter({ due, dueDate, weight }, Predicate.isNotUndefined) as object
-  return Table.schema(row, { key, indexes: others, ...unique && { unique: { unique } }, ...options })
+  return Table.schema(row, { key, indexes: others, ...unique !== undefined && { unique: { unique } }, ...options })
 }
 
 const rpcs = RpcGroup.make(Rpc.make("Write"), Rpc.make("Read").annotate(ReplicatedService.ReadOnly, true))

@@ -45,15 +45,17 @@ export const huge = -5
 export const structOf = (fields: { readonly [name: string]: Any }, isClass: boolean): Any =>
   isClass ? Schema.Class<unknown>("Drawn")(fields) as Any : Schema.Struct(fields)
 
+const tagged = (_tag: string, fields: Schema.JsonObject = {}): Schema.Json => ({ _tag, ...fields })
+
 const wrappers = {
   nullOr: ([inner, of]) => [Schema.NullOr(inner), (n) => n % 3 === 0 ? null : of(n)],
   undefinedOr: ([inner, of]) => [Schema.UndefinedOr(inner), (n) => n % 3 === 0 ? null : of(n)],
   orText: ([inner, of]) => [Schema.Union([inner, Schema.String]), (n) => n % 5 === 0 ? "1.299,50" : of(n)],
   tagged: ([value, of]) => [
     Schema.TaggedUnion({ Full: { value }, Empty: {} }),
-    (n) => n % 3 === 0 ? { _tag: "Empty" } : { _tag: "Full", value: of(n) },
+    (n) => n % 3 === 0 ? tagged("Empty") : tagged("Full", { value: of(n) }),
   ],
-  option: ([inner, of]) => [Schema.Option(inner), (n) => n === 0 ? { _tag: "None" } : { _tag: "Some", value: of(n) }],
+  option: ([inner, of]) => [Schema.Option(inner), (n) => n === 0 ? tagged("None") : tagged("Some", { value: of(n) })],
   struct: ([value, of]) => [structOf({ value }, false), (n) => ({ value: of(n) })],
   class: ([value, of]) => [structOf({ value }, true), (n) => ({ value: of(n) })],
   tuple: ([inner, of]) => [Schema.Tuple([Schema.Int, inner]), (n) => [n, of(n)]],
