@@ -47,10 +47,10 @@ export const make: (
  * - **Strong completeness.** On any network, all members that are up suspect a crashed one within `delay + limit + 2 tick`,
  *   and for as long as it is down.
  * - **No early suspicion.** A member that was heard within the last `limit` is not suspected.
- * - **Eventually strong accuracy,** and with it ◇P. False suspicions end with a fixed timeout, once heartbeats arrive no
- *   further apart than the timeout; with a growing timeout, once delays are bounded and nothing is lost (after at most
- *   `(longest silence - timeout) / growth` mistakes per member, rounded up, where a member that was down counts too); and
- *   with phi accrual, once no heartbeat is later than 5.6 times `minDeviation`, at φ = 8.
+ * - **Eventually strong accuracy,** and with it ◇P. With a fixed timeout, false suspicions end once heartbeats arrive no
+ *   further apart than the timeout. With phi accrual at φ = 8, they end once no heartbeat is later than 5.6 times
+ *   `minDeviation`. With a growing timeout, they end once delays are bounded and nothing is lost. It makes at most
+ *   `(longest silence - timeout) / growth` mistakes per member, rounded up. A member that was down and returned counts as one.
  *
  * Beyond that, phi accrual adapts to the deviation that it sees. One in 10^φ heartbeats causes a false suspicion if their
  * intervals are normally distributed, and more if some are lost.
