@@ -142,6 +142,13 @@ const isDamage = (cause: unknown): boolean =>
   cause instanceof Damage || damaged.includes(diskCodeOf(cause)) ||
   (cause instanceof Error && "errcode" in cause && cause.errcode === shortRead)
 
+const describeDamage = (cause: unknown): string => {
+  // The binding's further advice is for a database that another process is writing.
+  const detail = messageOf(cause).replace(/\. If another process is actively writing.*/s, "")
+  if (diskCodeOf(cause) === "Corruption") return `a file of its rows is damaged or missing (${detail})`
+  return cause instanceof Damage ? detail : `its database is damaged (${detail})`
+}
+
 const isFull = "database or disk is full"
 
 const checkDisk =
@@ -189,12 +196,7 @@ export const explain = (cause: unknown, files?: Files, whatIfDamaged: string = c
   if (unreadable !== undefined) {
     return { isDamage: false, problem: `${unreadable.message}; ${cureOf(unreadable) ?? checkDisk}` }
   }
-  if (isDamage(cause)) {
-    // The binding's further advice is for a database that another process is writing.
-    const detail = messageOf(cause).replace(/\. If another process is actively writing.*/s, "")
-    const fault = diskCodeOf(cause) === "Corruption" ? `a file of its rows is damaged or missing (${detail})` : detail
-    return { isDamage: true, problem: `${fault}; ${whatIfDamaged}` }
-  }
+  if (isDamage(cause)) return { isDamage: true, problem: `${describeDamage(cause)}; ${whatIfDamaged}` }
   const error = (asked && writeError(asked)) ?? cause
   const cure = cureOf(error) ??
     "make sure that the directory is on a local disk and can be written"

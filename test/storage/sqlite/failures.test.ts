@@ -24,6 +24,7 @@ describe("Errors of the system and of SQLite are explained with a cure:", () => 
 
   it.each(["database disk image is malformed", "file is not a database", "no such table: cells"])("%s", (message) => {
     expect(explain(new Error(message))).toEqual({ isDamage: true, problem: expect.stringMatching(/as "replaced"/) })
+    expect(explain(new Error(message)).problem).toContain(`its database is damaged (${message})`)
   })
 })
 
