@@ -31,7 +31,6 @@ interface Hunted {
 }
 
 const hunted = Effect.fnUntraced(function* (bug: Bug): Effect.fn.Return<Hunted> {
-  yield* Console.error(`${bug.name} …`)
   const found = yield* bug.hunt
   if (found === undefined) return { bug, found, shortest: undefined, falseAlarms: [] }
   return { bug, found, shortest: yield* found.shortest, falseAlarms: yield* found.control }
@@ -55,7 +54,8 @@ const row = ({ bug: { budget, foundBy, name, source }, found, shortest }: Hunted
 
 /** Prints the table of the hunts, and returns their failures. */
 const huntAll = Effect.fnUntraced(function* (bugs: ReadonlyArray<Bug>) {
-  const all = yield* Effect.forEach(bugs, hunted)
+  const progress = (one: Hunted) => Console.error(failuresOf(one)[0] ?? `found: ${one.bug.name}`)
+  const all = yield* Effect.forEach(bugs, (bug) => Effect.tap(hunted(bug), progress))
   yield* Console.log(`${markdownTable([heads, ...all.map(row)])}\n`)
   if (words !== "") yield* Effect.forEach(all, ({ shortest }) => shortest?.show(process.argv.slice(2)) ?? Effect.void)
   return all.flatMap(failuresOf)
