@@ -48,6 +48,8 @@ export type Placed = readonly [position: Cursor, row: unknown]
 export interface Source {
   /** The value of a row. Throws if the Schema refuses it. */
   readonly read: (key: Key, row: Row) => unknown
+  /** Whether handlers may change its values in place. Then `read` needs the row that the contents have at that moment. */
+  readonly lends: boolean
   /** Throws, because somebody needs an index that is not complete. */
   readonly lacks: (index: string) => never
   /** The indexes that lacked the key of some row when the table was loaded. Handlers add no such rows. */
@@ -348,7 +350,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
 
   #find(key: Key): Row | undefined {
     this.#observer?.read(key)
-    if (typeof key === "object") return this.#rows.get(key)
+    if (typeof key === "object" || this.#source?.lends === true) return this.#rows.get(key)
     if (key !== this.#foundKey) {
       this.#found = this.#rows.get(key)
       this.#foundKey = key

@@ -280,6 +280,7 @@ export class TableCodec implements Codec {
     }
     return {
       read: (key, row) => this.isMutable && context.lent?.get(row)?.[1] || this.read(key, row, header, context),
+      lends: this.isMutable,
       lacks,
       withUnplaced,
       misses: (index, key, row) => {

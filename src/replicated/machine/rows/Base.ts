@@ -66,8 +66,8 @@ class Generations {
       if (next === this) newer.set(key, row)
       else next.add(key, row)
     })
-    this.older = newer
     this.newer = new Map()
+    this.older = newer
     this.length = 0
   }
 }
