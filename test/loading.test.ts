@@ -78,6 +78,6 @@ it.for(["deno.json", "tsconfig.build.json"])("naming those packages loads none o
 })
 
 it("Effect's stores load only the claims and the situations of their simulated days", () => {
-  const files = ["Situations.ts", "claims.ts"].map((file) => `src/testing/campaign/${file}`)
-  expect(loadedBy("src/effect/mod.ts")(/^src\/(testing|cli)\//)).toEqual(files)
+  const names = ["builtin/stores/situations", "builtin/stores/subjects", "campaign/Situations", "campaign/claims"]
+  expect(loadedBy("src/effect/mod.ts")(/^src\/(testing|cli)\//)).toEqual(names.map((name) => `src/testing/${name}.ts`))
 })

@@ -4,11 +4,11 @@
  * @module
  */
 import { Effect } from "effect"
+import { duel } from "../../src/testing/builtin/worlds/paxos.ts"
 import * as Explore from "../../src/testing/explore/Explore.ts"
 import type { InvalidModel } from "../../src/testing/explore/Layout.ts"
 import type { Model } from "../../src/testing/explore/Model.ts"
 import type { Report } from "../../src/testing/explore/Report.ts"
-import { duel } from "../../src/testing/worlds/paxos.ts"
 
 /** The cost of one model. */
 export interface ExplorerCost {

@@ -10,7 +10,7 @@ import { ReplicatedLog } from "../../src/protocols/mod.ts"
 import * as PrimaryBackup from "../../src/protocols/primary-backup/mod.ts"
 import { Replica, ReplicatedClient } from "../../src/replicated/mod.ts"
 import { ViewService } from "../../src/services/view/mod.ts"
-import { lostViewService, viewsOver } from "../../src/testing/campaign/primaryBackup.ts"
+import { lostViewService, viewsOver } from "../../src/testing/builtin/primaryBackup.ts"
 import { membersOf } from "../../src/testing/compare/cluster.ts"
 import { Cluster, Simulation } from "../../src/testing/simulation/mod.ts"
 

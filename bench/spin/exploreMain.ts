@@ -4,8 +4,8 @@
  * @module
  */
 import { Effect } from "effect"
+import { duel } from "../../src/testing/builtin/worlds/paxos.ts"
 import { Explore } from "../../src/testing/explore/mod.ts"
-import { duel } from "../../src/testing/worlds/paxos.ts"
 
 const { symmetry: _, ...model } = duel("Paxos, 2 proposers, 3 acceptors")
 const { counterexamples, elapsedMs, states } = await Effect.runPromise(Explore.check(model))

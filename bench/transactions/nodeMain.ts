@@ -4,6 +4,6 @@
  * @module
  */
 import { main } from "../../src/cli/mod.ts"
-import { Bank } from "../../src/testing/bank/Bank.ts"
+import { Bank } from "../../src/testing/builtin/bank/Bank.ts"
 
 main({ services: [Bank] })

@@ -5,7 +5,7 @@
  */
 import { Array as Arr, Duration, Effect, Layer, Number, type Scope } from "effect"
 import { Transaction, WebSocketClient } from "../../src/mod.ts"
-import { Bank } from "../../src/testing/bank/Bank.ts"
+import { Bank } from "../../src/testing/builtin/bank/Bank.ts"
 import { accounts, type Banks, type Both, opening } from "./Banks.ts"
 
 /** A transfer waits as long as it must, as it does on PostgreSQL. Its latency shows how long that was. */

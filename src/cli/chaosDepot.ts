@@ -5,7 +5,7 @@
  */
 import process from "node:process"
 import { Effect } from "effect"
-import { depot } from "../testing/deploys/Depot.ts"
+import { depot } from "../testing/builtin/deploys/Depot.ts"
 import { Extensions } from "./Extensions.ts"
 import { serve } from "./serve.ts"
 

@@ -14,11 +14,11 @@ import {
 } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import * as Synod from "../../src/effect/mod.ts"
-import { spawn } from "../../src/effect/simulation/Process.ts"
-import { runner } from "../../src/effect/simulation/shards.ts"
 import { OutcomeUnknown, ReplicatedClient } from "../../src/replicated/mod.ts"
 import { type Envelope, exitSequence } from "../../src/services/stores/cluster/Mail.ts"
 import { Shards } from "../../src/services/stores/cluster/service.ts"
+import { spawn } from "../../src/testing/builtin/stores/Process.ts"
+import { runner } from "../../src/testing/builtin/stores/shards.ts"
 import { counted, inGroup, lacking, open } from "./group.ts"
 
 const quick = {

@@ -9,10 +9,10 @@ import {
   RateLimiter,
 } from "effect/persistence"
 import * as Synod from "../../src/effect/mod.ts"
-import { spawn } from "../../src/effect/simulation/Process.ts"
 import { Rejected, ReplicatedClient } from "../../src/replicated/mod.ts"
 import { Circuits } from "../../src/services/stores/circuitBreaker.ts"
 import { RateLimits } from "../../src/services/stores/rateLimiter.ts"
+import { spawn } from "../../src/testing/builtin/stores/Process.ts"
 import { TestCluster } from "../../src/testing/cluster/TestCluster.ts"
 import { replicaOn, self, world } from "../replicated/fixture.ts"
 import { alone } from "./alone.ts"

@@ -2,8 +2,8 @@ import { describe, expect, it } from "@effect/vitest"
 import { Cause, Clock, Duration, Effect, Fiber, Layer, Option, Schedule, Schema, Stream } from "effect"
 import { PersistedQueue } from "effect/persistence"
 import { PersistedQueueStore } from "../../src/effect/mod.ts"
-import { spawn } from "../../src/effect/simulation/Process.ts"
 import { Queues } from "../../src/services/stores/queue/service.ts"
+import { spawn } from "../../src/testing/builtin/stores/Process.ts"
 import { counted, inGroup, lacking, open } from "./group.ts"
 
 const worker = spawn(Layer.provideMerge(PersistedQueue.layer, PersistedQueueStore.layer({ lease: 1000 })))

@@ -2,7 +2,7 @@
 import { Cause, Effect, Layer, Schema, type Scope } from "effect"
 import { Activity, DurableDeferred, Workflow, WorkflowEngine } from "effect/workflow"
 import * as Synod from "../../src/effect/mod.ts"
-import { spawn } from "../../src/effect/simulation/Process.ts"
+import { spawn } from "../../src/testing/builtin/stores/Process.ts"
 
 export const Trip = Workflow.make("Trip", {
   payload: {},

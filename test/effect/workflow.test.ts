@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Clock, Effect, Exit, Fiber, Option, Schedule, Schema } from "effect"
 import { Activity, DurableClock, DurableDeferred, Workflow, WorkflowEngine } from "effect/workflow"
-import { spawn } from "../../src/effect/simulation/Process.ts"
+import { spawn } from "../../src/testing/builtin/stores/Process.ts"
 import { inGroup, open } from "./group.ts"
 import { causeOf, diary, engine, execute, grant, runner, start, Trip, Visa } from "./trips.ts"
 

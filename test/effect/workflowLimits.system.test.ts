@@ -3,8 +3,8 @@ import { Array as Arr, Cause, Clock, Effect, Exit, Fiber, Layer, Schedule, Schem
 import { PersistedQueue } from "effect/persistence"
 import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
 import * as Synod from "../../src/effect/mod.ts"
-import { spawn } from "../../src/effect/simulation/Process.ts"
 import { Workflows } from "../../src/services/stores/workflow/service.ts"
+import { spawn } from "../../src/testing/builtin/stores/Process.ts"
 import { counted, inGroup, refusing } from "./group.ts"
 import { causeOf, diary, engine, execute, grant, runner, start, Trip, Visa } from "./trips.ts"
 

@@ -14,6 +14,26 @@ const services = ["services", "replicated", ...wings]
 
 const tools = (...names: ReadonlyArray<string>) => names.map((name) => `testing/${name}`)
 
+const belowWorlds = [
+  ...tools("checking", "explore"),
+  "protocols",
+  "detector role",
+  "protocol interfaces",
+  "protocol layers",
+  "role",
+  "model",
+]
+
+const belowCampaigns = [
+  ...tools("simulation", "cluster", "faults", "search", "checking"),
+  "traps",
+  "serve",
+  ...services,
+  ...protocols,
+  "trace",
+  "internal",
+]
+
 /** Every room may import the pure helpers. */
 const room = (
   name: string,
@@ -76,6 +96,9 @@ export const rooms: ReadonlyArray<Room> = [
   room("root entry", [...services, ...contracts], { files: /^src\/mod\.ts$/ }),
   room("manifest", [], { files: /^package\.json$/ }),
   room("serve", [...services, ...protocols, "trace", "internal", "log formats", "manifest"]),
+  // Users import the subjects of the stores from this entry, so it reaches up for them.
+  room("effect entry", ["effect", "services", "testing/builtin/stores"], { files: /^src\/effect\/mod\.ts$/ }),
+  room("effect", ["serve", ...services, ...protocols, "log formats"]),
   room("testing/checking", ["protocols", "detector role", "role", "model"], { pure: true }),
   room("testing/faults", ["replicated/wire", "model"], { pure: true }),
   room("testing/search", ["testing/faults", "model"], { pure: true }),
@@ -86,33 +109,20 @@ export const rooms: ReadonlyArray<Room> = [
   }),
   room("testing/pictures", ["testing/explore", "trace"]),
   room("testing/stepper", ["testing/explore", "trace", "network", "encodings"]),
-  room("testing/worlds", [
-    "testing/checking",
-    "testing/explore",
-    "protocols",
-    "detector role",
-    "protocol interfaces",
-    "protocol layers",
-    "role",
-    "model",
-  ], { pure: true }),
+  room("worlds entry", tools("worlds", "builtin/worlds"), { files: /^src\/testing\/worlds\/mod\.ts$/, pure: true }),
+  room("testing/worlds", belowWorlds, { pure: true }),
+  room("testing/builtin/worlds", ["testing/worlds", ...belowWorlds], { pure: true }),
   room("testing/simulation", ["traps", "testing/faults", "testing/search", "trace", ...contracts, "modules of Node"]),
   room("testing/loopback", ["network", "model"], { files: /^src\/testing\/loopback\.ts$/ }),
   room("testing/conformance", ["testing/loopback", "testing/simulation", "testing/checking", ...protocols]),
   room("testing/cluster", ["testing/simulation", "serve", ...services, ...protocols, "internal"]),
-  room("testing/bank", [...services, "model"]),
-  room("testing/deploys", ["testing/faults", ...services, "storage", "model"]),
-  room("testing/campaign", [
-    ...tools("simulation", "cluster", "faults", "search", "checking", "bank", "deploys"),
-    "traps",
-    "serve",
-    ...services,
-    ...protocols,
-    "trace",
-    "internal",
-  ]),
+  room("campaign entry", tools("campaign", "builtin"), { files: /^src\/testing\/campaign\/mod\.ts$/ }),
+  room("testing/campaign", belowCampaigns),
+  room("testing/builtin/stores", ["effect", ...tools("campaign", "simulation"), ...services, "model"]),
+  // What tests only Synod itself. The tools that test a user's program do not import it.
+  room("testing/builtin", ["testing/campaign", ...belowCampaigns]),
   room("testing/chaos", [
-    ...tools("faults", "checking", "simulation", "bank", "deploys", "campaign"),
+    ...tools("faults", "checking", "simulation", "builtin", "campaign"),
     "serve",
     ...services,
     "detector role",
@@ -125,14 +135,17 @@ export const rooms: ReadonlyArray<Room> = [
   room("testing/compare", ["testing/loopback", "testing/simulation", "serve", "variants", ...protocols, "internal"]),
   room("testing", [
     "testing/compare",
-    ...tools("checking", "faults", "explore", "pictures", "worlds", "simulation", "conformance", "cluster", "campaign"),
+    ...tools("checking", "faults", "explore", "pictures", "simulation", "conformance", "cluster", "campaign"),
+    "campaign entry",
+    "worlds entry",
     "testing/stepper",
     "trace",
     "network",
   ]),
-  // Programs and adapters. Neither imports the other.
   room("cli", [
-    ...tools("chaos", "compare", "campaign", "deploys", "faults", "explore", "stepper", "worlds"),
+    ...tools("chaos", "compare", "campaign", "builtin", "faults", "explore", "stepper", "worlds"),
+    "campaign entry",
+    "worlds entry",
     "serve",
     "variants",
     ...services,
@@ -142,7 +155,6 @@ export const rooms: ReadonlyArray<Room> = [
     "durable files",
     "log formats",
   ]),
-  room("effect", [...tools("campaign", "simulation"), "serve", ...services, ...protocols, "log formats"]),
 ]
 
 export const roomOf = (path: string): Room | undefined => rooms.find((room) => room.files.test(path))

@@ -5,8 +5,8 @@
  */
 import { Effect, Fiber, Schedule, type Scope } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
-import { DepotClients } from "../deploys/DepotClients.ts"
-import { Rollouts } from "../deploys/Rollouts.ts"
+import { DepotClients } from "../builtin/deploys/DepotClients.ts"
+import { Rollouts } from "../builtin/deploys/Rollouts.ts"
 import { on, type Target } from "./LiveNemesis.ts"
 import { holdsUnless, onlyCluster, outcomeOf, type Start, startWorkers, timeout } from "./Load.ts"
 

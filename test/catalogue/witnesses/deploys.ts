@@ -2,7 +2,7 @@
 import { Effect, Fiber, Stream } from "effect"
 import { multiPaxos } from "../../../src/protocols/multipaxos/layer.ts"
 import { ReplicatedLog } from "../../../src/protocols/ReplicatedLog.ts"
-import { type Bug, type DeployParts, setupOfDeploys } from "../../../src/testing/campaign/deploys.ts"
+import { type Bug, type DeployParts, setupOfDeploys } from "../../../src/testing/builtin/deploys/subject.ts"
 import { allBut, connect, leaderOf, quiet } from "./deployed.ts"
 import { a, neverMs, partition, scripted, type Steps, until, type Witness } from "./Witness.ts"
 

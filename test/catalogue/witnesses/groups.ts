@@ -6,13 +6,8 @@ import type { ReplicatedClientService } from "../../../src/replicated/client/Rep
 import type { Event } from "../../../src/services/groups/Member.ts"
 import * as ProcessGroup from "../../../src/services/groups/ProcessGroup.ts"
 import { ProcessGroups } from "../../../src/services/groups/service.ts"
+import { Message, type multicast, type ProcessHistory, violations } from "../../../src/testing/builtin/multicast.ts"
 import type { Deployment } from "../../../src/testing/campaign/node/Deployment.ts"
-import {
-  Message,
-  type multicast,
-  type ProcessHistory,
-  violations,
-} from "../../../src/testing/campaign/services/multicast.ts"
 import { connect, quiet } from "./deployed.ts"
 import { onService } from "./services.ts"
 import { type Steps, until, type Witness } from "./Witness.ts"

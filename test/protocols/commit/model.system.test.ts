@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { paxos, threePhase, twoPhase } from "../../../src/testing/builtin/worlds/commit.ts"
 import { Explore, type Model, Transcript } from "../../../src/testing/explore/mod.ts"
-import { paxos, threePhase, twoPhase } from "../../../src/testing/worlds/commit.ts"
 import { type Pinned, pinned } from "../../support/pinned.ts"
 
 const explored = <H>(states: Pinned, model: Model.Model<H>) =>

@@ -2,8 +2,8 @@ import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Alive, type AreYouAlive, makeDetector } from "../../../src/protocols/failure-detector/mod.ts"
 import type { Role } from "../../../src/role/mod.ts"
+import { doubt, silence } from "../../../src/testing/builtin/worlds/failureDetector.ts"
 import { Explore, type Model } from "../../../src/testing/explore/mod.ts"
-import { doubt, silence } from "../../../src/testing/worlds/failureDetector.ts"
 import { type Pinned, pinned } from "../../support/pinned.ts"
 
 const explored = <H>(model: Model.Model<H>, states: Pinned) =>

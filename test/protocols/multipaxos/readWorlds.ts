@@ -1,5 +1,5 @@
 /** The worlds in which the explorer checks reads of Multi-Paxos, and what must be possible in each. */
-import type { ReadWorld } from "../../../src/testing/worlds/multiPaxosReads.ts"
+import type { ReadWorld } from "../../../src/testing/builtin/worlds/multiPaxosReads.ts"
 import { readWorlds } from "../log/worlds.ts"
 
 export const { askedTwice, deposed, takenOver } = readWorlds({ first: "a", second: "b", third: "c" }, 0)

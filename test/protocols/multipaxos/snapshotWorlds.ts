@@ -1,8 +1,8 @@
 /** The worlds in which the explorer checks snapshots of Multi-Paxos, and what must be possible in each. */
 import { Log } from "../../../src/model/mod.ts"
 import type { Internal, ReplicaState } from "../../../src/protocols/multipaxos/state.ts"
-import { isHeartbeat, type Reach } from "../../../src/testing/worlds/multiPaxos.ts"
-import type { SnapshotWorld } from "../../../src/testing/worlds/multiPaxosSnapshots.ts"
+import { isHeartbeat, type Reach } from "../../../src/testing/builtin/worlds/multiPaxos.ts"
+import type { SnapshotWorld } from "../../../src/testing/builtin/worlds/multiPaxosSnapshots.ts"
 
 const never = () => false
 

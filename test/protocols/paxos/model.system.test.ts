@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { duel, overheard, progress } from "../../../src/testing/builtin/worlds/paxos.ts"
 import { Explore, type Model } from "../../../src/testing/explore/mod.ts"
-import { duel, overheard, progress } from "../../../src/testing/worlds/paxos.ts"
 import { type Pinned, pinned } from "../../support/pinned.ts"
 
 const explored = <H>(what: string, model: Model.Model<H>, states: Pinned, fullStates: Pinned) =>

@@ -3,7 +3,7 @@ import * as Ballot from "../../../src/model/Ballot.ts"
 import { Promise } from "../../../src/protocols/paxos/messages.ts"
 import { Acceptor, makeProposer } from "../../../src/protocols/paxos/roles.ts"
 import type { Message, Role } from "../../../src/role/mod.ts"
-import { duel } from "../../../src/testing/worlds/paxos.ts"
+import { duel } from "../../../src/testing/builtin/worlds/paxos.ts"
 import type { Bug } from "../../catalogue/Bug.ts"
 import { exploring } from "../../catalogue/exploring.ts"
 

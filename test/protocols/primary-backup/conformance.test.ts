@@ -11,7 +11,7 @@ import * as PrimaryBackup from "../../../src/protocols/primary-backup/mod.ts"
 import { Replica, type ReplicaService, ReplicatedClient } from "../../../src/replicated/mod.ts"
 import { ViewService } from "../../../src/services/view/mod.ts"
 import type { Storage } from "../../../src/storage/mod.ts"
-import { viewsOver } from "../../../src/testing/campaign/primaryBackup.ts"
+import { viewsOver } from "../../../src/testing/builtin/primaryBackup.ts"
 import { inMemory, LogConformance, type Member, type Subject } from "../../../src/testing/conformance/mod.ts"
 import { onView } from "./group.ts"
 

@@ -14,7 +14,7 @@ import {
   startViewCluster,
   viewClientOf,
   viewsOver,
-} from "../../../src/testing/campaign/primaryBackup.ts"
+} from "../../../src/testing/builtin/primaryBackup.ts"
 import { Cluster } from "../../../src/testing/simulation/mod.ts"
 
 export const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]

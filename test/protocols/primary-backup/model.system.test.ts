@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { failOver, type World } from "../../../src/testing/builtin/worlds/primaryBackup.ts"
 import { Explore } from "../../../src/testing/explore/mod.ts"
-import { failOver, type World } from "../../../src/testing/worlds/primaryBackup.ts"
 import { type Pinned, pinned } from "../../support/pinned.ts"
 import * as worlds from "./worlds.ts"
 

@@ -1,6 +1,6 @@
 /** Known mistakes of primary/backup. */
 import type { ServerState } from "../../../src/protocols/primary-backup/Server.ts"
-import { failOver, type Server } from "../../../src/testing/worlds/primaryBackup.ts"
+import { failOver, type Server } from "../../../src/testing/builtin/worlds/primaryBackup.ts"
 import type { Bug } from "../../catalogue/Bug.ts"
 import { exploring } from "../../catalogue/exploring.ts"
 import * as worlds from "./worlds.ts"

@@ -1,5 +1,5 @@
 /** The worlds in which primary/backup is explored, with and without planted mistakes. */
-import type { World } from "../../../src/testing/worlds/primaryBackup.ts"
+import type { World } from "../../../src/testing/builtin/worlds/primaryBackup.ts"
 
 /** Without these, servers learn of decisions and views only from other messages. */
 const hints = ["Heartbeat", "WrongView"]

@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { reads, snapshots, takeover, type World } from "../../../src/testing/builtin/worlds/raft.ts"
 import { Explore, type Model } from "../../../src/testing/explore/mod.ts"
-import { reads, snapshots, takeover, type World } from "../../../src/testing/worlds/raft.ts"
 import { type Pinned, pinned } from "../../support/pinned.ts"
 import { pair, pairReads } from "../log/worlds.ts"
 import * as worlds from "./worlds.ts"

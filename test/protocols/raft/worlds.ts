@@ -3,8 +3,8 @@
  */
 import { Log } from "../../../src/model/mod.ts"
 import type { RaftState } from "../../../src/protocols/raft/mod.ts"
+import type { World } from "../../../src/testing/builtin/worlds/raft.ts"
 import { isHeartbeat, type Reach } from "../../../src/testing/worlds/log.ts"
-import type { World } from "../../../src/testing/worlds/raft.ts"
 import { readWorlds, snapshotWorlds } from "../log/worlds.ts"
 
 const decides = (slot: number, command: string): Reach<RaftState> => (_, decisions) =>

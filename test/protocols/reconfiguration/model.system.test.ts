@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { succession } from "../../../src/testing/builtin/worlds/views.ts"
 import { Explore } from "../../../src/testing/explore/mod.ts"
-import { succession } from "../../../src/testing/worlds/views.ts"
 import { pinned } from "../../support/pinned.ts"
 import * as worlds from "./worlds.ts"
 

@@ -2,7 +2,7 @@
 import { multiPaxos } from "../../../src/protocols/multipaxos/mod.ts"
 import { raft } from "../../../src/protocols/raft/mod.ts"
 import { viewstamped } from "../../../src/protocols/viewstamped/mod.ts"
-import type { World } from "../../../src/testing/worlds/views.ts"
+import type { World } from "../../../src/testing/builtin/worlds/views.ts"
 
 const protocols = [multiPaxos, raft, viewstamped] as const
 const [toA, toAb] = [{ view: 2, members: "a" }, { view: 2, members: "ab", protocol: "viewstamped" }]

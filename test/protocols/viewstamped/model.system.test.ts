@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { reads, snapshots, takeover, type World } from "../../../src/testing/builtin/worlds/viewstamped.ts"
 import { Explore, type Model } from "../../../src/testing/explore/mod.ts"
-import { reads, snapshots, takeover, type World } from "../../../src/testing/worlds/viewstamped.ts"
 import { type Pinned, pinned } from "../../support/pinned.ts"
 import { pair, pairReads } from "../log/worlds.ts"
 import * as worlds from "./worlds.ts"

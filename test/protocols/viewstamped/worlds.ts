@@ -4,8 +4,8 @@
  */
 import { Log } from "../../../src/model/mod.ts"
 import type { ViewstampedState } from "../../../src/protocols/viewstamped/mod.ts"
+import type { World } from "../../../src/testing/builtin/worlds/viewstamped.ts"
 import { isHeartbeat, type Reach } from "../../../src/testing/worlds/log.ts"
-import type { World } from "../../../src/testing/worlds/viewstamped.ts"
 import { readWorlds, snapshotWorlds } from "../log/worlds.ts"
 
 const decides = (slot: number, command: string): Reach<ViewstampedState> => (_, decisions) =>

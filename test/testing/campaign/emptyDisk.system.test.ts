@@ -1,8 +1,8 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type LogProtocol, Raft } from "@synod/synod/protocols"
+import { keyValue } from "../../../src/testing/builtin/workloads/keyValue.ts"
 import { Day, ofProtocol, Plan } from "../../../src/testing/campaign/mod.ts"
-import { keyValue } from "../../../src/testing/campaign/workloads/keyValue.ts"
 
 /** Raft that votes at once on an empty disk. A deployed node holds it back until all founders have met. */
 const hasty: LogProtocol.LogProtocol = {

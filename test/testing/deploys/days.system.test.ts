@@ -1,11 +1,11 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { StateMachine } from "../../../src/replicated/machine/StateMachine.ts"
+import { depotSituations } from "../../../src/testing/builtin/deploys/DepotClients.ts"
+import { rolloutSituations } from "../../../src/testing/builtin/deploys/Rollouts.ts"
+import { machineSituations } from "../../../src/testing/builtin/deploys/subject.ts"
 import { logFaultSituations } from "../../../src/testing/campaign/claims.ts"
-import { machineSituations } from "../../../src/testing/campaign/deploys.ts"
 import { Day, deploys, keyValue, Plan, type Subject, withNodeCount } from "../../../src/testing/campaign/mod.ts"
-import { depotSituations } from "../../../src/testing/deploys/DepotClients.ts"
-import { rolloutSituations } from "../../../src/testing/deploys/Rollouts.ts"
 import { synod, temporaryDirectory } from "../../cli/program.ts"
 
 /** Simulates days of one node with mishaps, which must pass, until they have reached these situations. */

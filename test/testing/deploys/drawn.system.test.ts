@@ -2,9 +2,9 @@
 import { replayDeploys } from "@synod/synod/testing"
 import { expect, it, onTestFinished, vi } from "vitest"
 import { Placement } from "../../../src/replicated/machine/codec/Placement.ts"
-import { draw } from "../../../src/testing/deploys/drawn/draw.ts"
-import { check, historySituations } from "../../../src/testing/deploys/drawn/Run.ts"
-import { report } from "../../../src/testing/deploys/drawn/shrink.ts"
+import { draw } from "../../../src/testing/builtin/deploys/drawn/draw.ts"
+import { check, historySituations } from "../../../src/testing/builtin/deploys/drawn/Run.ts"
+import { report } from "../../../src/testing/builtin/deploys/drawn/shrink.ts"
 
 it("drawn services answer as their twins do, and reach their situations", () => {
   const reached = new Set<string>()

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest"
-import { judge, type Read, type Seen, type Write } from "../../../src/testing/deploys/judge.ts"
-import type { Change, Order, Receipt } from "../../../src/testing/deploys/orders.ts"
+import { judge, type Read, type Seen, type Write } from "../../../src/testing/builtin/deploys/judge.ts"
+import type { Change, Order, Receipt } from "../../../src/testing/builtin/deploys/orders.ts"
 
 const add: Order = { _tag: "Add", id: 0, amount: 10 }
 const row = (amount: number, ticket: number, note: number | null) => ({

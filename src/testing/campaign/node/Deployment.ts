@@ -37,9 +37,9 @@ import { lease } from "../log/config.ts"
 import { Traffic } from "../log/Traffic.ts"
 import type { Route } from "../services/Workload.ts"
 import type { Stage, Tampering } from "../Subject.ts"
-import { ViewChecker } from "../views/Checker.ts"
 import { isEmpty, plantedDefect, watchedCluster, type Watcher } from "../watchedCluster.ts"
 import { type DeploymentConfig, foundersOf, machinesOf, strangersOf } from "./config.ts"
+import { ViewChecker } from "./ViewChecker.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Watches deployed nodes: their views, and in view 1 also the rules of their protocol.

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest"
 import type { ProcessGroup } from "../../../../src/mod.ts"
-import { type Message, type ProcessHistory, violations } from "../../../../src/testing/campaign/services/multicast.ts"
+import { type Message, type ProcessHistory, violations } from "../../../../src/testing/builtin/multicast.ts"
 
 /** A process that has read one message in each of these groups, in this order. Each comes from a sender of the group's name. */
 const reading = (name: string, ...groups: ReadonlyArray<string>): ProcessHistory => ({

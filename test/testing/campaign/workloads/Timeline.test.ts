@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest"
-import { type Specification, Timeline } from "../../../../src/testing/campaign/workloads/Timeline.ts"
+import { type Specification, Timeline } from "../../../../src/testing/builtin/workloads/Timeline.ts"
 
 /** A call adds its amount, and returns the sum before it. */
 const sum: Specification<number, number, number> = {
