@@ -49,7 +49,7 @@ function* spread({ links }: Head, append: OrderedLog.Append, { self }: StepConte
 }
 
 /** A server appends the entries, and passes them to its successor. The tail acknowledges them. */
-function* pass(state: State, message: Pass, context: StepContext, rules: ChainRules): Action {
+function* onPass(state: State, message: Pass, context: StepContext, rules: ChainRules): Action {
   const { append, chain } = message
   const { ballot, chosen, entries, first } = append
   const { self } = context
@@ -71,7 +71,7 @@ const holdsAll = ({ links }: Head, { holders }: OrderedLog.Held): boolean =>
   links.every(({ node }) => holders.includes(node))
 
 /** The head counts the copies that the tail vouches for. */
-function* acknowledged(state: Head, { ballot, chain, end }: Ack, context: StepContext, rules: ChainRules): Action {
+function* onAck(state: Head, { ballot, chain, end }: Ack, context: StepContext, rules: ChainRules): Action {
   let head = state
   for (const node of chain) {
     const from = { ...context.self, node }
@@ -94,7 +94,7 @@ function* resend(head: Head, from: Slot.Slot, context: StepContext, rules: Chain
 }
 
 /** The head fills a gap in a server's log. A server that is far behind catches up at the next heartbeat instead. */
-function* fillGap(head: Head, { ballot, first }: Missing, context: StepContext, rules: ChainRules): Action {
+function* onMissing(head: Head, { ballot, first }: Missing, context: StepContext, rules: ChainRules): Action {
   if (rules.compare(ballot, head) === 0 && isNear(head, first, rules)) yield* resend(head, first, context, rules)
   return head
 }
@@ -109,13 +109,13 @@ function* fillGap(head: Head, { ballot, first }: Missing, context: StepContext, 
 const isLinked = ({ links }: Head, member: NodeId.NodeId): boolean => links.some(({ node }) => node === member)
 
 /** Failure of the head: a server with all committed entries wins the election. It begins a new chain, and extends it. */
-function* elected(
+function* onVote(
   state: State & { readonly mode: Raft.Candidate },
   vote: Raft.Vote,
   context: StepContext,
   rules: ChainRules,
 ): Action {
-  const next: State = yield* Raft.Election.elected(state, vote, context, rules)
+  const next: State = yield* Raft.Election.onVote(state, vote, context, rules)
   const { mode } = next
   if (mode._tag === "Leader") yield* invite({ ...next, mode }, context, rules)
   return next
@@ -143,7 +143,7 @@ function* extend(state: Head, answer: OrderedLog.Appended, context: StepContext,
 }
 
 /** A server that answers a heartbeat is alive. */
-function* heard(state: Head, answer: LogParts.Confirmed, context: StepContext, rules: ChainRules): Action {
+function* onConfirmed(state: Head, answer: LogParts.Confirmed, context: StepContext, rules: ChainRules): Action {
   const head = yield* LogParts.confirmed<State, Head>(state, answer, context, rules)
   return {
     ...head,
@@ -155,7 +155,7 @@ function* heard(state: Head, answer: LogParts.Confirmed, context: StepContext, r
  * Failure of the tail, and of other servers: the head removes those that have been silent for an election timeout. What is
  * in flight may have been lost with them, so it goes down the shorter chain again.
  */
-function* remove(state: Head, context: StepContext, rules: ChainRules): Action<Head> {
+function* removeSilent(state: Head, context: StepContext, rules: ChainRules): Action<Head> {
   const links = state.links
     .filter(({ silence }) => silence * rules.heartbeatMs < rules.electionTimeout.minMs)
     .map(({ node, silence }) => ({ node, silence: silence + 1 }))
@@ -166,10 +166,10 @@ function* remove(state: Head, context: StepContext, rules: ChainRules): Action<H
 }
 
 /** With every heartbeat, the head mends the chain. */
-function* beat(state: Head, context: StepContext, rules: ChainRules): Action {
-  const head = yield* remove(state, context, rules)
+function* onHeartbeatTimeout(state: Head, context: StepContext, rules: ChainRules): Action {
+  const head = yield* removeSilent(state, context, rules)
   yield* invite(head, context, rules)
-  return yield* OrderedLog.beat<State>(head, context, rules)
+  return yield* OrderedLog.broadcastHeartbeat<State>(head, context, rules)
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -197,13 +197,13 @@ export const typed = OrderedLog.make({
       commits: (head, held) => usual.commits(head, held) && holdsAll(head, held),
     }
   },
-  stand: Election.stand,
-  on: { Pass: pass, RequestVote: Election.vote, Outdated: Election.outdated },
+  stand: Election.campaign,
+  on: { Pass: onPass, RequestVote: Election.onRequestVote, Outdated: Election.onOutdated },
   modes: {
-    Candidate: { on: { Vote: elected } },
+    Candidate: { on: { Vote: onVote } },
     Leader: {
-      on: { Ack: acknowledged, Missing: fillGap, Appended: extend, Confirmed: heard },
-      onTimer: { Heartbeat: beat },
+      on: { Ack: onAck, Missing: onMissing, Appended: extend, Confirmed: onConfirmed },
+      onTimer: { Heartbeat: onHeartbeatTimeout },
     },
   },
 })

@@ -9,7 +9,7 @@ import type { StepContext } from "../../role/Step.ts"
 import type { Action, Common, LogRules } from "./Action.ts"
 import { takePart } from "./catchUp.ts"
 import * as Event from "./events.ts"
-import { heartbeat } from "./heartbeat.ts"
+import { onHeartbeat } from "./heartbeat.ts"
 import * as Message from "./messages.ts"
 import * as PreVoting from "./prevote.ts"
 import { propose, withdraw } from "./proposals.ts"
@@ -82,12 +82,12 @@ export const handlersOf = <State extends LogState, Own>(rules: LogRules<State, O
   on: {
     Propose: (state, message, context) => propose(state, message, context, rules),
     Withdraw: (state, message, context) => withdraw(state, message, context),
-    Suspect: (state, message) => PreVoting.suspect(state, message, rules),
+    Suspect: (state, message) => PreVoting.onSuspect(state, message, rules),
     Resign: ignore,
-    Handover: (state, message, context) => PreVoting.takeOver(state, message, context, rules),
-    PreVote: (state, message) => PreVoting.answer(state, message, rules),
+    Handover: (state, message, context) => PreVoting.onHandover(state, message, context, rules),
+    PreVote: (state, message) => PreVoting.onPreVote(state, message, rules),
     PreVoted: ignore,
-    Heartbeat: (state, message, context) => heartbeat(state, message, context, rules),
+    Heartbeat: (state, message, context) => onHeartbeat(state, message, context, rules),
     CatchUp: ignore,
     Part: (state, message, context) => takePart(state, message, context, rules),
     Compact: (state, message, context) => compact(state, message, context, rules),
@@ -96,12 +96,12 @@ export const handlersOf = <State extends LogState, Own>(rules: LogRules<State, O
     Confirmed: ignore,
   },
   onTimer: {
-    Election: (state, context) => PreVoting.miss(state, context, rules),
+    Election: (state, context) => PreVoting.onElectionTimeout(state, context, rules),
     Heartbeat: ignore,
     Lease: (state) => Reading.releaseLease(state),
   },
   onOfPreCandidate: {
-    PreVoted: (state, message, context) => PreVoting.agreed(state, message, context, rules),
+    PreVoted: (state, message, context) => PreVoting.onPreVoted(state, message, context, rules),
   },
   onOfLeader: {
     PreVote: ignore,

@@ -20,7 +20,7 @@ import { include, type Lead, type Leads, type LogState } from "./state.ts"
 import { nextBeat, numbered, received } from "./transfer.ts"
 
 /** Follows the leader, and asks it for what is chosen and missing here. */
-export function* heartbeat<State extends LogState, Own>(
+export function* onHeartbeat<State extends LogState, Own>(
   state: State,
   { ballot, beat, chosen }: Heartbeat | Confirm,
   context: StepContext,
@@ -39,7 +39,7 @@ export const hasLostQuorum = ({ unanswered }: Lead, { electionTimeout, heartbeat
   unanswered * heartbeatMs >= electionTimeout.maxMs
 
 /** Sends a heartbeat that all others answer, also for the reads that wait. */
-export function* beat<State extends LogState, Leading extends State & Leads>(
+export function* broadcastHeartbeat<State extends LogState, Leading extends State & Leads>(
   state: Leading,
   context: StepContext,
   rules: LogRules<State>,
@@ -55,8 +55,11 @@ export function* beat<State extends LogState, Leading extends State & Leads>(
   return { ...state, mode: { ...mode, beats, unanswered, spare: [] } }
 }
 
+/** @deprecated Use `broadcastHeartbeat`. */
+export const beat: typeof broadcastHeartbeat = broadcastHeartbeat
+
 /** Notes that a member has answered, until a quorum has. */
-export const hear = <Leading extends Leads>(
+export const recordAck = <Leading extends Leads>(
   state: Leading,
   context: StepContext,
   rules: Counting,

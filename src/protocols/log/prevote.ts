@@ -23,28 +23,28 @@ import { Follower, followsAny, include, leaderOf, type Leads, type LogState, Pre
 // it is gone.
 
 /** The election timer fired: a follower gives up its silent leader, and a replica without a leader asks for pre-votes. */
-export function* miss<State extends LogState, Own>(
+export function* onElectionTimeout<State extends LogState, Own>(
   state: State,
   context: StepContext,
   rules: LogRules<State, Own>,
 ): Action<State, Own> {
-  return leaderOf(state) === null ? yield* ask(state, context, rules) : yield* giveUp(state, rules)
+  return leaderOf(state) === null ? yield* preCampaign(state, context, rules) : yield* forgetLeader(state, rules)
 }
 
 /** Gives up the leader at once if the failure detector suspects it. If the suspicion was wrong, the next heartbeat ends it. */
-export function* suspect<State extends LogState>(
+export function* onSuspect<State extends LogState>(
   state: State,
   { nodes }: Suspect,
   rules: LogRules<State>,
 ): Action<State> {
-  return followsAny(state, nodes) ? yield* giveUp(state, rules) : state
+  return followsAny(state, nodes) ? yield* forgetLeader(state, rules) : state
 }
 
 /**
  * Gives up the leader. From now on the replica agrees when others ask. It waits for the random part of the election timeout
  * before it asks itself; if only this replica was late, the heartbeats that have piled up arrive first.
  */
-function* giveUp<State extends LogState>(state: State, rules: LogRules<State>): Action<State> {
+function* forgetLeader<State extends LogState>(state: State, rules: LogRules<State>): Action<State> {
   const { electionTimeout: { maxMs, minMs } } = rules
   yield* emit(Leaderless({}))
   yield* setTimer("Election", { minMs: 0, maxMs: maxMs - minMs })
@@ -52,7 +52,7 @@ function* giveUp<State extends LogState>(state: State, rules: LogRules<State>): 
 }
 
 /** Asks all others, and asks again after an election timeout if too few agree. */
-function* ask<State extends LogState, Own>(
+function* preCampaign<State extends LogState, Own>(
   state: State,
   context: StepContext,
   rules: LogRules<State, Own>,
@@ -64,11 +64,11 @@ function* ask<State extends LogState, Own>(
   const nonce = yield* randomInt(rules.nonces)
   yield* broadcastToPeers(self.role, PreVote({ nonce, ...rules.question(state) }))
   const mode = PreCandidate({ nonce, agreed: [self.node] })
-  return yield* standIfAgreed(yield* rules.become(state, mode), mode, context, rules)
+  return yield* campaignIfAgreed(yield* rules.become(state, mode), mode, context, rules)
 }
 
 /** Agrees if this replica hears no leader either, and would vote for the one that asks. */
-export function* answer<State extends LogState>(
+export function* onPreVote<State extends LogState>(
   state: State,
   question: PreVote,
   rules: LogRules<State>,
@@ -80,7 +80,7 @@ export function* answer<State extends LogState>(
 }
 
 /** Counts an answer, and stands for election once a quorum has agreed. */
-export function* agreed<State extends LogState, Own>(
+export function* onPreVoted<State extends LogState, Own>(
   state: State & { readonly mode: PreCandidate },
   { nonce }: PreVoted,
   context: StepContext,
@@ -88,7 +88,7 @@ export function* agreed<State extends LogState, Own>(
 ): Action<State, Own> {
   if (nonce !== state.mode.nonce) return state
   const mode = PreCandidate({ nonce, agreed: include(context.members, state.mode.agreed, context.from.node) })
-  return yield* standIfAgreed({ ...state, mode }, mode, context, rules)
+  return yield* campaignIfAgreed({ ...state, mode }, mode, context, rules)
 }
 
 /**
@@ -96,7 +96,7 @@ export function* agreed<State extends LogState, Own>(
  * could have lost its disk. So that election waits until all founders but one can answer. A protocol that needs no votes may
  * have no pre-votes either, so it does not wait.
  */
-const areEnough = <State extends LogState>(
+const hasPreVoteQuorum = <State extends LogState>(
   state: State,
   { agreed }: PreCandidate,
   context: StepContext,
@@ -107,13 +107,13 @@ const areEnough = <State extends LogState>(
   return elects(agreed, context, rules)
 }
 
-function* standIfAgreed<State extends LogState, Own>(
+function* campaignIfAgreed<State extends LogState, Own>(
   state: State,
   mode: PreCandidate,
   context: StepContext,
   rules: LogRules<State, Own>,
 ): Action<State, Own> {
-  return areEnough(state, mode, context, rules) ? yield* rules.stand(state, context) : state
+  return hasPreVoteQuorum(state, mode, context, rules) ? yield* rules.stand(state, context) : state
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -143,7 +143,7 @@ export function* resign<State extends LogState>(
  * Gives up the leader that handed over. It never leads in that ballot again, so its lease binds nobody any more. The
  * successor stands at once. The others wait, in case it cannot.
  */
-export function* takeOver<State extends LogState, Own>(
+export function* onHandover<State extends LogState, Own>(
   state: State,
   { ballot, to }: Handover,
   context: StepContext,
@@ -152,6 +152,6 @@ export function* takeOver<State extends LogState, Own>(
   if (rules.compare(ballot, state) !== 0) return state
   if (state.bound) yield* cancelTimer("Lease")
   const free: State = { ...state, bound: false }
-  const leaderless = leaderOf(free) === null ? free : yield* giveUp(free, rules)
+  const leaderless = leaderOf(free) === null ? free : yield* forgetLeader(free, rules)
   return to === context.self.node ? yield* rules.stand(leaderless, context) : leaderless
 }

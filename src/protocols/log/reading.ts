@@ -11,7 +11,7 @@ import * as Slot from "../../model/Slot.ts"
 import { broadcastToPeers, reply, send, setTimer } from "../../role/Command.ts"
 import type { StepContext } from "../../role/Step.ts"
 import type { Action, LogRules } from "./Action.ts"
-import { hear, heartbeat } from "./heartbeat.ts"
+import { onHeartbeat, recordAck } from "./heartbeat.ts"
 import { Confirm, Confirmed, ReadAt, type ReadIndex, ReadRefused } from "./messages.ts"
 import { askersOf, passOn } from "./proposals.ts"
 import { chooses } from "./quorums.ts"
@@ -62,7 +62,7 @@ export function* confirm<State extends LogState, Own>(
   rules: LogRules<State, Own>,
 ): Action<State, Own> {
   const { ballot, beat, round } = message
-  const follower = yield* heartbeat(state, message, context, rules)
+  const follower = yield* onHeartbeat(state, message, context, rules)
   if (rules.compare(ballot, follower) !== 0) return follower
   yield* reply(Confirmed({ ballot, round, ...numbered(beat), ...rules.lease && { leaseMs: rules.lease.durationMs } }))
   return yield* bindToLease(follower, rules)
@@ -79,7 +79,7 @@ export function* confirmed<State extends LogState, Leading extends State & Leads
   if (rules.compare(ballot, state) !== 0) return state
   const { from, members } = context
   const { lease } = rules
-  const heard = noteAnswer(hear(state, context, rules), message, context)
+  const heard = noteAnswer(recordAck(state, context, rules), message, context)
   const { mode } = heard
   const asked = Log.get(mode.rounds, round)
   if (asked === undefined) return heard

@@ -17,24 +17,10 @@ import type { ReplicaOptions } from "../log/settings.ts"
 import { Follower, followsAny, nothing, type PreCandidate } from "../log/state.ts"
 import * as Acceptor from "./acceptor.ts"
 import * as Leader from "./leader.ts"
+import * as Learner from "./learner.ts"
 import * as Recovery from "./rejoin.ts"
-import {
-  Accept,
-  Accepted,
-  Blank,
-  fields,
-  type Internal,
-  isHigher,
-  Learn,
-  type MultiPaxosRules,
-  Nack,
-  Prepare,
-  Promise,
-  Rejoin,
-  Rejoined,
-  Rejoining,
-  type ReplicaState,
-} from "./state.ts"
+import { Accept, Accepted, Blank, type Internal, Learn, Nack, Prepare, Promise, Rejoin, Rejoined } from "./messages.ts"
+import { fields, isHigher, type MultiPaxosRules, Rejoining, type ReplicaState } from "./state.ts"
 
 /** A replica that rejoins follows a leader like any other, but stays in its mode: it has no vote yet. */
 const become = (state: ReplicaState, mode: Follower | PreCandidate): ReturnType<MultiPaxosRules["become"]> =>
@@ -55,10 +41,10 @@ export const rulesOf = (options: ReplicaOptions, final: () => MultiPaxosRules): 
   enter: (state, promised) => ({ ...state, promised }),
   become,
   refuse: Acceptor.refuse,
-  learn: Acceptor.learn,
+  learn: Learner.learn,
   question: ({ chosen }) => ({ first: chosen }),
   wouldVote: (state, { first }) => !Acceptor.lags(state, first, final()),
-  stand: (state, context) => Leader.stand(state, context, final()),
+  stand: (state, context) => Leader.campaign(state, context, final()),
   promises: isCurrent,
   accepts: isCurrent,
   prefers: isHigher,
@@ -87,22 +73,23 @@ const withoutVote = (
   shared: Shared.Handlers<ReplicaState, Internal>,
 ): Required<Required<Handlers>["modes"]>["Rejoining"] => ({
   on: {
-    Suspect: (state, { nodes }) => followsAny(state, nodes) ? Recovery.loseLeader(state) : Role.ignore(state),
-    Handover: (state, { ballot }) => followsAny(state, [ballot.node]) ? Recovery.loseLeader(state) : Role.ignore(state),
+    Suspect: (state, { nodes }) => followsAny(state, nodes) ? Recovery.forgetLeader(state) : Role.ignore(state),
+    Handover: (state, { ballot }) =>
+      followsAny(state, [ballot.node]) ? Recovery.forgetLeader(state) : Role.ignore(state),
     PreVote: (state, message, context) =>
       isPair(context, rules) ? shared.on.PreVote(state, message, context) : Role.ignore(state),
     Prepare: (state, message, context) =>
-      isPair(context, rules) ? Acceptor.prepare(state, message, rules) : Role.ignore(state),
+      isPair(context, rules) ? Acceptor.onPrepare(state, message, rules) : Role.ignore(state),
     Accept: (state, message, context) =>
-      isPair(context, rules) ? Acceptor.accept(state, message, context, rules) : Role.ignore(state),
-    Confirm: (state, message, context) => Recovery.hearLeader(state, message, context, rules),
+      isPair(context, rules) ? Acceptor.onAccept(state, message, context, rules) : Role.ignore(state),
+    Confirm: (state, message, context) => Recovery.onConfirm(state, message, context, rules),
     Rejoin: (state, message) => Recovery.answerBlank(state, message, rules),
-    Rejoined: (state, message, context) => Recovery.answered(state, message, context, rules),
-    Blank: (state, message, context) => Recovery.answeredBlank(state, message, context, rules),
+    Rejoined: (state, message, context) => Recovery.onRejoined(state, message, context, rules),
+    Blank: (state, message, context) => Recovery.onBlank(state, message, context, rules),
   },
   onTimer: {
-    Election: (state) => Recovery.loseLeader(state),
-    Rejoin: (state, context) => Recovery.ask(state, context, rules),
+    Election: (state) => Recovery.forgetLeader(state),
+    Rejoin: (state, context) => Recovery.broadcastRejoin(state, context, rules),
   },
 })
 
@@ -128,10 +115,10 @@ export const replicaOf = (rules: MultiPaxosRules): Role.Role<ReplicaState, Inter
     },
     on: {
       ...shared.on,
-      Prepare: (state, message) => Acceptor.prepare(state, message, rules),
-      Accept: (state, message, context) => Acceptor.accept(state, message, context, rules),
-      Learn: (state, message, context) => Acceptor.catchUp(state, message, context, rules),
-      Rejoin: (state, message) => Recovery.answer(state, message, rules),
+      Prepare: (state, message) => Acceptor.onPrepare(state, message, rules),
+      Accept: (state, message, context) => Acceptor.onAccept(state, message, context, rules),
+      Learn: (state, message, context) => Learner.onLearn(state, message, context, rules),
+      Rejoin: (state, message) => Recovery.onRejoin(state, message, rules),
       Promise: Role.ignore,
       Nack: Role.ignore,
       Accepted: Role.ignore,
@@ -144,21 +131,21 @@ export const replicaOf = (rules: MultiPaxosRules): Role.Role<ReplicaState, Inter
       PreCandidate: { on: shared.onOfPreCandidate },
       Candidate: {
         on: {
-          Promise: (state, message, context) => Leader.countPromise(state, message, context, rules),
-          Nack: (state, message) => Leader.giveWay(state, message, rules),
+          Promise: (state, message, context) => Leader.onPromise(state, message, context, rules),
+          Nack: (state, message) => Leader.onNack(state, message, rules),
         },
       },
       Leader: {
         on: {
           ...shared.onOfLeader,
-          Accepted: (state, message, context) => Leader.countAcceptance(state, message, context, rules),
-          Nack: (state, message) => Leader.giveWay(state, message, rules),
-          CatchUp: (state, message, context) => Leader.answerCatchUp(state, message, context, rules),
+          Accepted: (state, message, context) => Learner.onAccepted(state, message, context, rules),
+          Nack: (state, message) => Leader.onNack(state, message, rules),
+          CatchUp: (state, message, context) => Learner.onCatchUp(state, message, context, rules),
           // The successor should know what was decided last.
           Resign: (state, { to }, context) => resign(state, to ? [to] : state.mode.quorum, context, rules),
         },
         onTimer: {
-          Heartbeat: (state, context) => Leader.beat(state, context, rules),
+          Heartbeat: (state, context) => Leader.broadcastHeartbeat(state, context, rules),
         },
         *onDrained(state, context) {
           const leading = yield* Leader.fillSlots(state, context, rules)

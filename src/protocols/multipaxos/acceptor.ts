@@ -1,5 +1,5 @@
 /**
- * A replica promises and accepts in every mode, unless it has promised a higher ballot.
+ * The acceptor of Multi-Paxos. A replica promises and accepts in every mode, unless it has promised a higher ballot.
  *
  * @module
  */
@@ -7,27 +7,13 @@ import * as Ballot from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as Slot from "../../model/Slot.ts"
-import { emit, reply, setTimer } from "../../role/Command.ts"
+import { reply, setTimer } from "../../role/Command.ts"
 import type { StepContext } from "../../role/Step.ts"
 import * as Entry from "../log/Entry.ts"
-import { Decided } from "../log/events.ts"
 import { follow, stepDown, stepDownAndWait } from "../log/following.ts"
-import { CatchUp } from "../log/messages.ts"
 import type { ReplicaOptions } from "../log/settings.ts"
-import { received } from "../log/transfer.ts"
-import {
-  type Accept,
-  Accepted,
-  type Action,
-  type Continued,
-  type Learn,
-  type MultiPaxosRules,
-  Nack,
-  type Prepare,
-  Promise,
-  type ReplicaState,
-  withAccepted,
-} from "./state.ts"
+import { type Accept, Accepted, Nack, type Prepare, Promise } from "./messages.ts"
+import { type Action, type Continued, type MultiPaxosRules, type ReplicaState, withAccepted } from "./state.ts"
 
 /** Whether this replica knows more slots from `first` on to be chosen than one message holds, or has dropped some of them. */
 export const lags = ({ chosen, log }: ReplicaState, first: Slot.Slot, options: ReplicaOptions): boolean =>
@@ -54,7 +40,7 @@ export function* refuse(state: ReplicaState): Action {
 }
 
 /** Phase 1b (PMS 2.2, and section 3 for many slots at once). */
-export function* prepare(
+export function* onPrepare(
   state: ReplicaState,
   { ballot, first, nonce }: Prepare,
   rules: MultiPaxosRules,
@@ -72,18 +58,18 @@ export function* prepare(
     if (told.hasMore) yield* setTimer("Election", rules.electionTimeout)
   }
   if (Ballot.equals(ballot, state.promised)) return state
-  return yield* isLate ? note(state, ballot, rules) : stepDownAndWait(state, ballot, rules)
+  return yield* isLate ? adoptBallot(state, ballot, rules) : stepDownAndWait(state, ballot, rules)
 }
 
 /**
  * Notes a higher ballot that gets no promise, so that the next leader goes above it. The candidate gets no time to lead:
- * otherwise replicas that lag could keep all others from standing, again and again.
+ * otherwise replicas that lag could keep all others from campaigning, again and again.
  */
-const note = (state: ReplicaState, ballot: Ballot.Ballot, rules: MultiPaxosRules): Action =>
+const adoptBallot = (state: ReplicaState, ballot: Ballot.Ballot, rules: MultiPaxosRules): Action =>
   state.mode._tag === "Leader" ? stepDownAndWait(state, ballot, rules) : stepDown(state, ballot, rules)
 
 /** Phase 2b (PMS 2.2). The slots may come in any order. */
-export function* accept(
+export function* onAccept(
   state: ReplicaState,
   { ballot, chosen, commands, slot }: Accept,
   context: StepContext,
@@ -96,40 +82,4 @@ export function* accept(
   yield* reply(Accepted({ ballot, slot }))
   const log = withAccepted(state, slot, { ballot, commands })
   return yield* rules.learn({ ...follower, log }, ballot, chosen)
-}
-
-/**
- * Decides the slots below `chosen`, up to the first whose entry is not of the leader's ballot. An entry of another ballot may
- * differ from what was chosen.
- */
-export function* learn(state: ReplicaState, ballot: Ballot.Ballot, chosen: Slot.Slot): Action {
-  let slot = state.chosen
-  for (; slot < chosen; slot = Slot.advance(slot)) {
-    const entry = Log.get(state.log, slot)
-    if (entry === undefined || !Ballot.equals(entry.ballot, ballot)) break
-    yield* emit(Decided({ slot, commands: entry.commands }))
-  }
-  return slot === state.chosen ? state : { ...state, chosen: slot }
-}
-
-/** Takes what the leader tells to be chosen as if it had been accepted in the leader's ballot, and asks for more if there is more. */
-export function* catchUp(
-  state: ReplicaState,
-  { ballot, chosen, first, slots }: Learn,
-  context: StepContext,
-  rules: MultiPaxosRules,
-): Action {
-  if (Ballot.isLessThan(ballot, state.promised)) return state
-  const follower = yield* follow(state, ballot, context, rules)
-  let { log } = follower
-  for (const [offset, commands] of slots.entries()) {
-    const slot = Slot.advance(first, offset)
-    if (slot >= state.chosen) log = withAccepted({ log, chosen: state.chosen }, slot, { ballot, commands })
-  }
-  const learned = yield* rules.learn({ ...follower, log }, ballot, chosen)
-  // Without progress this message was a duplicate, and the follower has already asked for more.
-  if (learned.chosen > state.chosen && learned.chosen < chosen) {
-    yield* reply(CatchUp({ first: learned.chosen, received: received(learned) }))
-  }
-  return learned
 }

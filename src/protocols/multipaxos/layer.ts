@@ -6,7 +6,8 @@
 import * as Changeable from "../log/Changeable.ts"
 import type { LogProtocol } from "../log/LogProtocol.ts"
 import { replicaOf, rulesOf } from "./Replica.ts"
-import type { Internal, MultiPaxosRules, ReplicaState } from "./state.ts"
+import type { Internal } from "./messages.ts"
+import type { MultiPaxosRules, ReplicaState } from "./state.ts"
 
 export type { Options, Refused } from "../log/layer.ts"
 

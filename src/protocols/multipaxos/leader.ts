@@ -1,5 +1,5 @@
 /**
- * The proposer of Multi-Paxos: a replica stands for election, and then leads ("Paxos Made Simple", section 3).
+ * The proposer of Multi-Paxos: a replica campaigns, and then leads ("Paxos Made Simple", section 3).
  *
  * @module
  */
@@ -18,32 +18,26 @@ import {
   type SendOptions,
   setTimer,
 } from "../../role/Command.ts"
-import { ignore } from "../../role/Role.ts"
 import type { StepContext } from "../../role/Step.ts"
-import { sendParts, sentSlots } from "../log/catchUp.ts"
-import { entryAt, fitting } from "../log/Entry.ts"
+import { entryAt } from "../log/Entry.ts"
 import { Leading } from "../log/events.ts"
 import { stepDownAndWait } from "../log/following.ts"
 import * as Heartbeats from "../log/heartbeat.ts"
-import { type CatchUp, Heartbeat } from "../log/messages.ts"
-import { askersOf, decide, nextBatch } from "../log/proposals.ts"
+import { Heartbeat } from "../log/messages.ts"
+import { askersOf, nextBatch } from "../log/proposals.ts"
 import { needsVotes } from "../log/quorums.ts"
 import { include, newLead } from "../log/state.ts"
-import { isOnItsWay, resendLost } from "../log/transfer.ts"
+import { resendLost } from "../log/transfer.ts"
 import { restOf } from "./acceptor.ts"
+import { decideAccepted } from "./learner.ts"
+import { Accept, type Nack, Prepare, type Promise } from "./messages.ts"
 import {
-  Accept,
-  type Accepted,
   type Action,
   Candidate,
   type InFlight,
   type InMode,
   Leader,
-  Learn,
   type MultiPaxosRules,
-  type Nack,
-  Prepare,
-  type Promise,
   put,
   putHighest,
   type ReplicaState,
@@ -53,7 +47,7 @@ import {
 // Phase 1, done once for all slots to come.
 
 /** Phase 1a (PMS section 3): asks to lead in a new ballot. The replica promises that ballot first itself. */
-export function* stand(state: ReplicaState, context: StepContext, rules: MultiPaxosRules): Action {
+export function* campaign(state: ReplicaState, context: StepContext, rules: MultiPaxosRules): Action {
   const { self } = context
   const ballot = Ballot.above(state.promised, self.node)
   const nonce = yield* randomInt(rules.nonces)
@@ -65,7 +59,7 @@ export function* stand(state: ReplicaState, context: StepContext, rules: MultiPa
 }
 
 /** Takes a promise, or a part of one. With promises of a quorum the candidate becomes the leader. */
-export function* countPromise(
+export function* onPromise(
   state: InMode<Candidate>,
   { ballot, entries, first, hasMore, nonce: returned }: Promise,
   context: StepContext,
@@ -91,8 +85,8 @@ function* leadIfPromised(state: InMode<Candidate>, context: StepContext, rules: 
   return rules.elects(state.mode.promises, context.members) ? yield* lead(state, context, rules) : state
 }
 
-/** Gives way to a higher ballot. The replica waits as long as a follower would before it stands again. */
-export function* giveWay(state: ReplicaState, nack: Nack, rules: MultiPaxosRules): Action {
+/** Steps down for a higher ballot. The replica waits as long as a follower would before it campaigns again. */
+export function* onNack(state: ReplicaState, nack: Nack, rules: MultiPaxosRules): Action {
   return Ballot.isGreaterThan(nack.promised, state.promised)
     ? yield* stepDownAndWait(state, nack.promised, rules)
     : state
@@ -107,7 +101,7 @@ export function* giveWay(state: ReplicaState, nack: Nack, rules: MultiPaxosRules
  * be on disk, or the leader could use the ballot again after a crash. It is on disk once a peer has answered the Prepare. A
  * leader that needs no peer's promise waits.
  */
-const early = (context: StepContext, rules: MultiPaxosRules): SendOptions => ({
+const acceptOptions = (context: StepContext, rules: MultiPaxosRules): SendOptions => ({
   beforeSync: needsVotes(context, rules),
 })
 
@@ -125,7 +119,7 @@ export function* lead(state: InMode<Candidate>, context: StepContext, rules: Mul
   let inFlight = Log.empty<InFlight>(chosen)
   for (let slot = chosen; slot < Log.endIndex(mode.reported); slot = Slot.advance(slot)) {
     const { commands } = entryAt(mode.reported, slot)
-    yield* broadcastToPeers(self.role, Accept({ ballot, slot, commands, chosen }), early(context, rules))
+    yield* broadcastToPeers(self.role, Accept({ ballot, slot, commands, chosen }), acceptOptions(context, rules))
     log = put(log, slot, { ballot, commands })
     inFlight = Log.append(inFlight, { accepted: [self.node], askers: [] })
   }
@@ -168,7 +162,7 @@ function* fillSlot(state: InMode<Leader>, context: StepContext, rules: MultiPaxo
   const commands = proposals.map(({ command }) => command)
   const unhurried = members.filter((member) => !mode.quorum.includes(member))
   yield* broadcastToPeers(self.role, Accept({ ballot, slot, commands, chosen }), {
-    ...early(context, rules),
+    ...acceptOptions(context, rules),
     unhurried,
   })
   const slotInFlight = { accepted: [self.node], askers: askersOf(proposals) }
@@ -180,41 +174,8 @@ function* fillSlot(state: InMode<Leader>, context: StepContext, rules: MultiPaxo
   }
 }
 
-/** Counts an acceptance. */
-export function* countAcceptance(
-  state: InMode<Leader>,
-  { ballot, slot }: Accepted,
-  context: StepContext,
-  rules: MultiPaxosRules,
-): Action {
-  const slotInFlight = Log.get(state.mode.inFlight, slot)
-  if (slotInFlight === undefined || !Ballot.equals(ballot, state.promised)) return state
-  const counted = { ...slotInFlight, accepted: include(context.members, slotInFlight.accepted, context.from.node) }
-  const mode = { ...state.mode, inFlight: Log.set(state.mode.inFlight, slot, counted) }
-  return yield* decideAccepted({ ...state, mode }, context, rules)
-}
-
-/** Decides the slots that a quorum has accepted, up to the first that none has. */
-const decideAccepted = (
-  state: InMode<Leader>,
-  context: StepContext,
-  rules: MultiPaxosRules,
-): Action<InMode<Leader>> => {
-  let { chosen, mode: { quorum } } = state
-  for (const { accepted } of state.mode.inFlight) {
-    if (!rules.chooses(accepted, context.members)) break
-    chosen = Slot.advance(chosen)
-    quorum = accepted
-  }
-  if (chosen === state.chosen) return ignore(state)
-  return decide(state, { ...state.mode, quorum }, chosen, context, rules)
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// How a leader helps followers that miss something: it repeats slots in flight, and sends chosen ones.
-
 /** Sends a heartbeat. Members that have lost slots in flight get them again. */
-export function* beat(state: InMode<Leader>, context: StepContext, rules: MultiPaxosRules): Action {
+export function* broadcastHeartbeat(state: InMode<Leader>, context: StepContext, rules: MultiPaxosRules): Action {
   const { chosen, log, mode: { inFlight, overdue }, promised: ballot } = state
   // This ballot is over. The next leader takes a higher one, even if it is this replica again.
   if (Heartbeats.hasLostQuorum(state.mode, rules)) return yield* stepDownAndWait(state, ballot, rules)
@@ -225,25 +186,9 @@ export function* beat(state: InMode<Leader>, context: StepContext, rules: MultiP
       if (!accepted.includes(to.node)) yield* send(to, Accept({ ballot, slot, commands, chosen }))
     }
   })
-  const leading = yield* Heartbeats.beat(repaired, context, rules)
+  const leading = yield* Heartbeats.broadcastHeartbeat(repaired, context, rules)
   // Ask all members first again. Otherwise a slow member, not slow enough for others to step in, would stay in the quorum for ever.
   // The last quorum stays in front, because the leader hands over to the first of them.
   const quorum = [...new Set([...leading.mode.quorum, ...context.members])]
   return { ...leading, mode: { ...leading.mode, quorum } }
-}
-
-/** Tells a follower what was chosen, as much as one message holds, or sends the snapshot if the log begins later. */
-export function* answerCatchUp(
-  state: InMode<Leader>,
-  request: CatchUp,
-  context: StepContext,
-  rules: MultiPaxosRules,
-): Action {
-  const { chosen, log, promised: ballot } = state
-  const { first } = request
-  if (first >= chosen || isOnItsWay(state, request, context)) return state
-  if (first < Log.firstIndex(log)) return yield* sendParts(state, request, context, rules)
-  const slots = fitting(log, first, chosen, rules).map(({ commands }) => commands)
-  yield* reply(Learn({ ballot, first, slots, chosen }))
-  return yield* sentSlots(state, { first, count: slots.length }, context, rules)
 }

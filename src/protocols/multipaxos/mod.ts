@@ -41,25 +41,16 @@ export {
   PreCandidate,
   Round,
 } from "../log/state.ts"
+export { Accept, Accepted, Blank, type Internal, Learn, Nack, Prepare, Promise, Rejoin, Rejoined } from "./messages.ts"
 export {
-  Accept,
-  Accepted,
   type Action,
-  Blank,
   Candidate,
   type Continued,
   fields,
   InFlight,
   type InMode,
-  type Internal,
   Leader,
-  Learn,
   type MultiPaxosRules,
-  Nack,
-  Prepare,
-  Promise,
-  Rejoin,
-  Rejoined,
   Rejoining,
   type ReplicaState,
 } from "./state.ts"

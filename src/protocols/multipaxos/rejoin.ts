@@ -18,25 +18,15 @@ import type { StepContext } from "../../role/Step.ts"
 import { askAgainAfter } from "../log/Engine.ts"
 import { Leaderless, VoteRegained } from "../log/events.ts"
 import { stepDownAndWait } from "../log/following.ts"
-import { heartbeat } from "../log/heartbeat.ts"
+import { onHeartbeat } from "../log/heartbeat.ts"
 import type { Confirm } from "../log/messages.ts"
 import { isPair } from "../log/quorums.ts"
 import { confirm } from "../log/reading.ts"
 import type { ReplicaOptions } from "../log/settings.ts"
 import { Follower, hasAllOthers, include } from "../log/state.ts"
 import { lags, report, restOf } from "./acceptor.ts"
-import {
-  type Action,
-  Blank,
-  type InMode,
-  type Internal,
-  type MultiPaxosRules,
-  putHighest,
-  Rejoin,
-  Rejoined,
-  Rejoining,
-  type ReplicaState,
-} from "./state.ts"
+import { Blank, type Internal, Rejoin, Rejoined } from "./messages.ts"
+import { type Action, type InMode, type MultiPaxosRules, putHighest, Rejoining, type ReplicaState } from "./state.ts"
 
 /** These actions also set the timer `Rejoin`. */
 type Rejoins = Action<ReplicaState, "Rejoin">
@@ -55,7 +45,7 @@ const learnNoMore = (state: InMode<Rejoining>): InMode<Rejoining> =>
 export function* begin(state: ReplicaState, context: StepContext, options: ReplicaOptions): Rejoins {
   const mode = unanswered(state, { leader: null, nonce: yield* randomInt(options.nonces) })
   const rejoining = yield* become({ ...state, whole: false }, mode)
-  return yield* ask({ ...rejoining, mode }, context, options)
+  return yield* broadcastRejoin({ ...rejoining, mode }, context, options)
 }
 
 const question = ({ leader, nonce }: Rejoining, first: Slot.Slot): Rejoin =>
@@ -65,7 +55,11 @@ const question = ({ leader, nonce }: Rejoining, first: Slot.Slot): Rejoin =>
  * Asks the members that have not answered yet what this one may have promised and accepted. It learns what is chosen as any
  * follower does.
  */
-export function* ask(old: InMode<Rejoining>, { members, self }: StepContext, options: ReplicaOptions): Rejoins {
+export function* broadcastRejoin(
+  old: InMode<Rejoining>,
+  { members, self }: StepContext,
+  options: ReplicaOptions,
+): Rejoins {
   const state = old.mode.leader === null ? learnNoMore(old) : old
   const { answered, continued = {} } = state.mode
   yield* setTimer("Rejoin", askAgainAfter(options))
@@ -78,7 +72,7 @@ export function* ask(old: InMode<Rejoining>, { members, self }: StepContext, opt
 }
 
 /** Reports the promise of this replica, and the entries from a slot on. Replicas without a vote do not answer. */
-export function* answer(state: ReplicaState, { first, learns, nonce }: Rejoin, options: ReplicaOptions): Rejoins {
+export function* onRejoin(state: ReplicaState, { first, learns, nonce }: Rejoin, options: ReplicaOptions): Rejoins {
   // There is too much to tell, or it was dropped. The member has to learn these chosen slots from a leader.
   const isLate = lags(state, first, options)
   if (isLate && !learns) return state
@@ -95,7 +89,7 @@ export function* answerBlank(state: InMode<Rejoining>, { nonce }: Rejoin, option
 }
 
 /** Takes an answer, and asks for the rest if there is more. */
-export function* answered(
+export function* onRejoined(
   state: InMode<Rejoining>,
   { entries, first, hasMore, nonce, promised }: Rejoined,
   context: StepContext,
@@ -124,7 +118,7 @@ export function* answered(
 }
 
 /** Notes that another disk is empty too. */
-export function* answeredBlank(
+export function* onBlank(
   state: InMode<Rejoining>,
   { nonce }: Blank,
   context: StepContext,
@@ -156,13 +150,13 @@ function* voteIfAllHaveAnswered(state: InMode<Rejoining>, context: StepContext, 
 }
 
 /** Hears a heartbeat. The replica must not confirm the leader, since it may have promised a later one, except in a pair. */
-export function* hearLeader(
+export function* onConfirm(
   state: InMode<Rejoining>,
   message: Confirm,
   context: StepContext,
   rules: MultiPaxosRules,
 ): Rejoins {
-  const follower = yield* (isPair(context, rules) ? confirm : heartbeat)<ReplicaState, Internal>(
+  const follower = yield* (isPair(context, rules) ? confirm : onHeartbeat)<ReplicaState, Internal>(
     state,
     message,
     context,
@@ -176,7 +170,7 @@ export function* hearLeader(
 }
 
 /** The leader is silent. The replica cannot stand in its place. */
-export function* loseLeader(state: InMode<Rejoining>): Rejoins {
+export function* forgetLeader(state: InMode<Rejoining>): Rejoins {
   if (state.mode.leader === null) return state
   yield* emit(Leaderless({}))
   return { ...state, mode: { ...state.mode, leader: null } }

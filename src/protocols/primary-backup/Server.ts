@@ -25,10 +25,18 @@ import type { Action as LogAction, Answer, Common, Event } from "../log/Action.t
 import { takePart } from "../log/catchUp.ts"
 import { stepDown } from "../log/following.ts"
 import * as Shared from "../log/handlers.ts"
-import { heartbeat } from "../log/heartbeat.ts"
+import { onHeartbeat } from "../log/heartbeat.ts"
 import { type Confirm, ProposalsDecided } from "../log/messages.ts"
 import * as Ordered from "../log/ordered/replica.ts"
-import { answerCatchUp, append, appended, beat, fillSlots, lead, learn } from "../log/ordered/replication.ts"
+import {
+  answerCatchUp,
+  append,
+  appended,
+  broadcastHeartbeat,
+  fillSlots,
+  lead,
+  learn,
+} from "../log/ordered/replication.ts"
 import {
   type Append,
   type Appended,
@@ -315,7 +323,7 @@ export const makeServer = (
     on: {
       ...shared.on,
       Append: fromPrimary(append, rules),
-      Heartbeat: fromPrimary(heartbeat, rules),
+      Heartbeat: fromPrimary(onHeartbeat, rules),
       Confirm: fromPrimary(confirm, rules),
       Part: fromPrimary(takePart, rules),
       Appended: Role.ignore,
@@ -343,7 +351,7 @@ export const makeServer = (
           CatchUp: (state, message, context) => answerCatchUp(state, message, context, rules),
           Resign: (state, _, context) => resign(state, context, rules, options, pings),
         },
-        onTimer: { Heartbeat: (state, context) => beat(state, ...withinView(state, context, rules)) },
+        onTimer: { Heartbeat: (state, context) => broadcastHeartbeat(state, ...withinView(state, context, rules)) },
         *onDrained(state, context) {
           const within = withinView(state, context, rules)
           const filled = yield* fillSlots(state, ...within)

@@ -1,6 +1,6 @@
 /**
  * Elections ("In Search of an Understandable Consensus Algorithm", Ongaro and Ousterhout 2014, sections 5.2 and 5.4.1).
- * When to stand is decided by the common pre-vote. Any ordered log whose state extends Raft's can elect its leader so.
+ * The common pre-vote decides when to campaign. Any ordered log whose state extends Raft's can elect its leader so.
  *
  * @module
  */
@@ -65,7 +65,7 @@ function* refuse<State extends RaftState>(state: State): Action<State> {
 }
 
 /** Begins an election: increments the term, votes for itself, and asks all others for their votes. */
-export function* stand<State extends RaftState, Own>(
+export function* campaign<State extends RaftState, Own>(
   state: State,
   context: StepContext,
   rules: RaftRules<State, Own>,
@@ -81,7 +81,7 @@ export function* stand<State extends RaftState, Own>(
 }
 
 /** Answers a candidate. */
-export function* vote<State extends RaftState, Own>(
+export function* onRequestVote<State extends RaftState, Own>(
   state: State,
   { end, lastTerm, nonce, term }: RequestVote,
   { from }: StepContext,
@@ -102,7 +102,7 @@ export function* vote<State extends RaftState, Own>(
 }
 
 /** Counts a vote. */
-export function* elected<State extends RaftState, Own>(
+export function* onVote<State extends RaftState, Own>(
   state: NoInfer<State> & { readonly mode: Candidate },
   { nonce, term }: Vote,
   context: StepContext,
@@ -122,8 +122,8 @@ function* leadIfElected<State extends RaftState, Own>(
   return yield* lead<State, Internal<Own>>(state, context, rules)
 }
 
-/** Steps down for a later term. The replica learns the term, so it can stand in one above it. */
-export function* outdated<State extends RaftState, Own>(
+/** Steps down for a later term. The replica learns the term, so it can campaign in one above it. */
+export function* onOutdated<State extends RaftState, Own>(
   state: NoInfer<State>,
   { term }: Outdated,
   { from }: StepContext,
@@ -134,3 +134,15 @@ export function* outdated<State extends RaftState, Own>(
 
 /** @deprecated Use `RaftRules`. */
 export type Rules<State extends RaftState = RaftState, Own = never> = RaftRules<State, Own>
+
+/** @deprecated Use `campaign`. */
+export const stand: typeof campaign = campaign
+
+/** @deprecated Use `onRequestVote`. */
+export const vote: typeof onRequestVote = onRequestVote
+
+/** @deprecated Use `onVote`. */
+export const elected: typeof onVote = onVote
+
+/** @deprecated Use `onOutdated`. */
+export const outdated: typeof onOutdated = onOutdated

@@ -23,12 +23,12 @@ export const typed: Changeable<RaftState, Election.Internal, Election.RaftRules>
   ownRules: Election.voting,
   unchecked: true,
   rules: Election.oneVotePerTerm,
-  stand: Election.stand,
-  on: { RequestVote: Election.vote, Outdated: Election.outdated },
+  stand: Election.campaign,
+  on: { RequestVote: Election.onRequestVote, Outdated: Election.onOutdated },
   modes: {
-    Candidate: { on: { Vote: Election.elected } },
+    Candidate: { on: { Vote: Election.onVote } },
     // A replica without a vote may still learn a later term.
-    Rejoining: { on: { Outdated: Election.outdated } },
+    Rejoining: { on: { Outdated: Election.onOutdated } },
   },
 })
 

@@ -29,13 +29,13 @@ const typed: Changeable<ViewstampedState, Internal, ViewstampedRules> = make({
     question: ({ chosen }) => ({ first: chosen }),
     wouldVote: () => true,
   }),
-  stand: ViewChange.stand,
+  stand: ViewChange.startViewChange,
   on: {
-    StartViewChange: ViewChange.started,
-    GetState: (state, message, _, rules) => ViewChange.sendState(state, message, rules),
+    StartViewChange: ViewChange.onStartViewChange,
+    GetState: (state, message, _, rules) => ViewChange.onGetState(state, message, rules),
   },
   modes: {
-    Changing: { on: { DoViewChange: ViewChange.reported, NewState: ViewChange.takeOver } },
+    Changing: { on: { DoViewChange: ViewChange.onDoViewChange, NewState: ViewChange.onNewState } },
     // Even in a pair: the primary has all that is chosen.
     Rejoining: { on: { GetState: ignore } },
   },

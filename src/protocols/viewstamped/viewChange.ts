@@ -44,7 +44,7 @@ export const primaryOf = (view: number, members: ReadonlyArray<NodeId>): NodeId 
   members[view % members.length]
 
 /** Enters a later view, and tells all others. */
-function* change(state: ViewstampedState, view: number, context: StepContext, rules: ViewstampedRules): Action {
+function* enterView(state: ViewstampedState, view: number, context: StepContext, rules: ViewstampedRules): Action {
   const { members, self } = context
   const isPrimary = rules.primaryOf(view, members) === self.node
   const follower = yield* stepDownAndWait(state, { round: view, node: self.node }, rules)
@@ -58,8 +58,8 @@ function* change(state: ViewstampedState, view: number, context: StepContext, ru
 }
 
 /** Starts the change to the next view. */
-export function* stand(state: ViewstampedState, context: StepContext, rules: ViewstampedRules): Action {
-  return yield* change(state, state.view + 1, context, rules)
+export function* startViewChange(state: ViewstampedState, context: StepContext, rules: ViewstampedRules): Action {
+  return yield* enterView(state, state.view + 1, context, rules)
 }
 
 /** Tells a member of an earlier view about the current one. */
@@ -73,7 +73,7 @@ export function* refuse(state: ViewstampedState): Action {
  * Enters the view too if it is a later one, and reports if its primary asks. The primary has the view on its disk by then. So a
  * replica that loses its disk after its report learns from the primary that it must not return to an earlier view.
  */
-export function* started(
+export function* onStartViewChange(
   state: ViewstampedState,
   { nonce, view }: StartViewChange,
   context: StepContext,
@@ -82,7 +82,7 @@ export function* started(
   if (view < state.view) return yield* refuse(state)
   // A primary may hold a lease that depends on this replica.
   if (view > state.view && state.bound) return state
-  const entered = view > state.view ? yield* change(state, view, context, rules) : state
+  const entered = view > state.view ? yield* enterView(state, view, context, rules) : state
   if (nonce !== null && (entered.mode._tag === "Changing" || !entered.whole)) {
     yield* reply(DoViewChange({ view, nonce, extent: extentOf(entered) }))
   }
@@ -90,7 +90,7 @@ export function* started(
 }
 
 /** The primary counts a report, unless it asked for it before it lost its own disk. */
-export function* reported(
+export function* onDoViewChange(
   state: InChange,
   { extent, nonce, view }: DoViewChange,
   context: StepContext,
@@ -125,7 +125,7 @@ function* beginIfReported(state: InChange, context: StepContext, rules: Viewstam
 }
 
 /** Sends the primary of the new view the end of this log. If the log begins later, another primary has to take over. */
-export function* sendState(
+export function* onGetState(
   state: ViewstampedState,
   { extent, first, view }: GetState,
   rules: ViewstampedRules,
@@ -139,7 +139,7 @@ export function* sendState(
 }
 
 /** Takes over the entries, which replace those of earlier views, and asks for the rest if there is more. */
-export function* takeOver(
+export function* onNewState(
   state: InChange,
   { entries, first, view }: NewState,
   context: StepContext,

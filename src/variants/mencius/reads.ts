@@ -30,7 +30,7 @@ export function* ask(state: State, options: Options): Action {
   return state
 }
 
-export function* tellHorizon(state: State, { name }: AskHorizon): Action {
+export function* onAskHorizon(state: State, { name }: AskHorizon): Action {
   yield* reply(Horizon({ name, horizon: state.horizon }))
   return state
 }
@@ -46,7 +46,7 @@ export function* count(state: State, { horizon, name }: Horizon, { from }: StepC
       ? round
       : { ...round, by: LogParts.include(state.owners, round.by, from.node), horizon: S.max(round.horizon, horizon) }
   )
-  return { ...S.seeing(state, horizon), rounds }
+  return { ...S.withHorizon(state, horizon), rounds }
 }
 
 /** Answers the rounds that are ready, and opens one for the reads that wait. */

@@ -12,7 +12,7 @@ import { Learn, Missing, Parts, Probe, Probed, type Range, Slots, Suggest, type 
 import { pack, type Packed } from "./runs.ts"
 import * as S from "./state.ts"
 import type { Action, Options, State } from "./state.ts"
-import { closing, decide, learn, passed } from "./turns.ts"
+import { decide, learn, passed, withoutDecided } from "./turns.ts"
 
 /** Asks the others how far they are. */
 export function* probe(state: State, { heartbeatMs, nonces }: Options): Action {
@@ -24,7 +24,7 @@ export function* probe(state: State, { heartbeatMs, nonces }: Options): Action {
 /** A probe also makes a server skip, in case it has missed a suggestion. */
 export function* answerProbe(state: State, { beat, horizon }: Probe): Action {
   yield* reply(Probed({ beat, horizon, chosen: state.chosen }))
-  return S.seeing(state, horizon)
+  return S.withHorizon(state, horizon)
 }
 
 /** Makes up for the messages lost to and from a member, and catches up from it if it is ahead. */
@@ -35,7 +35,7 @@ export function* repair(state: State, probed: Probed, context: StepContext, opti
     yield* askForGaps(state, probed, context, options)
     state = { ...state, repeated: state.repeated.with(state.owners.indexOf(node), state.beat) }
   }
-  const next = S.seeing(state, probed.chosen)
+  const next = S.withHorizon(state, probed.chosen)
   const { chosen, incoming, source } = next
   if (probed.chosen <= chosen) return next
   // Another source may have another snapshot, so a transfer that has begun gets more time.
@@ -132,7 +132,7 @@ export function* serve(state: State, request: LogParts.CatchUp, context: StepCon
 
 /** Learns the slots, and asks for more if the source has more. */
 export function* takeSlots(state: State, { chosen, values }: Slots, context: StepContext, options: Options): Action {
-  const next = S.seeing(yield* decide(yield* learn(state, values, options)), chosen)
+  const next = S.withHorizon(yield* decide(yield* learn(state, values, options)), chosen)
   if (next.source?.node !== context.from.node) return next
   if (next.chosen >= chosen) return { ...next, source: null, incoming: null }
   return next.chosen > state.chosen ? yield* fetch(next, context) : next
@@ -159,5 +159,5 @@ function* install(state: State, image: LogParts.Image.Image): Action {
   for (const { client, requests } of passed(installed).flatMap(LogParts.askersOf)) {
     yield* send(client, LogParts.ProposalsUnresolved({ requests: requests.map(({ request }) => request) }))
   }
-  return closing(installed)
+  return withoutDecided(installed)
 }

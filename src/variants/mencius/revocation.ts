@@ -9,12 +9,12 @@ import { Ack, Learn, Prepare, type Range, Reject, Revoke, Revoked, type Vote } f
 import { pack, unpack } from "./runs.ts"
 import * as S from "./state.ts"
 import type { Action, Options, Revocation, State } from "./state.ts"
-import { learn, skipTo, voting } from "./turns.ts"
+import { learn, skipTo, withVote } from "./turns.ts"
 
 const revocationOf = (state: State, owner: NodeId.NodeId): Revocation | null =>
   S.itemOf(state, state.revocations, owner)
 
-const revoking = (state: State, owner: NodeId.NodeId, revocation: Revocation | null): State => ({
+const withRevocation = (state: State, owner: NodeId.NodeId, revocation: Revocation | null): State => ({
   ...state,
   revocations: state.revocations.with(state.owners.indexOf(owner), revocation),
 })
@@ -29,7 +29,7 @@ export function* promise(state: State, { ballot, end, owner }: Omit<Reject, "_ta
   if (!isHigher && end <= old.end || end > S.reachOf(state, options)) return state
   const promised = { ballot: Ballot.max(ballot, old.ballot), end: S.max(end, old.end) }
   const promises = state.promises.with(state.owners.indexOf(owner), promised)
-  const next = { ...isHigher ? revoking(state, owner, null) : state, promises }
+  const next = { ...isHigher ? withRevocation(state, owner, null) : state, promises }
   return owner === state.self ? yield* skipTo(next, end) : next
 }
 
@@ -65,17 +65,17 @@ export function* acknowledge(state: State, prepare: Prepare, options: Options): 
 }
 
 /** The state with these values accepted, or `null` if another value is chosen. The ballot is then outdated. */
-const accepting = (state: State, { ballot, values: runs }: Revoke): State | null => {
+const withAccepted = (state: State, { ballot, values: runs }: Revoke): State | null => {
   const values = unpack(state, runs)
   const learned = values.filter(({ slot }) => S.isLearned(state, slot))
   if (learned.some((value) => S.isNoOp(S.entryOf(state, value.slot)) !== S.isNoOp(value))) return null
-  return values.reduce((next, value) => voting(next, { ...value, ballot }), state)
+  return values.reduce((next, value) => withVote(next, { ...value, ballot }), state)
 }
 
 /** Phase 2b. */
 export function* accept(state: State, revoke: Revoke, options: Options): Action {
   const joined = yield* join(state, revoke, options)
-  const accepted = joined && accepting(joined, revoke)
+  const accepted = joined && withAccepted(joined, revoke)
   if (accepted !== null) yield* reply(Revoked({ ballot: revoke.ballot, first: revoke.first }))
   return accepted ?? joined ?? state
 }
@@ -96,11 +96,11 @@ function* prepare(state: State, owner: NodeId.NodeId, isSuspected: boolean, opti
   const undecided: Range = { first: S.nextOf(state, owner, state.chosen), end }
   const first = S.slotsIn(state, undecided).find((slot) => !S.isLearned(state, slot))
   const idle = { phase: S.Done({ end }), by: [], votes: [], isSuspected }
-  if (first === undefined) return revoking(state, owner, isSuspected ? idle : null)
+  if (first === undefined) return withRevocation(state, owner, isSuspected ? idle : null)
   const ballot = Ballot.above(Ballot.max(promised.ballot, S.firstBallot(owner)), state.self)
   const phase = Prepare({ ballot, first, end })
   yield* broadcastToPeers(S.role, phase)
-  const next = revoking(yield* promise(state, { owner, ballot, end }, options), owner, { ...idle, phase })
+  const next = withRevocation(yield* promise(state, { owner, ballot, end }, options), owner, { ...idle, phase })
   return yield* countAck(next, ackOf(next, phase, options), state.self, options)
 }
 
@@ -121,7 +121,7 @@ export function* countAck(state: State, ack: Ack, member: NodeId.NodeId, options
   const end = S.min(phase.end, ack.end)
   const votes = highest([...revocation.votes, ...unpack(state, ack.votes)])
   if (by.length < options.quorums.phase1) {
-    return revoking(state, owner, { ...revocation, phase: { ...phase, end }, by, votes: [...votes.values()] })
+    return withRevocation(state, owner, { ...revocation, phase: { ...phase, end }, by, votes: [...votes.values()] })
   }
   const all = S.slotsIn(state, { first, end }).map((slot) => ({
     slot,
@@ -129,10 +129,10 @@ export function* countAck(state: State, ack: Ack, member: NodeId.NodeId, options
   }))
   const { cut = end, runs } = pack(state, all, options)
   const revoke = Revoke({ ballot, first, end: cut, values: runs })
-  const accepted = accepting(state, revoke)
-  if (accepted === null) return revoking(state, owner, null)
+  const accepted = withAccepted(state, revoke)
+  if (accepted === null) return withRevocation(state, owner, null)
   yield* broadcastToPeers(S.role, revoke)
-  const next = revoking(accepted, owner, { ...revocation, phase: revoke, by: [], votes: [] })
+  const next = withRevocation(accepted, owner, { ...revocation, phase: revoke, by: [], votes: [] })
   return yield* countRevoked(next, Revoked({ ballot, first }), state.self, options)
 }
 
@@ -148,10 +148,10 @@ export function* countRevoked(
   const phase = revocation?.phase
   if (!revocation || phase?._tag !== "Revoke" || !Ballot.equals(phase.ballot, ballot)) return state
   const by = LogParts.include(state.owners, revocation.by, member)
-  if (by.length < options.quorums.phase2) return revoking(state, owner, { ...revocation, by })
+  if (by.length < options.quorums.phase2) return withRevocation(state, owner, { ...revocation, by })
   const { end, values } = phase
   yield* broadcastToPeers(S.role, Learn({ values }))
-  return yield* learn(revoking(state, owner, { ...revocation, phase: S.Done({ end }), by: [] }), values, options)
+  return yield* learn(withRevocation(state, owner, { ...revocation, phase: S.Done({ end }), by: [] }), values, options)
 }
 
 /** Whether a revocation needs another ballot. */
@@ -164,14 +164,14 @@ const isDue = (state: State, owner: NodeId.NodeId, { isSuspected, phase }: Revoc
 }
 
 /** Begins the next block when fewer than β slots are left, and forgets the revocations that nobody needs. */
-export function* carryOn(state: State, options: Options): Action {
+export function* continueRevocations(state: State, options: Options): Action {
   for (const owner of state.owners) {
     const revocation = revocationOf(state, owner)
     if (revocation === null) continue
     const { isSuspected, phase } = revocation
-    if (phase._tag !== "Done" && phase.end <= state.chosen) state = revoking(state, owner, null)
+    if (phase._tag !== "Done" && phase.end <= state.chosen) state = withRevocation(state, owner, null)
     else if (isDue(state, owner, revocation, options)) state = yield* prepare(state, owner, isSuspected, options)
-    else if (phase._tag === "Done" && !isSuspected) state = revoking(state, owner, null)
+    else if (phase._tag === "Done" && !isSuspected) state = withRevocation(state, owner, null)
   }
   return state
 }
@@ -186,7 +186,7 @@ function* suspect(state: State, owner: NodeId.NodeId, options: Options): Action 
 }
 
 /** The log has stood still for an election timeout. The server revokes the owners that hold up the next turn. */
-export function* timeOut(state: State, options: Options): Action {
+export function* onElectionTimeout(state: State, options: Options): Action {
   const { chosen, horizon, owners } = state
   for (const owner of owners) {
     const slot = S.nextOf(state, owner, chosen)
@@ -198,17 +198,17 @@ export function* timeOut(state: State, options: Options): Action {
 }
 
 /** A failure detector alerts all members at about the same time. Only the first that is not suspected revokes. */
-export function* detect(state: State, { nodes }: LogParts.Suspect, options: Options): Action {
+export function* onSuspect(state: State, { nodes }: LogParts.Suspect, options: Options): Action {
   if (state.owners.find((owner) => !nodes.includes(owner)) !== state.self) return state
   for (const owner of state.owners) if (nodes.includes(owner)) state = yield* suspect(state, owner, options)
   return state
 }
 
 /** The owner has just used this slot. If it has kept up with the revocation, it is back, and no further block follows. */
-export const trusting = (state: State, slot: Slot.Slot): State => {
+export const withoutSuspicion = (state: State, slot: Slot.Slot): State => {
   const owner = S.ownerOf(state, slot)
   const revocation = revocationOf(state, owner)
   if (revocation === null) return state
   const isBack = slot + state.owners.length >= revocation.phase.end
-  return isBack ? revoking(state, owner, { ...revocation, isSuspected: false }) : state
+  return isBack ? withRevocation(state, owner, { ...revocation, isSuspected: false }) : state
 }

@@ -14,7 +14,7 @@ import type { Action, Options, State } from "./state.ts"
 import * as Turns from "./turns.ts"
 
 /** Applies the rules to all that has arrived. A server skips only the slots for which it has no proposals. */
-function* act(state: State, options: Options): Action {
+function* applyRules(state: State, options: Options): Action {
   let before: State | undefined
   while (state !== before) {
     before = state
@@ -22,11 +22,14 @@ function* act(state: State, options: Options): Action {
     state = yield* Turns.skipTo(state, S.min(state.horizon, S.reachOf(state, options)))
     state = yield* Turns.decide(state)
   }
-  return yield* watch(yield* Reads.serve(yield* Revocation.carryOn(state, options), options), options)
+  return yield* restartTimers(
+    yield* Reads.serve(yield* Revocation.continueRevocations(state, options), options),
+    options,
+  )
 }
 
 /** Restarts the timers whenever the server begins to wait for another slot. So they fire only if its log stands still. */
-function* watch(state: State, { electionTimeout, heartbeatMs }: Options): Action {
+function* restartTimers(state: State, { electionTimeout, heartbeatMs }: Options): Action {
   const awaited = state.chosen < state.horizon ? state.chosen : null
   if (awaited === state.awaited) return state
   yield* setTimer("Heartbeat", heartbeatMs)
@@ -35,7 +38,7 @@ function* watch(state: State, { electionTimeout, heartbeatMs }: Options): Action
 }
 
 /** A server that waits probes the others. An idle one tells them now and then where the log ends. */
-function* beat(state: State, options: Options): Action {
+function* onHeartbeatTimeout(state: State, options: Options): Action {
   if (state.awaited !== null) return yield* Repair.probe(state, options)
   yield* setTimer("Heartbeat", options.electionTimeout.minMs)
   if (state.chosen > 0) yield* broadcastToPeers(S.role, Idle({ chosen: state.chosen }))
@@ -58,18 +61,19 @@ export const makeServer = (options: Options): Role.Role<State> =>
     initial: S.initial,
     *onStart(state) {
       yield* setTimer("Heartbeat", options.heartbeatMs)
-      return yield* act(Turns.recovering(yield* LogParts.reportLog(state)), options)
+      return yield* applyRules(Turns.recover(yield* LogParts.reportLog(state)), options)
     },
     on: {
       Propose: (state, proposal) => Turns.propose(state, proposal, options),
       Withdraw: LogParts.withdraw,
-      Suggest: (state, suggest) => Turns.accept(Revocation.trusting(state, suggest.slot), suggest, options),
+      Suggest: (state, suggest) => Turns.accept(Revocation.withoutSuspicion(state, suggest.slot), suggest, options),
       Accept: (state, { slot }, { from }) => Turns.count(state, slot, from.node, options),
       Chosen: Turns.learnSuggestion,
-      Skip: (state, skip) => Turns.learnSkip(Revocation.trusting(state, Slot.advance(skip.end, -1)), skip, options),
+      Skip: (state, skip) =>
+        Turns.learnSkip(Revocation.withoutSuspicion(state, Slot.advance(skip.end, -1)), skip, options),
       Learn: (state, { values }) => Turns.learn(state, values, options),
 
-      Suspect: (state, suspect) => Revocation.detect(state, suspect, options),
+      Suspect: (state, suspect) => Revocation.onSuspect(state, suspect, options),
       Prepare: (state, prepare) => Revocation.acknowledge(state, prepare, options),
       Ack: (state, ack, { from }) => Revocation.countAck(state, ack, from.node, options),
       Revoke: (state, revoke) => Revocation.accept(state, revoke, options),
@@ -79,25 +83,25 @@ export const makeServer = (options: Options): Role.Role<State> =>
       Probe: Repair.answerProbe,
       Probed: (state, probed, context) => Repair.repair(state, probed, context, options),
       Missing: (state, missing) => Repair.fill(state, missing, options),
-      Idle: (state, { chosen }) => Role.ignore(S.seeing(state, chosen)),
+      Idle: (state, { chosen }) => Role.ignore(S.withHorizon(state, chosen)),
       CatchUp: (state, request, context) => Repair.serve(state, request, context, options),
       Slots: (state, slots, context) => Repair.takeSlots(state, slots, context, options),
       Parts: (state, parts, context) => Repair.takeParts(state, parts, context, options),
       Compact: (state, compact, context) => LogParts.compact(state, compact, context, options),
 
       ReadIndex: (state, read) => Reads.read(state, read, options),
-      AskHorizon: Reads.tellHorizon,
+      AskHorizon: Reads.onAskHorizon,
       Horizon: (state, horizon, context) => Reads.count(state, horizon, context, options),
     },
     onTimer: {
-      Heartbeat: (state) => beat(state, options),
+      Heartbeat: (state) => onHeartbeatTimeout(state, options),
       Reads: (state) => Reads.ask(state, options),
       *Suspicion(state) {
         if (state.awaited !== null) yield* setTimer("Suspicion", options.electionTimeout)
-        return yield* Revocation.timeOut(state, options)
+        return yield* Revocation.onElectionTimeout(state, options)
       },
     },
-    onDrained: (state) => act(state, options),
+    onDrained: (state) => applyRules(state, options),
   })
 
 /** Mencius (Mao, Junqueira and Marzullo 2008): a log without a leader, whose members own its slots in turn. */

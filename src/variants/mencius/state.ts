@@ -157,7 +157,8 @@ export const put = <A>(log: Log.Log<A>, index: number, value: A, filler: A): Log
 }
 
 /** Notes that the slots below `end` are used. */
-export const seeing = (state: State, end: Slot.Slot): State => end > state.horizon ? { ...state, horizon: end } : state
+export const withHorizon = (state: State, end: Slot.Slot): State =>
+  end > state.horizon ? { ...state, horizon: end } : state
 
 /**
  * The paper's β, in slots. A revocation takes two round trips, in which a server can use two windows of turns. The limit

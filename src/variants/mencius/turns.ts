@@ -21,9 +21,9 @@ export function* propose(state: State, proposal: LogParts.Propose, { maxPending 
 }
 
 /** Writes a vote to the log. */
-export const voting = (state: State, { ballot, commands, slot }: Vote): State => {
+export const withVote = (state: State, { ballot, commands, slot }: Vote): State => {
   const voted = { ...state, log: S.put(state.log, slot, { ballot, commands }, S.blank) }
-  return commands.length === 0 ? voted : S.seeing(voted, Slot.advance(slot))
+  return commands.length === 0 ? voted : S.withHorizon(voted, Slot.advance(slot))
 }
 
 /** Whether this server has a proposal, and room for it. */
@@ -37,7 +37,7 @@ export function* suggest(state: State, options: Options): Action {
   const value = { slot: S.indexOf(state), commands: proposals.map(({ command }) => command) }
   yield* broadcastToPeers(S.role, Suggest(value))
   const turns = Log.append(state.turns, { proposals, by: [] })
-  const voted = voting(state, { ...value, ballot: S.firstBallot(state.self) })
+  const voted = withVote(state, { ...value, ballot: S.firstBallot(state.self) })
   return yield* count({ ...voted, pending, turns, inFlight: state.inFlight + 1 }, value.slot, state.self, options)
 }
 
@@ -48,7 +48,7 @@ export function* skipTo(state: State, end: Slot.Slot): Action {
   let last = first
   for (last of S.slotsIn(state, { first, end })) {
     const vote = { slot: last, ballot: S.firstBallot(state.self), commands: [] }
-    state = learning({ ...voting(state, vote), turns: Log.append(state.turns, null) }, vote)
+    state = withLearned({ ...withVote(state, vote), turns: Log.append(state.turns, null) }, vote)
   }
   yield* broadcastToPeers(S.role, Skip({ first, end: Slot.advance(last) }))
   return state
@@ -56,7 +56,7 @@ export function* skipTo(state: State, end: Slot.Slot): Action {
 
 /** A server accepts a suggestion unless the slot is revoked. */
 export function* accept(before: State, { commands, slot }: Suggest, options: Options): Action {
-  const state = S.seeing(before, Slot.advance(slot))
+  const state = S.withHorizon(before, Slot.advance(slot))
   if (slot < Log.firstIndex(state.log) || slot >= S.reachOf(state, options)) return state
   const owner = S.ownerOf(state, slot)
   const promise = S.promiseFor(state, owner)
@@ -66,7 +66,7 @@ export function* accept(before: State, { commands, slot }: Suggest, options: Opt
   if (isLost) yield* reply(Learn({ values: [{ value: { slot, commands: [] }, turns: 1 }] }))
   if (slot < promise.end || isLost) return state
   yield* reply(Accept({ slot }))
-  return isNew ? voting(state, { slot, ballot: S.firstBallot(owner), commands }) : state
+  return isNew ? withVote(state, { slot, ballot: S.firstBallot(owner), commands }) : state
 }
 
 /** The owner counts the members that have accepted its suggestion, and tells all when they are a quorum. */
@@ -82,33 +82,33 @@ export function* count(state: State, slot: Slot.Slot, member: NodeId.NodeId, { q
 }
 
 /** Notes a chosen value. A vote for it keeps its ballot, which later revokers must see. */
-const learning = (state: State, value: Value): State => {
+const withLearned = (state: State, value: Value): State => {
   const { commands, slot } = value
   if (S.isLearned(state, slot)) return state
   const next = { ...state, learned: S.put(state.learned, slot, true, false) }
   const entry = S.entryOf(state, slot)
   if (S.isNoOp(entry) === S.isNoOp(value)) return { ...next, log: S.put(state.log, slot, entry, S.blank) }
-  return voting(next, { slot, ballot: S.firstBallot(S.ownerOf(state, slot)), commands })
+  return withVote(next, { slot, ballot: S.firstBallot(S.ownerOf(state, slot)), commands })
 }
 
 /** Learns that a suggestion is chosen. A server that has missed the commands catches up later. */
 export function* learnSuggestion(state: State, { slot }: Pick<Chosen, "slot">): Action {
   if (S.isLearned(state, slot)) return state
   const { commands } = S.entryOf(state, slot)
-  return commands.length === 0 ? S.seeing(state, Slot.advance(slot)) : learning(state, { slot, commands })
+  return commands.length === 0 ? S.withHorizon(state, Slot.advance(slot)) : withLearned(state, { slot, commands })
 }
 
 /** A skip is learned at once, without a quorum. */
 export function* learnSkip(state: State, { end, first }: Skip, options: Options): Action {
   return S.slotsIn(state, { first, end: S.min(end, S.reachOf(state, options)) })
-    .reduce((next, slot) => learning(next, { slot, commands: [] }), state)
+    .reduce((next, slot) => withLearned(next, { slot, commands: [] }), state)
 }
 
 /** Learns values. If some are in this server's own slots, its index moves beyond them. */
 export function* learn(state: State, values: Learn["values"], options: Options): Action {
   const near = unpack(state, values).filter(({ slot }) => slot < S.reachOf(state, options))
   const own = near.findLast(({ slot }) => S.ownerOf(state, slot) === state.self)
-  return near.reduce(learning, own === undefined ? state : yield* skipTo(state, Slot.advance(own.slot)))
+  return near.reduce(withLearned, own === undefined ? state : yield* skipTo(state, Slot.advance(own.slot)))
 }
 
 /** Decides the learned slots that follow the decided ones. Rule 4: proposals that lost to a no-op are suggested again. */
@@ -125,7 +125,7 @@ export function* decide(state: State): Action {
   }
   if (slot === state.chosen) return state
   const pending = lost.length === 0 ? state.pending : Log.fromIterable([...lost.flat(), ...state.pending])
-  return closing({ ...state, chosen: slot, pending })
+  return withoutDecided({ ...state, chosen: slot, pending })
 }
 
 function* answer(proposals: ReadonlyArray<LogParts.Propose>, slot: Slot.Slot): Action<void> {
@@ -141,22 +141,22 @@ export const passed = (state: State): ReadonlyArray<ReadonlyArray<LogParts.Propo
   Log.slice(state.turns, 0, firstOpenTurn(state)).flatMap((turn) => turn === null ? [] : [turn.proposals])
 
 /** Forgets what was kept for the slots below `chosen`. */
-export const closing = (state: State): State => ({
-  ...S.seeing(state, state.chosen),
+export const withoutDecided = (state: State): State => ({
+  ...S.withHorizon(state, state.chosen),
   learned: Log.dropBefore(state.learned, state.chosen),
   turns: Log.dropBefore(state.turns, firstOpenTurn(state)),
   inFlight: state.inFlight - passed(state).length,
 })
 
 /** After a restart, the log shows which slots this server has used. A no-op in the first ballot is chosen. */
-export const recovering = (stored: State): State => {
-  let state = closing(stored)
+export const recover = (stored: State): State => {
+  let state = withoutDecided(stored)
   const end = Slot.Slot.make(Log.endIndex(state.log))
   for (let slot = state.chosen; slot < end; slot = Slot.advance(slot)) {
     const { ballot, commands } = S.entryOf(state, slot)
     const isSuggested = commands.length > 0
-    if (isSuggested) state = S.seeing(state, Slot.advance(slot))
-    else if (ballot.round === 1) state = learning(state, { slot, commands })
+    if (isSuggested) state = S.withHorizon(state, Slot.advance(slot))
+    else if (ballot.round === 1) state = withLearned(state, { slot, commands })
     if (S.ownerOf(state, slot) !== state.self || ballot.round === 0) continue
     const turn = isSuggested ? { proposals: [], by: [state.self] } : null
     const turns = Log.append(state.turns, turn)

@@ -3,7 +3,7 @@ import { expect, it } from "vitest"
 import * as Address from "../../../src/model/Address.ts"
 import { Handover, Heartbeat, Propose, ReadIndex } from "../../../src/protocols/log/messages.ts"
 import { isPair } from "../../../src/protocols/log/quorums.ts"
-import { Prepare } from "../../../src/protocols/multipaxos/state.ts"
+import { Prepare } from "../../../src/protocols/multipaxos/messages.ts"
 import { ballot, Cluster, id, options, slot } from "../multipaxos/Cluster.ts"
 
 it("a follower that votes for a candidate reports that it has no leader any more", () => {

@@ -1,6 +1,6 @@
 /** Answers that reach a candidate after it has asked another question. Simulated days seldom bring them about. */
 import { describe, expect, it } from "vitest"
-import { Promise } from "../../../src/protocols/multipaxos/state.ts"
+import { Promise } from "../../../src/protocols/multipaxos/messages.ts"
 import { type Internal, makeReplica, type ViewstampedState } from "../../../src/protocols/viewstamped/mod.ts"
 import { NewState } from "../../../src/protocols/viewstamped/state.ts"
 import { Cluster } from "../multipaxos/Cluster.ts"

@@ -1,6 +1,7 @@
 import type { ReplicaOptions } from "../../../src/protocols/log/settings.ts"
 import { makeReplica } from "../../../src/protocols/multipaxos/Replica.ts"
-import type { Internal, ReplicaState } from "../../../src/protocols/multipaxos/state.ts"
+import type { Internal } from "../../../src/protocols/multipaxos/messages.ts"
+import type { ReplicaState } from "../../../src/protocols/multipaxos/state.ts"
 import { among, type Flight as AnyFlight, Replicas } from "../log/Replicas.ts"
 
 export { among, ballot, clientOf, id, options, slot, to } from "../log/Replicas.ts"

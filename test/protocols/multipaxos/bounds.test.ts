@@ -1,7 +1,7 @@
 /** The size of a message is limited, so that a network with a limit can carry all of them. */
 import { expect, it } from "vitest"
 import * as Entry from "../../../src/protocols/log/Entry.ts"
-import { Prepare } from "../../../src/protocols/multipaxos/state.ts"
+import { Prepare } from "../../../src/protocols/multipaxos/messages.ts"
 import { among, ballot, Cluster, slot, tagged, to, withoutC } from "./Cluster.ts"
 
 const long = (command: string): string => command.repeat(99)

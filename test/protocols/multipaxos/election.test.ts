@@ -1,7 +1,7 @@
 import { expect, it } from "vitest"
 import { Log } from "../../../src/model/mod.ts"
 import { Heartbeat } from "../../../src/protocols/log/messages.ts"
-import { Accept, Nack, Prepare, Promise } from "../../../src/protocols/multipaxos/state.ts"
+import { Accept, Nack, Prepare, Promise } from "../../../src/protocols/multipaxos/messages.ts"
 import { among, ballot, Cluster, slot, tagged, to } from "./Cluster.ts"
 
 it("a candidate runs phase 1 with a single message, for all slots from its first unchosen one on (PMS 3)", () => {

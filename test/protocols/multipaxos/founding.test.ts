@@ -1,7 +1,7 @@
 import { expect, it } from "vitest"
 import { type Ballot, Log } from "../../../src/model/mod.ts"
 import { Heartbeat } from "../../../src/protocols/log/messages.ts"
-import { Blank, Rejoin, Rejoined } from "../../../src/protocols/multipaxos/state.ts"
+import { Blank, Rejoin, Rejoined } from "../../../src/protocols/multipaxos/messages.ts"
 import { among, ballot, Cluster, slot, to } from "./Cluster.ts"
 
 const votes = (cluster: Cluster) => cluster.members.filter((node) => cluster.state(node).whole)

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Confirm, Confirmed, ReadAt, ReadIndex } from "../../../src/protocols/log/messages.ts"
-import { Prepare } from "../../../src/protocols/multipaxos/state.ts"
+import { Prepare } from "../../../src/protocols/multipaxos/messages.ts"
 import { among, ballot, clientOf, Cluster, slot, tagged } from "./Cluster.ts"
 
 const lease = { durationMs: 100, maxClockDrift: 0.1 }

@@ -1,7 +1,8 @@
 /** Multi-Paxos with a single mistake. The explorer must find each. */
 import { Log } from "../../../src/model/mod.ts"
 import { makeReplica } from "../../../src/protocols/multipaxos/Replica.ts"
-import { hole, type Internal, Promise, type ReplicaState } from "../../../src/protocols/multipaxos/state.ts"
+import { type Internal, Promise } from "../../../src/protocols/multipaxos/messages.ts"
+import { hole, type ReplicaState } from "../../../src/protocols/multipaxos/state.ts"
 import { Command, Role, type Step } from "../../../src/role/mod.ts"
 import { takeover } from "../../../src/testing/builtin/worlds/multiPaxos.ts"
 import type { Bug } from "../../catalogue/Bug.ts"

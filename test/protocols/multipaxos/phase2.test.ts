@@ -2,7 +2,7 @@ import { expect, it } from "vitest"
 import { Log } from "../../../src/model/mod.ts"
 import { Heartbeat } from "../../../src/protocols/log/messages.ts"
 import type { ReplicaOptions } from "../../../src/protocols/log/settings.ts"
-import { Accept, Accepted } from "../../../src/protocols/multipaxos/state.ts"
+import { Accept, Accepted } from "../../../src/protocols/multipaxos/messages.ts"
 import { among, ballot, Cluster, slot, tagged, to } from "./Cluster.ts"
 
 const accept = (n: number, command: string, chosen = 0, of = ballot(1, "a")) =>

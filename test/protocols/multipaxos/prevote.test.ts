@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest"
 import { Heartbeat, PreVote, PreVoted } from "../../../src/protocols/log/messages.ts"
 import type { ReplicaOptions } from "../../../src/protocols/log/settings.ts"
-import { Prepare } from "../../../src/protocols/multipaxos/state.ts"
+import { Prepare } from "../../../src/protocols/multipaxos/messages.ts"
 import { among, ballot, Cluster, slot, tagged, to, withoutC } from "./Cluster.ts"
 
 const led = (names = "abc", settings: Partial<ReplicaOptions> = {}) => {

@@ -8,7 +8,7 @@ import {
   Propose,
   Withdraw,
 } from "../../../src/protocols/log/messages.ts"
-import { Accepted, Nack } from "../../../src/protocols/multipaxos/state.ts"
+import { Accepted, Nack } from "../../../src/protocols/multipaxos/messages.ts"
 import { among, ballot, clientOf, Cluster, slot, tagged, to } from "./Cluster.ts"
 
 it("each client hears the positions of its commands in one message per slot", () => {

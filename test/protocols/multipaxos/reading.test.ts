@@ -1,6 +1,6 @@
 import { expect, it } from "vitest"
 import { Confirm, Confirmed, ReadAt, ReadIndex, ReadRefused } from "../../../src/protocols/log/messages.ts"
-import { Accept, Nack } from "../../../src/protocols/multipaxos/state.ts"
+import { Accept, Nack } from "../../../src/protocols/multipaxos/messages.ts"
 import { among, ballot, clientOf, Cluster, slot, tagged, to } from "./Cluster.ts"
 
 /** Clients on a node request reads with these numbers, in one batch. */

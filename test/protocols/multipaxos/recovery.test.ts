@@ -1,7 +1,7 @@
 import { expect, it } from "vitest"
 import { Ballot, Log } from "../../../src/model/mod.ts"
 import { CatchUp, Heartbeat } from "../../../src/protocols/log/messages.ts"
-import { Learn } from "../../../src/protocols/multipaxos/state.ts"
+import { Learn } from "../../../src/protocols/multipaxos/messages.ts"
 import { among, ballot, type Cluster, slot, tagged, to, withoutC } from "./Cluster.ts"
 
 const commands = "pqrstuvwxyz".split("")

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest"
 import { Log } from "../../../src/model/mod.ts"
 import { Confirm, Heartbeat, Propose } from "../../../src/protocols/log/messages.ts"
-import { Accept, Prepare, Rejoin, Rejoined } from "../../../src/protocols/multipaxos/state.ts"
+import { Accept, Prepare, Rejoin, Rejoined } from "../../../src/protocols/multipaxos/messages.ts"
 import { among, ballot, clientOf, Cluster, slot, tagged, to } from "./Cluster.ts"
 
 const commands = ["p", "q", "r", "s", "t", "u", "v", "w"]

@@ -1,6 +1,6 @@
 /** Multi-Paxos with a single mistake in how a replica recovers from a lost disk. The explorer must find each. */
 import { Ballot } from "../../../src/model/mod.ts"
-import { Rejoined } from "../../../src/protocols/multipaxos/state.ts"
+import { Rejoined } from "../../../src/protocols/multipaxos/messages.ts"
 import { takeover } from "../../../src/testing/builtin/worlds/multiPaxos.ts"
 import type { Bug } from "../../catalogue/Bug.ts"
 import { exploring } from "../../catalogue/exploring.ts"

@@ -1,7 +1,7 @@
 /** What replicas tell a candidate or a follower about their logs, step by step. */
 import { expect, it } from "vitest"
 import { CatchUp, Compact } from "../../../src/protocols/log/messages.ts"
-import { Prepare, Promise } from "../../../src/protocols/multipaxos/state.ts"
+import { Prepare, Promise } from "../../../src/protocols/multipaxos/messages.ts"
 import { ballot, Cluster, slot, to, withoutC } from "./Cluster.ts"
 
 const prepare = (first: number) => Prepare({ ballot: ballot(2, "c"), first: slot(first) })

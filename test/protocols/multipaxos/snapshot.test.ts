@@ -3,7 +3,7 @@ import { Log } from "../../../src/model/mod.ts"
 import { CatchUp, Compact, Part } from "../../../src/protocols/log/messages.ts"
 import type { ReplicaOptions } from "../../../src/protocols/log/settings.ts"
 import { Image } from "../../../src/protocols/multipaxos/mod.ts"
-import { Accept, Accepted, Learn, Prepare } from "../../../src/protocols/multipaxos/state.ts"
+import { Accept, Accepted, Learn, Prepare } from "../../../src/protocols/multipaxos/messages.ts"
 import { among, ballot, Cluster, type Flight, slot, tagged, to, withoutC } from "./Cluster.ts"
 
 const commands = "pqrstuvwxy".split("")

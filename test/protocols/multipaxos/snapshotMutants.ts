@@ -1,7 +1,8 @@
 /** Snapshots of Multi-Paxos with a single mistake. The explorer must find each. */
 import { Log } from "../../../src/model/mod.ts"
 import { makeReplica } from "../../../src/protocols/multipaxos/Replica.ts"
-import { hole, Learn, type ReplicaState } from "../../../src/protocols/multipaxos/state.ts"
+import { Learn } from "../../../src/protocols/multipaxos/messages.ts"
+import { hole, type ReplicaState } from "../../../src/protocols/multipaxos/state.ts"
 import { reply, Role } from "../../../src/role/mod.ts"
 import { snapshots } from "../../../src/testing/builtin/worlds/multiPaxosSnapshots.ts"
 import type { Bug } from "../../catalogue/Bug.ts"

@@ -1,6 +1,7 @@
 /** The worlds in which the explorer checks snapshots of Multi-Paxos, and what must be possible in each. */
 import { Log } from "../../../src/model/mod.ts"
-import type { Internal, ReplicaState } from "../../../src/protocols/multipaxos/state.ts"
+import type { Internal } from "../../../src/protocols/multipaxos/messages.ts"
+import type { ReplicaState } from "../../../src/protocols/multipaxos/state.ts"
 import { isHeartbeat, type Reach } from "../../../src/testing/builtin/worlds/multiPaxos.ts"
 import type { SnapshotWorld } from "../../../src/testing/builtin/worlds/multiPaxosSnapshots.ts"
 

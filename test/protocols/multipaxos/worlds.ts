@@ -1,6 +1,6 @@
 /** The worlds in which the explorer checks Multi-Paxos, and what must be possible in each. */
 import { Ballot, Log } from "../../../src/model/mod.ts"
-import type { Internal } from "../../../src/protocols/multipaxos/state.ts"
+import type { Internal } from "../../../src/protocols/multipaxos/messages.ts"
 import { isHeartbeat, type Reach, type World } from "../../../src/testing/builtin/worlds/multiPaxos.ts"
 
 const decides = (slot: number, ...commands: ReadonlyArray<string>): Reach => (_, decisions) =>

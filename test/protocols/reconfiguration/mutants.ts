@@ -1,6 +1,6 @@
 /** Views with one thing wrong: the explorer has to find every one. */
 import { Log, Slot } from "../../../src/model/mod.ts"
-import { Accept } from "../../../src/protocols/multipaxos/state.ts"
+import { Accept } from "../../../src/protocols/multipaxos/messages.ts"
 import * as Seal from "../../../src/protocols/reconfiguration/seal.ts"
 import { FetchedSlots } from "../../../src/protocols/reconfiguration/state.ts"
 import { Message, Role } from "../../../src/role/mod.ts"

@@ -7,7 +7,7 @@ export const slip: Slip = {
   mistake: "A follower takes an entry for the leader's if their ballots have the same round.",
   hint: { protocol: "multi-paxos" },
   edits: [{
-    file: "src/protocols/multipaxos/acceptor.ts",
+    file: "src/protocols/multipaxos/learner.ts",
     from: "!Ballot.equals(entry.ballot, ballot)",
     to: "entry.ballot.round !== ballot.round",
   }],

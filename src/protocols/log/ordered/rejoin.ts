@@ -23,7 +23,7 @@ import type { Answer, Common, Event } from "../Action.ts"
 import { askAgainAfter } from "../Engine.ts"
 import { Leaderless, VoteLost, VoteRegained } from "../events.ts"
 import { start as startLog } from "../handlers.ts"
-import { heartbeat } from "../heartbeat.ts"
+import { onHeartbeat } from "../heartbeat.ts"
 import { CatchUp, type Confirm, type Handover, type PreVote, type Suspect } from "../messages.ts"
 import * as PreVoting from "../prevote.ts"
 import { isPair } from "../quorums.ts"
@@ -134,10 +134,10 @@ export function* start<State extends Replaceable, Own>(
   if (votes) return started
   const nonce = yield* randomInt(rules.nonces)
   const mode = Rejoining({ leader: null, nonce, answered: [], blank: [], latest: 0, extent: emptyExtent })
-  return yield* ask({ ...yield* rules.become({ ...started, whole: false }, mode), mode }, context, rules)
+  return yield* broadcastRejoin({ ...yield* rules.become({ ...started, whole: false }, mode), mode }, context, rules)
 }
 
-function* ask<State extends Replaceable>(
+function* broadcastRejoin<State extends Replaceable>(
   state: InRejoining<State>,
   { self }: StepContext,
   options: ReplicaOptions,
@@ -152,7 +152,7 @@ function* ask<State extends Replaceable>(
  * Reports the round and the log. Another member's log may end with entries that the leader lacks, and that will never be
  * chosen. Then only an entry of the leader's own round makes the asker's log as up-to-date, and no client may come to write one.
  */
-function* answer<State extends Replaceable, Own>(
+function* onRejoin<State extends Replaceable, Own>(
   state: State,
   { needs = emptyExtent, nonce }: Rejoin,
   context: StepContext,
@@ -178,7 +178,7 @@ function* answerBlank<State extends Replaceable, Own>(
 }
 
 /** Notes the first answer of each member. While clients write, later ones would name logs that this one never reaches. */
-function* answered<State extends Replaceable, Own>(
+function* onAnswer<State extends Replaceable, Own>(
   state: InRejoining<State>,
   message: Rejoined | Blank,
   context: StepContext,
@@ -231,13 +231,13 @@ function* voteIfWhole<State extends Replaceable, Own>(
  * Hears a heartbeat. The replica must not confirm the leader, since it may have voted for a later one, except in a pair. It
  * also asks for entries that are not chosen yet: they may wait for its vote.
  */
-function* hearLeader<State extends Replaceable, Own>(
+function* onConfirm<State extends Replaceable, Own>(
   state: State,
   message: Confirm,
   context: StepContext,
   rules: RejoinRules<State, Own>,
 ): Action<State, Own> {
-  const follower = yield* (isPair(context, rules) ? confirm : heartbeat)(state, message, context, rules)
+  const follower = yield* (isPair(context, rules) ? confirm : onHeartbeat)(state, message, context, rules)
   const { chosen, matched, mode } = follower
   if (!isRejoining(mode) || rules.compare(message.ballot, follower) !== 0) return follower
   if (chosen >= message.chosen && !isAtLeast(extentOf(follower), mode.extent)) {
@@ -248,7 +248,7 @@ function* hearLeader<State extends Replaceable, Own>(
 }
 
 /** The leader is gone. The replica cannot stand in its place. */
-function* loseLeader<State extends Replaceable>(state: InRejoining<State>): Action<State, never> {
+function* forgetLeader<State extends Replaceable>(state: InRejoining<State>): Action<State, never> {
   if (state.mode.leader === null) return state
   yield* emit(Leaderless({}))
   return { ...state, mode: { ...state.mode, leader: null } }
@@ -282,22 +282,22 @@ export interface Handlers<State extends Replaceable, Own> {
 /** The shared handlers of a protocol with these rules. */
 export const handlersOf = <State extends Replaceable, Own>(rules: RejoinRules<State, Own>): Handlers<State, Own> => ({
   on: {
-    Rejoin: (state, message, context) => answer(state, message, context, rules),
+    Rejoin: (state, message, context) => onRejoin(state, message, context, rules),
     Rejoined: ignore,
     Blank: ignore,
   },
   onOfRejoining: {
-    Suspect: (state, { nodes }) => followsAny(state, nodes) ? loseLeader(state) : ignore<State>(state),
-    Handover: (state, { ballot }) => followsAny(state, [ballot.node]) ? loseLeader(state) : ignore<State>(state),
+    Suspect: (state, { nodes }) => followsAny(state, nodes) ? forgetLeader(state) : ignore<State>(state),
+    Handover: (state, { ballot }) => followsAny(state, [ballot.node]) ? forgetLeader(state) : ignore<State>(state),
     PreVote: (state, message, context) =>
-      isPair(context, rules) ? PreVoting.answer(state, message, rules) : ignore(state),
-    Confirm: (state, message, context) => hearLeader(state, message, context, rules),
+      isPair(context, rules) ? PreVoting.onPreVote(state, message, rules) : ignore(state),
+    Confirm: (state, message, context) => onConfirm(state, message, context, rules),
     Rejoin: (state, message, context) => answerBlank(state, message, context, rules),
-    Rejoined: (state, message, context) => answered(state, message, context, rules),
-    Blank: (state, message, context) => answered(state, message, context, rules),
+    Rejoined: (state, message, context) => onAnswer(state, message, context, rules),
+    Blank: (state, message, context) => onAnswer(state, message, context, rules),
   },
   onTimerOfRejoining: {
-    Election: (state) => loseLeader(state),
-    Rejoin: (state, context) => ask(state, context, rules),
+    Election: (state) => forgetLeader(state),
+    Rejoin: (state, context) => broadcastRejoin(state, context, rules),
   },
 })

@@ -26,7 +26,7 @@ import {
   answerCatchUp,
   append,
   appended,
-  beat,
+  broadcastHeartbeat,
   endsWithOwnEntry,
   fillSlots,
   learn,
@@ -99,6 +99,8 @@ export interface Handlers<State extends OrderedState, Own> {
     readonly Resign: Handler<Leading<State>, Resign, State, Own>
   }
   /** For the timer `Heartbeat` of the mode `Leader`. */
+  readonly broadcastHeartbeat: (state: Leading<State>, context: StepContext) => Action<State, Own | Append>
+  /** @deprecated Use `broadcastHeartbeat`. */
   readonly beat: (state: Leading<State>, context: StepContext) => Action<State, Own | Append>
   /** For `onDrained` of the mode `Leader`. */
   readonly replicate: (state: Leading<State>, context: StepContext) => Action<State, Own | Append>
@@ -117,7 +119,8 @@ export const handlersOf = <State extends OrderedState, Own>(
     CatchUp: (state, message, context) => answerCatchUp(state, message, context, rules),
     Resign: (state, { to }, context) => resign(state, to ? [to] : successors(state, context), context, rules),
   },
-  beat: (state, context) => beat(state, context, rules),
+  broadcastHeartbeat: (state, context) => broadcastHeartbeat(state, context, rules),
+  beat: (state, context) => broadcastHeartbeat(state, context, rules),
   *replicate(state, context) {
     return yield* serveReads(yield* fillSlots(state, context, rules), context, rules)
   },
@@ -289,7 +292,7 @@ export const replicaOf: (definition: Erased) => (rules: Rules<State>) => Role.Ro
       const ofRejoining = { on: rejoin.onOfRejoining, onTimer: rejoin.onTimerOfRejoining }
       const ofLeader = {
         on: { ...shared.onOfLeader, ...ordered.onOfLeader, ...handOver ? {} : { Resign: shared.on.Resign } },
-        onTimer: { Heartbeat: ordered.beat },
+        onTimer: { Heartbeat: ordered.broadcastHeartbeat },
         onDrained: ordered.replicate,
       }
       const inAnyMode = {

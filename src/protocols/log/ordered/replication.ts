@@ -190,7 +190,7 @@ export function* decideHeld<State extends OrderedState>(
 }
 
 /** Sends a heartbeat. Members that have lost entries in flight get them again. */
-export function* beat<State extends OrderedState>(
+export function* broadcastHeartbeat<State extends OrderedState>(
   state: Leading<State>,
   context: StepContext,
   rules: OrderedRules<State>,
@@ -204,7 +204,7 @@ export function* beat<State extends OrderedState>(
     const end = Slot.Slot.make(Math.max(endAt(ends, members.indexOf(to.node)), chosen))
     if (end < overdue) yield* send(to, appendFrom(state, end, ballot, rules))
   })
-  const leading = yield* Heartbeats.beat(repaired, context, rules)
+  const leading = yield* Heartbeats.broadcastHeartbeat(repaired, context, rules)
   return { ...leading, mode: { ...leading.mode, quorum: members } }
 }
 
@@ -243,6 +243,9 @@ export const successors = <State extends OrderedState>(
 ): ReadonlyArray<NodeId> =>
   members.map((member, index) => ({ member, end: endAt(ends, index) })).toSorted((a, b) => b.end - a.end)
     .map(({ member }) => member)
+
+/** @deprecated Use `broadcastHeartbeat`. */
+export const beat: typeof broadcastHeartbeat = broadcastHeartbeat
 
 /** @deprecated Use `answerCatchUp`. */
 export const teach: typeof answerCatchUp = answerCatchUp

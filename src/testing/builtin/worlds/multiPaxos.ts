@@ -6,7 +6,8 @@
 import type * as Ballot from "../../../model/Ballot.ts"
 import { type Decisions, oneProposalABallot } from "../../../protocols/log/invariants.ts"
 import { makeReplica } from "../../../protocols/multipaxos/Replica.ts"
-import type { Internal, ReplicaState } from "../../../protocols/multipaxos/state.ts"
+import type { Internal } from "../../../protocols/multipaxos/messages.ts"
+import type { ReplicaState } from "../../../protocols/multipaxos/state.ts"
 import type * as Model from "../../explore/Model.ts"
 import * as Log from "../../worlds/log.ts"
 
