@@ -1,11 +1,17 @@
 /**
- * Checks the requests of a client, and passes each to the part of the replica that answers it.
+ * A client's connection to a replica. It checks each request, and passes it to the part that answers it. A call goes
+ * through four methods, and its payload is decoded once:
+ *
+ * 1. `admit` decides whether this caller may make it, and at this replica.
+ * 2. `accept` decodes its payload, and runs its middleware if it has any.
+ * 3. `call` turns it into an entry of the log.
+ * 4. `propose` puts the entry into the leader's queue, and responds when it has an outcome.
  *
  * @module
  */
-import { type Context, Effect } from "effect"
+import { Effect } from "effect"
+import { invariant } from "../../internal/invariant.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
-import type { NodeId } from "../../model/NodeId.ts"
 import { type Call, Close, decoded, type Entry, KeepAlive, Open } from "../machine/Batch.ts"
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
 import type { Key } from "../machine/IdempotencyCache.ts"
@@ -17,29 +23,29 @@ import type { Connection } from "../wire/Connection.ts"
 import { payloadLength } from "../wire/frames.ts"
 import * as Members from "../wire/members.ts"
 import * as messages from "../wire/messages.ts"
+import { isOfOperator } from "../wire/rows.ts"
+import * as Transactions from "../wire/transactions.ts"
 import type { ReadClock } from "./clocks.ts"
-import type { Identification, Leaders, LeaderWaiter, ViewRequests, ViewWaiter } from "./cluster.ts"
+import type { Identification, LeaderWaiter, ViewRequests, ViewWaiter } from "./cluster.ts"
 import type { Core } from "./core.ts"
-import { maxWatches } from "./limits.ts"
+import type { Guard, Guards } from "./Guards.ts"
+import { MiddlewareCalls, type MiddlewareParts } from "./MiddlewareCalls.ts"
+import { admitOperator, type OperatorParts } from "./operatorRequests.ts"
 import { type Accepted, checkPayload, keysOf, problemWithIndexes, refusalOfGrowth, responseTo } from "./payloads.ts"
 import type { Outcome } from "./Pipeline.ts"
-import type { Proposer } from "./Proposer.ts"
-import type { LiveQueries, LiveQuery, Queries, Reading } from "./Queries.ts"
-import type { Reads } from "./Reads.ts"
+import type { Queries, Reading } from "./Queries.ts"
+import { type Requester, type Respond, Subscriptions } from "./Requester.ts"
+import { type CallTimer, isTraffic } from "./TrafficMeter.ts"
 import type { BlockedRequests } from "./transactions/BlockedRequests.ts"
 import type { Enlisted, TransactionRequests } from "./transactions/TransactionRequests.ts"
 import type { CommonRules, Refusal } from "./versions.ts"
-import type { Watcher } from "./Watches.ts"
 
 /** The parts of the replica that serve clients. */
-export interface ClientParts extends Pick<Core, "machine" | "watches" | "seed" | "fork" | "nowMs"> {
-  readonly proposer: Proposer
-  readonly reads: Reads
+export interface ClientParts extends MiddlewareParts, OperatorParts, Pick<Core, "seed" | "meter"> {
+  /** By service. */
+  readonly guards: ReadonlyMap<string, Guards>
   readonly queries: Queries
   readonly readClock: ReadClock
-  readonly liveQueries: LiveQueries
-  readonly leaders: Leaders
-  readonly rules: CommonRules
   readonly viewRequests: ViewRequests
   readonly transactions: TransactionRequests
   readonly blocked: BlockedRequests
@@ -51,86 +57,68 @@ export interface ClientParts extends Pick<Core, "machine" | "watches" | "seed" |
   /** A node without memory for more data, if this node leads and knows of one. */
   readonly full: () => Fullness | undefined
   readonly isDeploying: () => boolean
-  readonly askStatus: (request: messages.AskStatus, respond: (response: messages.Response) => void) => void
-  /** Why the replica has stopped; `undefined` while it runs. */
+  readonly askStatus: (request: messages.AskStatus, respond: Respond) => void
+  /** Why the replica has stopped; `undefined` while it runs. Invariant: while it gives a reason, so does `unavailable`. */
   readonly stopped: () => string | undefined
-  /** Why the replica cannot serve clients now; `undefined` if it can. */
-  readonly unavailable: () => string | undefined
 }
 
-const tooMany = (id: number, what: string): messages.Response => {
-  const why = `this connection has ${maxWatches} ${what}, the most that it may have: end some, or use another client`
-  return messages.Unavailable({ id, why, isFinal: true })
-}
-
-const hasKeys =
-  "its answer is remembered by its key, even if a transaction is rolled back; call it outside the transaction"
+/** A call or a query. */
+type Invocation = Enlisted | messages.Query
 
 /** A literal is several times as fast as a spread, and nearly all outcomes are answers. */
 const responseOf = (outcome: Outcome, id: number): messages.Response =>
   outcome._tag === "Answered" ? { _tag: "Answered", id, exit: outcome.exit, ageMs: outcome.ageMs } : { ...outcome, id }
 
-/** What middleware has provided: for the log, and for the handler of a query. */
-export interface FromMiddleware {
-  readonly values: Provided.Values
-  readonly services: Context.Context<never>
-}
-
-/** The requests of one connection. They have passed its `Gate`. */
+/** The connection of one client. */
 export class ClientConnection implements Connection {
-  readonly address: string | undefined
   private isClosed = false
   /** The nonce that all sessions of this connection share, so that they use one transaction quota. */
   private nonce: string | undefined
-  private readonly watches = new Map<number, Watcher>()
-  private readonly live = new Map<number, LiveQuery>()
   private readonly leaderWaiters = new Set<LeaderWaiter>()
   private readonly viewWaiters = new Set<ViewWaiter>()
   private stopAwaitingId: (() => void) | undefined
   private readonly with: ClientParts
-  private readonly respond: (response: messages.Response) => void
+  private readonly respond: Respond
+  /** The requester of all that passes no middleware. */
+  private readonly client: Requester
+  private readonly middleware: MiddlewareCalls
+  private readonly timer: CallTimer
   private readonly onParked: (id: number) => void
-  private readonly fromMiddleware: FromMiddleware | undefined
+  private readonly address: string | undefined
 
-  constructor(
-    dependencies: ClientParts,
-    respond: (response: messages.Response) => void,
-    onParked: (id: number) => void,
-    address: string | undefined,
-    fromMiddleware?: FromMiddleware,
-  ) {
-    this.with = dependencies
+  constructor(parts: ClientParts, respond: Respond, onParked: (id: number) => void = () => {}, address?: string) {
+    this.with = parts
+    this.respond = (response) => {
+      if (this.isClosed) return
+      this.timer.stop(response)
+      respond(response)
+    }
+    this.client = { respond: this.respond, subscriptions: new Subscriptions(parts, this.respond) }
+    this.middleware = new MiddlewareCalls(parts, this.respond)
+    this.timer = parts.meter.timer((request) => isTraffic(request) ? 1 : 0)
     this.onParked = onParked
     this.address = address
-    this.fromMiddleware = fromMiddleware
-    this.respond = (response) => {
-      if (!this.isClosed) respond(response)
-    }
   }
 
   request(request: messages.Request): void {
-    const { id } = request
-    const asksForNothing = request._tag === "AskStatus" || request._tag === "AwaitLeader" || request._tag === "Unwatch"
-    const why = this.with.stopped() ?? (asksForNothing ? undefined : this.with.unavailable())
+    const { _tag, id } = request
+    this.timer.start(request)
+    if (_tag === "Call" || _tag === "Query" || _tag === "Watch") return this.admit(request)
+    if (_tag === "Unwatch") this.middleware.end(id)
+    const asksForNothing = _tag === "AskStatus" || _tag === "AwaitLeader" || _tag === "Unwatch"
+    const why = asksForNothing ? this.with.stopped() : this.with.unavailable()
     if (why !== undefined) return this.respond(messages.Unavailable({ id, why }))
-    switch (request._tag) {
+    switch (_tag) {
       case "Open":
         return this.open(request)
-      case "Call":
-        return this.call(request)
       case "KeepAlive":
-        return this.propose(id, KeepAlive({ session: request.session }))
+        return this.propose(id, KeepAlive({ session: request.session }), 0, this.respond)
       case "Close":
-        return this.propose(id, Close({ session: request.session }))
-      case "Query":
-        if (request.service !== Members.service) return this.query(request)
-        return this.with.fork(Effect.map(this.with.viewRequests.answer(request), this.respond))
-      case "Watch":
-        return this.watch(request)
+        return this.propose(id, Close({ session: request.session }), 0, this.respond)
       case "Unwatch":
-        return this.unwatch(id)
+        return this.client.subscriptions.end(id)
       case "AwaitLeader":
-        return this.awaitLeader(id, request.other)
+        return this.awaitLeader(request)
       case "AskStatus":
         return this.askStatus(request)
       case "Submit":
@@ -139,126 +127,93 @@ export class ClientConnection implements Connection {
     }
   }
 
-  /** Answers a request about transactions, or passes the call within it to `proceed`. */
-  requestOfTransaction(request: messages.Call | messages.Query, proceed: (call: Enlisted) => void): void {
-    const resolve = (outcome: Outcome) => this.respond(responseOf(outcome, request.id))
-    const why = this.with.stopped() ?? this.with.unavailable()
-    if (why !== undefined) return resolve({ _tag: "Unavailable", why })
-    this.with.transactions.take(request, resolve, (call) => this.isClosed ? undefined : proceed(call))
-  }
-
   close(): void {
     this.isClosed = true
-    for (const id of [...this.watches.keys(), ...this.live.keys()]) this.unwatch(id)
+    this.client.subscriptions.close()
+    this.middleware.close()
     for (const waiter of this.leaderWaiters) this.with.leaders.forget(waiter)
     for (const waiter of this.viewWaiters) this.with.viewRequests.forget(waiter)
     this.stopAwaitingId?.()
   }
 
-  private propose(id: number, entry: Entry, length = 0): void {
+  // Requests to services.
+
+  private admit(request: Invocation | messages.Watch): void {
+    const { guest, id, service } = request
+    const guards = this.with.guards.get(service)
+    if (guest !== undefined && guards?.isOpen !== true) return this.respond(messages.needsToken(id))
+    const why = this.with.unavailable()
+    if (why !== undefined) return this.respond(messages.Unavailable({ id, why }))
+    if (request._tag === "Watch") return this.watch(request, guards?.watch)
+    if (service === Transactions.service && !("transaction" in request)) return this.admitOfTransaction(request)
+    const guard = guards?.procedures.get(request.procedure)
+    if (guard !== undefined) {
+      const refusal = this.middleware.refusalOf(request)
+      return refusal === undefined ? this.accept(request, this.client, guard) : this.respond(refusal)
+    }
+    // Each procedure of an open service has a guard. The replica's own refusal would list them all.
+    if (guest !== undefined) {
+      return this.refuse(id, `service "${service}" has no procedure "${request.procedure}"; check its name`)
+    }
+    if (isOfOperator(request)) {
+      return admitOperator(this.with, request, this.client, (operator) => this.accept(request, operator))
+    }
+    if (request._tag === "Query" && service === Members.service) {
+      return this.with.fork(Effect.map(this.with.viewRequests.answer(request), this.respond))
+    }
+    this.accept(request, this.client)
+  }
+
+  /** Answers a request about transactions, or admits the call within it like any other. */
+  private admitOfTransaction(request: Invocation): void {
+    const resolve = (outcome: Outcome) => this.respond(responseOf(outcome, request.id))
+    this.with.transactions.take(request, resolve, (call) => this.isClosed ? undefined : this.admit(call))
+  }
+
+  private accept(request: Invocation, requester: Requester, guard?: Guard): void {
+    const accepted = checkPayload(this.with.machine, request)
+    if (accepted.problem !== undefined) {
+      return requester.respond(messages.Invalid({ id: request.id, problem: accepted.problem }))
+    }
+    if (guard === undefined) return this.proceed(request, accepted, requester)
+    this.middleware.invoke(request, accepted, guard, (middleware) => this.proceed(request, accepted, middleware))
+  }
+
+  private proceed(request: Invocation, accepted: Accepted, requester: Requester): void {
+    if (request._tag === "Call") this.call(request, accepted, requester)
+    else this.query(request, accepted, requester)
+  }
+
+  private call(call: Enlisted, accepted: Accepted, { respond, values }: Requester): void {
+    invariant(call.guest === undefined || values !== undefined, "a guest's call has passed no middleware")
+    const length = lengthOf(call, accepted, values)
+    const entry = entryOf(this.with, call, accepted, values, length)
+    if (entry._tag === "Call") this.propose(call.id, entry, length, respond)
+    else respond(entry)
+  }
+
+  private propose(id: number, entry: Entry, length: number, respond: Respond): void {
     this.with.proposer.add(entry, length, (outcome) => {
+      if (outcome._tag !== "Unknown" || entry._tag !== "Call") return respond(responseOf(outcome, id))
       // A call that waits for locks comes back as `Unknown`. A later batch brings its answer.
-      if (outcome._tag !== "Unknown" || entry._tag !== "Call") return this.respond(responseOf(outcome, id))
-      this.with.blocked.call(entry, outcome, (late) => this.respond(responseOf(late, id)), () => this.onParked(id))
+      this.with.blocked.call(entry, outcome, (late) => respond(responseOf(late, id)), () => this.onParked(id))
     })
   }
 
-  private open({ guest, id }: messages.Open): void {
-    if (guest === undefined) {
-      const random = this.with.seed()
-      this.nonce ??= nonceOfConnection(random, this.address)
-      return this.propose(id, Open({ nonce: this.nonce }))
-    }
-    const why = this.with.rules.need(ClusterVersion.withCallers)
-    if (why !== undefined) return this.respond(messages.Unavailable({ id, why }))
-    this.propose(id, Open({ nonce: nonceOf(guest), guest: guest.address }))
-  }
-
-  private call(call: Enlisted): void {
-    const { id, procedure, request, service, session, settled, transaction } = call
-    const checked = checkPayload(this.with.machine, call)
-    if (checked.problem !== undefined) return this.refuse(id, checked.problem)
-    const problem = problemWithIndexes(call, checked)
-    if (problem !== undefined) return this.refuse(id, problem)
-    const { json } = checked
-    const length = (json === call.payload ? payloadLength(call) : JsonLength.of(json)) +
-      (this.fromMiddleware === undefined ? 0 : JsonLength.of(this.fromMiddleware.values))
-    const { maxPayloadLength } = this.with
-    if (length > maxPayloadLength) {
-      return this.refuse(
-        id,
-        `the payload is about ${length} characters of JSON; at most ${maxPayloadLength} are allowed, so split it`,
-      )
-    }
-    const keys = keysOf(call, checked, this.fromMiddleware?.values)
-    if (typeof keys === "string") return this.refuse(id, keys)
-    if (keys !== undefined && transaction !== undefined) return this.refuse(id, hasKeys)
-    const refusal = this.refusalOfGrowth(call, checked, keys)
-    if (refusal !== undefined) return this.respond(refusal)
-    const plain: Call = { _tag: "Call", session, request, settled, service, procedure, payload: json }
-    if (this.with.machine.commands === undefined) plain[decoded] = checked.payload
-    const entry = keys === undefined && this.fromMiddleware === undefined ? plain : this.withCaller(plain, keys, call)
-    if (typeof entry === "string") {
-      const isFinal = this.with.rules.areUnknown(ClusterVersion.withCallers)
-      return this.respond(messages.Unavailable({ id, why: entry, ...isFinal && { isFinal } }))
-    }
-    const incompatibility = this.with.refusalOf(entry)
-    if (incompatibility !== undefined) return this.respond(messages.Unavailable({ id, ...incompatibility }))
-    this.propose(id, transaction === undefined ? entry : { ...entry, transaction }, length)
-  }
-
-  /**
-   * Adds the keys and the provided values to an entry, or says why the cluster cannot apply them yet. Members that run
-   * an older version of Synod know neither field. So during an upgrade, a call without an idempotency key and without
-   * provided values goes into the log unchanged. Its primary key, if any, is dropped only once such a member has
-   * reported its version.
-   */
-  private withCaller(
-    entry: Call,
-    keys: ReadonlyArray<Key> | undefined,
-    { idempotencyKey }: messages.Call,
-  ): Call | string {
-    const { rules } = this.with
-    const provided = this.fromMiddleware?.values
-    const isKnownToOlder = idempotencyKey === undefined && Object.keys(provided ?? {}).length === 0
-    if (
-      isKnownToOlder && rules.latest < ClusterVersion.withCallers &&
-      (keys === undefined || rules.areUnknown(ClusterVersion.withCallers))
-    ) {
-      return entry
-    }
-    return rules.need(ClusterVersion.withCallers) ?? { ...entry, ...provided && { provided }, ...keys && { keys } }
-  }
-
-  /** Refuses a call for which a full node has no room, unless its answer is known. */
-  private refusalOfGrowth(
-    call: messages.Call,
-    accepted: Accepted,
-    keys: ReadonlyArray<Key> | undefined,
-  ): messages.Response | undefined {
-    const full = this.with.full()
-    const { nowMs, idempotencyCache, sessions } = this.with.machine
-    if (full === undefined || sessions.knows(call.session, call.request)) return undefined
-    if (keys?.some((key) => idempotencyCache.knows(key, nowMs))) return undefined
-    const refusal = refusalOfGrowth(accepted, full)
-    return refusal && responseTo(call, refusal)
-  }
-
-  private query(request: messages.Query): void {
+  private query(request: messages.Query, accepted: Accepted, { respond, services, subscriptions }: Requester): void {
+    invariant(request.guest === undefined || services !== undefined, "a guest's query has passed no middleware")
     const { consistency, id, isLive = false } = request
-    const accepted = checkPayload(this.with.machine, request)
-    if (accepted.problem !== undefined) return this.refuse(id, accepted.problem)
     const { blocked, readClock, queries, reads } = this.with
-    const query = { request, accepted, provided: this.fromMiddleware?.services }
+    const query = { request, accepted, provided: services }
     const onAnswer = ({ exit, hasToldTime, obstacle }: Reading, ageMs = 0) => {
       if (obstacle !== undefined) {
         const isFinal = obstacle.isLasting && !this.with.isDeploying()
-        return this.respond(messages.Unavailable({ id, why: obstacle.why, ...isFinal && { isFinal } }))
+        return respond(messages.Unavailable({ id, why: obstacle.why, ...isFinal && { isFinal } }))
       }
       const referral = hasToldTime && consistency !== "stale" ? readClock.referral() : undefined
-      if (referral !== undefined) return this.respond({ ...referral, id })
-      if (isLive) return this.answerLive(id, () => queries.now(query).exit, exit, ageMs)
-      this.respond(messages.Answered({ id, exit, ageMs }))
+      if (referral !== undefined) return respond({ ...referral, id })
+      if (isLive) return subscriptions.answerLive(id, () => queries.now(query).exit, exit, ageMs)
+      respond(messages.Answered({ id, exit, ageMs }))
     }
     if (consistency === "stale") return queries.soon(query, undefined, (reading) => onAnswer(reading, reads.ageMs))
     reads.whenCurrent(readClock.onTime(accepted.located.service, {
@@ -266,63 +221,35 @@ export class ClientConnection implements Connection {
         blocked.read({
           query,
           onAnswer,
-          onRefused: (why) => this.respond(responseOf(why, id)),
+          onRefused: (why) => respond(responseOf(why, id)),
           onParked: () => this.onParked(id),
         }),
-      onRefused: (why) => this.respond(messages.Unavailable({ id, why })),
+      onRefused: (why) => respond(messages.Unavailable({ id, why })),
     }))
   }
 
-  private answerLive(id: number, run: LiveQuery["run"], exit: messages.Exit, ageMs: number): void {
-    if (this.isClosed) return
-    if (this.live.size >= maxWatches) return this.respond(tooMany(id, "live queries"))
-    const end = (response: messages.Response) => {
-      this.live.delete(id)
-      this.respond(response)
+  private watch(request: messages.Watch, guard: Guard | undefined): void {
+    invariant(request.guest === undefined || guard !== undefined, "the watches of an open service have no guard")
+    if (guard === undefined) return this.client.subscriptions.watch(request)
+    const refusal = this.middleware.refusalOf(request)
+    if (refusal === undefined) this.middleware.watch(request, guard)
+    else this.respond(refusal)
+  }
+
+  // Requests about sessions and the cluster.
+
+  private open({ guest, id }: messages.Open): void {
+    if (guest === undefined) {
+      const random = this.with.seed()
+      this.nonce ??= nonceOfConnection(random, this.address)
+      return this.propose(id, Open({ nonce: this.nonce }), 0, this.respond)
     }
-    const query = { id, run, end }
-    this.endLive(id)
-    this.live.set(id, query)
-    this.with.liveQueries.add(query, exit)
-    this.respond(messages.Answered({ id, exit, ageMs, isLive: true }))
+    const why = this.with.rules.need(ClusterVersion.withCallers)
+    if (why !== undefined) return this.respond(messages.Unavailable({ id, why }))
+    this.propose(id, Open({ nonce: nonceOf(guest), guest: guest.address }), 0, this.respond)
   }
 
-  private endLive(id: number): void {
-    const query = this.live.get(id)
-    if (query !== undefined) this.with.liveQueries.delete(query)
-    this.live.delete(id)
-  }
-
-  private watch({ epoch, from, id, service, topics }: messages.Watch): void {
-    const { machine } = this.with
-    if (!machine.services.has(service)) return this.refuse(id, `there is no service "${service}"`)
-    if (this.watches.has(id)) return this.refuse(id, `watch ${id} has not ended; give each request a number of its own`)
-    if (this.watches.size >= maxWatches) return this.respond(tooMany(id, "watches"))
-    const watch: Watcher = { id, service, topics, respond: this.respond, onEnd: () => this.watches.delete(id) }
-    this.watches.set(id, watch)
-    const after = from === null ? null : { index: Math.max(from, 1) - 1, epoch }
-    const begin = () => {
-      if (this.watches.get(id) === watch) this.with.watches.begin(watch, after, machine.recordOf(service).history)
-    }
-    if (after === null || after.index < machine.recordOf(service).history.next) return begin()
-    // Either this replica lags behind, or the cluster never had these changes.
-    this.with.reads.whenCurrent({
-      onCurrent: begin,
-      onRefused: (why) => {
-        if (this.watches.delete(id)) this.respond(messages.Unavailable({ id, why }))
-      },
-    })
-  }
-
-  private unwatch(id: number): void {
-    this.endLive(id)
-    const watch = this.watches.get(id)
-    if (watch === undefined) return
-    this.watches.delete(id)
-    this.with.watches.end(watch)
-  }
-
-  private awaitLeader(id: number, other: NodeId | null): void {
+  private awaitLeader({ id, other }: messages.AwaitLeader): void {
     const waiter: LeaderWaiter = {
       id,
       other,
@@ -358,4 +285,88 @@ export class ClientConnection implements Connection {
   private refuse(id: number, problem: string): void {
     this.respond(messages.Invalid({ id, problem }))
   }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Turns a call into an entry of the log. `provided` is what its middleware has provided, if it has any.
+
+const hasKeys =
+  "its answer is remembered by its key, even if a transaction is rolled back; call it outside the transaction"
+
+/** The `JsonLength` that a call adds to its batch. */
+const lengthOf = (call: messages.Call, { json }: Accepted, provided: Provided.Values | undefined): number =>
+  (json === call.payload ? payloadLength(call) : JsonLength.of(json)) +
+  (provided === undefined ? 0 : JsonLength.of(provided))
+
+/** The entry of a call, or the response that refuses it. */
+const entryOf = (
+  parts: ClientParts,
+  call: Enlisted,
+  accepted: Accepted,
+  provided: Provided.Values | undefined,
+  length: number,
+): Call | messages.Response => {
+  const { id, procedure, request, service, session, settled, transaction } = call
+  const { machine, maxPayloadLength, rules } = parts
+  const problem = problemWithIndexes(call, accepted) ?? problemWithLength(length, maxPayloadLength)
+  if (problem !== undefined) return messages.Invalid({ id, problem })
+  const keys = keysOf(call, accepted, provided)
+  if (typeof keys === "string") return messages.Invalid({ id, problem: keys })
+  if (keys !== undefined && transaction !== undefined) return messages.Invalid({ id, problem: hasKeys })
+  const noRoom = refusalWhenFull(parts, call, accepted, keys)
+  if (noRoom !== undefined) return noRoom
+
+  const plain: Call = { _tag: "Call", session, request, settled, service, procedure, payload: accepted.json }
+  if (machine.commands === undefined) plain[decoded] = accepted.payload
+  const entry = keys === undefined && provided === undefined ? plain : withCaller(plain, call, keys, provided, rules)
+  if (typeof entry === "string") {
+    const isFinal = rules.areUnknown(ClusterVersion.withCallers)
+    return messages.Unavailable({ id, why: entry, ...isFinal && { isFinal } })
+  }
+  const incompatibility = parts.refusalOf(entry)
+  if (incompatibility !== undefined) return messages.Unavailable({ id, ...incompatibility })
+  return transaction === undefined ? entry : { ...entry, transaction }
+}
+
+const problemWithLength = (length: number, maxLength: number): string | undefined =>
+  length > maxLength
+    ? `the payload is about ${length} characters of JSON; at most ${maxLength} are allowed, so split it`
+    : undefined
+
+/** Refuses a call for which a full node has no room, unless its answer is known. */
+const refusalWhenFull = (
+  parts: ClientParts,
+  call: messages.Call,
+  accepted: Accepted,
+  keys: ReadonlyArray<Key> | undefined,
+): messages.Response | undefined => {
+  const full = parts.full()
+  const { nowMs, idempotencyCache, sessions } = parts.machine
+  if (full === undefined || sessions.knows(call.session, call.request)) return undefined
+  if (keys?.some((key) => idempotencyCache.knows(key, nowMs))) return undefined
+  const refusal = refusalOfGrowth(accepted, full)
+  return refusal && responseTo(call, refusal)
+}
+
+/**
+ * Adds the keys and the provided values to an entry, or says why the cluster cannot apply them yet. Members that run
+ * an older version of Synod know neither field. So during an upgrade, a call without an idempotency key and without
+ * provided values goes into the log unchanged. Its primary key, if any, is dropped only once such a member has
+ * reported its version.
+ */
+const withCaller = (
+  entry: Call,
+  { idempotencyKey }: messages.Call,
+  keys: ReadonlyArray<Key> | undefined,
+  provided: Provided.Values | undefined,
+  rules: CommonRules,
+): Call | string => {
+  const isKnownToOlder = idempotencyKey === undefined && Object.keys(provided ?? {}).length === 0
+  if (
+    isKnownToOlder && rules.latest < ClusterVersion.withCallers &&
+    (keys === undefined || rules.areUnknown(ClusterVersion.withCallers))
+  ) {
+    return entry
+  }
+  return rules.need(ClusterVersion.withCallers) ?? { ...entry, ...provided && { provided }, ...keys && { keys } }
 }

@@ -1,7 +1,7 @@
 /**
  * A replica of services. It applies the replicated log, and answers clients. A call takes this way through its parts:
  *
- * 1. `Gate.request` runs its middleware, and `ClientConnection.call` checks its payload.
+ * 1. `ClientConnection.request` checks it, decodes its payload, and runs its middleware.
  * 2. `Proposer.add` queues it for the next batch.
  * 3. `Pipeline.proposeNext` runs the handlers of that batch. It proposes their write set, and holds back their answers.
  * 4. `Applier.apply` gets the write set once the log has decided it, and installs it in the state machine.
@@ -25,14 +25,13 @@ import type { WriteSet } from "../machine/WriteSet.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
 import type { Digests } from "../wire/Status.ts"
 import { Applier, type Failure } from "./Applier.ts"
-import type { ClientParts } from "./ClientConnection.ts"
+import { ClientConnection, type ClientParts } from "./ClientConnection.ts"
 import { makeAlarm, ReadClock, ServiceClock, type SetAlarm, Ticker } from "./clocks.ts"
 import { followViews, Identification, Leaders, type ViewRequests } from "./cluster.ts"
 import { Compactor } from "./Compactor.ts"
 import { Compatibility } from "./Compatibility.ts"
 import { type Core, Machine, makeCore, supervise } from "./core.ts"
 import { Checkpoints, Comparison, Diverged, type Outvoted } from "./divergence.ts"
-import { Gate } from "./Gate.ts"
 import * as Gauges from "./gauges.ts"
 import * as Guards from "./Guards.ts"
 import { defaultMaxPayloadLength } from "./limits.ts"
@@ -44,7 +43,6 @@ import { LiveQueries, Queries } from "./Queries.ts"
 import { dismissWhenCutOff, Reads } from "./Reads.ts"
 import { RowKeeper } from "./RowKeeper.ts"
 import { makeStatus } from "./status.ts"
-import { isTraffic } from "./TrafficMeter.ts"
 import { BlockedRequests } from "./transactions/BlockedRequests.ts"
 import { CommitCoordinator } from "./transactions/CommitCoordinator.ts"
 import { TransactionRequests } from "./transactions/TransactionRequests.ts"
@@ -111,13 +109,9 @@ export const makeReplica: (
     if (witnesses !== undefined) core.fork(Effect.gen(() => witnesses.confirm()))
     if (mostBytes < Infinity || others !== undefined) core.fork(parts.monitorPeers(failure))
 
-    let clients = 0
-    const gates = { ...core, parts: parts.forClients(), guards, nextClient: () => ++clients }
+    const forClients = parts.forClients(guards)
     return {
-      connect: core.meter.metered(
-        (respond, onParked = () => {}, address) => new Gate(gates, respond, onParked, address),
-        (request) => isTraffic(request) ? 1 : 0,
-      ),
+      connect: (respond, onParked, address) => new ClientConnection(forClients, respond, onParked, address),
       isOpen: guards.values().some(({ isOpen }) => isOpen),
       obstacle: () => rules.obstacleTo(ClusterVersion.withCallers),
       hasOlderMember: () => rules.areUnknown(ClusterVersion.withCallers),
@@ -255,7 +249,8 @@ class Parts {
   }
 
   /** The parts that the connections of clients use. */
-  forClients(): ClientParts {
+  forClients(guards: ClientParts["guards"]): ClientParts {
+    let clients = 0
     const { applier, blocked, checkpoints, clock, compactor, compatibility, coordinator, core, digests, options } = this
     const { identification, leaders, liveQueries, proposer, queries, readClock, reads, rules, viewRequests } = this
     const { clusters, host, maxPayloadLength = defaultMaxPayloadLength } = options
@@ -268,12 +263,15 @@ class Parts {
     return {
       ...{ ...shared, queries, readClock, liveQueries, blocked, viewRequests, identification },
       transactions: new TransactionRequests({ ...shared, clock, host, clusters, coordinator }),
+      guards,
+      nextClient: () => ++clients,
       refusalOf: this.refusalOf,
       full: () => this.isLeader ? core.budget.full : undefined,
       isDeploying: () => this.commonServices.isDeploying,
       askStatus: (request, respond) => core.fork(Effect.map(statusFor(request), respond)),
       stopped: () => this.stopped,
-      unavailable: () => this.retired ?? viewRequests.absence ?? this.voteless ?? this.witnesses?.obstacle,
+      unavailable: () =>
+        this.stopped ?? this.retired ?? viewRequests.absence ?? this.voteless ?? this.witnesses?.obstacle,
     }
   }
 

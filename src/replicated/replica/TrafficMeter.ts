@@ -4,7 +4,6 @@
  *
  * @module
  */
-import type { ReplicaService } from "../wire/Connection.ts"
 import * as Members from "../wire/members.ts"
 import type { Request, Response } from "../wire/messages.ts"
 import { isOfOperator } from "../wire/rows.ts"
@@ -19,7 +18,7 @@ const bucketsPerDoubling = 8
 
 const shortestMs = 0.01
 
-/** Whether a request is a call or a read of a service. Those of the operator and of the cluster itself are not. */
+/** Whether a request is a call or a read of a service. Requests about rows and members do not count. */
 export const isTraffic = (request: Request): boolean =>
   (request._tag === "Call" || request._tag === "Query") && !isOfOperator(request) &&
   (request.service === Transactions.service ? request.procedure === "Call" : request.service !== Members.service)
@@ -30,6 +29,13 @@ interface Measurement {
   readMs: number
   /** The number of calls, by bucket. */
   readonly counts: Map<number, number>
+}
+
+/** Times the calls of one connection. */
+export interface CallTimer {
+  readonly start: (request: Request) => void
+  /** Call it for each response. It counts only the first to a request, and only if that is an answer. */
+  readonly stop: (response: Response) => void
 }
 
 /** The meter of one replica. */
@@ -56,27 +62,20 @@ export class TrafficMeter {
     return { measurement: id, elapsedMs: Math.round(nowMs - startMs), latencies }
   }
 
-  /** Wraps connections so that they are measured. `callsIn` says how many calls a request holds. */
-  metered(connect: ReplicaService["connect"], callsIn: (request: Request) => number): ReplicaService["connect"] {
-    return (respond, onParked, address) => {
-      const waiting = new Map<number, { readonly calls: number; readonly sinceMs: number }>()
-      const onResponse = (response: Response) => {
-        const asked = waiting.size === 0 ? undefined : waiting.get(response.id)
-        if (asked !== undefined) {
-          waiting.delete(response.id)
-          if (response._tag === "Answered" || response._tag === "Attested") this.count(asked.calls, asked.sinceMs)
-        }
-        respond(response)
-      }
-      const connection = connect(onResponse, onParked, address)
-      return {
-        request: (request) => {
-          const calls = this.measurement === undefined ? 0 : callsIn(request)
-          if (calls > 0) waiting.set(request.id, { calls, sinceMs: this.nowMs() })
-          connection.request(request)
-        },
-        close: () => connection.close(),
-      }
+  /** Makes the timer of a connection. `callsIn` says how many calls a request holds. */
+  timer(callsIn: (request: Request) => number): CallTimer {
+    const waiting = new Map<number, { readonly calls: number; readonly sinceMs: number }>()
+    return {
+      start: (request) => {
+        const calls = this.measurement === undefined ? 0 : callsIn(request)
+        if (calls > 0) waiting.set(request.id, { calls, sinceMs: this.nowMs() })
+      },
+      stop: ({ _tag, id }) => {
+        const asked = waiting.size === 0 ? undefined : waiting.get(id)
+        if (asked === undefined) return
+        waiting.delete(id)
+        if (_tag === "Answered" || _tag === "Attested") this.count(asked.calls, asked.sinceMs)
+      },
     }
   }
 

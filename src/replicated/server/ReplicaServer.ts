@@ -75,8 +75,7 @@ export const make: (
     const enter = Effect.fnUntraced(
       function* (connection: Connection, flow: Flow, isOperator: OperatorCheck, guest?: GuestConnection) {
         metrics.connected.modifyUnsafe(1, context)
-        const replica = restricted(dependencies.replica, isOperator)
-        const socket = new ClientSocket(connection, flow, guest, { ...dependencies, replica })
+        const socket = new ClientSocket(connection, flow, isOperator, guest, dependencies)
         const { end, problem } = yield* Effect.flip(socket.serve)
         metrics.connected.modifyUnsafe(-1, context)
         if (isRefusal(end)) refused(end, problem, flow.source.address)
@@ -137,7 +136,10 @@ const longFrameLength = 16_384
 /** Passes the requests on a WebSocket to the replica, and its responses back. */
 class ClientSocket {
   readonly address: string
-  /** Requests without an answer. Calls and queries are jobs. */
+  /**
+   * The requests without an answer, by their ids. Calls and queries have a job. Invariant: `open.size <= inFlight`, and
+   * no id is both here and in `watches`.
+   */
   private readonly open = new InFlight<number, Job | undefined>()
   /** Watches, and live queries that are answered. They may last for ever, so the replica limits them separately. */
   private readonly watches = new Set<number>()
@@ -146,13 +148,21 @@ class ClientSocket {
   private readonly replica: ReturnType<ReplicaService["connect"]>
   private readonly connection: Connection
   private readonly flow: Flow
+  private readonly isOperator: OperatorCheck
   private readonly guest: GuestConnection | undefined
   private readonly with: Dependencies
 
-  constructor(connection: Connection, flow: Flow, guest: GuestConnection | undefined, dependencies: Dependencies) {
+  constructor(
+    connection: Connection,
+    flow: Flow,
+    isOperator: OperatorCheck,
+    guest: GuestConnection | undefined,
+    dependencies: Dependencies,
+  ) {
     this.connection = connection
     this.flow = flow
     this.address = flow.source.address
+    this.isOperator = isOperator
     this.guest = guest
     this.with = dependencies
     this.outbox = new Outbox(this.sendFrame)
@@ -232,11 +242,20 @@ class ClientSocket {
   private schedule(request: Call | Query): void {
     const { headers, id, procedure } = request
     const length = payloadLength(request) + (headers === undefined ? 0 : JsonLength.of(headers))
-    const job: Job = { kind: procedure, length, start: () => this.replica.request(request) }
+    const job: Job = { kind: procedure, length, start: () => this.start(request) }
     this.open.set(id, job)
     if (this.with.scheduler.submit(this.flow, job)) return
     this.open.delete(id)
     this.respond(Unavailable({ id, why: "this client's requests and unread responses fill its share of the memory" }))
+  }
+
+  /** Gives the replica a request whose turn has come, unless only the operator may make it. */
+  private start(request: Call | Query): void {
+    if (isReserved(request)) {
+      const refuse = (problem: string) => this.onResponse(refusalOf(request, problem))
+      if (!this.isOperator(isOfOperator(request), refuse)) return
+    }
+    this.replica.request(request)
   }
 
   private readonly onParked = (id: number): void => {
@@ -248,11 +267,11 @@ class ClientSocket {
     const { open, watches } = this
     const { id } = response
     const job = open.get(id)
-    // The client has cancelled the request.
-    if (!open.has(id) && !watches.has(id)) return
-    if (isLast(response)) {
-      if (!open.delete(id)) watches.delete(id)
-    } else if (isLive(response) && open.delete(id)) watches.add(id)
+    const wasOpen = open.delete(id)
+    // The client has cancelled the request, or has gone.
+    if (!wasOpen && !watches.has(id)) return
+    if (isLive(response)) watches.add(id)
+    else if (!wasOpen && isLast(response)) watches.delete(id)
     const length = this.respond(response)
     if (job !== undefined) this.with.scheduler.finish(this.flow, job, length)
   }
@@ -303,11 +322,13 @@ class ClientSocket {
 const listMembers: Members.Procedure = "List"
 const endTransaction: Transactions.Procedure = "End"
 
-const isReserved = (request: Request): request is Call | Query => {
-  if (request._tag !== "Query") return request._tag === "Call" && isOfOperator(request)
-  const { procedure, service } = request
-  return isOfOperator(request) || (service === Members.service && procedure !== listMembers) ||
-    (service === Transactions.service && procedure === endTransaction)
+const isReserved = (request: Call | Query): boolean => {
+  const { _tag, procedure, service } = request
+  if (isOfOperator(request)) return true
+  if (_tag === "Call") return false
+  return service === Members.service
+    ? procedure !== listMembers
+    : service === Transactions.service && procedure === endTransaction
 }
 
 /** The client gets `ChangeRefused` or `Rejected`, and retries neither. */
@@ -316,21 +337,3 @@ const refusalOf = ({ id, service }: Call | Query, problem: string): Response => 
   const error = Members.refusal.encode(new ChangeRefused({ problem }))
   return Answered({ id, exit: { _tag: "Failure", error }, ageMs: 0 })
 }
-
-/** The replica as one client sees it. */
-const restricted = (replica: ReplicaService, isOperator: OperatorCheck): ReplicaService => ({
-  identity: replica.identity,
-  connect: (respond, onParked, address) => {
-    const connection = replica.connect(respond, onParked, address)
-    return {
-      request: (request) => {
-        if (
-          !isReserved(request) || isOperator(isOfOperator(request), (problem) => respond(refusalOf(request, problem)))
-        ) {
-          connection.request(request)
-        }
-      },
-      close: () => connection.close(),
-    }
-  },
-})

@@ -1,10 +1,10 @@
 /** Effect's middleware before the log. */
-import { Context, Deferred, Effect, Exit, Fiber, Layer, Schema, Stream } from "effect"
+import { Context, Deferred, Effect, Exit, Fiber, Layer, Schema, SchemaGetter, Stream } from "effect"
 import { Rpc, RpcClient, RpcGroup, RpcMiddleware } from "effect/rpc"
 import * as Headers from "effect/http/Headers"
 import { describe, expect, expectTypeOf } from "vitest"
 import type { ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
-import { type CallError, ReplicatedService, type WatchError } from "../../../src/replicated/mod.ts"
+import { type CallError, ReadOnly, ReplicatedService, type WatchError } from "../../../src/replicated/mod.ts"
 import { Call } from "../../../src/replicated/wire/messages.ts"
 import { loggedTo } from "../../support/loggedTo.ts"
 import { replicaOn, scriptedOn, world } from "../fixture.ts"
@@ -157,6 +157,45 @@ describe("middleware", () => {
       expect(yield* pay(scripted, session, claim)).toMatchObject({ exit: { isDenial: true } })
       expect(yield* pay(scripted, session, { ...claim, ...as("ann") })).toMatchObject({ exit: { value: "ann paid 1" } })
     }))
+
+  world("shares the handler's payload, which is decoded once", (log) =>
+    Effect.gen(function* () {
+      let decodings = 0
+      const Numbered = Schema.Int.pipe(
+        Schema.decode({ decode: SchemaGetter.transform(() => ++decodings), encode: SchemaGetter.passthrough() }),
+      )
+      const rpc = { payload: { amount: Numbered }, success: Schema.Int }
+      const seen: Array<unknown> = []
+      const service = ReplicatedService.make("Till", {
+        rpcs: RpcGroup.make(Rpc.make("Pay", rpc), Rpc.make("Peek", rpc).annotate(ReadOnly, true)).middleware(Auth),
+        provided: { Caller: null },
+        state: Schema.Null,
+        initial: null,
+        handlers: {
+          Pay: (_, { amount }) => Effect.succeed([null, amount] as const),
+          Peek: (_, { amount }) => Effect.succeed([null, amount] as const),
+        },
+      }).provide(Layer.succeed(Auth, (effect, { payload }) => {
+        seen.push(payload)
+        return Effect.provideService(effect, Caller, "ann")
+      }))
+      const { Pay, Peek } = yield* Effect.provide(service.client, yield* clientOn(log, service))
+      decodings = 0
+      expect([yield* Pay({ amount: 0 }), yield* Peek({ amount: 0 })]).toEqual([1, 2])
+      expect(seen).toEqual([{ amount: 1 }, { amount: 2 }])
+    }))
+
+  world(
+    "that ends one watch leaves the others of its connection",
+    (log) =>
+      Effect.flatMap(clientOn(log, Till), (context) =>
+        Effect.gen(function* () {
+          const lasting = yield* Effect.forkChild(Stream.runHead(Till.watch({ from: 1, ...as("bob") })))
+          yield* Stream.runHead(Till.watch({ progress: true, ...as("cy") }))
+          yield* (yield* Till.client).Pay({ amount: 2 }, as("ann"))
+          expect(yield* Fiber.join(lasting)).toMatchObject({ value: { changes: ["ann paid 2"] } })
+        }).pipe(Effect.provide(context))),
+  )
 
   world("gets no overlong headers", (log) =>
     Effect.gen(function* () {

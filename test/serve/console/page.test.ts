@@ -28,14 +28,15 @@ it.each(["9007199254740993", "-1e999"])("the editor refuses to round %s", (numbe
 const metered = (origin: string) => {
   const clock = { nowMs: 0, looks: 0 }
   const meter = new TrafficMeter(origin, () => (clock.looks++, clock.nowMs))
+  const timer = meter.timer(() => 1)
   const call = (
     ms: number,
     response: Response = Answered({ id: 1, exit: { _tag: "Success", value: null }, ageMs: 0 }),
-  ) =>
-    meter.metered(
-      (respond) => ({ request: () => (clock.nowMs += ms, respond(response)), close: () => {} }),
-      () => 1,
-    )(() => {}).request(Unwatch({ id: 1 }))
+  ) => {
+    timer.start(Unwatch({ id: 1 }))
+    clock.nowMs += ms
+    timer.stop(response)
+  }
   return { call, clock, meter }
 }
 

@@ -95,10 +95,7 @@ export const make: (
       fork(Effect.map(statusFor(request), (status) => respond(complete(status))))
     )
     return {
-      connect: core.meter.metered(
-        (respond, _onParked, address) => new SignedConnection(forClients, respond, address),
-        (request) => parts.callsIn(request),
-      ),
+      connect: (respond, _onParked, address) => new SignedConnection(forClients, respond, address),
       identity: () => cluster,
       gauges: Gauges.make(machine, () => ({ nowMs: wallMs(), dateMs: wallMs() }), onDefect),
       applied: Effect.sync(() => applier.end),
@@ -156,6 +153,7 @@ class Parts {
     const { bundles, core, earlyWatches, executor, onWaiting, options: { keys }, pool, replies, wallMs } = this
     return {
       ...{ ...core, keys, bundles, pool, replies, executor, earlyWatches, onWaiting, askStatus, wallMs },
+      callsIn: (request) => this.callsIn(request),
       room: new SharedRoom(maxHeldLength),
       soon: (task) => core.forkSoon(Effect.sync(task)),
       stopped: () => this.stopped,
@@ -163,7 +161,7 @@ class Parts {
   }
 
   /** Every node gets each bundle, so only the primary counts its calls. */
-  callsIn(request: Request): number {
+  private callsIn(request: Request): number {
     if (request._tag !== "Submit") return isTraffic(request) ? 1 : 0
     if (!this.leads) return 0
     const verified = this.bundles.verify(request.bundle)

@@ -13,6 +13,7 @@ import { isLast } from "../../wire/watches.ts"
 import type { Core } from "../core.ts"
 import { maxRepliesLength, maxWatches, maxWatchesLength } from "../limits.ts"
 import type { SharedRoom } from "../SharedRoom.ts"
+import type { CallTimer } from "../TrafficMeter.ts"
 import type { Watcher, Watches } from "../Watches.ts"
 import {
   type Bundles,
@@ -28,7 +29,7 @@ import type { Executor } from "./Executor.ts"
 import { fitting } from "./Proposal.ts"
 
 /** The parts of the replica that serve clients. */
-export interface Dependencies extends SignedWatchDependencies, Pick<Core, "machine" | "nowMs" | "seed"> {
+export interface Dependencies extends SignedWatchDependencies, Pick<Core, "machine" | "meter" | "nowMs" | "seed"> {
   readonly bundles: Bundles
   readonly pool: Pool
   readonly replies: Replies
@@ -37,6 +38,8 @@ export interface Dependencies extends SignedWatchDependencies, Pick<Core, "machi
   readonly room: SharedRoom
   /** The watches that wait for this replica to catch up. Each function begins one, or returns false. */
   readonly earlyWatches: Map<SignedWatch, () => boolean>
+  /** How many calls of a request count as this node's traffic. */
+  readonly callsIn: (request: messages.Request) => number
   /** Called after bundles have entered the pool. */
   readonly onWaiting: () => void
   readonly askStatus: (request: messages.AskStatus, respond: (response: messages.Response) => void) => void
@@ -71,6 +74,7 @@ export class SignedConnection implements Connection {
   private readonly waiters = new Map<string, { readonly waiter: Waiter; readonly release: () => void }>()
   private readonly watches = new Map<number, { readonly watch: SignedWatch; readonly release: () => void }>()
   private watchesLength = 0
+  private readonly timer: CallTimer
   private readonly with: Dependencies
   private readonly respond: (response: messages.Response) => void
 
@@ -78,12 +82,16 @@ export class SignedConnection implements Connection {
     this.address = address
     this.with = dependencies
     this.respond = (response) => {
-      if (!this.isClosed) respond(response)
+      if (this.isClosed) return
+      this.timer.stop(response)
+      respond(response)
     }
+    this.timer = dependencies.meter.timer(dependencies.callsIn)
   }
 
   request(request: messages.Request): void {
     const { id } = request
+    this.timer.start(request)
     const why = this.with.stopped()
     if (why !== undefined) return this.respond(messages.Unavailable({ id, why }))
     switch (request._tag) {

@@ -1,0 +1,111 @@
+/**
+ * The sender of a request, as the rest of a replica sees it, and the watches and live queries that it holds.
+ *
+ * @module
+ */
+import type { Context } from "effect"
+import type * as Provided from "../machine/Provided.ts"
+import * as messages from "../wire/messages.ts"
+import type { Core } from "./core.ts"
+import { maxWatches } from "./limits.ts"
+import type { LiveQueries, LiveQuery } from "./Queries.ts"
+import type { Reads } from "./Reads.ts"
+import type { Watcher } from "./Watches.ts"
+
+/** Takes the responses to requests. */
+export type Respond = (response: messages.Response) => void
+
+/** A client, or the middleware that stands between a client and one of its requests. */
+export interface Requester {
+  readonly respond: Respond
+  /** What middleware has provided, as JSON for the entry of a call. */
+  readonly values?: Provided.Values
+  /** What middleware has provided, as services for the handler of a query. */
+  readonly services?: Context.Context<never>
+  readonly subscriptions: Subscriptions
+}
+
+/** The parts of the replica that serve watches and live queries. */
+export interface SubscriptionParts extends Pick<Core, "machine" | "watches"> {
+  readonly reads: Reads
+  readonly liveQueries: LiveQueries
+}
+
+const tooMany = (id: number, what: string): messages.Response => {
+  const why = `this connection has ${maxWatches} ${what}, the most that it may have: end some, or use another client`
+  return messages.Unavailable({ id, why, isFinal: true })
+}
+
+/** The watches and live queries of a requester, by the ids of their requests. */
+export class Subscriptions {
+  private isClosed = false
+  /** Invariant: `watches.size <= maxWatches`. */
+  private readonly watches = new Map<number, Watcher>()
+  /** Invariant: `live.size <= maxWatches`, and `liveQueries` holds each of them. */
+  private readonly live = new Map<number, LiveQuery>()
+  private readonly with: SubscriptionParts
+  private readonly respond: Respond
+
+  constructor(parts: SubscriptionParts, respond: Respond) {
+    this.with = parts
+    this.respond = respond
+  }
+
+  /** Begins a watch, or refuses it. */
+  watch({ epoch, from, id, service, topics }: messages.Watch): void {
+    const { machine } = this.with
+    const refuse = (problem: string) => this.respond(messages.Invalid({ id, problem }))
+    if (!machine.services.has(service)) return refuse(`there is no service "${service}"`)
+    if (this.watches.has(id)) return refuse(`watch ${id} has not ended; give each request a number of its own`)
+    if (this.watches.size >= maxWatches) return this.respond(tooMany(id, "watches"))
+    const watch: Watcher = { id, service, topics, respond: this.respond, onEnd: () => this.watches.delete(id) }
+    this.watches.set(id, watch)
+    const after = from === null ? null : { index: Math.max(from, 1) - 1, epoch }
+    const begin = () => {
+      if (this.watches.get(id) === watch) this.with.watches.begin(watch, after, machine.recordOf(service).history)
+    }
+    if (after === null || after.index < machine.recordOf(service).history.next) return begin()
+    // Either this replica lags behind, or the cluster never had these changes.
+    this.with.reads.whenCurrent({
+      onCurrent: begin,
+      onRefused: (why) => {
+        if (this.watches.delete(id)) this.respond(messages.Unavailable({ id, why }))
+      },
+    })
+  }
+
+  /** Sends the first answer of a live query, and `Outdated` once `run` gives another. */
+  answerLive(id: number, run: LiveQuery["run"], exit: messages.Exit, ageMs: number): void {
+    if (this.isClosed) return
+    if (this.live.size >= maxWatches) return this.respond(tooMany(id, "live queries"))
+    const end = (response: messages.Response) => {
+      this.live.delete(id)
+      this.respond(response)
+    }
+    const query = { id, run, end }
+    this.endLive(id)
+    this.live.set(id, query)
+    this.with.liveQueries.add(query, exit)
+    this.respond(messages.Answered({ id, exit, ageMs, isLive: true }))
+  }
+
+  /** Ends a watch or a live query, without a response. */
+  end(id: number): void {
+    this.endLive(id)
+    const watch = this.watches.get(id)
+    if (watch === undefined) return
+    this.watches.delete(id)
+    this.with.watches.end(watch)
+  }
+
+  close(): void {
+    this.isClosed = true
+    for (const id of [...this.watches.keys(), ...this.live.keys()]) this.end(id)
+  }
+
+  private endLive(id: number): void {
+    const query = this.live.get(id)
+    if (query !== undefined) this.with.liveQueries.delete(query)
+    this.live.delete(id)
+  }
+}
