@@ -6,6 +6,7 @@
 import { Console, Effect, Option, Schema, Struct } from "effect"
 import { Argument, CliError, Command, Flag } from "effect/cli"
 import { release } from "../src/serve/version.ts"
+import { checkedOut } from "./against/git.ts"
 import { against } from "./against/suite.ts"
 import { allLogs, ChosenLogs, logs } from "./protocols.ts"
 import { headlineSuites } from "./page/contents.ts"
@@ -43,8 +44,8 @@ const listOf = (suites: ReadonlyArray<Suite>): string => {
   return suites.map(({ description, name }) => `  ${name.padEnd(width)}  ${description}`).join("\n")
 }
 
-const usage = `Run one with \`deno task bench SUITE\`, or everything with \`deno task bench ${everything}\`.\n` +
-  "Compare the working tree with a commit by `deno task bench against COMMIT`."
+const usage = "`deno task bench commit-latency` adds the other protocols, regions and conflicts.\n" +
+  "`deno task bench --help` lists all suites."
 
 const latest = { json: "bench/results/latest.json", html: "bench/results/latest.html" }
 
@@ -79,20 +80,23 @@ const measure = <E extends Error, R>(
   prepare: Effect.Effect<ReadonlyArray<Suite>, E, R>,
 ) => {
   const log = allLogs.find((log) => Option.contains(protocol, log.protocol.name))
-  return Effect.flatMap(prepare, (suites) =>
+  return Effect.flatMap(Effect.all([prepare, checkedOut(".")]), ([suites, commit]) =>
     bench({
       suites,
       effort: Option.contains(quick, true) ? "quick" : "full",
       protocol: Option.getOrUndefined(protocol),
+      commit,
       jsonFile: Option.getOrElse(json, () => latest.json),
       htmlFile: Option.getOrElse(html, () => latest.html),
     })).pipe(Effect.scoped, Effect.provideService(ChosenLogs, log === undefined ? logs : [log]))
 }
 
-const command = (suites: Suites) => {
+const command = (suites: Suites, byDefault: Suite) => {
   const root = Command.make("bench", {
     suite: Argument.Literals("suite", [everything, headlines, ...suites.map(({ name }) => name)]).pipe(
-      Argument.withDescription(`The suite to run, \`${headlines}\` or \`${everything}\`. Default: ${suites[0].name}`),
+      Argument.withDescription(
+        `The suite to run, \`${headlines}\` or \`${everything}\`. Default: Paxos beside Multi-Paxos`,
+      ),
       Argument.optional,
     ),
     // It is parsed here too, so that its refusal can name the cure.
@@ -100,11 +104,12 @@ const command = (suites: Suites) => {
   }).pipe(
     Command.withSharedFlags(flags),
     Command.withHandler(Effect.fnUntraced(function* ({ commit, suite, ...given }) {
-      const chosen = Option.getOrElse(suite, () => suites[0].name)
+      const chosen = Option.getOrElse(suite, () => byDefault.name)
       const cure = "name one suite at a time, or compare with a commit by `deno task bench against COMMIT`"
       yield* refuse(chosen, Option.toArray(commit), cure)
-      yield* measure(given, Effect.succeed(suites.filter(({ name }) => isChosen(name, chosen))))
-      if (Option.isNone(suite)) yield* Console.log(`\nThere are more suites:\n\n${listOf(suites.slice(1))}\n\n${usage}`)
+      const named = suites.filter(({ name }) => isChosen(name, chosen))
+      yield* measure(given, Effect.succeed(Option.isNone(suite) ? [byDefault] : named))
+      if (Option.isNone(suite)) yield* Console.log(usage)
     }, asUserError)),
     Command.withDescription(`Measures Synod and prints tables.\n\nSuites:\n\n${listOf(suites)}`),
   )
@@ -148,5 +153,9 @@ const command = (suites: Suites) => {
   return Command.withSubcommands(root, [compare, page])
 }
 
-/** Runs the bench with the arguments of its command line. Bad input is answered with the fault and the usage. */
-export const runCommand = (suites: Suites) => Command.runWith(command(suites), { version: release })
+/**
+ * Runs the bench with the arguments of its command line, and `byDefault` if they name no suite. Bad input is answered with the
+ * fault and the usage.
+ */
+export const runCommand = (suites: Suites, byDefault: Suite) =>
+  Command.runWith(command(suites, byDefault), { version: release })

@@ -35,7 +35,8 @@ const titles = new Map([
   ["pbft", "PBFT"],
 ])
 
-const titled = <P extends AnyProtocol>(protocol: P): Titled<P> => ({
+/** Gives a protocol its name in the tables. */
+export const titled = <P extends AnyProtocol>(protocol: P): Titled<P> => ({
   name: titles.get(protocol.name) ?? protocol.name,
   protocol,
 })

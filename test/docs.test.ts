@@ -95,12 +95,12 @@ it("pages, examples and docstrings name only the eight entries, and no example i
   expect(found("docs/installing.md", /(?<=^\| `)@synod[^`]+/gm).map(({ text }) => text)).toEqual(entries)
 })
 
-it("commit hashes stand in the table of formats, and nowhere else", () => {
+it("commit hashes stand in the table of formats and under recorded figures, and nowhere else", () => {
   const inTable = found("docs/upgrading.md", /(?<=^\|.*\| )[0-9a-f]{7}(?= \|$)/gm)
   expect(inTable.length).toBeGreaterThan(1)
   // Short or whole, with a letter and a digit. A hash of digits alone is known only from the table.
   const hashes = ["(?!ed25519)(?=\\d*[a-f])(?=[a-f]*\\d)([0-9a-f]{7}|[0-9a-f]{40})", ...inTable.map(({ text }) => text)]
-  const hash = new RegExp(`\\b(${hashes.join("|")})\\b`, "g")
+  const hash = new RegExp(`(?<!^Measured at commit )\\b(${hashes.join("|")})\\b`, "gm")
   const files = [...pages.filter((page) => !page.startsWith("test/")), ...globSync("{src,examples}/**/*.ts")]
   expect(files.flatMap((path) => found(path, hash))).toEqual(inTable)
 })

@@ -54,6 +54,14 @@ export const resolve: (
   return yield* hashOf(`${yield* hashOf(given)}^{commit}`)
 })
 
+/** The short hash of `HEAD`, with `-dirty` if `src` has changes. `undefined` outside a git clone. */
+export const checkedOut = (clone: string): Effect.Effect<string | undefined, never, Spawner> =>
+  Effect.gen(function* () {
+    const hash = yield* resolve(clone, "HEAD")
+    const changes = yield* git(clone, "--no-optional-locks", "status", "--porcelain", "--", "src")
+    return changes.trim() === "" ? hash : `${hash}-dirty`
+  }).pipe(Effect.orElseSucceed(() => undefined))
+
 /** Writes the files of a commit into a directory, which is given by its absolute path. */
 export const copyCommit: (
   clone: string,

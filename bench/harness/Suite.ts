@@ -17,7 +17,7 @@ export interface Suite {
   readonly run: Effect.Effect<SuiteReport, unknown>
 }
 
-/** The suites of the command line. The first one is the default. */
+/** The suites of the command line. */
 export type Suites = Array.NonEmptyReadonlyArray<Suite>
 
 /** Runs and times a suite. It fails if the report breaks its Schema, for example by a figure that is not finite. */

@@ -22,6 +22,8 @@ export interface BenchOptions {
   readonly effort: Effort
   /** The only protocol that the suites measure, if the run chose one. */
   readonly protocol: string | undefined
+  /** The commit that is measured, if the run is in a git clone. */
+  readonly commit: string | undefined
   readonly jsonFile: string
   readonly htmlFile: string
 }
@@ -75,6 +77,7 @@ export const bench: (options: BenchOptions) => Effect.Effect<
     startedAt: yield* DateTime.now,
     quick: options.effort === "quick",
     ...options.protocol === undefined ? {} : { protocol: options.protocol },
+    ...options.commit === undefined ? {} : { commit: options.commit },
     machine: yield* currentMachine,
     suites: [],
   }

@@ -21,8 +21,6 @@ export interface Contents {
   readonly [suite: string]: ReadonlyArray<Excerpt>
 }
 
-const fewAndMany = { clients: [1, 256] }
-
 const gaps = ["shortest (ms)", "p99 (ms)"]
 
 const pings = { rows: { "ping interval (ms)": [100] }, without: [...gaps, "longest (ms)"] }
@@ -30,7 +28,7 @@ const pings = { rows: { "ping interval (ms)": [100] }, without: [...gaps, "longe
 /** The suites of `docs/benchmarks.md`. All others are in `bench/README.md`. */
 export const headlineSuites: ReadonlyArray<string> = ["commit-latency", "etcd", "growth"]
 
-/** The contents of both pages. */
+/** The contents of both pages. A suite has excerpts only if another page links to its figures. */
 export const contents: Contents = {
   "commit-latency": [
     { title: "Round trips and milliseconds" },
@@ -45,32 +43,14 @@ export const contents: Contents = {
       without: ["25% (ms)", "75% (ms)"],
     },
   ],
-  "throughput": [{ title: "Commands per second", without: ["16 clients", "64 clients", "ratio, 16", "ratio, 64"] }],
-  "core": [
-    {
-      title: "A replica",
-      rows: {
-        operation: [
-          "a put, 1 at once",
-          "a query, 1 at once",
-          "making an image, per megabyte",
-          "reading an image, per megabyte",
-        ],
-      },
-      without: ["minimum (ns)", "maximum (ns)", "ratio"],
-    },
-    { title: "Linearizability", rows: { operations: [4_177, 10_000] }, without: ["not linearizable"] },
-  ],
+  "throughput": [],
+  "core": [],
   "spin": [{ title: "Paxos with two proposers and three acceptors", hasNotes: true }],
-  "campaign": [{ title: "Days of five nodes", without: ["days in ten minutes", "simulated seconds per second"] }],
-  "disk": [{ title: "Syncs", rows: { entries: [1, 100] }, without: ["p99.9 (µs)"] }],
-  "live": [
-    { title: "Puts", rows: fewAndMany },
-    { title: "The cost of these puts", rows: { ...fewAndMany, system: ["Multi-Paxos", "PBFT"] } },
-    { title: "Puts with delays between nodes", rows: fewAndMany, without: ["p50 (ms)", "p99 (ms)"] },
-  ],
+  "campaign": [],
+  "disk": [],
+  "live": [],
   "ladder": [],
-  "http-ladder": [{ title: "A counter over HTTP, 1 client" }, { title: "A counter over HTTP, 64 clients" }],
+  "http-ladder": [],
   "etcd": [
     { title: "Synod's figures divided by etcd's", hasNotes: true },
     { title: "Puts", rows: { system: ["Synod"] } },
@@ -91,8 +71,8 @@ export const contents: Contents = {
     rows: { "round trip (ms)": [1, 50] },
     hasNotes: true,
   }],
-  "restart": [{ title: "Restart of a killed follower", rows: { "puts in total": [50_000, 100_000, 500_000] } }],
-  "capacity": [{ title: "Full nodes", hasNotes: true }],
+  "restart": [],
+  "capacity": [],
   "files": [{ title: "Import and export" }],
   "failure-detection": [{
     title: "Detection time against false suspicions",
@@ -103,9 +83,7 @@ export const contents: Contents = {
   "transactions": [
     { title: "Round trips" },
     { title: "Transfers per second" },
-    { title: "p50 in milliseconds", rows: { clients: [1, 64] } },
     { title: "p99 in milliseconds", rows: { clients: [1, 64] } },
-    { title: "Attempts per transfer", rows: { clients: [16, 256] } },
   ],
   "primary-backup": [{ title: "Pings on a jittery link", ...pings }, { title: "Pings on a lossy link", ...pings }],
   "sockets": [{
@@ -116,11 +94,8 @@ export const contents: Contents = {
     },
     without: ["both, per command (µs)"],
   }],
-  "clients": [{ title: "The overhead of a call", rows: { "in flight": [1, 256] }, without: ["p50 (µs)", "p99 (µs)"] }],
+  "clients": [],
   "groups": [{ title: "Multicast in one group", hasNotes: true }, { title: "Idle groups" }],
   "stores": [{ title: "Operations per second" }],
-  "stores-chaos": [
-    { title: "Workflows while their runners are killed" },
-    { title: "Shards while their runners are stalled and killed" },
-  ],
+  "stores-chaos": [],
 }

@@ -19,8 +19,8 @@ export const headlinesIntroduction = (machine: Machine): string =>
 
 # Benchmarks
 
-\`deno task bench headlines\` measures everything on this page in one run of about an hour. [The bench](../bench/README.md) has all other suites and
-their figures. For your own protocol or your own regions, use [\`synod compare\`](compare.md).
+\`deno task bench headlines\` measures everything on this page in one run of about an hour. [The bench](../bench/README.md) has the other
+suites. For your own protocol or your own regions, use [\`synod compare\`](compare.md).
 
 Figures in simulated time are the same on every machine. All others were measured on this one:
 ${formatMachine(machine)}.
@@ -32,9 +32,9 @@ export const introduction = (machine: Machine, suites: ReadonlyArray<Listed>): s
 
 # The bench
 
-The main figures are in [Benchmarks](../docs/benchmarks.md). This page has the others, each suite from a run of its own.
+The main figures are in [Benchmarks](../docs/benchmarks.md). This page has those that other pages cite.
 
-\`deno task bench\` measures commit latency. \`deno task bench <suite>\` runs another suite, and \`deno task bench all\` runs every one, which
+\`deno task bench\` sets Paxos beside Multi-Paxos. \`deno task bench <suite>\` runs a suite, and \`deno task bench all\` runs every one, which
 takes about three hours. \`--quick\` gives noisier figures sooner. \`--protocol raft\` measures throughput, campaigns and clusters of \`synod serve\`
 with that protocol only.
 
@@ -45,8 +45,8 @@ ${
     })
   }
 
-Each suite prints its tables, and writes them to \`bench/results\` as JSON and as an HTML page with plots. This page shows a selection of
-tables, rows and columns; [\`bench/recorded\`](recorded) has all of them. To renew a suite here, run
+Each suite prints its tables, and writes them to \`bench/results\` as JSON and as an HTML page with plots. This page shows
+excerpts of [\`bench/recorded\`](recorded). To renew a suite here, run
 \`${commandOf("SUITE")}\` and then \`deno task bench page bench/results/SUITE.json\`.
 
 **Did a change cost speed?** \`deno task bench against <commit>\` runs the working tree and that commit in turns, for up to three minutes. It prints
@@ -55,6 +55,5 @@ their ratios for puts, processor time, memory and start-up, and says whether eac
 **The machine.** Figures in virtual or simulated time are the same on every machine. All others were measured on this one:
 ${formatMachine(machine)}.
 
-**Noise.** Compare figures of one run with each other rather than with figures of another run. Raft and Viewstamped Replication run the same
-code under a steady leader, so the difference between their rates shows the noise. So do the rows of one client among the transfers,
-since a lone client has no conflicts.`
+**Noise.** Compare figures of one run with each other rather than with figures of another run. The rows of one client among the transfers
+show the noise, since a lone client has no conflicts.`

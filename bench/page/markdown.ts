@@ -8,16 +8,18 @@ import { notesText, paragraphs, sectionText } from "../../src/testing/compare/re
 import type { Contents } from "./contents.ts"
 import { excerptOf } from "./excerpt.ts"
 import { noPlaceFor, type PageRefused } from "./PageRefused.ts"
-import type { Completed } from "./Recording.ts"
+import type { Recording } from "./Recording.ts"
 
-const suiteText = Effect.fnUntraced(function* (contents: Contents, result: Completed) {
+const suiteText = Effect.fnUntraced(function* (contents: Contents, { result, run: { commit } }: Recording) {
   const excerpts = contents[result.name]
   if (excerpts === undefined) return yield* noPlaceFor(result.name)
   const sections = yield* Effect.forEach(excerpts, (excerpt) => excerptOf(result, excerpt))
   return paragraphs(
     `## ${result.title}`,
     `\`deno task bench ${result.name}\``,
-    ...sections.map(sectionText),
+    ...sections.flatMap((
+      section,
+    ) => [sectionText(section), commit === undefined ? "" : `Measured at commit ${commit}.`]),
     notesText(result.report.notes),
   )
 })
@@ -26,9 +28,9 @@ const suiteText = Effect.fnUntraced(function* (contents: Contents, result: Compl
 export const markdown = (
   contents: Contents,
   introduction: string,
-  results: ReadonlyArray<Completed>,
+  recordings: ReadonlyArray<Recording>,
 ): Effect.Effect<string, PageRefused> =>
   Effect.map(
-    Effect.forEach(results, (result) => suiteText(contents, result)),
+    Effect.forEach(recordings, (recording) => suiteText(contents, recording)),
     (suites) => `${paragraphs(introduction, ...suites)}\n`,
   )

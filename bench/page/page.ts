@@ -73,9 +73,8 @@ export const compose: (page: Page, given: ReadonlyArray<string>) => Effect.Effec
   const recordings = [...kept, ...fresh]
   const shown = names.filter((name) => page.contents[name]?.length !== 0)
   const { all, machine } = yield* lastOf(shown, recordings)
-  const results = all.map(({ result }) => result)
-  const headlines = results.filter(({ name }) => page.headlines.suites.includes(name))
-  const rest = results.filter((result) => !headlines.includes(result))
+  const headlines = all.filter(({ result }) => page.headlines.suites.includes(result.name))
+  const rest = all.filter((recording) => !headlines.includes(recording))
   return {
     text: yield* markdown(page.contents, introduction(machine, page.suites), rest),
     headlines: yield* markdown(page.contents, headlinesIntroduction(machine), headlines),

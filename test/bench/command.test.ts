@@ -24,7 +24,7 @@ const run = Effect.fnUntraced(function* (args: ReadonlyArray<string>, jsonFile =
   const printed: Array<string> = []
   const print = (...parts: ReadonlyArray<unknown>) => void printed.push(parts.join(" "))
   const files = ["--json", `${folder}/results/${jsonFile}`, "--html", `${folder}/results/run.html`]
-  const failure = yield* runCommand(suites)([...files, ...args]).pipe(
+  const failure = yield* runCommand(suites, { ...suites[0], name: "glance" })([...files, ...args]).pipe(
     Effect.match({ onSuccess: () => undefined, onFailure: (error) => error }),
     Effect.provideService(Console.Console, { ...console, log: print, error: print }),
     Effect.provideService(Progress, (step) => Effect.sync(() => print(step))),
@@ -42,13 +42,12 @@ const readReport = Effect.fnUntraced(function* (folder: string) {
 
 describe("command", () => {
   it.layer(platform)((it) => {
-    it.effect("runs only the first suite by default, and names the others", () =>
+    it.effect("runs the default suite if none is named, and says where the others are", () =>
       Effect.gen(function* () {
         const { failure, folder, output } = yield* run([])
         expect(failure).toBeUndefined()
-        expect((yield* readReport(folder)).suites.map((suite) => suite.name)).toEqual(["throughput"])
-        expect(output).toContain("  broken  Always fails")
-        expect(output).toContain("`deno task bench all`")
+        expect((yield* readReport(folder)).suites.map((suite) => suite.name)).toEqual(["glance"])
+        expect(output).toContain("`deno task bench --help` lists all suites")
       }))
 
     it.effect("runs only the named suite, prints its table and writes it to both files", () =>

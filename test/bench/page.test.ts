@@ -99,6 +99,14 @@ describe("the page of benchmarks", () => {
         expect(part).toContain("measured & stated")
       }))
 
+    it.effect("names the commit under each table whose run has one", () =>
+      Effect.gen(function* () {
+        const { record } = yield* newPage([{ title }, { title: "Unchosen" }])
+        const text = yield* record({ ...runOf(resultOf("a")), commit: "0123abcd" }, runOf(resultOf("b")))
+        expect(partOfA(text).match(/\|\n\nMeasured at commit 0123abcd\./g)).toHaveLength(2)
+        expect(text.match(/Measured at/g)).toHaveLength(2)
+      }))
+
     it.effect("only lists a suite without excerpts, and refuses to drop its results in silence", () =>
       Effect.gen(function* () {
         const { record } = yield* newPage([])

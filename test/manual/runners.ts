@@ -33,7 +33,7 @@ export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
   [/^kubectl /, "test/kubernetes/operating.kubernetes.test.ts"],
   [/^npm i -g /, "changes the machine"],
   [/^(npx -y deno@[\d.]+|deno) task (test|ok)\b/, "is this very run"],
-  [/^npx -y deno@[\d.]+ task bench$/, "test/bench/command.test.ts"],
+  [/^npx -y deno@[\d.]+ task bench$/, "test/bench/default.system.test.ts"],
   [
     /^(npx -y deno@[\d.]+ task pack$|npm (install \.\/|pkg set)|npx (--package \S+ )?synod|node theatre\.ts start)/,
     "test/package.system.test.ts",

@@ -136,6 +136,8 @@ export const BenchReport = Schema.Struct({
   quick: Schema.Boolean,
   /** The only protocol that was measured, if the run chose one. */
   protocol: Schema.optionalKey(Schema.String),
+  /** The commit that was measured, if the run was in a git clone. It ends in `-dirty` if `src` had changes. */
+  commit: Schema.optionalKey(Schema.String),
   machine: Machine,
   suites: Schema.Array(SuiteResult),
 })
