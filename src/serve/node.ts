@@ -14,7 +14,7 @@ import { atClientPort } from "../replicated/client/Discovery.ts"
 import * as Transport from "../replicated/client/Transport.ts"
 import * as Catalogs from "../replicated/machine/catalog.ts"
 import { Replica, ReplicatedClient } from "../replicated/mod.ts"
-import { problemWithServices } from "../replicated/replica/manyLeaders.ts"
+import { problemWithServices } from "../replicated/replica/commands/manyLeaders.ts"
 import { SqliteDisk } from "../storage/sqlite/serve.ts"
 import { Storage } from "../storage/Storage.ts"
 import {

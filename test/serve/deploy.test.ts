@@ -8,6 +8,7 @@ import * as View from "../../src/model/View.ts"
 import { Call } from "../../src/replicated/machine/Batch.ts"
 import * as Catalogs from "../../src/replicated/machine/catalog.ts"
 import { Replica } from "../../src/replicated/mod.ts"
+import { CommonCalls } from "../../src/replicated/replica/commands/CommonCalls.ts"
 import { CommonServices } from "../../src/replicated/replica/versions.ts"
 import { ServeParts } from "../../src/serve/node.ts"
 import type { Program } from "../../src/testing/cluster/Site.ts"
@@ -197,21 +198,22 @@ describe("During a deploy", () => {
     const digests = new Map([[id("b"), Catalogs.digestOf(own)]])
     const view = View.first(ids("abc").map((node) => ({ node, address: "" })), "raft")
     const common = new CommonServices({ self: id("a"), own, digests, view: () => view, nowMs: () => nowMs })
+    const calls = new CommonCalls(common)
     const call = Call({ session: "s", request: 0, settled: 0, service: "Tally", procedure: "Reset", payload: null })
-    expect(common.refusalOf(call)).toBeUndefined()
+    expect(calls.refusalOf(call)).toBeUndefined()
     digests.set(id("c"), Catalogs.digestOf(Catalogs.of([Old])))
-    expect(common.refusalOf(call)).toEqual({ why: expect.stringMatching(/"c" runs other versions/) })
+    expect(calls.refusalOf(call)).toEqual({ why: expect.stringMatching(/"c" runs other versions/) })
     nowMs = 5000
-    expect(common.refusalOf(call)).toBeUndefined()
+    expect(calls.refusalOf(call)).toBeUndefined()
     common.hear([{ node: id("c"), services: Catalogs.of([Old]) }], () => true)
-    expect(common.refusalOf(call)).toMatchObject({ isFinal: true })
+    expect(calls.refusalOf(call)).toMatchObject({ isFinal: true })
 
     // It is upgraded, and later goes back. What it said in between does not count.
     digests.set(id("c"), Catalogs.digestOf(own))
     common.hear([{ node: id("c"), services: Catalogs.versionsOf(own) }], () => true)
-    expect(common.refusalOf(call)).toBeUndefined()
+    expect(calls.refusalOf(call)).toBeUndefined()
     digests.set(id("c"), Catalogs.digestOf(Catalogs.of([Old])))
-    expect(common.refusalOf(call)).toEqual({ why: expect.stringMatching(/"c" runs other versions/) })
+    expect(calls.refusalOf(call)).toEqual({ why: expect.stringMatching(/"c" runs other versions/) })
   })
 
   it.effect("status shows which nodes run which version", () =>

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Clock, Duration, Effect, Option, Random, type Schema, type Scope, Stream, Struct } from "effect"
+import { Clock, Duration, Effect, Exit, Option, Random, type Schema, type Scope, Stream, Struct } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import { checkOptions, type Forms, only } from "../../internal/options.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
@@ -42,9 +42,10 @@ import {
 } from "../ReplicatedLog.ts"
 import type { Snapshot, SnapshotDraft } from "../ReplicatedLogService.ts"
 import { configure } from "../Roles.ts"
+import { withShortcut } from "../submit.ts"
 import type { Answer, Event } from "./Action.ts"
 import { Feed, Receivers } from "./client/Feed.ts"
-import { checkCommand, checkSnapshot, OpenReads, Requests } from "./client/Requests.ts"
+import { checkCommand, checkSnapshot, OpenReads, Requests, type Resume } from "./client/Requests.ts"
 import { Served } from "./events.ts"
 import { answers } from "./handlers.ts"
 import { contradictions, lists, undeclared } from "./leaderless.ts"
@@ -384,9 +385,9 @@ export const run: (
 /** Answers to the requests of an earlier run may still arrive, so a client starts with a random number. */
 const firstRequest = Random.nextIntBetween(0, 2 ** 52)
 
-const timedOut = Effect.fail(new ProposalTimeout())
-const notConfirmed = Effect.fail(new NotConfirmed())
-const refusals = { NoLeader: Effect.fail(new NoLeader()), Overloaded: Effect.fail(new Overloaded()) }
+const timedOut = Exit.fail(new ProposalTimeout())
+const notConfirmed = Exit.fail(new NotConfirmed())
+const refusals = { NoLeader: Exit.fail(new NoLeader()), Overloaded: Exit.fail(new Overloaded()) }
 
 /** How long a node that is about to stop waits for another leader. The other nodes may be stopping too. */
 const resignTimeout = Duration.millis(300)
@@ -408,24 +409,31 @@ const serviceOf = (
   { client, feed, proposals, reads, receivers }: ClientSide,
 ): ReplicatedLogService => {
   const { maxMessageLength: maxLength } = settings
-  /** Asks the replica of this node. The answer comes from the replica that decides the command. */
-  const propose = (command: Schema.Json): Effect.Effect<Position, ProposeError> =>
-    Effect.callback((resume) => {
-      checkCommand(command)
-      const length = JsonLength.of(command)
-      if (length > maxLength) return resume(Effect.fail(new CommandTooLong({ length, maxLength })))
-      JsonText.remember(command, length)
-      const request = proposals.open((outcome) => {
-        JsonText.forget(command)
-        resume(outcome)
-      })
-      const isTaken = client.send(replica.name, "", Propose({ client: client.address, request, command }))
-      if (!isTaken) proposals.close(request, refusals.Overloaded)
-      return Effect.sync(() => {
-        JsonText.forget(command)
-        proposals.drop(request)
-      })
+  /** Asks the replica of this node. The answer comes from the replica that decides the command. Returns a way to stop waiting. */
+  const open = (command: Schema.Json, onOutcome: Resume<Position, ProposeError>): (() => void) | undefined => {
+    checkCommand(command)
+    const length = JsonLength.of(command)
+    if (length > maxLength) return void onOutcome(Exit.fail(new CommandTooLong({ length, maxLength })))
+    JsonText.remember(command, length)
+    const request = proposals.open((outcome) => {
+      JsonText.forget(command)
+      onOutcome(outcome)
     })
+    const isTaken = client.send(replica.name, "", Propose({ client: client.address, request, command }))
+    if (!isTaken) proposals.close(request, refusals.Overloaded)
+    return () => {
+      JsonText.forget(command)
+      proposals.drop(request)
+    }
+  }
+  const propose = withShortcut(
+    (command) =>
+      Effect.callback((resume) => {
+        const drop = open(command, resume)
+        return drop && Effect.sync(drop)
+      }),
+    (command, onFailure) => void open(command, (outcome) => Exit.isFailure(outcome) && onFailure(outcome.cause)),
+  )
   const resign = (request: Resign) =>
     Effect.suspend(() => {
       if (isAlone()) return Effect.void
@@ -458,11 +466,11 @@ const answering = (proposals: ClientSide["proposals"], reads: ClientSide["reads"
   switch (answer._tag) {
     case "ProposalsDecided": {
       const { slot } = answer
-      for (const { index, request } of answer.requests) proposals.close(request, Effect.succeed({ slot, index }))
+      for (const { index, request } of answer.requests) proposals.close(request, Exit.succeed({ slot, index }))
       return
     }
     case "ProposalsUnresolved":
-      for (const request of answer.requests) proposals.close(request, Effect.fail(new LeaderChanged()))
+      for (const request of answer.requests) proposals.close(request, Exit.fail(new LeaderChanged()))
       return
     case "ProposalRefused":
       return proposals.close(answer.request, refusals[answer.reason])

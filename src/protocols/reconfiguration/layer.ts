@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Context, Effect, Layer, Option, Random, type Scope, Stream } from "effect"
+import { Cause, Context, Effect, Layer, Option, Random, type Scope, Stream } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import { checkOptions, type Forms } from "../../internal/options.ts"
 import { InvalidConfiguration } from "../../model/Configuration.ts"
@@ -21,6 +21,7 @@ import { Notice } from "../log/Notice.ts"
 import { settle } from "../log/settings.ts"
 import { type LogStatus, ReplicatedLog, type ReplicatedLogService } from "../ReplicatedLog.ts"
 import { Signal } from "../Signal.ts"
+import { shortcutOf, withShortcut } from "../submit.ts"
 import { Views, type ViewsService } from "../Views.ts"
 import { claimsOf, goesByMajority, type Known } from "./claims.ts"
 import { healthOf, isBegun, type Plan, plan, promote, protocolOf, type Survey, whereMembersRun } from "./plan.ts"
@@ -67,7 +68,16 @@ const knownTo = (cluster: Cluster): ReadonlyArray<Known> =>
     problem: cluster.problemWith?.(protocol.name),
   }))
 
-const reserved = Effect.die(new Error(`a command has the key "${Seal.key}", which views reserve; rename that key`))
+const reserved = Cause.die(new Error(`a command has the key "${Seal.key}", which views reserve; rename that key`))
+
+/** Only the views themselves may propose a seal. */
+const withoutSeals = (propose: ReplicatedLogService["propose"]): ReplicatedLogService["propose"] => {
+  const submit = shortcutOf(propose)
+  return withShortcut(
+    (command) => Seal.is(command) ? Effect.failCause(reserved) : propose(command),
+    submit && ((command, onFailure) => Seal.is(command) ? onFailure(reserved) : submit(command, onFailure)),
+  )
+}
 
 const sidelined = ({ address, id, protocols }: Options, { members, protocol }: View.View): string => {
   const { failOver, firstLeader } = protocols.find(({ name }) => name === protocol) ??
@@ -182,7 +192,7 @@ export const make: (
     )
     const joined: ReplicatedLogService = {
       ...log,
-      propose: (command) => Seal.is(command) ? reserved : log.propose(command),
+      propose: withoutSeals(log.propose),
       status: Effect.map(log.status, (status) => tracker.amend(status)),
       resign: Effect.suspend(() =>
         protocolOf({ protocols: known }, tracker.view.protocol).handOver ? log.resign : Effect.void

@@ -67,7 +67,7 @@ export const WriteSet = Schema.Struct({
   transactions: Schema.Array(TransactionWrite),
   services: Schema.Array(ServiceWrite),
   published: Schema.Array(Publication),
-  /** Asks other leaders to wait so long for the next batch of this proposer; see `replica/Pipeline.ts`. */
+  /** Asks other leaders to wait so long for the next batch of this proposer; see `replica/writeSets/TimeLimits.ts`. */
   holdMs: Schema.optionalKey(Schema.Natural),
 })
 export type WriteSet = typeof WriteSet.Type

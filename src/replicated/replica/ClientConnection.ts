@@ -28,17 +28,18 @@ import * as Transactions from "../wire/transactions.ts"
 import type { ReadClock } from "./clocks.ts"
 import type { Identification, LeaderWaiter, ViewRequests, ViewWaiter } from "./cluster.ts"
 import type { Core } from "./core.ts"
+import type { Refusal } from "./Engine.ts"
 import type { Guard, Guards } from "./Guards.ts"
 import { MiddlewareCalls, type MiddlewareParts } from "./MiddlewareCalls.ts"
 import { admitOperator, type OperatorParts } from "./operatorRequests.ts"
 import { type Accepted, checkPayload, keysOf, problemWithIndexes, refusalOfGrowth, responseTo } from "./payloads.ts"
-import type { Outcome } from "./Pipeline.ts"
 import type { Queries, Reading } from "./Queries.ts"
 import { type Requester, type Respond, Subscriptions } from "./Requester.ts"
+import type { Outcome } from "./RequestQueue.ts"
 import { type CallTimer, isTraffic } from "./TrafficMeter.ts"
 import type { BlockedRequests } from "./transactions/BlockedRequests.ts"
 import type { Enlisted, TransactionRequests } from "./transactions/TransactionRequests.ts"
-import type { CommonRules, Refusal } from "./versions.ts"
+import type { CommonRules } from "./versions.ts"
 
 /** The parts of the replica that serve clients. */
 export interface ClientParts extends MiddlewareParts, OperatorParts, Pick<Core, "seed" | "meter"> {
@@ -193,7 +194,7 @@ export class ClientConnection implements Connection {
   }
 
   private propose(id: number, entry: Entry, length: number, respond: Respond): void {
-    this.with.proposer.add(entry, length, (outcome) => {
+    this.with.queue.add(entry, length, (outcome) => {
       if (outcome._tag !== "Unknown" || entry._tag !== "Call") return respond(responseOf(outcome, id))
       // A call that waits for locks comes back as `Unknown`. A later batch brings its answer.
       this.with.blocked.call(entry, outcome, (late) => respond(responseOf(late, id)), () => this.onParked(id))

@@ -15,9 +15,9 @@ import type { StateMachine } from "../machine/StateMachine.ts"
 import { type Core, inSlices } from "./core.ts"
 import { type Mark, TextSize } from "./MemoryBudget.ts"
 import type { RowKeeper } from "./RowKeeper.ts"
-import type { Witnesses } from "./Witnesses.ts"
 
-interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "onDefect" | "results" | "fork"> {
+/** The parts that a compactor works with. */
+export interface CompactorParts extends Pick<Core, "log" | "machine" | "budget" | "onDefect" | "results" | "fork"> {
   /**
    * A snapshot is due after this many applied UTF-16 units, or after half the length of the last snapshot if that is more. A
    * restart takes about four times as long for a log as for a snapshot of the same length.
@@ -26,11 +26,7 @@ interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "onDefe
   /** A random number from 0 to 1. It makes a snapshot up to half as early, so that not all replicas write theirs at once. */
   readonly draw: () => number
   readonly rows?: RowKeeper | undefined
-  /** Present where all propose. No node can get another disk there, so a wrong state must never replace its log. */
-  readonly witnesses?: Witnesses | undefined
 }
-
-const unshared = "no majority has confirmed this node's state: see synod status, and try again"
 
 /** Where nodes may lie: the length of log from one snapshot to the next while one is wanted soon. */
 const soonLength = 4096
@@ -56,7 +52,7 @@ export class Compactor {
   snapshotEnd: Slot.Slot = Slot.Slot.make(0)
   snapshotLength = 0
   /** Why it begins no more snapshots. */
-  private stopped: string | undefined
+  protected stopped: string | undefined
   private sinceSnapshot = 0
   private isCompacting = false
   /** Whether the next snapshot must leave no slot below it in the log. */
@@ -64,9 +60,9 @@ export class Compactor {
   /** The snapshots that operators wait for, each with its least end. */
   private readonly requests = new Map<Deferred.Deferred<number, string>, number>()
   private eagerness: number
-  private readonly with: Dependencies
+  private readonly with: CompactorParts
 
-  constructor(dependencies: Dependencies) {
+  constructor(dependencies: CompactorParts) {
     this.with = dependencies
     this.eagerness = dependencies.draw()
   }
@@ -78,8 +74,7 @@ export class Compactor {
 
   /** Makes a snapshot due, unless the latest one ends here. The effect waits for it, and fails if it cannot be written. */
   request(end: Slot.Slot): Effect.Effect<number, string> {
-    const why = this.stopped ?? this.with.witnesses?.obstacle
-    if (why !== undefined) return Effect.fail(why)
+    if (this.stopped !== undefined) return Effect.fail(this.stopped)
     if (end <= this.snapshotEnd) return Effect.succeed(this.snapshotEnd)
     const stored = Deferred.makeUnsafe<number, string>()
     this.requests.set(stored, end)
@@ -119,13 +114,10 @@ export class Compactor {
 
   /** Begins a snapshot if one is due. The machine must have applied exactly the slots below `end`. */
   compactIfDue(end: Slot.Slot, log?: "busy"): void {
-    const { budget, draw, fork, onDefect, witnesses } = this.with
+    const { budget, draw, fork } = this.with
     if (this.stopped !== undefined) return
     if (this.isCompacting || !this.isDue(end) || !this.prepareRows(end)) return
-    // Peers can vouch only for a checkpoint, or for a state at rest.
-    if (witnesses?.obstacle !== undefined || (log === "busy" && witnesses?.checkpoints.isAtOne === false)) {
-      return this.makeDue()
-    }
+    if (!this.mayBegin(log)) return this.makeDue()
     this.sinceSnapshot = 0
     this.eagerness = draw()
     this.isCompacting = true
@@ -133,29 +125,27 @@ export class Compactor {
     this.dropsAll = false
     const { mark } = budget
     const size = new TextSize()
-    fork(Effect.matchEffect(this.vouched(end, this.write(end, size)), {
+    fork(Effect.matchEffect(this.write(end, size), {
       onSuccess: (snapshot) => this.store(snapshot, dropsAll, size, mark),
       // The services continue. The log grows until a snapshot succeeds.
       onFailure: (defect) =>
         Effect.sync(() => {
           this.isCompacting = false
           this.dropsAll ||= dropsAll
-          if (defect === unshared) return this.makeDue()
-          this.answer(Infinity, Effect.fail(messageOf(defect)))
-          onDefect("the snapshot", defect)
+          this.failed(defect)
         }),
     }))
   }
 
-  /** Gives up the work with `unshared`, unless the witnesses vouch for it. Operators do not wait long for them. */
-  private vouched(end: Slot.Slot, work: Effect.Effect<Snapshot, unknown>): Effect.Effect<Snapshot, unknown> {
-    const { witnesses } = this.with
-    if (witnesses === undefined) return work
-    const dismiss = Effect.delay(Effect.sync(() => this.answer(Infinity, Effect.fail(unshared))), "5 seconds")
-    const verdict = Effect.filterOrFail(witnesses.vouchFor(end), (isShared) => isShared, () => unshared)
-    return Effect.zipWith(work, Effect.raceFirst(verdict, Effect.forever(dismiss)), (done) => done, {
-      concurrent: true,
-    })
+  /** Whether a snapshot that is due may begin now. If not, it stays due. */
+  protected mayBegin(_log: "busy" | undefined): boolean {
+    return true
+  }
+
+  /** Handles the failure of `write`. */
+  protected failed(defect: unknown): void {
+    this.answer(Infinity, Effect.fail(messageOf(defect)))
+    this.with.onDefect("the snapshot", defect)
   }
 
   /** Returns whether the store is ready for a snapshot. If not, that stays due. */
@@ -180,7 +170,7 @@ export class Compactor {
   }
 
   /** Takes the machine's image now, and returns the work that is left. */
-  private write(end: Slot.Slot, size: TextSize): Effect.Effect<Snapshot, unknown> {
+  protected write(end: Slot.Slot, size: TextSize): Effect.Effect<Snapshot, unknown> {
     const { log: { draft = inMemory }, machine, rows } = this.with
     const into = function* ({ add, finish }: SnapshotDraft, image: StateMachineImage): Work<Snapshot> {
       const attachment = image.store && { name: image.store.name, parts: image.store.parts }
@@ -226,7 +216,8 @@ export class Compactor {
     this.answer(end, Effect.succeed(end))
   }
 
-  private answer(end: number, outcome: Effect.Effect<number, string>): void {
+  /** Answers the operators who wait for a snapshot up to `end`. */
+  protected answer(end: number, outcome: Effect.Effect<number, string>): void {
     for (const [stored, minEnd] of this.requests) {
       if (minEnd <= end && this.requests.delete(stored)) Deferred.doneUnsafe(stored, outcome)
     }

@@ -16,17 +16,15 @@ import type { Progress } from "../wire/Status.ts"
 import { lackOf } from "../wire/wording.ts"
 import { type Core, inSlices } from "./core.ts"
 import type { Peer } from "./PeerMonitor.ts"
-import type { Proposer } from "./Proposer.ts"
 import type { Reads } from "./Reads.ts"
 import type { CommonServices } from "./versions.ts"
+import type { Leader } from "./writeSets/Leader.ts"
 
 interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "nowMs" | "fork"> {
-  readonly proposer: Proposer
+  readonly leader: Leader
   readonly reads: Reads
   readonly commonServices: CommonServices
   readonly others: Effect.Effect<ReadonlyArray<Peer>>
-  /** Whether the log holds commands, and some member is not known to be ready for write sets. */
-  readonly isHeldBack: () => boolean
   readonly isLeader: () => boolean
   readonly installedEnd: () => number
 }
@@ -51,10 +49,6 @@ const usualLag = 64
 
 /** The time that members get to hear of the latest decided slots. */
 const catchUpMs = 200
-
-const heldBack =
-  "the cluster has not adopted rules 3, so a restart runs old calls again: do not change your services " +
-  "before every member has run this version of Synod (docs/upgrading.md)"
 
 /** How many faults of a kind a warning names. */
 const maxNamed = 5
@@ -108,8 +102,8 @@ export class Compatibility {
   }
 
   get warnings(): ReadonlyArray<string> {
-    const { unserved, with: { isHeldBack, machine } } = this
-    if (unserved === undefined) return isHeldBack() ? [heldBack] : []
+    const { unserved, with: { machine } } = this
+    if (unserved === undefined) return []
     const lacking = unserved.filter((name) => !machine.services.has(name))
     return [
       ...lacking.map((name) => `this version lacks the service "${name}", whose data it keeps`),
@@ -138,7 +132,7 @@ export class Compatibility {
       if (obstacle === undefined) return faults
       if (next === undefined) return [obstacle.why]
       if (report?.obstacle !== undefined) return [report.obstacle]
-      const met = this.with.proposer.pipeline.evaluator?.services.get(name)?.state.obstacle
+      const met = this.with.leader.evaluator?.services.get(name)?.state.obstacle
       if (met?.isLasting === true) return [met.why]
       const lacking = this.with.commonServices.lacking(name, next.name)
       const needsSynod = this.with.commonServices.movesTables(name) ? ". Those also need Synod 0.2.0 or later" : ""
@@ -147,7 +141,7 @@ export class Compatibility {
   }
 
   get progress(): ReadonlyArray<Progress> {
-    const { evaluator } = this.with.proposer.pipeline
+    const { evaluator } = this.with.leader
     return this.used.flatMap((instance) => {
       const { name: service } = instance.service
       return storedStateOf(instance).tables.flatMap(({ codec, rows, rows: { header, outdated, size } }) => {
@@ -230,7 +224,7 @@ export class Compatibility {
   }
 
   private inspect(service: ServiceInstance): Effect.Effect<void> {
-    const { nowMs, proposer } = this.with
+    const { leader, nowMs } = this.with
     const [{ name }, version, beganMs] = [service.service, this.versionOf(service), nowMs()]
     // Reading a store takes minutes, so it leaves most of the time to calls.
     const pause = this.with.machine.tables === undefined ? rest : Effect.sleep("20 millis")
@@ -246,9 +240,7 @@ export class Compatibility {
       })
       this.isInspecting = false
       for (const { rebuilt, table } of report.tables) {
-        if (rebuilt.size === 0 || !this.with.isLeader()) continue
-        proposer.pipeline.suspects.push({ service: name, table, indexes: rebuilt })
-        proposer.wake()
+        if (rebuilt.size > 0 && this.with.isLeader()) leader.rebuild({ service: name, table, indexes: rebuilt })
       }
       this.check()
     })

@@ -16,11 +16,11 @@ import type { Work } from "../machine/snapshot/Work.ts"
 import type { Core } from "./core.ts"
 import { maxUnstoredChanges } from "./limits.ts"
 import { bytesIn } from "./MemoryBudget.ts"
-import type { Pipeline } from "./Pipeline.ts"
+import type { Leader } from "./writeSets/Leader.ts"
 
 interface Dependencies extends Pick<Core, "origin" | "log" | "machine" | "fork"> {
   readonly stores: RowStores
-  readonly pipeline: Pipeline
+  readonly leader: Leader
   /** Tables stay in the heap while they have at most this length together. */
   readonly heapLength: number
   /** Called when a snapshot should follow, or one that had to wait may begin. */
@@ -89,17 +89,17 @@ export class RowKeeper {
 
   /** Writes what was installed. If that is much, the rest follows in slices. */
   write(): void {
-    const { fork, machine, machine: { batches, records, tables }, pipeline } = this.with
+    const { fork, machine, machine: { batches, records, tables }, leader } = this.with
     if (tables?.store.failure !== undefined) throw tables.store.failure
     // A digest is updated from the version of the rows that it last saw, so it must catch up before the store moves.
     machine.catchUp()
     if (tables !== undefined && tables === this.frozen) return
-    const progress = { batches, underWay: pipeline.underWay, isOver: machine.surroundings.beginSlice() }
+    const progress = { batches, underWay: leader.held.size, isOver: machine.surroundings.beginSlice() }
     const waiting = tables === undefined ? 0 : tables.write(records, progress)
     if (tables !== undefined) this.follow(tables)
     this.isBehind = waiting > 1
     this.isMovingIn &&= this.isBehind
-    pipeline.throttle(waiting > maxUnstoredChanges && !this.isMovingIn)
+    leader.throttle(waiting > maxUnstoredChanges && !this.isMovingIn)
     if (waiting === 0) return this.reclaim()
     if (this.isWriteDue) return
     this.isWriteDue = true
@@ -165,7 +165,7 @@ export class RowKeeper {
     if (!tables.hasMoved) return
     tables.hasMoved = false
     this.with.machine.readRecords()
-    this.with.pipeline.renew()
+    this.with.leader.renew()
   }
 
   private reclaim(): void {

@@ -24,6 +24,7 @@ import { ChangesInPlace } from "../../model/ChangesInPlace.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { isChangeInPlace } from "../../model/storable/freeze.ts"
 import { type NodeFailed, ReplicatedLog, type ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
+import { type Submit, submitTo } from "../../protocols/submit.ts"
 import type { Compiled } from "../machine/Procedure.ts"
 import type { OnChanges } from "../machine/ServiceInstance.ts"
 import { type BeginSlice, untimed } from "../machine/slice.ts"
@@ -47,6 +48,7 @@ export interface Core {
   /** Identifies this run of the replica. */
   readonly origin: string
   readonly log: ReplicatedLogService
+  readonly submit: Submit
   readonly machine: StateMachine
   readonly watches: Watches
   readonly budget: MemoryBudget
@@ -70,8 +72,37 @@ export interface Core {
   readonly fork: (effect: Effect.Effect<void>) => void
   /** Like `fork`, but starts at the end of this turn of the event loop. */
   readonly forkSoon: (effect: Effect.Effect<void>) => void
+  /** Runs a task at the end of this turn of the event loop. If it throws, the whole replica stops. */
+  readonly soon: (task: () => void) => void
   readonly broken: Deferred.Deferred<never>
 }
+
+type Tasks = Pick<Core, "runFork" | "fork" | "forkSoon" | "soon" | "broken">
+
+/** The means to work in the background. None of them starts anything once the scope is closed. */
+const makeTasks: Effect.Effect<Tasks, never, Scope.Scope> = Effect.gen(function* () {
+  const runFork = yield* FiberSet.makeRuntime()
+  const broken = yield* Deferred.make<never>()
+  const fork = (effect: Effect.Effect<void>) => {
+    runFork(Effect.catchCauseIf(
+      effect,
+      (cause) => !Cause.hasInterruptsOnly(cause),
+      (cause) => Effect.asVoid(Deferred.failCause(broken, cause)),
+    ))
+  }
+  let isOpen = true
+  yield* Effect.addFinalizer(() => Effect.sync(() => isOpen = false))
+  const { currentDispatcher: dispatcher } = yield* Effect.withFiber((fiber) => Effect.succeed(fiber))
+  const soon = (task: () => void) =>
+    dispatcher.scheduleTask(() => {
+      try {
+        if (isOpen) task()
+      } catch (defect) {
+        Deferred.doneUnsafe(broken, Effect.die(defect))
+      }
+    }, 0)
+  return { runFork, fork, forkSoon: (effect) => soon(() => fork(effect)), soon, broken }
+})
 
 /** Makes a machine of this class, and its surroundings. They stop with the scope. */
 export const makeCore: (
@@ -87,17 +118,9 @@ export const makeCore: (
       yield* Timers,
       yield* Random.Random,
     ]
-    const runFork = yield* FiberSet.makeRuntime()
-    const broken = yield* Deferred.make<never>()
-    const fork = (effect: Effect.Effect<void>) => {
-      runFork(Effect.catchCauseIf(
-        effect,
-        (cause) => !Cause.hasInterruptsOnly(cause),
-        (cause) => Effect.asVoid(Deferred.failCause(broken, cause)),
-      ))
-    }
-    const { context, currentDispatcher: dispatcher } = yield* Effect.withFiber((fiber) => Effect.succeed(fiber))
-    const forkSoon = (effect: Effect.Effect<void>) => dispatcher.scheduleTask(() => fork(effect), 0)
+    const tasks = yield* makeTasks
+    const { fork } = tasks
+    const context = yield* Effect.context<never>()
     const seed = () => random.nextIntUnsafe()
     const draw = () => random.nextDoubleUnsafe()
     const nowMs = () => monotonicMs(hostClock)
@@ -118,8 +141,24 @@ export const makeCore: (
     const resources = { allowance: budget, beginSlice: slicesOf(timers, hostClock) }
     const machine = new Machine(services, onDefect, onChanges, onCopy, onSlowState, telemetry, resources)
     return {
-      ...{ self, origin, log, machine, watches, budget, backlogs, onDefect, compactAfterLength, results },
-      ...{ hostClock, timers, after: timers.after, nowMs, seed, draw, runFork, fork, forkSoon, broken },
+      ...tasks,
+      self,
+      origin,
+      log,
+      submit: submitTo(log, fork),
+      machine,
+      watches,
+      budget,
+      backlogs,
+      onDefect,
+      compactAfterLength,
+      results,
+      hostClock,
+      timers,
+      after: timers.after,
+      nowMs,
+      seed,
+      draw,
       meter: new TrafficMeter(origin, nowMs),
     }
   },
@@ -127,7 +166,8 @@ export const makeCore: (
 
 /** A replica, as its supervisor sees it. */
 interface Supervised<E> {
-  readonly applier: { readonly run: Effect.Effect<never, E> }
+  /** Applies the log until that fails. */
+  readonly follow: Effect.Effect<never, E>
   onLeader(leader: NodeId | null): Effect.Effect<void>
   stop(why: string): void
 }
@@ -146,7 +186,7 @@ export function* supervise<E>(
       return Effect.andThen(report, Deferred.failCause(failure, cause))
     })
   const leaders = Stream.runForEach(log.leaderChanges, (leader) => replica.onLeader(Option.getOrNull(leader)))
-  const work = [replica.applier.run, leaders, Deferred.await(broken)]
+  const work = [replica.follow, leaders, Deferred.await(broken)]
   yield* Effect.all(work, { concurrency: "unbounded", discard: true }).pipe(
     Effect.catchCause((cause) => Cause.hasInterruptsOnly(cause) ? Effect.interrupt : fail(cause)),
     Effect.forkScoped,

@@ -13,14 +13,14 @@ import * as messages from "../wire/messages.ts"
 import { Changed, type Directory, directoryService, noWriteSets, Written } from "../wire/rows.ts"
 import { isLive } from "../wire/watches.ts"
 import type { Core } from "./core.ts"
-import type { Proposer } from "./Proposer.ts"
 import type { Reads } from "./Reads.ts"
 import type { Requester } from "./Requester.ts"
+import type { RequestQueue } from "./RequestQueue.ts"
 import type { CommonRules } from "./versions.ts"
 
 /** The parts of the replica that serve operators. */
 export interface OperatorParts extends Pick<Core, "machine" | "fork" | "nowMs"> {
-  readonly proposer: Proposer
+  readonly queue: RequestQueue
   readonly reads: Reads
   readonly rules: CommonRules
 }
@@ -58,7 +58,7 @@ const logging = (table: string, client: Requester, fork: Core["fork"]): Requeste
 
 /** Answers or refuses an operator's request. If it needs a handler, calls `proceed` with its requester. */
 export const admitOperator = (
-  { fork, machine, nowMs, proposer, reads, rules }: OperatorParts,
+  { fork, machine, nowMs, queue, reads, rules }: OperatorParts,
   request: messages.Call | messages.Query,
   client: Requester,
   proceed: (operator: Requester) => void,
@@ -73,7 +73,7 @@ export const admitOperator = (
   if (rules.keepsCommands) return respond(messages.Invalid({ id, problem: noWriteSets }))
   if (machine.commands !== undefined) {
     // An empty log shows only with its first batch that it holds write sets.
-    if (machine.batches === 0) proposer.tick()
+    if (machine.batches === 0) queue.tick()
     const why = "an operator can reach rows only once every member has run this version of Synod (see synod status)"
     return respond(messages.Unavailable({ id, why, isFinal: rules.areUnknown(withWriteSets) }))
   }

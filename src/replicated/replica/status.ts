@@ -18,6 +18,7 @@ import type { Compactor } from "./Compactor.ts"
 import type { Compatibility } from "./Compatibility.ts"
 import type { Core } from "./core.ts"
 import { type Comparison, warningOf } from "./divergence.ts"
+import type { Engine } from "./Engine.ts"
 import type { Options } from "./options.ts"
 import type { RowKeeper } from "./RowKeeper.ts"
 
@@ -39,6 +40,7 @@ interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "meter"
   /** `undefined` if the replica has no peers to compare itself with. */
   readonly comparison?: Comparison | undefined
   readonly compatibility?: Compatibility
+  readonly engine?: Engine
   readonly rows?: RowKeeper | undefined
   readonly digests?: () => Digests | undefined
   /** Why the replica has stopped serving, if it has. */
@@ -63,13 +65,14 @@ export const makeStatus = (
     version = "",
     warnings = Effect.succeed([]),
   }: Options,
-  { applier, budget, compactor, comparison, digests, compatibility, log, machine, meter, retired, rows, viewRequests }:
-    Dependencies,
+  dependencies: Dependencies,
 ) =>
 ({ catalog, id, isPeer = false, withTables = false, withTraffic = false }: AskStatus): Effect.Effect<Status> =>
   Effect.map(
-    Effect.all([log.status, diskBytes, mostDiskBytes, warnings]),
+    Effect.all([dependencies.log.status, diskBytes, mostDiskBytes, warnings]),
     ([{ decided, first, leader, reign, votes }, bytes, mostDiskBytes, warnings]) => {
+      const { applier, budget, compactor, comparison, compatibility, digests, engine } = dependencies
+      const { log, machine, meter, retired, rows, viewRequests } = dependencies
       const { keptBytes, mostBytes } = budget.own
       const divergences = comparison?.divergences
       const why = retired?.()
@@ -103,6 +106,7 @@ export const makeStatus = (
           ...warnings,
           ...rows?.warning === undefined ? [] : [rows.warning],
           ...ofQuota,
+          ...applier.hasReplayed && engine?.warnings?.() || [],
           ...ofData,
         ],
         ...unserved && { unserved, progress },

@@ -1,5 +1,18 @@
 import { describe, expect } from "@effect/vitest"
-import { Clock, Deferred, Duration, Effect, Exit, Fiber, Option, Queue, Schema, Scope, Stream } from "effect"
+import {
+  Clock,
+  Deferred,
+  Duration,
+  Effect,
+  Exit,
+  Fiber,
+  Option,
+  Queue,
+  Schema,
+  Scope,
+  Stream,
+  SubscriptionRef,
+} from "effect"
 import type { NodeId } from "../../../src/model/NodeId.ts"
 import { Slot } from "../../../src/model/Slot.ts"
 import {
@@ -79,7 +92,7 @@ describe("Replica: a client that waits for a leader", () => {
   world("hears nothing more after it disconnects", (log) =>
     Effect.gen(function* () {
       const changes = yield* Queue.unbounded<Option.Option<NodeId>>()
-      const replica = yield* replicaOn({ ...log, leaderChanges: Stream.fromQueue(changes) })
+      const replica = yield* replicaOn({ ...log, leader: Effect.succeedNone, leaderChanges: Stream.fromQueue(changes) })
       const heard: Array<messages.Response> = []
       const connection = replica.connect((response) => heard.push(response))
       connection.request(messages.AwaitLeader({ id: 1, other: null }))
@@ -216,13 +229,15 @@ describe("Replica: calls", () => {
     "calls at a follower are refused, with the name of the leader if it is known",
     (log) =>
       Effect.gen(function* () {
-        let leader = Option.some(other)
-        const client = yield* scriptedOn({ ...log, leader: Effect.sync(() => leader) })
+        const known = yield* SubscriptionRef.make(Option.some(other))
+        const [leader, leaderChanges] = [SubscriptionRef.get(known), SubscriptionRef.changes(known)]
+        const client = yield* scriptedOn({ ...log, leader, leaderChanges })
+        const change = (to: Option.Option<NodeId>) => Effect.andThen(SubscriptionRef.set(known, to), Effect.sleep(1))
         expect(yield* client.call("s", 0, "Counter.Add", { by: 1 })).toMatchObject({ _tag: "NotLeader", leader: "b" })
-        leader = Option.none()
+        yield* change(Option.none())
         expect(yield* client.call("s", 0, "Counter.Add", { by: 1 })).toMatchObject({ _tag: "NotLeader", leader: null })
         expect((yield* log.status).decided).toBe(0)
-        leader = Option.some(self)
+        yield* change(Option.some(self))
         expect(yield* client.call("s", 0, "Counter.Add", { by: 1 })).toMatchObject({ _tag: "NoSession" })
       }),
   )

@@ -3,7 +3,7 @@ import { expect, it } from "vitest"
 import { Clock, Effect, Random } from "effect"
 import type { Batch } from "../../../src/replicated/machine/Batch.ts"
 import { placed } from "../../../src/replicated/machine/commands/concurrent.ts"
-import { SharedClock } from "../../../src/replicated/replica/manyLeaders.ts"
+import { SharedClock } from "../../../src/replicated/replica/commands/SharedClock.ts"
 import { minLeaseMs } from "../../../src/services/limits.ts"
 
 const [startMs, stepMs] = [1e9, 5]

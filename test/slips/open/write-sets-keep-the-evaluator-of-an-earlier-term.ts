@@ -7,9 +7,9 @@ export const slip: Slip = {
   mistake: "A node keeps its speculative state when it stops leading, and uses it when it leads again.",
   hint: { service: "key-value" },
   edits: [{
-    file: "src/replicated/replica/Pipeline.ts",
-    from: "this.evaluator = this.hold = undefined",
-    to: "this.hold = undefined",
+    file: "src/replicated/replica/writeSets/Leader.ts",
+    from: "this.evaluator = this.limits.hold = undefined",
+    to: "this.limits.hold = undefined",
   }],
   witness: Effect.gen(function* () {
     const [store, cluster] = [yield* KeyValue.client, yield* TestCluster]

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, type Schema } from "effect"
+import { Exit, type Schema } from "effect"
 import { InFlight } from "../../../internal/InFlight.ts"
 import { Deadlines, type Stopwatch } from "../../../internal/time/Deadlines.ts"
 import { isJson } from "../../../model/Json.ts"
@@ -39,7 +39,7 @@ export const checkSnapshot = (
 }
 
 /** Ends a request with its outcome. */
-export type Resume<A, E> = (outcome: Effect.Effect<A, E>) => void
+export type Resume<A, E> = (outcome: Exit.Exit<A, E>) => void
 
 /** Open requests, numbered. They all have the same time for their answer. */
 export class Requests<in out A, in out E> {
@@ -47,7 +47,7 @@ export class Requests<in out A, in out E> {
   private readonly deadlines: Deadlines<number>
   private lastIssued: number
   private readonly first: number
-  private readonly onTimeout: Effect.Effect<A, E>
+  private readonly onTimeout: Exit.Exit<A, E>
 
   /**
    * Numbers the requests from `first` on. A request that is older than `timeoutMs` ends with `onTimeout`. Before that,
@@ -57,7 +57,7 @@ export class Requests<in out A, in out E> {
     first: number,
     timeoutMs: number,
     stopwatch: Stopwatch,
-    onTimeout: Effect.Effect<A, E>,
+    onTimeout: Exit.Exit<A, E>,
     onExpired: (upTo: number) => void = () => {},
   ) {
     this.first = first
@@ -95,7 +95,7 @@ export class Requests<in out A, in out E> {
   }
 
   /** Ends a request. Does nothing if it is no longer open. */
-  close(request: number, outcome: Effect.Effect<A, E>): void {
+  close(request: number, outcome: Exit.Exit<A, E>): void {
     const resume = this.waiting.get(request)
     if (resume === undefined) return
     this.drop(request)
@@ -103,7 +103,7 @@ export class Requests<in out A, in out E> {
   }
 
   /** Ends all requests up to a number. Does nothing if that number was never issued here. */
-  closeUpTo(last: number, outcome: Effect.Effect<A, E>): void {
+  closeUpTo(last: number, outcome: Exit.Exit<A, E>): void {
     if (last < this.first || last > this.lastIssued) return
     for (const request of this.waiting.keys()) {
       if (request > last) return
@@ -140,7 +140,7 @@ interface OpenReadsDependencies<out E> {
   /** Whether the replica forwards requests to another node. Then a request can be lost while the leader stays. */
   readonly isPassedOn: () => boolean
   /** The outcome of a read without an answer. */
-  readonly unanswered: Effect.Effect<never, E>
+  readonly unanswered: Exit.Exit<never, E>
 }
 
 /** Open reads, numbered. An answer to one read also holds for all that started before it, so one more request serves them all. */
@@ -172,7 +172,7 @@ export class OpenReads<in out E> {
 
   /** Takes an answer. It may also be to requests from before a restart. */
   answered(slot: Slot, asked: ReadonlyArray<number>): void {
-    for (const request of asked) this.requests.closeUpTo(request, Effect.succeed(slot))
+    for (const request of asked) this.requests.closeUpTo(request, Exit.succeed(slot))
   }
 
   /** The replica had no room for a request. */

@@ -16,6 +16,7 @@ import { type Relay, statements } from "../../wire/signed.ts"
 import type { Request } from "../../wire/messages.ts"
 import type { Status } from "../../wire/Status.ts"
 import { Applier } from "../Applier.ts"
+import { runCommands } from "../commands/runCommands.ts"
 import { Compactor } from "../Compactor.ts"
 import { type Core, Machine, makeCore, supervise } from "../core.ts"
 import * as Gauges from "../gauges.ts"
@@ -142,8 +143,12 @@ class Parts {
     this.executor = new Executor({ ...core, bundles, signers })
     this.replies = new Replies(keys, signers)
     const compactor = this.compactor = new Compactor(core)
-    const read = (command: unknown) => this.executor.read(command)
-    this.applier = new Applier({ ...core, compactor, checkpoints: undefined, read, onApplied, onProgress, onRestored })
+    const engine = { apply: runCommands({ ...core, compactor }, (command) => this.executor.read(command), onApplied) }
+    this.applier = new Applier({ ...core, engine, compactor, checkpoints: undefined, onProgress, onRestored })
+  }
+
+  get follow(): Applier["run"] {
+    return this.applier.run
   }
 
   readonly wallMs = (): number => Math.floor(this.core.hostClock.currentTimeMillisUnsafe())
@@ -155,7 +160,6 @@ class Parts {
       ...{ ...core, keys, bundles, pool, replies, executor, earlyWatches, onWaiting, askStatus, wallMs },
       callsIn: (request) => this.callsIn(request),
       room: new SharedRoom(maxHeldLength),
-      soon: (task) => core.forkSoon(Effect.sync(task)),
       stopped: () => this.stopped,
     }
   }
@@ -189,12 +193,10 @@ class Parts {
   }
 
   private readonly onApplied = (batch: Batch, evaluation: Evaluation | undefined): void => {
-    const { core: { backlogs, machine, nowMs }, executor } = this
+    const { core: { nowMs }, executor } = this
     invariant(evaluation !== undefined, "the machine has ignored a batch that has seen all others")
-    invariant(machine.commands !== undefined, "a machine whose peers may lie has stopped running commands")
     const isOld = batch.nowMs < this.wallMs() - oldMs
     if (isOld) this.watchdog.noteLag()
-    backlogs.observe(machine.commands)
     for (const applied of executor.applied) {
       this.pool.applied(applied.signer, nowMs())
       this.primary.applied(applied.signer, applied.number)

@@ -7,8 +7,7 @@ import { AwaitLocks, type Call } from "../../machine/Batch.ts"
 import type { Lock } from "../../machine/transactions/locks.ts"
 import { isWaiting, type Late } from "../../machine/transactions/Scheduler.ts"
 import { nameOfJob } from "../../machine/transactions/Transactions.ts"
-import { type Outcome, type Resolve, unknown } from "../Pipeline.ts"
-import type { Proposer } from "../Proposer.ts"
+import { type Outcome, type RequestQueue, type Resolve, unknown } from "../RequestQueue.ts"
 import type { Queries, Query, Reading } from "../Queries.ts"
 
 /** A linearizable read, once the replica is up to date. */
@@ -30,13 +29,13 @@ export class BlockedRequests {
   private readonly reads = new Map<string, Parked>()
   private lastRead = 0
   private readonly queries: Queries
-  private readonly proposer: Proposer
+  private readonly queue: RequestQueue
   private readonly origin: string
 
   /** `origin` identifies this run of the replica. */
-  constructor(queries: Queries, proposer: Proposer, origin: string) {
+  constructor(queries: Queries, queue: RequestQueue, origin: string) {
     this.queries = queries
-    this.proposer = proposer
+    this.queue = queue
     this.origin = origin
   }
 
@@ -63,7 +62,7 @@ export class BlockedRequests {
     const name = `${this.origin} ${++this.lastRead}`
     const job = nameOfJob({ _tag: "Read", name })
     this.reads.set(job, { ...read, locks })
-    this.proposer.add(AwaitLocks({ name, locks }), JSON.stringify(locks).length, (outcome) => {
+    this.queue.add(AwaitLocks({ name, locks }), JSON.stringify(locks).length, (outcome) => {
       if (!isWaiting(outcome)) this.takeRead(job)?.onRefused(outcome)
     })
     read.onParked()

@@ -19,14 +19,13 @@ import * as Wire from "../../wire/transactions.ts"
 import type { ServiceClock } from "../clocks.ts"
 import type { Host, Leaders } from "../cluster.ts"
 import type { Core } from "../core.ts"
-import type { Outcome, Resolve } from "../Pipeline.ts"
-import type { Proposer } from "../Proposer.ts"
+import type { Outcome, RequestQueue, Resolve } from "../RequestQueue.ts"
 import type { Reads } from "../Reads.ts"
 import type { CommonRules } from "../versions.ts"
 import type { Clusters, CommitCoordinator, Unreachable } from "./CommitCoordinator.ts"
 
 interface Dependencies extends Pick<Core, "self" | "origin" | "seed" | "machine" | "fork"> {
-  readonly proposer: Proposer
+  readonly queue: RequestQueue
   readonly reads: Reads
   readonly leaders: Leaders
   readonly rules: CommonRules
@@ -132,7 +131,7 @@ export class TransactionRequests {
   }
 
   private order(own: string, request: messages.Call, { order, to }: Wire.Addressed, resolve: Resolve): void {
-    const { host, maxPayloadLength, proposer } = this.with
+    const { host, maxPayloadLength, queue } = this.with
     // A restored cluster may hold transactions of its source. But it cannot know what that has decided since the backup.
     const isOwn = to === own || (order._tag === "Finish" && host?.identity().ancestors.includes(to) === true)
     if (!isOwn) return resolve(this.misdirected(to))
@@ -141,7 +140,7 @@ export class TransactionRequests {
     if (length > maxPayloadLength) return resolve(invalid(`the order is longer than ${maxPayloadLength} characters`))
     const { procedure, request: number, service, session, settled } = request
     const propose = () =>
-      proposer.add({ _tag: "Call", session, request: number, settled, service, procedure, payload }, length, resolve)
+      queue.add({ _tag: "Call", session, request: number, settled, service, procedure, payload }, length, resolve)
     this.whenKnown(request, order._tag === "Commit" ? order.others : [], resolve, propose)
   }
 

@@ -10,7 +10,7 @@ const opened = (watch: Hand) => {
     7,
     100,
     watch,
-    Effect.fail("timeout"),
+    Exit.fail("timeout"),
     (upTo) => expired.push(`up to ${upTo} at ${watch.nowMs()}`),
   )
   const open = () => {
@@ -31,9 +31,9 @@ it("requests are numbered on from the first", () => {
 it("a request ends once, with the first answer", () => {
   const { ends, open, requests } = opened(new Hand())
   const request = open()
-  requests.close(request, Effect.succeed("first"))
-  requests.close(request, Effect.succeed("second"))
-  requests.close(99, Effect.succeed("of nobody"))
+  requests.close(request, Exit.succeed("first"))
+  requests.close(request, Exit.succeed("second"))
+  requests.close(99, Exit.succeed("of nobody"))
   expect(ends).toEqual(["7 first at 0"])
 })
 
@@ -45,7 +45,7 @@ it("each request times out at its time, and one timer serves them all", () => {
   open()
   watch.passTo(60)
   requests.drop(open())
-  requests.close(open(), Effect.succeed("answer"))
+  requests.close(open(), Exit.succeed("answer"))
   watch.passTo(1000)
   expect(ends).toEqual(["10 answer at 60", "7 timeout at 100", "8 timeout at 130"])
   expect(expired).toEqual(["up to 7 at 100", "up to 8 at 130"])
@@ -63,9 +63,9 @@ it("an answer up to a number ends no later request, and none at all if that numb
   expect(requests.issue()).toBe(10)
   open()
   expect([requests.oldest, requests.last]).toEqual([7, 11])
-  for (const request of [6, 12]) requests.closeUpTo(request, Effect.succeed("of another life"))
+  for (const request of [6, 12]) requests.closeUpTo(request, Exit.succeed("of another life"))
   expect(ends).toEqual([])
-  requests.closeUpTo(10, Effect.succeed("answer"))
+  requests.closeUpTo(10, Exit.succeed("answer"))
   expect(ends).toEqual(["7 answer at 0", "9 answer at 0"])
   expect(requests.oldest).toBe(11)
 })
@@ -90,7 +90,7 @@ it("a timer that fires a little early is set again for a whole step", () => {
     ring = callback
     return () => {}
   }
-  const requests = new Requests<string, string>(7, 100, { nowMs: () => nowMs, after }, Effect.fail("timeout"))
+  const requests = new Requests<string, string>(7, 100, { nowMs: () => nowMs, after }, Exit.fail("timeout"))
   const ends: Array<string> = []
   requests.open(() => ends.push("timeout"))
   nowMs = 99.99

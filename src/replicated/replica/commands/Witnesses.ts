@@ -7,13 +7,17 @@
  * @module
  */
 import { Effect, Latch } from "effect"
-import type { NodeId } from "../../model/NodeId.ts"
-import type { BatchResult, ResultLog } from "../machine/commands/results.ts"
-import type { Checkpoint, Digests } from "../wire/Status.ts"
-import type { Core } from "./core.ts"
-import { Checkpoints, sharedEnds } from "./divergence.ts"
-import { sleep } from "./manyLeaders.ts"
-import type { Peer } from "./PeerMonitor.ts"
+import type { Timers } from "../../../internal/time/Timers.ts"
+import type { NodeId } from "../../../model/NodeId.ts"
+import type { Slot } from "../../../model/Slot.ts"
+import type { Snapshot } from "../../../protocols/ReplicatedLog.ts"
+import type { BatchResult, ResultLog } from "../../machine/commands/results.ts"
+import type { Checkpoint, Digests } from "../../wire/Status.ts"
+import { Compactor, type CompactorParts } from "../Compactor.ts"
+import type { Core } from "../core.ts"
+import { Checkpoints, sharedEnds } from "../divergence.ts"
+import type { TextSize } from "../MemoryBudget.ts"
+import type { Peer } from "../PeerMonitor.ts"
 
 interface Dependencies extends Pick<Core, "log" | "machine" | "origin" | "results" | "nowMs" | "timers"> {
   readonly members: number
@@ -27,6 +31,10 @@ interface Testimony extends Pick<Digests, "replay"> {
   readonly isBusy: boolean
   readonly shared: ReadonlyArray<number> | undefined
 }
+
+/** Sleeps by the node's timers. */
+export const sleep = ({ after }: Timers, ms: number): Effect.Effect<void> =>
+  Effect.callback((resume) => Effect.sync(after(ms, () => resume(Effect.void))))
 
 const askEveryMs = 200
 
@@ -156,3 +164,39 @@ export class Witnesses {
 }
 
 const serves = ({ replay }: Testimony): boolean => replay === undefined
+
+const unshared = "no majority has confirmed this node's state: see synod status, and try again"
+
+/** No node can get another disk where all propose. So a snapshot replaces the log only if the witnesses vouch for it. */
+export class VouchedCompactor extends Compactor {
+  private readonly witnesses: Witnesses
+
+  constructor(parts: CompactorParts, witnesses: Witnesses) {
+    super(parts)
+    this.witnesses = witnesses
+  }
+
+  override request(end: Slot): Effect.Effect<number, string> {
+    const why = this.stopped ?? this.witnesses.obstacle
+    return why === undefined ? super.request(end) : Effect.fail(why)
+  }
+
+  /** Peers can vouch only for a checkpoint, or for a state at rest. */
+  protected override mayBegin(log: "busy" | undefined): boolean {
+    return this.witnesses.obstacle === undefined && (log !== "busy" || this.witnesses.checkpoints.isAtOne)
+  }
+
+  /** Operators do not wait long for the witnesses. */
+  protected override write(end: Slot, size: TextSize): Effect.Effect<Snapshot, unknown> {
+    const work = super.write(end, size)
+    const dismiss = Effect.delay(Effect.sync(() => this.answer(Infinity, Effect.fail(unshared))), "5 seconds")
+    const verdict = Effect.filterOrFail(this.witnesses.vouchFor(end), (isShared) => isShared, () => unshared)
+    return Effect.zipWith(work, Effect.raceFirst(verdict, Effect.forever(dismiss)), (done) => done, {
+      concurrent: true,
+    })
+  }
+
+  protected override failed(defect: unknown): void {
+    return defect === unshared ? this.makeDue() : super.failed(defect)
+  }
+}

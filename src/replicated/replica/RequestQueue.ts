@@ -1,0 +1,181 @@
+/**
+ * Gathers the requests of clients into batches, and counts each until it has an outcome. An `Engine` takes the batches to the log.
+ *
+ * @module
+ */
+import { Cause, Option } from "effect"
+import { invariant, violated } from "../../internal/invariant.ts"
+import type { ProposeError } from "../../protocols/ReplicatedLog.ts"
+import { type Answer, type Batch, Configure, type Entry } from "../machine/Batch.ts"
+import * as ClusterVersion from "../machine/ClusterVersion.ts"
+import * as Limits from "../machine/limits.ts"
+import type { MachineState } from "../machine/MachineState.ts"
+import type { NotLeader, Unavailable, Unknown } from "../wire/messages.ts"
+import type { ServiceClock } from "./clocks.ts"
+import type { Identification } from "./cluster.ts"
+import type { Core } from "./core.ts"
+import { fullBatchLength, maxBatchRequests, maxOpenRequests } from "./limits.ts"
+
+/** The outcome of a request whose batch is not known to be decided. It reveals nothing that a handler has computed. */
+export type Unanswered = Omit<NotLeader, "id"> | Omit<Unavailable, "id"> | Omit<Unknown, "id">
+
+/** The outcome of a request. */
+export type Outcome = Answer | Unanswered
+
+/** Receives the outcome. Called once, unless the replica stops first. */
+export type Resolve = (outcome: Outcome) => void
+
+/** An entry, and the callback for its outcome. */
+export interface Request {
+  readonly entry: Entry
+  /** The `JsonLength` of its payload. */
+  readonly length: number
+  readonly resolve: Resolve
+}
+
+/** A batch, and a request for each of its entries. */
+export interface Draft {
+  readonly batch: Batch
+  readonly requests: ReadonlyArray<Request>
+}
+
+/** The request may or may not take effect. */
+export const unknown: Unanswered = { _tag: "Unknown" }
+
+/** The request has had no effect. */
+export const unavailable = (why: string): Unanswered => ({ _tag: "Unavailable", why })
+
+/** The outcome of the requests in a command that the log has not confirmed. */
+export const outcomeOf = (cause: Cause.Cause<ProposeError>): Unanswered => {
+  const error = Option.getOrUndefined(Cause.findErrorOption(cause))
+  const isInDoubt = error === undefined || error._tag === "ProposalTimeout" || error._tag === "LeaderChanged"
+  return isInDoubt ? unknown : unavailable(error.message)
+}
+
+interface Dependencies extends Pick<Core, "origin" | "seed" | "soon"> {
+  readonly clock: ServiceClock
+  readonly identification: Identification
+  /** The limits for batches under these rules. */
+  readonly limits: (rules: number) => Limits.Limits
+  /** Called at the end of a turn of the event loop in which there was something to do. */
+  readonly onTurn: () => void
+}
+
+const overloaded = unavailable("too many requests wait at this replica; try again later")
+const ignore: Resolve = () => {}
+
+/** All requests of one turn of the event loop go into the log together, and batches do not wait for each other. */
+export class RequestQueue {
+  private waiting: Array<Request> = []
+  /** The requests of batches that did not count, in order. They come before the waiting ones. */
+  private again: Array<Request> = []
+  /** How many requests have no outcome yet: those in both lists, and those that an engine has taken. */
+  private open = 0
+  private ticking: "wanted" | "under way" | undefined
+  private isAwake = false
+  private nextNumber = 0
+  private readonly with: Dependencies
+
+  constructor(dependencies: Dependencies) {
+    this.with = dependencies
+  }
+
+  /** Whether neither a request nor a tick waits. */
+  get isEmpty(): boolean {
+    return this.waiting.length + this.again.length === 0 && this.ticking !== "wanted"
+  }
+
+  /** Queues an entry, or reports why it cannot. */
+  add(entry: Entry, length: number, resolve: Resolve): void {
+    if (this.open >= maxOpenRequests) return resolve(overloaded)
+    this.open++
+    this.waiting.push({ entry, length, resolve })
+    this.wake()
+  }
+
+  /** Asks for a batch that advances the service's time, unless one is already under way. */
+  tick(): void {
+    if (this.ticking === "under way") return
+    this.ticking = "wanted"
+    this.wake()
+  }
+
+  /** Gives the engine a turn, even if nothing waits. */
+  wake(): void {
+    if (this.isAwake) return
+    this.isAwake = true
+    this.with.soon(this.turn)
+  }
+
+  /** Makes the batch that follows a state, with at most so many requests. */
+  take(rules: number, after: Pick<MachineState, "batches" | "limits">, maxCount: number = maxBatchRequests): Draft {
+    const [requests, limits] = [this.shift(maxCount), this.with.limits(rules)]
+    if (maxCount > 0 && !Limits.equals(after.limits, limits)) {
+      requests.unshift({ entry: Configure({ limits }), length: 0, resolve: ignore })
+    }
+    if (this.ticking === "wanted") this.ticking = "under way"
+    return { requests, batch: this.batchOf(requests, rules, after.batches) }
+  }
+
+  /** Takes back requests whose batch can never count. */
+  retry(requests: ReadonlyArray<Request>): void {
+    // If the limits still need to be set, the next batch does that.
+    for (const request of requests) if (request.entry._tag !== "Configure") this.again.push(request)
+    if (this.ticking === "under way") this.ticking = "wanted"
+    this.wake()
+  }
+
+  /** Gives each request its answer. Their batch must be decided and installed. */
+  answer(requests: ReadonlyArray<Request>, answers: ReadonlyArray<Answer>): void {
+    this.resolve(requests, (index) => answers[index] ?? violated(`entry ${index} of a batch has no answer`))
+  }
+
+  /** Ends requests without their answers. */
+  fail(requests: ReadonlyArray<Request>, outcome: Unanswered): void {
+    this.resolve(requests, () => outcome)
+  }
+
+  /** Ends all requests that have no batch yet. */
+  refuse(outcome: Unanswered): void {
+    this.ticking = undefined
+    this.fail([...this.again.splice(0), ...this.waiting.splice(0)], outcome)
+  }
+
+  private readonly turn = (): void => {
+    this.isAwake = false
+    this.with.onTurn()
+  }
+
+  private shift(maxCount: number): Array<Request> {
+    if (this.again.length > 0) this.waiting = [...this.again.splice(0), ...this.waiting]
+    let [count, length] = [0, 0]
+    for (const request of this.waiting) {
+      if (count === maxCount || length >= fullBatchLength) break
+      count++
+      length += request.length
+    }
+    return this.waiting.splice(0, count)
+  }
+
+  private batchOf(requests: ReadonlyArray<Request>, rules: number, seen: number): Batch {
+    const { clock, identification, identification: { founding }, origin, seed } = this.with
+    const { dateMs, nowMs } = clock.read()
+    const entries = requests.map(({ entry }) => entry)
+    const length = requests.reduce((sum, request) => sum + request.length, 0)
+    const plain = { origin, number: this.nextNumber++, seen, nowMs, seed: seed(), rules, length, entries }
+    const dated = rules >= ClusterVersion.withDates && dateMs !== nowMs
+      ? { ...plain, dateOffsetMs: dateMs - nowMs }
+      : plain
+    const batch = founding === undefined ? dated : { ...dated, founding }
+    const restoration = rules < ClusterVersion.withRestorations ? undefined : identification.restorationAt(dateMs)
+    return restoration === undefined ? batch : { ...batch, restoration }
+  }
+
+  private resolve(requests: ReadonlyArray<Request>, outcomeAt: (index: number) => Outcome): void {
+    if (this.ticking === "under way") this.ticking = undefined
+    requests.forEach(({ entry, resolve }, index) => {
+      if (entry._tag !== "Configure") invariant(this.open-- > 0, "a request has had two outcomes")
+      resolve(outcomeAt(index))
+    })
+  }
+}

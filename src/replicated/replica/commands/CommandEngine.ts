@@ -1,0 +1,107 @@
+/**
+ * The engine that puts batches of calls into the log: where all members propose, and for as long as some member runs a version
+ * without write sets.
+ *
+ * @module
+ */
+import { InFlight } from "../../../internal/InFlight.ts"
+import type { Batch, Call } from "../../machine/Batch.ts"
+import { withWriteSets } from "../../machine/ClusterVersion.ts"
+import { toBatch, toCommand } from "../../machine/commands/packing.ts"
+import type { Evaluation } from "../../machine/Evaluator.ts"
+import type { Core } from "../core.ts"
+import type { Engine, EngineEvents, Refusal } from "../Engine.ts"
+import { type Draft, outcomeOf, type Request, type RequestQueue, type Unanswered, unknown } from "../RequestQueue.ts"
+import type { CommonRules, CommonServices } from "../versions.ts"
+import { CommonCalls } from "./CommonCalls.ts"
+import { runCommands, type RunnerParts } from "./runCommands.ts"
+
+/** The parts that the engine works with. */
+export interface CommandParts extends RunnerParts, Pick<Core, "origin" | "log" | "submit">, EngineEvents {
+  readonly queue: RequestQueue
+  readonly rules: CommonRules
+  readonly commonServices: CommonServices
+}
+
+const heldBack =
+  "the cluster has not adopted rules 3, so a restart runs old calls again: do not change your services " +
+  "before every member has run this version of Synod (docs/upgrading.md)"
+
+/** If a batch is ignored because another replica has proposed one meanwhile, its requests go back into the queue. */
+export class CommandEngine implements Engine {
+  readonly apply: Engine["apply"]
+  /** By the numbers of their batches. */
+  private readonly proposed = new InFlight<number, ReadonlyArray<Request>>()
+  private readonly commonCalls: CommonCalls
+  private readonly with: CommandParts
+
+  constructor(parts: CommandParts) {
+    this.with = parts
+    this.commonCalls = new CommonCalls(parts.commonServices)
+    this.apply = runCommands(parts, toBatch, (batch, evaluation) => this.applied(batch, evaluation))
+  }
+
+  /** Once all members know write sets, it proposes only the empty batch that ends the commands. */
+  propose(): void {
+    const { machine, queue, rules: { latest } } = this.with
+    if (latest < withWriteSets) { while (!queue.isEmpty) this.submit(queue.take(latest, machine)) }
+    else if (this.proposed.size === 0 && !machine.mustConvert) this.submit(queue.take(latest, machine, 0))
+  }
+
+  forget(): void {
+    for (const number of this.proposed.keys()) this.fail(number, unknown)
+  }
+
+  refusalOf(call: Call): Refusal | undefined {
+    const { machine, rules } = this.with
+    if (rules.latest >= withWriteSets) return undefined
+    const migrated = machine.reachOf(call.service).find(({ service }) => service.migrations.names.length > 0)
+    if (migrated === undefined) return this.commonCalls.refusalOf(call)
+    const { name } = migrated.service
+    return {
+      why: `service "${name}" has migrations, which need this version of Synod on every member (docs/upgrading.md)`,
+    }
+  }
+
+  /** The log must hear of a change to the unique indexes. */
+  needsTick(): boolean {
+    const { machine } = this.with
+    return machine.batches > 0 && machine.commands?.unique.areInLog === false
+  }
+
+  warnings(): ReadonlyArray<string> {
+    const { machine, rules } = this.with
+    return rules.canAdopt && !rules.keepsCommands && machine.batches > 0 && rules.latest < withWriteSets
+      ? [heldBack]
+      : []
+  }
+
+  private submit({ batch, requests }: Draft): void {
+    const { log, machine, rules, submit } = this.with
+    this.proposed.set(batch.number, requests)
+    const concurrent = log.allPropose && { seenMs: machine.nowMs }
+    const sealed = !rules.canAdopt && { isSealed: true }
+    const command = toCommand({ ...batch, ...concurrent, ...sealed, unique: machine.uniqueIndexes })
+    submit(command, (cause) => this.fail(batch.number, outcomeOf(cause)))
+  }
+
+  private applied({ number, origin }: Batch, evaluation: Evaluation | undefined): void {
+    const { onAnswered, onInstalled, queue } = this.with
+    if (evaluation !== undefined) onInstalled(evaluation.writeSet, evaluation)
+    const requests = origin === this.with.origin ? this.take(number) : undefined
+    if (evaluation === undefined) return requests && queue.retry(requests)
+    if (requests !== undefined) queue.answer(requests, evaluation.answers)
+    onAnswered(evaluation.late)
+  }
+
+  private fail(number: number, outcome: Unanswered): void {
+    const requests = this.take(number)
+    if (requests !== undefined) this.with.queue.fail(requests, outcome)
+  }
+
+  private take(number: number): ReadonlyArray<Request> | undefined {
+    const requests = this.proposed.get(number)
+    this.proposed.delete(number)
+    return requests
+  }
+}

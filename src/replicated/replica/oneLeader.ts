@@ -1,0 +1,63 @@
+/**
+ * A replica on a log with one leader. This is the one place where it chooses between write sets and commands.
+ *
+ * A new log holds write sets. One from an older version holds commands until all members know write sets. Even after that, a
+ * deposed leader's last commands may arrive, and are ignored.
+ *
+ * @module
+ */
+import { Effect, type Scope } from "effect"
+import { rest } from "../../internal/time/rest.ts"
+import { toPart } from "../machine/Chain.ts"
+import { withWriteSets } from "../machine/ClusterVersion.ts"
+import { ServiceClock } from "./clocks.ts"
+import { CommandEngine } from "./commands/CommandEngine.ts"
+import { Compactor } from "./Compactor.ts"
+import { inSlices } from "./core.ts"
+import { Checkpoints } from "./divergence.ts"
+import type { Engine } from "./Engine.ts"
+import { assemble, type Base, type EngineParts, Parts, type Wiring } from "./Parts.ts"
+import { Installer } from "./writeSets/Installer.ts"
+
+const makeEngine = (parts: EngineParts): Engine => {
+  const { compactor, leader, machine, onInstalled, rules } = parts
+  const installer = new Installer(parts)
+  const commands = new CommandEngine({
+    ...parts,
+    onInstalled: (writeSet, own) => {
+      onInstalled(writeSet, own)
+      leader.overtaken()
+    },
+  })
+  // A snapshot follows, so that no node ever runs the commands again.
+  const convert = Effect.suspend(() =>
+    Effect.map(Effect.orDie(inSlices(machine.converting(), rest)), () => compactor.dropAll())
+  )
+  return {
+    propose: () => rules.latest >= withWriteSets && machine.takesWriteSets ? leader.propose() : commands.propose(),
+    apply: (command, slot, index) => {
+      const part = toPart(command)
+      return part === undefined ? commands.apply(command, slot, index) : installer.install(part, slot, index)
+    },
+    completion: () => machine.mustConvert ? convert : undefined,
+    forget: () => {
+      commands.forget()
+      leader.forget()
+    },
+    refusalOf: (call) => commands.refusalOf(call),
+    needsTick: () => commands.needsTick(),
+    warnings: () => commands.warnings(),
+  }
+}
+
+/** Makes the parts of the replica. */
+export const withOneLeader = (base: Base): Effect.Effect<Parts, never, Scope.Scope> => {
+  const { core, options } = base
+  const wiring: Wiring = {
+    clock: new ServiceClock(core.hostClock),
+    checkpoints: options.others && new Checkpoints(core.machine),
+    compactor: (parts) => new Compactor(parts),
+    engine: makeEngine,
+  }
+  return assemble(base, wiring, (prepared) => new Parts(prepared))
+}
