@@ -61,12 +61,18 @@ it("neither a node nor synod kv loads what only tables or certificates need", ()
 })
 
 it("a node loads Effect's HTTP server only for routes or requests that need it", () => {
-  expect(loadedBy("src/serve/mod.ts")(/^effect\/http/)).toEqual(["effect/http/Headers"])
+  // Effect's format for Prometheus imports that server.
+  expect(loadedBy("src/serve/mod.ts")(/^effect\/(http|observability)/)).toEqual(["effect/http/Headers"])
 })
 
 it("the program names at its start every package that a node loads lazily (src/cli/command/packages.ts)", () => {
   const packages = /^(?!src\/|node:)/
-  const later = ["src/cli/serve.ts", "src/serve/ownRouter.ts", "src/services/http/procedures.ts"]
+  const later = [
+    "src/cli/serve.ts",
+    "src/serve/ownRouter.ts",
+    "src/services/http/procedures.ts",
+    "src/serve/observability/gauges.ts",
+  ]
   expect(loadedBy("src/cli/main.ts")(packages)).toEqual(loadedBy("src/cli/main.ts", ...later)(packages))
 })
 

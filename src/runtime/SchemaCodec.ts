@@ -22,21 +22,33 @@ export interface JsonCodec<A> extends SchemaCodec<A> {
   readonly encode: (value: A) => Schema.Json
 }
 
-/** Makes the codec of a Schema. Only values that are not plain, and errors, need Effect's own. */
-export const make = <A>(schema: Schema.Codec<A, unknown>, options?: SchemaAST.ParseOptions): JsonCodec<A> => {
+/** Effect's codec, which takes all values of a Schema. */
+const wholeOf = <A>(schema: Schema.Codec<A, unknown>, options?: SchemaAST.ParseOptions): JsonCodec<A> => {
   const json = compiled(Schema.toCodecJson(schema))
-  const [encode, decode] = [Schema.encodeSync(json, options), Schema.decodeUnknownExit(json, options)]
-  const [is, plain] = [Schema.is(compiled(schema)), new Copier<A>(schema.ast, options)]
+  return {
+    admits: Schema.is(compiled(schema)),
+    encode: Schema.encodeSync(json, options),
+    decode: Schema.decodeUnknownExit(json, options),
+  }
+}
+
+/**
+ * Makes the codec of a Schema. Only values that are not plain, and errors, need Effect's own. A node has hundreds of codecs
+ * that it never uses, so each part is built at its first use.
+ */
+export const make = <A>(schema: Schema.Codec<A, unknown>, options?: SchemaAST.ParseOptions): JsonCodec<A> => {
+  let whole: JsonCodec<A> | undefined
+  const plain = new Copier<A>(schema.ast, options)
   const withoutOptions = options === undefined ? plain : new Copier(schema.ast)
   return {
-    admits: (value) => withoutOptions.copy(value) !== undefined || is(value),
+    admits: (value) => withoutOptions.copy(value) !== undefined || (whole ??= wholeOf(schema, options)).admits(value),
     encode: (value) => {
       const copied = plain.copy(value)
-      return copied === undefined ? encode(value) : copied
+      return copied === undefined ? (whole ??= wholeOf(schema, options)).encode(value) : copied
     },
     decode: (input) => {
       const copied = plain.copy(input)
-      return copied === undefined ? decode(input) : Exit.succeed(copied)
+      return copied === undefined ? (whole ??= wholeOf(schema, options)).decode(input) : Exit.succeed(copied)
     },
   }
 }

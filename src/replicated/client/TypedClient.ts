@@ -9,6 +9,8 @@ import * as Headers from "effect/http/Headers"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import type { Request, RequestId } from "effect/rpc/RpcMessage"
+import { compiled } from "../../internal/compiled.ts"
+import { once } from "../../internal/memoize.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { checkOptions, type Forms, IfObject } from "../../internal/options.ts"
 import { clientKeyOf, currentHeadersKey } from "../../internal/private/effect.ts"
@@ -324,7 +326,8 @@ const makeStub = (service: string, rpc: Rpc.Any): Stub => {
       throw new Error(`${problem}: ${detailOf(cause)}`)
     }
   }
-  const [construct, encode] = [checked((payload) => payloadSchema.make(payload)), checked(payloads.encode)]
+  const maker = once(() => compiled(payloadSchema))
+  const [construct, encode] = [checked((payload) => maker().make(payload)), checked(payloads.encode)]
   const decode = (exit: messages.Exit): Effect.Effect<unknown, unknown> => {
     switch (exit._tag) {
       case "Success":

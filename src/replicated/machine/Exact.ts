@@ -16,21 +16,29 @@ export const make = <A>(
   options?: SchemaAST.ParseOptions,
 ): SchemaCodec.JsonCodec<A> => {
   const lenient = SchemaCodec.make(schema, options)
+  let decode: Decode<A> | undefined
+  return { ...lenient, decode: (input) => (decode ??= exactly(schema, lenient.decode, options))(input) }
+}
+
+type Decode<A> = SchemaCodec.JsonCodec<A>["decode"]
+
+const exactly = <A>(
+  schema: Schema.Codec<A, unknown>,
+  decode: Decode<A>,
+  options?: SchemaAST.ParseOptions,
+): Decode<A> => {
   const encoded = Schema.toEncoded(Schema.toCodecJson(schema))
   const names = namesOf(encoded.ast)
   // For Effect, a struct without fields accepts any value except null.
   const named = names?.size === 0 ? Schema.Record(Schema.String, Schema.Never) : encoded
   // Checks only the input, not the intermediate values of a transformation.
   const check = Schema.decodeUnknownExit(compiled(named), { ...options, onExcessProperty: "error" })
-  return {
-    ...lenient,
-    decode: (input) => {
-      // Effect would interpret this check at each call, which takes half a microsecond of the five that it takes to
-      // apply a put.
-      if (names !== undefined && isWithin(input, names)) return lenient.decode(input)
-      const checked = check(input)
-      return Exit.isFailure(checked) ? Exit.failCause(checked.cause) : lenient.decode(input)
-    },
+  return (input) => {
+    // Effect would interpret this check at each call, which takes half a microsecond of the five that it takes to
+    // apply a put.
+    if (names !== undefined && isWithin(input, names)) return decode(input)
+    const checked = check(input)
+    return Exit.isFailure(checked) ? Exit.failCause(checked.cause) : decode(input)
   }
 }
 

@@ -4,12 +4,17 @@
  * @module
  */
 import { Context, Effect, Exit, Option, Schedule } from "effect"
+import { lazy } from "../../internal/lazy.ts"
 import * as View from "../../model/View.ts"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import type { ReplicaService } from "../../replicated/mod.ts"
 import * as ConsoleRoute from "../console/route.ts"
 import { NodeIdentity, removal } from "../membership/Members.ts"
-import { scrape } from "../observability/gauges.ts"
+
+/** Effect's format for Prometheus brings all of its HTTP server along. */
+const Gauges = lazy<typeof import("../observability/gauges.ts")>(() =>
+  import("../observability/gauges.ts" satisfies string)
+)
 
 /** Answers a request. `guest` stands for a caller who needed no token, although the node has one. */
 export type Handler = (request: Request, guest?: string, address?: string) => Promise<Response>
@@ -86,6 +91,7 @@ export const routes = (
   const run = Effect.runPromiseWith(context)
   const runExit = Effect.runPromiseExitWith(context)
   const ready = Effect.flatMap(Effect.timeout(log.readIndex, readyTimeout), (end) => reaches(replica, end))
+  const metrics = Effect.flatMap(Gauges, ({ scrape }) => scrape(replica))
   const members = Context.getOption(context, NodeIdentity)
   const isRemoved = () => Option.exists(members, ({ book, self }) => !View.lists(book.view, self.id))
   const unconfirmed = log.allPropose === true ? "no quorum answers" : "no leader is confirmed"
@@ -116,7 +122,7 @@ export const routes = (
           : text("ready\n")
       }
       case "/metrics":
-        return text(await run(scrape(replica)), 200, "text/plain; version=0.0.4; charset=utf-8")
+        return text(await run(metrics), 200, "text/plain; version=0.0.4; charset=utf-8")
       default: {
         const [own, page] = [findOwn(request.method, url), ConsoleRoute.find(request.method, url)]
         if (page === undefined) return own?.handler(request, address) ?? services(request, guest)
