@@ -136,7 +136,6 @@ export const download = (
     }),
   )
 
-/** The JSON with which a node answers. */
 export const answerOf = <A>(
   schema: Schema.Codec<A, unknown>,
   ...request: Parameters<typeof download>

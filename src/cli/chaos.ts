@@ -95,7 +95,7 @@ const problemWith = (
 ) => {
   const { bears, name } = protocol
   if (!bears.includes("crash")) {
-    return `${name} does not claim to bear crashes, and chaos kills nodes: simulate it instead`
+    return `${name} does not claim to tolerate crashes, and chaos kills nodes: simulate it instead`
   }
   if (liars >= nodes) return `--liars: no correct node is left among ${nodes}; choose fewer liars`
   if (service === "bank" && toleratesByzantine(protocol)) {
@@ -132,7 +132,6 @@ const serviceNamed = Effect.fnUntraced(function* (name: string, liars: number) {
   return yield* scenarioNamed(name)
 })
 
-/** Makes the keys of the nodes. */
 const keysIn = Effect.fnUntraced(function* (directory: string, nodes: number) {
   yield* Keys.write(directory, namesOf(nodes))
   return { directory, publicKeys: yield* readPublic(`${directory}/${publicName}`) }
@@ -158,7 +157,7 @@ export const chaos = Effect.fnUntraced(function* (options: Options) {
       service === "bank" ? " in each of two clusters" : ""
     }, ${seconds} s; disks and logs are in ${directory}. Ctrl-C ends it`,
   )
-  // The built-in protocols bear every fault that is drawn for another.
+  // The built-in protocols tolerate every fault that is drawn for another.
   const protocols = [...new Set([...builtIn, claims])]
   const changes = Option.getOrUndefined(
     Option.map(

@@ -132,7 +132,6 @@ function* ofRoles(protocol: AnyProtocol): Generator<string> {
   for (const request of requests) receiverOf(roles, request)
 }
 
-/** The faults of one protocol. */
 function* ofProtocol(protocol: AnyProtocol): Generator<string> {
   if (!/^[a-z][a-z0-9]*(-[a-z0-9]+)*$/.test(protocol.name)) {
     yield 'its name goes into flags and file names: use small letters, digits and hyphens, as in "fast-paxos"'

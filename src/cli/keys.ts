@@ -1,5 +1,5 @@
 /**
- * Makes the keys of a cluster that bears lies.
+ * Makes the keys of a Byzantine fault tolerant cluster.
  *
  * @module
  */

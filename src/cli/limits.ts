@@ -1,5 +1,5 @@
 /**
- * The limits of what commands accept. None of them decides the outcome of stored entries.
+ * The limits of what commands accept.
  *
  * @module
  */

@@ -14,7 +14,6 @@ import { viewstamped } from "../protocols/viewstamped/layer.ts"
 import { casPaxos, chain, epaxos, fastPaxos, mencius } from "../variants/mod.ts"
 import { Extensions } from "./Extensions.ts"
 
-/** The protocols that every program has. */
 const standard: ReadonlyArray<AnyProtocol> = [paxos, multiPaxos, raft, viewstamped]
 
 /** Further ready-made protocols. One of the program's own replaces that of the same name. */
@@ -40,7 +39,6 @@ export class UnknownProtocol extends Schema.TaggedError<UnknownProtocol>()("Unkn
   }
 }
 
-/** The protocol of this name. */
 export const protocolNamed = (given: string): Effect.Effect<AnyProtocol, UnknownProtocol> =>
   Effect.flatMap(Protocols, (all) => {
     const found = all.find(({ name }) => name === given)

@@ -241,7 +241,6 @@ export const create = Effect.fnUntraced(
   },
 )
 
-/** Restores a backup. */
 export const restore = Effect.fnUntraced(function* ({ acceptsLoss = false, ...options }: Options) {
   const prepared = yield* prepare(options)
   const { backup, initial: { dropped } } = prepared

@@ -47,16 +47,14 @@ export interface Options extends Names {
   readonly trace: Option.Option<string>
 }
 
-/** A campaign. */
 export interface CampaignOptions extends Options, Omit<Campaign.Options, "subjects" | "seeds"> {
   /** The number of days of each subject. Default: all scenarios of a subject that has them, and otherwise 100. */
   readonly seeds: Option.Option<number>
 }
 
-/** One day. */
 export interface DayOptions extends Options {
   readonly seed: number
-  /** Whether it is the small day of that seed. */
+  /** Whether this is the small day of that seed. */
   readonly small?: boolean
   /** The faults, instead of those that the seed draws. */
   readonly schedule: Option.Option<Schedule>

@@ -63,7 +63,7 @@ const problemWithLog = (service: Subject, log: LogProtocol): string | undefined 
     return "there every replica runs the handlers, so their results must not change with a deploy"
   }
   if (service.needsTransactions === true && toleratesByzantine(log)) {
-    return "transactions trust every node, so a protocol that bears lies does not offer them"
+    return "transactions trust every node, so a Byzantine fault tolerant protocol does not offer them"
   }
 }
 
@@ -213,7 +213,7 @@ const serviceOn = Effect.fnUntraced(function* (service: Subject, protocol: Subje
   return found ?? (yield* refuse("its subject chooses the protocol itself; make it with ofService"))
 })
 
-/** On a log that bears lies, services have a replica and a client of their own. So a search of that log adds a service. */
+/** On a Byzantine fault tolerant log, services have a replica and a client of their own. So a search of that log adds a service. */
 export const withService = Effect.fnUntraced(function* ({ protocol, service }: Names): Effect.fn.Return<Names> {
   const value = (yield* Protocols).find(({ name }) => Option.contains(protocol, name))
   const needsOne = value?.kind === "log" && value.reads !== "none" && toleratesByzantine(value)

@@ -6,7 +6,6 @@
 import { Effect, Latch, type Scope, Stream } from "effect"
 import type { Clients, ReplicatedClient } from "../replicated/mod.ts"
 
-/** The signals of a service. */
 export interface Signals {
   /** A latch that opens at each signal of this name, whenever one may have been missed, and when the watch ends. */
   readonly latch: (signal: string) => Effect.Effect<Latch.Latch, never, Scope.Scope>

@@ -1,5 +1,5 @@
 /**
- * The limits that Effect's stores apply in the processes that use them. None decides the outcome of stored entries.
+ * The limits that Effect's stores apply in the processes that use them.
  * The limits of their services are in `services/limits.ts`.
  *
  * @module

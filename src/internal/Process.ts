@@ -33,7 +33,7 @@ export interface Process {
   readonly say: (line: unknown) => Effect.Effect<void>
   /** Reads the next line and decodes it. */
   readonly hear: <A>(schema: Schema.Codec<A, unknown>) => Effect.Effect<A, ProcessFailed>
-  /** Its exit code, once it has ended. */
+  /** The process's exit code, once it has ended. */
   readonly ended: Effect.Effect<number, ProcessFailed>
   /** Kills the process as `kill -9` does. Returns once it is gone. */
   readonly kill: Effect.Effect<void, ProcessFailed>

@@ -5,7 +5,6 @@
  */
 import { Context, Metric } from "effect"
 
-/** Updates one series of a metric. */
 export type Update = (value: number) => void
 
 /**

@@ -34,7 +34,6 @@ export const write = (path: string, text: string): void => {
   sync(dirname(path))
 }
 
-/** A file to create. */
 export interface NewFile {
   readonly path: string
   readonly text: string

@@ -43,7 +43,6 @@ const text = Logger.make<unknown, void>(({ cause, date, fiber, logLevel, message
 /** JSON alone escapes only some control characters. */
 const json = Logger.withConsoleLog(Logger.map(Logger.formatJson, escape))
 
-/** The logger of each format. */
 export const loggers: { readonly [Name in Format]: Logger.Logger<unknown, void> } = { text, json }
 
 /** Logs in this format in place of Effect's default one. Other loggers stay. */

@@ -39,7 +39,6 @@ export const decode = (bytes: Uint8Array): Text => {
 export const notUtf8 = (garbledLine: number): string =>
   `line ${garbledLine} is not in UTF-8 but in another encoding, perhaps Windows-1252: save the file as UTF-8`
 
-/** Reads a text file. */
 export const readText = (
   file: string,
 ): Effect.Effect<Text, PlatformError.PlatformError, FileSystem.FileSystem> =>

@@ -54,6 +54,5 @@ export type ClockRead = { readonly _tag: "ClockRead"; readonly nowMs: number }
 /** The event for a reading of this time. */
 export const clockRead = (nowMs: number): ClockRead => ({ _tag: "ClockRead", nowMs })
 
-/** Whether an emitted event is a reading. */
 export const isClockRead = (event: unknown): event is ClockRead =>
   Predicate.isTagged(event, "ClockRead") && "nowMs" in event && Predicate.isNumber(event.nowMs)

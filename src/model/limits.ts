@@ -1,5 +1,5 @@
 /**
- * The limits of the model. None decides the outcome of stored entries.
+ * The limits of the model.
  *
  * @module
  */

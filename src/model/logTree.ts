@@ -285,5 +285,4 @@ export class LogValue<out A> implements Vector<A>, Iterable<A>, Equal.Equal, Ins
   }
 }
 
-/** Whether `u` is a log. */
 export const isLogValue = (u: unknown): u is LogValue<unknown> => u instanceof LogValue

@@ -16,7 +16,7 @@ export interface Sizes {
 export interface Claims {
   /** Default: from 1, without a limit. */
   readonly sizes: Sizes
-  /** Whether it works with any two quorums that meet, and not only with majorities. Default: true. */
+  /** Whether the protocol works with any two quorums that meet, and not only with majorities. Default: true. */
   readonly flexibleQuorums: boolean
   /** The classes of faults under which it stays safe. Default: crash, omission and timing. */
   readonly bears: ReadonlyArray<FaultClass>
@@ -122,7 +122,7 @@ export interface LogClaims extends Claims {
 
 /** The claims of a protocol for registers. */
 export interface RegisterClaims extends Claims {
-  /** Whether it has compare-and-swap. If not, it only reads and writes, and its roles never get a swap. Default: true. */
+  /** Whether the register has compare-and-swap. If not, it only reads and writes, and its roles never get a swap. Default: true. */
   readonly swaps: boolean
 }
 
@@ -165,13 +165,10 @@ export const usualOfLog = ({ failOver = true, proposers = "leader" }: Partial<Lo
   ...proposers === "all" && !failOver && { nodesThatMayFail: () => 0 },
 })
 
-/** The names of the claims of every protocol. */
 export const names: ReadonlyArray<string> = Object.keys(usual)
 
-/** The names of the claims of a log. */
 export const namesOfLog: ReadonlyArray<string> = Object.keys(usualOfLog({}))
 
-/** The names of the claims of a register. */
 export const namesOfRegister: ReadonlyArray<string> = Object.keys(usualOfRegister)
 
 /** Whether a protocol stays safe while members lie. Its members are then fixed, because views trust every member. */

@@ -73,7 +73,6 @@ export interface Options extends Omit<Node.Options, "roles"> {
   readonly timeout?: Duration.Input
 }
 
-/** The forms of those options. */
 export const forms: Forms<Options> = {
   ...hostForms,
   quorums: { phase1: "number", phase2: "number" },
@@ -100,7 +99,6 @@ export const copyOf = (holder: string, value: Schema.Json): Schema.Json => {
   throw new TypeError(`${holder} holds only JSON, and ${Formatter.format(value)} is not: encode it first`)
 }
 
-/** A node with its roles. */
 export interface Started {
   readonly node: Node.Node
   readonly roles: ReadonlyArray<Role>

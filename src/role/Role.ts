@@ -48,7 +48,7 @@ export interface Role<State extends object = object, Receives extends Message.An
   readonly lazy: ReadonlyArray<string>
   /** Whether any handler wants to know that the mailbox is drained. */
   readonly handlesDrained: boolean
-  /** Whether it needs the keys of its node. Default: false. */
+  /** Whether the role needs the keys of its node. Default: false. */
   readonly signs?: boolean
   /** See `Definition`. Default: false. */
   readonly unchecked?: boolean

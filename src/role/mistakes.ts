@@ -60,7 +60,6 @@ export interface Handlers {
   readonly modes?: { readonly [mode: string]: Handlers } | undefined
 }
 
-/** What a role declares. */
 export interface Declared {
   readonly messages: Names
   readonly timers: Names

@@ -105,7 +105,7 @@ export interface DeferredClient {
     effect: Effect.Effect<A, E, R>,
     refuse: (problem: string) => E,
   ) => Effect.Effect<A, E, Exclude<R, ReplicatedClient>>
-  /** Its requests wait until the node has a client. */
+  /** Requests to this client wait until the node has its own. */
   readonly client: ReplicatedClientService
   /** Lets the node's client take over. */
   readonly connect: Layer.Layer<never, never, ReplicatedClient>

@@ -45,7 +45,6 @@ import { checkEnvironment, gather, InvalidSetting, parse, selfOf } from "./setti
 import type { Member } from "./settings/Member.ts"
 import { cautionsOf, type Settings as Checked } from "./settings/settings.ts"
 
-/** Logs the leader, and each change. */
 const logLeaders = Effect.fnUntraced(function* ({ node }: Checked) {
   const log = yield* ReplicatedLog
   if (log.allPropose === true) return yield* Stream.runDrain(log.leaderChanges)
@@ -208,7 +207,8 @@ const make = Effect.fnUntraced(
         ? '"protocol" is not set: set it to one such as pbft'
         : `this node knows none named "${settings.protocol}": set "protocol" to one such as pbft, which a program adds ` +
           'by the option "protocols"'
-      const problem = `keys are for a protocol that bears lies, and ${fault}. Otherwise, use "secret" in their place`
+      const problem =
+        `keys are for a Byzantine fault tolerant protocol, and ${fault}. Otherwise, use "secret" in their place`
       return yield* new InvalidSetting({ setting: ofKeys, problem })
     }
     return yield* start({ ...own, settings, protocols, services, spans }, fixed, onFailure).pipe(

@@ -235,7 +235,6 @@ const fixedOptionsOf = (settings: Settings): LogOptions => ({
   quorums: majority(settings.members.length),
 })
 
-/** Checks the settings of such a log. */
 export const checkFixed = Effect.fnUntraced(function* (settings: Settings, protocol: LogProtocol) {
   if (settings.disk === "replaced") {
     return yield* new InvalidSetting({ setting: "disk", problem: `under ${protocol.name}, ${irreplaceable}` })

@@ -172,7 +172,6 @@ export const including: (own: ReadonlyArray<Protocols[number]>) => Effect.Effect
     return problem === undefined ? all : yield* new ProtocolsClash({ problem })
   })
 
-/** Whether one of these protocols needs a view service. */
 export const needsViewService = (protocols: Protocols, name: string): boolean =>
   protocols.some(({ withViewService }) => withViewService?.name === name)
 

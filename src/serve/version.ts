@@ -6,7 +6,6 @@
 import { Context } from "effect"
 import manifest from "../../package.json" with { type: "json" }
 
-/** The version of this package. */
 export const release: string = manifest.version
 
 /**

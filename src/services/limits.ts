@@ -80,7 +80,6 @@ export const lengthOfFound: Limit = {
   cure: "give it fewer conditions on keys with long values",
 }
 
-/** The limit for the entries that a range returns. */
 export const entriesOfRange: Limit = {
   what: "the limit of a range",
   least: 1,

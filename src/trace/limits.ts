@@ -1,5 +1,5 @@
 /**
- * The limits of a trace. None decides the outcome of a stored entry.
+ * The limits of a trace.
  *
  * @module
  */

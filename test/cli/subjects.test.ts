@@ -52,7 +52,7 @@ it.effect("a singleton that no node could run is refused before any day", () =>
     expect(message).toContain('the singleton "outbox" must be a function')
   }))
 
-it.effect("a search adds a service only to a log that bears lies, and only if none is named", () =>
+it.effect("a search adds a service only to a Byzantine fault tolerant log, and only if none is named", () =>
   Effect.gen(function* () {
     const added = (protocol: string, service = Option.none<string>()) =>
       Effect.map(withService({ protocol: Option.some(protocol), service }), ({ service }) => Option.getOrNull(service))

@@ -92,7 +92,6 @@ export const isOwn = (name: string): boolean => name === fileName || isData(name
 export const namesIn = (manifest: Manifest): ReadonlySet<string> =>
   new Set(stretchesOf(manifest).flatMap(({ bases, segments }) => [...bases, ...segments].map(nameOf)))
 
-/** Whether a directory is an archive, or what is left of one. */
 export const isArchive = (directory: string): Effect.Effect<boolean, string> =>
   Effect.try({ try: () => readdirSync(directory).some(isOwn), catch: problemOf })
 

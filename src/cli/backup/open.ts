@@ -39,7 +39,7 @@ export interface Backup {
   /** The moment that it holds. A copied directory and a slot do not say. */
   readonly time?: string | undefined
   readonly kept: Kept
-  /** Whether it is the directory of a node that did not stop in order. */
+  /** Whether the backup is the directory of a node that did not stop in order. */
   readonly wasKilled?: boolean
   /** The checkpoint that the snapshot in a copied directory needs. */
   readonly rows?: Attachment & { readonly from: string }

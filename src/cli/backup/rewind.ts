@@ -31,7 +31,6 @@ interface Covered extends Manifest.Stretch {
   readonly span: Manifest.Span
 }
 
-/** The pieces with the slots from this one on. */
 function* piecesFrom({ directory, id, segments }: Covered, slot: number): Generator<Segment.Piece | Segment.Hole> {
   for (const segment of segments.filter(({ end }) => end > slot)) {
     for (const piece of Segment.read(directory, id, segment)) {

@@ -31,7 +31,6 @@ export const boolean = (name: string, what: string): Flag.Flag<boolean> => {
   )
 }
 
-/** A description with the default. */
 export const withDefaultText = (what: string, otherwise: string | number): string => `${what} (default: ${otherwise})`
 
 const inWords = Schema.decodeOption(DurationInWords)
@@ -40,7 +39,6 @@ const inWords = Schema.decodeOption(DurationInWords)
 export const anyDuration = (name: string, what: string): Flag.Flag<Duration.Duration> =>
   Flag.filterMap(text(name, "DURATION", what), inWords, () => durations)
 
-/** A duration with a default. */
 export const duration = (
   name: string,
   what: string,
@@ -72,7 +70,6 @@ export const count = (
     Flag.filter((value) => value > 0 && value <= max, () => `a whole number from 1 to ${max}`),
   )
 
-/** A count with a default. */
 export const countOr = (
   otherwise: number,
   ...[name, metavar, what, max]: Parameters<typeof count>

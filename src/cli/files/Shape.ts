@@ -9,7 +9,6 @@ import { fieldOf } from "../../replicated/machine/stored/Stored.ts"
 
 type Node = Schema.JsonObject
 
-/** Whether JSON is an object with fields. */
 export const isStruct = (json: Schema.Json | undefined): json is Schema.JsonObject =>
   typeof json === "object" && json !== null && !isArray(json)
 
@@ -61,7 +60,7 @@ export class Shape {
   /** The fields that some of its structs name, and those that all of them need. */
   readonly names: ReadonlyArray<string>
   readonly required: ReadonlyArray<string>
-  /** Whether it allows other fields too. */
+  /** Whether the struct allows other fields too. */
   readonly isOpen: boolean
   /** How many of the first elements have shapes of their own. */
   readonly tupleLength: number
@@ -97,7 +96,7 @@ export class Shape {
     return this.allows("number") || this.allows("integer")
   }
 
-  /** Whether it allows numbers that are written as strings, so that they keep all their digits. */
+  /** Whether the shape allows numbers that are written as strings, so that they keep all their digits. */
   get allowsDigits(): boolean {
     return this.allows("decimal") || this.allows("bigint")
   }

@@ -28,7 +28,7 @@ export class Columns {
   private readonly names: Set<string>
   private isWhole = false
 
-  /** These come first, even if no row has them. */
+  /** The columns in `names` come first, even if no row has them. */
   constructor(names: ReadonlyArray<string>) {
     this.names = new Set(names)
   }

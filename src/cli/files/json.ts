@@ -99,7 +99,6 @@ const parse = (text: string): Schema.Json => {
 export const readJson = (text: string, shape: Shape, notation: Notation): Schema.Json =>
   conform(parse(text), shape, notation)
 
-/** Whether a text is JSON. */
 export const isJsonText = (text: string): boolean => {
   try {
     JSON.parse(text)

@@ -52,10 +52,9 @@ export const clear = async (group: number): Promise<void> => {
   }
 }
 
-/** A running command. */
 export interface Running {
   readonly child: ChildProcess
-  /** Its exit code. */
+  /** The command's exit code. */
   readonly ended: Promise<number>
 }
 

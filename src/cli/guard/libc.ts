@@ -29,7 +29,6 @@ const load = () => {
 
 const { clock_gettime, getpgrp, pthread_sigmask, setpgid, tcgetpgrp, tcsetpgrp } = load()
 
-/** The process group of this process. */
 export const ownGroup = (): number => getpgrp([])
 
 /** Moves this process to a group, or to a new one of its own. */

@@ -51,7 +51,6 @@ export interface Page<Item, Place> {
   readonly next: Place | null
 }
 
-/** A call of the service. */
 export type StoreCall<A> = Effect.Effect<A, Error, ReplicatedClient | Stdio.Stdio>
 
 /** The service of a kind of work. `show`, `retry` and `cancel` print their outcome. */

@@ -153,7 +153,6 @@ export const provideToFiber = <I, S>(fiber: AnyFiber, key: Context.Key<I, S>, se
 /** Whether a key of a context is one of Effect's own. */
 export const isKeyOfEffect = (key: string): boolean => /^[~@]?effect\//.test(key)
 
-/** `Rpc.ParseOptions`. */
 export const ParseOptions: Context.Key<unknown, SchemaAST.ParseOptions> = Context.Service("effect/rpc/Rpc/ParseOptions")
 
 /** `Rpc.TracingEnabled`, without its default. Older versions of Effect lack it. */

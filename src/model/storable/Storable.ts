@@ -484,7 +484,6 @@ const uncheckedMark = "~synod/model/storable"
 
 const hasUncheckedMark = (ast: SchemaAST.AST): boolean => SchemaAST.resolveAt(uncheckedMark)(ast) === true
 
-/** Whether a Schema is marked with `unchecked`. */
 export const isUnchecked = ({ ast }: Schema.Constraint): boolean => hasUncheckedMark(ast)
 
 /**

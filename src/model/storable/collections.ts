@@ -15,7 +15,6 @@ export const nameOf = ({ annotations }: SchemaAST.AST): unknown => {
   return Predicate.hasProperty(representation, "id") ? representation.id : undefined
 }
 
-/** Whether a Schema accepts any JSON. */
 export const isAnyJson = (ast: SchemaAST.AST): boolean =>
   ["effect/schema/Json", "effect/schema/MutableJson"].includes(String(nameOf(ast)))
 
@@ -129,7 +128,6 @@ const tables: Kind = {
   },
 }
 
-/** All types of collections. */
 export const kinds: ReadonlyArray<Kind> = [logs, tables, options, maps, sets, hashMaps, hashSets, chunks]
 
 /** Collection types by the name that Effect gives to their Schema. */

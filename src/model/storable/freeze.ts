@@ -80,7 +80,6 @@ export class NotStorable extends Error {
  */
 export type Validate = (now: unknown, before: unknown) => unknown
 
-/** The properties of an object. */
 export type Properties = { readonly [name: string]: unknown }
 
 const nothing: Properties = Object.freeze({})

@@ -12,7 +12,6 @@ export interface Entry {
   readonly key: Key
 }
 
-/** The order of entries. */
 export const order = (a: Entry, b: Entry): number => compare(a.indexKey, b.indexKey) || compare(a.key, b.key)
 
 const loadEntries = Tree.loader(order)
@@ -88,7 +87,7 @@ export interface Contents<Row> {
   draft(): Contents<Row>
   /** Sets or removes a row of a draft. `before` is the row that has the key now. */
   put(key: Key, row: Row | undefined, before: Row | undefined): void
-  /** Whether it can be compared with another version without reading all rows from a store. */
+  /** Whether this version can be compared with another version without reading all rows from a store. */
   isNear(other: Contents<Row>): boolean
   /** Visits the rows that differ from a version that is near, in order. */
   visitDifferences(before: Contents<Row>, visit: Tree.Visit<Key, Row>): void

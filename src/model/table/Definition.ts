@@ -29,7 +29,6 @@ export class DuplicateKey extends Schema.TaggedError<DuplicateKey>()("DuplicateK
   }
 }
 
-/** What an index is made from. */
 export interface IndexDefinition {
   readonly name: string
   readonly isUnique: boolean
@@ -39,7 +38,7 @@ export interface IndexDefinition {
   readonly text: string
   /** Differs after an edit of the function itself, but not of one that it calls. */
   readonly fingerprint: number
-  /** Its latest refusal, in any table of this process. Where every replica runs a handler, each looks at it before and after. */
+  /** The index's latest refusal, in any table of this process. Where every replica runs a handler, each looks at it before and after. */
   refusal: DuplicateKey | undefined
 }
 

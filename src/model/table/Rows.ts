@@ -28,7 +28,7 @@ class Edit<Row> {
   /** Stand for the versions before and after it, without keeping those alive. */
   readonly from: object | undefined
   readonly to: object = {}
-  /** It keeps old rows alive, so only a table that is asked to has it. */
+  /** The edit before this one. It keeps old rows alive, so a table keeps it only on request. */
   previous: Edit<Row> | undefined
 
   constructor(
@@ -99,7 +99,6 @@ export function* merged<A extends object, B extends object>(
 /** A value as replicas hold it: JSON, in which the collections that grow are `Rows`. */
 export type Stored = null | boolean | number | string | Rows | ReadonlyArray<Stored> | StoredFields
 
-/** A stored object. */
 export type StoredFields = { readonly [name: string]: Stored }
 
 /** The keys of a row, by the names of the indexes that have it. */
@@ -158,7 +157,6 @@ export type Header = {
 /** The rows whose values a handler may be changing in place. A store must not read them a second time. */
 export const lentRows: WeakSet<Row> = new WeakSet()
 
-/** The sums over all rows. */
 export type Sums = Pick<Rows, "weight" | "outdated" | "digest">
 
 /** Rows by key, and their indexes. Only a draft changes, and only until its maker passes it on. */

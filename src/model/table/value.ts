@@ -261,7 +261,6 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     return key === undefined ? undefined : this.get(key)
   }
 
-  /** The number of rows in a range. */
   count(range: AnyRange): number {
     const count = this.#rows.contents.count(this.#checked(spanOf(range)))
     this.consulted(range)

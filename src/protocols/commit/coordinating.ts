@@ -13,7 +13,6 @@ import { type Part, Prepare } from "./messages.ts"
 /** The participants, with the initiator first. */
 export const participantsOf = (parts: ReadonlyArray<Part>): ReadonlyArray<NodeId> => parts.map(({ node }) => node)
 
-/** These nodes, except the node of this address. */
 export const without = (nodes: ReadonlyArray<NodeId>, { node }: Address): ReadonlyArray<NodeId> =>
   nodes.filter((other) => other !== node)
 

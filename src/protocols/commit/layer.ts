@@ -68,7 +68,6 @@ export interface Options extends Omit<Node.Options, "roles" | "onEvent" | "retir
   readonly keepOutcomes?: Duration.Input
 }
 
-/** The forms of `Options`. */
 export const commitForms: Forms<Options> = {
   ...memberForms,
   stepTimeout: "duration",

@@ -93,7 +93,6 @@ const withoutVote = (
   },
 })
 
-/** A replica that follows these rules. */
 export const replicaOf = (rules: MultiPaxosRules): Role.Role<ReplicaState, Internal> => {
   const shared = Shared.handlersOf(rules)
   return Role.make("Replica", {

@@ -28,7 +28,6 @@ import {
 import { nextView, type Policy } from "./succession.ts"
 import { includes, isSame, serversOf, type View } from "./View.ts"
 
-/** The state of a member. */
 export interface MemberState extends ServerState {
   readonly roster: Roster.Roster
   /** The instance that decides the view after this member's. Durable. */

@@ -40,7 +40,6 @@ export interface ReplicaState extends Replaceable {
 
 const disk = 1
 
-/** The server of a node. */
 export const serverOf = (node: NodeId): ServerId => ({ node, disk })
 
 /** A server pings at each heartbeat, and is taken for dead after the shortest election timeout. All others are backups. */
@@ -75,7 +74,6 @@ const noticeOf = (view: View, { members, self }: StepContext, decider: Decider):
   return decider === "members" && view.backups.length === 1 ? Notice({ text, warning: pair }) : Notice({ text })
 }
 
-/** The replica that runs this server. */
 export const replicaOf = <State extends ServerState>(
   server: Role<State>,
   { rejoin }: ReplicaOptions,
@@ -129,7 +127,6 @@ export const replicaOf = <State extends ServerState>(
 const Group = Message.make("Group", { groupNumber: Schema.Natural })
 type Group = typeof Group.Type
 
-/** The state of a subscriber. */
 interface SubscriberState extends ServerState {
   /** 0 until it is known. Durable. */
   readonly groupNumber: number
@@ -139,7 +136,6 @@ const fields = { ...serverFields, groupNumber: Schema.Natural }
 
 type Action = AnyProgram<SubscriberState>
 
-/** A subscriber. */
 export const makeSubscriber = (
   options: ServerOptions & Policy,
 ): Role<SubscriberState, Common | Own | Group | GroupPing> => {

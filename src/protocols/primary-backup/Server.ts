@@ -155,7 +155,6 @@ const confirm = (state: ServerState, message: Confirm, context: StepContext, rul
 // ---------------------------------------------------------------------------------------------------------------------
 // The primary orders commands, forwards them, and answers when every backup has them.
 
-/** The state of a primary. */
 type Primary = Leading<ServerState>
 
 /**
@@ -238,7 +237,6 @@ function* refused(state: ServerState, { view }: WrongView, context: StepContext,
 // ---------------------------------------------------------------------------------------------------------------------
 // The role.
 
-/** The settings of a server. */
 export interface ServerOptions extends ReplicaOptions {
   /** The time between two pings, in milliseconds. */
   readonly pingMs: number
@@ -253,7 +251,6 @@ export const received = [...Shared.received, ...Ordered.received, Ping, NewView,
 const sent = [...received, ...Shared.answers] as const
 const timers = [...Shared.timers, "Ping"] as const
 
-/** The ping of a server in this state. */
 export const pingOf = (state: ServerState, context: StepContext): Ping =>
   Ping({
     server: idOf(state, context),

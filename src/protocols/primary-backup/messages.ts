@@ -20,7 +20,7 @@ export const Ping = Message.make("Ping", {
   /** The number of the latest view that it has heard of. */
   view: Schema.Natural,
   viewstamp: Viewstamp,
-  /** Whether it serves as primary. A primary that restarts or steps down never serves in that view again. */
+  /** Whether the server serves as primary. A primary that restarts or steps down never serves in that view again. */
   serves: Schema.Boolean,
   /** Set by a primary that hands over, and by a backup that stops. The next view does without it. */
   leaves: Schema.optionalKey(Schema.Boolean),

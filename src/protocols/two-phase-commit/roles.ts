@@ -56,7 +56,7 @@ export const makeParticipant = (coordinator: NodeId, timeout: Duration.Input): R
 
 /** The state of a coordinator, for one transaction. */
 export interface CoordinatorState {
-  /** Its log on disk. It is empty before the decision, and again once all participants have committed. */
+  /** The coordinator's log on disk. It is empty before the decision, and again once all participants have committed. */
   readonly decision: { readonly commit: ReadonlyArray<NodeId> } | "abort" | null
   /** `missing` lists the participants whose answers it waits for. */
   readonly mode:

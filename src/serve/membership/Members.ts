@@ -59,7 +59,7 @@ const makeHost: (
 ) => Effect.Effect<Host, never, Scope.Scope> = Effect.fnUntraced(
   function* ({ cluster: name, node: self, quota }, { current, modify }, book, newId, catalogs) {
     const fork = yield* FiberSet.makeRuntime()
-    /** It holds from the moment of the decision, while the disk still syncs it. */
+    /** A lineage holds from the moment of the decision, while the disk still syncs it. */
     let decided: Lineage | undefined
     // An older version would drop the id from its snapshots.
     const areAllUpgraded = () =>

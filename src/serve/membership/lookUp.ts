@@ -17,7 +17,6 @@ import type { Settings } from "../settings/settings.ts"
 /** Reaches another node's port for clients, given as `HOST:PORT`. */
 export type Reach = (address: string) => Transport
 
-/** The latest of these views. */
 export const latestOf = (...views: ReadonlyArray<View.View | undefined>): View.View | undefined =>
   views.reduce((latest, view) => (view?.number ?? 0) > (latest?.number ?? 0) ? view : latest, undefined)
 

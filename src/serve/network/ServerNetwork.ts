@@ -172,7 +172,6 @@ const forwardingOf = Effect.fnUntraced(function* (settings: Settings, book: Addr
   return { peers: { addressOf, ...shared, ...Option.getOrUndefined(yield* Certificates.trusted(settings)) } }
 })
 
-/** The HTTP routes of the node. */
 const makeRoutes = Effect.fnUntraced(function* ({ node, token }: Settings, reach: Reach) {
   const replica = yield* Replica
   const context = yield* Effect.context<never>()

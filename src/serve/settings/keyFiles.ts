@@ -21,10 +21,8 @@ export class InvalidKeyFile extends Schema.TaggedError<InvalidKeyFile>()("Invali
   }
 }
 
-/** The name of the file with the public keys. */
 export const publicName = "keys.json"
 
-/** The name of a node's file with its private key. */
 export const privateNameOf = (node: string): string => `${node}.key`
 
 /** The text of such a file, given the key as PKCS #8 in base64. */

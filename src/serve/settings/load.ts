@@ -44,7 +44,6 @@ const problemWithToml = ({ garbledLine, text }: Text, message: string): string =
   return `line ${line} ${problemWithLine(text.split("\n")[line - 1] ?? "", message)}`
 }
 
-/** Reads the settings in the file, by name. */
 const readSettingsFile: (
   file: string,
 ) => Effect.Effect<{ readonly [name: string]: unknown }, InvalidFile, FileSystem.FileSystem> = Effect.fnUntraced(
@@ -151,7 +150,6 @@ const refuseMisspelled = Effect.fnUntraced(function* (environment: Sources["envi
   }
 })
 
-/** The sources of settings. */
 export interface Sources {
   /** The given flags, by name of the setting. */
   readonly flags: { readonly [name: string]: string }
@@ -281,7 +279,6 @@ export const parse: (values: Given) => Effect.Effect<Settings, InvalidSetting> =
 export const load = (sources: Sources): Effect.Effect<Settings, InvalidSetting | InvalidFile, FileSystem.FileSystem> =>
   Effect.flatMap(gather(sources), parse)
 
-/** The node of these settings, as one of their members. */
 export const selfOf = ({ members, node }: Settings): Effect.Effect<Member, InvalidSetting> => {
   const self = members.find(({ id }) => id === node)
   if (self !== undefined) return Effect.succeed(self)

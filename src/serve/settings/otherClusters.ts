@@ -12,9 +12,9 @@ import type { Settings } from "./settings.ts"
 
 /** Another cluster, and how to connect to it. */
 export interface OtherCluster {
-  /** Its name or its id. */
+  /** The cluster's name or id. */
   readonly key: string
-  /** Its nodes' ports for clients, as `HOST:PORT`, or the URL of a proxy without its scheme. */
+  /** The client ports of the cluster's nodes, as `HOST:PORT`, or the URL of a proxy without its scheme. */
   readonly addresses: ReadonlyArray<string>
   readonly hasTls: boolean
   /** Only what `clusterTokens` lists. The node's own token would give the other cluster a way into this one. */

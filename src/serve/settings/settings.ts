@@ -9,7 +9,6 @@ import { NodeId } from "../../model/NodeId.ts"
 import { ClientPorts, ListenHost, type Member, Members } from "./Member.ts"
 import { Amount, DurationInWords } from "./units.ts"
 
-/** A setting. */
 export interface Setting<out A> {
   /** The description in the help and the manual. */
   readonly what: string

@@ -48,7 +48,7 @@ const Granted = Leases.schema(Claimed)
  * It is `unchecked`, since its contents have passed the Schemas of payloads, and no handler mutates them.
  */
 export const Claims = Schema.Struct({
-  /** Their weight is the approximate size of all claims in a snapshot, in UTF-16 units, if no character needs escaping. */
+  /** The weight of the lines is about the size of all claims in a snapshot, in UTF-16 units, if no character needs escaping. */
   lines: Lines,
   leases: Granted,
 }).annotate(unchecked)
@@ -71,7 +71,6 @@ export const ofThing = (name: string): string => `thing ${name}`
 /** The topic of the change that makes a claim the holder. */
 export const ofClaim = (claim: string): string => `claim ${claim}`
 
-/** The topics of a change. */
 export const topicsOf = ({ holder, name }: Change): ReadonlyArray<string> =>
   holder === null ? [ofThing(name)] : [ofThing(name), ofClaim(holder.claim)]
 
@@ -97,7 +96,6 @@ const lineOf = ({ lines }: Claims, name: string): Line | undefined => Option.get
 /** The claims on a thing, in order. */
 export const on = (all: Claims, name: string): ReadonlyArray<Claim> => lineOf(all, name)?.claims ?? []
 
-/** The holder of a thing, or `null`. */
 export const holder = (all: Claims, name: string): Holder | null => {
   const line = lineOf(all, name)
   if (line === undefined) return null
@@ -148,7 +146,6 @@ const withdraw = (all: Claims, name: string, gone: ReadonlySet<string>, index: n
   return settle({ ...all, leases }, name, on(all, name).filter(({ claim }) => !gone.has(claim)), index)
 }
 
-/** Removes a claim. */
 export const leave = (all: Claims, { claim, name }: Claimed, index: number): Settled =>
   withdraw(all, name, new Set([claim]), index)
 

@@ -22,7 +22,6 @@ export interface Claiming<E extends Tagged, R> {
   readonly join: (claimed: Claimed) => Effect.Effect<Standing, E | CallError, R>
   readonly keepAlive: (claimed: Claimed) => Effect.Effect<Standing, LeaseLost | CallError, R>
   readonly giveUp: (claimed: Claimed) => Effect.Effect<void, LeaseLost | CallError, R>
-  /** Watches the changes of the service. */
   readonly watch: (options: WatchOptions) => Stream.Stream<Changes<Change>, WatchError, R>
 }
 

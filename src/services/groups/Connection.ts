@@ -143,7 +143,6 @@ interface Post extends Omit<Parcel, "letters"> {
   readonly letter: Letter
 }
 
-/** A request to join. */
 type Joining = Omit<Parameters<Client["Join"]>[0], "lease" | "turn">
 
 /** The service will not take this call, however often it is repeated. */
@@ -200,7 +199,6 @@ interface Outbox {
   readonly join: (joining: Joining) => Effect.Effect<void, Refusal>
   /** The member leaves even if the caller stops waiting. */
   readonly leave: (seat: number) => Effect.Effect<void>
-  /** Makes the calls. */
   readonly run: Effect.Effect<never, Loss>
 }
 
@@ -310,7 +308,7 @@ const lossOf = (error: WatchError): Loss => {
 /** The members of a process, by seat and by group. */
 class Recipients {
   private readonly bySeat = new Map<number, Recipient>()
-  /** Those that the service has welcomed. */
+  /** The members that the service has welcomed. */
   private readonly byGroup = new Map<string, Set<Recipient>>()
   private seats = 0
 

@@ -42,9 +42,9 @@ export interface Peer {
   /** The id of the view in which it joined. So no two members share one, and older members have lower ones. */
   readonly id: number
   readonly name: string
-  /** Whether it answers questions and takes work. */
+  /** Whether the member answers questions and takes work. */
   readonly answers: boolean
-  /** Whether it has offered to coordinate. */
+  /** Whether the member has offered to coordinate. */
   readonly coordinates: boolean
   /** Whether its definition has a `state`. Only such members hand one to newcomers. */
   readonly hasState: boolean

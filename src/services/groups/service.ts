@@ -84,7 +84,7 @@ export class ProcessExpired extends Schema.TaggedError<ProcessExpired>()("Proces
 const Process = Schema.Struct({
   /** Known only to the process. */
   lease: Schema.String,
-  /** Its topic. It is short, because each change lists those of its whole audience. */
+  /** The process's topic. It is short, because each change lists those of its whole audience. */
   address: Schema.String,
   timeToLiveMs: Schema.Natural,
   expiresAtMs: Schema.Natural,

@@ -96,11 +96,10 @@ export interface Endpoint {
   readonly denials: ReadonlyArray<Failure>
 }
 
-/** A service and its endpoints. */
 export interface HttpService {
   readonly service: Any
   readonly endpoints: ReadonlyMap<string, Endpoint>
-  /** Its watch; `undefined` if it has no changes. */
+  /** The service's watch; `undefined` if it has no changes. */
   readonly watch: Pick<Endpoint, "rpc" | "denials"> | undefined
 }
 
@@ -129,7 +128,6 @@ const endpointOf = (service: string, rpc: Rpc.AnyWithProps, { isReadOnly, payloa
   failures: failuresOf(service, rpc.errorSchema, failureStatus),
 })
 
-/** Prepares a service. */
 export const compileHttp = (service: Any): HttpService => {
   const { changes, name, rpcs } = service
   const endpoints = new Map<string, Endpoint>()

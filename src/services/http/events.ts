@@ -32,11 +32,9 @@ const decode = (id: string): Position => {
   }
 }
 
-/** Formats a position as an id. */
 export const eventIdOf = ({ epoch, index }: Position): string =>
   epoch === undefined ? `${index}` : `${index}.${zeros}${String(epoch).padStart(digits, "0")}`
 
-/** The Schema of a position in an event id. */
 export const EventId: Schema.Codec<Position, string> = Schema.String.check(Schema.isPattern(pattern)).pipe(
   Schema.decodeTo(
     Schema.Struct({ index: Schema.Natural, epoch: Schema.optional(Schema.Natural) }),

@@ -64,7 +64,6 @@ export const changeRefused = problem(ChangeRefused, "ChangeRefused", 409, "The c
 export const leaseLost = problem(LeaseLost, "LeaseLost", 410, "The claim is over")
 export const compareFailed = problem(CompareFailed, "CompareFailed", 412, "The key is not as expected")
 
-/** The errors of writes. */
 export const ofWrites = [limitExceeded, keyWrittenTwice, leaseNotFound] as const
 
 const rowsRefused = (reason: RowsRefused["reason"]) =>

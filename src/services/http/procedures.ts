@@ -130,7 +130,6 @@ const text = Schema.optional(Schema.String)
 /** The parameters of a watch: one topic or a range of topics, and the index of the first changes. */
 export const watchQuery = { topic: text, prefix: text, from: text, to: text, index: Schema.optional(Schema.Natural) }
 
-/** The headers of a watch. */
 export const watchHeaders = { "last-event-id": Schema.optional(EventId) }
 
 const decodeQuery = Schema.decodeUnknownEffect(Schema.toCodecStringTree(Schema.Struct(watchQuery)), {

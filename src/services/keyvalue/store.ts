@@ -127,13 +127,11 @@ export const grant = (store: Store, id: string, timeToLiveMs: number, nowMs: num
   leases: Leases.grant(store.leases, id, timeToLiveMs, nowMs, Table.empty(Keys)),
 })
 
-/** Removes a lease and its keys. */
 export const dropLease = ({ entries, leases }: Store, { holds, id }: Leases.Lease<Keys>): Written => [
   { entries: Table.removeMany(entries, holds), leases: Table.remove(leases, id) },
   Array.from(holds, (key) => ({ _tag: "Deleted", key })),
 ]
 
-/** Whether a condition holds. */
 export const holds = (store: Store, condition: Condition): boolean => {
   const found = entryOf(store, condition.key)
   if (condition.exists !== undefined) return condition.exists === (found !== undefined)

@@ -23,7 +23,6 @@ export const keyOf = (...texts: ReadonlyArray<string>): string => texts.map((tex
 export const find = <Row, K extends Table.Key>(table: Table.Table<Row, K>, key: NoInfer<K>): Row | undefined =>
   Option.getOrUndefined(Table.get(table, key))
 
-/** Removes these rows. */
 export const without = <Row, K extends Table.Key, I extends Table.Indexes>(
   table: Table.Table<Row, K, I>,
   rows: Iterable<NoInfer<Row>>,
@@ -67,7 +66,6 @@ export const Millis = Schema.Natural.check(Schema.isLessThanOrEqualTo(foreverMs)
 /** Rounds up to the nearest value of `Millis`. */
 export const wholeMs = (ms: number): number => ms > 0 ? Math.min(Math.ceil(ms), foreverMs) : 0
 
-/** A duration as a value of `Millis`. */
 export const toMs = (duration: Duration.Input): number => wholeMs(Duration.toMillis(duration))
 
 /** Reads an option. One that is no duration is a defect. So are NaN and a negative one, which would count as 0. */

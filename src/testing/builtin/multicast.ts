@@ -38,7 +38,7 @@ type State = typeof State.Type
 /** One process. It is in each group at most once. */
 export interface ProcessHistory {
   readonly name: string
-  /** Its id and its first state, by group. */
+  /** The process's id and first state, by group. */
   readonly members: Map<string, { readonly id: number; readonly state: State }>
   /** In the order in which it read them. */
   readonly events: Array<Event<Message>>

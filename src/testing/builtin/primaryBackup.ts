@@ -69,10 +69,8 @@ const successionChecker = ({ situations, violated }: Stage): Watcher => {
 // ---------------------------------------------------------------------------------------------------------------------
 // A simulated view service, on three nodes with Multi-Paxos.
 
-/** The nodes of the view service. */
 const viewNodes: ReadonlyArray<NodeId> = ["v1", "v2", "v3"].map((name) => NodeId.make(name))
 
-/** Starts the nodes. */
 export const startViewCluster = (links: Link): Effect.Effect<Cluster.Cluster<Replica, unknown>, unknown, Scope.Scope> =>
   Cluster.make({
     nodes: viewNodes,
@@ -81,7 +79,6 @@ export const startViewCluster = (links: Link): Effect.Effect<Cluster.Cluster<Rep
       Layer.provide(Replica.layer({ id, services: [ViewService] }), multiPaxos.layer({ id, members: viewNodes })),
   })
 
-/** A client of a simulated cluster. */
 export const viewClientOf = (cluster: Cluster.Cluster<Replica, unknown>): Layer.Layer<ReplicatedClient> =>
   Layer.unwrap(Effect.gen(function* () {
     const world = { fork: Effect.runForkWith(yield* Effect.context<never>()), timers: yield* Timers }

@@ -35,7 +35,7 @@ const halfLifeMs = 10_000
 /** One kind of day of one subject. */
 class Source {
   days = 0
-  /** Its real time so far, divided by its share. The source with the least goes next. */
+  /** The source's real time so far, divided by its share. The source with the least goes next. */
   pass = 0
   #recent = { states: 0, ms: 1 }
 

@@ -19,7 +19,7 @@ import type { Setup, Subject } from "./Subject.ts"
 export interface Plan {
   readonly subject: Subject
   readonly seed: number
-  /** Whether it is the small day of this seed. Default: false. */
+  /** Whether this is the small day of this seed. Default: false. */
   readonly small?: boolean
   readonly setup: Setup
   readonly schedule: Schedule

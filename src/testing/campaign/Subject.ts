@@ -22,7 +22,7 @@ import type { Judged, Violation } from "./Verdict.ts"
 
 /** A protocol or a service, and the faults that it claims to tolerate. */
 export interface Subject {
-  /** Its name on the command line, in kebab case. */
+  /** The subject's name on the command line, in kebab case. */
   readonly name: string
   readonly kind: "protocol" | "service"
   /** The classes of faults that it claims to tolerate. */
@@ -33,11 +33,11 @@ export interface Subject {
   readonly protocol?: Protocol
   /** Stands in for `protocol` if that is of a kind that the type `Protocol` does not have. Default: `protocol`. */
   readonly claims?: AnyProtocol
-  /** Whether it is a service whose `draw` follows `onProtocol`. Default: false. */
+  /** Whether the subject is a service whose `draw` follows `onProtocol`. Default: false. */
   readonly takesProtocol?: boolean
-  /** Whether only the leader may run its handlers, which rules out a protocol that bears lies. Default: false. */
+  /** Whether only the leader may run its handlers, which rules out a Byzantine fault tolerant protocol. Default: false. */
   readonly needsWriteSets?: boolean
-  /** Whether its clients need transactions, which rules out a protocol that bears lies. Default: false. */
+  /** Whether its clients need transactions, which rules out a Byzantine fault tolerant protocol. Default: false. */
   readonly needsTransactions?: boolean
   /** Whether its days draw their protocols, unless `onProtocol` has chosen one. Default: false. */
   readonly drawsProtocols?: boolean
@@ -164,5 +164,4 @@ export interface Tampering {
   readonly storage?: (storage: StorageService) => StorageService
 }
 
-/** The forms of `Tampering`. */
 export const tamperingForms: Forms<Tampering> = { network: "function", storage: "function" }

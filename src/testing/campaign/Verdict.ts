@@ -32,7 +32,7 @@ const counts = Schema.Record(Schema.String, Schema.Natural)
 export const Verdict = Schema.Struct({
   subject: Schema.String,
   seed: Schema.Int,
-  /** Whether it is the small day of its seed. */
+  /** Whether this is the small day of its seed. */
   small: Schema.optionalKey(Schema.Boolean),
   /** Whether a guided campaign has replaced the later faults of that day. Then only `schedule` repeats it. */
   varied: Schema.optionalKey(Schema.Boolean),

@@ -26,11 +26,11 @@ export const Task = Schema.Struct({
   nodes: Schema.optionalKey(Schema.Int),
   /** The number of liars, instead of the one that the seed draws. */
   liars: Schema.optionalKey(Schema.Int),
-  /** As in `Subject`. */
+  /** How far the wall clocks differ at most, in whole milliseconds. */
   skewMs: Schema.optionalKey(Schema.Natural),
-  /** As in `Plan.Options`. */
+  /** Whether to plan the small day of the seed. */
   small: Schema.optionalKey(Schema.Boolean),
-  /** As in `Day.Options`. */
+  /** Whether the verdict lists the abstract states of the day. */
   observes: Schema.optionalKey(Schema.Boolean),
   /** Whether the verdict includes the trace. */
   traces: Schema.optionalKey(Schema.Boolean),

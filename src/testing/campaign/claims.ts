@@ -92,7 +92,6 @@ export const nodeSituations = [
   "a cluster that got its id after an upgrade from the last release",
 ] as const
 
-/** One of them. */
 export type NodeSituation = typeof nodeSituations[number]
 
 /** A stage that ignores the situations which its subject has not declared, such as the rarer ones of views. */

@@ -32,7 +32,6 @@ interface Transaction {
   first?: { readonly witness: string; readonly outcome: Outcome }
 }
 
-/** The resources of all nodes. */
 export class Resources {
   readonly #transactions = new Map<string, Transaction>()
   readonly #violated: (violation: string) => void

@@ -15,7 +15,7 @@ import type { FaultClass } from "../faults/Fault.ts"
 
 /** A commit protocol and its claims. */
 export interface CommitProtocol {
-  /** Its name on the command line. */
+  /** The protocol's name on the command line. */
   readonly name: string
   /** The classes of faults under which it is safe. */
   readonly bears: ReadonlyArray<FaultClass>

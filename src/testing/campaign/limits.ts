@@ -1,5 +1,5 @@
 /**
- * The limits of a simulated day. None of them decides the outcome of stored entries.
+ * The limits of a simulated day.
  *
  * @module
  */

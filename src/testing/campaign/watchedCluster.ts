@@ -26,7 +26,6 @@ export interface Watcher {
   readonly loaded: (node: NodeId, found: Contents, isFirst: boolean) => void
 }
 
-/** Several watchers as one. */
 export const combineWatchers = (...watchers: ReadonlyArray<Watcher>): Watcher => ({
   observe: (event) => watchers.forEach((watcher) => watcher.observe(event)),
   loaded: (...found) => watchers.forEach((watcher) => watcher.loaded(...found)),

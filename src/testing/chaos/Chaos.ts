@@ -108,7 +108,6 @@ interface NodeOptions {
   readonly directory: string
 }
 
-/** Running nodes. */
 interface Nodes extends LiveNemesis.Target {
   readonly addresses: Addresses
   /** Where clients reach the cluster of this name. */
@@ -237,7 +236,6 @@ export interface Report {
 /** How long clients work without faults before all nodes are killed. */
 const workMs = 1000
 
-/** The number of clients. */
 const clients = 6
 
 /** The ready-made scenarios. */

@@ -47,7 +47,6 @@ export const holdMs = 33_000
 /** The command of a node that runs a version. */
 export const commandOf = (version: number): ReadonlyArray<string> => ["chaos-depot", `${version}`]
 
-/** Deploys at work. */
 export interface Deployer {
   /** How often each kind of deploy has begun. */
   readonly deploys: { readonly [kind: string]: number }
@@ -55,7 +54,6 @@ export interface Deployer {
   readonly finish: Effect.Effect<void>
 }
 
-/** Starts the deploys. */
 export const startDeployer: (target: Target) => Effect.Effect<Deployer, never, Scope.Scope> = Effect.fnUntraced(
   function* (target) {
     const [rollouts, nodes] = [new Rollouts(), [...target.nodes.keys()]]

@@ -163,7 +163,7 @@ class Pipe {
 
 /** Where a proxy listens and leads, and the faults of its two directions. */
 export interface ProxyOptions {
-  /** Its own port. 0 takes any free one. */
+  /** The proxy's own port. 0 takes any free one. */
   readonly port: number
   /** The port to which it connects now; `undefined` if it leads nowhere. */
   readonly target: () => number | undefined
@@ -173,7 +173,6 @@ export interface ProxyOptions {
   readonly back: Direction
 }
 
-/** A running proxy. */
 export interface Proxy {
   readonly port: number
   /** Breaks all connections if the target has changed. */

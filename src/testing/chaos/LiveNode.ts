@@ -29,10 +29,9 @@ export interface NodeProcessOptions {
   readonly line: (line: string) => void
 }
 
-/** A running process. */
 interface NodeProcess {
   readonly pid: number
-  /** Its exit code, once it has ended; `undefined` if a signal ended it. */
+  /** The process's exit code, once it has ended; `undefined` if a signal ended it. */
   readonly ended: Effect.Effect<number | undefined>
   /** Kills the process as `kill -9` does. Returns once it is gone. */
   readonly kill: Effect.Effect<void>

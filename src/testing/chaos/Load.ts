@@ -70,7 +70,7 @@ export interface Urls {
   readonly all: ReadonlyArray<string>
   /** The addresses of the nodes that do not lie. */
   readonly correct: ReadonlyArray<string>
-  /** Those that a client may use without the others. None if it must compare their answers. */
+  /** The addresses that a client may use without the others. None if it must compare their answers. */
   readonly alone: ReadonlyArray<string>
 }
 
@@ -107,7 +107,6 @@ export interface Counts {
   readonly unknown: number
 }
 
-/** A running load. */
 export interface Load {
   readonly counts: () => Counts
   /** The number of answers received by each client that knows all nodes. */
@@ -163,7 +162,6 @@ export interface Scenario {
   readonly line?: (line: string) => void
 }
 
-/** The timeout of a call. */
 export const timeout: Duration.Input = "2 seconds"
 /**
  * The timeout for clients that know a single node. It is short, so that such a client soon asks again after its node

@@ -73,7 +73,6 @@ const damages = {
   cut: (bytes: Uint8Array) => bytes.subarray(0, Math.floor(bytes.length / 2) + 1),
 } satisfies { readonly [how: string]: (bytes: Uint8Array, chance: Chance) => Uint8Array }
 
-/** A way to damage a disk. */
 export type Damage = keyof typeof damages
 
 /** Damages the records in a node's directory, even if the files are read-only. */

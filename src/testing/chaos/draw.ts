@@ -105,7 +105,7 @@ const inPart = (fault: Fault.Fault): Fault.Fault => {
   }
 }
 
-/** The kinds that a live cluster can have, and that the protocol claims to bear. A damaged disk ends as a lost one. */
+/** The kinds that a live cluster can have, and that the protocol claims to tolerate. A damaged disk ends as a lost one. */
 const kindsFor = ({ bears, disksThatMayBeLost }: Claimed, nodes: number): ReadonlyArray<Kind> =>
   kinds.filter(({ tag, takes }) =>
     !isNeverLive(tag) && (takes === "disk" ? disksThatMayBeLost(nodes) > 0 : bears.includes(classOf(tag)))
@@ -210,7 +210,7 @@ const storms = (
 
 /**
  * Draws a schedule of this length. All nodes may be down at once, but all come back. Only one of them ever loses its
- * disk, and only if the protocol claims to bear that. Two nodes that lack their disks at the same time cannot recover
+ * disk, and only if the protocol claims to tolerate that. Two nodes that lack their disks at the same time cannot recover
  * (multipaxos/README.md, "A lost disk"). On average, faults are at least `minApartMs` apart.
  */
 export const draw: (

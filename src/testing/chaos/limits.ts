@@ -1,5 +1,5 @@
 /**
- * The limits of a run of chaos. None of them decides the outcome of stored entries.
+ * The limits of a run of chaos.
  *
  * @module
  */

@@ -28,7 +28,7 @@ export interface Cluster {
   readonly nodes: ReadonlyMap<NodeId, LiveNode>
   readonly addresses: Addresses
   readonly reporter: RunReporter
-  /** The claims of the protocol that bears least among those that the nodes may run. */
+  /** The claims of the protocol that tolerates least among those that the nodes may run. */
   readonly claims: Claims
 }
 
@@ -111,7 +111,6 @@ const addAll = ({ addresses: { contacts } }: Cluster): Effect.Effect<ReadonlyArr
     return next === undefined && isDone && current === view.number ? [] : [note]
   }).pipe(Effect.catch(({ message }) => Effect.succeed([message])))
 
-/** An operator at work. */
 export interface Operator {
   /** How often each kind of change has been completed. */
   readonly changes: { readonly [tag: string]: number }

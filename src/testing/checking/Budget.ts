@@ -16,7 +16,6 @@ export interface Budget {
   readonly isOver?: () => boolean
 }
 
-/** The forms of `Budget`. */
 export const budgetForms: Forms<Budget> = { maxSteps: "number", maxBytes: "number", isOver: "function" }
 
 /** The limit that was reached. */

@@ -62,7 +62,6 @@ export interface Way<S> {
   readonly state: S
 }
 
-/** The result of a search. */
 export type Found<S> =
   | { readonly _tag: "Order"; readonly order: ReadonlyArray<number> }
   | {

@@ -178,7 +178,6 @@ interface Host extends Pick<Peers.LocalNode, "machine" | "isTwin" | "onHandshake
   readonly onFailure: (failure: Failure) => Effect.Effect<void>
 }
 
-/** The process of a machine. */
 interface ProcessService {
   /** Returns once the node serves. A node that joins waits for its cluster first. */
   readonly started: Effect.Effect<void, Server.ServerFailed>
@@ -471,7 +470,11 @@ export const make: (options: Options, boot?: Boot) => Effect.Effect<Site, never,
       return Layer.effect(
         Process,
         startProcess(program, {
-          ...{ machine, isReplaced, isTwin, reach, registry },
+          machine,
+          isReplaced,
+          isTwin,
+          reach,
+          registry,
           onFailure: (failure) => onFailure(machine, failure),
           onHandshake: (to, outcome) => onHandshake?.(machine, to, outcome),
         }),

@@ -62,7 +62,6 @@ const causeOf = ({ entries }: Batch): string => {
 class Agreement {
   /** The first difference. */
   difference: Error | undefined
-  /** The state machine for the nodes. */
   readonly machine: typeof StateMachine = reportingTo((replica, batch, own) => this.#compare(replica, batch, own))
   readonly #outcomes: Array<Outcome> = []
   #reference: StateMachine | undefined
@@ -101,7 +100,6 @@ interface Connection {
 
 const cutOff = "the test has cut it off"
 
-/** The clusters of one test. */
 class ClusterLinks {
   private readonly names: ReadonlyArray<string>
   private readonly sites = new Map<string, Site.Site>()
@@ -318,7 +316,6 @@ const startCluster = Effect.fnUntraced(function* (
   }))
 })
 
-/** Starts all clusters, and returns the first. */
 const startAll = Effect.fnUntraced(function* (first: OneCluster, others: ReadonlyArray<readonly [string, OneCluster]>) {
   const names = [firstName, ...others.map(([name]) => name)]
   const links = new ClusterLinks(names)

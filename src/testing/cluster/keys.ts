@@ -26,7 +26,6 @@ export const newClient: Effect.Effect<ClientKeys> = Effect.gen(function* () {
   return fromKeys(own.node, own, own)
 })
 
-/** The keys of a node among these members. */
 export const ofNode = (node: NodeId, members: ReadonlyArray<NodeId>): Effect.Effect<OwnKeys> =>
   Effect.map(Effect.zip(keysOf(node), Keyring), ([own, keyring]) => ({
     ...own,

@@ -14,7 +14,7 @@ export interface LeftOut {
   readonly protocol: string
   readonly network: string
   readonly reason: string
-  /** Whether it ran and failed. Otherwise it claims not to work with that many nodes. */
+  /** Whether the protocol ran and failed. Otherwise it claims not to work with that many nodes. */
   readonly hasFailed: boolean
 }
 

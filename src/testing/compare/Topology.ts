@@ -38,7 +38,6 @@ export const quorumRoundTripMs = (topology: Topology, from: number): number => {
   return at(nearest, majority(nearest.length).phase2 - 1)
 }
 
-/** The longest round trip of the topology. */
 export const longestRoundTripMs = ({ roundTripMs }: Topology): number => Math.max(...roundTripMs.flat())
 
 /** The name of a region without the differences that people overlook: case, spacing, and the encoding of accents. */

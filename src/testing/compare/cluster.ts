@@ -141,7 +141,6 @@ export const live = Effect.fnUntraced(function* (nodes: number, parent: string) 
  */
 export type Commit<A = void> = (command: Schema.Json, subject?: string) => Effect.Effect<A, unknown>
 
-/** A command that is chosen. */
 export interface Chosen {
   /** Waits until the node that proposed the command has all that precede it, and so can execute it. */
   readonly executed: Effect.Effect<unknown, unknown>
@@ -312,7 +311,6 @@ export const start: (
 // ---------------------------------------------------------------------------------------------------------------------
 // A closed loop of clients: each proposes its next command once its last one is committed.
 
-/** The load on a group. */
 interface Load {
   readonly commit: Commit
   /** How many clients propose at the same time. */

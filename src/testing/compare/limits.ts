@@ -1,5 +1,5 @@
 /**
- * The limits of a comparison, and of its table of round trips. None decides the outcome of a stored entry.
+ * The limits of a comparison, and of its table of round trips.
  *
  * @module
  */

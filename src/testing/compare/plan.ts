@@ -53,7 +53,7 @@ export const sizeOf = (protocol: AnyProtocol, nodes: number): number =>
 /** The networks of a comparison. */
 export interface Plan {
   readonly nodes: number
-  /** Those whose places are regions. */
+  /** The topologies whose places are regions. */
   readonly worldwide: ReadonlyArray<Topology>
   readonly topologies: ReadonlyArray<Topology>
   /** A region of all those that are worldwide, spelled as there. */

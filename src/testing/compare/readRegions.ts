@@ -92,7 +92,6 @@ const problemsOfSummaries = ({ regions }: Table): Problems =>
 // ---------------------------------------------------------------------------------------------------------------------
 // The figures.
 
-/** An entry with its milliseconds. */
 interface Figure extends Entry {
   readonly ms: number
 }

@@ -30,7 +30,6 @@ const efforts = {
   },
 } as const
 
-/** The latency of a proposer. */
 export interface Measured extends Proposer {
   readonly latency: Latency.LatencySummary
 }

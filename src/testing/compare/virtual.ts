@@ -25,7 +25,6 @@ export interface Deployment {
   readonly leader: number
 }
 
-/** The latency of one commit. */
 export interface CommitLatency {
   /** The place of the node that proposed. */
   readonly place: number
@@ -197,7 +196,6 @@ export interface Survey {
   readonly conflicting: ReadonlyArray<CommitLatency>
 }
 
-/** What to survey. */
 interface SurveyOptions {
   /** The place of the leader, if the user chose one. */
   readonly leader: number | undefined
@@ -258,7 +256,6 @@ export const survey = (
     (found) => ({ ...found, protocol }),
   )
 
-/** The surveys of each topology. */
 export const byTopology = (surveys: ReadonlyArray<Survey>): ReadonlyArray<[Topology, ReadonlyArray<Survey>]> =>
   Array.from(Map.groupBy(surveys, ({ topology }) => topology))
 
@@ -267,12 +264,11 @@ export const namesIn = (surveys: ReadonlyArray<Survey>): ReadonlyArray<string> =
   ...new Set(surveys.map(({ protocol }) => protocol.name)),
 ]
 
-/** A node that proposes. */
 export interface Proposer {
   readonly protocol: AnyProtocol
-  /** Its part in the group. */
+  /** The proposer's part in the group. */
   readonly at: string
-  /** Its index in a group whose first node leads. */
+  /** The proposer's index in a group whose first node leads. */
   readonly place: number
 }
 

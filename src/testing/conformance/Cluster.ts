@@ -22,7 +22,7 @@ import { makeDisk, Storage } from "../../storage/mod.ts"
 /** A member that can crash and start again, and provides the service `S`. */
 export interface Node<S> {
   readonly id: NodeId
-  /** Its service since the latest start. */
+  /** The node's service since the latest start. */
   readonly service: S
   /** Stops the node. Its disk loses everything that was not synced. */
   readonly crash: Effect.Effect<void>
@@ -147,7 +147,7 @@ export interface Member {
 export interface Subject extends Partial<LogClaims> {
   /** Starts a node, which stops with the scope. It must return without waiting for other members. */
   readonly make: (member: Member) => Effect.Effect<ReplicatedLogService, unknown, Network | Storage | Scope.Scope>
-  /** Its rules say which members make a quorum. Default: no member does alone. */
+  /** The engine's rules say which members make a quorum. Default: no member does alone. */
   readonly engineOf?: LogProtocol["engineOf"]
   /** The tests of these abilities are left out, whatever it claims. Default: none. */
   readonly lacks?: ReadonlyArray<Ability>
@@ -175,7 +175,6 @@ const logSettings = {
   timeout: 300,
 } as const satisfies Partial<Member>
 
-/** A member of a log. */
 export type LogNode = Node<ReplicatedLogService>
 
 /** Running nodes that have agreed on a leader. */

@@ -61,7 +61,6 @@ export interface Test {
 /** Nodes warn of the faults that the tests cause. */
 const quietly = Effect.provideService(References.MinimumLogLevel, "Error")
 
-/** Each of these tests on each transport. */
 export const onEach = (
   transports: ReadonlyArray<Transport>,
   tests: ReadonlyArray<{ readonly name: string; readonly test: Parameters<Transport["run"]>[0] }>,

@@ -30,7 +30,6 @@ const compete = Effect.fnUntraced(function* (nodes: ReadonlyArray<Node<Consensus
   return winner.id
 })
 
-/** All tests. */
 export const consensusScenarios: ReadonlyArray<Scenario<ConsensusService>> = [{
   name: "agreement: nodes that propose at the same time decide the same one of their values",
   *run({ nodes }) {

@@ -62,7 +62,6 @@ const compete = (nodes: ReadonlyArray<Member>) =>
     atOnce,
   )
 
-/** All tests. */
 export const genericScenarios: ReadonlyArray<Scenario<GenericBroadcastService>> = [{
   name: "turns: each node commits commands, and all execute them in the order that the protocol claims",
   *run({ nodes }) {

@@ -11,7 +11,6 @@ import { allPropose, type LogClaims } from "../../protocols/Claims.ts"
 import type { Decided, DecidedSlot, Snapshot } from "../../protocols/ReplicatedLog.ts"
 import { type Ability, atOnce, awaiting, leaderOf, type LogCluster, type LogNode, retrying } from "./Cluster.ts"
 
-/** The first slot of a log. */
 const zero: Slot.Slot = Slot.Slot.make(0)
 
 /**
@@ -141,7 +140,6 @@ const isolateLeader = Effect.fnUntraced(function* ({ choosesAlone, faults, leade
   assert.ok(!read, `${id} gave a read index while it was cut off`)
 })
 
-/** All tests. */
 export const logScenarios: ReadonlyArray<LogScenario> = [{
   name: "agreement: the nodes decide the same commands while all of them propose",
   nodes: 5,

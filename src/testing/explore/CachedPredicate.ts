@@ -138,7 +138,7 @@ const maxBranches = 100_000
  * has read decide which it reads next. So its results form a decision tree, and it runs only where a branch is missing.
  */
 export class CachedPredicate<H> {
-  /** Its name in errors, such as `property "agreement"`. */
+  /** The predicate's name in errors, such as `property "agreement"`. */
   readonly what: string
   private readonly predicate: (view: View<H>) => boolean
   private readonly view: StateView<H>
@@ -153,7 +153,6 @@ export class CachedPredicate<H> {
     this.view = new StateView(tables)
   }
 
-  /** Whether the predicate holds in the state with this row. */
   holds(row: Int32Array): boolean {
     let node = root
     while (node >= root) node = this.branches.get(node, this.view.part(row, this.places[node] ?? 0))

@@ -89,7 +89,6 @@ export const text = (value: unknown, other: (value: object) => string = refuse):
 /** Encodes a value to JSON. Throws if the value does not match the Schema. */
 export type Encode = (value: unknown) => Schema.Json
 
-/** Makes an encoder from values of this Schema to JSON. */
 export const encoder = (schema: Schema.Codec<unknown, unknown>, options?: SchemaAST.ParseOptions): Encode =>
   Schema.encodeUnknownSync(Schema.toCodecJson(schema), options)
 

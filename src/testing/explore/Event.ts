@@ -35,9 +35,9 @@ export interface Handled<State extends object = object, Receives extends Message
   readonly from: Address
   /** The stimulus. */
   readonly stimulus: Stimulus<Receives>
-  /** Its state before. */
+  /** The role's state before the step. */
   readonly before: State
-  /** Its state after. */
+  /** The role's state after the step. */
   readonly after: State
   /** The messages in the order in which they were sent, one for each receiver, including those outside the model. */
   readonly sent: ReadonlyArray<Envelope>
@@ -53,13 +53,13 @@ export interface Torn {
   readonly _tag: "Torn"
   /** The role that handled it. */
   readonly self: Address
-  /** As in `Handled`. */
+  /** The sender of the message; for any other stimulus, the role itself. */
   readonly from: Address
   /** The stimulus. */
   readonly stimulus: Stimulus
-  /** Its state before. */
+  /** The role's state before the step. */
   readonly before: object
-  /** As in `Handled`. */
+  /** The time that the role read, if it asked. */
   readonly nowMs?: number
   /** The messages marked `beforeSync`. */
   readonly sent: ReadonlyArray<Envelope>

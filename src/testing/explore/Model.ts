@@ -75,7 +75,7 @@ export interface Client {
   readonly message: Message.Any
   /** How often it may be sent in one behaviour: a whole number from 1, or Infinity. Default: 1. */
   readonly times?: number
-  /** Whether it may also never be sent. Default: false. */
+  /** Whether the request may also never be sent. Default: false. */
   readonly optional?: boolean
   /** The guard: whether it may be sent now. A request with a guard is never part of a batch. Default: always. */
   when?(view: View): boolean
@@ -108,13 +108,13 @@ export const client = <State extends object, Receives extends Message.Any>(
 export interface ActionOptions<State> {
   /** The guard: whether the action is possible. It may look at the whole world through `view`. Default: always. */
   when?(state: State, situation: StepContext, view: View): boolean
-  /** Whether it never has to happen, like a fault. No fairness applies to it then. Default: false. */
+  /** Whether the action never has to happen, like a fault. No fairness applies to it then. Default: false. */
   readonly optional?: boolean
 }
 
 /** A step that a role may take without a message or a timer. It is skipped where it would change nothing. */
 export interface Action extends ActionOptions<object> {
-  /** Its name in transcripts. */
+  /** The action's name in transcripts. */
   readonly name: string
   /** The role that takes the step; found by its name. */
   readonly role: Role.Role
@@ -257,7 +257,7 @@ export interface Model<H = unknown> extends World {
 
 /** A model as `make` takes it. */
 export interface Definition<H> extends Omit<Model<H>, "constraint" | "properties"> {
-  /** As in `Model`, with the type of the history. */
+  /** The model's `constraint`, with the type of the history. */
   readonly constraint?: (view: View<NoInfer<H>>) => boolean
   /** The properties, or a function that makes them. Its makers know the type of a `history` that stands before it. */
   readonly properties: Model<H>["properties"] | ((makers: Makers<NoInfer<H>>) => Model<H>["properties"])

@@ -28,9 +28,9 @@ export interface Choice {
   readonly ahead?: number
   /** The column of the budget that it uses. */
   readonly column: number
-  /** Whether it never has to happen. */
+  /** Whether the choice never has to happen. */
   readonly isOptional: boolean
-  /** Whether it delivers one of the model's `urgent` messages. */
+  /** Whether the choice delivers one of the model's `urgent` messages. */
   readonly isUrgent?: boolean
   /**
    * Its rank among the choices of all sites: requests, then packets from old to new, timers and actions, and crashes.
@@ -183,7 +183,7 @@ export interface SendList {
 /** One outcome of a choice. */
 export interface Move {
   readonly choice: Choice
-  /** As in the choice. */
+  /** The rank of the move's choice. */
   readonly rank: number
   readonly actor: number
   /** The site and the budgets after it. */
@@ -198,10 +198,10 @@ export interface Move {
   /** The history in which it was last tried, and the history after it. */
   lastBefore: number
   lastAfter: number
-  /** Whether it is a transition in every state. Otherwise its packets or its events must change something. */
+  /** Whether the move is a transition in every state. Otherwise its packets or its events must change something. */
   readonly isCertain: boolean
   readonly torn: TornStep | undefined
-  /** Whether it only stands for its choice: a crash that `Crashes` has to enumerate, or a handler with a `defect`. */
+  /** Whether the move only stands for its choice: a crash that `Crashes` has to enumerate, or a handler with a `defect`. */
   readonly isStub: boolean
   readonly defect: string | undefined
 }

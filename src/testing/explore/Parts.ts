@@ -253,7 +253,6 @@ export class Pairs {
 // A model has far fewer sites than networks: Paxos has 1,300 sites in 330,000 states. So a global state keeps its
 // network split by receiver, and every change of a site is computed once.
 
-/** Stands for no packet. */
 export const noPacket = -1
 
 /** The interned sites of one exploration. */
@@ -315,7 +314,6 @@ export class Sites {
     return packets
   }
 
-  /** The packets of all these sites. */
   allPackets(sites: Iterable<number>): ReadonlyArray<number> {
     return this.sorted(Array.from(sites).flatMap((site) => this.packets(site)))
   }

@@ -32,9 +32,9 @@ export interface View<out H = unknown> {
 export interface Property<in H = unknown> {
   /** In which states it must hold. */
   readonly _tag: "Always" | "Sometimes" | "Eventually"
-  /** Its name in reports. */
+  /** The property's name in reports. */
   readonly name: string
-  /** Whether it holds in a state. It must depend on nothing else. */
+  /** Whether the property holds in a state. It must depend on nothing else. */
   readonly holds: (view: View<H>) => boolean
   /** For "Eventually": the states from which it must come to hold. Default: the starts. */
   readonly whenever?: (view: View<H>) => boolean

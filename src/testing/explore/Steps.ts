@@ -190,7 +190,6 @@ const nameOf = (term: string): string =>
 export class Symbols {
   private readonly terms = new Map<string, string>()
 
-  /** The keys of a node. */
   keysOf(node: NodeId): Keys {
     return {
       node,
@@ -219,7 +218,7 @@ export interface TornStep {
   readonly event: number
   /** The event in which they do not leave, because an earlier step of the batch changed the durable state. */
   readonly held: number
-  /** As in the outcome. */
+  /** The time that the step read, if it asked. */
   readonly nowMs: number | undefined
 }
 
@@ -364,7 +363,6 @@ interface Result {
 /** Ends a step that asks for the time before it has one. */
 const askedForTime = new Error("it asked for the time")
 
-/** The outcomes of such a step. */
 const needsTime: Outcomes = { all: [], defect: undefined }
 
 /** Runs steps, once for each combination of their random draws. */

@@ -16,7 +16,6 @@ import type { Search } from "./Search.ts"
 import type { Visitor } from "./Successors.ts"
 import type { Tables } from "./Tables.ts"
 
-/** The state with this row. */
 export const snapshotOf = <H>({ histories, history, layout, parts, sites }: Tables<H>, row: Int32Array): Snapshot => {
   const roles = layout.actors.flatMap(({ index, role, self }) => {
     const local = parts.locals[sites.locals[at(row, index)] ?? 0]
@@ -32,7 +31,6 @@ export const snapshotOf = <H>({ histories, history, layout, parts, sites }: Tabl
   return { roles, messages, ...order, history: toJson(histories.values[at(row, history)]) }
 }
 
-/** The event with this id. */
 export const happeningOf = <H>(tables: Tables<H>, id: number): Happening => {
   const event = tables.histories.events[id] ?? violated(`no event has the id ${id}`)
   switch (event._tag) {
@@ -82,7 +80,6 @@ const messageSnapshot = ({ from, to }: Envelope, message: Schema.Json): MessageS
   message,
 })
 
-/** The transition with these events, to the state with this row. */
 export const transitionOf = <H>(tables: Tables<H>, events: ReadonlyArray<number>, row: Int32Array): Transition => ({
   happenings: events.map((event) => happeningOf(tables, event)),
   state: snapshotOf(tables, row),

@@ -28,9 +28,9 @@ export interface Step {
   /** The state after it. */
   readonly row: Int32Array
   readonly happenings: ReadonlyArray<Happening>
-  /** Whether it never has to happen. */
+  /** Whether the step never has to happen. */
   readonly isOptional: boolean
-  /** Whether it duplicates a message: it delivers one, and leaves a copy in a network that would consume it. */
+  /** Whether the step duplicates a message: it delivers one, and leaves a copy in a network that would consume it. */
   readonly keepsCopy: boolean
 }
 
@@ -96,7 +96,6 @@ export class Walker<H> {
     return this.gather(undefined, (visitor) => this.successors.starts(visitor))
   }
 
-  /** The steps from the state with this row. */
   from(row: Int32Array): NextSteps {
     const { defects, steps } = this.gather(row, (visitor) => this.successors.from(row, 0, visitor))
     return { defects, steps: [...steps, ...this.stutters(row, steps)] }
@@ -193,7 +192,7 @@ export interface Searched {
   readonly states: number
   /** The `sometimes` properties that held in none of those states. */
   readonly unreached: ReadonlyArray<string>
-  /** Whether it has seen every state that can be reached, within the constraint. */
+  /** Whether the search has seen every state that can be reached, within the constraint. */
   readonly isExhausted: boolean
   /** Whether the constraint has cut off some behaviours. */
   readonly isCut: boolean

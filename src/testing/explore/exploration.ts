@@ -73,7 +73,6 @@ const unsentIn = <H>({ histories, layout }: Tables.Tables<H>): ReadonlyArray<str
 /** The progress, without the figures that need a clock. */
 export type Counts = Omit<Progress, "elapsedMs" | "statesPerSecond">
 
-/** A report without its progress. */
 export type Findings = Omit<Report, keyof Progress>
 
 /** How many states to explore between two pauses. They take a few milliseconds. */

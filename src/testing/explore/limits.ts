@@ -1,5 +1,5 @@
 /**
- * The limits of an exploration. None decides the outcome of a stored entry.
+ * The limits of an exploration.
  *
  * @module
  */

@@ -20,7 +20,6 @@ import type { Path } from "./Tracer.ts"
 // ---------------------------------------------------------------------------------------------------------------------
 // Obligations: the steps that a model's fairness does not allow to be put off for ever.
 
-/** Stands for no obligation. */
 const noObligation = -1
 
 const named = (fair: Fair | undefined, name: string): Strength | undefined =>

@@ -23,7 +23,7 @@ export interface Kind {
    * as a lost one, because the node detects the damage when it loads the disk.
    */
   readonly takes: "node" | "disk" | "nothing"
-  /** Whether it affects a single node, and so may last for ever. */
+  /** Whether the fault affects a single node, and so may last for ever. */
   readonly isLocal: boolean
   /** Draws a fault of this kind for this node or its links. */
   readonly draw: (dice: Dice, node: NodeId, setting: Setting) => Fault
@@ -151,7 +151,6 @@ interface Tolerance extends Setting, Pick<LyingOptions, "bears"> {
   readonly maxDown: number
 }
 
-/** The forms of `Options`. */
 export const drawForms = {
   canLose: "number",
   needed: "array",
@@ -250,7 +249,6 @@ export const drawLiars = (dice: Dice, faulty: ReadonlyArray<NodeId>, options: Ly
     : [...new Set([...faulty, ...dice.shuffled(nodes)])].slice(0, liars)
 }
 
-/** The schedule with liars and their lies. */
 export const addLies = (dice: Dice, schedule: Schedule, options: LyingOptions): Schedule => {
   const { canLoseForEver = true, durationMs, lies = amongPeers, nodes } = options
   const [tags, liars] = [toleratedOf(lies, options), drawLiars(dice, schedule.faulty, options)]

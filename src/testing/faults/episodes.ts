@@ -14,7 +14,6 @@ const longMs = (dice: Dice): number => dice.spread(600, 4000)
 /** Short enough for a node to come back in the middle of the same exchange. */
 const shortMs = (dice: Dice): number => dice.spread(1, 30)
 
-/** A leader at work. */
 const atLeader = (dice: Dice): Aim =>
   dice.oneOf<Aim>(
     { cue: "decides as a leader", likelihood: 1, lastsMs: longMs(dice) },

@@ -12,7 +12,7 @@ import { foldNumber, foldValue } from "./Digest.ts"
 export interface Summary {
   /** A digest of its tags and flags, and of which fields are empty. */
   readonly shape: number
-  /** Its numbers, by a digest of their paths. */
+  /** The state's numbers, by a digest of their paths. */
   readonly numbers: ReadonlyMap<number, number>
 }
 

@@ -24,7 +24,6 @@ type Place =
 
 type ChangeLog = Extract<Write, { readonly _tag: "ChangeLog" }>
 
-/** The places of all records. */
 const placesIn = ({ cells, logs }: Contents): ReadonlyArray<Place> => [
   ...Array.from(cells.keys(), (cell) => ({ _tag: "Cell", cell } as const)),
   ...Array.from(logs).flatMap(([log, { entries, firstIndex }]) =>
@@ -38,7 +37,6 @@ const format = (place: Place): string =>
 /** The first index and the end index (exclusive) of each log, by name. */
 type Bounds = ReadonlyMap<string, readonly [firstIndex: number, endIndex: number]>
 
-/** The bounds of all logs on a disk. */
 const boundsOf = ({ logs }: Contents): Bounds =>
   new Map(
     Array.from(logs, ([log, { entries, firstIndex }]) => [log, [firstIndex, firstIndex + entries.length]] as const),

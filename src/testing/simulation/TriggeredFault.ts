@@ -95,7 +95,6 @@ export class Cues {
   }
 }
 
-/** What a triggered fault works with. */
 export interface TriggerOptions {
   readonly nodes: ReadonlyArray<NodeId>
   readonly dice: Dice

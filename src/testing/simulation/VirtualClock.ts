@@ -5,7 +5,6 @@
  */
 import { type Clock, Duration, Effect } from "effect"
 
-/** The virtual time that a clock shows. */
 export interface Time {
   /** Milliseconds on the monotonic clock, with fractions. */
   readonly monotonicMs: () => number

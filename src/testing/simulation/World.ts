@@ -133,7 +133,6 @@ export const simulatedKeys = (node: NodeId): Keys => ({
 // ---------------------------------------------------------------------------------------------------------------------
 // The world and its options.
 
-/** How to simulate a program. */
 export interface SimulationOptions {
   /** Decides everything random: how fibers interleave, and what Effect's `Random` draws. */
   readonly seed: number | string

@@ -21,7 +21,7 @@ export interface AnyModel extends Omit<Model<never>, "history"> {
   readonly about?: string
   /** A search in this model stops after this many states, if `Options` allow more. For a model without end. */
   readonly maxStates?: number
-  /** As in `Model`. */
+  /** The history variable, if the properties need one. */
   readonly history?: History<unknown>
 }
 

@@ -11,7 +11,6 @@ import { InvalidModel } from "../explore/Layout.ts"
 import { snapshotOf } from "../explore/Tracer.ts"
 import { causeOf, choiceOf, receivedIn, type Step, type Walker } from "../explore/Walker.ts"
 
-/** A step with its key. */
 export interface Keyed extends Step {
   readonly key: string
 }

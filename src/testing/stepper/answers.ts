@@ -99,7 +99,7 @@ const remainingAt = <H>(walk: Walk<H>, at: number): ReadonlyArray<Property<H>> =
 export interface ServedModel {
   readonly model: Model
   readonly layout: Layout
-  /** As in `PageState`. */
+  /** What the model allows, in a few sentences. */
   readonly world: string
   /** A search stops after this many states. */
   readonly maxStates: number
@@ -143,7 +143,6 @@ const pageStateOf = (walk: Walk<unknown>, at: number, notice: Notice | undefined
   }
 }
 
-/** What is at a position. */
 export function* look({ layout, model }: ServedModel, position: Position): Work {
   const walk = new Walk(new Walker(model, layout))
   const text = yield* replay(walk, position)

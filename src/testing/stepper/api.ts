@@ -50,7 +50,7 @@ export interface RowGroup {
 /** The steps of one kind. */
 export interface Section {
   readonly title: string
-  /** Whether it is closed until the reader opens it. */
+  /** Whether the section is closed until the reader opens it. */
   readonly isFolded: boolean
   readonly groups: ReadonlyArray<RowGroup>
 }
@@ -69,7 +69,6 @@ export interface PageState {
   readonly position: Position
   /** What the reader should know: what is wrong with the link, or what a search has found. */
   readonly notice?: { readonly isAlarm: boolean; readonly text: string }
-  /** The names of all models. */
   readonly models: ReadonlyArray<string>
   /** What the model allows, in a few sentences. */
   readonly world: string

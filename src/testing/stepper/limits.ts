@@ -1,5 +1,5 @@
 /**
- * The limits of the stepper's server. None decides the outcome of a stored entry.
+ * The limits of the stepper's server.
  *
  * @module
  */

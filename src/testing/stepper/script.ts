@@ -154,7 +154,6 @@ export const positionAfter = ({ model, steps }: Position, { at, key }: Offer): P
   steps: steps[at] === key ? steps : [...steps.slice(0, at), key],
 })
 
-/** The start of a model. */
 export const startOf = (model: string): Position => ({ model, steps: [], at: 0 })
 
 /** Asks the server one question at a time, and shows whether it is busy. */

@@ -12,7 +12,6 @@ import type * as Model from "../explore/Model.ts"
 import { always, type Property, sometimes } from "../explore/Property.ts"
 import { agreement, isAnswered, noEarlyRead, type Readings, readings, validity } from "./logProperties.ts"
 
-/** What a replica has reported. */
 interface Reported {
   /** The next slot that it must decide, in its current life. */
   readonly next: number
@@ -37,7 +36,6 @@ export interface Reports extends Readings {
   readonly broken: keyof typeof rules | null
 }
 
-/** What the replica of a node has reported. */
 export const reportedBy = ({ replicas }: Reports, node: string): Reported =>
   replicas[node] ?? { next: 0, snapshotEnd: 0 }
 

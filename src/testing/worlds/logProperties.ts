@@ -131,7 +131,6 @@ export const logHistory: Model.History<LogHistory> = {
 /** The nodes that have led. */
 export const leadersIn = ({ leaders }: LogHistory): ReadonlyArray<string> => Object.values(leaders).flat()
 
-/** Whether a replica has decided this command. */
 export const isDecided = (command: string) => ({ history }: View<LogHistory>): boolean =>
   history.decisions.flat(2).includes(command)
 
@@ -197,7 +196,6 @@ export const partOf = (commands: unknown): string => JSON.stringify(commands)
 const isOfDecisions = (state: LogState, history: Decisions): boolean =>
   Image.partsOf(state, 1).every((part, slot) => part === partOf(history[slot]?.[0]))
 
-/** The safety of snapshots. */
 export const ofSnapshots = <State extends LogState>(role: Role<State>): ReadonlyArray<Property<WithDecisions>> => [
   always(
     "a snapshot contains the decided commands",

@@ -19,7 +19,6 @@ export interface InputEvent {
   preventDefault(): void
 }
 
-/** An element. */
 export interface Element {
   textContent: string | null
   className: string
@@ -68,14 +67,12 @@ export interface Context2D {
   setLineDash(dashes: ReadonlyArray<number>): void
 }
 
-/** A canvas element. */
 export interface Canvas extends Element {
   width: number
   height: number
   getContext(kind: "2d"): Context2D | null
 }
 
-/** The document. */
 export interface Document {
   title: string
   readonly documentElement: Element
@@ -86,7 +83,6 @@ export interface Document {
   addEventListener(type: string, listener: (input: InputEvent) => void): void
 }
 
-/** The window. */
 export interface Window {
   readonly devicePixelRatio: number
   readonly location: { readonly hash: string; readonly href: string }

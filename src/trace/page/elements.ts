@@ -5,7 +5,6 @@
  */
 import type { Document, Element } from "./dom.ts"
 
-/** An element that the page must have. */
 export const byId = (page: Document, id: string): Element => {
   const found = page.getElementById(id)
   if (found === null) throw new Error(`the page has no "${id}"`)

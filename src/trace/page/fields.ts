@@ -17,7 +17,7 @@ export interface Field {
 
 /** The parts of a value, by name. */
 export interface Parts {
-  /** Its tag, or its kind and size. */
+  /** The value's tag, or its kind and size. */
   readonly title: string
   readonly isRecord: boolean
   readonly byName: ReadonlyMap<string, Schema.Json>
@@ -34,7 +34,6 @@ export const isEqual = (one: Schema.Json | undefined, other: Schema.Json | undef
 /** Whether the step has added, removed or replaced anything in a field. */
 export const isChanged = ({ is, was }: Field): boolean => !isEqual(is, was)
 
-/** Entries by their index. */
 export const numbered = (entries: Schema.JsonArray, first: number): Parts["byName"] =>
   new Map(entries.map((entry, index) => [`[${first + index}]`, entry]))
 

@@ -73,7 +73,7 @@ export class Outliner {
     ]
   }
 
-  /** Its content is made only when it opens. */
+  /** The fold's content is made only when it opens. */
   private fold(
     path: ReadonlyArray<string>,
     opens: boolean,

@@ -40,7 +40,6 @@ export interface Scene {
   readonly spacing: number
 }
 
-/** The fonts on the canvas. */
 export const fonts = {
   plain: "12px system-ui, sans-serif",
   small: "11px system-ui, sans-serif",
@@ -343,7 +342,6 @@ export const offsetOf = ({ events }: Step, { _tag }: Event): number => {
   return !isBoth ? 0 : _tag === "Stopped" ? -9 : 9
 }
 
-/** The places on a node. */
 export const tracksOf = ({ view }: Scene, node: string): ReadonlyArray<string> =>
   [...view.picture.tracks.values()].filter((track) => track.node === node).map(({ place }) => place)
 
@@ -426,7 +424,6 @@ export const paintOperations = (scene: Scene): void => {
   }
 }
 
-/** Formats a time. */
 export const timeInWords = ({ trace }: Picture, at: number): string => {
   if (trace.clock === "steps") return `step ${at}`
   return at >= 10_000 ? `${(at / 1000).toFixed(3)} s` : `${at.toFixed(at < 100 ? 2 : 1)} ms`

@@ -21,7 +21,6 @@ export interface Line {
   readonly data: Schema.Json
 }
 
-/** The line of one event. */
 export const lineOfEvent = ({ messages }: Picture, event: Event): Line => {
   const sent = "id" in event && event.id !== undefined ? messages.get(event.id) : undefined
   const data = "event" in event ? event.event : "message" in event ? event.message : sent
@@ -106,7 +105,6 @@ export const showMoment = (outliner: Outliner, { picture, step }: View, colorOf:
   })
 }
 
-/** Shows the colour of each mode. */
 export const showLegend = (page: Document, picture: Picture, colorOf: (mode: string) => string): void => {
   const modes = picture.modes.map((mode) => {
     const item = element(page, "li", "", mode)

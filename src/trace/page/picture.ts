@@ -63,7 +63,6 @@ export interface Picture {
   readonly tags: ReadonlyArray<string>
 }
 
-/** The node of a place. */
 export const nodeOfPlace = (place: string): string => place.slice(place.lastIndexOf("@") + 1)
 
 /** The role or node where an event happens. */
@@ -77,7 +76,6 @@ export const whereOf = (event: Event): string => {
 export const isEffect = ({ _tag }: Event): boolean =>
   _tag === "State" || _tag === "Changed" || _tag === "Became" || _tag === "Sent" || _tag === "Emitted"
 
-/** The tag of a message, if it has one. */
 export const tagOf = (message: Schema.Json | undefined): string => {
   const tag = partAt(message, ["_tag"])
   return typeof tag === "string" ? tag : "message"
@@ -168,7 +166,6 @@ export const messagesIn = (
   return { arrows: arrows.filter(isDrawn), messages, tags }
 }
 
-/** Makes the picture of a trace. */
 export const pictureOf = (trace: Trace): Picture => {
   const steps = stepsOf(trace)
   const tracks = tracksIn(steps)

@@ -127,7 +127,6 @@ export const hearOf = (state: State, ids: ReadonlyArray<Id>, { size }: Context):
   return { ...state, known, uncommitted }
 }
 
-/** Changes an instance. */
 export const update = (state: State, id: Id, change: Partial<Instance>, context: Context): State => {
   const instance = { ...instanceAt(state, id), ...change }
   const gap = Array.from({ length: id + 1 - Log.endIndex(state.instances) }, () => null)

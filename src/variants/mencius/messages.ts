@@ -106,10 +106,24 @@ export type AskHorizon = typeof AskHorizon.Type
 export const Horizon = Message.make("Horizon", { name: RoundName, horizon: slot })
 export type Horizon = typeof Horizon.Type
 
-/** All messages between servers. */
 export const betweenServers = [
-  ...[Suggest, Accept, Chosen, Skip],
-  ...[Prepare, Ack, Revoke, Revoked, Reject, Learn],
-  ...[Probe, Probed, Missing, Idle, LogParts.CatchUp, Slots, Parts],
-  ...[AskHorizon, Horizon],
+  Suggest,
+  Accept,
+  Chosen,
+  Skip,
+  Prepare,
+  Ack,
+  Revoke,
+  Revoked,
+  Reject,
+  Learn,
+  Probe,
+  Probed,
+  Missing,
+  Idle,
+  LogParts.CatchUp,
+  Slots,
+  Parts,
+  AskHorizon,
+  Horizon,
 ] as const

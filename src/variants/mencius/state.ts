@@ -71,7 +71,6 @@ export type State = Role.StateOf<typeof fields>
 
 export type Options = LogParts.ReplicaOptions
 
-/** The events of a server. */
 export const events = [LogParts.Decided, LogParts.Snapshotted, LogParts.SnapshotRefused, LogParts.Served] as const
 
 export type Action<Next = State> = Program<

@@ -78,7 +78,7 @@ it.live.each<readonly [string, (site: Site) => Server.Settings, string]>([
   ],
   ["a comma too many", ({ holding }) => ({ publicKeys: holding('{ "a": "x", }') }), "remove that comma"],
   ["a node among the allowed clients", ({ at }) => ({ allowedClients: at("keys.json") }), 'the key of node "a"'],
-  ["keys and another protocol", () => ({ protocol: "raft" }), "keys are for a protocol that bears lies"],
+  ["keys and another protocol", () => ({ protocol: "raft" }), "keys are for a Byzantine fault tolerant protocol"],
   ["three members", ({ members }) => ({ members: members.slice(0, 3).join() }), "4 or more members"],
   ["join", () => ({ join: "127.0.0.1:1" }), "joining would trust a single node"],
   ["a lease", () => ({ lease: "100 millis" }), "would trust a single node"],

@@ -39,14 +39,16 @@ it.effect("counts round trips, messages and syncs for a protocol of each kind", 
     expect(comparison).toMatchObject({ failed: [], notes: [] })
   }))
 
-it.effect("a protocol that bears lies is counted on the least cluster that it claims, and the report says so", () =>
+it.effect("a Byzantine fault tolerant protocol is counted on the least cluster that it claims, and the report says so", () =>
   Effect.gen(function* () {
     const comparison = yield* compare([pbft])
     expect(rowsOf(comparison, "Round trips")).toEqual([
       ["pbft", "the leader", 1.5, null, 24, 12],
       ["pbft", "a follower", 2, null, 25, 12],
     ])
-    expect(comparison.notes).toContain("pbft bears lies, so it runs on 4 nodes where the others have 3.")
+    expect(comparison.notes).toContain(
+      "pbft tolerates Byzantine faults, so it runs on 4 nodes where the others have 3.",
+    )
   }))
 
 describe("the leader", () => {

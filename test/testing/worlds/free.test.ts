@@ -32,7 +32,7 @@ it.effect("pre-votes, heartbeats and forwarded proposals are real, and any node 
     expect(notice?.text).toMatch(/reached its limit after 300 states. This proves nothing/)
   }))
 
-it.effect("a protocol that does not claim to bear crashes gets none", () =>
+it.effect("a protocol that does not claim to tolerate crashes gets none", () =>
   Effect.gen(function* () {
     const reader = yield* open({ ...Raft.raft, bears: [] })
     expect(reader.buttons().filter((words) => words.startsWith("Crash"))).toEqual([])

@@ -186,7 +186,7 @@ const refusals: ReadonlyArray<readonly [problem: string, protocol: Protocol, siz
   ["give 1 to 9 nodes, not 10", Raft.raft, { nodes: 10 }],
   ["give 1 to 6 commands, not 0", Raft.raft, { commands: 0 }],
   ["give 0 or more crashes, not -1", Raft.raft, { crashes: -1 }],
-  ["it does not claim to bear crashes", { ...Raft.raft, bears: [] }, { crashes: 1 }],
+  ["it does not claim to tolerate crashes", { ...Raft.raft, bears: [] }, { crashes: 1 }],
   ["a leads from the start, and not c: claim firstLeader: 0", { ...sequencer, firstLeader: 2 }, {}],
   ["no role receives the clients' Change", { ...casPaxos, makeRoles: Paxos.paxos.makeRoles }, {}],
 ]

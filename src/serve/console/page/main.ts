@@ -33,7 +33,7 @@ export class ConsolePage {
     this.poll(5000, () => this.browser.refresh())
   }
 
-  /** It does not repeat a refused token, which the node would take for guessing. */
+  /** Polling does not repeat a refused token, which the node would take for guessing. */
   private async poll(pauseMs: number, refresh: () => Promise<Answer<unknown>>): Promise<never> {
     while (true) {
       const { entered } = this

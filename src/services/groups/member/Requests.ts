@@ -54,7 +54,7 @@ export const allAnswers =
 /** A question that is under way. */
 class Poll<Answer, Result> {
   readonly done = Deferred.makeUnsafe<Result, NoAnswer | MembershipError>()
-  /** Those that may still answer; `undefined` until the question has its place in the order. */
+  /** The members that may still answer; `undefined` until the question has its place in the order. */
   waiting: Set<number> | undefined
   private asked = 0
   private readonly replies: Array<Reply<Answer>> = []

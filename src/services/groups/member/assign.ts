@@ -27,7 +27,6 @@ const unlessLeft = <Answer>(): Rule<Answer, Option.Option<Answer>> => ({ failure
 /** The backoff after a failed job. It doubles with each further failure in a row. */
 const [minBackoffMs, maxBackoffMs] = [250, 30_000]
 
-/** Makes `Office.assign`. */
 export const makeAssign = Effect.fnUntraced(function* <Question, Answer>(
   coordinator: Coordinator,
   requests: Pick<Requests<never, Question, Answer>, "assign">,

@@ -35,7 +35,6 @@ export class StateSender<State> {
   private readonly codec: Codec<State>
   private readonly post: Seat["post"]
 
-  /** Sends the states. */
   readonly run: Effect.Effect<never> = Effect.forever(Effect.gen({ self: this }, function* () {
     yield* this.hasWork.await
     this.hasWork.closeUnsafe()

@@ -88,7 +88,7 @@ const Runner = Schema.Struct({
   isHealthy: Schema.Boolean,
   machineId: Schema.Number,
   expiresAtMs: Schema.Number,
-  /** Whether it has dropped out. A refresh brings it back. */
+  /** Whether the runner has dropped out. A refresh brings it back. */
   isSilent: Schema.optionalKey(Schema.Boolean),
 })
 type Runner = typeof Runner.Type

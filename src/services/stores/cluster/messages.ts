@@ -145,7 +145,6 @@ function* inOrder(lines: Iterable<Iterable<Message>>): Generator<Message> {
   }
 }
 
-/** The shards that have ready messages. */
 const shardsOf = ({ messages }: Mail): Iterable<string> =>
   Iterable.unfold<readonly [string] | undefined, string>(
     undefined,

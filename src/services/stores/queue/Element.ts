@@ -23,9 +23,9 @@ export const Element = Schema.Struct({
   attempts: Schema.Number,
   lastError: Schema.optionalKey(Schema.String),
   stage: Schema.Union([
-    /** It waits for the date `readyAtMs`. */
+    /** The element waits for the date `readyAtMs`. */
     Schema.TaggedStruct("Scheduled", {}),
-    /** It waits for the service's time, because its entry had no date. */
+    /** The element waits for the service's time, because its entry had no date. */
     Schema.TaggedStruct("Delayed", { untilMs: Schema.Number }),
     /** With a ticket, a lease has run out. That ticket counts until another worker takes the element. */
     Schema.TaggedStruct("Ready", { ticket: Schema.optionalKey(Schema.String) }),
@@ -71,7 +71,6 @@ export type Elements = typeof Elements.Type
 export const readyIn = (elements: Elements, queue: string): Iterable<Element> =>
   Table.range(elements, { index: "queue", prefix: [queue, "ready"] })
 
-/** The element that became ready last. */
 const lastReadyIn = (elements: Elements, queue: string): Element | undefined =>
   Option.getOrUndefined(Table.first(elements, { index: "queue", prefix: [queue, "ready"], reverse: true }))
 

@@ -87,7 +87,7 @@ export const Execution = Schema.Struct({
       awaited: Schema.optionalKey(Schema.Array(Schema.String)),
     }),
     Ended,
-    /** Its steps are being deleted in portions. Then it is gone, or starts again. */
+    /** The execution's steps are being deleted in portions. Then it is gone, or starts again. */
     Schema.TaggedStruct("Clearing", { untilMs, restarts: Schema.Boolean }),
   ]),
 })
@@ -162,7 +162,6 @@ const Executions = Table.schema(Execution, {
 export const Step = Schema.Struct({ execution: Schema.String, name: Schema.String, json: Schema.String })
 export type Step = typeof Step.Type
 
-/** The names of the steps of an execution. */
 export const stepName = {
   activity: (name: string, attempt: number): string => `activity ${attempt} ${name}`,
   deferred: (name: string): string => `deferred ${name}`,

@@ -202,5 +202,4 @@ export const Workflows = ReplicatedService.make("EffectWorkflows", {
   },
 })
 
-/** A client of the service. */
 export type WorkflowsClient = Effect.Success<typeof Workflows.client>

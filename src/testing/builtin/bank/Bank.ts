@@ -16,7 +16,6 @@ const account = Schema.String
 const text = Schema.optionalKey(Schema.String)
 
 const Account = Schema.Struct({ account, balance: Schema.Natural })
-/** A row of the bank. */
 export type Account = typeof Account.Type
 
 const Payment = Schema.Struct({ account, amount: Schema.Natural, memo: text })
@@ -30,7 +29,6 @@ export type Change = typeof Change.Type
 /** Whole amounts of money, by account. */
 export type Balances = { readonly [account: string]: number }
 
-/** The state of the bank. */
 export type Accounts = Table.Table<Account, string>
 const Accounts = Table.schema(Account, { key: ({ account }) => account })
 

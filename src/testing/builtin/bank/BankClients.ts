@@ -46,7 +46,6 @@ import {
 /** The error with which a transaction gives up by itself: a withdrawal was refused, or an audit found another total. */
 class Rollback extends Data.TaggedError("Rollback") {}
 
-/** How a transaction runs. */
 interface TransactionOptions extends Transaction.Options {
   /** Runs between two steps. */
   readonly pause: Effect.Effect<void>
@@ -179,10 +178,8 @@ class BankClient {
 /** Makes a new client of a cluster. */
 export type Connect = (city: City) => Effect.Effect<ReplicatedClientService, never, Scope.Scope>
 
-/** How a client works. */
 export type BankShape = Pick<BankConfig, "frailty" | "latencyMs" | "pauseMs" | "thinkMs" | "timeoutMs">
 
-/** What the clients work with. */
 export interface Dependencies {
   readonly clusters: Both<unknown>
   readonly connect: Connect
@@ -303,7 +300,6 @@ export class BankClients {
     return Effect.scoped(Effect.flatMap(bankClient, (bankClient) => Effect.orDie(Effect.retry(act(bankClient), again))))
   }
 
-  /** A new client of all banks. */
   clientWith(connect: Connect): Effect.Effect<BankClient, never, Scope.Scope> {
     const { clusters, ledger, stage } = this.#dependencies
     const banks = inEach(clusters, (city) => Effect.provideServiceEffect(Bank.client, ReplicatedClient, connect(city)))

@@ -13,7 +13,6 @@ import type { Dice } from "../../faults/Dice.ts"
 import { type Balances, Bank, type Change, type Payment } from "./Bank.ts"
 import { type BankStage, cities, type City } from "./config.ts"
 
-/** A call of the bank. */
 export type Input = Models.BankInput
 
 /** Transfers move whole coins, and plain calls pay one cent. So the number of coins never changes. */
@@ -38,7 +37,6 @@ export const bankOf = (...all: ReadonlyArray<City>): typeof Bank => {
 /** Rounds balances to whole coins. */
 export const inCoins = (balances: Balances): Balances => Record.map(balances, (cents) => Math.round(cents / coin))
 
-/** The number of all coins. */
 export const total: number = Object.values(inCoins(opening)).reduce((sum, coins) => sum + coins, 0)
 
 /** The bank that a call goes to. */
@@ -51,7 +49,7 @@ export const allOf = (city: City): Input => ({ _tag: "Range", from: `${city}/`, 
 /** The work of a transaction. The calls of one step are made at once, and concern different accounts. */
 export interface TransactionPlan {
   readonly steps: ReadonlyArray<ReadonlyArray<Input>>
-  /** Whether it reads all accounts, and fails if it finds another total. */
+  /** Whether the transaction reads all accounts, and fails if it finds another total. */
   readonly isAudit: boolean
 }
 
@@ -73,7 +71,6 @@ const paying = (from: string, to: string, amount: number): ReadonlyArray<Input> 
 const inAnyOrder = (dice: Dice, calls: ReadonlyArray<Input>): TransactionPlan["steps"] =>
   dice.isDrawn(1 / 2) ? [dice.shuffled(calls)] : dice.shuffled(calls).map((call) => [call])
 
-/** An audit of all banks. */
 export const drawAudit = (dice: Dice, all: ReadonlyArray<City>): TransactionPlan => ({
   steps: inAnyOrder(dice, all.map(allOf)),
   isAudit: true,
@@ -134,7 +131,7 @@ export type Outcome = Transactions.End | "failed" | "unknown"
 
 /** An attempt of a transaction, or a plain call. */
 export interface Operation {
-  /** Its name. The changes of its payments bear it. */
+  /** The attempt's name, which the changes of its payments carry. */
   readonly memo: string
   readonly client: string
   readonly began: EventTime

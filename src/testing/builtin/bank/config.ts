@@ -95,7 +95,7 @@ const drawLoad = Effect.all({
   troubleEveryMs: bySize(oneOf(null, 3000, 10_000, 10_000), oneOf(null, 1000, 3000, 6000)),
 })
 
-/** The nodes of all clusters, and the faults that each bears, wherever they strike. */
+/** The nodes of all clusters, and the faults that each tolerates, wherever they strike. */
 export const faultsOf = (config: BankConfig): Pick<Setup, "away" | "limits" | "minority" | "nodes"> => {
   const all = citiesOf(config).map((city) => at(config, city))
   const min = (of: (cluster: DeploymentConfig) => number) => Math.min(...all.map(of))

@@ -184,7 +184,6 @@ class TransactionChecker {
 
 /** Where a test can plant a bug. */
 export interface Bug {
-  /** The state machine of the nodes. */
   readonly machine?: typeof StateMachine
   /** Stands between a transaction and each of its clients. */
   readonly client?: (own: ReplicatedClientService) => ReplicatedClientService

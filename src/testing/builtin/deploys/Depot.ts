@@ -86,7 +86,6 @@ const unitAfter = (steps: ReadonlyArray<number>): Unit => ({
   read: (stored) => steps.reduceRight((amount, step) => (amount - step) / 2, stored),
 })
 
-/** The code of one version. */
 class Code {
   readonly steps: ReadonlyArray<number>
   readonly ofState: Unit

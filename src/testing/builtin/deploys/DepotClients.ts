@@ -61,7 +61,6 @@ const drawQuestion: Effect.Effect<Question> = Effect.gen(function* () {
   ])
 })
 
-/** All clients of one run. */
 export class DepotClients {
   readonly #depot = depot(0)
   readonly #writes: Array<Write> = []

@@ -149,7 +149,6 @@ const counting = (
 
 /** Where a test can plant a bug. */
 export interface Bug {
-  /** The state machine of the nodes. */
   readonly machine?: typeof StateMachine
 }
 
@@ -251,7 +250,10 @@ const start = Effect.fnUntraced(function* (config: RolloutConfig, protocol: LogP
   const [nodes, random, calm] = [machinesOf(config), yield* Random.Random, yield* Deferred.make<void>()]
   const isSlow = () => !Deferred.isDoneUnsafe(calm) && random.nextDoubleUnsafe() < config.slowBatches
   const software: Software = {
-    ...{ protocol, services: [depot(0)], tampering: undefined, log: limitedTo(config.maxLength) },
+    protocol,
+    services: [depot(0)],
+    tampering: undefined,
+    log: limitedTo(config.maxLength),
     ...config.slowBatches > 0 && { within: slowIf(isSlow) },
     servicesAt: (node) => [depot(fleet.versionOf(node))],
     machine: counting(bug.machine ?? StateMachine, stage, noting(fleet, config, stage)),

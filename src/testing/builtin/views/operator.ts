@@ -25,7 +25,6 @@ export const situations = [
   "a name that was used again on an empty disk",
 ] as const
 
-/** How the operator behaves. */
 export interface OperatorConfig {
   /** The average time between two changes, in milliseconds. */
   readonly changeEveryMs: number

@@ -35,7 +35,15 @@ const drawConfig = Effect.gen(function* () {
   const canLoseDisks = (yield* Random.nextBoolean) && nodes >= 3
   const leastMembers = canLoseDisks ? 3 : 1
   return {
-    ...{ nodes, defects, leaseMs, maxDrift, rhythm, syncMs, thinkMs, canLoseDisks, leastMembers },
+    nodes,
+    defects,
+    leaseMs,
+    maxDrift,
+    rhythm,
+    syncMs,
+    thinkMs,
+    canLoseDisks,
+    leastMembers,
     pace: { ...pace, maxMessageLength: yield* oneOf(2000, 2 ** 21) },
     founders: yield* between(leastMembers, nodes),
     protocol: (yield* oneOf(...protocols)).name,

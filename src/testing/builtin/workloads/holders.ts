@@ -70,13 +70,23 @@ interface HoldersShape extends Shape {
 
 /** The shape of long days and live runs: mostly single claims, and one time to live. */
 export const steadyShape = (things: HoldersShape["things"], terms: Terms): HoldersShape => ({
-  ...{ things, terms, leasesMs: [terms.timeToLive], usesMs: [terms.useMs] },
-  ...{ keptChanges: null, bursts: 0.05, lanes: 2, impatience: 0.3, frailty: 0, steps: 6 },
+  things,
+  terms,
+  leasesMs: [terms.timeToLive],
+  usesMs: [terms.useMs],
+  keptChanges: null,
+  bursts: 0.05,
+  lanes: 2,
+  impatience: 0.3,
+  frailty: 0,
+  steps: 6,
 })
 
 /** Small days have short leases that are outlasted, and callers that give up. */
 const drawShape = (dice: Dice): HoldersShape => ({
-  ...{ things: ["a", "b"], terms: usualTerms, bursts: 1 },
+  things: ["a", "b"],
+  terms: usualTerms,
+  bursts: 1,
   keptChanges: drawKeptChanges(dice),
   lanes: dice.oneOf(1, 2, 3),
   leasesMs: someOf(dice, 200, 600, 2000),
@@ -238,7 +248,6 @@ export class Holders implements Workload {
 // ---------------------------------------------------------------------------------------------------------------------
 // The subjects.
 
-/** The claims of the lock server. */
 export const locks: ClaimService = {
   service: LockServer,
   hold: (thing, owner, options) => LockServer.withLock(thing, { ...options, owner }),

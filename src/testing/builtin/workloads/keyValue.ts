@@ -127,8 +127,18 @@ interface KeyValueShape extends Contention {
 
 /** The shape of long days and live runs: mostly single calls, which every protocol and release takes. */
 export const steadyShape = (prefix: string): KeyValueShape => ({
-  ...{ keptChanges: standard.historyCalls, kinds: ["call"], bursts: 0.05, keyed: 0.1, lanes: 3, pauseMs: 5 },
-  ...{ interruptions: 0.2, rereads: false, watches: 0, leaseMs: 0, padding: 0, prefix },
+  keptChanges: standard.historyCalls,
+  kinds: ["call"],
+  bursts: 0.05,
+  keyed: 0.1,
+  lanes: 3,
+  pauseMs: 5,
+  interruptions: 0.2,
+  rereads: false,
+  watches: 0,
+  leaseMs: 0,
+  padding: 0,
+  prefix,
   keys: Array.map(Array.make("a", "a/b", "ab", "b"), (key) => prefix + key),
   procedures: ["read", "read", "read", "read", "Put", "Put", "Delete", "CompareAndSwap", "Transact"],
 })

@@ -10,7 +10,6 @@ import { KeptChanges } from "../../campaign/node/config.ts"
 import type { Setup, Subject } from "../../campaign/Subject.ts"
 import { Dice } from "../../faults/Dice.ts"
 
-/** What all shapes have. */
 export interface Shape {
   /** The limit `historyCalls` of the nodes; `null` for the default. */
   readonly keptChanges: number | null

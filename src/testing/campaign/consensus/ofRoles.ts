@@ -24,7 +24,6 @@ const timeoutMs = 100
 /** How long a client waits for an answer. */
 const clientTimeoutMs = 500
 
-/** The timeouts of the roles. */
 const patience: Timeouts = { timeout: timeoutMs, backoff: 5, poll: timeoutMs }
 
 /**

@@ -28,7 +28,7 @@ class Replica {
   state: State | undefined
   /** The latest view in which it has signed anything. */
   view = 0
-  /** Its latest votes, by slot. */
+  /** The replica's latest votes, by slot. */
   readonly accepted = new Map<number, M.Placement>()
   readonly prepared = new Map<number, M.Placement>()
   /** By view. */
@@ -60,7 +60,7 @@ export class Evidence implements Watcher {
   readonly #proposed = new Set<string>()
   #isOver: boolean
 
-  /** Among more liars than the protocol claims to bear, no replica is to blame. */
+  /** Among more liars than the protocol claims to tolerate, no replica is to blame. */
   constructor(stage: Stage, claims: Claims, members: ReadonlyArray<NodeId>, liars: ReadonlyArray<NodeId>) {
     const tolerated = claims.nodesThatMayFail(members.length)
     this.#stage = stage

@@ -50,7 +50,6 @@ export const appliedAfter = ({ count, digest }: Applied, { command, index, slot 
 /** The length of a snapshot grows with the log, up to about this many characters. */
 const maxLength = 3900
 
-/** The parts of a snapshot. */
 export const toParts = ({ count, digest }: Applied, { partLength }: Snapshots): ReadonlyArray<string> => {
   // No two snapshots have a part in common, so a mixture of them has a wrong checksum.
   const filling = "".padEnd(Math.min(20 * count, maxLength), `${digest} `)

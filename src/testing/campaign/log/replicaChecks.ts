@@ -44,9 +44,9 @@ interface Vocabulary {
   readonly isKnown: (message: unknown) => message is KnownMessage
   /** Whether a replica keeps its latest leadership as a ballot. If it keeps a round, each round has one leader. */
   readonly keepsBallots: boolean
-  /** Whether it has the state and the disk of the common parts of logs. */
+  /** Whether the protocol has the state and the disk of the common parts of logs. */
   readonly isCommon: boolean
-  /** Whether it uses the signed messages of PBFT. */
+  /** Whether the protocol uses the signed messages of PBFT. */
   readonly signs: boolean
 }
 
@@ -61,7 +61,6 @@ const tagsOf = (message: SchemaAST.AST): ReadonlyArray<string> =>
   (SchemaAST.isObjects(message) ? message.propertySignatures : [])
     .flatMap(({ name, type }) => name === "_tag" && SchemaAST.isLiteral(type) ? [String(type.literal)] : [])
 
-/** The vocabulary of a protocol. */
 export const vocabularyOf: (protocol: LogProtocol) => Vocabulary = memoize((protocol: LogProtocol): Vocabulary => {
   // The checks take a ballot for one of the whole log. Without a leader, it may be that of a single slot.
   const hasLeader = !allPropose(protocol)
@@ -439,13 +438,13 @@ const counting: ReadonlySet<KnownMessage["_tag"]> = new Set([...votes, "Accepted
 class Voter {
   /** The latest leadership in which it has supported another node. */
   supported = Ballot.zero
-  /** Its last vote for another node. */
+  /** The node's last vote for another node. */
   voted: { readonly ballot: Ballot.Ballot; readonly node: NodeId } | undefined
   /** While it has no vote: the members that have answered it since its disk was new, and where each stood then. */
   answers: Map<NodeId, Ballot.Ballot> | undefined
   /** Whether its last state had a vote. */
   isWhole = true
-  /** Whether it has read its disk since its last state. */
+  /** Whether the node has read its disk since its last state. */
   isStarting = false
 }
 

@@ -92,7 +92,9 @@ const checkAlone = (clients: LogClients, nodes: ReadonlySet<NodeId>, stage: Stag
 
 /** A liar may propose any command, so the log may hold some that no client has proposed. */
 const withAnyCommands = ({ acknowledged, readings, refused }: LogHistory.LogHistory): LogHistory.LogHistory => ({
-  ...{ acknowledged, readings, refused },
+  acknowledged,
+  readings,
+  refused,
   proposed: new Set(readings.flatMap(({ told }) => told.map(({ command }) => command))),
 })
 
@@ -218,11 +220,23 @@ const twinsSituations = [...decisions, ...views.filter((view) => view !== undefi
 
 /** A light load, so that the partitions alone decide what happens. */
 const twinsConfig = (nodes: number): DayConfig => ({
-  ...{ nodes, quorums: majority(nodes), minority: "recovers too" },
+  nodes,
+  quorums: majority(nodes),
+  minority: "recovers too",
   pace: { window: 3, maxBatch: 10, maxPending: 10, maxTransfer: 10, maxMessageLength: 2 ** 21, maxParts: 8, keep: 0 },
-  ...{ syncMs: 1, defects: 0, thinkMs: 300, rhythm: { busyMs: 1000, quietMs: 0 } },
-  ...{ maxDown: 0, maxDrift: 0, leaseMs: null, detector: "none", canLoseDisks: false },
-  ...{ compactEvery: 20, partLength: 2000, resignEveryMs: 1e9, founds: false },
+  syncMs: 1,
+  defects: 0,
+  thinkMs: 300,
+  rhythm: { busyMs: 1000, quietMs: 0 },
+  maxDown: 0,
+  maxDrift: 0,
+  leaseMs: null,
+  detector: "none",
+  canLoseDisks: false,
+  compactEvery: 20,
+  partLength: 2000,
+  resignEveryMs: 1e9,
+  founds: false,
 })
 
 /** Counts in which rounds and views the correct nodes decide new commands. */

@@ -207,7 +207,6 @@ const announcing = (software: Software): (own: Admission) => Admission => {
 const timersOf = ({ within }: Software): Layer.Layer<never> =>
   within === undefined ? Layer.empty : Layer.effect(Timers, Effect.map(Timers, (timers) => ({ ...timers, within })))
 
-/** The parts of each node. */
 const partsOf = (software: Software, { keptChanges, pace, sessionTimeToLiveMs }: DeploymentConfig): ServeParts => ({
   protocols: () => pace === "tight" ? allTightened(protocolsOf(software)) : protocolsOf(software),
   replica: (options) =>

@@ -33,7 +33,6 @@ export const add = (node: NodeId): Change => ({ _tag: "Add", node, address: addr
 /** The change that lets such a node take the place of a member. */
 export const replace = (old: NodeId, node: NodeId): Change => ({ _tag: "Replace", old, node, address: addressOf(node) })
 
-/** The tools of an operator. */
 export class Operator {
   readonly deployment: Deployment
   readonly config: DeploymentConfig
@@ -166,7 +165,7 @@ export class Operator {
 export const join = (operator: Operator, node: NodeId, change: Change = add(node)): Effect.Effect<void> =>
   Effect.andThen(operator.deployment.start(node), operator.insist(change))
 
-/** Makes one change that the cluster can bear, by the claims of its first protocol. The others bear as much. */
+/** Makes one change that the cluster can tolerate, by the claims of its first protocol. The others tolerate as much. */
 export const change = Effect.fnUntraced(function* (operator: Operator, software: Software) {
   const { deployment, config, spare } = operator
   const { nodesThatMayFail, sizes } = software.protocol

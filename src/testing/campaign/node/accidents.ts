@@ -124,7 +124,10 @@ const rules = 1
 const batchFields = ["origin", "number", "seen", "nowMs", "seed", "rules", "unique", "length", "bytes", "entries"]
 
 const asReleased = ({ address, disk, members, past, protocol, view, yours }: Introduction): Introduction => ({
-  ...{ members, disk, past, yours },
+  members,
+  disk,
+  past,
+  yours,
   ...protocol !== undefined && { protocol },
   ...view !== undefined && { view },
   ...address !== undefined && { address },

@@ -15,7 +15,6 @@ import { drawLogConfig, type LogConfig } from "../log/config.ts"
 import { neededOf, spareOf } from "../sizes.ts"
 import type { Setup } from "../Subject.ts"
 
-/** The kinds of accidents. */
 const accidentKinds = [
   "old copy of a stopped node",
   "old copy of a running node",
@@ -196,7 +195,16 @@ export const drawDeploymentConfig: (protocol: LogProtocol) => Effect.Effect<Depl
     const survivesMinority = claimed >= nodes - majority(nodes).phase2 && needed.length < nodes
     const canLoseDisks = spare > 0 && protocol.disksThatMayBeLost(nodes) > 0 && (yield* Random.nextBoolean)
     const config: DeploymentConfig = {
-      ...{ nodes, syncMs, defects, thinkMs, rhythm, maxDown, maxDrift, leaseMs, clients, canLoseDisks },
+      nodes,
+      syncMs,
+      defects,
+      thinkMs,
+      rhythm,
+      maxDown,
+      maxDrift,
+      leaseMs,
+      clients,
+      canLoseDisks,
       ...nodes % 2 === 0 && problemWithFounders(protocol, nodes) === undefined && { isFoundedWhole: true },
       ...isFixed && { isFixed },
       ...needed.length > 0 && { needed },

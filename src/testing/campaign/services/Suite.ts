@@ -88,7 +88,7 @@ export interface Suite {
   readonly workload: MakeWorkload | undefined
   /** The singletons and routes that the nodes may run. */
   readonly application: Application
-  /** Those may call any service of a deployed node, so the nodes then run these. */
+  /** The services that the nodes run for the application, which may call any service of a deployed node. */
   readonly deployed: Services
   /** How many short runs of random calls follow the day, each on a new machine without a cluster. */
   readonly shortRuns: number

@@ -87,7 +87,6 @@ const outcomes = { Returned: "ok", Failed: "failed", Unknown: "unknown" } as con
 export const mayBeDone = ({ _tag }: { readonly _tag: string }): boolean =>
   _tag === "OutcomeUnknown" || _tag === "SessionExpired"
 
-/** The timeout of a call. */
 export const timeoutMs = 5000
 
 /** How a client reaches a cluster: the nodes that it is given, and those that later views name. */

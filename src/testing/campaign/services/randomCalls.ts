@@ -77,7 +77,6 @@ const drawCallers = ({ name, provided = {} }: ReplicatedService.Any, service: Co
   )
 }
 
-/** Draws random requests to a service. */
 const drawInputs = Effect.fnUntraced(function* (definition: ReplicatedService.Any) {
   const service = compile(definition)
   const callers = yield* drawCallers(definition, service)
@@ -127,7 +126,6 @@ export interface Samples {
   readonly dice: Dice
 }
 
-/** Draws calls of these services. */
 export const drawSamples: (services: Services) => Effect.Effect<Samples> = Effect.fnUntraced(function* (services) {
   const inputs = (yield* Effect.forEach(services, drawInputs)).flat()
   const states = services.map((service) => compile(service)).map(({ initial, state }) => state.encode(initial))

@@ -62,7 +62,6 @@ import { Clients, type MakeWorkload, type Route, timeoutMs, type Workload } from
 
 /** The workload of a suite on one day, and all that judges it. */
 interface AuditedWorkload extends Pick<Workload, "act" | "look"> {
-  /** The state machine for the nodes. */
   readonly machine: typeof StateMachine
   /** Records the calls of a client under this name. */
   readonly recording: (own: ReplicatedClientService, client: string) => ReplicatedClientService
@@ -187,7 +186,7 @@ const unreachable: ReadonlySet<string> = new Set([
   "a call retried on another node",
 ])
 
-/** How the claims of a service change on a protocol that bears lies. */
+/** How the claims of a service change on a Byzantine fault tolerant protocol. */
 const claimsAmongLiars = (
   { bears, situations }: Subject,
   protocol: LogProtocol,
@@ -243,9 +242,12 @@ const startSite = ({ liars, config, workload, protocol, suite, stage, tampering 
       : [],
   )
   return Site.make({
-    ...{ nodes, links: calm, syncTime: config.syncMs },
+    nodes,
+    links: calm,
+    syncTime: config.syncMs,
     programOf: (node) => ({
-      ...{ ...program, node },
+      ...program,
+      node,
       references: liars.includes(node) ? Context.empty() : Context.make(Machine, workload.machine),
     }),
     // The nemesis restarts a node whose disk has failed.
@@ -283,7 +285,12 @@ const drawAmongLiars: (base: Base, suite: Suite) => Effect.Effect<Setup> = Effec
     const { canLose, maxDown, minority, nodes } = config
     const boundMs = boundMsOf(base.protocol, nodes) + answerMs
     return {
-      ...{ mix: config, nodes: names(nodes), minority, away: canLose, boundMs, restoreMs: boundMs },
+      mix: config,
+      nodes: names(nodes),
+      minority,
+      away: canLose,
+      boundMs,
+      restoreMs: boundMs,
       // Drift would part the wall clocks for good, and a node with gaps on its disk only stops.
       limits: { canLose, canLoseDisks: false, maxDown, maxDrift: 0, lies: toldByNodes },
       start: Effect.fnUntraced(function* (given, liars = []) {

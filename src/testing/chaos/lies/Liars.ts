@@ -24,7 +24,6 @@ export interface Options {
   readonly envOf: (copy: NodeId) => NodeProcessOptions["env"]
 }
 
-/** The liars of a run. */
 export interface Liars {
   /** How to run the process of a liar, and to read its output. */
   readonly processOf: (

@@ -48,7 +48,6 @@ export interface LoadOptions {
   readonly seed?: number | undefined
 }
 
-/** The forms of `LoadOptions`. */
 export const loadForms: Forms<LoadOptions> = {
   rates: "array",
   conflictPercent: "number",

@@ -14,7 +14,7 @@ export interface Cell {
   readonly text: string
   /** A key that all spellings of its region share. */
   readonly key: string
-  /** Its file, if there are several. */
+  /** The file that holds the cell, if there are several files. */
   readonly file?: string
 }
 

@@ -21,7 +21,6 @@ import {
   type Table,
 } from "./Table.ts"
 
-/** A row of the table. */
 interface Row {
   /** The first cell. It is missing if the row begins further right than the others. */
   readonly name: Cell | undefined

@@ -16,7 +16,6 @@ export interface LatencySummary {
   readonly maxMicros: number
 }
 
-/** A histogram of latencies. */
 export interface Latency {
   /** Counts a latency in nanoseconds. The range is 1 ns to one hour, and a sample outside it counts at the nearer end. */
   readonly record: (nanos: number | bigint) => void

@@ -72,7 +72,7 @@ export const Section = Schema.Struct({
 export type Section = typeof Section.Type
 
 const Safety = Schema.Struct({
-  /** Its name in the tables and plots. */
+  /** The protocol's name in the tables and plots. */
   protocol: Schema.String,
   /** `"checked"`: it is ready-made and unchanged. `"unsafe"`: its quorums do not meet. Any other is `"unchecked"`. */
   verdict: Schema.Literals(["checked", "unchecked", "unsafe"]),
@@ -184,7 +184,6 @@ export const mean = (figures: ReadonlyArray<number>): number =>
 export const median = (figures: ReadonlyArray<number>): number =>
   figures.toSorted((a, b) => a - b)[figures.length >> 1] ?? NaN
 
-/** The machine on one line. */
 export const formatMachine = (machine: Machine): string =>
   `${machine.cpu}, ${machine.cores} cores, ${machine.memoryGiB} GiB, ${machine.os}; ` +
   `${

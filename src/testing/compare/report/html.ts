@@ -109,7 +109,6 @@ const logarithmic = (figures: ReadonlyArray<number>, base: number, log: (figure:
   }
 }
 
-/** The scale of an axis with these values. */
 export const scaleOf = ({ scale }: Axis, values: ReadonlyArray<Value>): Scale => {
   switch (scale) {
     case "category":

@@ -43,7 +43,6 @@ const wrap = (text: string, indent = ""): string =>
       : [...lines.slice(0, -1), `${line} ${word}`]
   }, []).join("\n")
 
-/** Notes as a list. */
 export const notesText = (notes: ReadonlyArray<string> = []): string =>
   notes.map((note) => wrap(`- ${note}`, "  ")).join("\n")
 

@@ -83,7 +83,6 @@ export class Runs<H> {
     return this.goals.get(goal)?.holds(row) === true
   }
 
-  /** The counterexample, if the run is one. */
   counterexamplesIn(run: Run): ReadonlyArray<Counterexample> {
     if (run.failure === undefined) return []
     const { ending, property } = run.failure

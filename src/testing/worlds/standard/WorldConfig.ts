@@ -106,7 +106,6 @@ export interface WorldConfig {
 /** The names of nodes and of values. Their lengths limit the size of a world. */
 export const names = { nodes: "abcdefghi", commands: "xyzuvw" } as const
 
-/** The configuration for a protocol in worlds of this size. */
 export const configOf = (claims: Claims, { commands, crashes, nodes }: Size): WorldConfig => {
   const members = Array.from(names.nodes.slice(0, nodes))
   const after = (steps: number) => {
@@ -132,7 +131,7 @@ export const worstNetwork = ({ bears }: Claims): Pick<Model.World, "network" | "
 export interface Urgency {
   /** Whether those within a node do. */
   readonly local: boolean
-  /** Those for these roles or these nodes do too. */
+  /** Messages for these roles or these nodes arrive at once too. */
   readonly roles?: ReadonlyArray<Role>
   readonly nodes?: ReadonlyArray<string>
 }
@@ -168,7 +167,6 @@ export const freeOf = <H>(
   maxStates: 30_000,
 })
 
-/** The worlds of one protocol. */
 export interface Worlds {
   /** Small enough to be explored. */
   readonly standard: ReadonlyArray<StandardWorld>
@@ -232,7 +230,6 @@ interface Outage {
   readonly world: Omit<Model.Model, "nodes" | "history" | "properties">
   /** How many nodes have stopped. */
   stopped(view: View): number
-  /** Whether all of them have. */
   isFull(view: View): boolean
   /** Whether all of them have, and this is the first node that is left. A client then asks it. */
   asks(node: string): (view: View) => boolean

@@ -201,7 +201,6 @@ function* scenariosOf({ reads, snapshots }: LogProtocol, config: WorldConfig): G
   }
 }
 
-/** The network of a scenario. */
 const networkOf = (
   { claims, members }: WorldConfig,
   { isSlow = () => true, network }: Scenario,
@@ -225,7 +224,8 @@ const copies = "a count of the copies of each decision"
 const staged = (role: Role, config: WorldConfig, scenario: Scenario): StandardWorld => {
   const { about, heartbeats = 0, name, restarts, takesCommands = false, timeouts = 0 } = scenario
   const definition = {
-    ...{ name, takesCommands },
+    name,
+    takesCommands,
     ...under(role, config, scenario),
     ...networkOf(config, scenario),
     timers: { ...everyTimer([role], timeouts), ...role.timers.includes("Heartbeat") && { Heartbeat: heartbeats } },

@@ -133,7 +133,7 @@ const splitting = (twins: Role<Twins>): Role => {
 
 const stability = {
   isStormy: Schema.Boolean,
-  /** Whether it has heard something in the unstable period since it last sent or reported anything. */
+  /** Whether the replica has heard something in the unstable period since it last sent or reported anything. */
   isMusing: Schema.Boolean,
   /** The member that it does not hear in the stable period. */
   unheard: Schema.NullOr(Schema.String),
@@ -271,7 +271,6 @@ const progress = (role: Role, config: WorldConfig): StandardWorld => {
   })
 }
 
-/** The worlds of a log that is Byzantine. */
 export const ofLiars = (protocol: LogProtocol, config: WorldConfig): Worlds => {
   const { first, members } = config
   const role = protocol.makeReplica({ ...small, quorums: majority(members.length) })

@@ -63,7 +63,7 @@ import {
 interface Scenario {
   readonly name: string
   readonly about: string
-  /** As in `StandardWorld`. */
+  /** Whether `Size.commands` says how many commands compete. Default: false. */
   readonly takesCommands?: boolean
   /** The commands that wait at each node when it starts. */
   readonly commands: ReadonlyArray<readonly [node: string, command: string]>
@@ -455,7 +455,6 @@ export const problemWithLeader = (
     Effect.catchDefect((defect) => defect instanceof InvalidModel ? Effect.undefined : Effect.die(defect)),
   )
 
-/** The worlds of a log. */
 export const ofLog = (protocol: LogProtocol, config: WorldConfig): Worlds => {
   const opening = progress(protocol, config)
   return {

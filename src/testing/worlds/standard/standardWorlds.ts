@@ -40,7 +40,7 @@ function* problems(protocol: AnyProtocol, size: Size): Generator<string> {
     if (!Number.isInteger(given) || given < 1 || given > most) yield `give 1 to ${most} ${what}, not ${given}`
   }
   if (!Number.isSafeInteger(size.crashes) || size.crashes < 0) yield `give 0 or more crashes, not ${size.crashes}`
-  if (size.crashes > 0 && !protocol.bears.includes("crash")) yield "it does not claim to bear crashes, so give 0"
+  if (size.crashes > 0 && !protocol.bears.includes("crash")) yield "it does not claim to tolerate crashes, so give 0"
   const problem = problemWithSize(protocol, size.nodes)
   if (problem !== undefined) yield problem
 }

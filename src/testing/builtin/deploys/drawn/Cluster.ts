@@ -59,7 +59,7 @@ class Node {
   private evaluator: LeaderEvaluator | undefined
   private snapshots = 0
 
-  /** It imports the rows of the snapshot, unless these stores have its checkpoint. */
+  /** The node imports the rows of the snapshot, unless these stores have its checkpoint. */
   constructor(code: Code, resources: Resources, disk: Disk, stores?: Stores) {
     this.machine = new StateMachine([code.compiled()], () => {}, () => {}, undefined, undefined, undefined, resources)
     this.code = code

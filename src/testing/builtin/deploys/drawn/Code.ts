@@ -31,7 +31,6 @@ export interface Json {
   readonly encode: (value: unknown) => Schema.JsonObject
 }
 
-/** The codec of a struct. */
 export const jsonCodecOf = (schema: Any): Json => {
   const json = Schema.toCodecJson(schema)
   return { decode: Schema.decodeUnknownSync(json), encode: Schema.encodeSync(json) as Json["encode"] }
@@ -131,7 +130,6 @@ const tableOf = (row: Any, { indexes }: Version, key: (row: unknown) => Table.Ke
 
 const rpcs = RpcGroup.make(Rpc.make("Write"), Rpc.make("Read").annotate(ReplicatedService.ReadOnly, true))
 
-/** The code of one version. */
 export class Code {
   readonly version: Version
   readonly row: Json

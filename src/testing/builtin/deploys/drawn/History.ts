@@ -18,7 +18,7 @@ export interface Index {
   readonly field: string
   /** What its keys look like. `partial` throws for a few rows. */
   readonly keys: "number" | "text" | "tuple" | "partial"
-  /** Whether it passes the whole row to a helper, so that its text does not show the field. */
+  /** Whether the function passes the whole row to a helper, so that its text does not show the field. */
   readonly isOpaque: boolean
   /** The id of the one row to which its helper gives another key. That does not show in its text either. */
   readonly exception: number
@@ -105,7 +105,6 @@ export interface History {
   readonly events: ReadonlyArray<Event>
 }
 
-/** The version with which a history begins. */
 export const firstOf = ({ edits, key, place }: Omit<History, "events" | "isSlow">): Version =>
   edits.reduce(edited, { place, key, shape: "struct", rows: {}, state: {}, indexes: {}, steps: [], forgotten: [] })
 
@@ -145,7 +144,6 @@ const reversed = (version: Version): Version => {
   return converted(version, { ...last, name: `undo ${name}`, from, to, fault: "none", isForgotten: false })
 }
 
-/** The version after an edit. */
 export const edited = (version: Version, edit: Edit): Version => {
   switch (edit._tag) {
     case "AddField":

@@ -30,7 +30,7 @@ export interface Row extends Stored {
   /** Both are `undefined` if the version refuses it. */
   readonly value: unknown
   readonly text: string | undefined
-  /** Its keys in the indexes whose fields the version can read, and whose functions do not throw. */
+  /** The row's keys in the indexes whose fields the version can read, and whose functions do not throw. */
   readonly positions: ReadonlyMap<string, Position>
 }
 

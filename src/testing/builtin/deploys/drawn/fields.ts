@@ -117,7 +117,6 @@ const schemaOf = (field: Field): Any => {
   return schema.pipe(Schema.withDecodingDefaultKey(Effect.succeed(Schema.encodeSync(schema)(fallback))))
 }
 
-/** The Schemas of some fields. */
 export const schemasOf = (fields: Fields): { readonly [name: string]: Any } =>
   Object.fromEntries(Object.entries(fields).map(([name, field]) => [name, schemaOf(field)]))
 

@@ -95,7 +95,7 @@ class Renaming {
   readonly #names = new Map<Leaf, Leaf>()
   readonly #types: ReadonlyArray<string>
 
-  /** It renames only leaves of these types. */
+  /** Only leaves of these types are renamed. */
   constructor(types: ReadonlyArray<string>) {
     this.#types = types
   }
@@ -209,12 +209,12 @@ export class Audit {
     })
   }
 
-  /** Whether it has reported a violation. */
+  /** Whether the audit has reported a violation. */
   get hasFailed(): boolean {
     return this.#hasFailed
   }
 
-  /** Whether it has reported the defect in this place. */
+  /** Whether the audit has reported the defect in this place. */
   hasExplained(where: string): boolean {
     const { failure } = this.#replay
     return failure?.kind === "defect" && failure.where === where

@@ -63,7 +63,7 @@ const [maxSteps, maxRows, maxLength] = [40, 5, 2000]
 
 const short = (text: string): string => text.length > maxLength ? `${text.slice(0, maxLength)}…` : text
 
-/** Why a simulation reports what a cluster with one leader can bear. */
+/** Why a simulation reports what a cluster with one leader can tolerate. */
 export const harm = "Such code spoils the seeds of a simulation, and would split a cluster under PBFT."
 
 /** What to look for if two machines differ. */

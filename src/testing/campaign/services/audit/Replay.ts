@@ -173,7 +173,7 @@ export class Replay extends Stepwise {
   /** The due rows of the services under test since the last step. */
   readonly #rows: Array<HandledRow> = []
 
-  /** It adds what it judges to `counts`. */
+  /** The replay adds what it judges to `counts`. */
   constructor(program: Program, counts: Map<string, number> = new Map()) {
     const defects: Array<readonly [where: string, defect: unknown]> = []
     super(program.services, (...defect) => void defects.push(defect), () => {}, refuseCopy)
