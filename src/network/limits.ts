@@ -1,5 +1,5 @@
 /**
- * The limits of the network over WebSockets. None decides the outcome of stored entries.
+ * The limits of the network over WebSockets.
  *
  * @module
  */

@@ -1,5 +1,5 @@
 /**
- * The default limits of a node. None decides the outcome of stored entries.
+ * The default limits of a node.
  *
  * @module
  */

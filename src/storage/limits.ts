@@ -1,5 +1,5 @@
 /**
- * The limits of a node's disk. None of them decides the outcome of a stored entry, or is part of a format.
+ * The limits of a node's disk. None is part of a format.
  *
  * @module
  */

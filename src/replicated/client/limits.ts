@@ -1,5 +1,5 @@
 /**
- * The limits of one client. None decides the outcome of a stored entry.
+ * The limits of one client.
  *
  * @module
  */

@@ -1,5 +1,5 @@
 /**
- * The limits of one replica. None decides the outcome of a stored entry: a request beyond them never enters the log.
+ * The limits of one replica. A request beyond them never enters the log.
  * The limits that do are those of the state machine, and some in `wire/limits.ts`.
  *
  * @module

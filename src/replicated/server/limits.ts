@@ -1,5 +1,5 @@
 /**
- * The limits of the port for clients. None decides the outcome of a stored entry.
+ * The limits of the port for clients.
  *
  * @module
  */

@@ -152,7 +152,8 @@ export const withLiars: (subject: Subject, liars: number) => Effect.Effect<Subje
       if (liars === 0) return { ...subject, liarCount: 0 }
       if (subject.takesLiars !== true) {
         return yield* refuse(
-          "its checks would judge the liars too. Choose a log, a consensus protocol, a register, or a service on a Byzantine fault tolerant log",
+          "its checks would judge the liars too. Choose a log, a consensus protocol, a register, " +
+            "or a service on a Byzantine fault tolerant log",
         )
       }
       const nodes = subject.nodeCount ?? enoughFor(subject, liars)

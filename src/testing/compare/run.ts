@@ -154,9 +154,8 @@ const singleCommits = Effect.fnUntraced(function* (options: Options<AnyProtocol>
 
   const leftOut = [...Array.getFailures(counts), ...timed.leftOut, ...Array.getFailures(attempts)]
   const larger = options.protocols.filter((protocol) => sizeOf(protocol, nodes) > nodes).map((protocol) =>
-    `${protocol.name} tolerates Byzantine faults, so it runs on ${
-      sizeOf(protocol, nodes)
-    } nodes where the others have ${nodes}.`
+    `${protocol.name} tolerates Byzantine faults, ` +
+    `so it runs on ${sizeOf(protocol, nodes)} nodes where the others have ${nodes}.`
   )
   const hasFailed = (protocol: AnyProtocol) =>
     leftOut.some((one) => one.protocol === protocol.name && one.hasFailed) ||

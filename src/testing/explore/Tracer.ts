@@ -106,7 +106,7 @@ type Fits = (events: ReadonlyArray<number>, isOptional: boolean) => boolean
 export interface Path {
   /** The states from a start. */
   readonly states: ReadonlyArray<number>
-  /** As in `Ending`. */
+  /** The `since` of the counterexample's `Ending`. */
   readonly due: { readonly since?: number }
   /** The steps that repeat for ever, back to the last of `states`; none if the path ends. */
   readonly loop: ReadonlyArray<{ readonly state: number; readonly fits: Fits }>

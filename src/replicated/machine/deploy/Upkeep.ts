@@ -62,8 +62,8 @@ class Backfill {
     return this.cursors.get(table)?.done ?? 0
   }
 
-  /** Has a table rebuilt in whose indexes somebody has found other keys than this program gives. */
-  distrust(state: StoredState, table: string, indexes: ReadonlySet<string>): StoredState {
+  /** Marks indexes for rebuilding, because their keys differ from those that this program computes. */
+  invalidateIndexes(state: StoredState, table: string, indexes: ReadonlySet<string>): StoredState {
     const found = state.tables.find(({ codec }) => codec.name === table)
     if (found === undefined || this.cursors.has(found.codec)) return state
     return withTable(state, found.path, without(found.rows, indexes))
@@ -176,10 +176,10 @@ export class Upkeep {
     this.open.set(service, backfill)
   }
 
-  /** Has indexes rebuilt, unless this evaluator has already begun with that. */
-  distrust({ indexes, service: name, table }: Suspect): void {
+  /** Marks stale indexes for rebuilding, unless this evaluator is rebuilding their table already. */
+  invalidateIndexes({ indexes, service: name, table }: Suspect): void {
     const [service, backfill] = this.named(name)
-    this.become(service, backfill.distrust(storedStateOf(service), table, indexes))
+    this.become(service, backfill.invalidateIndexes(storedStateOf(service), table, indexes))
     this.open.set(service, backfill)
   }
 

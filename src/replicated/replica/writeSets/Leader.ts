@@ -103,7 +103,7 @@ export class Leader {
   /** Does a slice of upkeep if one is due, and takes the requests that wait. Returns `undefined` if there is nothing to propose. */
   private take(evaluator: LeaderEvaluator): Taken | undefined {
     const { holdsLog, with: { isCommon, queue } } = this
-    for (let suspect; (suspect = this.suspects.pop()) !== undefined;) evaluator.upkeep.distrust(suspect)
+    for (let suspect; (suspect = this.suspects.pop()) !== undefined;) evaluator.upkeep.invalidateIndexes(suspect)
     // One slice at a time leaves room for calls.
     const isDue = !evaluator.upkeep.isDone && (holdsLog || !this.restsFromUpkeep) && !this.held.hasUpkeep
     const task = isDue ? evaluator.upkeep.next(isCommon) : undefined

@@ -200,7 +200,7 @@ export class Cluster {
   settle(): void {
     const instance = this.leader.machine.services.get(service) ?? violated("the drawn service is missing")
     for (const { rebuilt: indexes, table } of finish(inspect(storedStateOf(instance))).tables) {
-      if (indexes.size > 0) this.leader.leading.upkeep.distrust({ service, table, indexes })
+      if (indexes.size > 0) this.leader.leading.upkeep.invalidateIndexes({ service, table, indexes })
     }
     for (let left = 1000; left === 1000 || !this.isSettled; left--) {
       invariant(left > 0, "the upkeep does not end")
