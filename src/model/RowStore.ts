@@ -63,12 +63,32 @@ export interface RowStore {
   close(): void
 }
 
+/** A checkpoint as files: their format, and their size together. */
+export const Offer = Schema.Struct({ name: Schema.String, format: Schema.String, bytes: Schema.Natural })
+export type Offer = typeof Offer.Type
+
+/** The position of the next chunk that a disk wants, `null` once the checkpoint is checked and durable, or why it cannot be used. */
+export type Receipt = number | null | Error
+
+/** Copies checkpoints between disks of the same format, one chunk at a time. No call takes long. */
+export interface CheckpointFiles {
+  offer(checkpoint: string): Offer
+  chunk(offer: Offer, position: number, maxLength: number): string
+  /**
+   * Begins or continues to receive the checkpoint of a snapshot that ends at `end`, in place of any other. It ignores a chunk that
+   * is damaged, empty or out of its turn. A crash drops an unfinished copy.
+   */
+  receive(offer: Offer, end: number, position: number, chunk: string): Receipt
+}
+
 /**
  * The checkpoints on a disk. Its methods throw if the disk fails or is damaged.
  *
  * @internal
  */
 export interface RowStores {
+  /** Without it, checkpoints travel only as parts. */
+  readonly files?: CheckpointFiles
   /** Opens a copy of a checkpoint, or an empty store. */
   open(checkpoint?: string): RowStore
   /** A part of a checkpoint, counted from 0. */
@@ -77,6 +97,6 @@ export interface RowStores {
   hold(checkpoint: string): () => void
   /** Keeps a well-formed text outside the heap, until the result is garbage or the disk is closed. */
   spill(text: string): Source
-  /** Deletes all other checkpoints, except those that are held. */
-  keepOnly(checkpoint: string | undefined): Effect.Effect<void, Error>
+  /** Deletes all other checkpoints, except those that are held, and one that is received for a snapshot beyond `end`. */
+  keepOnly(checkpoint: string | undefined, end?: number): Effect.Effect<void, Error>
 }

@@ -4,11 +4,14 @@ import { Effect, Option, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Migration, ReadOnly, ReplicatedService, Table } from "@synod/synod"
 import { onTestFinished, vi } from "vitest"
+import { sequencer } from "../../examples/fixed-sequencer.ts"
 import { Rows as StoredRows } from "../../src/model/table/Rows.ts"
+import { ReplicatedLog } from "../../src/protocols/ReplicatedLog.ts"
 import { open } from "../../src/replicated/client/Rows.ts"
 import { maxPageRowsOnDisk } from "../../src/replicated/machine/limits.ts"
 import { Replica } from "../../src/replicated/mod.ts"
-import { founder, machines, simulate } from "./simulated.ts"
+import { Store } from "../../src/storage/rows/Store.ts"
+import { founder, id, machines, simulate } from "./simulated.ts"
 
 const Note = Schema.Struct({ id: Schema.Int, bytes: Schema.Uint8Array })
 const rpcs = RpcGroup.make(
@@ -95,6 +98,42 @@ const grown = Effect.gen(function* () {
   })
   yield* Effect.sleep("3 seconds")
   return { ...cluster, holds, programs, notes: yield* notes() }
+})
+
+describe.each(["multi-paxos", "raft", "viewstamped", "sequencer"])("Under %s", (protocol) => {
+  it.effect("a node catches up by files, keeps only their checkpoint, and can export its rows", () =>
+    simulate(Effect.gen(function* () {
+      const settings = { snapshotBytes: 20_000, protocol }
+      const programOf = (node: string) => founder(node, "abc", { services: [First], protocols: [sequencer], settings })
+      const programs = Object.fromEntries(Array.from("abc", (node) => [node, programOf(node)]))
+      const { failures, on, restart, site } = yield* machines(programs)
+      const fill = (from: number, count: number) =>
+        Effect.andThen(Effect.flatMap(on("a")(First.client), ({ Fill }) => Fill({ from, count })), Effect.sleep(2000))
+      const attachmentOf = (node: string) =>
+        Effect.map(
+          on(node)(ReplicatedLog.use(({ snapshot }) => snapshot)),
+          (own) => Option.getOrThrow(own).attachment ?? expect.fail("it has no checkpoint"),
+        )
+      const storesOf = (node: string) => site.hardware(id(node)).disk.storage.rows ?? expect.fail("it has no store")
+      const snapshotOn = (node: string) => on(node)(Replica.use(({ snapshot }) => snapshot ?? Effect.die("none")))
+      yield* fill(0, 300)
+      yield* snapshotOn("c")
+      const old = yield* attachmentOf("c")
+      delete programs.c
+      yield* restart("c")
+      yield* fill(300, 1)
+      yield* Effect.forEach("ab", snapshotOn)
+      using take = vi.spyOn(Store.prototype, "take")
+      programs.c = programOf("c")
+      yield* restart("c")
+      const { name } = yield* attachmentOf("c")
+      const source = (yield* attachmentOf("a")).name === name ? "a" : "b"
+      expect(storesOf("c").part(name, 0)).toBe(storesOf(source).part(name, 0))
+      expect(() => storesOf("c").open(old.name)).toThrow("is missing")
+      yield* restart("c")
+      expect(yield* (yield* on("c")(First.client)).Look()).toEqual([301, 150, 0])
+      expect([take.mock.calls.length, failures.size]).toEqual([0, 0])
+    })))
 })
 
 describe("A table in a store", () => {

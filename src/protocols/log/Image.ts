@@ -7,7 +7,7 @@ import CRC32 from "crc-32"
 import { Schema } from "effect"
 import { Ballot } from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
-import { Attachment } from "../../model/RowStore.ts"
+import { Attachment, Offer } from "../../model/RowStore.ts"
 import { Slot } from "../../model/Slot.ts"
 import * as Text from "../../model/Text.ts"
 
@@ -24,7 +24,7 @@ export const Image = Schema.Struct({
   checksum: Schema.Int,
   /** In an ordered log: the round of the last entry that the snapshot covers. */
   round: Schema.optionalKey(Schema.Natural),
-  /** On the node that has made the snapshot: a checkpoint with further parts, which `length` leaves out. */
+  /** On a node that has made the snapshot, or got its files: a checkpoint with further parts, which `length` leaves out. */
   attachment: Schema.optionalKey(Attachment),
   /** On other nodes: the checksum covers only so many parts. Those of a checkpoint have their own. */
   checked: Schema.optionalKey(Schema.Natural),
@@ -54,6 +54,12 @@ export const sent = (image: Image): Image => {
   return attachment === undefined ? image : { ...own, length: own.length + attachment.parts, checked: own.length }
 }
 
+/** A snapshot that was sent, as a node keeps it which has got the files of its checkpoint. */
+export const attached = (image: Image, { name }: Offer): Image => {
+  const { checked = image.length, ...own } = image
+  return { ...own, length: checked, attachment: { name, parts: image.length - checked } }
+}
+
 /** Whether both name the same snapshot. */
 export const equals = (a: Image, b: Image): boolean =>
   a.end === b.end && a.length === b.length && a.checksum === b.checksum
@@ -67,6 +73,11 @@ export const Incoming = Schema.Struct({
   checksum: Schema.Int,
   /** How many parts have arrived. Earlier releases did not store it: there, all parts behind the latest snapshot count. */
   arrived: Schema.optionalKey(Schema.Natural),
+  /**
+   * Set if the checkpoint arrives as files, in place of the remaining parts. `next` is the position of the next chunk, or `null`
+   * once it is on the disk. Without this field, as in earlier releases, the transfer goes on with those parts.
+   */
+  files: Schema.optionalKey(Schema.Struct({ offer: Offer, next: Schema.NullOr(Schema.Natural) })),
 })
 export type Incoming = typeof Incoming.Type
 

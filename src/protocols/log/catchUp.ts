@@ -24,9 +24,9 @@ export function* sendParts<State extends LogState, Leading extends State & Leads
   rules: LogRules<State>,
 ): Action<Leading> {
   const ballot = rules.ballotOf(state, context)
-  const { image, index, parts } = yield* Transfer.serve(state, request, context, rules)
-  for (const [offset, part] of parts.entries()) yield* reply(Part({ ballot, image, index: index + offset, part }))
-  return Transfer.noteSent(state, { end: image.end, parts: index + parts.length }, context, rules)
+  const { index, parts, ...about } = yield* Transfer.serve(state, request, context, rules)
+  for (const [offset, part] of parts.entries()) yield* reply(Part({ ballot, ...about, index: index + offset, part }))
+  return Transfer.noteSent(state, { end: about.image.end, parts: index + parts.length }, context, rules)
 }
 
 /** Notes that a follower has been sent `count` slots from `first` on. */
@@ -44,22 +44,22 @@ export function* sentSlots<Leading extends Leads>(
 /** Takes a part of the leader's snapshot. Then the follower asks for more, or installs the complete snapshot. */
 export function* takePart<State extends LogState>(
   state: State,
-  { ballot, image, index, part }: Part,
+  message: Part,
   context: StepContext,
   rules: LogRules<State>,
 ): Action<State> {
+  const { ballot, image, part } = message
   if (rules.compare(ballot, state) < 0) return state
   const follower = makeReady(yield* follow(state, ballot, context, rules), ballot, image)
-  const taken = yield* Transfer.take(follower, { image, index, parts: [part] }, ballot)
+  const taken = yield* Transfer.take(follower, { ...message, parts: [part] }, ballot, rules.attachedFiles)
   if (Transfer.expects(taken, image) && Transfer.complete(taken) !== null) {
     const installed = yield* Transfer.install(taken, image)
     yield* reply(CatchUp({ first: image.end, received: null }))
     return installed
   }
   const received = Transfer.received(taken)
-  if (taken !== follower && received !== null && received.length % rules.maxParts === 0) {
-    yield* reply(CatchUp({ first: taken.chosen, received }))
-  }
+  const isLast = received !== null && (received.position !== undefined || received.length % rules.maxParts === 0)
+  if (taken !== follower && isLast) yield* reply(CatchUp({ first: taken.chosen, received }))
   return taken
 }
 

@@ -25,7 +25,11 @@ export const Snapshotted = Message.make("Snapshotted", {
 export type Snapshotted = typeof Snapshotted.Type
 
 /** All parts of a snapshot of the slots below `end` arrived, but the checksum is wrong. The leader will send it again. */
-export const SnapshotRefused = Message.make("SnapshotRefused", { end: Slot })
+export const SnapshotRefused = Message.make("SnapshotRefused", {
+  end: Slot,
+  /** Set if the replica refuses only the files of the checkpoint, and takes its rows instead: the reason. */
+  ofFiles: Schema.optionalKey(Schema.String),
+})
 export type SnapshotRefused = typeof SnapshotRefused.Type
 
 /** The replica has answered a node that lacks the slots from `first` on: with those slots, or with parts of its snapshot. */

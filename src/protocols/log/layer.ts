@@ -200,7 +200,11 @@ const feedEvent = (
         ? info("every member has taken part; this node votes")
         : warn("this node has recovered from its lost disk; it votes again")
     case "SnapshotRefused":
-      return warn(`the snapshot of the slots below ${event.end} arrived damaged; this node asks for it again`)
+      return event.ofFiles === undefined
+        ? warn(`the snapshot of the slots below ${event.end} arrived damaged; this node asks for it again`)
+        : warn(
+          `this node cannot use the files of a snapshot, so it asks for the rows, which takes longer: ${event.ofFiles}`,
+        )
   }
 }
 

@@ -11,7 +11,7 @@ import { Address } from "../../model/Address.ts"
 import { Ballot } from "../../model/Ballot.ts"
 import { CheckedJson } from "../../model/Json.ts"
 import { NodeId } from "../../model/NodeId.ts"
-import { Attachment } from "../../model/RowStore.ts"
+import { Attachment, Offer } from "../../model/RowStore.ts"
 import { Slot } from "../../model/Slot.ts"
 import * as Text from "../../model/Text.ts"
 import * as Message from "../../role/Message.ts"
@@ -104,7 +104,12 @@ export const Confirmed = Message.make("Confirmed", {
 export type Confirmed = typeof Confirmed.Type
 
 /** How much of a snapshot a follower has received: the first `length` parts. */
-export const Received = Schema.Struct({ image: Image, length: Schema.Natural })
+export const Received = Schema.Struct({
+  image: Image,
+  length: Schema.Natural,
+  /** Set if it wants the files of the checkpoint in place of the other parts: the position of the next chunk. */
+  position: Schema.optionalKey(Schema.Natural),
+})
 export type Received = typeof Received.Type
 
 /** A follower asks its leader for the slots from `first` on, and says what it has received of a snapshot. */
@@ -116,8 +121,14 @@ export const CatchUp = Message.make("CatchUp", {
 })
 export type CatchUp = typeof CatchUp.Type
 
-/** A part of the leader's snapshot, counted from 0. */
-export const Part = Message.make("Part", { ballot: Ballot, image: Image, index: Schema.Natural, part: Schema.String })
+/** A part of the leader's snapshot, counted from 0. `Parts` in transfer.ts explains the offer. */
+export const Part = Message.make("Part", {
+  ballot: Ballot,
+  image: Image,
+  index: Schema.Natural,
+  part: Schema.String,
+  offer: Schema.optionalKey(Offer),
+})
 export type Part = typeof Part.Type
 
 /** The service of this node hands in a snapshot of all slots below `end`, which are decided. */

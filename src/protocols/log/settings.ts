@@ -6,6 +6,7 @@
 import { Duration, Effect, Schema } from "effect"
 import { checkOptions, type Forms } from "../../internal/options.ts"
 import type { Quorums } from "../../model/Quorum.ts"
+import type { CheckpointFiles } from "../../model/RowStore.ts"
 import type { Delay } from "../../role/Step.ts"
 
 /** How long a replica that confirms a leader votes for nobody else, and how far apart clocks may run meanwhile. */
@@ -57,6 +58,8 @@ export interface ReplicaOptions {
   readonly keep: number
   /** Reads a part of a checkpoint on the replica's disk. A checkpoint never changes. */
   readonly readAttached?: ((checkpoint: string, index: number) => string) | undefined
+  /** Sends and receives such checkpoints as files. Without it, they travel as parts. */
+  readonly attachedFiles?: CheckpointFiles | undefined
 }
 
 /** Times and sizes that replicas keep to. Safety does not depend on them. */
@@ -134,7 +137,7 @@ export class InvalidPace extends Schema.TaggedError<InvalidPace>()("InvalidPace"
 function* problems(
   { electionTimeout, heartbeatMs, founds: _, keep, lease, quorums: __, rejoin: ___, silenceMs: ____, ...counts }: Omit<
     ReplicaOptions,
-    "readAttached"
+    "readAttached" | "attachedFiles"
   >,
 ): Generator<string> {
   const { maxMs, minMs } = electionTimeout

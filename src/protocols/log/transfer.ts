@@ -5,16 +5,20 @@
  * The receiver stores the parts behind those of its own snapshot, and says in each request how many it has. Followers
  * get them from their leader (catchUp.ts). Learners fetch them from any node that is ahead (reconfiguration/copying.ts).
  *
+ * The sender offers the files of its checkpoint. A receiver that can use them asks for those in place of the checkpoint's parts.
+ *
  * @module
  */
 import { invariant } from "../../internal/invariant.ts"
 import * as Address from "../../model/Address.ts"
 import type { Ballot } from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
+import type { CheckpointFiles, Offer, Receipt } from "../../model/RowStore.ts"
 import * as Slot from "../../model/Slot.ts"
 import * as Text from "../../model/Text.ts"
 import { emit } from "../../role/Command.ts"
 import type { StepContext } from "../../role/Step.ts"
+import { maxPartLength } from "../limits.ts"
 import type { Action, Reporting } from "./Action.ts"
 import { Served, SnapshotRefused } from "./events.ts"
 import * as Image from "./Image.ts"
@@ -24,44 +28,67 @@ import type { ReplicaOptions } from "./settings.ts"
 import { reportSnapshot } from "./snapshots.ts"
 import { include, type Lead, type Leads, type Stored, type Transfer } from "./state.ts"
 
-/** Parts of a snapshot, from `index` on. */
+/** Parts of a snapshot, from `index` on. Beyond the image's length, they are one chunk of files, and `index` is that length plus its position. */
 export interface Parts {
   readonly image: Image.Image
   readonly index: number
   readonly parts: ReadonlyArray<string>
+  /** The files that may replace the parts of the checkpoint. Absent once the receiver has asked for those parts. */
+  readonly offer?: Offer
 }
+
+/** A longer chunk of files would take too long to write and sync. */
+const maxChunkLength = 2 ** 20
 
 /** The longest time that one message of a transfer may take, in shortest election timeouts. */
 export const maxWait = 32
 
 /** The incoming snapshot, if all of it has arrived and it covers slots that the node lacks. */
 export const complete = (state: Stored): Image.Image | null => {
-  const image = state.incoming?.image
-  return image?.length === Image.arrived(state) && image.end > state.chosen ? image : null
+  const { chosen, incoming } = state
+  return incoming !== null && received(state) === null && incoming.image.end > chosen ? incoming.image : null
 }
 
 /** How much of an unfinished snapshot the node has, so that any source with the same one can continue. */
 export const received = (state: Stored): Received | null => {
-  const length = Image.arrived(state)
-  return state.incoming !== null && length < state.incoming.image.length
-    ? { image: state.incoming.image, length }
-    : null
+  if (state.incoming === null) return null
+  const [{ files, image }, length] = [state.incoming, Image.arrived(state)]
+  if (files !== undefined) return files.next === null ? null : { image, length, position: files.next }
+  return length < image.length ? { image, length } : null
 }
 
+/** How much of the incoming snapshot has arrived, from 0 to 1. */
+export const shareArrived = (state: Stored, { files, image }: Image.Incoming): number =>
+  files === undefined ? Image.arrived(state) / image.length : Math.min((files.next ?? Infinity) / files.offer.bytes, 1)
+
+/** The state after a start. The disk may have dropped the files that had arrived. */
+export const restarted = <State extends Stored>(state: State): State =>
+  state.incoming?.files === undefined
+    ? state
+    : { ...state, incoming: { ...state.incoming, files: { ...state.incoming.files, next: 0 } } }
+
 /** The first part of this node's snapshot that a receiver lacks. */
-const nextPart = ({ snapshot }: Stored, received: Received | null): number =>
-  received !== null && Image.equals(received.image, Image.sent(snapshot)) ? received.length : 0
+const nextPart = ({ snapshot }: Stored, received: Received | null, hasFiles = true): number => {
+  if (received === null || !Image.equals(received.image, Image.sent(snapshot))) return 0
+  const { image, length, position } = received
+  return position === undefined || !hasFiles || snapshot.attachment === undefined ? length : image.length + position
+}
 
 /** The parts that answer a request, up to a multiple of `maxParts`. There the receiver asks for more. */
 export function* serve(
   state: Stored,
   { first, received }: Pick<CatchUp, "first" | "received">,
   { from }: StepContext,
-  { maxParts, readAttached }: ReplicaOptions,
+  { attachedFiles, maxMessageLength, maxParts, readAttached }: ReplicaOptions,
 ): Reporting<Parts> {
   const [image, { attachment, length: own }] = [Image.sent(state.snapshot), state.snapshot]
-  const index = nextPart(state, received)
+  const index = nextPart(state, received, attachedFiles !== undefined)
   yield* emit(Served({ node: from.node, first, received: { image, length: index }, isLast: false }))
+  const offer = attachment && (index < own || index >= image.length) ? attachedFiles?.offer(attachment.name) : undefined
+  if (attachedFiles !== undefined && offer !== undefined && index >= image.length) {
+    const maxLength = Math.min(Math.max(maxMessageLength, maxPartLength), maxChunkLength)
+    return { image, index, parts: [attachedFiles.chunk(offer, index - image.length, maxLength)], offer }
+  }
   const end = Math.min(index - index % maxParts + maxParts, image.length)
   const parts = index < own ? [...Image.partsOf(state, index, end)] : []
   for (let next = Math.max(index, own); attachment !== undefined && next < end; next++) {
@@ -71,7 +98,7 @@ export function* serve(
     )
     parts.push(readAttached(attachment.name, next - own))
   }
-  return { image, index, parts }
+  return { image, index, parts, ...offer && { offer } }
 }
 
 /** Whether this is the snapshot that is arriving. */
@@ -86,26 +113,45 @@ export const begin = <State extends Stored>(state: State, image: Image.Image, ba
 
 /**
  * Stores parts if they are the next ones of the incoming snapshot, and otherwise returns the same state. A snapshot with a wrong
- * checksum is dropped, and the next request begins again.
+ * checksum is dropped, and the next request begins again. Without `files`, it declines every offer.
  */
 export function* take<State extends Stored>(
   state: State,
-  { image, index, parts }: Parts,
+  { image, index, offer, parts }: Parts,
   ballot: Ballot,
+  files?: CheckpointFiles,
 ): Reporting<State> {
-  if (state.incoming === null || !expects(state, image) || index !== Image.arrived(state)) return state
-  const { checked = image.length } = image
-  const checksum = parts.slice(0, Math.max(0, checked - index)).reduce(Image.extend, state.incoming.checksum)
-  const arrived = index + parts.length
-  if (arrived < image.length || checksum === image.checksum) {
-    return {
-      ...state,
-      incoming: { image, ballot, checksum, arrived },
-      parts: Image.stage(state, index, parts.map(Text.of)),
-    }
+  if (state.incoming === null || !expects(state, image)) return state
+  const { files: before, ...incoming } = state.incoming
+  if (before !== undefined && offer !== undefined && files !== undefined) {
+    // This also drops the parts that left before this node had asked for the files.
+    if (index - image.length !== before.next) return state
+    const after = yield* progress(offer, image, files.receive(offer, image.end, before.next, parts.join("")))
+    if (after?.next === before.next) return state
+    return { ...state, incoming: { ...incoming, ballot, ...after && { files: after } } }
   }
-  yield* emit(SnapshotRefused({ end: image.end }))
-  return { ...state, incoming: null }
+  if (index !== Image.arrived(state) || before?.next === null) return state
+  const { checked = image.length } = image
+  const own = parts.slice(0, Math.max(0, checked - index))
+  const checksum = own.reduce(Image.extend, incoming.checksum)
+  if (index + own.length >= checked && checksum !== image.checksum) {
+    yield* emit(SnapshotRefused({ end: image.end }))
+    return { ...state, incoming: null }
+  }
+  const isChoice = own.length > 0 && index + own.length === checked && checked < image.length
+  const chosen = isChoice && offer && files && (yield* progress(offer, image, files.receive(offer, image.end, 0, "")))
+  const taken = chosen ? own : parts
+  return {
+    ...state,
+    incoming: { image, ballot, checksum, arrived: index + taken.length, ...chosen && { files: chosen } },
+    parts: Image.stage(state, index, taken.map(Text.of)),
+  }
+}
+
+/** How far the files are, by the disk's receipt. If it cannot use them, the transfer goes on with the parts of the checkpoint. */
+function* progress(offer: Offer, { end }: Image.Image, receipt: Receipt): Reporting<Image.Incoming["files"]> {
+  if (!(receipt instanceof Error)) return { offer, next: receipt }
+  yield* emit(SnapshotRefused({ end, ofFiles: receipt.message }))
 }
 
 /**
@@ -116,7 +162,9 @@ const above = ({ log }: Stored, { end, round }: Image.Image): Stored["log"] =>
   round === undefined || Log.get(log, end - 1)?.ballot.round === round ? Log.dropBefore(log, end) : Log.empty(end)
 
 /** Replaces all slots below the end of the complete snapshot, whatever the node held there: some of it may never have been chosen. */
-export function* install<State extends Stored>(state: State, snapshot: Image.Image): Reporting<State> {
+export function* install<State extends Stored>(state: State, image: Image.Image): Reporting<State> {
+  const files = state.incoming?.files
+  const snapshot = files === undefined ? image : Image.attached(image, files.offer)
   invariant(snapshot.end > state.chosen, () => `a snapshot that ends at ${snapshot.end} would undo decided slots`)
   return yield* reportSnapshot<State>({
     ...state,

@@ -118,7 +118,7 @@ export function* takeParts(state: State, fetched: FetchedParts, context: StepCon
   const isOfLeader = incoming !== null && incoming.ballot.round > 0 && leaderOf(state) !== null
   const mayBegin = index === 0 && (incoming === null || copy.source === context.from.node && !isOfLeader)
   const ready = mayBegin && !Transfer.expects(state, image) ? Transfer.begin(state, image, Ballot.zero) : state
-  const taken = yield* Transfer.take(ready, fetched, Ballot.zero)
+  const taken = yield* Transfer.take(ready, fetched, Ballot.zero, setup.attachedFiles)
   if (taken === state) return dropPiece(state, copy)
   return taken.incoming === null ? taken : yield* askOn(taken, { ...copy, log: noSlots(taken) }, context, setup)
 }

@@ -9,7 +9,7 @@ import * as View from "../../model/View.ts"
 import { send, setTimer } from "../../role/Command.ts"
 import type * as Message from "../../role/Message.ts"
 import type { StepContext } from "../../role/Step.ts"
-import * as Image from "../log/Image.ts"
+import { shareArrived } from "../log/transfer.ts"
 import type { Setup } from "./Setup.ts"
 import { type Action, Announce, type Poll, Report, type State } from "./state.ts"
 
@@ -53,7 +53,7 @@ export function* report(state: State, poll: Poll, context: StepContext, setup: S
   if (context.from.node === context.self.node) {
     for (const { node } of View.nodesOf(view)) yield* sendTo(node, poll, context)
   }
-  const copied = incoming && Math.floor(100 * Image.arrived(state) / incoming.image.length)
+  const copied = incoming && Math.floor(100 * shareArrived(state, incoming))
   const votes = whole && mode._tag !== "Standby"
   const own = { view: view.number, chosen, disk, votes, leads: mode._tag === "Leader", address: setup.address, copied }
   yield* send(poll.client, Report({ nonce: poll.nonce, ...own, ...uncommon(setup) }))

@@ -172,6 +172,7 @@ export const make: (
         isReplaced ? { ...options, rejoin: true, founds: false } : options,
       ),
       readAttached: rows?.part.bind(rows),
+      attachedFiles: rows?.files,
     }
     const known = knownTo(options)
     const tracker = new ViewTracker(options, Effect.runForkWith(yield* Effect.context<never>()))

@@ -8,6 +8,7 @@ import { Address } from "../../model/Address.ts"
 import { Ballot } from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import { NodeId } from "../../model/NodeId.ts"
+import { Offer } from "../../model/RowStore.ts"
 import { Slot } from "../../model/Slot.ts"
 import { View } from "../../model/View.ts"
 import * as Message from "../../role/Message.ts"
@@ -16,6 +17,7 @@ import type { AnyProgram } from "../../role/Step.ts"
 import type { Replaceable } from "../log/Engine.ts"
 import { Entry } from "../log/Entry.ts"
 import { Image } from "../log/Image.ts"
+import { Received } from "../log/messages.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The messages by which nodes learn of views and copy the state, and the event that reports a view.
@@ -46,7 +48,7 @@ export type Announce = typeof Announce.Type
 /** Asks for the decided slots from `first` on, or for the rest of the snapshot that has replaced them. */
 export const Fetch = Message.make("Fetch", {
   first: Slot,
-  received: Schema.NullOr(Schema.Struct({ image: Image, length: Schema.Natural })),
+  received: Schema.NullOr(Received),
 })
 export type Fetch = typeof Fetch.Type
 
@@ -66,6 +68,7 @@ export const FetchedParts = Message.make("FetchedParts", {
   image: Image,
   index: Schema.Natural,
   parts: Schema.Array(Schema.String),
+  offer: Schema.optionalKey(Offer),
 })
 export type FetchedParts = typeof FetchedParts.Type
 

@@ -34,6 +34,7 @@ import {
 } from "../log/messages.ts"
 import { reportSnapshot } from "../log/snapshots.ts"
 import type { Asker, LogState } from "../log/state.ts"
+import { restarted } from "../log/transfer.ts"
 import { takesNoneBack } from "./claims.ts"
 import { announce, gossip, sendTo } from "./gossip.ts"
 import * as Seal from "./seal.ts"
@@ -222,7 +223,7 @@ export function* start(stored: State, context: StepContext, setup: Setup): Actio
   if (view.number === 1 && firstProtocol !== view.protocol) {
     throw new Error(`the disk is in view 1 of ${firstProtocol}: start the node with that protocol`)
   }
-  const state: State = { ...stored, disk, firstProtocol, chosen: Slot.Slot.make(chosen) }
+  const state: State = { ...restarted(stored), disk, firstProtocol, chosen: Slot.Slot.make(chosen) }
   // A program without views may have gone on beyond a seal. A new node may have copied the seals of any views.
   const next = isMember ? Seal.successorOf(view, state, 0) : undefined
   const valid = next === undefined ? state : sealed(state, next)

@@ -43,9 +43,6 @@ const entriesAtOnce = 512
  */
 const replayedAtOnce = 32
 
-/** A snapshot with more parts takes seconds to read. */
-const manyParts = 256
-
 /** Ends the following of the log, so that the engine can complete a slot. */
 class Incomplete {
   readonly completion: Effect.Effect<void>
@@ -88,9 +85,8 @@ export class Applier {
     return Effect.flatMap(Effect.zip(this.with.log.snapshot, CureOfLoss), ([snapshot, cureOfLoss]) => {
       if (Option.isNone(snapshot) || snapshot.value.end <= this.end) return Effect.void
       const restore = Effect.mapError(inSlices(this.restoring(snapshot.value, cureOfLoss), rest), Image.toInvalid)
-      const [{ attachment, end, parts }, { budget, rows }] = [snapshot.value, this.with]
-      const mayBeLong = rows !== undefined && attachment === undefined && parts.length > manyParts
-      return Effect.andThen(warnIfTooLong(snapshot.value, budget), mayBeLong ? rows.spilling(restore, end) : restore)
+      const { budget, rows } = this.with
+      return Effect.andThen(warnIfTooLong(snapshot.value, budget), rows?.restoring(snapshot.value, restore) ?? restore)
     })
   }
 

@@ -33,6 +33,9 @@ const maxLengthPerLook = 2 ** 22
 /** The share of `heapLength` for each of the two generations of the cache. */
 const cacheShare = 1 / 16
 
+/** A snapshot with more parts takes seconds to read. */
+const manyParts = 256
+
 /** The store of one replica. */
 export class RowKeeper {
   /** Whether the store lacks too much for a snapshot, which would have to hold all of that. */
@@ -53,6 +56,13 @@ export class RowKeeper {
   constructor(dependencies: Dependencies) {
     this.with = dependencies
     this.lengthPerLook = Math.min(dependencies.heapLength / 4, maxLengthPerLook)
+  }
+
+  /** Does the work of starting from a snapshot. A later one must not take its checkpoint away, and earlier ones go afterwards. */
+  restoring<E>({ attachment, end, parts }: Snapshot, work: Effect.Effect<void, E>): Effect.Effect<void, E> {
+    if (attachment === undefined) return parts.length > manyParts ? this.spilling(work, end) : work
+    const hold = Effect.sync(() => this.with.stores.hold(attachment.name))
+    return Effect.andThen(Effect.acquireUseRelease(hold, () => work, Effect.sync), this.dropUnused)
   }
 
   /** Opens the store of a snapshot. `parts` are those after its image. */
@@ -136,7 +146,10 @@ export class RowKeeper {
     return Effect.map(
       Effect.flatMap(
         log.snapshot,
-        (latest) => Option.isNone(latest) ? Effect.void : Effect.orDie(stores.keepOnly(latest.value.attachment?.name)),
+        Option.match({
+          onNone: () => Effect.void,
+          onSome: ({ attachment, end }) => Effect.orDie(stores.keepOnly(attachment?.name, end)),
+        }),
       ),
       () => {
         if (this.compaction === "done") this.compaction = undefined

@@ -3,7 +3,9 @@
  *
  * @module
  */
+import { Buffer } from "node:buffer"
 import { Effect } from "effect"
+import { once } from "../../internal/memoize.ts"
 import type { Interval, Pair } from "../../model/RowStore.ts"
 import * as Tree from "../../model/table/tree.ts"
 import type { Source } from "../../model/Text.ts"
@@ -16,6 +18,8 @@ export interface Reader {
   get(key: string): string | undefined
   /** The first or last `limit` pairs of an interval. */
   scan(interval: Interval, limit: number, reverse: boolean): ReadonlyArray<Pair>
+  /** Reads all that is stored for an interval, and counts its keys. Damage may lower the count instead of throwing. */
+  count(interval: Interval): number
   close(): void
 }
 
@@ -31,12 +35,33 @@ export interface Database extends Reader {
   compact(interval: Interval): Effect.Effect<void, Error>
 }
 
+/** A file of a checkpoint. Its name is short, and has no space. */
+export interface File {
+  readonly name: string
+  readonly size: number
+  readonly read: (offset: number, length: number) => Buffer
+}
+
+/** Files from another disk, on their way to become a checkpoint. Its methods throw if they cannot, which does not fail the disk. */
+export interface Staging {
+  append(file: string, bytes: Buffer): void
+  /** Opens the files, until it is committed or discarded. */
+  read(): Reader
+  /** Makes them a durable checkpoint. */
+  commit(): void
+  discard(): void
+}
+
 /** The checkpoints on a disk. */
 export interface Engine {
+  /** Engines of the same format can open each other's files. */
+  readonly format: string
   readonly checkpoints: ReadonlyArray<string>
   /** Opens a copy of a checkpoint, or an empty database. */
   open(checkpoint: string | undefined): Database
   read(checkpoint: string): Reader
+  filesOf(checkpoint: string): ReadonlyArray<File>
+  stage(checkpoint: string): Staging
   spill(text: string): Source
   delete(checkpoint: string): Effect.Effect<void, Error>
 }
@@ -45,15 +70,19 @@ type Texts = Tree.Tree<string, string>
 
 const load = Tree.loader<string>((a, b) => a < b ? -1 : a === b ? 0 : 1)
 
+const within = (texts: Texts, { from, to }: Interval, reverse: boolean): IteratorObject<Pair> =>
+  Tree.within(texts, (key) => key < from ? -1 : key < to ? 0 : 1, reverse)
+
 const readerOf = (texts: Texts): Reader => ({
   get: (key) => texts.get(key),
-  scan: ({ from, to }, limit, reverse) =>
-    Tree.within(texts, (key) => key < from ? -1 : key < to ? 0 : 1, reverse).take(limit).toArray(),
+  scan: (interval, limit, reverse) => within(texts, interval, reverse).take(limit).toArray(),
+  count: (interval) => within(texts, interval, false).toArray().length,
   close: () => {},
 })
 
-/** Checkpoints in memory. */
+/** Checkpoints in memory. Each has two files of JSON: its keys, and its texts. */
 export class MemoryEngine implements Engine {
+  readonly format: string = "memory"
   private kept = new Map<string, Texts>()
   private readonly wait: Effect.Effect<void>
 
@@ -90,6 +119,27 @@ export class MemoryEngine implements Engine {
 
   read(checkpoint: string): Reader {
     return readerOf(this.named(checkpoint))
+  }
+
+  filesOf(checkpoint: string): ReadonlyArray<File> {
+    const texts = this.named(checkpoint)
+    return Object.entries({ keys: texts.keysArray(), texts: texts.valuesArray() }).map(([name, list]) => {
+      const bytes = Buffer.from(JSON.stringify(list))
+      return { name, size: bytes.length, read: (offset, length) => bytes.subarray(offset, offset + length) }
+    })
+  }
+
+  stage(checkpoint: string): Staging {
+    const chunks: Array<{ readonly file: string; readonly bytes: Buffer }> = []
+    const listIn = (name: string): Array<string> =>
+      JSON.parse(Buffer.concat(chunks.filter(({ file }) => file === name).map(({ bytes }) => bytes)).toString())
+    const texts = once(() => load(listIn("keys"), listIn("texts")))
+    return {
+      append: (file, bytes) => void chunks.push({ file, bytes }),
+      read: () => readerOf(texts()),
+      commit: () => void this.kept.set(checkpoint, texts()),
+      discard: () => {},
+    }
   }
 
   delete(checkpoint: string): Effect.Effect<void> {

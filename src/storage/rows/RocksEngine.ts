@@ -9,23 +9,28 @@ import {
   closeSync,
   copyFileSync,
   existsSync,
+  fdatasyncSync,
   linkSync,
   mkdirSync,
   openSync,
   readdirSync,
   readSync,
+  renameSync,
+  statSync,
   unlinkSync,
+  writeFileSync,
 } from "node:fs"
 import { rm } from "node:fs/promises"
 import { crc32 } from "node:zlib"
 import { Effect } from "effect"
+import { makeDirectory, sync } from "../../internal/durable.ts"
 import type { Source } from "../../model/Text.ts"
 import { Damage, Missing } from "../sqlite/failures.ts"
-import { clearRows, isCheckpoint, namesIn, ownerOnly, syncNames, writeWhole } from "../sqlite/files.ts"
+import { clearRows, isCheckpoint, namesIn, ownerOnly, syncNames, withFile, writeWhole } from "../sqlite/files.ts"
 import { Connection, loadBinding } from "./binding.ts"
 import { checkFiles } from "./checkFiles.ts"
 import { collectSooner } from "./collecting.ts"
-import { type Database, type Engine, isOfDisk, type Reader } from "./Engine.ts"
+import { type Database, type Engine, type File, isOfDisk, type Reader, type Staging } from "./Engine.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Texts that leave the heap for a while. They are in files without a name, and a file goes once all its texts are garbage.
@@ -33,7 +38,7 @@ import { type Database, type Engine, isOfDisk, type Reader } from "./Engine.ts"
 /** A file takes no more texts beyond this size. */
 const fullBytes = 2 ** 24
 
-interface File {
+interface ScratchFile {
   readonly descriptor: number
   size: number
 }
@@ -43,7 +48,7 @@ class ScratchFiles {
   private readonly directory: string
   private readonly descriptors = new Set<number>()
   private readonly collected = new FinalizationRegistry<number>((descriptor) => this.release(descriptor))
-  private last: File | undefined
+  private last: ScratchFile | undefined
 
   constructor(directory: string) {
     this.directory = directory
@@ -62,7 +67,7 @@ class ScratchFiles {
     for (const descriptor of this.descriptors) this.release(descriptor)
   }
 
-  private create(): File {
+  private create(): ScratchFile {
     mkdirSync(this.directory, { recursive: true, mode: 0o700 })
     const path = `${this.directory}/open.scratch`
     const file = { descriptor: openSync(path, "w+", ownerOnly), size: 0 }
@@ -72,7 +77,7 @@ class ScratchFiles {
     return file
   }
 
-  private read({ descriptor }: File, offset: number, length: number, checksum: number): string {
+  private read({ descriptor }: ScratchFile, offset: number, length: number, checksum: number): string {
     if (!this.descriptors.has(descriptor)) throw new Error("it is closed")
     const bytes = Buffer.allocUnsafe(length)
     if (readSync(descriptor, bytes, 0, length, offset) === length && crc32(bytes) === checksum) return bytes.toString()
@@ -89,6 +94,24 @@ class ScratchFiles {
 
 /** Files that RocksDB never changes. */
 const immutable = /\.(sst|blob)$/
+
+/** The files that make a checkpoint. No other name is sent, or taken from another node. */
+const needed = /^(CURRENT|(MANIFEST|OPTIONS)-\d{1,20}|\d{1,20}\.(sst|blob))$/
+
+const readFrom = (path: string, offset: number, length: number): Buffer => {
+  const bytes = Buffer.allocUnsafe(length)
+  if (withFile(path, "r", (file) => readSync(file, bytes, 0, length, offset)) === length) return bytes
+  throw new Damage(`the file "${path}" is cut short`)
+}
+
+/** Each chunk is synced at once. A sync of a whole file would stop the node for too long. */
+const appendTo = (directory: string, name: string, bytes: Buffer): void => {
+  if (!needed.test(name)) throw new Error(`${JSON.stringify(name.slice(0, 64))} cannot be a file of a checkpoint`)
+  withFile(`${directory}/${name}`, "a", (file) => {
+    writeFileSync(file, bytes)
+    fdatasyncSync(file)
+  })
+}
 
 /** The last write before a checkpoint. If RocksDB's list of files is cut short, it opens an earlier state without a word. */
 const seal = "~checkpoint"
@@ -108,6 +131,7 @@ export class RocksEngine implements Engine {
   private readonly readers = new Set<Reader>()
   private readonly scratch: ScratchFiles
   private opened = 0
+  private staged = 0
   private readonly stopCollecting = collectSooner(() => this.opened > 0)
 
   /** `explain` hears of each failure, and makes its error. */
@@ -115,6 +139,10 @@ export class RocksEngine implements Engine {
     this.directory = directory
     this.explain = explain
     this.scratch = new ScratchFiles(directory)
+  }
+
+  get format(): string {
+    return `RocksDB ${loadBinding().versions.rocksdb}`
   }
 
   get checkpoints(): ReadonlyArray<string> {
@@ -151,6 +179,41 @@ export class RocksEngine implements Engine {
     return this.readerOf(db, () => db.close())
   }
 
+  filesOf(checkpoint: string): ReadonlyArray<File> {
+    const path = this.attempt(() => this.existing(checkpoint))
+    const fileOf = (name: string): File => ({
+      name,
+      size: statSync(`${path}/${name}`).size,
+      read: (offset, length) => this.attempt(() => readFrom(`${path}/${name}`, offset, length)),
+    })
+    return this.attempt(() => readdirSync(path).filter((name) => needed.test(name)).sort().map(fileOf))
+  }
+
+  /** The directory has no checkpoint's name until it is whole, so the next start removes what a crash leaves. */
+  stage(checkpoint: string): Staging {
+    const [path, target] = [`${this.directory}/incoming.${++this.staged}`, this.pathOf(checkpoint)]
+    let reader: Reader | undefined
+    makeDirectory(path)
+    return {
+      append: (name, bytes) => appendTo(path, name, bytes),
+      read: () => {
+        checkFiles(path)
+        const db = connectTo(checkpoint, path, true)
+        return reader = this.readerOf(db, () => db.close(), (run) => run())
+      },
+      commit: () => {
+        reader?.close()
+        sync(path)
+        renameSync(path, target)
+        syncNames(this.directory)
+      },
+      discard: () => {
+        reader?.close()
+        rm(path, { recursive: true, force: true }).catch(this.explain)
+      },
+    }
+  }
+
   delete(checkpoint: string): Effect.Effect<void, Error> {
     return this.await(() => rm(this.pathOf(checkpoint), { recursive: true, force: true }))
   }
@@ -167,11 +230,12 @@ export class RocksEngine implements Engine {
     clearRows(this.directory)
   }
 
-  private readerOf(db: Connection, close: () => void): Reader {
+  private readerOf(db: Connection, close: () => void, attempt = this.attempt.bind(this)): Reader {
     const reader: Reader = {
-      get: (key) => this.attempt(() => db.get(key)),
-      scan: (...request) => this.attempt(() => db.scan(...request)),
-      close: () => void (this.readers.delete(reader) && this.attempt(close)),
+      get: (key) => attempt(() => db.get(key)),
+      scan: (...request) => attempt(() => db.scan(...request)),
+      count: (interval) => attempt(() => db.count(interval)),
+      close: () => void (this.readers.delete(reader) && attempt(close)),
     }
     this.readers.add(reader)
     return reader

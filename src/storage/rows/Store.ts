@@ -17,6 +17,7 @@ import {
   under,
 } from "../../model/RowStore.ts"
 import type { Source } from "../../model/Text.ts"
+import { Copies } from "./Copies.ts"
 import { type Database, type Engine, isOfDisk, type Reader } from "./Engine.ts"
 import { after, intervalOf, lengthOf, savedIn, spaceOf, type Stretch, Stretches } from "./Stretches.ts"
 
@@ -301,12 +302,14 @@ export class Store implements RowStore {
 
 /** The checkpoints of a disk, and who still needs them. */
 export class Stores implements RowStores {
+  readonly files: Copies
   private readonly engine: Engine
   private readonly exporters = new Map<string, Exporter>()
   private readonly holds = new Set<{ readonly checkpoint: string }>()
 
   constructor(engine: Engine) {
     this.engine = engine
+    this.files = new Copies(engine)
   }
 
   open(checkpoint?: string): RowStore {
@@ -330,13 +333,17 @@ export class Stores implements RowStores {
     return this.engine.spill(text)
   }
 
-  keepOnly(checkpoint: string | undefined): Effect.Effect<void, Error> {
+  keepOnly(checkpoint: string | undefined, end = 0): Effect.Effect<void, Error> {
     const drop = (name: string) => {
       if (name === checkpoint || this.holds.values().some((hold) => hold.checkpoint === name)) return Effect.void
       this.exporters.get(name)?.reader.close()
       this.exporters.delete(name)
       return this.engine.delete(name)
     }
-    return Effect.suspend(() => Effect.forEach(this.engine.checkpoints, drop, { discard: true }))
+    return Effect.suspend(() => {
+      this.files.overtake(checkpoint, end)
+      const own = this.engine.checkpoints.filter((name) => name !== this.files.received)
+      return Effect.forEach(own, drop, { discard: true })
+    })
   }
 }

@@ -132,7 +132,16 @@ export class Connection {
     else native.putSync(keys, texts.subarray(0, texts.write(text)), undefined)
   }
 
-  /** Use this for counting too: at a damaged block, the binding's `getKeysCount` returns a lower count and no error. */
+  /**
+   * At a damaged block, the binding returns a lower count and no error. A block behind the last key would not even lower it, so
+   * a scan reads back to that key.
+   */
+  count(interval: Interval): number {
+    this.reserve(Math.max(interval.from.length, interval.to.length))
+    this.scan(interval, 1, true)
+    return this.db.getKeysCount(this.boundsOf(interval))
+  }
+
   scan(interval: Interval, limit: number, reverse: boolean): ReadonlyArray<Pair> {
     const { ITERATOR_INCLUDE_VALUES_FLAG, ITERATOR_INCLUSIVE_END_FLAG, ITERATOR_REVERSE_FLAG } = loadBinding().constants
     const flags = ITERATOR_INCLUDE_VALUES_FLAG | (reverse ? ITERATOR_REVERSE_FLAG | ITERATOR_INCLUSIVE_END_FLAG : 0)

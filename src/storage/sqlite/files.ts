@@ -81,7 +81,7 @@ export const rowsIn = ({ rows }: Files, isWanted: (name: string) => boolean): Re
 
 /** Removes everything but the checkpoints from a store of rows. */
 export const clearRows = (rows: string): void => {
-  for (const name of namesIn(rows)) if (!isCheckpoint(name)) rmSync(`${rows}/${name}`, { recursive: true })
+  for (const name of namesIn(rows)) if (!isCheckpoint(name)) rmSync(`${rows}/${name}`, { recursive: true, force: true })
 }
 
 /** The size of all data. A file with several names counts once. */

@@ -1,14 +1,16 @@
-import { existsSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from "node:fs"
+import { Buffer } from "node:buffer"
+import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from "node:fs"
 import { dirname } from "node:path"
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { vi } from "vitest"
 import type { RowStore } from "../../../src/model/RowStore.ts"
 import { checkFiles } from "../../../src/storage/rows/checkFiles.ts"
 import { Stores } from "../../../src/storage/rows/Store.ts"
 import { filesOf, rowsIn } from "../../../src/storage/sqlite/files.ts"
 import { make } from "../../../src/storage/sqlite/serve.ts"
 import { optionsFor, temporaryDirectory } from "../sqlite/fixture.ts"
-import { conformance, pairsOf, set } from "./conformance.ts"
+import { conformance, copy, pairsOf, set } from "./conformance.ts"
 
 const newDisk = Effect.flatMap(temporaryDirectory, (directory) => Effect.orDie(make(optionsFor(directory, "new"))))
 
@@ -91,6 +93,73 @@ it.live("opens again once its missing folder is back", () =>
     expect(existsSync(rows)).toBe(false)
     renameSync(`${rows}.away`, rows)
     expect(pairsOf((yield* stores()).open("c"))).toHaveLength(keys.length)
+  }))
+
+/** A disk, with its stores and the names in its folder of rows. */
+const diskAt = Effect.fnUntraced(function* (start: "new" | "existing" = "new", given?: string) {
+  const directory = given ?? (yield* temporaryDirectory)
+  const { engine, storage } = yield* make(optionsFor(directory, start))
+  const { rows } = filesOf(directory)
+  return { directory, engine, rows, storage, stores: new Stores(engine), names: () => readdirSync(rows) }
+})
+
+it.live("damage in any of the sender's files does not spread, and does not fail the receiver's disk", () =>
+  Effect.gen(function* () {
+    const [from, to] = [yield* diskAt(), yield* diskAt()]
+    const store = from.stores.open()
+    // Long texts have files of their own. The last blocks of the space hold only rows that are removed.
+    for (const [at, key] of keys.slice(0, 400).entries()) set(store, key, "v".repeat(at % 100 === 0 ? 3000 : 60))
+    yield* store.checkpoint("earlier")
+    for (const key of keys.slice(220, 400)) set(store, key)
+    yield* store.checkpoint("c")
+    const [pairs, refused] = [pairsOf(store), new Set<string>()]
+    for (const path of rowsIn(filesOf(from.directory), (name) => name === "c")) {
+      const intact = readFileSync(path)
+      const stride = path.endsWith("sst") ? 1500 : Math.ceil(intact.length / 5)
+      for (let at = intact.length - 1; at >= 0; at -= stride) {
+        const offer = from.stores.files.offer("c")
+        writeFileSync(path, intact.map((byte, index) => index === at ? byte ^ 4 : byte))
+        if (copy(from.stores, to.stores, offer.name) !== "complete") refused.add(path.replace(/.*[./]|-\d+$/g, ""))
+        else {
+          const db = to.engine.open("c")
+          yield* db.compact({ from: " ", to: "~~" })
+          expect(db.scan({ from: "", to: "~" }, Infinity, false)).toEqual(pairs)
+          db.close()
+          yield* to.stores.keepOnly(undefined, 1)
+        }
+      }
+      writeFileSync(path, intact)
+    }
+    expect([...refused]).toEqual(expect.arrayContaining(["sst", "blob", "CURRENT", "MANIFEST"]))
+    yield* to.storage.sync
+    yield* Effect.promise(() => vi.waitFor(() => expect(to.names()).toEqual([])))
+  }))
+
+it.live("takes no name from another node that could leave the checkpoint's directory", () =>
+  Effect.gen(function* () {
+    const { directory, engine, names, rows } = yield* diskAt()
+    const [staging, before] = [engine.stage("c"), readdirSync(directory)]
+    for (const name of ["../000001.sst", `${directory}/CURRENT`, "..", "", "CURRENT\n", "a/../1.sst", "..\\1.sst"]) {
+      expect(() => staging.append(name, Buffer.from("x"))).toThrow("cannot be a file of a checkpoint")
+    }
+    for (const name of ["../c", "..", "", "open.1"]) {
+      expect(() => engine.stage(name)).toThrow("cannot be the name of a checkpoint")
+    }
+    expect([readdirSync(directory), names(), readdirSync(`${rows}/incoming.1`)]).toEqual([before, ["incoming.1"], []])
+  }))
+
+it.live("leaves nothing of an unfinished copy after a crash, or once a snapshot has overtaken it", () =>
+  Effect.gen(function* () {
+    const [from, to, crashed] = [yield* diskAt(), yield* diskAt(), yield* temporaryDirectory]
+    yield* filled(from.stores.open()).checkpoint("c")
+    copy(from.stores, to.stores, "c", { chunks: 2 })
+    cpSync(to.directory, crashed, { recursive: true })
+    expect(to.names()).toEqual(["incoming.1"])
+    const again = yield* diskAt("existing", crashed)
+    expect(again.names()).toEqual([])
+    expect([copy(from.stores, again.stores, "c"), again.names()]).toEqual(["complete", ["c"]])
+    yield* to.stores.keepOnly(undefined, 1)
+    yield* Effect.promise(() => vi.waitFor(() => expect(to.names()).toEqual([])))
   }))
 
 it.live.each([1000, 3000])(

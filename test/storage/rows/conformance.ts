@@ -24,6 +24,18 @@ const imported = (stores: Stores, { name, parts }: Attachment) => {
   return store
 }
 
+/** Sends a checkpoint as files, in so many chunks at most. Returns the last receipt, or "complete". */
+export const copy = (from: Stores, to: Stores, name: string, { chunks = Infinity, end = 1, length = 65_536 } = {}) => {
+  const offer = from.files.offer(name)
+  let receipt = to.files.receive(offer, end, 0, "")
+  for (; typeof receipt === "number" && chunks > 0; chunks--) {
+    const text = from.files.chunk(offer, receipt, length)
+    expect(text.length).toBeLessThanOrEqual(length)
+    receipt = to.files.receive(offer, end, receipt, text)
+  }
+  return receipt ?? "complete"
+}
+
 const keyOf = (space: string, number: number) => `${space}:${String(number).padStart(4, "0")}`
 
 /** Sets or removes a run of keys, which may ascend, descend or jump. */
@@ -65,7 +77,8 @@ export const conformance = (name: string, engine: Effect.Effect<Engine, never, S
       "scans and counts as a sorted map does, also after a restart or a copy (seed %i)",
       (seed) =>
         Effect.gen(function* () {
-          const [all, model] = [yield* stores, new Map<string, string>()]
+          let all = yield* stores
+          const model = new Map<string, string>()
           let store = all.open()
           for (let round = 1; round <= 18; round++) {
             yield* change(store, model)
@@ -73,6 +86,7 @@ export const conformance = (name: string, engine: Effect.Effect<Engine, never, S
               const made = yield* store.checkpoint(`c${round}`)
               set(store, "1:lost", "after the checkpoint")
               store.close()
+              if (round === 6) expect(copy(all, all = yield* stores, made.name)).toBe("complete")
               store = round === 12 ? imported(all, made) : all.open(made.name)
             }
             const part = { from: keyOf("1", yield* between(0, 2000)), to: keyOf("1", yield* between(1000, 3000)) }
@@ -106,6 +120,9 @@ export const conformance = (name: string, engine: Effect.Effect<Engine, never, S
           }
         }
         expect(pairsOf(imported(all, yield* store.checkpoint("c")))).toEqual(pairs)
+        const other = yield* stores
+        expect(copy(all, other, "c")).toBe("complete")
+        expect(pairsOf(other.open("c"))).toEqual(pairs)
         for (const [key] of pairs) set(store, key)
         expect(pairs.filter(([key]) => store.get(key) !== undefined)).toEqual([])
       }))
@@ -119,6 +136,65 @@ export const conformance = (name: string, engine: Effect.Effect<Engine, never, S
         for (const part of [all.part("c", 0).replace("text", "test"), all.part("c", 1)]) {
           expect(() => all.open().take(part)).toThrow("part 1 of its rows is damaged")
         }
+      }))
+
+    it.live("takes no chunk of files that is damaged, short, repeated or out of its turn", () =>
+      Effect.gen(function* () {
+        const [from, to] = [yield* stores, yield* stores]
+        const store = from.open()
+        set(store, "1:a", "text".repeat(200))
+        yield* store.checkpoint("c")
+        const offer = from.files.offer("c")
+        const position = Number(copy(from, to, "c", { chunks: 2, length: 200 }))
+        const [early, text, late] = [0, position, position + 1].map((at) => from.files.chunk(offer, at, 200))
+        const flipped = Array.from(
+          `${text}`.slice(0, -4),
+          (own, at) => `${text?.slice(0, at)}${own === "1" ? "2" : "1"}${text?.slice(at + 1)}`,
+        )
+        for (const wrong of [early, late, "", text?.slice(0, -4), ...flipped]) {
+          expect(to.files.receive(offer, 1, position, `${wrong}`)).toBe(position)
+        }
+        expect(to.files.receive(offer, 1, 0, `${early}`)).toBe(position)
+        expect(copy(from, to, "c")).toBe("complete")
+        expect(pairsOf(to.open("c"))).toEqual(pairsOf(store))
+      }))
+
+    it.live("passes on a checkpoint that it has received, as files and as parts", () =>
+      Effect.gen(function* () {
+        const [first, second, third] = [yield* stores, yield* stores, yield* stores]
+        const store = first.open()
+        set(store, "1:a", "text")
+        const made = yield* store.checkpoint("c")
+        expect([copy(first, second, "c"), copy(second, third, "c")]).toEqual(["complete", "complete"])
+        expect(second.files.offer("c")).toEqual(first.files.offer("c"))
+        for (const one of [third.open("c"), imported(second, made)]) expect(pairsOf(one)).toEqual([["1:a", "text"]])
+      }))
+
+    it.live("checks a copy in slices, and only then calls it a checkpoint", () =>
+      Effect.gen(function* () {
+        const [from, own] = [yield* stores, yield* engine]
+        const [store, to] = [from.open(), new Stores(own)]
+        for (let at = 0; at < 35_000; at++) store.set(`1:${100_000 + at}`, "v", 0)
+        yield* store.checkpoint("c")
+        let slices = 0
+        for (let receipt; (receipt = copy(from, to, "c", { chunks: 1 })) !== "complete";) {
+          expect([typeof receipt, own.checkpoints]).toEqual(["number", []])
+          slices = Number(receipt) - from.files.offer("c").bytes
+        }
+        expect(slices).toBe(3)
+      }))
+
+    it.live("keeps a copy until a snapshot with another checkpoint overtakes it, and replaces no checkpoint", () =>
+      Effect.gen(function* () {
+        const [from, own] = [yield* stores, yield* engine]
+        const to = new Stores(own)
+        yield* from.open().checkpoint("c")
+        copy(from, to, "c", { end: 5 })
+        yield* to.keepOnly("earlier", 4)
+        expect(own.checkpoints).toEqual(["c"])
+        expect(copy(from, new Stores(own), "c")).toEqual(new Error("this disk has a checkpoint of that name"))
+        yield* to.keepOnly("later", 5)
+        expect(own.checkpoints).toEqual([])
       }))
 
     it.live("deletes all checkpoints but one, and those that are held", () =>
