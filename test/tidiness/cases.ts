@@ -40,6 +40,14 @@ const readme = about(addresses, "README.md")
 const lock = about(addresses, "deno.lock")
 
 const arrowCases: ReadonlyArray<Case> = [
+  about(arrows, "src/effect/Group.ts")(
+    `import "../testing/simulation/mod.ts"`,
+    "1: is in effect and imports src/testing/simulation/mod.ts, which is in testing/simulation",
+  ),
+  about(arrows, "src/testing/campaign/Day.ts")(
+    `import "../builtin/bank/Bank.ts"`,
+    "1: is in testing/campaign and imports src/testing/builtin/bank/Bank.ts, which is in testing/builtin",
+  ),
   model(`import { Effect } from "effect"\nimport { Ballot } from "./Ballot.ts"\n// import "../runtime/Node.ts"`),
   model(`\nimport { Role } from "../role/Role.ts"`, "2: is in model and imports src/role/Role.ts, which is in role"),
   model(
