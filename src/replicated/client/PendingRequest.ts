@@ -3,8 +3,7 @@
  *
  * @module
  */
-import type { Effect } from "effect"
-import { InFlight } from "../../internal/InFlight.ts"
+import { invariant } from "../../internal/invariant.ts"
 import type { Deadlines } from "../../internal/time/Deadlines.ts"
 import type { Request, Response } from "../wire/messages.ts"
 import type { Rejected, TokenRefused } from "./errors.ts"
@@ -22,16 +21,16 @@ export const rejectionOf = (answer: Answer, what: string): Pick<Rejected, "probl
   return reason === undefined || reason === "Token" ? { problem } : { problem, reason }
 }
 
-/** A link that carries a request. */
-export interface Carrier {
-  /** Drops the answer to the request. */
-  readonly forget: (pending: PendingRequest) => void
+/** One attempt of a request: the link that carries it, and its id there. */
+export interface Attempt {
+  readonly link: { readonly forget: (pending: PendingRequest) => void }
+  readonly id: number
 }
 
 /** A request of the client. It may take several attempts. */
 export abstract class PendingRequest {
-  /** The link of the current attempt, and the request's number there; `undefined` between attempts. */
-  at: { readonly link: Carrier; readonly id: number } | undefined
+  /** The attempt under way; `undefined` between attempts. */
+  at: Attempt | undefined
   /** Whether the caller no longer waits. */
   isOver = false
 
@@ -63,50 +62,33 @@ export class InternalRequest extends PendingRequest {
   }
 }
 
-/** A request with a caller and a deadline. */
-export abstract class CallerRequest<A, E> extends PendingRequest implements QueuedRequest {
-  readonly length: number
-  private readonly limiter: InFlightLimiter
-  private readonly resume: (outcome: Effect.Effect<A, E>) => void
-
-  constructor(length: number, limiter: InFlightLimiter, resume: (outcome: Effect.Effect<A, E>) => void) {
-    super()
-    this.length = length
-    this.limiter = limiter
-    this.resume = resume
-  }
-
-  /** Sends the request, when its turn has come. */
-  abstract begin(): void
-  protected abstract take(answer: Answer): void
-  /** Tells the caller that no answer came in time. */
-  protected abstract giveUp(): void
-
-  answer(answer: Answer): void {
-    this.limiter.answered()
-    this.take(answer)
-  }
-
-  expire(): void {
-    if (!this.limiter.extend(this)) this.giveUp()
-  }
-
-  /** Ends the request because its caller has gone. */
-  override end(): void {
-    super.end()
-    this.limiter.leave(this)
-  }
-
-  /** Gives the caller the outcome. */
-  protected finish(outcome: Effect.Effect<A, E>): void {
-    if (this.isOver) return
-    this.end()
-    this.resume(outcome)
-  }
-}
-
 // ---------------------------------------------------------------------------------------------------------------------
 // Limits how many requests a client has under way. The others wait for their turn, in order.
+
+/** Numbers requests as they begin, and finds the oldest that has not ended. If they end in order, it stores nothing. */
+export class SlidingWindow {
+  /** The lowest number that has not ended. Invariant: `oldest <= next`. */
+  oldest = 0
+  next = 0
+  /** Invariant: `oldest < number < next` for each of these. */
+  private readonly endedEarly = new Set<number>()
+
+  /** How many have begun and not ended. */
+  get size(): number {
+    return this.next - this.oldest - this.endedEarly.size
+  }
+
+  begin(): number {
+    return this.next++
+  }
+
+  end(number: number): void {
+    invariant(number < this.next, "a request has ended that never began")
+    if (number > this.oldest) this.endedEarly.add(number)
+    else if (number === this.oldest) this.oldest++
+    while (this.endedEarly.size > 0 && this.endedEarly.delete(this.oldest)) this.oldest++
+  }
+}
 
 /** Something with a deadline. */
 export interface Expiring {
@@ -123,7 +105,9 @@ export const expireAll = (expired: ReadonlyArray<Expiring>): void => {
 }
 
 /** A request with a caller. */
-interface QueuedRequest extends Expiring {
+export interface QueuedRequest extends Expiring {
+  /** Its number among the limiter's running requests; `undefined` before and after. Only the limiter sets it. */
+  turn: number | undefined
   /** The `JsonLength` of its payload. */
   readonly length: number
   /** Sends the request, when its turn has come. */
@@ -133,11 +117,9 @@ interface QueuedRequest extends Expiring {
 /** The requests that are under way, and those that wait. */
 export class InFlightLimiter {
   private readonly deadlines: Deadlines<Expiring>
-  /** Requests under way, with their number in the order of their start. */
-  private readonly running = new InFlight<QueuedRequest, number>()
+  private readonly running = new SlidingWindow()
+  /** Invariant: `runningLength <= maxInFlightLength`, unless only one request runs. */
   private runningLength = 0
-  private oldest = 0
-  private next = 0
   /** Waiting requests. Each has the number of answers at the time when its deadline was set. */
   private readonly waiting = new Map<QueuedRequest, number>()
   private answers = 0
@@ -176,7 +158,9 @@ export class InFlightLimiter {
   /** Forgets a request whose caller has gone, or that is finished. */
   leave(request: QueuedRequest): void {
     this.deadlines.stop(request)
-    if (this.waiting.delete(request) || !this.running.delete(request)) return
+    if (request.turn === undefined) return void this.waiting.delete(request)
+    this.running.end(request.turn)
+    request.turn = undefined
     this.runningLength -= request.length
     this.advance()
   }
@@ -213,7 +197,7 @@ export class InFlightLimiter {
   }
 
   private begin(request: QueuedRequest): void {
-    this.running.set(request, this.next++)
+    request.turn = this.running.begin()
     this.runningLength += request.length
     request.begin()
   }
@@ -225,7 +209,6 @@ export class InFlightLimiter {
   }
 
   private get isWindowFull(): boolean {
-    if (this.next - this.oldest >= maxInFlight) { for (this.oldest of this.running.values()) break }
-    return this.next - this.oldest >= maxInFlight
+    return this.running.next - this.running.oldest >= maxInFlight
   }
 }

@@ -29,7 +29,7 @@ import { inFlatMemory } from "../../runtime/AsyncContext.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
 import type * as messages from "../wire/messages.ts"
 import * as Transactions from "../wire/transactions.ts"
-import { Lanes, PendingCall, PendingQuery, type Procedure, Sessions } from "./calls.ts"
+import { type Lane, Lanes, PendingCall, PendingQuery, type Procedure, Sessions } from "./calls.ts"
 import { ClusterGuard } from "./ClusterGuard.ts"
 import { Discovery, probe, probeAll, type Prober, type TransportTo } from "./Discovery.ts"
 import { clientClosed, type TokenRefused } from "./errors.ts"
@@ -153,14 +153,19 @@ const keepTo = Effect.fnUntraced(function* (link: Link, { any, leader }: Nodes, 
 /** Makes the requests of a client. `close` ends its sessions, fails what is under way, and disconnects. */
 const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers["after"]) => {
   const { any, leader, nearLeader } = nodes
+  const makeLane = (route: Route): Lane => ({
+    route,
+    limiter: new InFlightLimiter(deadlines),
+    sessions: new Sessions(leader, after),
+  })
   // Separate limits: reads continue while no leader takes calls, and stale reads while no leader confirms a read.
-  const makeLane = () => ({ limiter: new InFlightLimiter(deadlines), sessions: new Sessions(leader, after) })
-  const [calls, queries, staleQueries] = [new Lanes(makeLane), new Lanes(makeLane), new Lanes(makeLane)]
+  const [calls, queries] = [new Lanes(() => makeLane(leader)), new Lanes(() => makeLane(leader))]
+  const staleQueries = new Lanes(() => makeLane(any))
   // A node passes on the requests of its guests. They must not hold up its other ones, or fill their session.
-  const guests = makeLane()
+  const guests = makeLane(leader)
   const lanes = () => [guests, ...calls.all, ...queries.all, ...staleQueries.all]
-  const laneOf = ({ guest, payload, service }: Procedure, own: Lanes) => {
-    if (guest !== undefined) return guests
+  const laneOf = ({ guest, payload, service }: Procedure, own: Lanes): Lane => {
+    if (guest !== undefined) return own === staleQueries ? { ...guests, route: any } : guests
     return service === Transactions.service ? own.forTransaction(JsonLength.of(payload)) : own.forPlain
   }
   const streams = new Set<OpenStream>()
@@ -170,20 +175,14 @@ const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers[
       Effect.callback((resume) => {
         if (isClosed) return resume(closed)
         releaseSuspensions()
-        const { sessions, limiter } = laneOf(procedure, calls)
-        const call = new PendingCall(procedure, sessions, leader, limiter, resume)
-        limiter.enter(call)
-        return Effect.sync(() => call.end())
+        return new PendingCall(procedure, laneOf(procedure, calls), resume).enter()
       }),
     query: (procedure, consistency) =>
       Effect.callback((resume) => {
         if (isClosed) return resume(closed)
         releaseSuspensions()
-        const [route, own] = consistency === "stale" ? [any, staleQueries] : [leader, queries]
-        const { limiter } = laneOf(procedure, own)
-        const query = new PendingQuery(procedure, consistency, route, limiter, resume)
-        limiter.enter(query)
-        return Effect.sync(() => query.end())
+        const lane = laneOf(procedure, consistency === "stale" ? staleQueries : queries)
+        return new PendingQuery(procedure, consistency, lane, resume).enter()
       }),
     live: (procedure) =>
       Stream.suspend(() => isClosed ? Stream.fail(clientClosed) : live(procedure, any, after, streams)),

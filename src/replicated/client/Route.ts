@@ -12,7 +12,7 @@ import * as View from "../../model/View.ts"
 import { AwaitLeader, type Request, type Response, Unwatch } from "../wire/messages.ts"
 import { isLast, isLive } from "../wire/watches.ts"
 import { TokenRefused } from "./errors.ts"
-import { InternalRequest, type PendingRequest } from "./PendingRequest.ts"
+import { type Attempt, InternalRequest, type PendingRequest } from "./PendingRequest.ts"
 import type { Transport } from "./Transport.ts"
 
 /** The reason given at a timeout when the client noticed no other problem. */
@@ -485,7 +485,8 @@ export interface LinkUser {
   readonly retry?: (pending: PendingRequest) => void
 }
 
-interface Asked {
+/** Invariant: while a link holds it, it is `pending.at`. */
+interface Asked extends Attempt {
   readonly pending: PendingRequest
   readonly user: LinkUser
   readonly isCall: boolean
@@ -583,9 +584,10 @@ export class Link {
   /** Sends a request on the open link. Its `user` receives the response. */
   ask(pending: PendingRequest, user: LinkUser): void {
     const id = ++this.lastId
-    pending.at = { link: this, id }
     const request = pending.request(id)
-    this.asked.set(id, { pending, user, isCall: request._tag === "Call" })
+    const asked = { link: this, id, pending, user, isCall: request._tag === "Call" }
+    pending.at = asked
+    this.asked.set(id, asked)
     this.send?.(request)
   }
 

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Cause, Context, Duration, Effect, Exit, Option, Schema, SchemaIssue, Stream } from "effect"
+import { Cause, Context, Duration, Effect, Exit, type Fiber, Option, Schema, SchemaIssue, Stream } from "effect"
 import * as Headers from "effect/http/Headers"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
@@ -283,11 +283,7 @@ const watching = <Rpcs extends Rpc.Any, Change>(definition: Definition<Rpcs, Cha
 type Ask<A> = (procedure: Procedure, transaction: Enclosing | undefined) => Effect.Effect<A, unknown>
 
 /** Makes a request, sends it through the client's middleware, and passes it to `ask`. */
-type Send = <A>(
-  payload: unknown,
-  options: ReadOptions | undefined,
-  ask: Ask<A>,
-) => Effect.Effect<A, unknown>
+type Send = <A>(payload: unknown, options: ReadOptions | undefined, ask: Ask<A>) => Effect.Effect<A, unknown>
 
 /** A procedure of a service. */
 interface Stub {
@@ -308,16 +304,16 @@ const detailOf = (error: unknown): string =>
 
 /** Compiles a procedure. */
 const makeStub = (service: string, rpc: Rpc.Any): Stub => {
-  const { _tag: procedure, annotations, payloadSchema, successSchema } = propsOf(rpc)
+  const props = propsOf(rpc)
+  const { _tag: procedure, annotations, middlewares, payloadSchema, successSchema } = props
   const codec = (schema: Schema.Top) => SchemaCodec.make(schema as Schema.Codec<unknown, unknown>, parseOptionsOf(rpc))
   const [payloads, successes, errors] = [codec(payloadSchema), codec(successSchema), codec(Middleware.errorOf(rpc))]
   const defectSchema = defectSchemaOf(rpc)
   const defects = defectSchema && codec(defectSchema)
-  const [isReadOnly, isTransactional] = [
-    Context.get(annotations, ReadOnly),
-    !Context.get(annotations, NonTransactional),
-  ]
-  const prepareIn = makePrepare(service, propsOf(rpc))
+  const isReadOnly = Context.get(annotations, ReadOnly)
+  const isTransactional = !Context.get(annotations, NonTransactional)
+  // Nothing reads the headers of such a procedure, so they stay here.
+  const isPlain = middlewares.size === 0 && !isTraced(props, "client") && !isTraced(props, "server")
   const checked = <A>(use: (payload: unknown) => A) => (payload: unknown): A => {
     try {
       return use(payload)
@@ -340,23 +336,18 @@ const makeStub = (service: string, rpc: Rpc.Any): Stub => {
           : Effect.flatMap(orMismatch(service, procedure, defects.decode(exit.value)), Effect.die)
     }
   }
+  const send = <A>(fiber: Fiber.Fiber<unknown, unknown>, made: unknown, caller: Caller | undefined, ask: Ask<A>) => {
+    const asked = { service, procedure, payload: encode(made), ...caller }
+    return isTransactional ? inTransaction(fiber, asked, isReadOnly, ask) : ask(asked, undefined)
+  }
   return {
     name: procedure,
     isReadOnly,
     bind: (context) => {
-      const prepare = prepareIn(context)
+      if (isPlain) return (payload, _, ask) => Effect.withFiber((at) => send(at, construct(payload), undefined, ask))
+      const prepare = makePrepare(service, props, context)
       return (payload, options, ask) =>
-        Effect.withFiber((fiber) =>
-          prepare(
-            construct(payload),
-            options,
-            (made, caller) => {
-              const asked = { service, procedure, payload: encode(made), ...caller }
-              if (!isTransactional) return ask(asked, undefined)
-              return inTransaction(fiber, asked, isReadOnly, (transaction) => ask(asked, transaction))
-            },
-          )
-        )
+        Effect.withFiber((at) => prepare(construct(payload), options, (made, caller) => send(at, made, caller, ask)))
     },
     decode,
     discard: (exit) => exit._tag === "Died" || (exit._tag === "Failure" && exit.isDenial) ? decode(exit) : Effect.void,
@@ -394,14 +385,7 @@ type ClientMiddleware = <A>(
 type OnPrepared<A> = (payload: unknown, caller: Caller | undefined) => Effect.Effect<A, unknown>
 
 /** Prepares a request, and passes it to `send`. */
-type Prepare = <A>(
-  payload: unknown,
-  options: ReadOptions | undefined,
-  send: OnPrepared<A>,
-) => Effect.Effect<A, unknown>
-
-/** Nothing reads the headers of a procedure without middleware, so they stay here. */
-const plain: Prepare = (payload, _options, send) => send(payload, undefined)
+type Prepare = <A>(payload: unknown, options: ReadOptions | undefined, send: OnPrepared<A>) => Effect.Effect<A, unknown>
 
 let lastRequest = 0
 
@@ -420,7 +404,8 @@ const callerOf = ({ headers, sampled = true, spanId, traceId }: RpcRequest): Cal
   span: traceId === undefined || spanId === undefined ? undefined : { traceId, spanId, sampled },
 })
 
-const prepared = (service: string, rpc: Rpc.AnyWithProps, context: Context.Context<never>): Prepare => {
+/** Prepares the requests of a procedure with the middleware in a context. Throws if that lacks a required one. */
+const makePrepare = (service: string, rpc: Rpc.AnyWithProps, context: Context.Context<never>): Prepare => {
   const middleware = middlewareOf(service, rpc, context)
   const method = `${service}/${rpc._tag}`
   return <A>(payload: unknown, options: ReadOptions | undefined, send: OnPrepared<A>) => {
@@ -444,9 +429,3 @@ const prepared = (service: string, rpc: Rpc.AnyWithProps, context: Context.Conte
     return Effect.withSpan(effect, method, { kind: "client", attributes: attributesOf(method) })
   }
 }
-
-/** Prepares the requests of a procedure with the middleware in a context. Throws if that lacks a required one. */
-const makePrepare = (service: string, rpc: Rpc.AnyWithProps): (context: Context.Context<never>) => Prepare =>
-  rpc.middlewares.size > 0 || isTraced(rpc, "client") || isTraced(rpc, "server")
-    ? (context) => prepared(service, rpc, context)
-    : () => plain

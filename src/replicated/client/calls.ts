@@ -7,7 +7,7 @@
  * @module
  */
 import { Effect, type Schema } from "effect"
-import { violated } from "../../internal/invariant.ts"
+import { invariant, violated } from "../../internal/invariant.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import type { Caller } from "../wire/calls.ts"
@@ -26,11 +26,12 @@ import { type CallError, OutcomeUnknown, type QueryError, Rejected, SessionExpir
 import { maxLanes } from "./limits.ts"
 import {
   type Answer,
-  CallerRequest,
   type InFlightLimiter,
   InternalRequest,
-  type PendingRequest,
+  PendingRequest,
+  type QueuedRequest,
   rejectionOf,
+  SlidingWindow,
 } from "./PendingRequest.ts"
 import type { Route } from "./Route.ts"
 
@@ -46,36 +47,78 @@ export interface Procedure extends Caller {
   readonly idempotencyKey?: string | undefined
 }
 
+type Resume<A, E> = (outcome: Effect.Effect<A, E>) => void
+
+/** A request with a caller and a deadline. */
+abstract class CallerRequest<A, E> extends PendingRequest implements QueuedRequest {
+  turn: number | undefined
+  readonly length: number
+  protected readonly procedure: Procedure
+  protected readonly lane: Lane
+  private readonly resume: Resume<A, E>
+
+  constructor(procedure: Procedure, lane: Lane, resume: Resume<A, E>) {
+    super()
+    this.length = JsonLength.of(procedure.payload)
+    this.procedure = procedure
+    this.lane = lane
+    this.resume = resume
+  }
+
+  /** Starts the request's time, and lets it wait for its turn. Returns the effect that cancels it. */
+  enter(): Effect.Effect<void> {
+    this.lane.limiter.enter(this)
+    return Effect.sync(() => this.end())
+  }
+
+  /** Sends the request, when its turn has come. */
+  abstract begin(): void
+  protected abstract take(answer: Answer): void
+  /** Tells the caller that no answer came in time. */
+  protected abstract giveUp(): void
+
+  answer(answer: Answer): void {
+    this.lane.limiter.answered()
+    this.take(answer)
+  }
+
+  expire(): void {
+    if (!this.lane.limiter.extend(this)) this.giveUp()
+  }
+
+  /** Ends the request because its caller has gone. */
+  override end(): void {
+    super.end()
+    this.lane.limiter.leave(this)
+  }
+
+  /** Gives the caller the outcome. */
+  protected finish(outcome: Effect.Effect<A, E>): void {
+    if (this.isOver) return
+    this.end()
+    this.resume(outcome)
+  }
+}
+
 /** A call that is under way. */
-export class PendingCall extends CallerRequest<Exit, CallError> implements SessionCall {
-  private readonly procedure: Procedure
-  private readonly sessions: Sessions
-  private readonly route: Route
+export class PendingCall extends CallerRequest<Exit, CallError> {
   private session: Session | undefined
+  /** Its number in `session`. */
   private number = 0
   /** Whether an attempt ended without a known outcome. */
   private isInDoubt = false
 
-  constructor(
-    procedure: Procedure,
-    sessions: Sessions,
-    route: Route,
-    limiter: InFlightLimiter,
-    resume: (outcome: Effect.Effect<Exit, CallError>) => void,
-  ) {
-    super(JsonLength.of(procedure.payload), limiter, resume)
-    this.procedure = procedure
-    this.sessions = sessions
-    this.route = route
-  }
-
   begin(): void {
-    this.sessions.ask(this)
+    this.lane.sessions.ask(this)
   }
 
+  /** Takes a number in a session, and sends the call. */
   join(session: Session): void {
+    if (this.isOver) return
+    invariant(!this.isInDoubt, "a call that may have taken effect would run again in another session")
     this.session = session
-    this.number = session.number()
+    this.number = session.calls.begin()
+    this.lane.route.ask(this)
   }
 
   refuse(problem: string, reason?: Rejected["reason"]): void {
@@ -92,7 +135,8 @@ export class PendingCall extends CallerRequest<Exit, CallError> implements Sessi
 
   request(id: number): Request {
     const { guest, headers, idempotencyKey, payload, procedure, service, span } = this.procedure
-    const { name: session, settled } = this.session ?? violated("a call is sent before it has a session")
+    const { name: session, calls: { oldest: settled } } = this.session ??
+      violated("a call is sent before it has a session")
     const isFirst = !this.isInDoubt
     const call: Call = {
       _tag: "Call",
@@ -138,15 +182,15 @@ export class PendingCall extends CallerRequest<Exit, CallError> implements Sessi
   }
 
   override end(): void {
-    this.sessions.forget(this)
+    this.lane.sessions.forget(this)
     // The caller has gone, so the call must not take effect later. The next call tells the replicas that this one is
     // settled.
-    this.session?.settle(this.number)
+    this.session?.calls.end(this.number)
     super.end()
   }
 
   protected giveUp(): void {
-    const { problem } = this.route
+    const { problem } = this.lane.route
     const isUnknown = this.isInDoubt || this.at !== undefined
     this.finish(Effect.fail(isUnknown ? this.outcomeUnknown(problem) : new Unavailable({ problem })))
   }
@@ -159,10 +203,10 @@ export class PendingCall extends CallerRequest<Exit, CallError> implements Sessi
   /** Leaves a session that has expired. The call moves to the next session if it cannot have taken effect. */
   private leaveSession(): void {
     const { procedure, service } = this.procedure
-    if (this.session !== undefined) this.sessions.expired(this.session)
+    if (this.session !== undefined) this.lane.sessions.expired(this.session)
     if (this.isInDoubt) return this.finish(Effect.fail(new SessionExpired({ service, procedure })))
     this.session = undefined
-    this.sessions.ask(this)
+    this.begin()
   }
 }
 
@@ -174,26 +218,16 @@ export type Consistency = Query["consistency"]
 
 /** A read that is under way. */
 export class PendingQuery extends CallerRequest<Answered, QueryError> {
-  private readonly procedure: Procedure
   private readonly consistency: Consistency
-  private readonly route: Route
   private isSent = false
 
-  constructor(
-    procedure: Procedure,
-    consistency: Consistency,
-    route: Route,
-    limiter: InFlightLimiter,
-    resume: (outcome: Effect.Effect<Answered, QueryError>) => void,
-  ) {
-    super(JsonLength.of(procedure.payload), limiter, resume)
-    this.procedure = procedure
+  constructor(procedure: Procedure, consistency: Consistency, lane: Lane, resume: Resume<Answered, QueryError>) {
+    super(procedure, lane, resume)
     this.consistency = consistency
-    this.route = route
   }
 
   begin(): void {
-    this.route.ask(this)
+    this.lane.route.ask(this)
   }
 
   request(id: number): Request {
@@ -212,7 +246,7 @@ export class PendingQuery extends CallerRequest<Answered, QueryError> {
   }
 
   protected giveUp(): void {
-    const { isSent, procedure: { procedure, service }, route: { problem } } = this
+    const { isSent, lane: { route: { problem } }, procedure: { procedure, service } } = this
     // A change of the members travels as a query, because it is safe to repeat.
     const mayTakeEffect = isSent && service === Members.service && procedure === "Advance"
     this.finish(Effect.fail(new Unavailable({ problem, ...mayTakeEffect && { mayTakeEffect } })))
@@ -222,12 +256,12 @@ export class PendingQuery extends CallerRequest<Answered, QueryError> {
 // ---------------------------------------------------------------------------------------------------------------------
 // Sessions. The client opens one for the first call, keeps it alive, and replaces it when it has expired.
 
-/** A call that needs a session. */
-interface SessionCall extends PendingRequest {
-  /** Puts the call into a session. */
-  readonly join: (session: Session) => void
-  /** Fails the call, because no session can be opened. */
-  readonly refuse: (problem: string, reason?: Rejected["reason"]) => void
+/** An open session. */
+interface Session {
+  /** The name that the replicas gave it. */
+  readonly name: string
+  /** The numbers of its calls. One ends when it is answered or given up, and the replicas may then forget its answer. */
+  readonly calls: SlidingWindow
 }
 
 /** How many times the client uses its session within the time after which an unused session expires. */
@@ -242,7 +276,7 @@ export class Sessions {
   private readonly after: Timers["after"]
   private current: Session | undefined
   private opening: PendingRequest | undefined
-  private waiting = new Set<SessionCall>()
+  private waiting = new Set<PendingCall>()
   private cancelKeepAlive: () => void = () => {}
   private pendingKeepAlive: PendingRequest | undefined
 
@@ -252,8 +286,8 @@ export class Sessions {
   }
 
   /** Sends a call in a session, and opens one first if necessary. */
-  ask(call: SessionCall): void {
-    if (this.current !== undefined) return this.enter(call, this.current)
+  ask(call: PendingCall): void {
+    if (this.current !== undefined) return call.join(this.current)
     this.waiting.add(call)
     if (this.opening !== undefined) return
     this.opening = new InternalRequest((id) => Open({ id }), (answer) => this.opened(answer))
@@ -261,7 +295,7 @@ export class Sessions {
   }
 
   /** Forgets a call whose caller has gone. */
-  forget(call: SessionCall): void {
+  forget(call: PendingCall): void {
     this.waiting.delete(call)
   }
 
@@ -302,16 +336,10 @@ export class Sessions {
       for (const call of waiting) call.refuse(problem, reason)
       return
     }
-    const session = new Session(answer.session)
+    const session = { name: answer.session, calls: new SlidingWindow() }
     this.current = session
     this.keepAlive(session, answer.timeToLiveMs / keepAlivesPerLife)
-    for (const call of waiting) this.enter(call, session)
-  }
-
-  private enter(call: SessionCall, session: Session): void {
-    if (call.isOver) return
-    call.join(session)
-    this.route.ask(call)
+    for (const call of waiting) call.join(session)
   }
 
   private keepAlive(session: Session, intervalMs: number): void {
@@ -335,54 +363,25 @@ export class Sessions {
   }
 }
 
-/** An open session, and the numbers of its calls. */
-class Session {
-  /** The name that the replicas gave it. */
-  readonly name: string
-  /** All calls with lower numbers are settled: answered, or given up. */
-  settled = 0
-  private next = 0
-  /** Settled calls with higher numbers. */
-  private readonly over = new Set<number>()
-
-  constructor(name: string) {
-    this.name = name
-  }
-
-  /** Returns the number for a new call. */
-  number(): number {
-    return this.next++
-  }
-
-  /** Notes that a call is settled. */
-  settle(number: number): void {
-    if (number === this.settled) this.settled++
-    else this.over.add(number)
-    while (this.over.delete(this.settled)) this.settled++
-  }
-}
-
 // ---------------------------------------------------------------------------------------------------------------------
 // Lets requests pass those that wait for locks. A lane holds only so many requests, counted from its oldest, so one that
 // waits would soon stop all others, and with them the commit that it waits for.
 
-/** The limit on requests under way, and the session of the calls among them. */
-interface Lane {
+/** The limit on requests under way, the session of the calls among them, and their way to a node. */
+export interface Lane {
+  readonly route: Route
   readonly limiter: InFlightLimiter
   readonly sessions: Sessions
 }
 
 /** The lanes for one kind of request. Nearly every client needs only the first. */
 export class Lanes {
-  private readonly lanes: Array<Lane> = []
+  /** Invariant: `all.length <= maxLanes`. */
+  readonly all: Array<Lane> = []
   private readonly make: () => Lane
 
   constructor(make: () => Lane) {
     this.make = make
-  }
-
-  get all(): ReadonlyArray<Lane> {
-    return this.lanes
   }
 
   /**
@@ -390,21 +389,21 @@ export class Lanes {
    * But it skips a lane that only a few old requests hold up.
    */
   get forPlain(): Lane {
-    for (const lane of this.lanes) if (!lane.limiter.isHeldUp) return lane
+    for (const lane of this.all) if (!lane.limiter.isHeldUp) return lane
     return this.another()
   }
 
   /** A request of a transaction must not wait here, because the requests ahead of it may wait for its locks. */
   forTransaction(length: number): Lane {
-    for (const lane of this.lanes) if (lane.limiter.startsAtOnce(length)) return lane
+    for (const lane of this.all) if (lane.limiter.startsAtOnce(length)) return lane
     return this.another()
   }
 
   private another(): Lane {
-    const last = this.lanes.at(maxLanes - 1)
+    const last = this.all.at(maxLanes - 1)
     if (last !== undefined) return last
     const lane = this.make()
-    this.lanes.push(lane)
+    this.all.push(lane)
     return lane
   }
 }

@@ -115,18 +115,18 @@ export const inTransaction = <A, E>(
   fiber: AnyFiber,
   procedure: Procedure,
   isReadOnly: boolean,
-  call: (transaction: Enclosing | undefined) => Effect.Effect<A, E>,
+  call: (procedure: Procedure, transaction: Enclosing | undefined) => Effect.Effect<A, E>,
 ): Effect.Effect<A, E> => {
   const transaction = fiber.getRef(Current)
-  if (open.size === 0) return call(transaction)
+  if (open.size === 0) return call(procedure, transaction)
   if (transaction !== undefined) {
-    return call(runsBatch(fiber) ? open.get(transaction)?.forBatch ?? transaction : transaction)
+    return call(procedure, runsBatch(fiber) ? open.get(transaction)?.forBatch ?? transaction : transaction)
   }
   const wouldEscape = (watcher: Watcher) => !(isReadOnly && watcher.noticesReads) && watcher.mayAwaitBatch()
   if (runsBatch(fiber) && open.values().some(wouldEscape)) return Effect.die(outsideAny(procedure))
   const outside = () => {
     outsideCalls.note(fiber, procedure)
-    return call(undefined)
+    return call(procedure, undefined)
   }
   if (isReadOnly || !mayBeInBatch(fiber) || fiber.getRef(IsPlaced)) return outside()
   const requests = [...open.values()].flatMap((watcher) => watcher.unsplitRequests())
