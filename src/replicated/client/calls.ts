@@ -124,13 +124,7 @@ export class PendingCall extends CallerRequest<Exit, CallError> {
   refuse(problem: string, reason?: Rejected["reason"]): void {
     const { procedure, service } = this.procedure
     // Another node may have taken the call, because nodes of different versions accept different requests.
-    this.finish(
-      Effect.fail(
-        this.isInDoubt
-          ? this.outcomeUnknown(problem)
-          : new Rejected({ service, procedure, problem, ...reason && { reason } }),
-      ),
-    )
+    this.fail(new Rejected({ service, procedure, problem, ...reason && { reason } }), problem)
   }
 
   request(id: number): Request {
@@ -161,17 +155,11 @@ export class PendingCall extends CallerRequest<Exit, CallError> {
       case "NoSession":
         return this.leaveSession()
       case "Unavailable":
-        return this.finish(
-          Effect.fail(
-            this.isInDoubt
-              ? this.outcomeUnknown(answer.why)
-              : new Unavailable({ problem: answer.why, isRefused: true }),
-          ),
-        )
+        return this.fail(new Unavailable({ problem: answer.why, isRefused: true }), answer.why)
       case "Invalid":
         return this.refuse(answer.problem, answer.reason === "Token" ? undefined : answer.reason)
       case "TokenRefused":
-        return this.finish(Effect.fail(this.isInDoubt ? this.outcomeUnknown(answer.message) : answer))
+        return this.fail(answer, answer.message)
       default:
         return this.refuse(`it answered ${answer._tag} to a call`)
     }
@@ -195,6 +183,11 @@ export class PendingCall extends CallerRequest<Exit, CallError> {
     this.finish(Effect.fail(isUnknown ? this.outcomeUnknown(problem) : new Unavailable({ problem })))
   }
 
+  /** Fails with an error which says that nothing was done, unless an earlier attempt may have taken effect. */
+  private fail(error: CallError, problem: string): void {
+    this.finish(Effect.fail(this.isInDoubt ? this.outcomeUnknown(problem) : error))
+  }
+
   private outcomeUnknown(problem: string): OutcomeUnknown {
     const { procedure, service } = this.procedure
     return new OutcomeUnknown({ service, procedure, problem })
@@ -216,6 +209,13 @@ export class PendingCall extends CallerRequest<Exit, CallError> {
  */
 export type Consistency = Query["consistency"]
 
+/** The error for an answer that does not serve a query. */
+export const queryErrorOf = (answer: Answer, { procedure, service }: Procedure): QueryError => {
+  if (answer._tag === "TokenRefused") return answer
+  if (answer._tag === "Unavailable") return new Unavailable({ problem: answer.why, isRefused: true })
+  return new Rejected({ service, procedure, ...rejectionOf(answer, "a query") })
+}
+
 /** A read that is under way. */
 export class PendingQuery extends CallerRequest<Answered, QueryError> {
   private readonly consistency: Consistency
@@ -236,13 +236,7 @@ export class PendingQuery extends CallerRequest<Answered, QueryError> {
   }
 
   protected take(answer: Answer): void {
-    if (answer._tag === "Answered") return this.finish(Effect.succeed(answer))
-    if (answer._tag === "TokenRefused") return this.finish(Effect.fail(answer))
-    if (answer._tag === "Unavailable") {
-      return this.finish(Effect.fail(new Unavailable({ problem: answer.why, isRefused: true })))
-    }
-    const { procedure, service } = this.procedure
-    this.finish(Effect.fail(new Rejected({ service, procedure, ...rejectionOf(answer, "a query") })))
+    this.finish(answer._tag === "Answered" ? Effect.succeed(answer) : Effect.fail(queryErrorOf(answer, this.procedure)))
   }
 
   protected giveUp(): void {
@@ -327,14 +321,10 @@ export class Sessions {
     this.opening = undefined
     const { waiting } = this
     this.waiting = new Set()
-    if (answer._tag === "TokenRefused") {
-      for (const call of waiting) call.answer(answer)
-      return
-    }
+    if (answer._tag === "TokenRefused") return waiting.forEach((call) => call.answer(answer))
     if (answer._tag !== "Opened") {
       const { problem, reason } = rejectionOf(answer, "Open")
-      for (const call of waiting) call.refuse(problem, reason)
-      return
+      return waiting.forEach((call) => call.refuse(problem, reason))
     }
     const session = { name: answer.session, calls: new SlidingWindow() }
     this.current = session

@@ -10,7 +10,7 @@ import type { Timers } from "../../internal/time/Timers.ts"
 import type { Caller } from "../wire/calls.ts"
 import { type Answered, Changed, type Exit, type Request, Unwatch, Watch, type Watching } from "../wire/messages.ts"
 import type { Topics } from "../wire/watches.ts"
-import type { Procedure } from "./calls.ts"
+import { type Procedure, queryErrorOf } from "./calls.ts"
 import { ChangesCompacted, type QueryError, Rejected, Unavailable, type WatchError } from "./errors.ts"
 import { maxUnreadChanges } from "./limits.ts"
 import { type Answer, PendingRequest, rejectionOf } from "./PendingRequest.ts"
@@ -228,20 +228,9 @@ class LiveQuery extends PendingRequest implements OpenStream {
   }
 
   answer(answer: Answer): void {
-    switch (answer._tag) {
-      case "Answered":
-        return this.take(answer)
-      case "Outdated":
-        return this.outdate()
-      case "TokenRefused":
-        return this.fail(answer)
-      case "Unavailable":
-        return this.fail(new Unavailable({ problem: answer.why, isRefused: true }))
-      default: {
-        const { procedure, service } = this.procedure
-        return this.fail(new Rejected({ service, procedure, ...rejectionOf(answer, "a query") }))
-      }
-    }
+    if (answer._tag === "Answered") this.take(answer)
+    else if (answer._tag === "Outdated") this.outdate()
+    else this.fail(queryErrorOf(answer, this.procedure))
   }
 
   /** Waits for an answer that differs from the last one. */

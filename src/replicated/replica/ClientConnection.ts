@@ -80,7 +80,7 @@ export class ClientConnection implements Connection {
   private stopAwaitingId: (() => void) | undefined
   private readonly with: ClientParts
   private readonly respond: Respond
-  /** The requester of all that passes no middleware. */
+  /** The requester of each request that has no middleware. */
   private readonly client: Requester
   private readonly middleware: MiddlewareCalls
   private readonly timer: CallTimer
@@ -231,10 +231,8 @@ export class ClientConnection implements Connection {
 
   private watch(request: messages.Watch, guard: Guard | undefined): void {
     invariant(request.guest === undefined || guard !== undefined, "the watches of an open service have no guard")
-    if (guard === undefined) return this.client.subscriptions.watch(request)
-    const refusal = this.middleware.refusalOf(request)
-    if (refusal === undefined) this.middleware.watch(request, guard)
-    else this.respond(refusal)
+    if (guard === undefined) this.client.subscriptions.watch(request)
+    else this.middleware.watch(request, guard)
   }
 
   // Requests about sessions and the cluster.

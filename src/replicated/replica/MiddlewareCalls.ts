@@ -83,8 +83,10 @@ export class MiddlewareCalls {
     this.begin({ request, service, payload, guard, success, error, proceed })
   }
 
-  /** Runs the middleware of a watch that `refusalOf` has let pass. */
+  /** Runs the middleware of a watch, or refuses it. */
   watch(request: messages.Watch, guard: Guard): void {
+    const refusal = this.refusalOf(request)
+    if (refusal !== undefined) return this.respond(refusal)
     const service = this.with.machine.services.get(request.service)?.service
     if (service === undefined) violated(`service "${request.service}" has guards, but does not run`)
     const payload = { topics: request.topics }
@@ -114,11 +116,8 @@ export class MiddlewareCalls {
 // One request on its way through middleware.
 
 /** Takes what middleware has provided. Throws if the replicas could not read it from the log. */
-const providedIn = (
-  { provided }: Compiled,
-  context: Context.Context<never>,
-): Pick<Requester, "values" | "services"> => {
-  const values = provided.encode(context)
+const providedIn = ({ provided }: Compiled, from: Context.Context<never>): Pick<Requester, "values" | "services"> => {
+  const values = provided.encode(from)
   const services = nestsAtMost(values, maxDepth) ? provided.decode(values) : "what it provides nests too deeply"
   if (typeof services === "string") throw new Error(services)
   return { values, services }
@@ -161,7 +160,7 @@ class MiddlewareCall {
 
   begin(client: Rpc.ServerClient): void {
     const { request } = this.guarded
-    // Watches and live queries have no deadline, so they ask again.
+    // Watches and live queries have no deadline, so their clients ask again.
     const isFinal = request._tag !== "Watch" && !isLive(request)
     const why = `the middleware of ${this.name} did not decide within ${middlewareTimeoutMs} ms`
     this.cancelTimeout = this.with.after(

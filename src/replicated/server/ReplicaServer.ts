@@ -113,18 +113,11 @@ interface Dependencies {
   readonly timers: Timers
   readonly clock: Clock.Clock
   readonly replica: ReplicaService
-  readonly count: Counters
+  /** The metrics that each frame updates. */
+  readonly count: Record<"framesIn" | "framesOut" | "bytesIn" | "bytesOut", Update>
   readonly scheduler: Scheduler
   /** For the bytes that wait for their readers. */
   readonly unread: SharedRoom
-}
-
-/** The metrics that each frame updates. */
-interface Counters {
-  readonly framesIn: Update
-  readonly framesOut: Update
-  readonly bytesIn: Update
-  readonly bytesOut: Update
 }
 
 /** How often to ping a client. After three pings without a sign of life it counts as gone. */
@@ -215,7 +208,7 @@ class ClientSocket {
       return this.close("Malformed", `request ${id} still waits for its answer: use a new number for each request`)
     }
     // A request that waits for its answer keeps its place until then, so it cannot be ended.
-    if (open.has(id)) return
+    if (_tag === "Unwatch" && open.has(id)) return
     const refusal = guest?.refusalOf(request)
     if (refusal === undefined) this.dispatch(guest?.marked(request) ?? request)
     else this.respond(refusal)

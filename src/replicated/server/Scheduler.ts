@@ -43,23 +43,28 @@ interface AddressUsage {
 }
 
 /** The jobs of one connection. Only schedulers use the fields. */
-export interface Flow {
+export class Flow {
   readonly source: AddressUsage
-  /** The small jobs that wait, and the number of those that run. */
-  readonly small: Array<Job>
-  smallRunning: number
-  /** The small jobs that have started, but wait for locks. They do not count as running. */
-  readonly parked: Set<Job>
+  /** The small jobs that wait, in the order of their submission. */
+  readonly small: Array<Job> = []
+  /** How many small jobs have started, and are neither finished nor parked. Invariant: `smallRunning >= 0`. */
+  smallRunning = 0
+  /** The small jobs that have started, but wait for locks. */
+  readonly parked: Set<Job> = new Set()
   /** Whether small jobs are being started. */
-  isStarting: boolean
-  /** The large jobs that wait, and those that run. */
-  readonly large: Array<Job>
-  readonly largeRunning: Set<Job>
+  isStarting = false
+  /** The large jobs that wait, in the order of their submission. */
+  readonly large: Array<Job> = []
+  readonly largeRunning: Set<Job> = new Set()
   /** The length of the responses that the client has not read yet. */
-  unread: number
-  /** The length of the requests and of the unread responses. */
-  kept: number
-  isOpen: boolean
+  unread = 0
+  /** Invariant: while it is open, `kept = unread + the lengths of its unfinished jobs`. */
+  kept = 0
+  isOpen = true
+
+  constructor(source: AddressUsage) {
+    this.source = source
+  }
 }
 
 /** A job is large if its request and the expected response have at least this total length. */
@@ -92,9 +97,7 @@ export class Scheduler {
    * shows the real length, further jobs of that kind count as large.
    */
   private readonly probing = new Set<string>()
-  /**
-   * The connection that submitted the latest job, since `latestMs`. The one before it had taken over at `othersMs`.
-   */
+  /** The connection that has submitted all jobs since `latestMs`. The one before it had done so since `othersMs`. */
   private latest: Flow | undefined
   private latestMs = -Infinity
   private othersMs = -Infinity
@@ -109,18 +112,7 @@ export class Scheduler {
     const source = this.sources.get(address) ?? { address, connections: 0, kept: 0 }
     this.sources.set(address, source)
     source.connections++
-    return {
-      source,
-      small: [],
-      smallRunning: 0,
-      parked: new Set(),
-      isStarting: false,
-      large: [],
-      largeRunning: new Set(),
-      unread: 0,
-      kept: 0,
-      isOpen: true,
-    }
+    return new Flow(source)
   }
 
   /** Starts a job, now or when it has its turn. Returns false, and drops the job, if there is no memory for it. */
