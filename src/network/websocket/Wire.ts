@@ -1,5 +1,5 @@
 /**
- * The format of messages after the handshake: frames of datagrams, as JSON.
+ * The format of messages after the handshake: frames of datagrams, as JSON. `JsonText` puts tabs around long commands.
  *
  * For batches of commands, JSON is about as long as SchemaBinary and `@msgpack/msgpack`, and takes a quarter to a half
  * of their time (`deno task bench sockets`). msgpackr 2.1.3 takes three quarters of JSON's time for one command, but
@@ -46,7 +46,7 @@ const isFrame = Schema.is(compiled(Frame))
 /** Decodes the datagrams of a frame; `undefined` if the text is not a frame. */
 export const decode = (text: string): ReadonlyArray<Datagram> | undefined => {
   try {
-    const frame: unknown = JSON.parse(text)
+    const frame: unknown = JsonText.parse(text)
     return isFrame(frame) ? frame : undefined
   } catch {
     // The text is not JSON. The caller tells the sender.
@@ -77,7 +77,7 @@ export const overhead = { frame: 2, datagram: 1 }
  */
 export class Encoder {
   private message: unknown
-  private text = ""
+  private text: string | undefined
   private from: Address.Address | undefined
   private to: Address.Address | undefined
   private names = ""
@@ -86,7 +86,7 @@ export class Encoder {
   /** The JSON of a datagram. Throws if the message has none, which is a bug in the sender. */
   encode({ from, message, to }: Envelope): string {
     if (message !== this.message || typeof message !== "object") {
-      this.text = JsonText.stringify(message)
+      this.text = JsonText.stringifyMarked(message)
       this.message = message
       this.datagram = undefined
     }

@@ -8,7 +8,6 @@ import { violated } from "../../internal/invariant.ts"
 import * as Ballot from "../../model/Ballot.ts"
 import { CheckedJson } from "../../model/Json.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
-import * as JsonText from "../../model/JsonText.ts"
 import * as Log from "../../model/Log.ts"
 import type { Slot } from "../../model/Slot.ts"
 import type { ReplicaOptions } from "./settings.ts"
@@ -27,8 +26,7 @@ export const hasSameCommands = (one: Pick<Entry, "commands">, other: Pick<Entry,
   one.commands === other.commands || JSON.stringify(one.commands) === JSON.stringify(other.commands)
 
 /** The length of an entry as `JsonLength` counts, with its ballot. */
-export const lengthOf = ({ commands }: Pick<Entry, "commands">): number =>
-  commands.reduce((sum: number, command) => sum + JsonText.lengthOf(command), 32)
+export const lengthOf = ({ commands }: Pick<Entry, "commands">): number => 32 + JsonLength.ofAll(commands)
 
 /** The entries of [first, end) that fit into one message. At least one, if the log holds any. */
 export const fitting = (

@@ -12,7 +12,6 @@ import { Timers } from "../../internal/time/Timers.ts"
 import * as Ballot from "../../model/Ballot.ts"
 import * as Configuration from "../../model/Configuration.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
-import * as JsonText from "../../model/JsonText.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { InvalidQuorums, type Quorums } from "../../model/Quorum.ts"
 import { Slot } from "../../model/Slot.ts"
@@ -418,17 +417,10 @@ const serviceOf = (
     checkCommand(command)
     const length = JsonLength.of(command)
     if (length > maxLength) return void onOutcome(Exit.fail(new CommandTooLong({ length, maxLength })))
-    JsonText.remember(command, length)
-    const request = proposals.open((outcome) => {
-      JsonText.forget(command)
-      onOutcome(outcome)
-    })
+    const request = proposals.open(onOutcome)
     const isTaken = client.send(replica.name, "", Propose({ client: client.address, request, command }))
     if (!isTaken) proposals.close(request, refusals.Overloaded)
-    return () => {
-      JsonText.forget(command)
-      proposals.drop(request)
-    }
+    return () => proposals.drop(request)
   }
   const propose = withShortcut(
     (command) =>

@@ -7,7 +7,6 @@
 import { invariant } from "../../internal/invariant.ts"
 import * as Address from "../../model/Address.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
-import * as JsonText from "../../model/JsonText.ts"
 import * as Log from "../../model/Log.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as Slot from "../../model/Slot.ts"
@@ -94,7 +93,7 @@ export function* reportUnresolved({ mode: { inFlight = Log.empty() } }: LogState
   }
 }
 
-const lengthOf = ({ command }: Propose): number => JsonText.lengthOf(command)
+const lengthOf = ({ command }: Propose): number => JsonLength.of(command)
 
 /** The waiting proposals that the next slot takes, as many as it may hold, and those that go on waiting. */
 export const nextBatch = (

@@ -6,7 +6,7 @@
 import { Predicate, Schema } from "effect"
 import type { NonEmptyReadonlyArray } from "effect/Array"
 import { CheckedJson } from "../../model/Json.ts"
-import * as JsonText from "../../model/JsonText.ts"
+import * as JsonLength from "../../model/JsonLength.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import * as Signed from "../../model/Signed.ts"
 import { Slot } from "../../model/Slot.ts"
@@ -59,7 +59,7 @@ export type Reached = typeof Reached.Type
 /** The signer has left all views before this one. */
 export const Left = Message.make("Left", {
   view: Schema.Natural,
-  /** Its stable checkpoint: C in the paper. */
+  /** The signer's stable checkpoint: C in the paper. */
   stable: Schema.NullOr(certificateOf(Reached)),
   /** For each later slot, the latest batch that it has prepared: P in the paper. */
   prepared: Schema.Array(certificateOf(Accepted)),
@@ -109,8 +109,7 @@ export type Batch = typeof Batch.Type
 export const commandsOf = (batch: Batch): ReadonlyArray<Schema.Json> => batch.flatMap(({ commands }) => commands)
 
 /** The length of a batch's commands, as `JsonLength` counts. */
-const lengthOf = (batch: Batch): number =>
-  commandsOf(batch).reduce((sum: number, command) => sum + JsonText.lengthOf(command), 0)
+const lengthOf = (batch: Batch): number => JsonLength.ofAll(commandsOf(batch))
 
 /** The length of a decided slot, with its tickets and its certificate, roughly. */
 export const weightOf = (batch: Batch): number => 1024 + 128 * batch.length + lengthOf(batch)

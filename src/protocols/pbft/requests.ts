@@ -10,7 +10,6 @@
  */
 import * as Address from "../../model/Address.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
-import * as JsonText from "../../model/JsonText.ts"
 import * as Log from "../../model/Log.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as Slot from "../../model/Slot.ts"
@@ -91,7 +90,7 @@ export function* bundle(state: State, context: Context): Action {
   if (!hasRoom(state, self, context)) return state
   const first = Log.firstIndex(waiting)
   const next = Log.slice(waiting, first, first + maxBatch)
-  const count = JsonLength.fitting(next, ({ command }) => JsonText.lengthOf(command), maxMessageLength)
+  const count = JsonLength.fitting(next, ({ command }) => JsonLength.of(command), maxMessageLength)
   const proposals = next.slice(0, count)
   // If the primary could guess the ticket, it could order a read before the client has asked.
   const asked = Asked({ proposal: proposals[0]?.request ?? null, read: read?.request ?? null })

@@ -12,6 +12,7 @@ import { compiled } from "../../internal/compiled.ts"
 import { violated } from "../../internal/invariant.ts"
 import { once } from "../../internal/memoize.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
+import { carrying } from "../../model/JsonText.ts"
 import type { Head } from "./Batch.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { Compact, type Texts } from "./compactJson.ts"
@@ -19,7 +20,7 @@ import { cut, piecesOf } from "./snapshot/json.ts"
 import { refuseLaterRules } from "./UnsupportedEntry.ts"
 import { WriteSet } from "./WriteSet.ts"
 
-/** A part of a write set, as one command of the log. */
+/** A part of a write set, as one command of the log. `after` is the id of its predecessor, and 0 <= index < count. */
 export interface Part {
   /** No two write sets have the same id. */
   readonly id: string
@@ -39,12 +40,12 @@ export type Chain = typeof Chain.Type
 /** The chain of an empty log. */
 export const empty: Chain = { last: "-" }
 
-/** What a part means: it completes a write set with this text, more must follow, or it does not count. */
+/** The effect of a part: it completes a write set with this text, more parts must follow, or it is skipped. */
 export type Link =
   | { readonly _tag: "Complete"; readonly chain: Chain; readonly text: string }
   | { readonly _tag: "Partial" | "Skipped"; readonly chain: Chain }
 
-/** Takes the next part of the log. */
+/** Adds the next part of the log to the chain. */
 export const link = (chain: Chain, { after, count, id, index, text }: Part): Link => {
   const { last, partial } = chain
   const texts = partial?.id === id ? partial.texts : []
@@ -55,12 +56,14 @@ export const link = (chain: Chain, { after, count, id, index, text }: Part): Lin
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Turns a write set into commands of the log, and back. A command is a list of strings, so the log, the network and the
-// disk copy it without looking inside:
+// Turns a write set into commands of the log, and back. A command is a list of strings, which the log does not look into:
 //
 //     ["synod <rules> <id> <predecessor> <part>/<parts>", <text>, <long string>, …]
 //
 // If that would be too long, each part has a piece of the JSON of the text and the long strings.
+//
+// A long command carries its JSON (model/JsonText.ts): the leader writes that once, and the wire and every journal copy it.
+// For a short one, each of them calls `JSON.stringify`, which is faster.
 
 /** Stored write sets depend on this list, so only new rules can change it. */
 const compact = new Compact([
@@ -74,7 +77,7 @@ const compact = new Compact([
   [null, ["origin", "number", "seen", "nowMs", "seed", "rules", "length", "dateOffsetMs"]],
 ])
 
-/** The most that a command takes besides its text. */
+/** The longest header of a command. */
 export const maxHeaderLength = 100
 
 /** The id of a batch, and of its write set. */
@@ -86,15 +89,15 @@ const checked = (json: unknown): WriteSet => isWriteSet()(json) ? json : Schema.
 
 /** The commands of a write set that follows the one with the id `after`. Throws if a follower would refuse it. */
 export const toCommands = (writeSet: WriteSet, after: string, partLength: number): ReadonlyArray<Schema.Json> => {
-  // Locks hold the ranges that handlers have asked for. All else has passed a Schema, or is our own.
+  // Only the key ranges in locks come unchecked from handlers. Everything else has passed a Schema, or was made here.
   const texts = compact.stringify(writeSet.transactions.length > 0 ? checked(writeSet) : writeSet)
   const hasMoves = writeSet.services.some(({ moves }) => moves !== undefined)
   const header = `synod ${hasMoves ? ClusterVersion.withMoves : ClusterVersion.withWriteSets} ${
     idOf(writeSet.head)
   } ${after}`
-  if (JsonLength.ofAll(texts) <= partLength) return [[`${header} 0/1`, ...texts]]
+  if (JsonLength.ofAll(texts) <= partLength) return [carrying([`${header} 0/1`, ...texts])]
   const pieces = Array.from(cut(piecesOf(texts), partLength))
-  return pieces.map((piece, index) => [`${header} ${index}/${pieces.length}`, piece])
+  return pieces.map((piece, index) => carrying([`${header} ${index}/${pieces.length}`, piece]))
 }
 
 /** A part as the log has it. */

@@ -38,7 +38,7 @@ interface Line {
 }
 
 const lineOf = (subject: Subject, value: unknown): Line => {
-  const json: string | undefined = JsonText.stringify(value)
+  const json = JsonText.stringify(value)
   if (json === undefined) throw new TypeError(`the value of ${JSON.stringify(subject)} is not JSON`)
   return { subject, text: `${JSON.stringify(subject)}\t${json}` }
 }
@@ -77,7 +77,7 @@ interface Place {
   readonly length: number
   /** False once a later record has replaced it. */
   isCurrent: boolean
-  /** The text that is read from here. */
+  /** The long text that reads its content from this record, if any. */
   held: WeakRef<LongText> | undefined
 }
 
@@ -112,7 +112,7 @@ class Catalog {
     return usage
   }
 
-  /** Takes the next record. */
+  /** Adds the next record, and outdates the ones that it replaces. */
   add({ subject, text: { length } }: Line, frame: Extent, line: number): void {
     const place: Place = { frame, line, length, isCurrent: true, held: undefined }
     this.count(place)
@@ -198,14 +198,14 @@ export const Meta = Schema.Struct({
   /** The cluster and the node that the directory belongs to. */
   cluster: Schema.String,
   node: Schema.String,
-  /** Whether it replaced a lost disk, and the node has not recovered yet. */
+  /** Whether the directory replaced a lost disk, and the node has not recovered yet. */
   isReplaced: Schema.Boolean,
   /** The cluster's members, and the disks that they run on. Written when the node first starts with them. */
   membership: Schema.optionalKey(Membership),
 })
 export type Meta = typeof Meta.Type
 
-/** The parts that a sync may change. */
+/** The fields of `Meta` that a sync may change. */
 export type MetaChange = Partial<Pick<Meta, "isReplaced" | "membership">>
 
 /** Runs a read that takes place long after a load, and handles its failure. */
@@ -245,7 +245,7 @@ export class Records {
     return records
   }
 
-  /** How many syncs there were. */
+  /** The number of syncs so far. */
   get syncs(): number {
     return this.segments.syncs
   }
@@ -294,14 +294,14 @@ export class Records {
     }
   }
 
-  /** Lets a text depend on the entry that has its content. */
+  /** Drops the content of a long text from memory. From then on, the text reads it from this entry. */
   hold(log: string, index: number, text: LongText, guard: Guard): void {
     const place = this.catalog.logs.get(log)?.entries.get(index) ??
       violated(`entry ${index} of the log "${log}" has not been synced`)
     this.holdAt(place, text, guard)
   }
 
-  /** It is once little of the oldest segment is current, or less than half of the journal. */
+  /** Whether to free the oldest segment: at most a sixteenth of it is current, or less than half of the journal. */
   private get isTimeToClean(): boolean {
     const { catalog, segments: { newest, oldest } } = this
     if (oldest === newest) return false

@@ -9,6 +9,7 @@ import { violated } from "../../../internal/invariant.ts"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import { rest } from "../../../internal/time/rest.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
+import * as JsonText from "../../../model/JsonText.ts"
 import * as Log from "../../../model/Log.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import * as Slot from "../../../model/Slot.ts"
@@ -74,6 +75,8 @@ export class Feed<in out E> {
 
   /** Adds the next decided slot. A replica that has restarted reports known slots again; these change nothing. */
   decide(slot: Slot.Slot, commands: Commands): void {
+    // The replica has sent and stored these commands by now.
+    for (const command of commands) JsonText.release(command)
     const end = Log.endIndex(this.slots)
     if (slot < end) return
     if (slot > end) violated(`slot ${slot} is reported as decided before slot ${end}`)
@@ -239,7 +242,7 @@ interface ReceiversOptions {
 const slotLength = 32
 
 interface Receiver {
-  /** Its latest request, and when it first made it. */
+  /** The node's latest request, and the time at which it first made that request. */
   readonly served: ServedEvent
   readonly sinceMs: number
 }

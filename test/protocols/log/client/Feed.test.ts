@@ -1,6 +1,7 @@
 /** What the readers of a feed have got after each change. */
 import { expect, it } from "@effect/vitest"
 import { Effect, Exit, Option, Stream } from "effect"
+import * as JsonText from "../../../../src/model/JsonText.ts"
 import { Feed } from "../../../../src/protocols/log/client/Feed.ts"
 import { Compacted } from "../../../../src/protocols/mod.ts"
 import { id, slot } from "../Replicas.ts"
@@ -22,6 +23,14 @@ it.effect("Feed: a slot that a restarted replica reports again is not added agai
     yield* turns
     expect(got).toEqual([{ slot: 0, index: 0, command: "x" }, { slot: 1, index: 0, command: "y" }])
   }))
+
+it("Feed: a decided command no longer carries its JSON, so the log holds it only once", () => {
+  const command = JsonText.carrying(["x".repeat(JsonText.minLength)])
+  const carriesJson = () => JsonText.stringifyMarked(command) !== JSON.stringify(command)
+  expect(carriesJson()).toBe(true)
+  new Feed<never>().decide(slot(0), [command])
+  expect(carriesJson()).toBe(false)
+})
 
 it("Feed: a slot beyond the end of the log is a defect, unless a snapshot covers the gap", () => {
   const feed = new Feed<never>()
