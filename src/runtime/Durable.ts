@@ -50,7 +50,7 @@ type Encode = (value: unknown, before?: unknown) => unknown
 /** A field of a role's state that is kept on disk. */
 interface Part {
   readonly field: string
-  /** Whether it is written entry by entry. */
+  /** Whether the field is written entry by entry. */
   readonly isLog: boolean
   /** Encodes a value that replaces `before`. For a log, it encodes a single entry, so the cost follows the change. */
   readonly encode: Encode

@@ -124,7 +124,7 @@ const stepperOf = (role: Role, context: Context.Context<never>): Stepper => {
 /** One instance of a role. The outputs of its last step are in `step.outputs`. */
 class RoleInstance {
   readonly timers: RoleTimers
-  /** Whether it has taken part in the current batch. */
+  /** Whether this instance has taken part in the current batch. */
   isTouched = false
   private readonly stepper: Stepper
   private readonly durable: Durable.Durable

@@ -43,10 +43,10 @@ const withTypes = (
   types: ReadonlyArray<AST>,
 ): AST => new SchemaAST.Union(types, undefined, annotations, checks, undefined, context, encodingChecks)
 
-/** Whether it is a union whose first member that matches wins. */
+/** Whether a Schema is a union whose first member that matches wins. */
 export const isAnyOf = (ast: AST): ast is SchemaAST.Union => SchemaAST.isUnion(ast) && ast.options?.mode !== "oneOf"
 
-/** The last member can go without changing the result of the others. */
+/** Drops `undefined` if it is the last member of a union. That does not change how the other members match. */
 const withoutUndefined = (ast: AST): AST =>
   isAnyOf(ast) && ast.encoding === undefined && ast.types.at(-1)?._tag === "Undefined"
     ? withTypes(ast, ast.types.slice(0, -1))

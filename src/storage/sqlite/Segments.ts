@@ -30,7 +30,7 @@ import { type Files, ownerOnly, remove, segmentOf, segmentsIn, withFile, writeWh
 // A segment may be a file that was used before, so other bytes can follow its last frame. They never pass for one: a checksum
 // depends on the number of its segment, and each frame names the checksum of the one before it.
 
-/** What a frame says about itself. */
+/** The fields of a header, besides the length and the checksum. */
 interface Header {
   /** How many syncs there were, including this one. */
   readonly syncs: number
@@ -43,7 +43,7 @@ interface Header {
 /** An intact frame. */
 interface Frame extends Header {
   readonly checksum: number
-  /** All of it, with the header. */
+  /** The whole frame, including its header. */
   readonly bytes: Buffer
 }
 
@@ -98,7 +98,7 @@ export const decodeFrames = (segment: number, bytes: Buffer): ReadonlyArray<Fram
 // ---------------------------------------------------------------------------------------------------------------------
 // The segments.
 
-/** How far a file grows ahead. That does not pay for a frame of more than an eighth of this. */
+/** How far a file is padded ahead of its frames. A frame of more than an eighth of this gets no padding: it would not pay. */
 const paddingBytes = 2 ** 18
 
 /** Linux caches a file in pieces as large as the writes that made it, and each sync goes through a whole piece. */
