@@ -68,7 +68,7 @@ export const Offer = Schema.Struct({ name: Schema.String, format: Schema.String,
 export type Offer = typeof Offer.Type
 
 /** The position of the next chunk that a disk wants, `null` once the checkpoint is checked and durable, or why it cannot be used. */
-export type Receipt = number | null | Error
+export type ChunkReceipt = number | null | Error
 
 /** Copies checkpoints between disks of the same format, one chunk at a time. No call takes long. */
 export interface CheckpointFiles {
@@ -78,7 +78,7 @@ export interface CheckpointFiles {
    * Begins or continues to receive the checkpoint of a snapshot that ends at `end`, in place of any other. It ignores a chunk that
    * is damaged, empty or out of its turn. A crash drops an unfinished copy.
    */
-  receive(offer: Offer, end: number, position: number, chunk: string): Receipt
+  receive(offer: Offer, end: number, position: number, chunk: string): ChunkReceipt
 }
 
 /**

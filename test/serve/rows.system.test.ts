@@ -10,6 +10,7 @@ import { ReplicatedLog } from "../../src/protocols/ReplicatedLog.ts"
 import { open } from "../../src/replicated/client/Rows.ts"
 import { maxPageRowsOnDisk } from "../../src/replicated/machine/limits.ts"
 import { Replica } from "../../src/replicated/mod.ts"
+import { Copies } from "../../src/storage/rows/Copies.ts"
 import { Store } from "../../src/storage/rows/Store.ts"
 import { founder, id, machines, simulate } from "./simulated.ts"
 
@@ -197,6 +198,30 @@ describe("A table in a store", () => {
       yield* restart("b")
       expect((yield* status("b")).applied).toBe((yield* status("a")).applied)
       expect(entries.mock.contexts.filter((rows) => rows instanceof StoredRows && rows.size >= 1200).length).toBe(0)
+    })))
+
+  it.effect("stays on the sender's disk while its files are copied, although a later snapshot is due", () =>
+    simulate(Effect.gen(function* () {
+      const { failures, notes, on, programs, restart } = yield* grown
+      const snapshots = Effect.forEach(
+        "ac",
+        (node) => on(node)(Replica.use(({ snapshot }) => snapshot ?? Effect.die("none"))),
+        { concurrency: 2 },
+      )
+      delete programs.b
+      yield* restart("b")
+      yield* Effect.andThen(notes.Fill({ from: 1200, count: 1 }), Effect.delay(snapshots, "1 second"))
+      using receive = vi.spyOn(Copies.prototype, "receive").mockReturnValue(0)
+      Object.assign(programs, programsOf(First))
+      yield* restart("b")
+      const [[offer] = expect.fail("nothing was offered")] = receive.mock.calls
+      yield* notes.Fill({ from: 1201, count: 1 })
+      yield* Effect.forkScoped(Effect.delay(snapshots, "1 second"))
+      yield* Effect.sleep("3 seconds")
+      receive.mockReset()
+      yield* Effect.sleep("3 seconds")
+      expect(new Set(receive.mock.calls.map(([{ name }]) => name))).toEqual(new Set([offer.name]))
+      expect([receive.mock.results.at(-1)?.value, failures.size]).toEqual([null, 0])
     })))
 
   it.effect("costs only its caller a defect if a handler returns a version that it has kept for too long", () =>

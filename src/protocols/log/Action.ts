@@ -40,7 +40,7 @@ import type {
   Suspect,
   Withdraw,
 } from "./messages.ts"
-import type { ReplicaOptions } from "./settings.ts"
+import type { ReplicaOptions, WithFiles } from "./settings.ts"
 import type { Follower, LogState, PreCandidate } from "./state.ts"
 
 /** The messages that every replica receives, whatever its protocol. */
@@ -92,7 +92,7 @@ export type Reporting<State> = Program<State, never, never, Decided | Snapshotte
  * A leadership is named by a `Ballot`: its round, and the node that leads in it. Raft calls the round a term,
  * Viewstamped Replication calls it a view.
  */
-export interface LogRules<State extends LogState, Own = unknown> extends ReplicaOptions, Partial<Sets> {
+export interface LogRules<State extends LogState, Own = unknown> extends ReplicaOptions, WithFiles, Partial<Sets> {
   /**
    * Whether a replica takes an entry only behind one that it shares with the leader. Then a snapshot names the round of the
    * last entry that it covers. False where slots are accepted in any order.

@@ -54,12 +54,6 @@ export const sent = (image: Image): Image => {
   return attachment === undefined ? image : { ...own, length: own.length + attachment.parts, checked: own.length }
 }
 
-/** A snapshot that was sent, as a node keeps it which has got the files of its checkpoint. */
-export const attached = (image: Image, { name }: Offer): Image => {
-  const { checked = image.length, ...own } = image
-  return { ...own, length: checked, attachment: { name, parts: image.length - checked } }
-}
-
 /** Whether both name the same snapshot. */
 export const equals = (a: Image, b: Image): boolean =>
   a.end === b.end && a.length === b.length && a.checksum === b.checksum

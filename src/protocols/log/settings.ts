@@ -58,7 +58,11 @@ export interface ReplicaOptions {
   readonly keep: number
   /** Reads a part of a checkpoint on the replica's disk. A checkpoint never changes. */
   readonly readAttached?: ((checkpoint: string, index: number) => string) | undefined
-  /** Sends and receives such checkpoints as files. Without it, they travel as parts. */
+}
+
+/** What a node with a store of rows adds to the settings. A protocol that spreads them into its rules passes it on. */
+export interface WithFiles {
+  /** Sends and receives checkpoints as files. Without it, they travel as parts. */
   readonly attachedFiles?: CheckpointFiles | undefined
 }
 
@@ -137,7 +141,7 @@ export class InvalidPace extends Schema.TaggedError<InvalidPace>()("InvalidPace"
 function* problems(
   { electionTimeout, heartbeatMs, founds: _, keep, lease, quorums: __, rejoin: ___, silenceMs: ____, ...counts }: Omit<
     ReplicaOptions,
-    "readAttached" | "attachedFiles"
+    "readAttached"
   >,
 ): Generator<string> {
   const { maxMs, minMs } = electionTimeout

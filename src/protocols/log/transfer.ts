@@ -13,7 +13,7 @@ import { invariant } from "../../internal/invariant.ts"
 import * as Address from "../../model/Address.ts"
 import type { Ballot } from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
-import type { CheckpointFiles, Offer, Receipt } from "../../model/RowStore.ts"
+import type { CheckpointFiles, ChunkReceipt, Offer } from "../../model/RowStore.ts"
 import * as Slot from "../../model/Slot.ts"
 import * as Text from "../../model/Text.ts"
 import { emit } from "../../role/Command.ts"
@@ -24,7 +24,7 @@ import { Served, SnapshotRefused } from "./events.ts"
 import * as Image from "./Image.ts"
 import type { CatchUp, Confirmed, Received } from "./messages.ts"
 import { chooses, type Counting } from "./quorums.ts"
-import type { ReplicaOptions } from "./settings.ts"
+import type { ReplicaOptions, WithFiles } from "./settings.ts"
 import { reportSnapshot } from "./snapshots.ts"
 import { include, type Lead, type Leads, type Stored, type Transfer } from "./state.ts"
 
@@ -79,7 +79,7 @@ export function* serve(
   state: Stored,
   { first, received }: Pick<CatchUp, "first" | "received">,
   { from }: StepContext,
-  { attachedFiles, maxMessageLength, maxParts, readAttached }: ReplicaOptions,
+  { attachedFiles, maxMessageLength, maxParts, readAttached }: ReplicaOptions & WithFiles,
 ): Reporting<Parts> {
   const [image, { attachment, length: own }] = [Image.sent(state.snapshot), state.snapshot]
   const index = nextPart(state, received, attachedFiles !== undefined)
@@ -149,7 +149,7 @@ export function* take<State extends Stored>(
 }
 
 /** How far the files are, by the disk's receipt. If it cannot use them, the transfer goes on with the parts of the checkpoint. */
-function* progress(offer: Offer, { end }: Image.Image, receipt: Receipt): Reporting<Image.Incoming["files"]> {
+function* progress(offer: Offer, { end }: Image.Image, receipt: ChunkReceipt): Reporting<Image.Incoming["files"]> {
   if (!(receipt instanceof Error)) return { offer, next: receipt }
   yield* emit(SnapshotRefused({ end, ofFiles: receipt.message }))
 }
@@ -163,8 +163,11 @@ const above = ({ log }: Stored, { end, round }: Image.Image): Stored["log"] =>
 
 /** Replaces all slots below the end of the complete snapshot, whatever the node held there: some of it may never have been chosen. */
 export function* install<State extends Stored>(state: State, image: Image.Image): Reporting<State> {
-  const files = state.incoming?.files
-  const snapshot = files === undefined ? image : Image.attached(image, files.offer)
+  const [{ checked = image.length, ...own }, name] = [image, state.incoming?.files?.offer.name]
+  // With the files, the node has the snapshot as its sender has it.
+  const snapshot: Image.Image = name === undefined
+    ? image
+    : { ...own, length: checked, attachment: { name, parts: image.length - checked } }
   invariant(snapshot.end > state.chosen, () => `a snapshot that ends at ${snapshot.end} would undo decided slots`)
   return yield* reportSnapshot<State>({
     ...state,

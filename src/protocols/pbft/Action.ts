@@ -70,7 +70,7 @@ export type Event =
 export type Action<Result = State> = Program<Result, Between | Answer, "Heartbeat" | "Election", Event>
 
 /** The settings of a replica. */
-export interface Settings extends Omit<ReplicaOptions, "readAttached" | "attachedFiles"> {
+export interface Settings extends Omit<ReplicaOptions, "readAttached"> {
   /** Whether the service checks commands before a backup votes for them. Default: false. */
   readonly checks?: boolean
 }

@@ -11,7 +11,7 @@ import { majority } from "../../model/Quorum.ts"
 import * as View from "../../model/View.ts"
 import type { LogClaims } from "../Claims.ts"
 import type { Engine } from "../log/Engine.ts"
-import type { ReplicaOptions } from "../log/settings.ts"
+import type { ReplicaOptions, WithFiles } from "../log/settings.ts"
 import type { State } from "./state.ts"
 
 /** A protocol that a view can run. Every `LogProtocol` is one. */
@@ -52,7 +52,7 @@ export interface Stage {
 }
 
 /** The settings that every action gets. */
-export interface Setup extends Cluster, ReplicaOptions {
+export interface Setup extends Cluster, ReplicaOptions, WithFiles {
   /** The view that a node is in, with its replica. */
   readonly stageOf: (state: Pick<State, "current">) => Stage
 }

@@ -10,7 +10,7 @@
 import { Buffer } from "node:buffer"
 import { crc32 } from "node:zlib"
 import { Equal } from "effect"
-import type { CheckpointFiles, Offer, Receipt } from "../../model/RowStore.ts"
+import type { CheckpointFiles, ChunkReceipt, Offer } from "../../model/RowStore.ts"
 import type { Engine, File, Reader, Staging } from "./Engine.ts"
 import { after, savedIn } from "./Stretches.ts"
 
@@ -81,7 +81,7 @@ export class Copies implements CheckpointFiles {
     return ""
   }
 
-  receive(offer: Offer, end: number, position: number, chunk: string): Receipt {
+  receive(offer: Offer, end: number, position: number, chunk: string): ChunkReceipt {
     try {
       const arrival = this.arrival = this.arrivalOf(offer, end)
       if (position !== arrival.next) return arrival.next

@@ -5,7 +5,7 @@ import { vi } from "vitest"
 import { under } from "../../../src/model/RowStore.ts"
 import * as Image from "../../../src/protocols/log/Image.ts"
 import { Compact } from "../../../src/protocols/log/messages.ts"
-import type { ReplicaOptions } from "../../../src/protocols/log/settings.ts"
+import type { ReplicaOptions, WithFiles } from "../../../src/protocols/log/settings.ts"
 import { multiPaxos } from "../../../src/protocols/multipaxos/mod.ts"
 import { raft } from "../../../src/protocols/raft/mod.ts"
 import { Fetch } from "../../../src/protocols/reconfiguration/state.ts"
@@ -27,7 +27,7 @@ const attachment = await Effect.runPromise(store.checkpoint("c"))
 const makeDisks = () => {
   const engine = new MemoryEngine(Effect.void)
   const disks = { attachment, engine, to: new Stores(engine) }
-  const settings: Partial<ReplicaOptions> = {
+  const settings: Partial<ReplicaOptions> & WithFiles = {
     readAttached: (name, index) => from.part(name, index),
     attachedFiles: {
       offer: (name) => from.files.offer(name),
