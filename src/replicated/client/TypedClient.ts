@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Cause, Context, Duration, Effect, Exit, type Fiber, Option, Schema, SchemaIssue, Stream } from "effect"
+import { Cause, Context, Duration, Effect, Exit, type Fiber, Schema, SchemaIssue, Stream, Tracer } from "effect"
 import * as Headers from "effect/http/Headers"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
@@ -413,15 +413,16 @@ const makePrepare = (service: string, rpc: Rpc.AnyWithProps, context: Context.Co
       (next, wrap) => (request) => wrap({ rpc, request, next }),
       (request) => Effect.suspend(() => send(request.payload, callerOf(request))),
     )
-    const effect = Effect.gen(function* () {
-      const span = Option.getOrUndefined(yield* Effect.option(Effect.currentParentSpan))
-      return yield* through({
+    const effect = Effect.withFiber((fiber) => {
+      // Without a span, `Effect.currentParentSpan` would make an error and its stack trace for each call.
+      const span = Context.getOrUndefined(fiber.context, Tracer.ParentSpan)
+      return through({
         _tag: "Request",
         // Effect's brand of a number.
         id: ++lastRequest as RequestId,
         tag: rpc._tag,
         payload,
-        headers: Headers.merge(yield* CurrentHeaders, Headers.fromInput(options?.headers)),
+        headers: Headers.merge(fiber.getRef(CurrentHeaders), Headers.fromInput(options?.headers)),
         ...span && { traceId: span.traceId, spanId: span.spanId, sampled: span.sampled },
       })
     })

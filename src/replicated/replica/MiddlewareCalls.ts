@@ -159,14 +159,7 @@ class MiddlewareCall {
   }
 
   begin(client: Rpc.ServerClient): void {
-    const { request } = this.guarded
-    // Watches and live queries have no deadline, so their clients ask again.
-    const isFinal = request._tag !== "Watch" && !isLive(request)
-    const why = `the middleware of ${this.name} did not decide within ${middlewareTimeoutMs} ms`
-    this.cancelTimeout = this.with.after(
-      middlewareTimeoutMs,
-      () => this.endWith(messages.Unavailable({ id: request.id, why, isFinal })),
-    )
+    this.cancelTimeout = this.with.after(middlewareTimeoutMs, () => this.timeOut())
     this.fiber = this.with.runFork(this.withMiddleware(client))
     if (this.state === "over") this.fiber.interruptUnsafe()
     this.fiber.addObserver((exit) => this.finish(exit))
@@ -180,6 +173,14 @@ class MiddlewareCall {
     this.requester?.subscriptions.close()
     this.fiber?.interruptUnsafe()
     this.onEnd()
+  }
+
+  private timeOut(): void {
+    const { request } = this.guarded
+    // Watches and live queries have no deadline, so their clients ask again.
+    const isFinal = request._tag !== "Watch" && !isLive(request)
+    const why = `the middleware of ${this.name} did not decide within ${middlewareTimeoutMs} ms`
+    this.endWith(messages.Unavailable({ id: request.id, why, isFinal }))
   }
 
   private get name(): string {
