@@ -183,6 +183,19 @@ describe("a resolver", () => {
       },
     )
 
+    test(
+      "cannot write from forks that start while a transaction's request fills their batch",
+      function* ({ paid, pay }) {
+        const atOnce = Effect.provideService(
+          share(ofTwo(forking(pay)), "plain", "fails"),
+          Scheduler.PreventSchedulerYield,
+          true,
+        )
+        for (const exit of yield* atOnce) expect(defectOf(exit)).toContain("Transaction.resolver")
+        expect(yield* paid).toEqual([])
+      },
+    )
+
     test("cannot write from its forks for a transaction that is interrupted meanwhile", function* ({ paid, pay }) {
       const resolver = forking(pay)
       const impatient = Effect.delay(Effect.timeout(Transaction.run(ask(resolver, "impatient")), 100), 1)

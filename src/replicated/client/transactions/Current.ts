@@ -37,6 +37,8 @@ export interface Watcher {
   readonly forBatch: Enclosing
   /** Whether one of its fibers may be waiting for a batch. */
   readonly mayAwaitBatch: () => boolean
+  /** Whether one of its fibers has called the code that is running. */
+  readonly isRunning: () => boolean
   /** Whether it would notice that a batch has read for it outside it. */
   readonly noticesReads: boolean
   /** For each of its requests to a resolver that is not wrapped: waits for the answer, and is false if there will be none. */
@@ -129,6 +131,10 @@ export const inTransaction = <A, E>(
     return call(procedure, undefined)
   }
   if (isReadOnly || !mayBeInBatch(fiber) || fiber.getRef(IsPlaced)) return outside()
-  const requests = [...open.values()].flatMap((watcher) => watcher.unsplitRequests())
-  return requests.length === 0 ? outside() : Effect.flatMap(afterRequests(requests, procedure), outside)
+  const inTurn = () => {
+    const requests = [...open.values()].flatMap((watcher) => watcher.unsplitRequests())
+    return requests.length === 0 ? outside() : Effect.flatMap(afterRequests(requests, procedure), outside)
+  }
+  // A request that fills a batch runs it at once, before its own fiber begins to wait.
+  return open.values().some((watcher) => watcher.isRunning()) ? Effect.flatMap(Effect.yieldNow, inTurn) : inTurn()
 }

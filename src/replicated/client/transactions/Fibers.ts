@@ -67,8 +67,11 @@ export class Fibers implements Watcher {
   }
 
   mayAwaitBatch(): boolean {
-    return withSupervisor === undefined || this.blocked.values().some(awaitsBatch) ||
-      this.forks.values().some(isRunning)
+    return withSupervisor === undefined || this.blocked.values().some(awaitsBatch) || this.isRunning()
+  }
+
+  isRunning(): boolean {
+    return this.forks.values().some(isRunning)
   }
 
   unsplitRequests(): ReadonlyArray<Effect.Effect<boolean>> {
