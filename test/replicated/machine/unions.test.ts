@@ -1,8 +1,11 @@
 /** Two members of a union may have the same JSON. Whatever a handler stores in one comes back as it was, or is refused. */
 import { expect, it } from "vitest"
-import { Equal, Formatter, HashSet, Option, Result, Schema } from "effect"
+import { Equal, Exit, Formatter, HashSet, Option, Result, Schema } from "effect"
 import * as Storable from "../../../src/model/storable/Storable.ts"
 import { Codecs } from "../../../src/replicated/machine/codec/Codecs.ts"
+import { StateReader, StateWriter } from "../../../src/replicated/machine/commands/stateCodec.ts"
+import { finish } from "../../../src/replicated/machine/snapshot/Work.ts"
+import { Table } from "../../../src/mod.ts"
 
 type Any = Schema.Codec<unknown, unknown>
 
@@ -70,4 +73,34 @@ it("the refusal says what the value would become", () => {
 it("a log of commands takes such a value as before, since old entries keep their outcome", () => {
   const validate = Storable.make(Schema.Union([Schema.String, Schema.Date]), { isForCommands: true })
   expect(validate(new Date(5))).toEqual(new Date(5))
+})
+
+/** The JSON of a state in a snapshot of commands, and what a node reads from it. */
+const throughSnapshot = (schema: Any, state: unknown) => {
+  const json = JSON.parse(JSON.stringify(new StateWriter(schema).encode(state)))
+  const reader = new StateReader(schema, Schema.decodeUnknownExit(Schema.toCodecJson(schema)))
+  return { json, read: finish(reader.decode(json)) }
+}
+
+it("a snapshot of commands keeps every value that they accept, and changes no JSON that was right", () => {
+  for (const [first, ...values] of Object.values(members)) {
+    for (const [second, ...more] of Object.values(members)) {
+      const schema = Schema.Struct({ field: Schema.Union([first, second]) })
+      const [validate, plain] = [Storable.make(schema, { isForCommands: true }), Schema.toCodecJson(schema)]
+      for (const state of [...values, ...more].map((field) => ({ field }))) {
+        if (Result.isFailure(Result.try(() => validate(state)))) continue
+        const [{ json, read }, before] = [throughSnapshot(schema, state), Schema.encodeSync(plain)(state)]
+        expect(Equal.equals(read, Exit.succeed(state)), Formatter.format([state, json])).toBe(true)
+        if (Equal.equals(Schema.decodeSync(plain)(before), state)) expect(json).toEqual(before)
+      }
+    }
+  }
+})
+
+it("a snapshot of commands keeps such a value in an optional field of a row", () => {
+  const Row = Schema.Struct({ id: Schema.Int, at: Schema.optional(Schema.Union([Schema.String, Schema.Date])) })
+  const Rows = Table.schema(Row, { key: ({ id }) => id })
+  const rows = [{ id: 1, at: new Date(5) }, { id: 2, at: "soon" }, { id: 3 }]
+  const { read } = throughSnapshot(Rows, Table.fromIterable(Rows, rows))
+  expect(Exit.map(read, (table) => [...table as Iterable<unknown>])).toEqual(Exit.succeed(rows))
 })

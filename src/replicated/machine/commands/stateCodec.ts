@@ -18,10 +18,11 @@ import * as Exact from "../Exact.ts"
 import { schemaOf } from "../schemaParts.ts"
 import { itemsAtOnce, itemsOf, LazyJson, listed, piecesOf } from "../snapshot/json.ts"
 import { costOfRow, rowsPerStep, type Work } from "../snapshot/Work.ts"
+import { isAmbiguous, namingCodec } from "./ambiguous.ts"
 import { differenceOf, noteRows } from "./Digest.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Gives the tables within a Schema another encoding.
+// Gives the tables within a Schema another encoding, and its ambiguous unions too.
 
 type AST = SchemaAST.AST
 
@@ -48,6 +49,12 @@ const ofTable = ([first, ...later]: SchemaAST.Encoding, definition: Definition, 
     ...later.map(({ to, transformation }) => new SchemaAST.Link(anyFor(to), transformation)),
   ] as const
 }
+
+/** A union whose values come back as they were. */
+const unambiguous = (ast: AST): AST =>
+  rebuilt(SchemaAST.toType(ast), identity, [
+    new SchemaAST.Link(anyFor(ast), SchemaTransformation.transform(namingCodec(ast))),
+  ])
 
 /** A copy of a node with other inner nodes, or with another encoding. */
 const rebuilt = (ast: AST, inner: (ast: AST) => AST, encoding: SchemaAST.Encoding | undefined): AST => {
@@ -85,7 +92,7 @@ const replaceTables = (replace: Replace): (ast: AST) => AST => {
   const known = new Map<AST, AST>()
   const make = (ast: AST): AST => {
     const { encoding } = ast
-    if (encoding === undefined) return rebuilt(ast, replaced, undefined)
+    if (encoding === undefined) return isAmbiguous(ast) ? unambiguous(ast) : rebuilt(ast, replaced, undefined)
     const definition = definitionOf(ast)
     if (definition !== undefined) return rebuilt(ast, identity, ofTable(encoding, definition, replace) ?? encoding)
     const [first, ...later] = encoding
