@@ -3,7 +3,17 @@
  *
  * @module
  */
-import { closeSync, existsSync, openSync, readFileSync, renameSync, rmSync, statfsSync, writeFileSync } from "node:fs"
+import {
+  closeSync,
+  existsSync,
+  fdatasyncSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statfsSync,
+  writeFileSync,
+} from "node:fs"
 import { dirname, join, resolve } from "node:path"
 import { crc32 } from "node:zlib"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
@@ -13,7 +23,7 @@ import { lazy } from "../internal/lazy.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import { BatchResult, type ResultLog } from "../replicated/machine/commands/results.ts"
 import { Storage } from "../storage/mod.ts"
-import { filesOf } from "../storage/sqlite/files.ts"
+import { filesOf, syncNames } from "../storage/sqlite/files.ts"
 import * as Format from "../storage/sqlite/format.ts"
 import { SqliteStorage } from "../storage/sqlite/mod.ts"
 import type { SqliteDisk } from "../storage/sqlite/serve.ts"
@@ -78,8 +88,7 @@ export const checkLocal = Effect.fnUntraced(function* ({ directory, disk }: Pick
 // ---------------------------------------------------------------------------------------------------------------------
 // The file in which a node keeps the digests of the commands that it has run since its last snapshot, one line per batch.
 //
-// It is written before any answer leaves, but not synced. A power failure may take its last lines, and then only the comparison
-// with other nodes covers those batches.
+// It is written before any answer leaves, and synced whenever a client or a peer is about to count on it.
 
 const decodeResult = Schema.decodeOption(Schema.fromJsonString(BatchResult))
 
@@ -101,6 +110,9 @@ class ResultFile implements ResultLog {
   readonly path: string
   private readonly results = new Map<string, BatchResult>()
   private file: number | undefined
+  /** An earlier run may have left lines that are not synced. */
+  private isSynced = false
+  private isNameSynced = false
 
   constructor(path: string) {
     this.path = path
@@ -116,6 +128,14 @@ class ResultFile implements ResultLog {
   add(result: BatchResult): void {
     this.results.set(keyOf(result.slot, result.seed), result)
     writeFileSync(this.file ??= openSync(this.path, "a", fileMode), lineOf(result))
+    this.isSynced = false
+  }
+
+  sync(): void {
+    if (this.isSynced || this.results.size === 0) return
+    fdatasyncSync(this.file ??= openSync(this.path, "a", fileMode))
+    if (!this.isNameSynced) syncNames(dirname(this.path))
+    this.isSynced = this.isNameSynced = true
   }
 
   dropBefore(end: number): void {
@@ -124,13 +144,17 @@ class ResultFile implements ResultLog {
     if (results.size === size) return
     this.close()
     if (results.size === 0) return rmSync(path, { force: true })
-    writeFileSync(`${path}.new`, Array.from(results.values(), lineOf).join(""), { mode: fileMode })
+    this.file = openSync(`${path}.new`, "w", fileMode)
+    writeFileSync(this.file, Array.from(results.values(), lineOf).join(""))
+    fdatasyncSync(this.file)
     renameSync(`${path}.new`, path)
+    this.close()
   }
 
   close(): void {
     if (this.file !== undefined) closeSync(this.file)
     this.file = undefined
+    this.isNameSynced = false
   }
 }
 

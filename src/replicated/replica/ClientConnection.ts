@@ -57,6 +57,8 @@ export interface ClientParts extends MiddlewareParts, OperatorParts, Pick<Core, 
   readonly refusalOf: (call: Call) => Refusal | undefined
   /** A node without memory for more data, if this node leads and knows of one. */
   readonly full: () => Fullness | undefined
+  /** Every response passes through it, and may be delayed there. */
+  readonly outlet: (respond: Respond) => Respond
   readonly isDeploying: () => boolean
   readonly askStatus: (request: messages.AskStatus, respond: Respond) => void
   /** Why the replica has stopped; `undefined` while it runs. Invariant: while it gives a reason, so does `unavailable`. */
@@ -89,11 +91,11 @@ export class ClientConnection implements Connection {
 
   constructor(parts: ClientParts, respond: Respond, onParked: (id: number) => void = () => {}, address?: string) {
     this.with = parts
-    this.respond = (response) => {
+    this.respond = parts.outlet((response) => {
       if (this.isClosed) return
       this.timer.stop(response)
       respond(response)
-    }
+    })
     this.client = { respond: this.respond, subscriptions: new Subscriptions(parts, this.respond) }
     this.middleware = new MiddlewareCalls(parts, this.respond)
     this.timer = parts.meter.timer((request) => isTraffic(request) ? 1 : 0)

@@ -33,6 +33,7 @@ import * as PeerMonitor from "./PeerMonitor.ts"
 import { LiveQueries, Queries } from "./Queries.ts"
 import { dismissWhenCutOff, Reads } from "./Reads.ts"
 import { RequestQueue, unavailable } from "./RequestQueue.ts"
+import type { Respond } from "./Requester.ts"
 import { RowKeeper } from "./RowKeeper.ts"
 import { makeStatus } from "./status.ts"
 import { BlockedRequests } from "./transactions/BlockedRequests.ts"
@@ -253,6 +254,7 @@ export class Parts {
       identification,
       transactions: new TransactionRequests({ ...shared, clock, host, clusters, coordinator }),
       guards,
+      outlet: (respond) => this.outlet(respond),
       nextClient: () => ++clients,
       refusalOf: (call) => this.isLeader ? engine.refusalOf?.(call) : undefined,
       full: () => this.isLeader ? core.budget.full : undefined,
@@ -261,6 +263,11 @@ export class Parts {
       stopped: () => this.stopped,
       unavailable: () => this.stopped ?? this.retired ?? viewRequests.absence ?? this.voteless ?? this.obstacle,
     }
+  }
+
+  /** The way by which responses reach a client. */
+  outlet(respond: Respond): Respond {
+    return respond
   }
 
   private readonly onTurn = (): void => {

@@ -30,6 +30,9 @@ export const of = (keys: PublicKeys): Signatories => {
   return { id, nodes, faulty: Math.floor((nodes.length - 1) / 3) }
 }
 
+/** The least number of nodes such that any two such sets share a correct one. Of 3f + 1 nodes, that is 2f + 1. */
+export const quorumOf = ({ faulty, nodes }: Signatories): number => Math.ceil((nodes.length + faulty + 1) / 2)
+
 /** An Ed25519 key as SPKI in base64. Decoders accept other spellings too, which would give a cluster several ids. */
 const keyForm = /^MCowBQYDK2VwAyEA[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/
 

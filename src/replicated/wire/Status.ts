@@ -66,7 +66,7 @@ export type Checkpoint = typeof Checkpoint.Type
 export const Digests = Schema.Struct({
   run: Schema.String,
   checkpoints: Schema.Array(Checkpoint),
-  /** Where all propose: nobody has confirmed these results yet, or they contradict those of an earlier run. */
+  /** Where all propose: the node still replays its log, or is outvoted. Only older versions say "refused". */
   replay: Schema.optionalKey(Schema.Literals(["tentative", "refused"])),
 })
 export type Digests = typeof Digests.Type

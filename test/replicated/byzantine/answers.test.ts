@@ -60,9 +60,11 @@ it.effect.each<readonly [string, Lie]>([
     expect([yield* add(1), yield* add(2), yield* count]).toEqual([1, 3, 3])
   }))
 
-it.effect("two liars among four nodes are one too many", () =>
+it.effect("two liars among four nodes keep a client from any answer, and three deceive it", () =>
   inCluster(function* (cluster) {
     cluster.says = lying([a, b], wrong)
+    expect(`${yield* Effect.flip(count)}`).toContain("the answers of a, b, c, d differ")
+    cluster.says = lying([a, b, c], wrong)
     expect(yield* count).toBe(666)
   }))
 
@@ -70,9 +72,9 @@ it.effect.each([["its own name", a], ["the name of another node", b]] as const)(
   "a node at two addresses counts once, under %s",
   ([, name]) =>
     inCluster(function* (cluster) {
-      cluster.says = lying([a], wrong)
+      cluster.says = lying([a, c], wrong)
       const client = yield* Keys.client(nodes, (node) => node === b ? cluster.reach(a, name) : cluster.reach(node))
-      expect(yield* Effect.provideService(count, ReplicatedClient, client)).toBe(0)
+      expect(`${yield* Effect.flip(Effect.provideService(count, ReplicatedClient, client))}`).toContain("too few nodes")
     }),
 )
 
@@ -80,11 +82,12 @@ it.effect("an answer that a correct node has signed does not count for a later r
   inCluster(function* (cluster) {
     const first = new Map<NodeId, Response>()
     cluster.says = (node, honest) => {
-      if (node !== a && node !== b) return [honest]
+      if (node === d) return [honest]
       first.set(node, first.get(node) ?? honest)
       return [{ ...first.get(node)!, id: honest.id }]
     }
-    expect([yield* count, yield* add(1), yield* count]).toEqual([0, 1, 1])
+    expect(yield* count).toBe(0)
+    expect(`${yield* Effect.flip(count)}`).toContain("only d answered")
   }))
 
 it.effect("the word of one node is not enough, and the call's outcome is then unknown", () =>
@@ -93,7 +96,7 @@ it.effect("the word of one node is not enough, and the call's outcome is then un
     cluster.says = (node, honest) => node === a ? [honest] : []
     expect(yield* Effect.flip(add(1))).toMatchObject({
       _tag: "OutcomeUnknown",
-      problem: expect.stringContaining("too few nodes answer alike (2 must; only a answered)"),
+      problem: expect.stringContaining("too few nodes answer alike (3 must; only a answered)"),
     })
     cluster.says = (_, honest) => [honest]
     expect(yield* count).toBe(2)
@@ -203,7 +206,7 @@ it.effect("a liar cannot hide a change by confirming only the later ones of the 
   }))
 
 it("a client keeps no more unconfirmed changes of a node that has sent too many, even if it connects again", () => {
-  const tally = new Tally(1, 1, 1)
+  const tally = new Tally(1, 1, 2)
   const changed = (index: number, changes: Changed["changes"]) => Changed({ id: 1, index, epoch: 0, changes })
   const all = [changed(1, ["x".repeat(2 ** 25)]), changed(2, [])]
   expect(all.map((one) => tally.note(a, one))).toEqual([false, false])
@@ -226,11 +229,11 @@ it.effect("long watches of one connection cannot fill a node's memory", () =>
 
 it.effect("a watch goes on at a node that lagged when it began", () =>
   inCluster(function* (cluster) {
-    cluster.lagging.add(c).add(d)
+    cluster.lagging.add(d)
     yield* add(5)
     const changes = yield* Effect.forkScoped(Stream.runHead(Counter.watch()))
     yield* Effect.sleep("1 second")
-    cluster.says = (node, honest) => node === a || node === b ? [] : [honest]
+    cluster.says = (node, honest) => node === a ? [] : [honest]
     cluster.lagging.clear()
     yield* add(6)
     expect(Option.getOrThrow(yield* Fiber.join(changes))).toEqual({ index: 2, changes: [6] })

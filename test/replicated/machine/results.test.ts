@@ -4,7 +4,7 @@ import { Rpc, RpcGroup } from "effect/rpc"
 import { describe, expect, it } from "vitest"
 import { ReplicatedService } from "../../../src/mod.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
-import { type Batch, Call, type Entry } from "../../../src/replicated/machine/Batch.ts"
+import { Call, type Entry } from "../../../src/replicated/machine/Batch.ts"
 import { type BatchResult, check, type ResultLog } from "../../../src/replicated/machine/commands/results.ts"
 import { Checkpoints, Comparison } from "../../../src/replicated/replica/divergence.ts"
 import { batch, Bench } from "../Bench.ts"
@@ -55,23 +55,23 @@ const add = (session: string): Entry =>
   Call({ session, request: 9, settled: 0, service: "Tally", procedure: "Add", payload: null })
 
 /** Returns a function that runs one slot, and checks it against its first run. */
-const slotWith = (head: Partial<Batch>) => {
+const slotWith = (keepsCommands: boolean) => {
   let first: BatchResult | undefined
   const log: ResultLog = { path: "results", find: () => first, add: (result) => first = result, dropBefore: () => {} }
   return ({ machine }: Bench, ...entries: ReadonlyArray<Entry>): void => {
-    const given = { ...batch(0, entries), ...head }
-    machine.apply(given, (...made) => check(log, 1, given, ...made))
+    const given = batch(0, entries)
+    machine.apply(given, (...made) => check(log, 1, given, ...made, keepsCommands))
   }
 }
 
-const replay = (head: Partial<Batch>, ...programs: ReadonlyArray<Program>) => (): void => {
-  const run = slotWith(head)
+const replay = (keepsCommands: boolean, ...programs: ReadonlyArray<Program>) => (): void => {
+  const run = slotWith(keepsCommands)
   for (const bench of programs.map((program) => Bench.ofCommands(...program))) run(bench, add(bench.open()))
 }
 
-const [oneLeader, manyLeaders] = [{}, { seenMs: 0 }]
+const [untilUpgrade, forGood] = [false, true]
 
-describe.each([["one leader", oneLeader], ["many leaders", manyLeaders]])("A replay under %s", (_, head) => {
+describe.each([["rules before 3", untilUpgrade], ["PBFT or Mencius", forGood]])("A replay under %s", (_, kind) => {
   describe.each<[string, (by: number) => Program]>([
     ["a new procedure", (by) => [withProcedure(adding(by)), Other]],
     ["a new Schema of changes", (by) => [{ ...adding(by), changes: Schema.Int }, Other]],
@@ -79,8 +79,8 @@ describe.each([["one leader", oneLeader], ["many leaders", manyLeaders]])("A rep
     ["a new field in another service", (by) => [adding(by), adding(1, WithDefault, "Other")]],
   ])("with %s", (_, next) => {
     it("stops only if the handler has changed too", () => {
-      expect(replay(head, [adding(1), Other], next(1))).not.toThrow()
-      expect(replay(head, [adding(1), Other], next(100))).toThrow('"Tally" gives another result')
+      expect(replay(kind, [adding(1), Other], next(1))).not.toThrow()
+      expect(replay(kind, [adding(1), Other], next(100))).toThrow('"Tally" gives another result')
     })
   })
 
@@ -88,32 +88,51 @@ describe.each([["one leader", oneLeader], ["many leaders", manyLeaders]])("A rep
     ["now", [adding(0)], [Calling, Other]],
     ["no longer", [Calling, Other], [adding(0), Other]],
   ])("stops if a handler %s writes to a service that nothing else has used", (_, first, next) => {
-    expect(replay(head, first, next)).toThrow('"Other" gives another result')
+    expect(replay(kind, first, next)).toThrow('"Other" gives another result')
   })
 })
 
 describe("A replay with another Schema of the state", () => {
-  it("goes on under one leader", () => {
-    expect(replay(oneLeader, [adding(1)], [adding(1, WithDefault)])).not.toThrow()
+  it("goes on before rules 3", () => {
+    expect(replay(untilUpgrade, [adding(1)], [adding(1, WithDefault)])).not.toThrow()
   })
 
-  it("goes on under many leaders if it gives the same state", () => {
-    expect(replay(manyLeaders, [adding(1)], [adding(1, WithOptional)])).not.toThrow()
+  it("goes on under PBFT or Mencius if it gives the same state", () => {
+    expect(replay(forGood, [adding(1)], [adding(1, WithOptional)])).not.toThrow()
   })
 
-  it.each([[1, 100], [1, 0], [0, 1]])("stops under many leaders if a call added %i and now adds %i", (first, next) => {
-    expect(replay(manyLeaders, [adding(first)], [adding(next, WithOptional)]))
-      .toThrow(/another Schema.*synod snapshot.*acknowledged/)
-  })
+  it.each([[1, 100], [1, 0], [0, 1]])(
+    "stops under PBFT or Mencius if a call added %i and now adds %i",
+    (first, next) => {
+      expect(replay(forGood, [adding(first)], [adding(next, WithOptional)]))
+        .toThrow(/another Schema.*synod snapshot.*acknowledged/)
+    },
+  )
 
-  it("goes on under many leaders once a snapshot holds the last write", () => {
+  it("goes on under PBFT or Mencius once a snapshot holds the last write", () => {
     const [first, next] = [Bench.ofCommands(adding(1)), Bench.ofCommands(adding(100, WithDefault))]
     first.apply(add(first.open()))
     next.machine.restore(first.machine.image)
-    const run = slotWith(manyLeaders)
+    const run = slotWith(forGood)
     run(first)
     expect(() => run(next)).not.toThrow()
   })
+})
+
+it("A replay stops if a handler stores other bytes", () => {
+  const storing = (byte: number) =>
+    ReplicatedService.make("Tally", {
+      rpcs: Other.rpcs,
+      state: Schema.Array(Schema.Uint8Array),
+      initial: [],
+      handlers: {
+        *Add(last) {
+          return [[...last, Uint8Array.of(byte)], undefined]
+        },
+      },
+    })
+  expect(replay(forGood, [storing(1)], [storing(1)])).not.toThrow()
+  expect(replay(forGood, [storing(1)], [storing(2)])).toThrow('"Tally" gives another result')
 })
 
 it("A replica with a new procedure is outvoted only if its state differs", () => {

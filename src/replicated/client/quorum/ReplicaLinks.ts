@@ -137,11 +137,14 @@ export class ReplicaLinks implements LinkUser {
   }
 
   /**
-   * Replaces the forwarded connections, since a faulty forwarder may keep them open and drop what they carry. Their order
-   * changes each time, so that a round robin gives them to other nodes.
+   * Replaces the forwarded connections to silent nodes, since a faulty forwarder may keep them open and drop what they carry.
+   * Their order changes each time, so that a round robin gives them to other nodes.
    */
-  redial(): void {
-    for (const link of Arr.rotate(this.links, ++this.redials)) {
+  redial(hasAnswered: (node: NodeId) => boolean): void {
+    const silent = this.links.filter(({ address, node }) =>
+      node === undefined || node !== nodeIn(address) || !hasAnswered(node)
+    )
+    for (const link of Arr.rotate(silent, ++this.redials)) {
       if (link.isOpen && nodeIn(link.address) !== undefined) link.redial()
     }
   }

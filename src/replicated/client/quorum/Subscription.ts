@@ -7,13 +7,14 @@ import type { NodeId } from "../../../model/NodeId.ts"
 import { decodeResponses } from "../../wire/frames.ts"
 import { Changed, type Response, Unavailable, Unwatch, Watch, Watching } from "../../wire/messages.ts"
 import { statements } from "../../wire/signed.ts"
+import { quorumOf, type Signatories } from "../../wire/Signatories.ts"
 import { maxUnconfirmedLength } from "../limits.ts"
 import type { Link } from "../Route.ts"
 import type { ReplicaLinks } from "./ReplicaLinks.ts"
 
 interface Dependencies {
   readonly replicas: ReplicaLinks
-  readonly faulty: number
+  readonly signatories: Signatories
   /** Makes a text that no other watch has. */
   readonly nonce: () => string
   readonly respond: (response: Response) => void
@@ -33,7 +34,7 @@ export class Subscription {
   constructor(watch: Watch, next: number, dependencies: Dependencies) {
     this.watch = watch
     this.with = dependencies
-    this.tally = new Tally(watch.id, next, dependencies.faulty)
+    this.tally = new Tally(watch.id, next, quorumOf(dependencies.signatories))
   }
 
   /** Watches at a link that is open. */
@@ -71,7 +72,7 @@ export class Subscription {
 
   private drop(link: Link): void {
     this.polls.get(link)?.()
-    if (this.ended.add(link).size <= this.with.faulty || this.isClosed) return
+    if (this.ended.add(link).size <= this.with.signatories.faulty || this.isClosed) return
     this.with.respond(Unavailable({ id: this.watch.id, why: "too many nodes have ended the watch" }))
   }
 }
@@ -94,7 +95,7 @@ interface NodeReport {
 }
 
 /**
- * Believes a change once enough nodes report it as the very next one. It would not be enough that they report it at all:
+ * Believes a change once a quorum reports it as the very next one. It would not be enough that they report it at all:
  * a liar could confirm a later change of one correct node, and so hide the changes before it.
  */
 export class Tally {
@@ -102,13 +103,13 @@ export class Tally {
   next: number
   private readonly reports = new Map<NodeId, NodeReport>()
   private readonly id: number
-  private readonly faulty: number
+  private readonly quorum: number
 
   /** Its responses have this `id`. */
-  constructor(id: number, next: number, faulty: number) {
+  constructor(id: number, next: number, quorum: number) {
     this.id = id
     this.next = next
-    this.faulty = faulty
+    this.quorum = quorum
   }
 
   /** Notes a response of a node. Returns false if the node has said too much that others do not confirm. */
@@ -134,9 +135,9 @@ export class Tally {
       this.advance(changed.index + 1)
       yield changed
     }
-    // At least one correct node has nothing to report below this index.
+    // A quorum has nothing to report below this index.
     const [next = 0] = Array.from(this.reports.values(), ({ changes: [first], next }) => first?.changed.index ?? next)
-      .sort((one, other) => other - one).slice(this.faulty)
+      .sort((one, other) => other - one).slice(this.quorum - 1)
     if (next <= this.next) return
     this.advance(next)
     yield Watching({ id: this.id, next })
@@ -144,7 +145,7 @@ export class Tally {
 
   private agreed(): Changed | undefined {
     const firsts = Array.from(this.reports.values()).flatMap(({ changes: [first] }) => first ?? [])
-    return firsts.find(({ text }) => firsts.filter((other) => other.text === text).length > this.faulty)?.changed
+    return firsts.find(({ text }) => firsts.filter((other) => other.text === text).length >= this.quorum)?.changed
   }
 
   private advance(next: number): void {

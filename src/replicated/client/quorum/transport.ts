@@ -1,6 +1,9 @@
 /**
  * Presents a cluster whose nodes may lie as a single honest node.
  *
+ * The paper's client believes f + 1 nodes. But during a deploy, correct nodes may run different handlers. So here a result
+ * needs a quorum. Any two quorums share a correct node, and no correct node ever changes a result that it has computed.
+ *
  * @module
  */
 import { Effect } from "effect"
@@ -9,6 +12,7 @@ import { decodeResponses } from "../../wire/frames.ts"
 import { maxBundleBytes, maxBundleRequests } from "../../wire/limits.ts"
 import { Invalid, type Request, type Response, Unknown, type Watch } from "../../wire/messages.ts"
 import { type Bundle, fits, noResponses, safeLength, statements, Submit } from "../../wire/signed.ts"
+import { quorumOf, type Signatories } from "../../wire/Signatories.ts"
 import { isLast } from "../../wire/watches.ts"
 import type { Link } from "../Route.ts"
 import type { Listener, Transport } from "../Transport.ts"
@@ -17,7 +21,7 @@ import { Subscription } from "./Subscription.ts"
 
 const name = "the cluster"
 
-/** One connection. It is open while enough nodes can be reached that their word counts. */
+/** One connection. It is open while more nodes can be reached than may lie. */
 class Quorum implements LinksObserver {
   private state: "opening" | "open" | "closed" = "opening"
   /** Watches that wait for their position. */
@@ -111,10 +115,10 @@ class Quorum implements LinksObserver {
     const watch = this.beginning.get(response.id)
     this.respond(response)
     if (watch === undefined || response._tag !== "Watching" || !this.beginning.delete(watch.id)) return
-    const { keys, signatories: { faulty } } = this.with
+    const { keys, signatories } = this.with
     const subscription = new Subscription(watch, response.next, {
       replicas: this.replicas,
-      faulty,
+      signatories,
       nonce: () => `${keys.publicKey} ${this.count()}`,
       respond: (response) => this.respond(response),
     })
@@ -232,12 +236,12 @@ class Bundler {
       index === maxBundleRequests || ((length += text.length + 1) > safeLength - 256 && index > 0)
     )
     const requests = this.waiting.splice(0, surplus === -1 ? Infinity : surplus)
-    const votes = new Votes(signatories.faulty)
+    const votes = new Votes(signatories)
     const round: Round = { number: this.nextNumber(), requests, bundle: undefined, votes, ends: [] }
     this.round = round
     round.ends.push(after(bundleTimeoutMs, () => {
       this.finish(round, [], votes.problem)
-      this.replicas.redial()
+      this.replicas.redial((node) => votes.has(node))
     }))
     const text = this.textOf(round.number, requests)
     const sign = Effect.flatMap(keys.digest(text), (digest) => keys.sign(statements.bundle(digest)))
@@ -261,11 +265,11 @@ class Bundler {
 
   private count(round: Round, node: NodeId, text: string): void {
     const { votes } = round
-    if (votes.add(node, text)) {
+    const responses = votes.add(node, text)
+    if (responses !== undefined) {
       for (const other of votes.against(text)) this.with.outvoted(other)
-      const responses = decodeResponses(text)
-      this.finish(round, typeof responses === "string" ? [] : responses, "the nodes have not kept the answer")
-    } else if (votes.differ && votes.size >= this.replicas.connected.length) {
+      this.finish(round, responses, "the nodes have not kept the answer")
+    } else if (votes.size >= Math.max(this.replicas.connected.length, votes.quorum)) {
       this.finish(round, [], votes.problem)
     }
   }
@@ -287,11 +291,13 @@ class Bundler {
 
 /** The first answer that each node has signed for one bundle. */
 class Votes {
+  readonly quorum: number
   private readonly texts = new Map<NodeId, string>()
   private readonly faulty: number
 
-  constructor(faulty: number) {
-    this.faulty = faulty
+  constructor(signatories: Signatories) {
+    this.quorum = quorumOf(signatories)
+    this.faulty = signatories.faulty
   }
 
   /** How many nodes have answered. */
@@ -299,11 +305,19 @@ class Votes {
     return this.texts.size
   }
 
-  /** Notes an answer. Returns whether it can be believed now. */
-  add(node: NodeId, text: string): boolean {
-    if (this.texts.has(node)) return false
+  has(node: NodeId): boolean {
+    return this.texts.has(node)
+  }
+
+  /** Notes an answer. Returns its responses if they can be believed now. Those without a result need only one correct node. */
+  add(node: NodeId, text: string): ReadonlyArray<Response> | undefined {
+    if (this.texts.has(node)) return undefined
     this.texts.set(node, text)
-    return [...this.texts.values()].filter((other) => other === text).length > this.faulty
+    const count = [...this.texts.values()].filter((other) => other === text).length
+    if (count <= this.faulty) return undefined
+    const responses = decodeResponses(text)
+    if (typeof responses === "string") return []
+    return count >= this.quorum || responses.every(({ _tag }) => _tag !== "Answered") ? responses : undefined
   }
 
   /** The nodes that contradict this answer. A correct node that has none, because it is catching up, contradicts nothing. */
@@ -312,9 +326,10 @@ class Votes {
     return [...this.texts].flatMap(([node, other]) => other === text || other === noResponses ? [] : [node])
   }
 
-  /** Whether there are more different answers than liars can account for. */
-  get differ(): boolean {
-    return new Set(this.texts.values().filter((text) => text !== noResponses)).size > this.faulty + 1
+  /** Whether more nodes contradict each answer than liars can account for. */
+  private get differ(): boolean {
+    const texts = [...this.texts.values()].filter((text) => text !== noResponses)
+    return texts.length > 0 && texts.every((text) => this.against(text).length > this.faulty)
   }
 
   /** Why no answer can be believed. */
@@ -323,7 +338,7 @@ class Votes {
     return this.differ
       ? `the answers of ${nodes} differ. Is the handler deterministic? It must not use Date.now, Math.random or other ` +
         "outside state, and all nodes must run the same code"
-      : `too few nodes answer alike (${this.faulty + 1} must; ${nodes === "" ? "none" : `only ${nodes}`} answered). ` +
-        "synod status shows whether nodes are down, or their clocks are apart"
+      : `too few nodes answer alike (${this.quorum} must; ${nodes === "" ? "none" : `only ${nodes}`} answered). ` +
+        "synod status shows whether nodes are down, run other versions, or have clocks that are apart"
   }
 }

@@ -97,7 +97,9 @@ export class DecodedState extends State {
 
   /** The state for a read or a digest. It is frozen, unless a batch has already set the rules. */
   get settled(): DecodedState {
-    return this.rules === undefined ? this.under(ClusterVersion.latest, () => {}) : this
+    if (this.rules !== undefined) return this
+    const latest = this.under(ClusterVersion.latest, () => {})
+    return latest.isFrozen ? latest : this.under(ClusterVersion.withCommands, () => {})
   }
 
   with(frozen: unknown): DecodedState {
@@ -157,13 +159,13 @@ const stopAt = (stop: Stop | undefined): void => {
   if (stop !== undefined) throw new UnsupportedEntry(stop)
 }
 
-/** It never resets `hasRun`: until a service has run, a node that lacks it loses nothing. */
+/** Evaluates commands. It never resets `hasRun`: until a service has run, a node that lacks it loses nothing. */
 export class CommandEvaluator extends Evaluator {
   readonly unique: UniqueIndexes
   /** The rules of the last batch. */
   private rules: number | undefined
-  /** The value of `batches` when a handler last replaced each state. */
-  private readonly replacedAt = new Map<ServiceInstance, number>()
+  /** The states that the last batch has replaced, as they were before it. */
+  private readonly earlier = new Map<ServiceInstance, State>()
   private readonly written = new Map<ServiceInstance, { readonly state: State; readonly due: Due }>()
 
   /** `images` are the services of the snapshot from which the machine has started. */
@@ -196,7 +198,7 @@ export class CommandEvaluator extends Evaluator {
     return true
   }
 
-  /** The present digests of a service. That of a state which cannot be read to its end is unknown. */
+  /** The present digests of a service. A state that cannot be read to its end has no digest. */
   digestOf(service: ServiceInstance): ServiceDigest {
     this.settle()
     const { digests, service: { name }, state } = service
@@ -211,10 +213,18 @@ export class CommandEvaluator extends Evaluator {
 
   /** Whether the last batch has replaced the state of a service. */
   wasWritten(service: ServiceInstance): boolean {
-    return this.replacedAt.get(service) === this.batches
+    return this.earlier.has(service)
   }
 
-  /** The names of such services among those that this one can reach. */
+  /** A digest of what the last batch has changed in the state of a service; 0 if nothing. */
+  changeOf(service: ServiceInstance): number {
+    const [now, before] = [service.state, this.earlier.get(service)]
+    return before?.isFrozen === true && now.isFrozen
+      ? service.service.commands.change()(now.value, before.value) | 0
+      : 0
+  }
+
+  /** The names of the services that this one can reach, and whose state the last batch has replaced. */
   writtenFrom(name: string): ReadonlyArray<string> {
     const caller = this.services.get(name)
     if (caller === undefined) return []
@@ -239,6 +249,7 @@ export class CommandEvaluator extends Evaluator {
     const { rules = ClusterVersion.first } = head
     super.enter(head)
     this.unique.enter(head)
+    this.earlier.clear()
     if (rules === this.rules) return
     this.rules = rules
     for (const [name, service] of this.services) {
@@ -249,7 +260,9 @@ export class CommandEvaluator extends Evaluator {
   }
 
   protected override commit(results: ReadonlyArray<ServiceResult>): void {
-    for (const { service, state } of results) if (state !== service.state) this.replacedAt.set(service, this.batches)
+    for (const { service, state } of results) {
+      if (state !== service.state && !this.earlier.has(service)) this.earlier.set(service, service.state)
+    }
     super.commit(results)
     for (const { service } of results) if (service.digests?.isDueAfterChange() === true) this.digestOf(service)
   }

@@ -35,17 +35,11 @@ const uncounted: Difference = () => 0
 const through = (partOf: (value: unknown) => unknown, difference: Difference): Difference => (now, before) =>
   now === before ? 0 : difference(partOf(now), partOf(before))
 
-/** Takes the digest of a value's JSON as a whole. */
-const whole = (ast: SchemaAST.AST): Difference => {
-  const encode = Schema.encodeUnknownSync(Schema.toCodecJson(schemaOf(ast)))
-  return ofLeaves((value) => value instanceof Date || Equal.isEqual(value) ? ofJson(encode(value), undefined) : 0)
-}
-
-/** For values without parts. */
+/** The difference of values without parts. */
 const ofLeaves = (hash: (value: unknown) => number): Difference => (now, before) =>
   now === before ? 0 : (now === undefined ? 0 : hash(now)) - (before === undefined ? 0 : hash(before)) | 0
 
-/** For sets. */
+/** The difference of sets, in any order. */
 const ofSets = ({ news }: Kind, element: Difference): Difference => (now, before) => {
   if (now === before) return 0
   let sum = presence(now, before)
@@ -54,7 +48,7 @@ const ofSets = ({ news }: Kind, element: Difference): Difference => (now, before
   return sum
 }
 
-/** For maps. */
+/** The difference of maps, in any order. */
 const ofMaps = ({ news }: Kind, key: Difference, value: Difference): Difference => (now, before) => {
   if (now === before) return 0
   let sum = presence(now, before)
@@ -76,11 +70,11 @@ const notedRows = new WeakMap<object, number>()
 /** Notes what all rows of a table add together, so that its first digest need not visit them. */
 export const noteRows = (table: TableValue, sum: number): void => void notedRows.set(table, sum)
 
-/** For tables. */
-const ofTables = (row: Difference): Difference => (now, before) => {
+/** The difference of tables. It visits only the rows that differ. */
+const ofTables = (row: Difference, usesNotes: boolean): Difference => (now, before) => {
   if (now === before) return 0
   let sum = presence(now, before)
-  const noted = before === undefined && isObject(now) ? notedRows.get(now) : undefined
+  const noted = usesNotes && before === undefined && isObject(now) ? notedRows.get(now) : undefined
   if (noted !== undefined) return sum + noted | 0
   const add = (key: Key, next: unknown, old: unknown) => sum = sum + ofRow(textOf(key), row(next, old)) | 0
   const last = before instanceof TableValue ? before : undefined
@@ -92,6 +86,12 @@ const ofTables = (row: Difference): Difference => (now, before) => {
 /** Builds the difference for each part of a Schema, and remembers it. */
 class Compiler {
   private readonly known = new Map<SchemaAST.AST, Difference>()
+  /** Whether values that can change in place count too. */
+  private readonly countsAll: boolean
+
+  constructor(countsAll: boolean) {
+    this.countsAll = countsAll
+  }
 
   of(ast: SchemaAST.AST): Difference {
     const difference = this.known.get(ast) ?? this.make(ast)
@@ -105,9 +105,9 @@ class Compiler {
       case "Unknown":
       case "ObjectKeyword":
         // With a transformation, such a value need not be JSON.
-        return ast.encoding === undefined ? ofJson : whole(ast)
+        return ast.encoding === undefined ? ofJson : this.whole(ast)
       case "Objects":
-        return this.object(ast)
+        return this.countsAll && ast.indexSignatures.length > 1 ? this.whole(ast) : this.object(ast)
       case "Arrays":
         return this.array(ast)
       case "Union":
@@ -119,6 +119,13 @@ class Compiler {
       default:
         return ofPrimitives
     }
+  }
+
+  /** Takes the digest of a value's JSON as a whole. */
+  private whole(ast: SchemaAST.AST): Difference {
+    const encode = Schema.encodeUnknownSync(Schema.toCodecJson(schemaOf(ast)))
+    const counts = (value: unknown) => this.countsAll || value instanceof Date || Equal.isEqual(value)
+    return ofLeaves((value) => counts(value) ? ofJson(encode(value), undefined) : 0)
   }
 
   private onFirstUse(ast: () => SchemaAST.AST): Difference {
@@ -157,14 +164,14 @@ class Compiler {
 
   private declared(ast: SchemaAST.Declaration): Difference {
     const table = definitionOf(ast)
-    if (table !== undefined) return ofTables(this.onFirstUse(() => table.row))
+    if (table !== undefined) return ofTables(this.onFirstUse(() => table.row), !this.countsAll)
     if (isAnyJson(ast)) return ofJson
     const [first, second = first] = ast.typeParameters
-    if (first === undefined || second === undefined) return whole(ast)
+    if (first === undefined || second === undefined) return this.whole(ast)
     // A class that Effect made from a struct.
     if (ast.encoding?.[0]?.to === first && SchemaAST.isObjects(first)) return this.of(first)
     const kind = kindOf(ast)
-    if (kind === undefined) return whole(ast)
+    if (kind === undefined) return this.whole(ast)
     const elements = () => ofArrays(() => this.of(first))
     switch (nameOf(ast)) {
       case "effect/schema/ReadonlyMap":
@@ -178,7 +185,7 @@ class Compiler {
       case "effect/schema/Chunk":
         return through((value) => Chunk.isChunk(value) ? Chunk.toReadonlyArray(value) : undefined, elements())
       default:
-        return whole(ast)
+        return this.whole(ast)
     }
   }
 }
@@ -187,7 +194,13 @@ class Compiler {
  * Makes a function that returns the digest of a state minus that of an earlier one, or of none (`undefined`). It skips
  * what both share. Neither may have been changed in place.
  */
-export const differenceOf = ({ ast }: Schema.Constraint): Difference => new Compiler().of(ast)
+export const differenceOf = ({ ast }: Schema.Constraint): Difference => new Compiler(false).of(ast)
+
+/**
+ * Makes a function that returns a digest of the change from one state to the next. It also counts values that can change in
+ * place, so such digests do not add up to that of a state.
+ */
+export const changeOf = ({ ast }: Schema.Constraint): Difference => new Compiler(true).of(ast)
 
 /** The types of Effect that are no collections, and that `whole` counts. */
 const comparable = new Set<unknown>(

@@ -7,8 +7,9 @@ import type { Schema } from "effect"
 import { once } from "../../../internal/memoize.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
 import type { IndexDefinition } from "../../../model/table/Definition.ts"
+import type { Difference } from "../differences.ts"
 import type { Any } from "../Service.ts"
-import { differenceOf, type Digested, shapesOf } from "./Digest.ts"
+import { changeOf, differenceOf, type Digested, shapesOf } from "./Digest.ts"
 import { type Decode, StateReader, StateWriter } from "./stateCodec.ts"
 import { uniqueIndexesIn } from "./UniqueIndexes.ts"
 
@@ -19,6 +20,8 @@ export interface ForCommands extends Digested {
   readonly reader: StateReader
   /** Makes a `validateAndFreeze` that also refuses a `None` that is stored as a missing key. */
   readonly validator: () => (now: unknown, before?: unknown) => unknown
+  /** Makes the function that takes the digest of a change to the state. */
+  readonly change: () => Difference
   /** The unique indexes of the tables in its state. */
   readonly unique: ReadonlyArray<IndexDefinition>
 }
@@ -34,6 +37,7 @@ export const compileForCommands = (
   reader: new StateReader(state, decode),
   validator: once(() => Storable.make(state, { bareRecords: true, isForCommands: true })),
   difference: differenceOf(state),
+  change: once(() => changeOf(state)),
   ...shapesOf(state, [changes, ...answers]),
   unique: uniqueIndexesIn(state),
 })

@@ -1,11 +1,12 @@
 /**
- * Notices when a node runs a command again after a restart, and gets another result than the first time.
+ * Takes the digests of what a batch of commands has done. Notices when a node runs the batch again after a restart, and gets
+ * another result than the first time.
  *
  * @module
  */
 import { Schema } from "effect"
-import { chain } from "../../../model/hash.ts"
-import type { Batch } from "../Batch.ts"
+import { chain, ofText } from "../../../model/hash.ts"
+import type { Answer, Batch } from "../Batch.ts"
 import { ofJson } from "../differences.ts"
 import type { Evaluation } from "../Evaluator.ts"
 import { UnsupportedEntry } from "../UnsupportedEntry.ts"
@@ -18,6 +19,8 @@ const OfService = Schema.Struct({
   state: Schema.NullOr(Schema.Int),
   /** Whether the batch has replaced the state. */
   isWritten: Schema.Boolean,
+  /** Of the change to the state, with byte arrays and classes that `state` leaves out. Older versions have none. */
+  change: Schema.optionalKey(Schema.Int),
   outputs: Schema.Int,
 })
 type OfService = typeof OfService.Type
@@ -32,7 +35,7 @@ export const BatchResult = Schema.Struct({
 export type BatchResult = typeof BatchResult.Type
 
 /**
- * Where a node keeps those digests.
+ * Where a node keeps the results of the batches since its last snapshot.
  *
  * @internal
  */
@@ -42,6 +45,8 @@ export interface ResultLog {
   /** The result that an earlier run of the node has added. */
   readonly find: (slot: number, seed: number) => BatchResult | undefined
   readonly add: (result: BatchResult) => void
+  /** Makes the added results survive a power failure. A log in memory lacks it. */
+  readonly sync?: () => void
   /** A snapshot has replaced the slots below `end`. */
   readonly dropBefore: (end: number) => void
 }
@@ -65,22 +70,38 @@ const resultsOf = (batch: Batch, evaluation: Evaluation, evaluator: CommandEvalu
     stateSchema: service.service.commands.stateSchema,
     state: evaluator.digestOf(service).state,
     isWritten: evaluator.wasWritten(service),
+    change: evaluator.changeOf(service),
     outputs: outputs.get(name) ?? 0,
   }))
+}
+
+/**
+ * One digest of a batch's answers, its changes, and the states of the services that it has touched; `undefined` if it
+ * has none of those. Replicas can compare it, whichever snapshot they have started from.
+ */
+export const digestOf = (batch: Batch, evaluation: Evaluation, evaluator: CommandEvaluator): number | undefined => {
+  const touched = resultsOf(batch, evaluation, evaluator).filter(({ change, outputs }) => change !== 0 || outputs !== 0)
+  const ofServices = touched.map(({ change = 0, name, outputs, state }) =>
+    [state ?? 0, change, outputs].reduce(chain, ofText(name))
+  )
+  const ofAnswer = (answer: Answer) => answer._tag === "Answered" ? [ofJson(essenceOf(answer.exit), undefined)] : []
+  const all = [...ofServices, ...evaluation.late.flatMap(([, answer]) => ofAnswer(answer))]
+  // A sum, since programs may list their services in any order.
+  return all.length === 0 ? undefined : all.reduce((sum, digest) => sum + digest | 0, 0)
 }
 
 const differs = "gives another result"
 
 /**
- * Another Schema may give the same data another digest, for example by a default. Under one leader such a deploy is
- * allowed. Under many, it is refused if either run of the batch has written to the state.
+ * Another Schema may give the same data another digest, for example by a default, and so hide a changed handler. That is
+ * refused if either run of the batch has written to the state, unless the log is about to go over to write sets.
  */
-const faultOf = (first: OfService, now: OfService | undefined, { seenMs }: Batch): string | undefined => {
+const faultOf = (first: OfService, now: OfService | undefined, keepsCommands: boolean): string | undefined => {
   if (now === undefined) return first.isWritten || first.outputs !== 0 ? differs : undefined
   if (first.outputs !== now.outputs) return differs
-  if (first.state === now.state) return undefined
+  if (first.state === now.state && (first.change ?? now.change) === now.change) return undefined
   if (first.stateSchema === now.stateSchema) return differs
-  const isRefused = seenMs !== undefined && (first.isWritten || now.isWritten)
+  const isRefused = keepsCommands && (first.isWritten || now.isWritten)
   return isRefused ? "has another Schema for its state, and may give another result" : undefined
 }
 
@@ -96,19 +117,20 @@ const refusal = ({ path }: ResultLog, slot: number, service: string, fault: stri
       `Delete ${path} only if that first run was the wrong one: data that was acknowledged then changes`,
   })
 
-/** Records the result of a batch, or throws if the record has another. */
+/** Records the result of a batch, or throws if the record has another. `keepsCommands`: the log never gets write sets. */
 export const check = (
   log: ResultLog,
   slot: number,
   batch: Batch,
   evaluation: Evaluation,
   evaluator: CommandEvaluator,
+  keepsCommands: boolean,
 ): void => {
   const services = resultsOf(batch, evaluation, evaluator)
   const first = log.find(slot, batch.seed)
   if (first === undefined) return services.length === 0 ? undefined : log.add({ slot, seed: batch.seed, services })
   for (const recorded of first.services) {
-    const fault = faultOf(recorded, services.find(({ name }) => name === recorded.name), batch)
+    const fault = faultOf(recorded, services.find(({ name }) => name === recorded.name), keepsCommands)
     if (fault !== undefined) throw refusal(log, slot, recorded.name, fault)
     // The record lacks a service that the first run had never used.
     const used = evaluator.writtenFrom(recorded.name).find((used) => !first.services.some(({ name }) => name === used))

@@ -143,7 +143,9 @@ class Parts {
     this.executor = new Executor({ ...core, bundles, signers })
     this.replies = new Replies(keys, signers)
     const compactor = this.compactor = new Compactor(core)
-    const engine = { apply: runCommands({ ...core, compactor }, (command) => this.executor.read(command), onApplied) }
+    // A client counts on this node to refuse any other result, even after a power failure.
+    const runner = { ...core, compactor, onEvaluated: () => core.results?.sync?.() }
+    const engine = { apply: runCommands(runner, (command) => this.executor.read(command), onApplied) }
     this.applier = new Applier({ ...core, engine, compactor, checkpoints: undefined, onProgress, onRestored })
   }
 

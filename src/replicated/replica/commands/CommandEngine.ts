@@ -17,7 +17,7 @@ import { CommonCalls } from "./CommonCalls.ts"
 import { runCommands, type RunnerParts } from "./runCommands.ts"
 
 /** The parts that the engine works with. */
-export interface CommandParts extends RunnerParts, Pick<Core, "origin" | "log" | "submit">, EngineEvents {
+export interface CommandParts extends RunnerParts, Pick<Core, "origin" | "submit">, EngineEvents {
   readonly queue: RequestQueue
   readonly rules: CommonRules
   readonly commonServices: CommonServices
@@ -30,7 +30,7 @@ const heldBack =
 /** If a batch is ignored because another replica has proposed one meanwhile, its requests go back into the queue. */
 export class CommandEngine implements Engine {
   readonly apply: Engine["apply"]
-  /** By the numbers of their batches. */
+  /** The requests under way, by the numbers of their batches. */
   private readonly proposed = new InFlight<number, ReadonlyArray<Request>>()
   private readonly commonCalls: CommonCalls
   private readonly with: CommandParts
@@ -45,7 +45,13 @@ export class CommandEngine implements Engine {
   propose(): void {
     const { machine, queue, rules: { latest } } = this.with
     if (latest < withWriteSets) { while (!queue.isEmpty) this.submit(queue.take(latest, machine)) }
-    else if (this.proposed.size === 0 && !machine.mustConvert) this.submit(queue.take(latest, machine, 0))
+    else if (this.proposed.size === 0 && !machine.mustConvert) this.proposeTick()
+  }
+
+  /** Proposes a batch without requests. */
+  proposeTick(): void {
+    const { machine, queue, rules } = this.with
+    this.submit(queue.take(rules.latest, machine, 0))
   }
 
   forget(): void {

@@ -1,6 +1,6 @@
 /**
- * Where all members propose, the log holds calls, and only the node that answered one is sure to have run it. Any other
- * may first run it under another program. So a replica asks its peers before it serves, and before it drops its log.
+ * Where all members propose, a replica compares its state with its peers', at their ports for clients. It does so before it
+ * drops its log, and for results that get too few votes (`Agreement.ts`).
  *
  * No fingerprint of the program could replace that: the text of a handler shows neither its helpers nor its closure.
  *
@@ -19,7 +19,7 @@ import { Checkpoints, sharedEnds } from "../divergence.ts"
 import type { TextSize } from "../MemoryBudget.ts"
 import type { Peer } from "../PeerMonitor.ts"
 
-interface Dependencies extends Pick<Core, "log" | "machine" | "origin" | "results" | "nowMs" | "timers"> {
+interface Dependencies extends Pick<Core, "log" | "machine" | "origin" | "results" | "timers"> {
   readonly members: number
   readonly others: Effect.Effect<ReadonlyArray<Peer>>
 }
@@ -27,8 +27,6 @@ interface Dependencies extends Pick<Core, "log" | "machine" | "origin" | "result
 /** A peer's digests, compared with those of this replica. `shared` is `undefined` if they differ. */
 interface Testimony extends Pick<Digests, "replay"> {
   readonly node: NodeId
-  /** Whether it has slots left to apply, and so may yet object. One that is cut off soon has none. */
-  readonly isBusy: boolean
   readonly shared: ReadonlyArray<number> | undefined
 }
 
@@ -36,13 +34,15 @@ interface Testimony extends Pick<Digests, "replay"> {
 export const sleep = ({ after }: Timers, ms: number): Effect.Effect<void> =>
   Effect.callback((resume) => Effect.sync(after(ms, () => resume(Effect.void))))
 
-const askEveryMs = 200
-
-/** How long a majority waits for the other members, if it has run calls for the first time and no node serves yet. */
-const patienceMs = 10_000
+/** The pause between two questions to the peers. */
+export const askEveryMs = 200
 
 /** What to do about nodes that run different handlers. */
 export const seeManual = "(docs/many-leaders.md#changing-a-handler)"
+
+/** What to do about a node that differs from a majority. */
+export const cureOfMinority = (node: NodeId): string =>
+  `Keep its directory, and start ${node} with the version of the services that the majority runs ${seeManual}`
 
 /** Makes nodes compare their states even if their Schemas differ. */
 const withoutSchemas = (checkpoint: Checkpoint): Checkpoint => ({
@@ -53,15 +53,13 @@ const withoutSchemas = (checkpoint: Checkpoint): Checkpoint => ({
 /** The peers of a replica, as witnesses of its results. */
 export class Witnesses {
   readonly checkpoints: Checkpoints
-  /** Holds back tentative results. They would keep the right program from starting. */
+  /** Holds back the results of the replay. Wrong ones would keep the right program from starting. */
   readonly results: ResultLog | undefined
   /** Opens when the replica may serve. */
   readonly confirmed: Latch.Latch = Latch.makeUnsafe()
   private replay: Digests["replay"] = "tentative"
   private refusal: string | undefined
   private readonly held: Array<BatchResult> = []
-  /** An objection outlasts the run of its node, which has to be stopped for the cure. */
-  private readonly objectors = new Set<NodeId>()
   private readonly with: Dependencies
 
   constructor(dependencies: Dependencies) {
@@ -75,53 +73,30 @@ export class Witnesses {
     }
   }
 
-  /** After a refusal, the machine holds half of a batch. */
+  /** Peers count on these digests, so their results are synced first. */
   get digests(): Digests {
-    const { checkpoints, replay, with: { origin: run } } = this
-    return {
-      run,
-      checkpoints: replay === "refused" ? [] : checkpoints.latest.map(withoutSchemas),
-      ...replay && { replay },
-    }
+    const { checkpoints, replay, with: { origin: run, results } } = this
+    results?.sync?.()
+    return { run, checkpoints: checkpoints.latest.map(withoutSchemas), ...replay && { replay } }
   }
 
   /** Why the replica may neither serve nor take a snapshot, if so. */
   get obstacle(): string | undefined {
-    if (this.replay !== "tentative") return this.refusal
-    if (this.objectors.size === 0) return "it waits for other nodes to confirm its replay, at their ports for clients"
-    return `it gets other results than ${[...this.objectors].join(", ")} for calls that may have been acknowledged: ` +
-      `start all nodes with the version of the services that answered them ${seeManual}`
+    return this.refusal ?? (this.replay && "it has not yet checked all earlier calls against the votes in the log")
   }
 
-  /** Ends when the results of all calls from before the start are known to be right, or the replica has given up. */
+  /** Ends when the replica has run all calls from before its start, and no majority has contradicted it. */
   *confirm(): Effect.fn.Return<void> {
-    const { log, nowMs, results, timers } = this.with
+    const { log, results, timers } = this.with
     const end = yield* Effect.eventually(Effect.tapError(log.readIndex, () => sleep(timers, askEveryMs)))
     while (this.checkpoints.end < end) yield* sleep(timers, 10)
-    // Nodes that keep no results have nothing to object with.
-    const untilMs = results === undefined ? 0 : nowMs() + patienceMs
-    if (results === undefined ? end > 0 : this.held.length > 0) {
-      yield* this.askUntil((heard) => this.isConfirmed(heard, end, nowMs() < untilMs))
-    }
     if (this.refusal !== undefined) return
     for (const result of this.held.splice(0)) results?.add(result)
     this.replay = undefined
     yield* this.confirmed.open
   }
 
-  /** Keeps a replica that refuses its replay in sight of its peers, for as long as they might serve theirs. */
-  *object(why: string): Effect.fn.Return<void> {
-    if (this.refusal !== undefined || this.replay === undefined) return
-    this.replay = "refused"
-    this.refusal = why
-    yield* Effect.logError(`does not serve, and stays up only to warn the other nodes: ${why}`)
-    const isSettled = (heard: ReadonlyArray<Testimony>) =>
-      heard.some(serves) || this.isMajorityWith(heard.filter(({ replay }) => replay === "refused"))
-    // The others that refuse need to see the same majority.
-    if (!(yield* this.askUntil(isSettled)).some(serves)) yield* sleep(this.with.timers, 5 * askEveryMs)
-  }
-
-  /** Forgets the results of a replica that has been outvoted. Its next run then needs its peers' confirmation. */
+  /** Forgets the results of a replica that has been outvoted, so that the majority's version can start. */
   recant(why: string): void {
     if (this.replay === undefined) this.with.results?.dropBefore(Infinity)
     this.replay = "tentative"
@@ -136,26 +111,28 @@ export class Witnesses {
     return Effect.map(this.askUntil((heard) => isShared(heard) || isGone()), isShared)
   }
 
-  /** A peer that serves has passed this check. Otherwise any member may be the only one that knows a result. */
-  private isConfirmed(heard: ReadonlyArray<Testimony>, end: number, awaitsAll: boolean): boolean {
-    const agreeing = heard.filter(({ shared }) => shared?.some((at) => at >= end))
-    for (const { node } of agreeing) this.objectors.delete(node)
-    for (const { node, shared } of heard) if (shared === undefined) this.objectors.add(node)
-    if (agreeing.some(serves) || agreeing.length + 1 === this.with.members) return true
-    if (awaitsAll || this.objectors.size > 0 || heard.some(({ isBusy }) => isBusy)) return false
-    return this.isMajorityWith(agreeing)
+  /** Asks once. Returns the highest slot up to which a majority has the same digests, counting only these peers; or 0. */
+  commonEnd(counts: (node: NodeId) => boolean): Effect.Effect<number> {
+    return Effect.map(this.askUntil(() => true), (heard) => {
+      const peers = this.replay === undefined ? heard.filter((peer) => serves(peer) && counts(peer.node)) : []
+      const isCommon = (end: number) => this.isMajorityWith(peers.filter(({ shared }) => shared?.includes(end)))
+      return Math.max(0, ...peers.flatMap(({ shared = [] }) => shared).filter(isCommon))
+    })
+  }
+
+  /** Whether so many nodes are a majority of the members. */
+  isMajority(count: number): boolean {
+    return 2 * count > this.with.members
   }
 
   private isMajorityWith(peers: ReadonlyArray<Testimony>): boolean {
-    return 2 * (peers.length + 1) > this.with.members
+    return this.isMajority(peers.length + 1)
   }
 
   private askUntil(isEnough: (heard: ReadonlyArray<Testimony>) => boolean): Effect.Effect<ReadonlyArray<Testimony>> {
     return Effect.flatMap(this.with.others, (peers) => {
-      const heard = peers.flatMap(({ applied = 0, decided = 0, digests, node }) =>
-        digests === undefined
-          ? []
-          : [{ ...digests, node, isBusy: applied < decided, shared: sharedEnds(this.digests, digests) }]
+      const heard = peers.flatMap(({ digests, node }) =>
+        digests === undefined ? [] : [{ ...digests, node, shared: sharedEnds(this.digests, digests) }]
       )
       if (isEnough(heard)) return Effect.succeed(heard)
       return Effect.andThen(sleep(this.with.timers, askEveryMs), this.askUntil(isEnough))

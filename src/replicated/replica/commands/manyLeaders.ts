@@ -11,15 +11,19 @@ import type { NodeId } from "../../../model/NodeId.ts"
 import { Slot } from "../../../model/Slot.ts"
 import type { ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
 import { uncountedIn } from "../../machine/commands/Digest.ts"
+import { digestOf } from "../../machine/commands/results.ts"
 import type * as Service from "../../machine/Service.ts"
 import type { Digests } from "../../wire/Status.ts"
 import { Compactor } from "../Compactor.ts"
 import { Checkpoints, Diverged, type Outvoted } from "../divergence.ts"
+import type { Engine } from "../Engine.ts"
 import { InvalidReplica } from "../options.ts"
 import { assemble, type Base, Parts, type Prepared, type Wiring } from "../Parts.ts"
-import { CommandEngine } from "./CommandEngine.ts"
+import type { Respond } from "../Requester.ts"
+import { Agreement } from "./Agreement.ts"
+import { CommandEngine, type CommandParts } from "./CommandEngine.ts"
 import { SharedClock } from "./SharedClock.ts"
-import { seeManual, sleep, VouchedCompactor, Witnesses } from "./Witnesses.ts"
+import { cureOfMinority, sleep, VouchedCompactor, Witnesses } from "./Witnesses.ts"
 
 /** Why these services cannot run on such a log; `undefined` if they can. */
 export const problemWithServices = (services: ReadonlyArray<Service.Any>): string | undefined => {
@@ -75,27 +79,51 @@ const ledBy: (
   },
 )
 
-/** The parts of one of many leaders. Only a deployed node has witnesses. */
+/** An engine whose commands also carry the votes of an agreement. */
+const voting = (parts: CommandParts, { fork }: Base["core"], agreement: Agreement): Engine => {
+  const engine = new CommandEngine({
+    ...parts,
+    submit: (command, onFailure) =>
+      parts.submit(agreement.withVotes(command), (cause) => {
+        agreement.voteAgain()
+        onFailure(cause)
+      }),
+    onEvaluated: (slot, batch, evaluation, by) => agreement.add(slot, by.batches, digestOf(batch, evaluation, by)),
+  })
+  fork(Effect.gen(() => agreement.run(() => engine.proposeTick())))
+  return {
+    apply: (command, slot, index) => {
+      agreement.count(command, slot)
+      return engine.apply(command, slot, index)
+    },
+    forget: () => {
+      agreement.forget()
+      engine.forget()
+    },
+    propose: () => engine.propose(),
+    refusalOf: (call) => engine.refusalOf(call),
+    needsTick: () => engine.needsTick(),
+  }
+}
+
+/** The parts of one of many leaders. Only a deployed node knows the members, and so has witnesses and an agreement. */
 class OneOfMany extends Parts {
   private readonly witnesses: Witnesses | undefined
+  private readonly agreement: Agreement | undefined
 
-  constructor(prepared: Prepared, witnesses: Witnesses | undefined) {
+  constructor(prepared: Prepared, witnesses: Witnesses | undefined, agreement: Agreement | undefined) {
     super(prepared)
     this.witnesses = witnesses
+    this.agreement = agreement
   }
 
-  override get follow(): Parts["follow"] {
-    const { witnesses } = this
-    if (witnesses === undefined) return super.follow
-    return Effect.tapErrorTag(
-      super.follow,
-      "StrangeEntry",
-      ({ message }) => Effect.gen(() => witnesses.object(message)),
-    )
+  override outlet(respond: Respond): Respond {
+    const { agreement } = this
+    return agreement === undefined ? respond : (response) => agreement.hold(response, respond)
   }
 
   override get obstacle(): string | undefined {
-    return this.witnesses?.obstacle
+    return this.witnesses?.obstacle ?? this.agreement?.obstacle
   }
 
   protected override get digests(): Digests | undefined {
@@ -118,9 +146,7 @@ class OneOfMany extends Parts {
     if (witnesses === undefined) return super.onOutvoted(outvoted)
     // A majority has vouched for its snapshot, so only a wrong log spoils its disk.
     const keepsDisk = outvoted.service !== null
-    const cure = keepsDisk
-      ? `Keep its directory, and start ${node} with the version of the services that the majority runs ${seeManual}`
-      : `Here ${irreplaceable}`
+    const cure = keepsDisk ? cureOfMinority(node) : `Here ${irreplaceable}`
     const error = new Diverged({ node, ...outvoted, cure })
     witnesses.recant(error.message)
     return { error, keepsDisk }
@@ -135,14 +161,16 @@ export const withManyLeaders: (base: Base) => Effect.Effect<Parts, InvalidReplic
     if (problem !== undefined) return yield* new InvalidReplica({ node: id, problem })
     const witnesses = others && host?.onlyView &&
       new Witnesses({ ...plain, others, members: host.onlyView.members.length })
+    const agreement = witnesses && new Agreement({ ...plain, witnesses })
     const { results } = witnesses ?? plain
     const core = { ...plain, results, log: yield* ledBy(id, plain.log, witnesses?.confirmed.await) }
     const wiring: Wiring = {
       clock: new SharedClock(core.hostClock, core.machine),
       checkpoints: witnesses?.checkpoints ?? (others && new Checkpoints(core.machine)),
       compactor: (parts) => witnesses === undefined ? new Compactor(parts) : new VouchedCompactor(parts, witnesses),
-      engine: (parts) => new CommandEngine(parts),
+      engine: (parts) => agreement === undefined ? new CommandEngine(parts) : voting(parts, core, agreement),
     }
-    return yield* assemble({ core, options, limits }, wiring, (prepared) => new OneOfMany(prepared, witnesses))
+    const make = (prepared: Prepared) => new OneOfMany(prepared, witnesses, agreement)
+    return yield* assemble({ core, options, limits }, wiring, make)
   },
 )

@@ -7,6 +7,7 @@ import { Cause, Exit } from "effect"
 import type { Slot } from "../../../model/Slot.ts"
 import { ForeignCommand } from "../../../protocols/ReplicatedLog.ts"
 import type { Batch } from "../../machine/Batch.ts"
+import type { CommandEvaluator } from "../../machine/commands/CommandEvaluator.ts"
 import type { toBatch } from "../../machine/commands/packing.ts"
 import * as Results from "../../machine/commands/results.ts"
 import type { Evaluation } from "../../machine/Evaluator.ts"
@@ -16,8 +17,10 @@ import type { Interpreter } from "../Engine.ts"
 import { bytesIn } from "../MemoryBudget.ts"
 
 /** The parts that hear of batches. */
-export interface RunnerParts extends Pick<Core, "machine" | "budget" | "backlogs" | "results"> {
+export interface RunnerParts extends Pick<Core, "log" | "machine" | "budget" | "backlogs" | "results"> {
   readonly compactor: Compactor
+  /** Called when a batch's result is recorded, and before any client can see it. */
+  readonly onEvaluated?: (slot: Slot, batch: Batch, evaluation: Evaluation, by: CommandEvaluator) => void
 }
 
 /** The length of an entry without its payload, roughly. */
@@ -25,7 +28,7 @@ const entryLength = 150
 
 /** `read` finds the batch in a command, right before it is applied. `onApplied` gets no evaluation if the batch was ignored. */
 export const runCommands = (
-  { backlogs, budget, compactor, machine, results }: RunnerParts,
+  { backlogs, budget, compactor, log, machine, onEvaluated, results }: RunnerParts,
   read: typeof toBatch,
   onApplied: (batch: Batch, evaluation: Evaluation | undefined) => void,
 ): Interpreter["apply"] =>
@@ -36,7 +39,12 @@ export const runCommands = (
     throw new ForeignCommand({ slot, index, problem })
   }
   const batch = found.value
-  const evaluation = machine.apply(batch, results && ((...made) => Results.check(results, slot, batch, ...made)))
+  const evaluation = machine.apply(batch, (...made) => {
+    if (results !== undefined) {
+      Results.check(results, slot, batch, ...made, log.allPropose || log.byzantine !== undefined)
+    }
+    onEvaluated?.(slot, batch, ...made)
+  })
   onApplied(batch, evaluation)
   const { bytes = bytesIn(command), entries, length } = batch
   compactor.applied(length + entryLength * (1 + entries.length))
