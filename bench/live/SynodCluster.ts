@@ -6,6 +6,7 @@
 import { Effect, type FileSystem, Path, type PlatformError, type Scope } from "effect"
 import * as Keys from "../../src/cli/keys.ts"
 import { type Process, type ProcessFailed, type Spawner, start } from "../../src/internal/Process.ts"
+import { nodeVariables } from "../../src/internal/program.ts"
 import type { NodeId } from "../../src/model/NodeId.ts"
 import { nearestSize, toleratesByzantine } from "../../src/protocols/Claims.ts"
 import { privateNameOf, publicName } from "../../src/serve/settings/keyFiles.ts"
@@ -93,7 +94,10 @@ export const place: (
         return start({
           command: Deno.execPath(),
           args: ["run", "--quiet", "-A", ...flags, ...program ?? programOf(roundTripMs)],
-          env: Object.fromEntries(Object.entries(given).map(([name, value]) => [variableOf(name), value])),
+          env: {
+            ...nodeVariables(),
+            ...Object.fromEntries(Object.entries(given).map(([name, value]) => [variableOf(name), value])),
+          },
         })
       },
     }

@@ -5,6 +5,7 @@
  */
 import { randomBytes } from "node:crypto"
 import { posix } from "node:path"
+import { nodeVariables } from "../internal/program.ts"
 
 /** What differs between the images for Node and for Deno. */
 export interface Image {
@@ -75,6 +76,8 @@ RUN install -d -m 700 -o ${user} -g ${user} /data
 USER ${user}:${user}
 VOLUME /data
 ENV SYNOD_DIRECTORY=/data/synod SYNOD_LISTEN=0.0.0.0
+# These keep the process small.
+ENV ${Object.entries(nodeVariables({})).map((variable) => variable.join("=")).join(" ")}
 EXPOSE 7100 7200
 # A node checks its whole disk before it serves.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=10m \\

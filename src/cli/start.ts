@@ -23,6 +23,7 @@ import { ChildProcess } from "effect/process"
 import { counted } from "../internal/counted.ts"
 import * as Durable from "../internal/durable.ts"
 import { fileMode, makeDataDirectory, notWritten, writing } from "../internal/files.ts"
+import { nodeVariables } from "../internal/program.ts"
 import { supervise } from "../internal/supervise.ts"
 import { NodeId } from "../model/NodeId.ts"
 import { hasFixedMembers, maxLiars, toleratesByzantine } from "../protocols/Claims.ts"
@@ -296,7 +297,7 @@ const runNode = Effect.fnUntraced(function* (node: NodeId, directory: string, en
   const child = yield* ChildProcess.make(command, [...args, "serve"], {
     extendEnv: true,
     stdin: "ignore",
-    env: { ...env, [variableOf("node")]: node, [variableOf("directory")]: directory },
+    env: { ...nodeVariables(), ...env, [variableOf("node")]: node, [variableOf("directory")]: directory },
   })
   yield* Console.log(`${node} │ process ${child.pid}, disk ${directory}`)
   // Print everything that a node says until it has stopped. A second signal kills a node that takes too long.

@@ -42,6 +42,19 @@ export const argumentsFor = (program: string): ReadonlyArray<string> =>
     ? [...process.execArgv, program]
     : ["run", "-A", ...keepsPackages, ...importFlags(), program]
 
+/**
+ * The variables that keep a node's process small, wherever Synod starts or describes one. Those that are set already win: of two
+ * V8 flags, the later one counts.
+ */
+export const nodeVariables = (
+  { DENO_V8_FLAGS: flags, MALLOC_ARENA_MAX: arenas = "1" }: NodeJS.ProcessEnv = process.env,
+): { readonly DENO_V8_FLAGS: string; readonly MALLOC_ARENA_MAX: string } => ({
+  // Under load, the young heap would grow to twice this size.
+  DENO_V8_FLAGS: `--max-semi-space-size=16${flags ? `,${flags}` : ""}`,
+  // Otherwise glibc keeps, for each of V8's threads, the most memory that it ever needed to compile a function.
+  MALLOC_ARENA_MAX: arenas,
+})
+
 /** Signals a process, or with a negative number a process group. With 0 it only looks. Returns false if there is none. */
 export const signal = (pid: number, name: NodeJS.Signals | 0): boolean => {
   try {

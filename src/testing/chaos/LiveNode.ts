@@ -9,7 +9,7 @@ import { closeSync, openSync, writeSync } from "node:fs"
 import process from "node:process"
 import type { Readable } from "node:stream"
 import { Deferred, Effect, Exit, Latch, Random, type Scope, Semaphore } from "effect"
-import { argumentsFor, signalChild } from "../../internal/program.ts"
+import { argumentsFor, nodeVariables, signalChild } from "../../internal/program.ts"
 import { supervise } from "../../internal/supervise.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { ActiveSet } from "../simulation/ActiveSet.ts"
@@ -82,7 +82,7 @@ export const startNodeProcess = Effect.fnUntraced(function* (
     Effect.sync(() => {
       const words = ["-c", script, "sh", process.execPath, ...argumentsFor(program), ...command]
       const child = spawn("sh", words, {
-        env: { ...inherited(), NO_COLOR: "1", ...env },
+        env: { ...inherited(), ...nodeVariables(), NO_COLOR: "1", ...env },
         stdio: ["ignore", "pipe", "pipe"],
       })
       read(child.stdout, file, line)
