@@ -104,7 +104,7 @@ export const mutants: ReadonlyArray<Bug> = [
   }),
   campaigning("a server that has failed stays in the chain", {
     source: "van Renesse and Schneider 2004, 3: failure of other servers",
-    seeds: 10,
+    seeds: 40,
     from: 5,
     violation: /within \d+ ms/,
     right: ofProtocol(chain),
