@@ -217,7 +217,13 @@ export const layer = (settings: Settings, protocols: Protocols, spans: boolean, 
     const { network, warning } = yield* connectViewService(settings, reach)
     const address = Location.format(self)
     const log = Reconfiguration.layer({
-      ...{ ...options, first, protocols, address, spans, obstacleOf, warning },
+      ...options,
+      first,
+      protocols,
+      address,
+      spans,
+      obstacleOf,
+      warning,
       common: builtIn.map(({ name }) => name),
       problemWith: (name) => problems.get(name),
       // Each view of the cluster is a new group, which cannot begin without the service.

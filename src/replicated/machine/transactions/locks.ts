@@ -10,7 +10,12 @@ import { maxTransactionLocks } from "../limits.ts"
 const bound = Schema.optionalKey(Key)
 const Range = Schema.Struct({
   index: Schema.optionalKey(Schema.String),
-  ...{ equals: bound, prefix: bound, gt: bound, gte: bound, lt: bound, lte: bound },
+  equals: bound,
+  prefix: bound,
+  gt: bound,
+  gte: bound,
+  lt: bound,
+  lte: bound,
   reverse: Schema.optionalKey(Schema.Boolean),
   after: Schema.optionalKey(Cursor),
 })

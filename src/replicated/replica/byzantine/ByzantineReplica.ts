@@ -76,8 +76,8 @@ export const make: (
     const limits = { ...yield* Effect.fromResult(settle(options)), quota }
     const { byzantine } = yield* ReplicatedLog
     if (byzantine?.faulty !== keys.signatories.faulty) {
-      const problem = `clients expect its log to bear ${keys.signatories.faulty} of its nodes lying, ` +
-        `but it bears ${byzantine?.faulty ?? "none"}`
+      const problem = `clients expect its log to tolerate ${keys.signatories.faulty} of its nodes lying, ` +
+        `but it tolerates ${byzantine?.faulty ?? "none"}`
       return yield* new InvalidReplica({ node: id, problem })
     }
 
@@ -159,7 +159,16 @@ class Parts {
   forClients(askStatus: Dependencies["askStatus"]): Dependencies {
     const { bundles, core, earlyWatches, executor, onWaiting, options: { keys }, pool, replies, wallMs } = this
     return {
-      ...{ ...core, keys, bundles, pool, replies, executor, earlyWatches, onWaiting, askStatus, wallMs },
+      ...core,
+      keys,
+      bundles,
+      pool,
+      replies,
+      executor,
+      earlyWatches,
+      onWaiting,
+      askStatus,
+      wallMs,
       callsIn: (request) => this.callsIn(request),
       room: new SharedRoom(maxHeldLength),
       stopped: () => this.stopped,
