@@ -1,10 +1,11 @@
 /** Copies a checkpoint as files, between two folders in the given directory. */
+import process from "node:process"
 import { Effect } from "effect"
 import { RocksEngine } from "../../../src/storage/rows/RocksEngine.ts"
 import { Stores } from "../../../src/storage/rows/Store.ts"
 
 const storesIn = (folder: string) =>
-  new Stores(new RocksEngine(`${Deno.args[0]}/${folder}`, (cause) => new Error("the disk has failed", { cause })))
+  new Stores(new RocksEngine(`${process.argv[2]}/${folder}`, (cause) => new Error("the disk has failed", { cause })))
 const [from, to] = [storesIn("from"), storesIn("to")]
 const store = from.open()
 store.set("1:a", "text", 0)
