@@ -63,14 +63,23 @@ export interface RowStore {
   close(): void
 }
 
-/** A checkpoint as files: their format, and their size together. */
+/**
+ * A checkpoint as files: their format, and their size together.
+ *
+ * @internal
+ */
 export const Offer = Schema.Struct({ name: Schema.String, format: Schema.String, bytes: Schema.Natural })
+/** @internal */
 export type Offer = typeof Offer.Type
 
 /** The position of the next chunk that a disk wants, `null` once the checkpoint is checked and durable, or why it cannot be used. */
 export type ChunkReceipt = number | null | Error
 
-/** Copies checkpoints between disks of the same format, one chunk at a time. No call takes long. */
+/**
+ * Copies checkpoints between disks of the same format, one chunk at a time. No call takes long.
+ *
+ * @internal
+ */
 export interface CheckpointFiles {
   offer(checkpoint: string): Offer
   chunk(offer: Offer, position: number, maxLength: number): string

@@ -60,7 +60,11 @@ export interface ReplicaOptions {
   readonly readAttached?: ((checkpoint: string, index: number) => string) | undefined
 }
 
-/** What a node with a store of rows adds to the settings. A protocol that spreads them into its rules passes it on. */
+/**
+ * What a node with a store of rows adds to the settings. A protocol that spreads them into its rules passes it on.
+ *
+ * @internal
+ */
 export interface WithFiles {
   /** Sends and receives checkpoints as files. Without it, they travel as parts. */
   readonly attachedFiles?: CheckpointFiles | undefined
