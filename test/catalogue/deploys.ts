@@ -44,7 +44,8 @@ class Stubborn extends StateMachine {
   #evaluator: LeaderEvaluator | undefined
 
   override fork(policy: Policy) {
-    return this.#evaluator ??= super.fork(policy)
+    // With its own count of batches, a leader's assertion would stop it before any harm is done.
+    return Object.assign(this.#evaluator ??= super.fork(policy), { batches: this.batches })
   }
 }
 
