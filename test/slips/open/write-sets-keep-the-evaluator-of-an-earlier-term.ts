@@ -1,4 +1,4 @@
-import { Effect, Logger } from "effect"
+import { Cause, Effect, Logger } from "effect"
 import { KeyValue } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import type { Slip } from "../Slip.ts"
@@ -29,5 +29,9 @@ export const slip: Slip = {
       onSuccess: () => undefined,
       onFailure: ({ _tag }) => `a swap that expects the acknowledged value fails with ${_tag}`,
     })
-  }).pipe(Effect.provide(TestCluster.layer()), Effect.provide(Logger.layer([]))),
+  }).pipe(
+    Effect.provide(TestCluster.layer()),
+    Effect.catchCause((cause) => Effect.succeed(`a node stops: ${Cause.prettyErrors(cause)[0]?.message}`)),
+    Effect.provide(Logger.layer([])),
+  ),
 }
