@@ -64,7 +64,11 @@ export const hashUpdater = (window: Window, hashOf: () => string): () => void =>
   return () => {
     // Safari throws if the URL changes more than 100 times in 30 seconds. So only a step where the user stops is kept.
     window.clearTimeout(timer)
-    timer = window.setTimeout(() => window.history.replaceState(null, "", hashOf()), 500)
+    const { hash } = window.location
+    timer = window.setTimeout(() => {
+      // The reader may have gone back, or opened a link.
+      if (window.location.hash === hash) window.history.replaceState(null, "", hashOf())
+    }, 500)
   }
 }
 
