@@ -11,7 +11,7 @@ export type Submit = (command: Schema.Json, onFailure: (cause: Cause.Cause<Propo
 
 type Propose = ReplicatedLogService["propose"]
 
-/** A field of the log would not do: a wrapper that replaces `propose` would copy it, and so be passed by. */
+/** If this were a field of the log, a wrapper that replaces `propose` would copy it, and commands would bypass the wrapper. */
 const shortcuts = new WeakMap<Propose, Submit>()
 
 /** Notes that `submit` does what `propose` does, and returns `propose`. */

@@ -2,7 +2,7 @@
  * A client's connection to a replica. It checks each request, and passes it to the part that answers it. A call goes
  * through four methods, and its payload is decoded once:
  *
- * 1. `admit` decides whether this caller may make it, and at this replica.
+ * 1. `admit` checks that the caller is allowed to make it, and that this replica can serve it.
  * 2. `accept` decodes its payload, and runs its middleware if it has any.
  * 3. `call` turns it into an entry of the log.
  * 4. `propose` puts the entry into the leader's queue, and responds when it has an outcome.

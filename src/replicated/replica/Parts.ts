@@ -265,7 +265,7 @@ export class Parts {
     }
   }
 
-  /** The way by which responses reach a client. */
+  /** Wraps the function that responds to a client. A subclass may delay responses here. */
   outlet(respond: Respond): Respond {
     return respond
   }

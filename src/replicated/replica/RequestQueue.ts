@@ -174,7 +174,8 @@ export class RequestQueue {
   private resolve(requests: ReadonlyArray<Request>, outcomeAt: (index: number) => Outcome): void {
     if (this.ticking === "under way") this.ticking = undefined
     requests.forEach(({ entry, resolve }, index) => {
-      if (entry._tag !== "Configure") invariant(this.open-- > 0, "a request has had two outcomes")
+      if (entry._tag !== "Configure") this.open--
+      invariant(this.open >= 0, "a request has had two outcomes")
       resolve(outcomeAt(index))
     })
   }
