@@ -208,11 +208,11 @@ export const showStepper = (empty: Trace, page: Document, window: Window): void 
   const opened = new Set<string>()
   let position = startOf(empty.title)
 
-  const updateHash = hashUpdater(window, () => hashOf(position))
+  const url = hashUpdater(window, () => hashOf(position))
   const viewer: Viewer = new Viewer(empty, page, window, () => {
     if (viewer.view.step === position.at) return
     position = { ...position, at: viewer.view.step }
-    updateHash()
+    url.schedule()
     void server.ask("look", position).then((pageState) => pageState && showStep(pageState))
   })
   const showStep = (pageState: PageState) => {
@@ -234,11 +234,13 @@ export const showStepper = (empty: Trace, page: Document, window: Window): void 
   const visit = async (path: string, asked: Position) => {
     const pageState = await server.ask(path, asked)
     if (pageState === undefined) return
+    url.flush()
     if (hashOf(pageState.position) !== hashOf(position)) window.history.pushState(null, "", hashOf(pageState.position))
     showAll(pageState)
   }
   /** Opens the link. If it cannot, the page shows the first model and says why. */
   const openLink = async () => {
+    url.flush()
     const { hash } = window.location
     const asked = hash === "" ? startOf(empty.title) : positionIn(hash)
     const answer = asked === undefined ? "It names no model and step." : await server.latest("look", asked)

@@ -58,18 +58,30 @@ export const stepByKey = (key: string, step: number, last: number): number | und
   }
 }
 
-/** Keeps the chosen step in the page's URL, as `hashOf` writes it. */
-export const hashUpdater = (window: Window, hashOf: () => string): () => void => {
-  let timer = 0
-  return () => {
-    // Safari throws if the URL changes more than 100 times in 30 seconds. So only a step where the user stops is kept.
-    window.clearTimeout(timer)
-    const { hash } = window.location
-    timer = window.setTimeout(() => {
-      // The reader may have gone back, or opened a link.
-      if (window.location.hash === hash) window.history.replaceState(null, "", hashOf())
-    }, 500)
+/** Keeps the chosen step in the page's URL. */
+export interface HashUpdater {
+  /** Writes the step once the reader has stopped at it. */
+  schedule(): void
+  /** Does at once what is scheduled. Call it when the page leaves an entry of the browser's history. */
+  flush(): void
+}
+
+/** An updater that writes what `hashOf` gives. */
+export const hashUpdater = (window: Window, hashOf: () => string): HashUpdater => {
+  let scheduled: { readonly timer: number; readonly hash: string } | undefined
+  const flush = () => {
+    if (scheduled === undefined) return
+    window.clearTimeout(scheduled.timer)
+    // The reader may have gone back, or opened a link.
+    if (window.location.hash === scheduled.hash) window.history.replaceState(null, "", hashOf())
+    scheduled = undefined
   }
+  const schedule = () => {
+    // Safari throws if the URL changes more than 100 times in 30 seconds. So only a step where the user stops is kept.
+    if (scheduled !== undefined) window.clearTimeout(scheduled.timer)
+    scheduled = { timer: window.setTimeout(flush, 500), hash: window.location.hash }
+  }
+  return { schedule, flush }
 }
 
 /** Shows a trace on the page. */
@@ -277,7 +289,8 @@ export const listenToControls = (viewer: Viewer, page: Document, window: Window)
 
 /** Shows a recorded trace, at the step that the URL names. */
 export const showRecorded = (trace: Trace, page: Document, window: Window): void => {
-  const viewer: Viewer = new Viewer(trace, page, window, hashUpdater(window, () => `#${viewer.view.step}`))
+  const url = hashUpdater(window, () => `#${viewer.view.step}`)
+  const viewer: Viewer = new Viewer(trace, page, window, url.schedule)
   const asked = Number(window.location.hash.slice(1))
   if (Number.isInteger(asked) && asked > 0) viewer.go(asked)
 }
