@@ -126,7 +126,7 @@ it.live("A node serves its program, reports its formats, and traces its work if 
       return yield* (yield* ReplicatedClient).status
     })
     expect(yield* Effect.provide(use, deployed(settings))).toMatchObject([
-      { status: { success: { formats: { disk: 7, image: 7 }, rules: 3 } } },
+      { status: { success: { formats: { disk: 7, image: 8 }, rules: 3 } } },
     ])
     expect(readFileSync(`${traceDirectory}/a.jsonl`, "utf8")).toContain("green")
   }).pipe(Effect.provideService(References.MinimumLogLevel, "None")))

@@ -534,12 +534,12 @@ describe("StateMachine: images", () => {
       [[header], /it has 0 of \d+ characters/],
       [[header, ...body, ...body], /it has \d+ of \d+ characters/],
       [
-        [header.replace(`"version":6`, `"version":8`), ...body],
-        /format 8, and this version reads 7.+run a newer version/,
+        [header.replace(`"version":6`, `"version":9`), ...body],
+        /format 9, and this version reads 8.+run a newer version/,
       ],
       [
         [header.replace(`"version":6`, `"version":2`), ...body],
-        /format 2, and this version reads 7.+run the older version/,
+        /format 2, and this version reads 8.+run the older version/,
       ],
       [
         Image.encode({ ...bench.machine.image, nowMs: -1 }),

@@ -4,8 +4,10 @@ import { Equal, Exit, Formatter, HashSet, Option, Result, Schema } from "effect"
 import * as Storable from "../../../src/model/storable/Storable.ts"
 import { Codecs } from "../../../src/replicated/machine/codec/Codecs.ts"
 import { StateReader, StateWriter } from "../../../src/replicated/machine/commands/stateCodec.ts"
+import * as Image from "../../../src/replicated/machine/snapshot/Image.ts"
 import { finish } from "../../../src/replicated/machine/snapshot/Work.ts"
 import { Table } from "../../../src/mod.ts"
+import { Deployed } from "../Deployed.ts"
 
 type Any = Schema.Codec<unknown, unknown>
 
@@ -103,4 +105,36 @@ it("a snapshot of commands keeps such a value in an optional field of a row", ()
   const rows = [{ id: 1, at: new Date(5) }, { id: 2, at: "soon" }, { id: 3 }]
   const { read } = throughSnapshot(Rows, Table.fromIterable(Rows, rows))
   expect(Exit.map(read, (table) => [...table as Iterable<unknown>])).toEqual(Exit.succeed(rows))
+})
+
+const Dated = Schema.Struct({ id: Schema.Int, at: Schema.Union([Schema.String, Schema.Date]) })
+
+const ofCommands = <S>(schema: Schema.Codec<S, unknown>, initial: S, state: S, rules = 2) => {
+  const service = new Deployed(schema, initial)
+  service.bench.rules = rules
+  return service.do(() => state)
+}
+
+const formatOf = ({ bench }: Pick<Deployed<unknown>, "bench">, partLength?: number) =>
+  JSON.parse(Image.encode(bench.machine.image, partLength)[0]!).version
+
+it.each([[new Date(5), 8], ["soon", 3], ['{"~as":"Date","value":1}', 3]])(
+  "a snapshot has a format that older versions refuse only if it names a type: %j",
+  (at, format) => {
+    const service = ofCommands(Dated, { id: 0, at: "" }, { id: 0, at })
+    expect([formatOf(service), formatOf(service, 3)]).toEqual([format, format])
+    expect(service.deploy(Dated, { id: 0, at: "" }).look((state) => state.at)).toEqual(at)
+  },
+)
+
+it("a snapshot has that format for the last row of a large table", () => {
+  const Rows = Table.schema(Dated, { key: ({ id }) => id })
+  const rows = Array.from({ length: 1500 }, (_, id) => ({ id, at: id === 1499 ? new Date(5) : "soon" }))
+  expect(formatOf(ofCommands(Rows, Table.empty(Rows), Table.fromIterable(Rows, rows)))).toBe(8)
+})
+
+it.each([0, 2])("a value from rules %i outlasts two snapshots without a batch between them", (rules) => {
+  const initial = { id: 0, at: "" }
+  const service = ofCommands(Dated, initial, { id: 0, at: new Date(5) }, rules)
+  expect(service.deploy(Dated, initial).deploy(Dated, initial).look((state) => state.at)).toEqual(new Date(5))
 })

@@ -55,9 +55,8 @@ export class DecodedState extends State {
 
   /** Throws if the state cannot be stored in any form. Only a bug in its Schema can cause that. */
   get image(): StateImage {
-    const { commands: { writer }, name, state: { admits, encode } } = this.service
-    if (this.isFrozen) return { state: writer.encode(this.value) }
-    if (admits(this.value)) return { state: encode(this.value) }
+    const { commands: { writer }, name, state: { admits } } = this.service
+    if (this.isFrozen || admits(this.value)) return { state: writer.encode(this.value) }
     const raw = StructuredText.toText(this.value)
     if (Equal.equals(StructuredText.fromText(raw), this.value)) return { state: null, raw }
     throw new Error(`the state of service "${name}" neither matches its Schema nor is plain data`)

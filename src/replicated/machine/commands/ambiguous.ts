@@ -59,3 +59,15 @@ export const namingCodec = (union: AST): Record<"encode" | "decode", (value: unk
     },
   }
 }
+
+const openingOfNamed = '{"~as":"'
+
+/** Makes a function that takes JSON piece by piece, and returns whether that has named a type so far. */
+export const nameFinder = (): (piece: string) => boolean => {
+  let [isFound, tail] = [false, ""]
+  return (piece) => {
+    const text = tail + piece
+    tail = text.slice(-openingOfNamed.length)
+    return isFound ||= text.includes(openingOfNamed)
+  }
+}

@@ -13,6 +13,7 @@ import { maxPartLength } from "../../../protocols/ReplicatedLog.ts"
 import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import { IndexName, Restoration } from "../Batch.ts"
 import { Chain } from "../Chain.ts"
+import { nameFinder } from "../commands/ambiguous.ts"
 import { ServiceImage } from "../commands/CommandEvaluator.ts"
 import { Limits } from "../limits.ts"
 import * as LogDigest from "../LogDigest.ts"
@@ -62,19 +63,16 @@ export const toInvalid = (error: unknown): InvalidImage =>
   error instanceof InvalidImage ? error : new InvalidImage({ problem: messageOf(error) })
 
 /** The version of the format. A change that older versions cannot read needs a new one. */
-export const version = 7
+export const version = 8
 
-/** The version of the format that an image needs: 7 with a store, 6 for stored states, 5 for transactions, and 4 for states that their Schemas refuse. */
-const versionOf = ({ services, store, stored, transactions }: StateMachineImage): number =>
-  store !== undefined
-    ? 7
-    : stored !== undefined
-    ? 6
-    : transactions !== undefined
-    ? 5
-    : services.some(({ raw }) => raw !== undefined)
-    ? 4
-    : 3
+/** The oldest format that can hold an image; see docs/upgrading.md. */
+const versionOf = ({ services, store, stored, transactions }: StateMachineImage, namesTypes: boolean): number => {
+  if (namesTypes) return 8
+  if (store !== undefined) return 7
+  if (stored !== undefined) return 6
+  if (transactions !== undefined) return 5
+  return services.some(({ raw }) => raw !== undefined) ? 4 : 3
+}
 
 const Header = Schema.Struct({
   format: Schema.Literal("synod services"),
@@ -103,15 +101,17 @@ export function* writing(
   const stored = value.stored && { ...value.stored, records: lazy(value.stored.records, levelsOfService + 1) }
   const services = lazy(value.services, levelsOfService)
   const hash = new Sha256()
-  let length = 0
+  const findName = stored === undefined ? nameFinder() : () => false
+  let [length, namesTypes] = [0, false]
   for (const part of cut(piecesOf({ ...value, services, stored }), partLength)) {
     add(part)
     hash.add(part)
+    namesTypes = findName(part)
     length += part.length
     yield part.length
   }
   return JSON.stringify(
-    header.encode({ format: "synod services", version: versionOf(value), length, sha256: hash.hex() }),
+    header.encode({ format: "synod services", version: versionOf(value, namesTypes), length, sha256: hash.hex() }),
   )
 }
 
@@ -149,7 +149,7 @@ export function* reading(all: Iterable<string>, cureOfLoss?: string): Work<State
   const hash = new Sha256()
   let there = 0
   const rest = (function* () {
-    for (let next; (written < 7 || there < length) && (next = parts.next()).done !== true; yield next.value) {
+    for (let next; (written !== 7 || there < length) && (next = parts.next()).done !== true; yield next.value) {
       hash.add(next.value)
       there += next.value.length
     }
