@@ -13,9 +13,10 @@ import { builtIn } from "../../../src/serve/protocols.ts"
 import { Shards } from "../../../src/services/stores/cluster/service.ts"
 import type { Program } from "../../../src/testing/cluster/Site.ts"
 import { applyAll, set } from "../../storage/model.ts"
+import * as Dates from "../Agenda.ts"
 import { founder, founderOfCommands, id, ids, machines, simulate } from "../simulated.ts"
 
-const snapshotBytes = 5000
+const [snapshotBytes, services] = [5000, [Dates.Agenda]]
 
 type Backup = Parameters<typeof keeping>[0]
 
@@ -25,7 +26,7 @@ const start = Effect.fnUntraced(
     const programs: Record<string, Program | undefined> = {}
     for (const node of spares) programs[node] = undefined
     for (const node of founders) {
-      programs[node] = programOf(node, founders, { settings: { ...settings, snapshotBytes } })
+      programs[node] = programOf(node, founders, { services, settings: { ...settings, snapshotBytes } })
     }
     const cluster = yield* machines(programs)
     const { on, restart, site } = cluster
@@ -53,6 +54,7 @@ const start = Effect.fnUntraced(
         yield* site.crash(node)
         site.hardware(node).disk.putBack(applyAll([...writes, set("label", label)]))
         programs[node] = founder(node, nodes, {
+          services,
           settings: { ...settings, cluster: `next-${nodes}`, protocol: "raft", snapshotBytes },
         })
       }
@@ -150,4 +152,15 @@ it.effect("a restored view service refuses its old groups, and serves new ones",
     yield* restoreOn("x", yield* backUp("a"))
     expect((yield* Effect.flip(viewAt("x", "old"))).message).toContain("was restored from a backup")
     expect([yield* viewAt("x", "new"), yield* viewAt("x", "new")]).toMatchObject([{ number: 1 }, { number: 1 }])
+  })))
+
+it.effect("a backup of commands with a value that write sets would change keeps it, and its tokens keep rising", () =>
+  simulate(Effect.gen(function* () {
+    const { backUp, on, restoreOn } = yield* start("a", "x", founderOfCommands)
+    yield* on("a")(Dates.set(true))
+    const backup = yield* backUp("a")
+    const last = yield* on("a")(Effect.andThen(lockToken, lockToken))
+    yield* restoreOn("x", backup)
+    expect(yield* on("x")(Dates.hasDate)).toBe(true)
+    expect(yield* on("x")(lockToken)).toBeGreaterThan(last)
   })))

@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { Cause, Equal, Exit, Schema, SchemaAST } from "effect"
+import { Array as Arr, Cause, Equal, Exit, Schema, SchemaAST } from "effect"
 import { violated } from "../../../internal/invariant.ts"
 import { nameOf } from "../../../model/storable/collections.ts"
 import { hasRival } from "../../../model/storable/rivals.ts"
@@ -30,6 +30,12 @@ export const isAmbiguous = (ast: AST): boolean =>
   SchemaAST.isUnion(ast) && ast.encoding === undefined &&
   ast.types.some((type) => membersOf(type).some(changesType) && hasRival(type, ast) || isAmbiguous(type)) &&
   reachableFrom(ast).every((part) => definitionOf(part) === undefined)
+
+/** Whether a Schema has such a union anywhere, also in the rows of a table or in the encoded side of a transformation. */
+export const hasAmbiguous = (ast: AST): boolean =>
+  reachableFrom(ast, (part) => Arr.fromNullishOr(definitionOf(part)?.row ?? part.encoding?.at(-1)?.to)).some(
+    isAmbiguous,
+  )
 
 /** Converts the values of such a union to JSON and back. Both functions throw if the Schema does not match. */
 export const namingCodec = (union: AST): Record<"encode" | "decode", (value: unknown) => unknown> => {

@@ -9,6 +9,7 @@ import * as Storable from "../../../model/storable/Storable.ts"
 import type { IndexDefinition } from "../../../model/table/Definition.ts"
 import type { Difference } from "../differences.ts"
 import type { Any } from "../Service.ts"
+import { hasAmbiguous } from "./ambiguous.ts"
 import { changeOf, differenceOf, type Digested, shapesOf } from "./Digest.ts"
 import { type Decode, StateReader, StateWriter } from "./stateCodec.ts"
 import { uniqueIndexesIn } from "./UniqueIndexes.ts"
@@ -22,6 +23,8 @@ export interface ForCommands extends Digested {
   readonly validator: () => (now: unknown, before?: unknown) => unknown
   /** Makes the function that takes the digest of a change to the state. */
   readonly change: () => Difference
+  /** Whether a union in its state may read a value as another one. */
+  readonly isAmbiguous: () => boolean
   /** The unique indexes of the tables in its state. */
   readonly unique: ReadonlyArray<IndexDefinition>
 }
@@ -38,6 +41,7 @@ export const compileForCommands = (
   validator: once(() => Storable.make(state, { bareRecords: true, isForCommands: true })),
   difference: differenceOf(state),
   change: once(() => changeOf(state)),
+  isAmbiguous: () => hasAmbiguous(state.ast),
   ...shapesOf(state, [changes, ...answers]),
   unique: uniqueIndexesIn(state),
 })

@@ -4,6 +4,7 @@
  * @module
  */
 import { Iterable } from "effect"
+import { memoize } from "effect/Function"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { Rows } from "../../../model/table/Rows.ts"
 import { TableValue } from "../../../model/table/value.ts"
@@ -11,11 +12,22 @@ import type { Context } from "../codec/Codec.ts"
 import type { TableCodec } from "../codec/TableCodec.ts"
 import { offline } from "../deploy/room.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
+import { piecesOf } from "../snapshot/json.ts"
 import { costOfRow, rowsPerStep, type Work } from "../snapshot/Work.ts"
 import { apply, diff, whole } from "../stored/Patch.ts"
 import { difference, digestOf, untransformed } from "../stored/Stored.ts"
 import { type Data, raw, readerOf, unused } from "../StoredState.ts"
-import { decodedStateOf } from "./CommandEvaluator.ts"
+import { nameFinder } from "./ambiguous.ts"
+import { type CommandEvaluator, type DecodedState, decodedStateOf } from "./CommandEvaluator.ts"
+
+const namesTypes = memoize(({ image }: DecodedState) => Iterable.some(piecesOf(image.state, Infinity), nameFinder()))
+
+/** A service with a value that would come back as another member of its union. An open transaction may yet write one. */
+export const unconvertibleIn = ({ services, transactions: { open } }: CommandEvaluator): string | undefined =>
+  services.values().find((one) =>
+    one.hasRun && one.service.commands.isAmbiguous() &&
+    (open.values().some(({ uncommitted }) => uncommitted.has(one.service.name)) || namesTypes(decodedStateOf(one)))
+  )?.service.name
 
 /** Stores the rows of a table and takes their digest, so that neither is a long step later. */
 function* storing({ rows }: TableValue, codec: TableCodec, context: Context): Work<void> {

@@ -6,7 +6,8 @@
  */
 import { InFlight } from "../../../internal/InFlight.ts"
 import type { Batch, Call } from "../../machine/Batch.ts"
-import { withWriteSets } from "../../machine/ClusterVersion.ts"
+import { withCommands, withWriteSets } from "../../machine/ClusterVersion.ts"
+import { unconvertibleIn } from "../../machine/commands/conversion.ts"
 import { toBatch, toCommand } from "../../machine/commands/packing.ts"
 import type { Evaluation } from "../../machine/Evaluator.ts"
 import type { Core } from "../core.ts"
@@ -17,7 +18,7 @@ import { CommonCalls } from "./CommonCalls.ts"
 import { runCommands, type RunnerParts } from "./runCommands.ts"
 
 /** The parts that the engine works with. */
-export interface CommandParts extends RunnerParts, Pick<Core, "origin" | "submit">, EngineEvents {
+export interface CommandParts extends RunnerParts, Pick<Core, "nowMs" | "origin" | "submit">, EngineEvents {
   readonly queue: RequestQueue
   readonly rules: CommonRules
   readonly commonServices: CommonServices
@@ -27,11 +28,20 @@ const heldBack =
   "the cluster has not adopted rules 3, so a restart runs old calls again: do not change your services " +
   "before every member has run this version of Synod (docs/upgrading.md)"
 
+const keptFor = (service: string): string =>
+  `the cluster has not adopted rules 3, since service "${service}" has, or is writing, a value that its union would ` +
+  "misread, such as a Date beside a string: replace such values by calls, and the cluster goes on by itself"
+
+/** The search for such values visits a whole state, so it is repeated only after this long. */
+const searchEveryMs = 30_000
+
 /** If a batch is ignored because another replica has proposed one meanwhile, its requests go back into the queue. */
 export class CommandEngine implements Engine {
   readonly apply: Engine["apply"]
   /** The requests under way, by the numbers of their batches. */
   private readonly proposed = new InFlight<number, ReadonlyArray<Request>>()
+  /** The service for which the log must keep its commands, and when to look again. */
+  private kept: { readonly service: string; readonly untilMs: number } | undefined
   private readonly commonCalls: CommonCalls
   private readonly with: CommandParts
 
@@ -43,9 +53,10 @@ export class CommandEngine implements Engine {
 
   /** Once all members know write sets, it proposes only the empty batch that ends the commands. */
   propose(): void {
-    const { machine, queue, rules: { latest } } = this.with
-    if (latest < withWriteSets) { while (!queue.isEmpty) this.submit(queue.take(latest, machine)) }
-    else if (this.proposed.size === 0 && !machine.mustConvert) this.proposeTick()
+    const { machine, nowMs, queue, rules: { latest } } = this.with
+    if (latest < withWriteSets || (this.kept !== undefined && nowMs() < this.kept.untilMs)) {
+      while (!queue.isEmpty) this.submit(queue.take(latest, machine))
+    } else if (this.proposed.size === 0 && !machine.mustConvert) this.proposeEnd()
   }
 
   /** Proposes a batch without requests. */
@@ -60,7 +71,7 @@ export class CommandEngine implements Engine {
 
   refusalOf(call: Call): Refusal | undefined {
     const { machine, rules } = this.with
-    if (rules.latest >= withWriteSets) return undefined
+    if (machine.commands === undefined || (rules.latest >= withWriteSets && this.kept === undefined)) return undefined
     const migrated = machine.reachOf(call.service).find(({ service }) => service.migrations.names.length > 0)
     if (migrated === undefined) return this.commonCalls.refusalOf(call)
     const { name } = migrated.service
@@ -77,9 +88,18 @@ export class CommandEngine implements Engine {
 
   warnings(): ReadonlyArray<string> {
     const { machine, rules } = this.with
+    if (this.kept !== undefined && machine.commands !== undefined) return [keptFor(this.kept.service)]
     return rules.canAdopt && !rules.keepsCommands && machine.batches > 0 && rules.latest < withWriteSets
       ? [heldBack]
       : []
+  }
+
+  /** Ends the commands, unless that would change a value. */
+  private proposeEnd(): void {
+    const { machine: { commands }, nowMs } = this.with
+    const service = commands && unconvertibleIn(commands)
+    this.kept = service === undefined ? undefined : { service, untilMs: nowMs() + searchEveryMs }
+    return this.kept === undefined ? this.proposeTick() : this.propose()
   }
 
   private submit({ batch, requests }: Draft): void {
@@ -87,7 +107,9 @@ export class CommandEngine implements Engine {
     this.proposed.set(batch.number, requests)
     const concurrent = log.allPropose && { seenMs: machine.nowMs }
     const sealed = !rules.canAdopt && { isSealed: true }
-    const command = toCommand({ ...batch, ...concurrent, ...sealed, unique: machine.uniqueIndexes })
+    // All members know the later rules, so the batch may still name a restoration.
+    const kept = this.kept && { rules: Math.min(rules.latest, withCommands) }
+    const command = toCommand({ ...batch, ...concurrent, ...sealed, ...kept, unique: machine.uniqueIndexes })
     submit(command, (cause) => this.fail(batch.number, outcomeOf(cause)))
   }
 
