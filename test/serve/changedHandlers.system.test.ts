@@ -7,11 +7,14 @@ import { mencius } from "@synod/synod/variants"
 import { inCluster } from "../replicated/byzantine/ScriptedCluster.ts"
 import { founder, ids, machines, simulate } from "./simulated.ts"
 
-/** `Set` stores, publishes and returns the price that the code of its node names. */
+class TooLow extends Schema.TaggedError<TooLow>()("TooLow", { price: Schema.Int }) {}
+
+/** `Set` stores, publishes and returns the price that the code of its node names. `Bid` fails with that price. */
 const pricing = (price: () => number) =>
   ReplicatedService.make("Price", {
     rpcs: RpcGroup.make(
       Rpc.make("Set", { success: Schema.Int }),
+      Rpc.make("Bid", { error: TooLow }),
       Rpc.make("Get", { success: Schema.Int }).annotate(ReadOnly, true),
     ),
     state: Schema.Int,
@@ -21,6 +24,7 @@ const pricing = (price: () => number) =>
       *Set() {
         return [price(), price(), [price()]]
       },
+      Bid: () => Effect.fail(new TooLow({ price: price() })),
       *Get(state) {
         return [state, state]
       },
@@ -29,6 +33,11 @@ const pricing = (price: () => number) =>
 
 const Price = pricing(() => 0)
 const set = Effect.flatMap(Price.client, ({ Set }) => Set())
+const bid = Effect.catchTag(
+  Effect.flatMap(Price.client, ({ Bid }) => Bid()),
+  "TooLow",
+  ({ price }) => Effect.succeed(price),
+)
 const get = Effect.flatMap(Price.client, ({ Get }) => Get())
 const stale = Effect.flatMap(Price.stale, ({ Get }) => Effect.map(Get(), ({ value }) => value))
 const watch = Effect.map(Stream.runCollect(Stream.take(Price.watch({ from: 1 }), 1)), ([one]) => one?.changes[0])
@@ -122,6 +131,13 @@ describe("Under Mencius", () => {
         "c",
         expect.stringContaining("start c with the version of the services that the"),
       ]])
+    })))
+
+  it.effect("a node whose error has another field shows it to nobody, and stops", () =>
+    simulate(Effect.gen(function* () {
+      const { failures, on } = yield* deployed({ a: 1, b: 1, c: 2 })
+      expect(yield* soon(on("c")(bid))).not.toBe(2)
+      expect([yield* on("a")(bid), [...failures.keys()]]).toEqual([1, ["c"]])
     })))
 
   it.effect("two nodes that differ answer nothing and say why, until the third decides", () =>

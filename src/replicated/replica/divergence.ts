@@ -34,11 +34,12 @@ interface Report {
 const factsOf = (checkpoints: ReadonlyArray<Checkpoint>): Report["facts"] => {
   const facts = checkpoints.flatMap(({ end, from, log, services }): ReadonlyArray<Fact> => [
     ...log === null ? [] : [{ topic: `log ${log.since}`, service: null, from: undefined, end, digest: log.digest }],
-    ...services.flatMap(({ name: service, outputs, schemas, state, stateSchema = schemas }) => [
+    ...services.flatMap(({ errors, name: service, outputs, schemas, state, stateSchema = schemas }) => [
       // An older node has a state only under `schemas`.
       ...state === null ? [] : [stateSchema, schemas]
         .map((shape) => ({ topic: `state ${shape} ${service}`, service, from: undefined, end, digest: state })),
       { topic: `outputs ${schemas} ${service}`, service, from, end, digest: outputs },
+      ...errors === undefined ? [] : [{ topic: `errors ${schemas} ${service}`, service, from, end, digest: errors }],
     ]),
   ])
   return new Map(facts.map((fact) => [`${fact.from} ${fact.end} ${fact.topic}`, fact]))

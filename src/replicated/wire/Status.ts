@@ -48,6 +48,8 @@ const ServiceDigest = Schema.Struct({
   state: Schema.NullOr(Schema.Int),
   /** Of its answers and changes since the checkpoint before. */
   outputs: Schema.Int,
+  /** Of the errors among those answers, with their fields. Older nodes and logs of write sets have none. */
+  errors: Schema.optionalKey(Schema.Int),
 })
 /** What a service has computed. */
 export type ServiceDigest = typeof ServiceDigest.Type

@@ -4,9 +4,11 @@ import { Rpc, RpcGroup } from "effect/rpc"
 import { describe, expect, it } from "vitest"
 import { ReplicatedService } from "../../../src/mod.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
+import { Slot } from "../../../src/model/Slot.ts"
 import { Call, type Entry } from "../../../src/replicated/machine/Batch.ts"
-import { type BatchResult, check, type ResultLog } from "../../../src/replicated/machine/commands/results.ts"
-import { Checkpoints, Comparison } from "../../../src/replicated/replica/divergence.ts"
+import { type BatchResult, check, digestOf, type ResultLog } from "../../../src/replicated/machine/commands/results.ts"
+import { Agreement } from "../../../src/replicated/replica/commands/Agreement.ts"
+import { Checkpoints, Comparison, sharedEnds } from "../../../src/replicated/replica/divergence.ts"
 import { batch, Bench } from "../Bench.ts"
 
 type Program = ReadonlyArray<ReplicatedService.Any>
@@ -146,4 +148,56 @@ it("A replica with a new procedure is outvoted only if its state differs", () =>
     return new Comparison(NodeId.make("a")).compare(new Map(heard), nodes, nodes)?.service
   }
   expect([outvoted(1), outvoted(100)]).toEqual([undefined, "Tally"])
+})
+
+describe("A handler that fails with another field", () => {
+  class TooLow extends Schema.TaggedError<TooLow>()("TooLow", { least: Schema.Int }) {}
+  const failing = (least: number) =>
+    ReplicatedService.make("Tally", {
+      rpcs: RpcGroup.make(Rpc.make("Add", { error: TooLow })),
+      state: Plain,
+      initial: { sum: 0 },
+      handlers: { Add: () => Effect.fail(new TooLow({ least })) },
+    })
+
+  it("stops a replay", () => {
+    expect(replay(forGood, [failing(1)], [failing(1)])).not.toThrow()
+    expect(replay(forGood, [failing(1)], [failing(2)])).toThrow('"Tally" gives another result')
+  })
+
+  it("is no fault against the record of a version that noted only the tag", () => {
+    const [bench, service] = [Bench.ofCommands(failing(1)), {
+      name: "Tally",
+      stateSchema: -1471425527,
+      state: 446060803,
+    }]
+    const first = { slot: 1, seed: 0, services: [{ ...service, isWritten: false, outputs: 385397060 }] }
+    const log: ResultLog = { path: "results", find: () => first, add: () => {}, dropBefore: () => {} }
+    const given = batch(0, [add(bench.open())])
+    expect(() => bench.machine.apply(given, (...made) => check(log, 1, given, ...made, forGood))).not.toThrow()
+  })
+
+  it("is no fault against the votes of such a version", () => {
+    const afterVotes = (digest: number) => {
+      const [bench, slot, responses] = [Bench.ofCommands(failing(1)), Slot.make(1), new Array<unknown>()]
+      const witnesses = { isMajority: (count: number) => count > 1, recant: () => {} }
+      const agreement = new Agreement({ self: "c", timers: { after: () => () => {} }, witnesses } as never)
+      const given = batch(0, [add(bench.open())])
+      bench.machine.apply(given, (...made) => agreement.add(slot, 2, digestOf(given, ...made)))
+      agreement.hold({ _tag: "Leads", id: 1, leader: NodeId.make("c") }, (response) => responses.push(response))
+      for (const node of "ab") agreement.count({ votes: { node, digests: [[2, digest]] } }, slot)
+      return responses
+    }
+    expect(afterVotes(-566390905)).toHaveLength(1)
+    expect(() => afterVotes(7)).toThrow("c differs from the majority")
+  })
+
+  it("shows in the checkpoints", () => {
+    const [one, same, other] = [1, 1, 2].map((least) => {
+      const bench = Bench.ofCommands(failing(least))
+      bench.apply(add(bench.open()))
+      return { run: "", checkpoints: new Checkpoints(bench.machine).latest }
+    })
+    expect([sharedEnds(one!, same!), sharedEnds(one!, other!)]).toEqual([[0], undefined])
+  })
 })

@@ -256,13 +256,17 @@ const sampledRuns = 32
 /** The digest of a state is brought up to date after so many changes, while the processor's cache still has their rows. */
 const changesAtOnce = 8
 
-/** The wording of errors and defects may change from version to version. */
+/** The wording of defects may change from version to version. Older versions know only the tag of an error, too. */
 export const essenceOf = (exit: Exit): Schema.Json =>
   exit._tag === "Success"
     ? [exit.value]
     : exit._tag === "Failure" && Predicate.hasProperty(exit.error, "_tag") && typeof exit.error._tag === "string"
     ? exit.error._tag
     : exit._tag
+
+/** Adds the error of an exit, with its fields, to a digest. That stays 0 until there is one. */
+export const withError = (digest: number, exit: Exit): number =>
+  exit._tag === "Failure" ? chain(digest, ofJson(exit.error, undefined)) : digest
 
 /** What the digests need to know of a service. */
 export interface Digested {
@@ -282,6 +286,7 @@ export class ServiceDigests {
   private state = 0
   private changes = 0
   private outputs = 0
+  private errors = 0
   private readonly runs = new Map<string | undefined, number>()
   private readonly service: Digested
 
@@ -299,6 +304,7 @@ export class ServiceDigests {
 
   answered(exit: Exit): void {
     this.outputs = chain(this.outputs, ofJson(essenceOf(exit), undefined))
+    this.errors = withError(this.errors, exit)
   }
 
   changed(changes: ReadonlyArray<Schema.Json>): void {
@@ -312,16 +318,16 @@ export class ServiceDigests {
 
   /** The digests, with that of this state if it is frozen. The cost follows the change since the last call. */
   of(state: { readonly frozen: unknown } | undefined): ServiceDigest {
-    const { difference, name, schemas, stateSchema } = this.service
+    const { errors, outputs, service: { difference, name, schemas, stateSchema } } = this
     this.state = this.state + difference(state?.frozen, this.known) | 0
     this.known = state?.frozen
     this.changes = 0
-    return { name, schemas, stateSchema, state: state === undefined ? null : this.state, outputs: this.outputs }
+    return { name, schemas, stateSchema, state: state === undefined ? null : this.state, outputs, errors }
   }
 
   /** Begins with the outputs after a checkpoint. */
   checkpointed(): void {
-    this.outputs = 0
+    this.outputs = this.errors = 0
     this.runs.clear()
   }
 }

@@ -6,12 +6,13 @@
  */
 import { Schema } from "effect"
 import { chain, ofText } from "../../../model/hash.ts"
-import type { Answer, Batch } from "../Batch.ts"
+import type { Exit } from "../../wire/messages.ts"
+import type { Batch } from "../Batch.ts"
 import { ofJson } from "../differences.ts"
 import type { Evaluation } from "../Evaluator.ts"
 import { UnsupportedEntry } from "../UnsupportedEntry.ts"
 import type { CommandEvaluator } from "./CommandEvaluator.ts"
-import { essenceOf } from "./Digest.ts"
+import { essenceOf, withError } from "./Digest.ts"
 
 const OfService = Schema.Struct({
   name: Schema.String,
@@ -22,6 +23,8 @@ const OfService = Schema.Struct({
   /** Of the change to the state, with byte arrays and classes that `state` leaves out. Older versions have none. */
   change: Schema.optionalKey(Schema.Int),
   outputs: Schema.Int,
+  /** Of its errors with their fields, since `outputs` has only their tags. Older versions have none. */
+  errors: Schema.optionalKey(Schema.Int),
 })
 type OfService = typeof OfService.Type
 
@@ -51,43 +54,63 @@ export interface ResultLog {
   readonly dropBefore: (end: number) => void
 }
 
-const outputsOf = ({ entries }: Batch, { answers, writeSet }: Evaluation): ReadonlyMap<string, number> => {
-  const outputs = new Map<string, number>()
-  const add = (service: string, json: unknown) =>
-    outputs.set(service, chain(outputs.get(service) ?? 0, ofJson(json, undefined)))
-  entries.forEach((entry, at) => {
-    const answer = answers[at]
-    if (entry._tag === "Call" && answer?._tag === "Answered") add(entry.service, essenceOf(answer.exit))
-  })
-  for (const { changes, service } of writeSet.published) add(service, changes)
-  return outputs
+/** The digests of some answers and changes. */
+interface Outputs {
+  readonly outputs: number
+  readonly errors: number
 }
 
-const resultsOf = (batch: Batch, evaluation: Evaluation, evaluator: CommandEvaluator): ReadonlyArray<OfService> => {
+const none: Outputs = { outputs: 0, errors: 0 }
+
+const outputsOf = ({ entries }: Batch, { answers, writeSet }: Evaluation): ReadonlyMap<string, Outputs> => {
+  const all = new Map<string, Outputs>()
+  const add = (service: string, json: unknown, exit?: Exit) => {
+    const { errors, outputs } = all.get(service) ?? none
+    all.set(service, {
+      outputs: chain(outputs, ofJson(json, undefined)),
+      errors: exit ? withError(errors, exit) : errors,
+    })
+  }
+  entries.forEach((entry, at) => {
+    const answer = answers[at]
+    if (entry._tag === "Call" && answer?._tag === "Answered") add(entry.service, essenceOf(answer.exit), answer.exit)
+  })
+  for (const { changes, service } of writeSet.published) add(service, changes)
+  return all
+}
+
+const resultsOf = (batch: Batch, evaluation: Evaluation, by: CommandEvaluator): ReadonlyArray<Required<OfService>> => {
   const outputs = outputsOf(batch, evaluation)
-  return Array.from(evaluator.services).filter(([, { hasRun }]) => hasRun).map(([name, service]) => ({
+  return Array.from(by.services).filter(([, { hasRun }]) => hasRun).map(([name, service]) => ({
     name,
     stateSchema: service.service.commands.stateSchema,
-    state: evaluator.digestOf(service).state,
-    isWritten: evaluator.wasWritten(service),
-    change: evaluator.changeOf(service),
-    outputs: outputs.get(name) ?? 0,
+    state: by.digestOf(service).state,
+    isWritten: by.wasWritten(service),
+    change: by.changeOf(service),
+    ...outputs.get(name) ?? none,
   }))
 }
 
-/**
- * One digest of a batch's answers, its changes, and the states of the services that it has touched; `undefined` if it
- * has none of those. Replicas can compare it, whichever snapshot they have started from.
- */
-export const digestOf = (batch: Batch, evaluation: Evaluation, evaluator: CommandEvaluator): number | undefined => {
-  const touched = resultsOf(batch, evaluation, evaluator).filter(({ change, outputs }) => change !== 0 || outputs !== 0)
-  const ofServices = touched.map(({ change = 0, name, outputs, state }) =>
-    [state ?? 0, change, outputs].reduce(chain, ofText(name))
-  )
-  const ofAnswer = (answer: Answer) => answer._tag === "Answered" ? [ofJson(essenceOf(answer.exit), undefined)] : []
-  const all = [...ofServices, ...evaluation.late.flatMap(([, answer]) => ofAnswer(answer))]
-  // A sum, since programs may list their services in any order.
-  return all.length === 0 ? undefined : all.reduce((sum, digest) => sum + digest | 0, 0)
+/** The digest of all that a batch has done. Replicas can compare it, whichever snapshot they have started from. */
+export interface BatchDigest {
+  readonly digest: number
+  /** Without the fields of errors, as in the votes of older versions. */
+  readonly byTags: number
+}
+
+/** A sum, since programs may list their services in any order. */
+const sumOf = (digests: ReadonlyArray<number>): number => digests.reduce((sum, digest) => sum + digest | 0, 0)
+
+/** Covers a batch's answers, its changes, and the states that it has touched; `undefined` if it has none of those. */
+export const digestOf = (batch: Batch, evaluation: Evaluation, by: CommandEvaluator): BatchDigest | undefined => {
+  const touched = resultsOf(batch, evaluation, by).filter(({ change, outputs }) => change !== 0 || outputs !== 0)
+  const late = evaluation.late.flatMap(([, answer]) => answer._tag === "Answered" ? [answer.exit] : [])
+  if (touched.length + late.length === 0) return undefined
+  const byTags = sumOf([
+    ...touched.map(({ change, name, outputs, state }) => [state ?? 0, change, outputs].reduce(chain, ofText(name))),
+    ...late.map((exit) => ofJson(essenceOf(exit), undefined)),
+  ])
+  return { byTags, digest: sumOf([byTags, late.reduce(withError, 0), ...touched.map(({ errors }) => errors)]) }
 }
 
 const differs = "gives another result"
@@ -98,7 +121,7 @@ const differs = "gives another result"
  */
 const faultOf = (first: OfService, now: OfService | undefined, keepsCommands: boolean): string | undefined => {
   if (now === undefined) return first.isWritten || first.outputs !== 0 ? differs : undefined
-  if (first.outputs !== now.outputs) return differs
+  if (first.outputs !== now.outputs || (first.errors ?? now.errors) !== now.errors) return differs
   if (first.state === now.state && (first.change ?? now.change) === now.change) return undefined
   if (first.stateSchema === now.stateSchema) return differs
   const isRefused = keepsCommands && (first.isWritten || now.isWritten)

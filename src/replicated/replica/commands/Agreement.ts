@@ -14,6 +14,7 @@ import { type Effect, Latch, Option, Predicate, Schema } from "effect"
 import { invariant } from "../../../internal/invariant.ts"
 import { NodeId } from "../../../model/NodeId.ts"
 import type { Slot } from "../../../model/Slot.ts"
+import type { BatchDigest } from "../../machine/commands/results.ts"
 import { UnsupportedEntry } from "../../machine/UnsupportedEntry.ts"
 import { type Response, Unknown } from "../../wire/messages.ts"
 import type { Core } from "../core.ts"
@@ -37,9 +38,8 @@ const stalled = "no majority has confirmed its results: most nodes must be up, a
   `handlers ${seeManual}`
 
 /** This replica's result of a batch that has answered a call or changed something. */
-interface Result {
+interface Result extends BatchDigest {
   readonly slot: Slot
-  readonly digest: number
   isSent: boolean
   isConfirmed: boolean
 }
@@ -98,10 +98,10 @@ export class Agreement {
   }
 
   /** Notes the digest of the latest batch, before anything is installed. It is `undefined` if the batch had no effect. */
-  add(slot: Slot, batch: number, digest: number | undefined): void {
+  add(slot: Slot, batch: number, digest: BatchDigest | undefined): void {
     this.evaluated = batch
     if (digest === undefined) return
-    this.results.set(batch, { slot, digest, isSent: false, isConfirmed: false })
+    this.results.set(batch, { ...digest, slot, isSent: false, isConfirmed: false })
     if (this.results.size === 1) this.restartTimeout()
     if (this.vote !== undefined) this.with.soon(this.vote)
   }
@@ -127,9 +127,10 @@ export class Agreement {
   count(command: unknown, slot: Slot): void {
     const found = Predicate.hasProperty(command, "votes") ? Option.getOrUndefined(decodeVotes(command)) : undefined
     if (found === undefined) return
-    for (const [batch, digest] of found.votes.digests) {
+    for (const [batch, given] of found.votes.digests) {
       const own = this.results.get(batch)
       if (batch <= this.settled || own?.isConfirmed === true) continue
+      const digest = given === own?.byTags ? own.digest : given
       const tally = this.tallies.get(batch) ?? new Map<NodeId, number>()
       this.tallies.set(batch, tally.set(found.votes.node, digest))
       const voters = tally.keys().filter((node) => tally.get(node) === digest).toArray()
