@@ -14,7 +14,7 @@ import type { Batch, IndexName } from "./Batch.ts"
 import * as Chain from "./Chain.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { CommandEvaluator, DecodedState } from "./commands/CommandEvaluator.ts"
-import { placed } from "./commands/concurrent.ts"
+import { isOutdated, placed } from "./commands/concurrent.ts"
 import { converting } from "./commands/conversion.ts"
 import * as CommandSnapshots from "./commands/snapshots.ts"
 import { nothingDue } from "./DueWork.ts"
@@ -41,6 +41,11 @@ export class StateMachine extends InstalledState {
     this.follow(this.commands = new CommandEvaluator(this))
   }
 
+  /** Whether its states are stored ones, as write sets need. If not, every replica runs the handlers. */
+  get isStored(): boolean {
+    return this.commands === undefined
+  }
+
   /** The unique indexes that a batch of commands must name. */
   get uniqueIndexes(): ReadonlyArray<IndexName> {
     invariant(this.commands !== undefined, "the log no longer holds commands")
@@ -55,21 +60,13 @@ export class StateMachine extends InstalledState {
   /**
    * Evaluates a batch of commands, and installs it unless `check` throws. Returns `undefined` if the batch is ignored. Throws an
    * `UnsupportedEntry` if it cannot be applied; after that the machine must not be used.
-   *
-   * The log may place a batch of a deposed leader behind batches of its successor. The batch's time may then be ahead
-   * by everything that the old leader missed, and the successor's leases would end early. So a batch is ignored if its
-   * proposer had not seen all batches that others had placed before it, just as a transaction fails validation if it
-   * has read outdated data (Kung and Robinson, "On Optimistic Methods for Concurrency Control", 1981). Where all members
-   * propose, that would starve most of them. So there the batch counts, and only its time is limited.
    */
   apply(given: Batch, check?: (evaluation: Evaluation, by: CommandEvaluator) => void): Evaluation | undefined {
     const { commands } = this
     if (commands === undefined || this.mustConvert) return undefined
     const batch = placed(given, this.batches, this.serviceDue)
-    if (batch.seen < (batch.origin === this.origin ? this.since : this.batches)) return undefined
-    refuseLaterRules(batch.rules ?? ClusterVersion.first, "a batch")
+    if (isOutdated(batch, batch.origin === this.origin ? this.since : this.batches)) return undefined
     const evaluation = commands.evaluate(batch)
-    for (const { hasRun, service } of commands.active.services) if (hasRun) CommandSnapshots.refuseMigrations(service)
     check?.(evaluation, commands)
     this.chain = { last: Chain.idOf(batch) }
     this.install(evaluation.writeSet, evaluation)
@@ -139,6 +136,17 @@ export class StateMachine extends InstalledState {
     return commands === undefined
       ? super.digests()
       : Array.from(commands.services.values(), (one) => commands.digestOf(one))
+  }
+
+  /** Begins the digests of answers and changes anew. Only commands have those. */
+  checkpointed(): void {
+    this.commands?.services.forEach(({ digests }) => digests?.checkpointed())
+  }
+
+  /** Its image without the services that nothing has used, so that a node which lacks them can read it during a deploy. */
+  get imageOfUsed(): StateMachineImage {
+    const { commands, image } = this
+    return { ...image, services: image.services.filter(({ name }) => commands?.services.get(name)?.hasRun) }
   }
 
   /** Members that may lie compare the texts of their snapshots, so the order of these fields must not change. */

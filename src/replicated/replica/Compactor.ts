@@ -11,7 +11,6 @@ import type { Snapshot, SnapshotDraft } from "../../protocols/ReplicatedLog.ts"
 import * as Image from "../machine/snapshot/Image.ts"
 import type { StateMachineImage } from "../machine/snapshot/Image.ts"
 import { finish, type Work } from "../machine/snapshot/Work.ts"
-import type { StateMachine } from "../machine/StateMachine.ts"
 import { type Core, inSlices } from "./core.ts"
 import { type Mark, TextSize } from "./MemoryBudget.ts"
 import type { RowKeeper } from "./RowKeeper.ts"
@@ -39,12 +38,6 @@ const inMemory = (end: Slot.Slot): SnapshotDraft => {
   const rest: Array<string> = []
   return { add: (part) => rest.push(part), finish: (first) => ({ end, parts: [first, ...rest] }) }
 }
-
-/** Leaves out the services that nothing has used, so that a node which lacks them can read the snapshot during a deploy. */
-const imageOf = ({ commands, image }: StateMachine): StateMachineImage => ({
-  ...image,
-  services: image.services.filter(({ name }) => commands?.services.get(name)?.hasRun),
-})
 
 /** Decides when a snapshot is due, and writes it while the machine goes on. */
 export class Compactor {
@@ -184,8 +177,8 @@ export class Compactor {
     }
     try {
       return machine.isFrozen
-        ? inSlices(into(draft(end), imageOf(machine)), longRest)
-        : Effect.succeed(finish(into(inMemory(end), imageOf(machine))))
+        ? inSlices(into(draft(end), machine.imageOfUsed), longRest)
+        : Effect.succeed(finish(into(inMemory(end), machine.imageOfUsed)))
     } catch (defect) {
       return Effect.fail(defect)
     }

@@ -90,8 +90,8 @@ export class Compatibility {
 
   /** The services with data that this node cannot serve; `undefined` while the log holds commands. */
   get unserved(): ReadonlyArray<string> | undefined {
-    const { commands, records, services } = this.with.machine
-    if (commands !== undefined) return undefined
+    const { isStored, records, services } = this.with.machine
+    if (!isStored) return undefined
     const used = Array.from(records.values()).filter(({ data }) => data.stored !== undefined)
     return used.map(({ name }) => name).filter((name) => !services.has(name) || services.get(name)?.state.obstacle)
   }
@@ -165,7 +165,7 @@ export class Compatibility {
   /** Call it now and then, once the log is replayed. It also keeps a follower's values near its data, ready for a takeover. */
   check(): void {
     const { fork, isLeader, machine, reads } = this.with
-    if (machine.commands !== undefined) return
+    if (!machine.isStored) return
     const { warnings } = this
     for (const warning of warnings) if (!this.logged.includes(warning)) fork(Effect.logWarning(warning))
     this.logged = warnings
@@ -207,8 +207,8 @@ export class Compatibility {
   }
 
   private get used(): ReadonlyArray<ServiceInstance> {
-    const { commands, services } = this.with.machine
-    return commands === undefined ? [...services.values()].filter((one) => storedStateOf(one).stored !== undefined) : []
+    const { isStored, services } = this.with.machine
+    return isStored ? [...services.values()].filter((one) => storedStateOf(one).stored !== undefined) : []
   }
 
   private versionOf(instance: ServiceInstance): string {

@@ -21,7 +21,6 @@ import { Applier, type Failure } from "./Applier.ts"
 import type { ClientParts } from "./ClientConnection.ts"
 import { makeAlarm, ReadClock, type ServiceClock, type SetAlarm, Ticker } from "./clocks.ts"
 import { followViews, Identification, Leaders, type ViewRequests } from "./cluster.ts"
-import type { CommandParts } from "./commands/CommandEngine.ts"
 import type { Compactor, CompactorParts } from "./Compactor.ts"
 import { Compatibility } from "./Compatibility.ts"
 import type { Core } from "./core.ts"
@@ -54,7 +53,11 @@ export interface Base {
 }
 
 /** All that an engine may need. */
-export type EngineParts = InstallerParts & CommandParts
+export interface EngineParts extends Core, InstallerParts {
+  readonly queue: RequestQueue
+  readonly rules: CommonRules
+  readonly commonServices: CommonServices
+}
 
 /** What differs between a log with one leader, and one in which all members propose. */
 export interface Wiring {

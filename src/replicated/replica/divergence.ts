@@ -200,7 +200,7 @@ export class Checkpoints {
   private begin(): void {
     this.from = this.end
     this.second = secondOf(this.machine)
-    this.machine.commands?.services.forEach(({ digests }) => digests?.checkpointed())
+    this.machine.checkpointed()
   }
 }
 

@@ -71,7 +71,7 @@ export const admitOperator = (
     return respond(messages.Invalid({ id, problem }))
   }
   if (rules.keepsCommands) return respond(messages.Invalid({ id, problem: noWriteSets }))
-  if (machine.commands !== undefined) {
+  if (!machine.isStored) {
     // An empty log shows only with its first batch that it holds write sets.
     if (machine.batches === 0) queue.tick()
     const why = "an operator can reach rows only once every member has run this version of Synod (see synod status)"

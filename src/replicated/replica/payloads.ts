@@ -47,7 +47,7 @@ export const checkPayload = (
   const isQuery = request._tag === "Query"
   const located = machine.find(service, procedure)
   if (typeof located === "string") {
-    return { problem: machine.commands !== undefined && isOfOperator(request) ? noOperator : located }
+    return { problem: !machine.isStored && isOfOperator(request) ? noOperator : located }
   }
   const { isReadOnly, payload: codec } = located.procedure
   if (isReadOnly !== isQuery && (isQuery || request.transaction === undefined)) {
@@ -63,12 +63,12 @@ export const checkPayload = (
     return { problem: `the payload does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}` }
   }
   if (isQuery) return { located, payload: decoded.value, json: null }
-  if (machine.commands === undefined && request.idempotencyKey === undefined) {
+  if (machine.isStored && request.idempotencyKey === undefined) {
     return { located, payload: decoded.value, json: payload }
   }
   try {
     const json = codec.encode(decoded.value)
-    return { located, payload: decoded.value, json, ...machine.commands === undefined && { forms: [payload, json] } }
+    return { located, payload: decoded.value, json, ...machine.isStored && { forms: [payload, json] } }
   } catch (error) {
     return { problem: `the payload cannot be encoded again: ${messageOf(error)}` }
   }

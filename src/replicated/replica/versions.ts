@@ -55,7 +55,7 @@ export class CommonRules {
   /** The rules for new batches. */
   get latest(): number {
     const { adoptedRules = ClusterVersion.first } = this.machine
-    if (adoptedRules === ClusterVersion.latest || this.machine.commands === undefined) return ClusterVersion.latest
+    if (adoptedRules === ClusterVersion.latest || this.machine.isStored) return ClusterVersion.latest
     if (this.keepsCommands) return ClusterVersion.withCommands
     const alone = this.given ??
       (this.machine.batches === 0 && !this.awaitsOthers ? ClusterVersion.latest : ClusterVersion.assumed)

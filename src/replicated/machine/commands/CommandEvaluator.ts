@@ -24,7 +24,7 @@ import type { KeptAnswer } from "../Sessions.ts"
 import type { Work } from "../snapshot/Work.ts"
 import { type Handled, type Rest, State } from "../State.ts"
 import type { SpeculativeRun } from "../transactions/SpeculativeRun.ts"
-import { UnsupportedEntry } from "../UnsupportedEntry.ts"
+import { refuseLaterRules, UnsupportedEntry } from "../UnsupportedEntry.ts"
 import type { ServiceWrite } from "../WriteSet.ts"
 import { ServiceDigests } from "./Digest.ts"
 import { cureOfOldRow, type Stop, UniqueIndexes } from "./UniqueIndexes.ts"
@@ -154,6 +154,16 @@ export const decodedStateOf = ({ service, state }: ServiceInstance): DecodedStat
   return violated(`service "${service.name}" has a stored state`)
 }
 
+/** Old commands and snapshots do not say which form their data has. So a version with migrations must not touch them. */
+export const refuseMigrations = ({ migrations, name }: Compiled): void => {
+  if (migrations.names.length === 0) return
+  throw new UnsupportedEntry({
+    problem: `service "${name}" has migrations, and its data is from an older version of Synod`,
+    cure:
+      "upgrade Synod on all nodes with the service as it was, and deploy the migrations afterwards (docs/upgrading.md)",
+  })
+}
+
 const stopAt = (stop: Stop | undefined): void => {
   if (stop !== undefined) throw new UnsupportedEntry(stop)
 }
@@ -182,8 +192,10 @@ export class CommandEvaluator extends Evaluator {
 
   /** Throws an `UnsupportedEntry` if this replica would differ from the others. After that it must not be used. */
   override evaluate(batch: Batch): Evaluation {
+    refuseLaterRules(batch.rules ?? ClusterVersion.first, "a batch")
     const evaluation = asInCommands(() => super.evaluate(batch))
     stopAt(this.unique.conflict)
+    for (const { hasRun, service } of this.active.services) if (hasRun) refuseMigrations(service)
     return evaluation
   }
 

@@ -12,7 +12,7 @@ import type { StateMachineImage } from "../snapshot/Image.ts"
 import type { Work } from "../snapshot/Work.ts"
 import { UncommittedWrites } from "../transactions/UncommittedWrites.ts"
 import { UnsupportedEntry } from "../UnsupportedEntry.ts"
-import { DecodedState, decodedStateOf, type ServiceImage } from "./CommandEvaluator.ts"
+import { DecodedState, decodedStateOf, refuseMigrations, type ServiceImage } from "./CommandEvaluator.ts"
 
 /** The rows of large tables are encoded only when the image is written. */
 export const imageOf = (service: ServiceInstance, { history, name }: ServiceRecord): ServiceImage => ({
@@ -21,16 +21,6 @@ export const imageOf = (service: ServiceInstance, { history, name }: ServiceReco
   ...service.dueWork.image,
   changes: history.image,
 })
-
-/** Old commands and snapshots do not say which form their data has. So a version with migrations must not touch them. */
-export const refuseMigrations = ({ migrations, name }: Compiled): void => {
-  if (migrations.names.length === 0) return
-  throw new UnsupportedEntry({
-    problem: `service "${name}" has migrations, and its data is from an older version of Synod`,
-    cure:
-      "upgrade Synod on all nodes with the service as it was, and deploy the migrations afterwards (docs/upgrading.md)",
-  })
-}
 
 /** Reads the state of each service. Throws if the snapshot has other services, or data that does not match their Schemas. */
 export function* restoring(

@@ -128,7 +128,7 @@ export function* replay(
       yield link.text.length
     }
   }
-  if (machine.commands !== undefined) yield* machine.converting()
+  if (!machine.isStored) yield* machine.converting()
   return calls
 }
 
