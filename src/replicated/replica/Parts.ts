@@ -139,7 +139,7 @@ export class Parts {
 
   constructor(prepared: Prepared) {
     const { checkpoints, clock, core, limits, liveQueries, options, setAlarm, viewRequests } = prepared
-    const { forkSoon, hostClock, log, machine, origin, self, timers } = this.core = core
+    const { fork, hostClock, log, machine, origin, self, soon, timers } = this.core = core
     const { clusters, host, others = Effect.succeed([]), services } = this.options = options
     const [installedEnd, tick] = [() => this.applier.end, () => this.queue.tick()]
 
@@ -174,7 +174,7 @@ export class Parts {
     this.ticker = new Ticker(machine, clock, timers, tick, setAlarm)
     this.coordinator = clusters && new CommitCoordinator({ ...core, clusters, clock })
 
-    const reads = this.reads = new Reads(log, hostClock, timers, forkSoon)
+    const reads = this.reads = new Reads(log, hostClock, timers, (effect) => soon(() => fork(effect)))
     const readClock = this.readClock = new ReadClock({ ...core, clock, tick })
     this.queries = new Queries({ ...core, momentOf: (service) => readClock.momentOf(service) })
     this.liveQueries = liveQueries

@@ -70,14 +70,12 @@ export interface Core {
   readonly runFork: (effect: Effect.Effect<unknown, unknown>) => Fiber.Fiber<unknown, unknown>
   /** Runs a part of the replica on its own fiber. If that dies, it completes `broken`, and the whole replica stops. */
   readonly fork: (effect: Effect.Effect<void>) => void
-  /** Like `fork`, but starts at the end of this turn of the event loop. */
-  readonly forkSoon: (effect: Effect.Effect<void>) => void
   /** Runs a task at the end of this turn of the event loop. If it throws, the whole replica stops. */
   readonly soon: (task: () => void) => void
   readonly broken: Deferred.Deferred<never>
 }
 
-type Tasks = Pick<Core, "runFork" | "fork" | "forkSoon" | "soon" | "broken">
+type Tasks = Pick<Core, "runFork" | "fork" | "soon" | "broken">
 
 /** The means to work in the background. None of them starts anything once the scope is closed. */
 const makeTasks: Effect.Effect<Tasks, never, Scope.Scope> = Effect.gen(function* () {
@@ -101,7 +99,7 @@ const makeTasks: Effect.Effect<Tasks, never, Scope.Scope> = Effect.gen(function*
         Deferred.doneUnsafe(broken, Effect.die(defect))
       }
     }, 0)
-  return { runFork, fork, forkSoon: (effect) => soon(() => fork(effect)), soon, broken }
+  return { runFork, fork, soon, broken }
 })
 
 /** Makes a machine of this class, and its surroundings. They stop with the scope. */

@@ -13,7 +13,8 @@ import type { Core } from "../core.ts"
 import type { Pool, Signers, Verified } from "./Bundles.ts"
 import * as Proposal from "./Proposal.ts"
 
-interface Dependencies extends Pick<Core, "origin" | "log" | "machine" | "budget" | "after" | "seed" | "forkSoon"> {
+interface Dependencies
+  extends Pick<Core, "origin" | "log" | "machine" | "budget" | "after" | "seed" | "fork" | "soon"> {
   readonly pool: Pool
   readonly limits: Limits.Limits
   readonly wallMs: () => number
@@ -67,7 +68,7 @@ export class Primary {
   wake(): void {
     if (this.isScheduled || !this.leads || this.inFlight >= maxInFlight) return
     this.isScheduled = true
-    this.with.forkSoon(Effect.suspend(() => this.propose()))
+    this.with.soon(() => this.with.fork(this.propose()))
   }
 
   private *unproposed(): Generator<Verified> {
