@@ -9,6 +9,7 @@ import { Deferred, Effect } from "effect"
 // @ts-types="@types/ws"
 import type { WebSocket } from "ws"
 import { builtin } from "../../internal/builtin.ts"
+import { decodeUtf8 } from "../../internal/utf8.ts"
 import { maxUnansweredPings, maxUnreadTexts } from "../limits.ts"
 import { Closed, codes, type End, isIncompatibleCode, reasonOf } from "./Closed.ts"
 import type { Channel, Side } from "./Handshake.ts"
@@ -150,7 +151,7 @@ export class Connection implements Channel {
     socket.on("message", (data: ReturnType<typeof Buffer.alloc>, isBinary) => {
       if (this.isOver) return
       if (isBinary) return this.close(new Closed({ end: "Malformed", problem: "the frame is binary, not text" }))
-      const text = data.toString()
+      const text = decodeUtf8(data)
       if (text.includes(replacement) && !isUtf8(data)) {
         return this.close(new Closed({ end: "Malformed", problem: "the frame is not valid UTF-8" }))
       }

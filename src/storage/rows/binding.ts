@@ -16,6 +16,7 @@ import type * as Rocks from "@harperfast/rocksdb-js"
 import { Result } from "effect"
 import { invariant } from "../../internal/invariant.ts"
 import { once } from "../../internal/memoize.ts"
+import { decodeUtf8 } from "../../internal/utf8.ts"
 import type { Interval, Pair } from "../../model/RowStore.ts"
 import { fileLimitIn, filesOfStore, limitsFile } from "../limits.ts"
 import { whyNotLoaded } from "./platform.ts"
@@ -112,14 +113,14 @@ export class Connection {
   get(key: string): string | undefined {
     const given = key.length > this.room ? Buffer.from(key, "latin1") : writeKey(key, this.keys, 0)
     const found: Buffer | number | undefined = this.native.getSync(given, 0, undefined, undefined)
-    return typeof found === "number" ? this.texts.toString("utf8", 0, found) : found?.toString()
+    return typeof found === "number" ? this.textUpTo(found) : found && decodeUtf8(found)
   }
 
   /** For short keys. It makes a `Buffer`, so whoever calls it under a time limit must let a thrown `null` pass. */
   getMany(keys: ReadonlyArray<string>): ReadonlyArray<string | undefined> {
     // For a single key, the binding would use its own buffers.
     if (keys.length === 1) return keys.map((key) => this.get(key))
-    return this.db.getManyBinarySync([...keys]).map((bytes) => bytes?.toString())
+    return this.db.getManyBinarySync([...keys]).map((bytes) => bytes && decodeUtf8(bytes))
   }
 
   /** The binding's own `putSync` first asks its native code whether it is open, which that checks anyway. */
@@ -192,7 +193,11 @@ export class Connection {
     const found = iterator.next()
     if (found === loadBinding().constants.ITERATOR_RESULT_DONE) return undefined
     if (typeof found === "object") return [found.key.toString("latin1"), String(found.value)]
-    return [this.keys.toString("latin1", 0, this.lengths[0]), this.texts.toString("utf8", 0, this.lengths[1])]
+    return [this.keys.toString("latin1", 0, this.lengths[0]), this.textUpTo(this.lengths[1])]
+  }
+
+  private textUpTo(end: number | undefined): string {
+    return decodeUtf8(new Uint8Array(this.texts.buffer, this.texts.byteOffset, end))
   }
 
   private endScan(): void {

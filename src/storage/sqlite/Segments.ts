@@ -20,6 +20,7 @@ import {
 } from "node:fs"
 import { basename } from "node:path"
 import { crc32 } from "node:zlib"
+import { decodeUtf8 } from "../../internal/utf8.ts"
 import { maxSpareSegments, segmentBytes } from "../limits.ts"
 import { Damage } from "./failures.ts"
 import { type Files, ownerOnly, remove, segmentOf, segmentsIn, withFile, writeWhole } from "./files.ts"
@@ -78,7 +79,7 @@ const decodeFrame = (segment: number, rest: Buffer): Frame | undefined => {
   return { syncs: bytes.readDoubleLE(at.syncs), previous, oldest, checksum, bytes }
 }
 
-export const textOf = ({ bytes }: Frame): string => bytes.toString("utf8", at.text)
+export const textOf = ({ bytes }: Frame): string => decodeUtf8(bytes.subarray(at.text))
 
 /** Whether a frame was written right after another. */
 const follows = (frame: Frame, last: Pick<Frame, "checksum" | "syncs">): boolean =>
