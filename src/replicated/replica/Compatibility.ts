@@ -226,8 +226,7 @@ export class Compatibility {
   private inspect(service: ServiceInstance): Effect.Effect<void> {
     const { leader, nowMs } = this.with
     const [{ name }, version, beganMs] = [service.service, this.versionOf(service), nowMs()]
-    // Reading a store takes minutes, so it leaves most of the time to calls.
-    const pause = this.with.machine.tables === undefined ? rest : Effect.sleep("20 millis")
+    const pause = this.with.machine.tables === undefined ? rest : this.pauseOfStore()
     const meter = new Meter(roomForTrial, this.with.machine.surroundings.beginSlice(trialMs))
     this.wanted.delete(service)
     return Effect.map(Effect.orDie(inSlices(inspect(storedStateOf(service), false, meter), pause)), (report) => {
@@ -243,6 +242,17 @@ export class Compatibility {
         if (rebuilt.size > 0 && this.with.isLeader()) leader.rebuild({ service: name, table, indexes: rebuilt })
       }
       this.check()
+    })
+  }
+
+  /** Reading a store takes minutes, so it leaves most of the time to calls. A follower only warns, so under writes it can wait. */
+  private pauseOfStore(): Effect.Effect<void> {
+    const { installedEnd, isLeader } = this.with
+    let lastEnd = installedEnd()
+    return Effect.suspend(() => {
+      const isBusy = installedEnd() > lastEnd && !isLeader()
+      lastEnd = installedEnd()
+      return Effect.sleep(isBusy ? "100 millis" : "20 millis")
     })
   }
 
