@@ -45,7 +45,7 @@ function* load(machine: StateMachine, { slots, snapshot: { end, parts } }: Decid
   for (let step = advance(work, lengthPerLook);; step = advance(work, lengthPerLook)) {
     if (step.done === true) return step.value
     yield lengthPerLook
-    if (machine.commands === undefined) yield* unload(machine, stores)
+    if (machine.isStored) yield* unload(machine, stores)
   }
 }
 

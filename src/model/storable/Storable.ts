@@ -294,9 +294,11 @@ interface Options {
   readonly bareRecords?: boolean
   /**
    * Refuses a `None` that is stored as a missing key, and takes a collection that is decoded from its own element for a class.
-   * Accepts a value that another member of its union would read. Old log entries depend on all three.
+   * Old log entries depend on both.
    */
   readonly isForCommands?: boolean
+  /** Accepts a value that another member of its union would read, for a caller that stores its type too. */
+  readonly namesTypes?: boolean
 }
 
 /** Builds the check of each part of a Schema, and remembers it. */
@@ -423,7 +425,7 @@ class Compiler {
   }
 
   private union(ast: SchemaAST.Union): Validate {
-    const mindsRivals = this.options.isForCommands !== true
+    const mindsRivals = this.options.namesTypes !== true
     const members = ast.types.map((type) => {
       let isRivalled: boolean | undefined
       return {

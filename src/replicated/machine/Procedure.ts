@@ -229,7 +229,7 @@ const compiled = (service: Any): Compiled => {
     commands: compileForCommands(service, state.decode, answers),
     validateAndFreeze: Storable.make(service.state, { bareRecords: true }),
     thaw: Storable.isUnchecked(service.state) ? identity : (frozen) => SchemaCodec.copy(state, frozen),
-    layout: once(() => new Layout(service.state, state)),
+    layout: once(() => new Layout(service.state)),
     stamp: service.stamp as Compiled["stamp"],
     initial,
     change: codecOf(changes, "the Schema of its changes", refuse),

@@ -92,10 +92,11 @@ export abstract class State {
   /** Replaces the state outside the tables. Throws if the new one does not match the Schema. */
   withRest({ rest }: Rest): State {
     if (rest === undefined) return this
-    const { service: { layout, state, validateAndFreeze }, value } = this
-    const decoded = state.decode(rest)
+    const { service: { layout }, value } = this
+    const decoded = layout().codec.decode(rest)
     if (Exit.isFailure(decoded)) throw Cause.squash(decoded.cause)
-    return this.with(validateAndFreeze(layout().withTables(decoded.value, (place) => tableAt(value, place)), value))
+    const whole = layout().withTables(decoded.value, (place) => tableAt(value, place))
+    return this.with(this.validateAndFreeze(whole, value))
   }
 
   /** The stored form of a row that replaces another, if states have such a form. Throws if it cannot be stored. */

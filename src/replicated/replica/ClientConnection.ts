@@ -318,7 +318,7 @@ const entryOf = (
   if (noRoom !== undefined) return noRoom
 
   const plain: Call = { _tag: "Call", session, request, settled, service, procedure, payload: accepted.json }
-  if (machine.commands === undefined) plain[decoded] = accepted.payload
+  if (machine.isStored) plain[decoded] = accepted.payload
   const entry = keys === undefined && provided === undefined ? plain : withCaller(plain, call, keys, provided, rules)
   if (typeof entry === "string") {
     const isFinal = rules.areUnknown(ClusterVersion.withCallers)

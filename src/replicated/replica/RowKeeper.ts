@@ -81,9 +81,9 @@ export class RowKeeper {
 
   /** Begins to move the tables that have grown too large for the heap. */
   moveLarge(): void {
-    const { fork, heapLength, machine, machine: { commands, records } } = this.with
+    const { fork, heapLength, machine, machine: { isStored, records } } = this.with
     this.sinceLook = 0
-    const large = commands === undefined && this.warning === undefined ? tooLarge(records, heapLength) : []
+    const large = isStored && this.warning === undefined ? tooLarge(records, heapLength) : []
     const tables = large.length > 0 ? machine.tables ??= this.create() : undefined
     if (tables !== undefined) {
       machine.catchUp()

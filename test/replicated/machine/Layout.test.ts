@@ -3,13 +3,11 @@ import { Option, Schema, SchemaTransformation } from "effect"
 import { expect, it } from "vitest"
 import { Table } from "../../../src/mod.ts"
 import { Layout } from "../../../src/replicated/machine/transactions/Layout.ts"
-import * as SchemaCodec from "../../../src/runtime/SchemaCodec.ts"
 
 const Names = Table.schema(Schema.String, { key: (name) => name })
 const Fields = Schema.Struct({ names: Names })
 
-const pathsIn = (schema: Schema.Codec<unknown, unknown>) =>
-  new Layout(schema, SchemaCodec.make(schema)).places.map(({ path }) => path)
+const pathsIn = (schema: Schema.Codec<unknown, unknown>) => new Layout(schema).places.map(({ path }) => path)
 
 it("a table in a class has a place", () => {
   class Club extends Schema.Class<Club>("Club")(Fields) {}

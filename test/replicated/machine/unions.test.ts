@@ -73,7 +73,7 @@ it("the refusal says what the value would become", () => {
 })
 
 it("a log of commands takes such a value as before, since old entries keep their outcome", () => {
-  const validate = Storable.make(Schema.Union([Schema.String, Schema.Date]), { isForCommands: true })
+  const validate = Storable.make(Schema.Union([Schema.String, Schema.Date]), { namesTypes: true })
   expect(validate(new Date(5))).toEqual(new Date(5))
 })
 
@@ -88,7 +88,7 @@ it("a snapshot of commands keeps every value that they accept, and changes no JS
   for (const [first, ...values] of Object.values(members)) {
     for (const [second, ...more] of Object.values(members)) {
       const schema = Schema.Struct({ field: Schema.Union([first, second]) })
-      const [validate, plain] = [Storable.make(schema, { isForCommands: true }), Schema.toCodecJson(schema)]
+      const [validate, plain] = [Storable.make(schema, { namesTypes: true }), Schema.toCodecJson(schema)]
       for (const state of [...values, ...more].map((field) => ({ field }))) {
         if (Result.isFailure(Result.try(() => validate(state)))) continue
         const [{ json, read }, before] = [throughSnapshot(schema, state), Schema.encodeSync(plain)(state)]

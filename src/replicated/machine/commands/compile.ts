@@ -38,7 +38,7 @@ export const compileForCommands = (
   name,
   writer: new StateWriter(state),
   reader: new StateReader(state, decode),
-  validator: once(() => Storable.make(state, { bareRecords: true, isForCommands: true })),
+  validator: once(() => Storable.make(state, { bareRecords: true, isForCommands: true, namesTypes: true })),
   difference: differenceOf(state),
   change: once(() => changeOf(state)),
   isAmbiguous: () => hasAmbiguous(state.ast),

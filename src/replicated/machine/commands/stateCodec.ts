@@ -18,7 +18,7 @@ import * as Exact from "../Exact.ts"
 import { schemaOf } from "../schemaParts.ts"
 import { itemsAtOnce, itemsOf, LazyJson, listed, piecesOf } from "../snapshot/json.ts"
 import { costOfRow, rowsPerStep, type Work } from "../snapshot/Work.ts"
-import { isAmbiguous, namingCodec } from "./ambiguous.ts"
+import { hasAmbiguous, isAmbiguous, namingCodec } from "./ambiguous.ts"
 import { differenceOf, noteRows } from "./Digest.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -88,13 +88,15 @@ const rebuilt = (ast: AST, inner: (ast: AST) => AST, encoding: SchemaAST.Encodin
  * Makes a function that replaces the encodings of tables. It leaves alone the tables within a value that is transformed
  * as a whole after they are encoded, because that transformation expects their rows.
  */
-const replaceTables = (replace: Replace): (ast: AST) => AST => {
+const replaceTables = (replace: Replace | undefined): (ast: AST) => AST => {
   const known = new Map<AST, AST>()
   const make = (ast: AST): AST => {
     const { encoding } = ast
     if (encoding === undefined) return isAmbiguous(ast) ? unambiguous(ast) : rebuilt(ast, replaced, undefined)
     const definition = definitionOf(ast)
-    if (definition !== undefined) return rebuilt(ast, identity, ofTable(encoding, definition, replace) ?? encoding)
+    if (definition !== undefined) {
+      return replace === undefined ? ast : rebuilt(ast, identity, ofTable(encoding, definition, replace) ?? encoding)
+    }
     const [first, ...later] = encoding
     const follow = (link: SchemaAST.Link) =>
       link === encoding.at(-1) ? new SchemaAST.Link(replaced(link.to), link.transformation) : link
@@ -107,6 +109,9 @@ const replaceTables = (replace: Replace): (ast: AST) => AST => {
   }
   return replaced
 }
+
+/** A Schema whose ambiguous unions give their values back as they were, except within tables. */
+export const withNamedTypes = (ast: AST): AST => hasAmbiguous(ast) ? replaceTables(undefined)(ast) : ast
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Decodes a state in steps, by building its large tables first.

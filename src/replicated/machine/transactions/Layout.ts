@@ -11,6 +11,7 @@ import * as Storable from "../../../model/storable/Storable.ts"
 import { type Definition, definitionOf } from "../../../model/table/Definition.ts"
 import { TableValue } from "../../../model/table/value.ts"
 import type * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
+import { withNamedTypes } from "../commands/stateCodec.ts"
 import * as Exact from "../Exact.ts"
 import { schemaOf } from "../schemaParts.ts"
 
@@ -35,17 +36,20 @@ const fieldsOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.PropertySignature
   return struct === undefined ? [] : fieldsOf(struct)
 }
 
+const codecOf = (ast: SchemaAST.AST): SchemaCodec.JsonCodec<unknown> =>
+  Exact.make(schemaOf(withNamedTypes(ast)), { disableChecks: true })
+
 const nodeOf = (ast: SchemaAST.AST, path: ReadonlyArray<string>): Node | undefined => {
   const definition = definitionOf(ast)
   if (definition !== undefined) {
-    const schema = schemaOf(definition.row)
-    const validateAndFreeze = once(() => Storable.make(schema, { bareRecords: true }))
-    const row = Exact.make(schema, { disableChecks: true })
+    const validateAndFreeze = once(() =>
+      Storable.make(schemaOf(definition.row), { bareRecords: true, namesTypes: true })
+    )
     return {
       name: JSON.stringify(path),
       path,
       definition,
-      row,
+      row: codecOf(definition.row),
       validateAndFreeze: (decoded) => validateAndFreeze()(decoded),
     }
   }
@@ -95,13 +99,14 @@ export const tableAt = (state: unknown, { name, path }: Place): TableValue => {
 /** The layout of the states of one Schema. */
 export class Layout {
   readonly places: ReadonlyArray<Place>
+  /** For the rest of a state. */
+  readonly codec: SchemaCodec.JsonCodec<unknown>
   private readonly root: Node | undefined
-  private readonly codec: SchemaCodec.JsonCodec<unknown>
 
-  constructor({ ast }: Schema.Constraint, codec: SchemaCodec.JsonCodec<unknown>) {
+  constructor({ ast }: Schema.Constraint) {
     this.root = nodeOf(ast, [])
     this.places = this.root === undefined ? [] : placesIn(this.root)
-    this.codec = codec
+    this.codec = codecOf(ast)
   }
 
   /** The rest of a frozen state, with other tables. */

@@ -95,7 +95,7 @@ export class UncommittedWrites {
   }
 
   /** Throws if it does not match the Schemas of this version. */
-  decode({ change, layout, state }: Compiled): void {
+  decode({ change, layout }: Compiled): void {
     if (this.isDecoded) return
     for (const [table, rows] of this.tables) {
       const place = layout().places.find(({ name }) => name === table)
@@ -104,7 +104,7 @@ export class UncommittedWrites {
         if (one.json !== undefined) one.row = place.validateAndFreeze(decoded(place.row, one.json))
       }
     }
-    if (this.rest?.rest !== undefined) decoded(state, this.rest.rest)
+    if (this.rest?.rest !== undefined) decoded(layout().codec, this.rest.rest)
     this.published = this.published.map(({ encoded }) => ({
       encoded,
       changes: encoded.map((one) => decoded(change, one)),
@@ -180,7 +180,7 @@ export class UncommittedWrites {
 
   /** The outcome of a transaction. If the service's `stamp` throws, rows and changes stay as they are. */
   committed(instance: ServiceInstance): ServiceResult {
-    const { nextIndex: index, service, service: { change, stamp, validateAndFreeze } } = instance
+    const { nextIndex: index, service, service: { change, stamp } } = instance
     this.decode(service)
     const published = this.atCommit
     const stamped = stamp && instance.checked((): ServiceResult | undefined => {
@@ -191,7 +191,7 @@ export class UncommittedWrites {
       })
       return {
         service: instance,
-        state: base.with(validateAndFreeze(value, base.value)),
+        state: base.with(base.validateAndFreeze(value, base.value)),
         published: published.map(({ changes: unstamped }) => {
           const changes = unstamped.map((one) => stamp.change(one, index))
           return { changes, encoded: changes.map((one) => change.encode(one)) }
