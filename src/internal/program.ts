@@ -49,8 +49,8 @@ export const argumentsFor = (program: string): ReadonlyArray<string> =>
 export const nodeVariables = (
   { DENO_V8_FLAGS: flags, MALLOC_ARENA_MAX: arenas = "1" }: NodeJS.ProcessEnv = process.env,
 ): { readonly DENO_V8_FLAGS: string; readonly MALLOC_ARENA_MAX: string } => ({
-  // Under load, the young heap would grow to twice this size.
-  DENO_V8_FLAGS: `--max-semi-space-size=16${flags ? `,${flags}` : ""}`,
+  // Under load, the young heap would grow to twice this size, and the old one to four times its live data.
+  DENO_V8_FLAGS: `--max-semi-space-size=16,--heap-growing-percent=50${flags ? `,${flags}` : ""}`,
   // Otherwise glibc keeps, for each of V8's threads, the most memory that it ever needed to compile a function.
   MALLOC_ARENA_MAX: arenas,
 })
