@@ -12,7 +12,7 @@ import { progress } from "../harness/Progress.ts"
 import type { Cluster } from "./Cluster.ts"
 
 const efforts = {
-  full: { settleMs: 10_000, idleMs: 30_000 },
+  full: { settleMs: 10_000, idleMs: 15_000 },
   quick: { settleMs: 1000, idleMs: 7000 },
 } as const satisfies Record<Effort, unknown>
 

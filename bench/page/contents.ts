@@ -54,6 +54,7 @@ export const contents: Contents = {
   "etcd": [
     { title: "Synod's figures divided by etcd's", hasNotes: true },
     { title: "Puts", rows: { system: ["Synod"] } },
+    { title: "The cost of these puts", rows: { clients: [1, 256] }, without: ["puts per CPU second"] },
     { title: "Linearizable reads, divided by etcd's" },
     { title: "95% reads, divided by etcd's" },
   ],
@@ -66,11 +67,7 @@ export const contents: Contents = {
     { title: "The leader of a live cluster is killed", without: gaps, hasNotes: true },
     { title: "The leader of a live cluster is stopped", without: [...gaps, "acknowledged writes"] },
   ],
-  "views": [{
-    title: "The longest time without an acknowledged write",
-    rows: { "round trip (ms)": [1, 50] },
-    hasNotes: true,
-  }],
+  "views": [{ title: "The longest time without an acknowledged write", hasNotes: true }],
   "restart": [],
   "capacity": [],
   "files": [{ title: "Import and export" }],
@@ -86,14 +83,7 @@ export const contents: Contents = {
     { title: "p99 in milliseconds", rows: { clients: [1, 64] } },
   ],
   "primary-backup": [{ title: "Pings on a jittery link", ...pings }, { title: "Pings on a lossy link", ...pings }],
-  "sockets": [{
-    title: "Wire formats",
-    rows: {
-      "Accepts × commands": ["1 × 64"],
-      "format": ["JSON and Schema", "JSON alone", "MessagePack and Schema", "SchemaBinary"],
-    },
-    without: ["both, per command (µs)"],
-  }],
+  "sockets": [],
   "clients": [],
   "groups": [{ title: "Multicast in one group", hasNotes: true }, { title: "Idle groups" }],
   "stores": [{ title: "Operations per second" }],

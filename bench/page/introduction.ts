@@ -19,7 +19,7 @@ export const headlinesIntroduction = (machine: Machine): string =>
 
 # Benchmarks
 
-\`deno task bench headlines\` measures everything on this page in one run of about an hour. [The bench](../bench/README.md) has the other
+\`deno task bench headlines\` measures everything on this page in one run of about half an hour. [The bench](../bench/README.md) has the other
 suites. For your own protocol or your own regions, use [\`synod compare\`](compare.md).
 
 Figures in simulated time are the same on every machine. All others were measured on this one:

@@ -16,8 +16,8 @@ import { ChosenLogs } from "../protocols.ts"
 
 /** How many leaders end in each way. */
 const times = {
-  kill: { full: 100, quick: 10 },
-  stop: { full: 30, quick: 5 },
+  kill: { full: 15, quick: 5 },
+  stop: { full: 7, quick: 3 },
 } as const satisfies Record<End, Record<Effort, number>>
 
 const ends: ReadonlyArray<End> = ["kill", "stop"]

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect } from "effect"
+import { Array, Config, Effect, Option } from "effect"
 import { buildLoader } from "../etcd/EtcdCluster.ts"
 import { type Loads, measureSize } from "../growth/measureSize.ts"
 import { reportOf, type Size } from "../growth/sections.ts"
@@ -15,7 +15,7 @@ import type { Suite } from "../harness/Suite.ts"
 import { versionOf } from "../harness/versionOf.ts"
 
 const efforts = {
-  full: { sizes: [1e3, 1e5, 1e6, 1e7], clients: 256, puts: [200_000, 600_000], warmUpMs: 1_000, readMs: 2_000 },
+  full: { sizes: [1e3, 1e5, 1e6], clients: 256, puts: [150_000, 400_000], warmUpMs: 1_000, readMs: 2_000 },
   quick: { sizes: [1e3, 1e4], clients: 256, puts: [15_000, 20_000], warmUpMs: 200, readMs: 500 },
 } as const satisfies Record<Effort, Loads & { readonly sizes: ReadonlyArray<number> }>
 
@@ -33,13 +33,14 @@ const inShort = (result: Size["result"]): string =>
 export const growth: Suite = {
   name: "growth",
   title: "Growth",
-  description: "From 1,000 to ten million rows, on Synod and on etcd. Takes hours. Needs etcd and Go",
+  description: "Up to a million rows, or `ROWS`, on Synod and on etcd. Needs etcd and Go",
   run: Effect.gen(function* () {
     const effort = yield* Effort
-    const { sizes, ...loads } = efforts[effort]
+    const { sizes: usual, ...loads } = efforts[effort]
+    const sizes = Option.match(yield* Config.option(Config.Int("ROWS")), { onNone: () => usual, onSome: Array.of })
     const systems = systemsOf(yield* buildLoader, effort === "quick")
     const version = yield* versionOf("etcd", "--version")
-    const found: Array<Size> = []
+    const found = Array.empty<Size>()
     for (const system of systems) {
       for (const rows of sizes.filter((rows) => rows <= system.maxRows)) {
         const result = yield* measureSize(system, rows, loads)

@@ -18,7 +18,7 @@ const loads = [1, 16, 256]
 
 /** Three nodes and a client take several seconds to compile their code on two cores. */
 const efforts = {
-  full: { warmUpMs: 7000, durationMs: 700, rounds: 5 },
+  full: { warmUpMs: 4000, durationMs: 700, rounds: 3 },
   quick: { warmUpMs: 700, durationMs: 100, rounds: 1 },
 } as const satisfies Record<Effort, unknown>
 

@@ -34,7 +34,7 @@ export const views: Suite = {
   description: "Time without commits when the members or the protocol change",
   run: Effect.gen(function* () {
     const sizes = (yield* Effort) === "full" ? [0, 100] : [0]
-    const rows = yield* Effect.all(sizes.flatMap((size) => [1, 10, 50].map((roundTripMs) => rowOf(roundTripMs, size))))
+    const rows = yield* Effect.all(sizes.flatMap((size) => [1, 50].map((roundTripMs) => rowOf(roundTripMs, size))))
     const section: Section = {
       title: "The longest time without an acknowledged write",
       measured:
