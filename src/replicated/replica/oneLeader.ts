@@ -44,7 +44,7 @@ const makeEngine = (parts: EngineParts): Engine => {
       commands.forget()
       leader.forget()
     },
-    refusalOf: (call) => commands.refusalOf(call),
+    refusalOf: (call) => machine.isStored ? undefined : commands.refusalOf(call),
     needsTick: () => commands.needsTick(),
     warnings: () => commands.warnings(),
   }

@@ -71,7 +71,7 @@ export class CommandEngine implements Engine {
 
   refusalOf(call: Call): Refusal | undefined {
     const { machine, rules } = this.with
-    if (machine.commands === undefined || (rules.latest >= withWriteSets && this.kept === undefined)) return undefined
+    if (rules.latest >= withWriteSets && this.kept === undefined) return undefined
     const migrated = machine.reachOf(call.service).find(({ service }) => service.migrations.names.length > 0)
     if (migrated === undefined) return this.commonCalls.refusalOf(call)
     const { name } = migrated.service
