@@ -363,7 +363,8 @@ const orMismatch = <A>(
   Exit.isSuccess(decoded) ? Effect.succeed(decoded.value) : Effect.die(
     new Error(
       `${service}.${procedure} was answered, but the answer does not match the Schema here: ` +
-        `give clients and replicas the same version of the service`,
+        "give clients and replicas the same version of the service. A repeated call gets its first answer, so after " +
+        "a deploy the Schema must still accept old ones",
       { cause: Cause.squash(decoded.cause) },
     ),
   )

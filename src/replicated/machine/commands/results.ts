@@ -137,7 +137,8 @@ const refusal = ({ path }: ResultLog, slot: number, service: string, fault: stri
   new UnsupportedEntry({
     problem: `service "${service}" ${fault} for slot ${slot} than when this node first ran it`,
     cure: `start the node with the version of the service that it had. To deploy this one, ${snapshotFirst}. ` +
-      `Delete ${path} only if that first run was the wrong one: data that was acknowledged then changes`,
+      `But if a quorum of the others first ran that slot with this version, the first run here was the wrong one: delete ${path}. ` +
+      "In any other case, that changes data that was acknowledged",
   })
 
 /** Records the result of a batch, or throws if the record has another. `keepsCommands`: the log never gets write sets. */
