@@ -340,6 +340,8 @@ export const transport = (
         Effect.sync(() => connect((response) => isOver ? undefined : responded(response))),
         ({ close }) => Effect.sync(close),
       )
+      // As the welcome on a WebSocket does. The first ping has left before anybody could hear it.
+      heartbeat.heard()
       if (!isOver) opened(node, send, identity?.())
       while (true) {
         const next = yield* Queue.take(queue)
