@@ -46,6 +46,7 @@ export type {
   TypedClient,
   WatchOptions,
 } from "./replicated/client/TypedClient.ts"
+export * as Live from "./replicated/client/live/Live.ts"
 export type { Position, Topics } from "./replicated/wire/watches.ts"
 export {
   type CallError,

@@ -78,7 +78,7 @@ export const weight = (self: Table<unknown>): number => open(self).consulted().w
  * use it only for limits that need not be exact, as in `Table.weight(Table.unlocked(table))`.
  */
 export const unlocked = <Row, K extends Key, I extends Indexes>(self: Table<Row, K, I>): Table<Row, K, I> =>
-  typed(open(self).observedBy(undefined))
+  open(self).observer?.hearsUnlocked === true ? self : typed(open(self).observedBy(undefined))
 
 const byDueTime = spanOf({ index: "due" })
 

@@ -17,10 +17,12 @@ export interface Scan {
   last: Cursor | undefined
 }
 
-/** Hears what a handler reads of a table and of its later versions, so that a transaction can lock just that. */
+/** Hears what a handler reads of a table and of its later versions, for its locks or for a live query. */
 export interface Observer {
   readonly read: (key: Key) => void
   readonly scanned: (scan: Scan) => void
+  /** Whether it also hears of reads that take no lock. */
+  readonly hearsUnlocked?: boolean
 }
 
 /** Passes rows on, and tells the observer how far they have been read. */
@@ -95,7 +97,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   readonly #definition: Definition
   readonly #rows: Rows
   readonly #source: Source | undefined
-  /** Only a table that a handler gets while there are locks has one. */
+  /** Only a table that a live query gets has one, or any handler while there are locks. */
   readonly #observer: Observer | undefined
   #wasChangedInPlace = false
   #duplicateKey: Key | undefined

@@ -40,6 +40,8 @@ export abstract class PendingRequest {
   abstract answer(answer: Answer): void
   /** Notes that an attempt ended without a known outcome. */
   doubt(): void {}
+  /** Notes that an attempt has ended for any reason, and that the route is about to send it again. */
+  lapse?(): void
   /** Makes the request that cancels this one at the node, if there is one. */
   cancellation?(id: number): Request | undefined
 

@@ -18,6 +18,7 @@ import {
   Stream,
   SubscriptionRef,
 } from "effect"
+import { once } from "../../internal/memoize.ts"
 import { checkOptions, type Forms } from "../../internal/options.ts"
 import { releaseSuspensions } from "../../internal/private/deno.ts"
 import { Deadlines } from "../../internal/time/Deadlines.ts"
@@ -34,11 +35,14 @@ import { ClusterGuard } from "./ClusterGuard.ts"
 import { Discovery, probe, probeAll, type Prober, type TransportTo } from "./Discovery.ts"
 import { clientClosed, type TokenRefused } from "./errors.ts"
 import { balanced, indirect } from "./indirect.ts"
+import { Subscriptions } from "./live/Subscriptions.ts"
+import { answersTo } from "./live/View.ts"
 import { expireAll, type Expiring, InFlightLimiter } from "./PendingRequest.ts"
 import type { ReplicatedClientService } from "./ReplicatedClientService.ts"
 import { type Fork, Link, type LinkUser, Route } from "./Route.ts"
+import type { OpenStream } from "./streams.ts"
 import { memory, type Transport } from "./Transport.ts"
-import { live, type OpenStream, watch } from "./watches.ts"
+import { watch } from "./watches.ts"
 
 /** Settings of a client. */
 export interface Options {
@@ -170,6 +174,10 @@ const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers[
   }
   const streams = new Set<OpenStream>()
   let isClosed = false
+  // A page then needs one socket, and hears of its own writes from the node that has decided them.
+  const subscriptions = once(() => new Subscriptions(nearLeader(), after))
+  const all = (procedures: ReadonlyArray<Procedure>) =>
+    Stream.suspend(() => isClosed ? Stream.fail(clientClosed) : answersTo(procedures, subscriptions(), streams))
   const requests: Omit<ReplicatedClientService, "outage"> = {
     call: (procedure) =>
       Effect.callback((resume) => {
@@ -184,8 +192,11 @@ const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers[
         const lane = laneOf(procedure, consistency === "stale" ? staleQueries : queries)
         return new PendingQuery(procedure, consistency, lane, resume).enter()
       }),
-    live: (procedure) =>
-      Stream.suspend(() => isClosed ? Stream.fail(clientClosed) : live(procedure, any, after, streams)),
+    live: (procedure) => Stream.flattenIterable(all([procedure])),
+    liveQueries: {
+      all,
+      caughtUp: Effect.callback((resume) => Effect.sync(subscriptions().whenCurrent(() => resume(Effect.void)))),
+    },
     watch: (service, from, options) =>
       Stream.suspend(() =>
         isClosed

@@ -27,6 +27,13 @@ export interface ReplicatedClientService {
   readonly query: (procedure: Procedure, consistency: Consistency) => Effect.Effect<Answered, QueryError>
   /** The present answer to a query, and later ones that differ. It waits for a node as long as necessary. */
   readonly live: (procedure: Procedure) => Stream.Stream<Exit, QueryError>
+  /** What `Live` needs. Every client that Synod makes has it. */
+  readonly liveQueries?: {
+    /** The answers to several queries, of one moment. */
+    readonly all: (procedures: ReadonlyArray<Procedure>) => Stream.Stream<ReadonlyArray<Exit>, QueryError>
+    /** Waits until the open live queries show all that was acknowledged before. */
+    readonly caughtUp: Effect.Effect<void>
+  }
   /**
    * Watches the changes of a service from an index on, or only new ones (`null`). Each change comes once, and in order.
    */

@@ -163,6 +163,11 @@ export class Route implements LinkUser {
   /** Sends a request again after an attempt without an answer. */
   retry(pending: PendingRequest): void {
     pending.doubt()
+    this.askAgain(pending)
+  }
+
+  private askAgain(pending: PendingRequest): void {
+    pending.lapse?.()
     this.ask(pending)
   }
 
@@ -172,11 +177,11 @@ export class Route implements LinkUser {
       case "NotLeader":
         this.referral = response.leader === null ? undefined : { by: link, leader: response.leader }
         this.redirect(link, response.leader)
-        return this.ask(pending)
+        return this.askAgain(pending)
       case "Unavailable":
         if (response.isFinal === true) return pending.answer(response)
         this.leave(link, `${link.address}: ${response.why}`, "busy")
-        return this.ask(pending)
+        return this.askAgain(pending)
       case "Unknown":
         this.leave(link, `${link.address}: ${response.why ?? "the leader changed"}`)
         return this.retry(pending)

@@ -102,6 +102,16 @@ export type LiveClient<Rpcs extends Rpc.Any> = {
   >
 }
 
+/** The query behind a stream of a `LiveClient`. */
+interface LiveSource {
+  /** Runs the client's middleware. */
+  readonly prepare: Effect.Effect<Procedure, unknown>
+  readonly decode: (exit: messages.Exit) => Effect.Effect<unknown, unknown>
+}
+
+/** The queries of the streams that live clients have made. */
+export const liveSources: WeakMap<object, LiveSource> = new WeakMap()
+
 /** The watched changes of one call, and the position of the watch after them. */
 export interface Changes<out Change> extends Position {
   readonly changes: ReadonlyArray<Change>
@@ -214,11 +224,15 @@ export const make = <Rpcs extends Rpc.Any, Change>(definition: Definition<Rpcs, 
             ))
       }) as StaleClient<Rpcs>
     ),
-    live: each((stub) => (payload, options) =>
-      stub.isReadOnly
-        ? Stream.mapEffect(opened(stub, payload, options, ({ live }, procedure) => live(procedure)), stub.decode)
-        : Stream.die(notReadOnly(stub.name, "live"))
-    ) as LiveClient<Rpcs>,
+    live: each(({ bind, decode, isReadOnly, name }) => (payload, options) => {
+      const prepare = Effect.contextWith((context: Context.Context<never>) =>
+        isReadOnly ? bind(context)(payload, options, Effect.succeed) : Effect.die(notReadOnly(name, "live"))
+      )
+      const answers = Effect.zipWith(prepare, ReplicatedClient, (procedure, { live }) => live(procedure))
+      const stream = Stream.mapEffect(Stream.unwrap(answers), decode)
+      liveSources.set(stream, { prepare, decode })
+      return stream
+    }) as LiveClient<Rpcs>,
     watch: watching(definition) as Clients<Rpcs, Change>["watch"],
   }
 }

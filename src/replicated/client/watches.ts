@@ -1,47 +1,17 @@
 /**
- * Streams that continue when nodes fail. A watch delivers each change of a service once, whichever nodes send it. A
- * live query delivers the present answer, and later ones as the state changes.
+ * Watches. Each delivers every change of a service once, whichever nodes send it.
  *
  * @module
  */
 import { Array as Arr, Effect, Stream } from "effect"
-import { releaseSuspensions } from "../../internal/private/deno.ts"
-import type { Timers } from "../../internal/time/Timers.ts"
 import type { Caller } from "../wire/calls.ts"
-import { type Answered, Changed, type Exit, type Request, Unwatch, Watch, type Watching } from "../wire/messages.ts"
+import { Changed, type Request, Unwatch, Watch, type Watching } from "../wire/messages.ts"
 import type { Topics } from "../wire/watches.ts"
-import { type Procedure, queryErrorOf } from "./calls.ts"
-import { ChangesCompacted, type QueryError, Rejected, Unavailable, type WatchError } from "./errors.ts"
+import { ChangesCompacted, Rejected, Unavailable, type WatchError } from "./errors.ts"
 import { maxUnreadChanges } from "./limits.ts"
 import { type Answer, PendingRequest, rejectionOf } from "./PendingRequest.ts"
 import type { Route } from "./Route.ts"
-
-/** Something that fails when its client closes. */
-export interface OpenStream {
-  readonly fail: (error: Unavailable) => void
-}
-
-const release = Effect.sync(releaseSuspensions)
-
-/** Makes a request whenever the stream is run, and ends it with the stream. In between, the request is in `open`. */
-const streamOf = <A, E>(
-  open: Set<OpenStream>,
-  make: () => PendingRequest & OpenStream & { readonly read: Effect.Effect<Arr.NonEmptyReadonlyArray<A>, E> },
-  begin?: (pending: PendingRequest) => void,
-): Stream.Stream<A, E> => {
-  const acquire = Effect.sync(() => {
-    const pending = make()
-    open.add(pending)
-    begin?.(pending)
-    return pending
-  })
-  const scoped = Effect.acquireRelease(acquire, (pending) =>
-    Effect.sync(() => {
-      open.delete(pending)
-      pending.end()
-    }))
-  return Stream.unwrap(Effect.map(scoped, ({ read }) => Stream.fromPull(Effect.succeed(Effect.andThen(release, read)))))
-}
+import { type OpenStream, streamOf } from "./streams.ts"
 
 /** Options of a watch. */
 export interface WatchOptions extends Caller {
@@ -189,100 +159,3 @@ export const watch = (
   }
   return streamOf(open, () => new PendingWatch(watched, route), (pending) => route.ask(pending))
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Live queries. `wire/watches.ts` has their protocol.
-
-/** How often to ask a node that does not know live queries. */
-const pollMs = 500
-
-/** A live query that is under way. It asks again only when its reader waits, so a slow reader costs the nodes nothing. */
-class LiveQuery extends PendingRequest implements OpenStream {
-  private readonly procedure: Procedure
-  private readonly route: Route
-  private readonly after: Timers["after"]
-  /** The JSON of the latest answer. */
-  private latest: string | undefined
-  private unread: Exit | undefined
-  private failure: QueryError | undefined
-  private isOutdated = true
-  /** Whether a node has answered the present request, and waits for the state to change. */
-  private isAnswered = false
-  private wake: (() => void) | undefined
-  private cancelPoll: () => void = () => {}
-
-  constructor(procedure: Procedure, route: Route, after: Timers["after"]) {
-    super()
-    this.procedure = procedure
-    this.route = route
-    this.after = after
-  }
-
-  request(id: number): Request {
-    this.isAnswered = false
-    return { ...this.procedure, _tag: "Query", id, consistency: "linearizable", isLive: true }
-  }
-
-  override cancellation(id: number): Request | undefined {
-    return this.isAnswered ? Unwatch({ id }) : undefined
-  }
-
-  answer(answer: Answer): void {
-    if (answer._tag === "Answered") this.take(answer)
-    else if (answer._tag === "Outdated") this.outdate()
-    else this.fail(queryErrorOf(answer, this.procedure))
-  }
-
-  /** Waits for an answer that differs from the last one. */
-  readonly read: Effect.Effect<readonly [Exit], QueryError> = Effect.callback((resume) => {
-    this.wake = () => {
-      const { failure, unread } = this
-      const next = unread === undefined ? failure && Effect.fail(failure) : Effect.succeed([unread] as const)
-      if (next === undefined) return this.refresh()
-      this.wake = this.unread = undefined
-      resume(next)
-    }
-    this.wake()
-    return Effect.sync(() => this.wake = undefined)
-  })
-
-  fail(error: QueryError): void {
-    this.failure = error
-    this.end()
-    this.wake?.()
-  }
-
-  override end(): void {
-    super.end()
-    this.cancelPoll()
-  }
-
-  private take({ exit, isLive = false }: Answered): void {
-    this.isAnswered = true
-    if (!isLive) this.cancelPoll = this.after(pollMs, () => this.outdate())
-    const text = JSON.stringify(exit)
-    if (text === this.latest) return
-    this.latest = text
-    this.unread = exit
-    this.wake?.()
-  }
-
-  private outdate(): void {
-    this.isOutdated = true
-    this.wake?.()
-  }
-
-  private refresh(): void {
-    if (!this.isOutdated) return
-    this.isOutdated = false
-    this.route.ask(this)
-  }
-}
-
-/** Streams the answers to a query. */
-export const live = (
-  procedure: Procedure,
-  route: Route,
-  after: Timers["after"],
-  open: Set<OpenStream>,
-): Stream.Stream<Exit, QueryError> => streamOf(open, () => new LiveQuery(procedure, route, after))

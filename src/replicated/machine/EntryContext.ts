@@ -101,6 +101,8 @@ const environment = (telemetry: TelemetrySink | undefined): ConfigProvider.Confi
 export class EntryContext {
   /** Whether a handler has asked for the time since the last `set`. Logs and spans do not count. */
   hasToldTime = false
+  /** Whether a handler has run an effect since the last `set`. Without one, it cannot reach any service. */
+  hasRunEffect = false
   /** See `Call.dateMs`. */
   dateMs: number | undefined
   /** See `Call.restoreIndex`. */
@@ -153,7 +155,7 @@ export class EntryContext {
     this.seed = seed
     this.ordinal = ordinal
     this.provided = provided
-    this.hasToldTime = false
+    this.hasToldTime = this.hasRunEffect = false
     this.isReading = false
   }
 
@@ -184,6 +186,7 @@ export class EntryContext {
       const program = programOf(begin())
       let result = program.next()
       while (result.done !== true) {
+        this.hasRunEffect ||= !Exit.isExit(result.value)
         const exit = perform(result.value, services)
         if (Exit.isFailure(exit)) return Exit.failCause(exit.cause)
         result = program.next(exit.value)

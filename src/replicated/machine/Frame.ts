@@ -64,7 +64,7 @@ export interface Calls<Service> {
   readonly undo: () => void
 }
 
-/** Stands between handlers and the states of their services, while there are locks. */
+/** Stands between handlers and the states of their services, while there are locks, and for live queries. */
 export interface Isolation<Service> {
   /** The state for the first handler of a service. */
   readonly stateOf: (service: Service) => unknown

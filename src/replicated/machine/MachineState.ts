@@ -8,6 +8,7 @@ import type * as messages from "../wire/messages.ts"
 import type { Head, Restoration } from "./Batch.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { EntryContext } from "./EntryContext.ts"
+import type { Isolation } from "./Frame.ts"
 import { IdempotencyCache } from "./IdempotencyCache.ts"
 import { InnerCalls } from "./InnerCalls.ts"
 import { type Limits, standard } from "./limits.ts"
@@ -18,7 +19,6 @@ import { ServiceInstance, type ServiceResult, type Surroundings } from "./Servic
 import { Sessions } from "./Sessions.ts"
 import type { State } from "./State.ts"
 import type { Timestamp } from "./Timestamp.ts"
-import type { SpeculativeRun } from "./transactions/SpeculativeRun.ts"
 import type { TransactionRecords } from "./transactions/Transactions.ts"
 import type { ClientWrite } from "./WriteSet.ts"
 
@@ -71,6 +71,11 @@ export abstract class MachineState implements Timestamp {
     return this.context.hasToldTime
   }
 
+  /** Whether the latest read may have used what middleware has provided. */
+  get mayKnowCaller(): boolean {
+    return this.context.hasRunEffect
+  }
+
   /** What has kept the latest handler from its work, if anything. Then its exit means nothing. */
   get obstacle(): Obstacle | undefined {
     return this.surroundings.obstacles.met
@@ -108,11 +113,11 @@ export abstract class MachineState implements Timestamp {
     seed: number,
     provided?: Context.Context<never>,
     timestamp: Timestamp = this,
-    speculation?: SpeculativeRun,
+    isolation?: Isolation<ServiceInstance>,
   ): messages.Exit {
     this.surroundings.obstacles.met = undefined
     this.context.setForRead(timestamp, seed, this.ordinal, provided)
-    const frame = this.inner.frameOf(service, true, this.context, this.limits, speculation)
+    const frame = this.inner.frameOf(service, true, this.context, this.limits, isolation)
     return service.call(name, procedure, payload, () => payload, frame, (exit) => exit)
   }
 

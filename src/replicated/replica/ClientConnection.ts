@@ -21,15 +21,18 @@ import { nonceOfConnection } from "../machine/transactions/Room.ts"
 import { nonceOf } from "../wire/calls.ts"
 import type { Connection } from "../wire/Connection.ts"
 import { payloadLength } from "../wire/frames.ts"
+import { isOfFeed } from "../wire/live.ts"
 import * as Members from "../wire/members.ts"
 import * as messages from "../wire/messages.ts"
 import { isOfOperator } from "../wire/rows.ts"
 import * as Transactions from "../wire/transactions.ts"
-import type { ReadClock } from "./clocks.ts"
+import { isLive } from "../wire/watches.ts"
 import type { Identification, LeaderWaiter, ViewRequests, ViewWaiter } from "./cluster.ts"
 import type { Core } from "./core.ts"
 import type { Refusal } from "./Engine.ts"
 import type { Guard, Guards } from "./Guards.ts"
+import { Feed, type FeedParts } from "./live/Feed.ts"
+import { Reader } from "./live/Runs.ts"
 import { MiddlewareCalls, type MiddlewareParts } from "./MiddlewareCalls.ts"
 import { admitOperator, type OperatorParts } from "./operatorRequests.ts"
 import { type Accepted, checkPayload, keysOf, problemWithIndexes, refusalOfGrowth, responseTo } from "./payloads.ts"
@@ -42,11 +45,11 @@ import type { Enlisted, TransactionRequests } from "./transactions/TransactionRe
 import type { CommonRules } from "./versions.ts"
 
 /** The parts of the replica that serve clients. */
-export interface ClientParts extends MiddlewareParts, OperatorParts, Pick<Core, "seed" | "meter"> {
+export interface ClientParts
+  extends Omit<MiddlewareParts, "feed">, FeedParts, OperatorParts, Pick<Core, "seed" | "meter"> {
   /** By service. */
   readonly guards: ReadonlyMap<string, Guards>
   readonly queries: Queries
-  readonly readClock: ReadClock
   readonly viewRequests: ViewRequests
   readonly transactions: TransactionRequests
   readonly blocked: BlockedRequests
@@ -85,6 +88,7 @@ export class ClientConnection implements Connection {
   /** The requester of each request that has no middleware. */
   private readonly client: Requester
   private readonly middleware: MiddlewareCalls
+  private readonly feed: Feed
   private readonly timer: CallTimer
   private readonly onParked: (id: number) => void
   private readonly address: string | undefined
@@ -95,9 +99,11 @@ export class ClientConnection implements Connection {
       if (this.isClosed) return
       this.timer.stop(response)
       respond(response)
+      if (isLive(response)) this.feed.answered(response.id)
     })
-    this.client = { respond: this.respond, subscriptions: new Subscriptions(parts, this.respond) }
-    this.middleware = new MiddlewareCalls(parts, this.respond)
+    const withFeed = { ...parts, feed: this.feed = new Feed(parts, this.respond) }
+    this.client = { respond: this.respond, subscriptions: new Subscriptions(withFeed, this.respond) }
+    this.middleware = new MiddlewareCalls(withFeed, this.respond)
     this.timer = parts.meter.timer((request) => isTraffic(request) ? 1 : 0)
     this.onParked = onParked
     this.address = address
@@ -106,6 +112,7 @@ export class ClientConnection implements Connection {
   request(request: messages.Request): void {
     const { _tag, id } = request
     this.timer.start(request)
+    if (_tag === "Query" && isOfFeed(request)) return this.feed.ask(request)
     if (_tag === "Call" || _tag === "Query" || _tag === "Watch") return this.admit(request)
     if (_tag === "Unwatch") this.middleware.end(id)
     const asksForNothing = _tag === "AskStatus" || _tag === "AwaitLeader" || _tag === "Unwatch"
@@ -203,32 +210,46 @@ export class ClientConnection implements Connection {
     })
   }
 
-  private query(request: messages.Query, accepted: Accepted, { respond, services, subscriptions }: Requester): void {
-    invariant(request.guest === undefined || services !== undefined, "a guest's query has passed no middleware")
-    const { consistency, id, isLive = false } = request
-    const { blocked, readClock, queries, reads } = this.with
-    const query = { request, accepted, provided: services }
-    const onAnswer = ({ exit, hasToldTime, obstacle }: Reading, ageMs = 0) => {
-      if (obstacle !== undefined) {
-        const isFinal = obstacle.isLasting && !this.with.isDeploying()
-        return respond(messages.Unavailable({ id, why: obstacle.why, ...isFinal && { isFinal } }))
-      }
-      const referral = hasToldTime && consistency !== "stale" ? readClock.referral() : undefined
-      if (referral !== undefined) return respond({ ...referral, id })
-      if (isLive) return subscriptions.answerLive(id, () => queries.now(query).exit, exit, ageMs)
-      respond(messages.Answered({ id, exit, ageMs }))
+  private query(request: messages.Query, accepted: Accepted, requester: Requester): void {
+    const { respond, services: provided, subscriptions, values } = requester
+    invariant(request.guest === undefined || provided !== undefined, "a guest's query has passed no middleware")
+    const { consistency, id } = request
+    const { blocked, liveQueries, machine, queries, readClock, reads } = this.with
+    const query = { request, accepted, provided }
+    const ageMs = () => consistency === "stale" ? reads.ageMs : 0
+    const answer = (reading: Reading) =>
+      respond(this.refusalOf(request, reading) ?? messages.Answered({ id, exit: reading.exit, ageMs: ageMs() }))
+    const beginLive = () => {
+      const reader = new Reader(query, values)
+      liveQueries.begin(reader, (result) => {
+        const refusal = this.refusalOf(request, result)
+        return refusal === undefined ? subscriptions.answerLive(reader, result, ageMs()) : respond(refusal)
+      })
     }
-    if (consistency === "stale") return queries.soon(query, undefined, (reading) => onAnswer(reading, reads.ageMs))
+    if (consistency === "stale") return isLive(request) ? beginLive() : queries.soon(query, undefined, answer)
     reads.whenCurrent(readClock.onTime(accepted.located.service, {
       onCurrent: () =>
-        blocked.read({
+        isLive(request) && !machine.mayMeetLocks(accepted.located.service) ? beginLive() : blocked.read({
           query,
-          onAnswer,
+          onAnswer: isLive(request) ? beginLive : answer,
           onRefused: (why) => respond(responseOf(why, id)),
           onParked: () => this.onParked(id),
         }),
       onRefused: (why) => respond(messages.Unavailable({ id, why })),
     }))
+  }
+
+  /** The response to a query that has run, if this node must not give its answer. */
+  private refusalOf(
+    { consistency, id }: messages.Query,
+    { hasToldTime, obstacle }: Pick<Reading, "hasToldTime" | "obstacle">,
+  ): messages.Response | undefined {
+    if (obstacle !== undefined) {
+      const isFinal = obstacle.isLasting && !this.with.isDeploying()
+      return messages.Unavailable({ id, why: obstacle.why, ...isFinal && { isFinal } })
+    }
+    const referral = hasToldTime && consistency !== "stale" ? this.with.readClock.referral() : undefined
+    return referral && { ...referral, id }
   }
 
   private watch(request: messages.Watch, guard: Guard | undefined): void {

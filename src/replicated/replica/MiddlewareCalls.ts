@@ -19,11 +19,12 @@ import { attributesOf, isTraced } from "../machine/annotations.ts"
 import type { Compiled, Procedure } from "../machine/Procedure.ts"
 import { maxDepth, maxHeadersLength } from "../wire/limits.ts"
 import * as messages from "../wire/messages.ts"
-import { isLive } from "../wire/watches.ts"
+import { isLive, Outdated } from "../wire/watches.ts"
 import type { Leaders } from "./cluster.ts"
 import type { Core } from "./core.ts"
 import type { Guard } from "./Guards.ts"
 import { maxWatches, middlewareTimeoutMs } from "./limits.ts"
+import type { Screen } from "./live/Feed.ts"
 import type { Accepted } from "./payloads.ts"
 import { type Requester, type Respond, type SubscriptionParts, Subscriptions } from "./Requester.ts"
 
@@ -43,6 +44,7 @@ interface Guarded extends Pick<Procedure, "success" | "error"> {
   /** The decoded payload. The handler gets this very value. */
   readonly payload: unknown
   readonly guard: Guard
+  readonly client: Rpc.ServerClient
   /** Starts the rest of the request. */
   readonly proceed: (middleware: Requester) => void
 }
@@ -103,12 +105,13 @@ export class MiddlewareCalls {
     for (const call of this.calls.values()) call.end()
   }
 
-  private begin(guarded: Guarded): void {
+  private begin(guarded: Omit<Guarded, "client">): void {
     const { id } = guarded.request
     invariant(!this.calls.has(id), "two requests with one id are inside middleware")
-    const call = new MiddlewareCall(this.with, guarded, this.respond, () => this.calls.delete(id))
+    const client = this.client ??= new Rpc.ServerClient(this.with.nextClient())
+    const call = new MiddlewareCall(this.with, { ...guarded, client }, this.respond, () => this.calls.delete(id))
     this.calls.set(id, call)
-    call.begin(this.client ??= new Rpc.ServerClient(this.with.nextClient()))
+    call.begin()
   }
 }
 
@@ -142,7 +145,7 @@ class MiddlewareCall {
   private answer: Answer | undefined
   /** A response after the answer, which must not overtake it. */
   private held: messages.Response | undefined
-  /** Only a live query is ever "answered": it has sent its answer, and waits until that is outdated. */
+  /** Only a live query is ever "answered": it has sent its first answer. */
   private state: "passing" | "answered" | "over" = "passing"
   private cancelTimeout: () => void = () => {}
   private readonly with: MiddlewareParts
@@ -158,9 +161,9 @@ class MiddlewareCall {
     this.onEnd = onEnd
   }
 
-  begin(client: Rpc.ServerClient): void {
+  begin(): void {
     this.cancelTimeout = this.with.after(middlewareTimeoutMs, () => this.timeOut())
-    this.fiber = this.with.runFork(this.withMiddleware(client))
+    this.fiber = this.with.runFork(this.withMiddleware())
     if (this.state === "over") this.fiber.interruptUnsafe()
     this.fiber.addObserver((exit) => this.finish(exit))
   }
@@ -188,8 +191,9 @@ class MiddlewareCall {
   }
 
   /** The request inside its middleware. */
-  private withMiddleware(client: Rpc.ServerClient): Effect.Effect<unknown, unknown> {
-    const { guard: { context, middleware, rpc }, payload, request: { headers, id, service, span } } = this.guarded
+  private withMiddleware(): Effect.Effect<unknown, unknown> {
+    const { client, guard: { context, middleware, rpc }, payload, request: { headers, id, service, span } } =
+      this.guarded
     const remoteParentSpan = span && Tracer.externalSpan(span)
     // Effect gives such a number, and the result of a handler, types of their own that say nothing at run time.
     const requestId = id as RequestId
@@ -227,12 +231,29 @@ class MiddlewareCall {
     const { guard, proceed, request: { id }, service } = this.guarded
     guard.check?.(outside, inside)
     const respond: Respond = (response) => this.onResponse(response)
-    this.requester = { respond, subscriptions: new Subscriptions(this.with, respond), ...providedIn(service, inside) }
+    const subscriptions = new Subscriptions(this.with, respond, (exit, then) => this.screen(exit, then))
+    this.requester = { respond, subscriptions, ...providedIn(service, inside) }
     this.cancelTimeout()
     // The replica may have stopped serving while the middleware ran.
     const why = this.with.unavailable()
     if (why === undefined) proceed(this.requester)
     else this.endWith(messages.Unavailable({ id, why }))
+  }
+
+  /** Runs the middleware again, around a later answer of a live query. That answer is only for the caller that it had. */
+  private screen(exit: messages.Exit, then: Parameters<Screen>[1]): () => void {
+    const [{ id }, caller] = [this.guarded.request, JSON.stringify(this.requester?.values)]
+    const proceed = ({ respond, values }: Requester) =>
+      respond(
+        JSON.stringify(values) === caller ? messages.Answered({ id, exit, ageMs: 0, isLive: true }) : Outdated({ id }),
+      )
+    const respond: Respond = (response) => {
+      again.end()
+      then(response._tag === "Answered" && isLive(response) ? response.exit : undefined)
+    }
+    const again = new MiddlewareCall(this.with, { ...this.guarded, proceed }, respond, () => {})
+    again.begin()
+    return () => again.end()
   }
 
   private onResponse(response: messages.Response): void {

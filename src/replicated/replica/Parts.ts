@@ -27,9 +27,11 @@ import type { Core } from "./core.ts"
 import { type Checkpoints, Comparison, Diverged, type Outvoted } from "./divergence.ts"
 import type { Engine } from "./Engine.ts"
 import { defaultMaxPayloadLength } from "./limits.ts"
+import { LiveQueries } from "./live/LiveQueries.ts"
+import { liveMetrics } from "./live/metrics.ts"
 import type { Options } from "./options.ts"
 import * as PeerMonitor from "./PeerMonitor.ts"
-import { LiveQueries, Queries } from "./Queries.ts"
+import { Queries } from "./Queries.ts"
 import { dismissWhenCutOff, Reads } from "./Reads.ts"
 import { RequestQueue, unavailable } from "./RequestQueue.ts"
 import type { Respond } from "./Requester.ts"
@@ -83,7 +85,8 @@ export const assemble: (
   make: (prepared: Prepared) => Parts,
 ) => Effect.Effect<Parts, never, Scope.Scope> = Effect.fnUntraced(function* (base, wiring, make) {
   const { core, options: { host } } = base
-  const liveQueries = new LiveQueries(core.after, core.nowMs)
+  const metrics = liveMetrics(yield* Effect.context<never>())
+  const liveQueries = new LiveQueries({ ...core, metrics, queries: () => parts.queries })
   const viewRequests = yield* followViews(core.self, core.watches, liveQueries)
   if (host?.onlyView !== undefined) viewRequests.enter(host.onlyView)
   const setAlarm = yield* makeAlarm(core.hostClock, wiring.clock, () => parts.queue.tick())
@@ -224,8 +227,8 @@ export class Parts {
   /** Call it once the snapshot is restored. */
   start(): void {
     const { core: { after, watches }, liveQueries, reads } = this
-    // It confirms regularly that it is up to date. Live queries then run again, since they may depend on the time.
-    this.stopConfirming = dismissWhenCutOff([watches, liveQueries], reads, after, () => liveQueries.advanced())
+    // It confirms regularly that it is up to date. Live queries that depend on the time then run again.
+    this.stopConfirming = dismissWhenCutOff([watches, liveQueries], reads, after, () => liveQueries.tick())
   }
 
   /** The parts that the connections of clients use. */
@@ -314,6 +317,7 @@ export class Parts {
     this.engine.forget()
     this.blocked.dismiss()
     this.compatibility.inspectAgain()
+    this.liveQueries.runs.endAll()
     for (const [name, { history }] of machine.records) watches.replaced(name, history)
   }
 

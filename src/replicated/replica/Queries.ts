@@ -1,19 +1,16 @@
 /**
- * Runs the handlers of reads on the installed state, in slices, and stops one that exceeds its time limit. Runs live
- * queries again as the state changes.
+ * Runs the handlers of reads on the installed state, in slices, and stops one that exceeds its time limit.
  *
  * @module
  */
 import { type Context, Exit, Option } from "effect"
-import { Sha256 } from "../../internal/hashes.ts"
-import type { Timers } from "../../internal/time/Timers.ts"
 import type { Obstacle } from "../machine/Obstacle.ts"
+import { type Reads, ReadSet } from "../machine/ReadSet.ts"
 import type { ServiceInstance } from "../machine/ServiceInstance.ts"
 import type { Timestamp } from "../machine/Timestamp.ts"
 import type { Lock } from "../machine/transactions/locks.ts"
 import { SpeculativeRun } from "../machine/transactions/SpeculativeRun.ts"
-import * as messages from "../wire/messages.ts"
-import { Outdated } from "../wire/watches.ts"
+import type * as messages from "../wire/messages.ts"
 import type { Core } from "./core.ts"
 import { overrun, Overruns } from "./Overruns.ts"
 import type { Accepted } from "./payloads.ts"
@@ -32,15 +29,28 @@ export interface Reading {
   readonly obstacle: Obstacle | undefined
   /** The locks for which a linearizable read must wait. */
   readonly locks: ReadonlyArray<Lock> | undefined
+  /** What its answer depends on, if it is a live query that has run to its end. */
+  readonly basis?: Basis | undefined
+}
+
+/** What an answer depends on. */
+export interface Basis {
+  readonly reads: Reads
+  readonly hasTime: boolean
+  readonly hasCaller: boolean
 }
 
 interface Dependencies extends Pick<Core, "machine" | "timers" | "nowMs" | "seed"> {
   readonly momentOf: (service: ServiceInstance) => Timestamp
 }
 
-interface Queued {
+/** A query to run. */
+interface Job {
   query: Query
-  readonly awaited: ReadonlyArray<Lock> | undefined
+  readonly awaited?: ReadonlyArray<Lock> | undefined
+}
+
+interface Queued extends Job {
   readonly then: (reading: Reading) => void
 }
 
@@ -87,6 +97,13 @@ export class Queries {
     return Option.getOrElse(within(limitOf(query), () => this.read(query, awaited)), () => this.stopped(query))
   }
 
+  /** Runs queries at once, until this time has passed. Returns the readings of the first ones, and at least one. */
+  some(jobs: ReadonlyArray<Job>, limitMs: number): ReadonlyArray<Reading> {
+    const readings = jobs.length > 1 && this.with.timers.within !== undefined ? this.slice(jobs, limitMs) : []
+    const [first] = jobs
+    return readings.length > 0 || first === undefined ? readings : [this.now(first.query, first.awaited)]
+  }
+
   /** Sends the waiting queries elsewhere, because the replica stops. */
   stop(why: string): void {
     for (const { then } of this.queued.splice(0)) then({ ...died(why), obstacle: { why, isLasting: false } })
@@ -94,16 +111,16 @@ export class Queries {
 
   private flush(): void {
     const { queued, with: { timers } } = this
-    const readings = queued.length > 1 ? this.slice() : []
+    const readings = queued.length > 1 ? this.slice(queued, sliceMs) : []
     const done = queued.splice(0, Math.max(readings.length, 1))
     if (queued.length > 0) timers.after(restMs, () => this.flush())
     done.forEach(({ awaited, query, then }, at) => then(readings[at] ?? this.now(query, awaited)))
   }
 
   /** The readings of the first queries; none if the very first one takes too long. */
-  private slice(): ReadonlyArray<Reading> {
-    const { queued, with: { machine: { tables }, nowMs, timers: { within } } } = this
-    const [requests, untilMs] = [queued.map(({ query }) => query.request), nowMs() + sliceMs]
+  private slice(queued: ReadonlyArray<Job>, limitMs: number): ReadonlyArray<Reading> {
+    const { machine: { tables }, nowMs, timers: { within } } = this.with
+    const [requests, untilMs] = [queued.map(({ query }) => query.request), nowMs() + limitMs]
     const readings: Array<Reading> = []
     let inTime = 0
     const run = () => {
@@ -133,6 +150,7 @@ export class Queries {
     const speculation = awaited !== undefined && machine.mayMeetLocks(located.service)
       ? new SpeculativeRun()
       : undefined
+    const readSet = awaited === undefined && request.isLive === true ? new ReadSet() : undefined
     const exit = machine.query(
       located,
       request.procedure,
@@ -140,10 +158,12 @@ export class Queries {
       seed(),
       provided,
       momentOf(located.service),
-      speculation,
+      speculation ?? readSet,
     )
     const locks = speculation && machine.transactions.locksToAwait(speculation.finish().lockSet, awaited)
-    return { exit, hasToldTime: machine.hasToldTime, obstacle: machine.obstacle, locks }
+    const { hasToldTime, mayKnowCaller: hasCaller, obstacle } = machine
+    const basis = readSet && { reads: readSet.finish(), hasTime: hasToldTime || readSet.hasReadDate, hasCaller }
+    return { exit, hasToldTime, obstacle, locks, basis }
   }
 
   private overrunOf(query: Query): Error | undefined {
@@ -174,110 +194,3 @@ const died = (defect: string): Reading => ({
   obstacle: undefined,
   locks: undefined,
 })
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Finds out when the answers to live queries are outdated.
-
-/** The shortest time between two rounds. */
-const roundPauseMs = 50
-
-/** How long a round runs before other work has a turn. */
-const roundSliceMs = 2
-
-/** After a slice the node rests this many times as long, so rounds take at most a fifth of its time. */
-const restFactor = 4
-
-/** A query whose client waits for another answer. */
-export interface LiveQuery {
-  readonly id: number
-  /** Runs the query on the present state. */
-  readonly run: () => messages.Exit
-  /** Sends the last response. */
-  readonly end: (response: messages.Response) => void
-}
-
-/** A hash, because answers may be long. */
-const digestOf = (exit: messages.Exit): string => {
-  const hash = new Sha256()
-  hash.add(JSON.stringify(exit))
-  return hash.hex()
-}
-
-/**
- * The live queries of a replica. After the log has advanced, a round runs each of them again. One round serves all writes
- * since the last, so the cost does not grow with their number. Nothing depends on published changes, so a round also
- * notices due rows, snapshots, and the services that a query calls.
- */
-export class LiveQueries {
-  private readonly digests = new Map<LiveQuery, string>()
-  /** Whether the log has advanced since the latest round began. */
-  private isBehind = false
-  /** Set during a round, and during the pause after it. */
-  private cancelRound: (() => void) | undefined
-  private readonly after: Timers["after"]
-  private readonly nowMs: () => number
-
-  constructor(after: Timers["after"], nowMs: () => number) {
-    this.after = after
-    this.nowMs = nowMs
-  }
-
-  get isEmpty(): boolean {
-    return this.digests.size === 0
-  }
-
-  /** Adds a query that has just given this answer. */
-  add(query: LiveQuery, answer: messages.Exit): void {
-    this.digests.set(query, digestOf(answer))
-  }
-
-  delete(query: LiveQuery): void {
-    this.digests.delete(query)
-  }
-
-  /** Notes that the state may have changed. */
-  advanced(): void {
-    if (this.digests.size === 0) return
-    this.isBehind = true
-    this.cancelRound ??= this.after(0, () => this.begin())
-  }
-
-  /** Ends all queries, so that their clients continue at another node. */
-  dismiss(why: string): void {
-    for (const query of [...this.digests.keys()]) this.end(query, messages.Unavailable({ id: query.id, why }))
-  }
-
-  stop(why: string): void {
-    this.dismiss(why)
-    this.cancelRound?.()
-  }
-
-  private begin(): void {
-    this.cancelRound = undefined
-    if (!this.isBehind) return
-    this.isBehind = false
-    this.slice([...this.digests.keys()].values())
-  }
-
-  private slice(left: Iterator<LiveQuery>): void {
-    const startMs = this.nowMs()
-    let next = left.next()
-    for (; next.done !== true; next = left.next()) {
-      this.check(next.value)
-      if (this.nowMs() - startMs >= roundSliceMs) break
-    }
-    const pauseMs = restFactor * (this.nowMs() - startMs)
-    this.cancelRound = next.done === true
-      ? this.after(Math.max(pauseMs, roundPauseMs), () => this.begin())
-      : this.after(pauseMs, () => this.slice(left))
-  }
-
-  private check(query: LiveQuery): void {
-    const digest = this.digests.get(query)
-    if (digest !== undefined && digest !== digestOf(query.run())) this.end(query, Outdated({ id: query.id }))
-  }
-
-  private end(query: LiveQuery, response: messages.Response): void {
-    if (this.digests.delete(query)) query.end(response)
-  }
-}

@@ -8,7 +8,8 @@ import type * as Provided from "../machine/Provided.ts"
 import * as messages from "../wire/messages.ts"
 import type { Core } from "./core.ts"
 import { maxWatches } from "./limits.ts"
-import type { LiveQueries, LiveQuery } from "./Queries.ts"
+import type { Feed, Screen, Subscription } from "./live/Feed.ts"
+import type { Reader, Result } from "./live/Runs.ts"
 import type { Reads } from "./Reads.ts"
 import type { Watcher } from "./Watches.ts"
 
@@ -28,7 +29,7 @@ export interface Requester {
 /** The parts of the replica that serve watches and live queries. */
 export interface SubscriptionParts extends Pick<Core, "machine" | "watches"> {
   readonly reads: Reads
-  readonly liveQueries: LiveQueries
+  readonly feed: Feed
 }
 
 const tooMany = (id: number, what: string): messages.Response => {
@@ -41,14 +42,17 @@ export class Subscriptions {
   private isClosed = false
   /** Invariant: `watches.size <= maxWatches`. */
   private readonly watches = new Map<number, Watcher>()
-  /** Invariant: `live.size <= maxWatches`, and `liveQueries` holds each of them. */
-  private readonly live = new Map<number, LiveQuery>()
+  /** Invariant: `live.size <= maxWatches`, and the feed holds each of them. */
+  private readonly live = new Map<number, Subscription>()
   private readonly with: SubscriptionParts
   private readonly respond: Respond
+  private readonly screen: Screen | undefined
 
-  constructor(parts: SubscriptionParts, respond: Respond) {
+  /** `screen` is the middleware that later answers of a live query must pass. */
+  constructor(parts: SubscriptionParts, respond: Respond, screen?: Screen) {
     this.with = parts
     this.respond = respond
+    this.screen = screen
   }
 
   /** Begins a watch, or refuses it. */
@@ -74,19 +78,20 @@ export class Subscriptions {
     })
   }
 
-  /** Sends the first answer of a live query, and `Outdated` once `run` gives another. */
-  answerLive(id: number, run: LiveQuery["run"], exit: messages.Exit, ageMs: number): void {
+  /** Sends the first answer of a live query, and gives it to the feed. */
+  answerLive(reader: Reader, result: Result, ageMs: number): void {
+    const { id, isPushed } = reader.query.request
     if (this.isClosed) return
     if (this.live.size >= maxWatches) return this.respond(tooMany(id, "live queries"))
     const end = (response: messages.Response) => {
-      this.live.delete(id)
+      this.endLive(id)
       this.respond(response)
     }
-    const query = { id, run, end }
+    const subscription = Object.assign(reader, { digest: result.run.digest, screen: this.screen, end })
     this.endLive(id)
-    this.live.set(id, query)
-    this.with.liveQueries.add(query, exit)
-    this.respond(messages.Answered({ id, exit, ageMs, isLive: true }))
+    this.live.set(id, subscription)
+    this.with.feed.add(subscription, result)
+    this.respond(messages.Answered({ id, exit: result.exit, ageMs, isLive: true, ...isPushed && { isPushed } }))
   }
 
   /** Ends a watch or a live query, without a response. */
@@ -105,7 +110,7 @@ export class Subscriptions {
 
   private endLive(id: number): void {
     const query = this.live.get(id)
-    if (query !== undefined) this.with.liveQueries.delete(query)
+    if (query !== undefined) this.with.feed.delete(query)
     this.live.delete(id)
   }
 }

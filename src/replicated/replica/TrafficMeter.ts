@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { isOfFeed } from "../wire/live.ts"
 import * as Members from "../wire/members.ts"
 import type { Request, Response } from "../wire/messages.ts"
 import { isOfOperator } from "../wire/rows.ts"
@@ -20,7 +21,7 @@ const shortestMs = 0.01
 
 /** Whether a request is a call or a read of a service. Requests about rows and members do not count. */
 export const isTraffic = (request: Request): boolean =>
-  (request._tag === "Call" || request._tag === "Query") && !isOfOperator(request) &&
+  (request._tag === "Call" || request._tag === "Query") && !isOfOperator(request) && !isOfFeed(request) &&
   (request.service === Transactions.service ? request.procedure === "Call" : request.service !== Members.service)
 
 interface Measurement {

@@ -26,6 +26,12 @@ export const maxWaitingReads = 65_536
  */
 export const maxWatches = 16_384
 
+/** The answers to live queries that are kept for equal queries, in UTF-16 units. */
+export const maxKeptAnswersLength: number = 2 ** 23
+
+/** A connection gets no further answers to live queries made while about this much of them waits for it. */
+export const maxUnsentAnswersLength: number = 2 ** 20
+
 /** How long middleware may take to let a request in. It is half of a client's default timeout. */
 export const middlewareTimeoutMs = 5000
 

@@ -14,6 +14,7 @@ import { reachOf } from "../machine/InnerCalls.ts"
 import * as Limits from "../machine/limits.ts"
 import { compile, type Compiled } from "../machine/Procedure.ts"
 import type * as Service from "../machine/Service.ts"
+import * as Live from "../wire/live.ts"
 import * as Transactions from "../wire/transactions.ts"
 import type { Host } from "./cluster.ts"
 import type { Peer } from "./PeerMonitor.ts"
@@ -120,7 +121,8 @@ export const compileAll = (
   const names = services.map(({ name }) => name)
   const twice = names.find((name, index) => names.indexOf(name) !== index)
   if (twice !== undefined) return refuse(`two services are named "${twice}"; give each a name of its own`)
-  if (names.includes(Transactions.service)) return refuse(`the name "${Transactions.service}" is taken; choose another`)
+  const taken = names.find((name) => name === Transactions.service || name === Live.service)
+  if (taken !== undefined) return refuse(`the name "${taken}" is taken; choose another`)
   try {
     const compiled = services.map(compile)
     for (const service of compiled) reachOf(service, compiled)

@@ -7,6 +7,7 @@ import { createHash, randomBytes } from "node:crypto"
 import { isIPv6 } from "node:net"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { isOfGuest } from "../wire/calls.ts"
+import { isOfFeed } from "../wire/live.ts"
 import { Invalid, needsToken, NoSession, type Request, type Response, Unavailable } from "../wire/messages.ts"
 import { isLast } from "../wire/watches.ts"
 import {
@@ -151,7 +152,8 @@ export class GuestConnection {
   /** Why a request must not go on; `undefined` if it may. From then on it counts, until it is answered. */
   refusalOf(request: Request): Response | undefined {
     const { _tag, id } = request
-    if (_tag === "Unwatch") return undefined
+    // The replica lets only a few requests to a feed wait.
+    if (_tag === "Unwatch" || isOfFeed(request)) return undefined
     if (_tag === "AskStatus") return needsToken(id)
     if ("session" in request && !isOfGuest(request.session)) return NoSession({ id })
     const envelope = lengthOf({ ...request, payload: null })

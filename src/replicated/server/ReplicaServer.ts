@@ -19,7 +19,8 @@ import * as ThrottledWarnings from "../../network/websocket/throttledWarnings.ts
 import { Replica } from "../replica/Replica.ts"
 import { SharedRoom } from "../replica/SharedRoom.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
-import { decodeRequests, Outbox, payloadLength } from "../wire/frames.ts"
+import { decodeRequests, encodeResponse, Outbox, payloadLength } from "../wire/frames.ts"
+import { isOfFeed } from "../wire/live.ts"
 import * as Members from "../wire/members.ts"
 import { Answered, type Call, Invalid, type Query, type Request, type Response, Unavailable } from "../wire/messages.ts"
 import { riskOf } from "../wire/token.ts"
@@ -224,7 +225,7 @@ class ClientSocket {
       watches.add(id)
     } else if (open.size >= inFlight) {
       return void this.respond(Unavailable({ id, why: `${inFlight} requests of this connection wait already` }))
-    } else if (_tag === "Call" || _tag === "Query") {
+    } else if ((_tag === "Call" || _tag === "Query") && !isOfFeed(request)) {
       return this.schedule(request)
     } else {
       open.set(id, undefined)
@@ -272,7 +273,7 @@ class ClientSocket {
   /** Returns the length of the response in UTF-16 units. */
   private respond(response: Response): number {
     this.guest?.answered(response)
-    const text = JSON.stringify(response)
+    const text = encodeResponse(response)
     this.outbox.push(text)
     return text.length
   }

@@ -5,6 +5,7 @@
  * @module
  */
 import { Cause, Exit, Schema } from "effect"
+import { memoize } from "effect/Function"
 import { memoizeLast } from "../../internal/memoize.ts"
 import { Identity } from "../../model/Identity.ts"
 import { nestsAtMost } from "../../model/Json.ts"
@@ -95,6 +96,19 @@ export const decodeResponses = (text: string): ReadonlyArray<messages.Response> 
 
 /** The welcome in the first frame, or an error message. */
 export const decodeWelcome = (text: string): typeof Welcome.Type | string => decodeBy(welcome, text)
+
+/** The JSON of an answer to live queries. It is made once, however many clients get it. */
+export const jsonOfExit: (exit: messages.Exit) => string = memoize((exit: messages.Exit) => JSON.stringify(exit))
+
+/** The JSON of a response. */
+export const encodeResponse = (response: messages.Response): string => {
+  if (response._tag !== "Answered" || response.part === undefined) return JSON.stringify(response)
+  const { part: { answers, isComplete }, ...rest } = response
+  const texts = answers.map(({ exit, queries }) =>
+    `{"queries":[${queries}]${exit ? `,"exit":${jsonOfExit(exit)}` : ""}}`
+  )
+  return `{"part":{"answers":[${texts}],"isComplete":${isComplete}},${JSON.stringify(rest).slice(1)}`
+}
 
 /**
  * Collects messages, and sends them in one frame at the end of the turn. They are plain JSON; the receiver checks them.

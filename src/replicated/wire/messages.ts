@@ -9,6 +9,7 @@ import { CheckedJson } from "../../model/Json.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import * as Message from "../../role/Message.ts"
 import { Caller, Exit, Guest } from "./calls.ts"
+import { Part } from "./live.ts"
 import type { Attested, Relay, Submit } from "./signed.ts"
 import { Status } from "./Status.ts"
 import { type Outdated, Topics } from "./watches.ts"
@@ -54,6 +55,7 @@ export const Query = Message.make("Query", {
   payload: CheckedJson,
   consistency: Schema.Literals(["linearizable", "stale"]),
   isLive: added.flag,
+  isPushed: added.flag,
   ...Caller.fields,
 })
 export type Query = typeof Query.Type
@@ -130,7 +132,15 @@ export type Opened = typeof Opened.Type
  * age of the answer: it was current at some time within that many milliseconds. `ageMs` is 2^53 - 1 if the replica has
  * not learned the age since it started, and 0 for all other requests.
  */
-export const Answered = Message.make("Answered", { id: Count, exit: Exit, ageMs: Count, isLive: added.flag })
+export const Answered = Message.make("Answered", {
+  id: Count,
+  exit: Exit,
+  ageMs: Count,
+  isLive: added.flag,
+  isPushed: added.flag,
+  /** New answers of live queries (`live.ts`). */
+  part: Schema.optional(Part),
+})
 export type Answered = typeof Answered.Type
 
 /**

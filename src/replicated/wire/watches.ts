@@ -45,17 +45,13 @@ export const Position = Schema.Struct({ index: Schema.Natural, epoch: Schema.opt
 export type Position = typeof Position.Type
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Live queries. A client sends a linearizable `Query` with `isLive`. The replica answers it as usual, also with `isLive`,
-// and sends `Outdated` once the answer would be different. The client then asks again, at any node. `Unwatch` ends the
-// wait. A replica that does not know live queries answers without `isLive`, and sends nothing more.
-//
-// So each answer passes all checks of a query, and is at least as new as the one before it.
+// Live queries. `live.ts` has their protocol.
 
-/** Ends a live query: the replica would now give another answer. */
+/** Ends a live query, so that its client asks again. */
 export const Outdated = Message.make("Outdated", { id: Schema.Natural })
 export type Outdated = typeof Outdated.Type
 
-/** Whether a response is the answer to a live query, so that `Outdated` will follow. */
+/** Whether a response is the answer to a live query, so that more may follow. */
 export const isLive = (response: { readonly _tag: string; readonly isLive?: boolean | undefined }): boolean =>
   response.isLive === true
 

@@ -97,16 +97,16 @@ it.effect("it ends with the procedure's error once that is the answer", () =>
     })
   ))
 
-it.effect("its cost does not grow with the number of writes, and ends with it", () =>
+it.effect("writes to another service cost it nothing, and neither does time once it has ended", () =>
   run(() =>
     Effect.gen(function* () {
       yield* increment
       const reader = yield* Effect.forkChild(Stream.runDrain(Hotel.live.Count()))
       const write = Effect.replicateEffect(Effect.replicateEffect(increment, 10, { concurrency: 10 }), 40)
+      yield* Effect.sleep(50)
       reads = 0
       yield* write
-      expect(reads).toBeGreaterThan(0)
-      expect(reads).toBeLessThan(12)
+      expect(reads).toBe(0)
       yield* Fiber.interrupt(reader)
       yield* Effect.sleep(10)
       reads = 0

@@ -89,6 +89,44 @@ const sameRest = (node: Node | undefined, a: unknown, b: unknown, isSame: typeof
     names.every((name) => Object.hasOwn(other, name) && sameRest(node.get(name), one[name], other[name], isSame))
 }
 
+/** Hears of a field outside the tables. Its name is its path, or empty for a state without tables. */
+type OnField = (name: string) => void
+
+const observed = (
+  node: Node,
+  part: unknown,
+  path: string,
+  tableAt: (place: Place) => TableValue,
+  onRead: OnField,
+): unknown => {
+  if (!(node instanceof Map)) return tableAt(node)
+  const old = propertiesOf(part)
+  const copy: object = Object.create(Object.getPrototypeOf(old))
+  for (const name of Object.keys(old)) {
+    const inner = node.get(name)
+    const get = () => {
+      onRead(`${path}.${name}`)
+      return old[name]
+    }
+    // The frozen state then gives its usual error.
+    const set = (value: unknown) => void Object.assign(old, { [name]: value })
+    const access = inner ? { value: observed(inner, old[name], `${path}.${name}`, tableAt, onRead) } : { get, set }
+    Object.defineProperty(copy, name, { ...access, enumerable: true })
+  }
+  return Object.freeze(copy)
+}
+
+const visitFields = (node: Node | undefined, a: unknown, b: unknown, path: string, visit: OnField): boolean => {
+  if (node === undefined && !Object.is(a, b)) visit(path)
+  if (a === b || !(node instanceof Map)) return true
+  const [one, other] = [propertiesOf(a), propertiesOf(b)]
+  const [names, otherNames] = [Object.keys(one), Object.keys(other)]
+  return names.length === otherNames.length &&
+    names.every((name) =>
+      Object.hasOwn(other, name) && visitFields(node.get(name), one[name], other[name], `${path}.${name}`, visit)
+    )
+}
+
 /** The table at a place. */
 export const tableAt = (state: unknown, { name, path }: Place): TableValue => {
   const table = Storable.partAt(state, path)
@@ -112,6 +150,18 @@ export class Layout {
   /** The rest of a frozen state, with other tables. */
   withTables(state: unknown, tableAt: (place: Place) => TableValue): unknown {
     return this.root === undefined ? state : rebuilt(this.root, state, tableAt)
+  }
+
+  /** A frozen state with other tables, which tells `onRead` of each further field that somebody reads. */
+  observed(state: unknown, tableAt: (place: Place) => TableValue, onRead: OnField): unknown {
+    if (this.root !== undefined) return observed(this.root, state, "", tableAt, onRead)
+    onRead("")
+    return state
+  }
+
+  /** Visits the fields outside tables that may differ between two states. Returns false if they have other fields. */
+  visitChangedFields(now: unknown, before: unknown, visit: OnField): boolean {
+    return visitFields(this.root, now, before, "", visit)
   }
 
   /** The JSON of a state with empty tables. */

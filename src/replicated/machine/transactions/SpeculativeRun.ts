@@ -4,11 +4,11 @@
  * @module
  */
 import { Result } from "effect"
-import { invariant } from "../../../internal/invariant.ts"
-import { compare, type Key } from "../../../model/table/Key.ts"
+import { compare } from "../../../model/table/Key.ts"
 import type { Row } from "../../../model/table/Rows.ts"
-import type { Observer, Scan, TableValue } from "../../../model/table/value.ts"
+import type { TableValue } from "../../../model/table/value.ts"
 import type { Isolation, Step } from "../Frame.ts"
+import { TableReads } from "../ReadSet.ts"
 import type { Call } from "../Service.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import { diff } from "../stored/Patch.ts"
@@ -17,27 +17,12 @@ import { type Lock, LockSet, rangeOf, type WriteLock } from "./locks.ts"
 import type { Grant } from "./Transactions.ts"
 import { UncommittedWrites } from "./UncommittedWrites.ts"
 
-/** Notes the reads of one table. A handler may store the table in a row, so the notes end with the run. */
-class Reads implements Observer {
-  private notes: { readonly keys: Array<Key>; readonly scans: Array<Scan> } | undefined = { keys: [], scans: [] }
-
-  read(key: Key): void {
-    this.notes?.keys.push(copyOf(key))
-  }
-
-  scanned(scan: Scan): void {
-    this.notes?.scans.push(scan)
-  }
-
-  /** Stops noting, and adds the locks for all notes. */
-  lock(lockSet: LockSet, service: string, table: string): void {
-    const { notes } = this
-    invariant(notes !== undefined, "a speculative run has ended twice")
-    this.notes = undefined
-    for (const key of notes.keys) lockSet.add({ _tag: "Read", service, table, key })
-    for (const { last = null, range } of notes.scans) {
-      lockSet.add({ _tag: "Range", service, table, range: rangeOf(range), last })
-    }
+/** Ends the notes of a table's reads, and adds their locks. */
+const lockReads = (reads: TableReads, lockSet: LockSet, service: string, table: string): void => {
+  const { keys, scans } = reads.finish()
+  for (const key of keys) lockSet.add({ _tag: "Read", service, table, key })
+  for (const { last = null, range } of scans) {
+    lockSet.add({ _tag: "Range", service, table, range: rangeOf(range), last })
   }
 }
 
@@ -45,13 +30,11 @@ class Reads implements Observer {
 interface Access {
   /** The state that its first handler was given, with observed tables. */
   readonly given: unknown
-  readonly reads: ReadonlyMap<Place, Reads>
+  readonly reads: ReadonlyMap<Place, TableReads>
   readonly writes: UncommittedWrites
   /** The locks for its changes. */
   locks: ReadonlyArray<Lock>
 }
-
-const copyOf = (key: Key): Key => typeof key === "object" ? [...key] : key
 
 /** The keys of both versions of a row in the indexes. */
 const indexedOf = ({ definition }: TableValue, now: Row | undefined, before: Row | undefined): WriteLock["indexed"] =>
@@ -119,7 +102,7 @@ export class SpeculativeRun implements Isolation<ServiceInstance> {
       for (const lock of access.locks) lockSet.add(lock)
       if (access.writes.hasSeenIndex) lockSet.add({ _tag: "Exclusive", service: name })
       // Only now, because encoding a row reads the tables within it.
-      for (const [place, reads] of access.reads) reads.lock(lockSet, name, place.name)
+      for (const [place, reads] of access.reads) lockReads(reads, lockSet, name, place.name)
     }
     const uncommitted = Array.from(this.accesses.values(), ({ writes }) => writes)
     return { lockSet, uncommitted: uncommitted.filter(({ isEmpty }) => !isEmpty) }
@@ -130,9 +113,9 @@ export class SpeculativeRun implements Isolation<ServiceInstance> {
     if (known !== undefined) return known
     const writes = this.pending?.get(instance.service.name)
     const state = writes === undefined ? instance.value : writes.valueOn(instance)
-    const reads = new Map<Place, Reads>()
+    const reads = new Map<Place, TableReads>()
     const given = instance.service.layout().withTables(state, (place) => {
-      const observer = new Reads()
+      const observer = new TableReads("locks")
       reads.set(place, observer)
       return tableAt(state, place).observedBy(observer)
     })

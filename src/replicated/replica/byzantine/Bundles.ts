@@ -190,7 +190,7 @@ export const refusedServices: ReadonlyMap<string, string> = new Map([
 const kinds: ReadonlySet<string> = new Set(["Open", "Call", "Query", "KeepAlive", "Close", "Watch"])
 const fields: ReadonlySet<string> = new Set([
   ...["_tag", "id", "session", "request", "settled", "service", "procedure", "payload", "isFirst", "idempotencyKey"],
-  ...["consistency", "isLive", "from", "epoch", "topics", "headers", "span"],
+  ...["consistency", "isLive", "isPushed", "from", "epoch", "topics", "headers", "span"],
 ])
 
 /** Why a request must not be in a bundle; `undefined` if it may. */

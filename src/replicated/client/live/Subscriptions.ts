@@ -1,0 +1,327 @@
+/**
+ * All live queries of a client. It keeps them at one node, and shows new answers only when a round is complete, so they are
+ * of one moment. `wire/live.ts` has the protocol.
+ *
+ * A query is *queued*, then *asked*, then a *member* of its node's rounds. If that ends, it is queued again. Until a round
+ * has named it anew, it is *missing*: its old answer is on display, so the others wait for it.
+ *
+ * @module
+ */
+import type { Timers } from "../../../internal/time/Timers.ts"
+import { jsonOfExit } from "../../wire/frames.ts"
+import * as Feed from "../../wire/live.ts"
+import { type Answered, type Exit, type Request, type Response, Unwatch } from "../../wire/messages.ts"
+import { type Procedure, queryErrorOf } from "../calls.ts"
+import type { QueryError } from "../errors.ts"
+import { type Answer, InternalRequest, PendingRequest } from "../PendingRequest.ts"
+import { Link, type LinkUser, type Route } from "../Route.ts"
+
+/** The most queries that wait for their first answer at a time. */
+const maxAsked = 256
+
+/** How many parts of rounds a node may send ahead. */
+const partsAhead = 3
+
+/** How often to ask a node that says nothing of changes, and how soon to start over if a node refuses to push. */
+const [pollMs, retryMs] = [500, 100]
+
+/** If no missing query comes back for this long, the others go on without them. Their index may be being rebuilt. */
+const maxHoldMs = 2000
+
+/** Takes the answers to a query. All owners get theirs before any is woken. */
+export interface Owner {
+  readonly show: (exit: Exit) => void
+  readonly wake: () => void
+  readonly fail: (error: QueryError) => void
+}
+
+/** A live query. Only this file looks inside. */
+export interface Query {
+  readonly procedure: Procedure
+  readonly owner: Owner
+  attempt?: Attempt | undefined
+  /** The JSON of the answer on display. */
+  shown?: string
+}
+
+/** One request for a query, and what its node has said since. */
+class Attempt extends PendingRequest {
+  /** The answer, until a round names the query. */
+  first: Exit | undefined
+  /** How many barriers its latest answer has passed. */
+  barriers = 0
+  isAnswered = false
+  cancelPoll: (() => void) | undefined
+  id = 0
+  readonly answer: (answer: Answer) => void
+  override readonly lapse: () => void
+  private readonly procedure: Procedure
+
+  constructor(procedure: Procedure, answer: Attempt["answer"], lapse: () => void) {
+    super()
+    this.procedure = procedure
+    this.answer = answer
+    this.lapse = lapse
+  }
+
+  request(id: number): Request {
+    this.id = id
+    return { ...this.procedure, _tag: "Query", id, consistency: "linearizable", isLive: true, isPushed: true }
+  }
+
+  override cancellation(id: number): Request | undefined {
+    return this.isAnswered ? Unwatch({ id }) : undefined
+  }
+}
+
+/** Somebody who waits until these queries have passed so many barriers. */
+interface Waiter {
+  readonly barriers: number
+  readonly queries: Set<Query>
+  readonly resume: () => void
+}
+
+/** The live queries of one client. */
+export class Subscriptions {
+  readonly after: Timers["after"]
+  private readonly all = new Set<Query>()
+  private readonly queued = new Set<Query>()
+  private asked = 0
+  /** The link of the members, and those by the ids of their requests. */
+  private link: Link | undefined
+  private readonly members = new Map<number, Query>()
+  private readonly missing = new Set<Query>()
+  /** The answers that are not on display yet, and whether they are those of a complete round. */
+  private readonly held = new Map<Query, Exit>()
+  private isComplete = true
+  private cancelHold: (() => void) | undefined
+  /** How many requests for a part wait at each link. */
+  private readonly awaiting = new WeakMap<Link, number>()
+  private barriers = 0
+  private barrier: PendingRequest | undefined
+  private readonly waiters = new Set<Waiter>()
+  private readonly route: Route
+
+  constructor(route: Route, after: Timers["after"]) {
+    this.route = route
+    this.after = after
+  }
+
+  add(procedure: Procedure, owner: Owner): Query {
+    const query = { procedure, owner }
+    this.all.add(query)
+    this.queued.add(query)
+    this.askQueued()
+    return query
+  }
+
+  remove(query: Query): void {
+    if (!this.all.delete(query)) return
+    this.withdraw(query)
+    this.queued.delete(query)
+    this.missing.delete(query)
+    this.askQueued()
+    this.proceed()
+  }
+
+  /**
+   * Calls back once these queries show all that was acknowledged by now, and their readers have had a turn. Returns a function
+   * that gives up.
+   */
+  whenCurrent(then: () => void, queries: Iterable<Query> = this.all): () => void {
+    let cancelTurn = () => {}
+    const resume = () => cancelTurn = this.after(1, then)
+    const waiter = { barriers: ++this.barriers, queries: new Set(queries), resume }
+    this.waiters.add(waiter)
+    this.proceed()
+    return () => this.waiters.delete(waiter) || cancelTurn()
+  }
+
+  // Asking.
+
+  private askQueued(): void {
+    for (const query of this.queued) {
+      if (this.asked >= maxAsked) return
+      this.queued.delete(query)
+      this.asked++
+      query.attempt = new Attempt(query.procedure, (answer) => this.take(query, answer), () => this.askAgain([query]))
+      query.attempt.barriers = this.barriers
+      this.route.ask(query.attempt)
+    }
+  }
+
+  private askAgain(queries: Iterable<Query>): void {
+    for (const query of [...queries]) {
+      if (query.attempt?.isAnswered === true && query.shown !== undefined) this.missing.add(query)
+      this.withdraw(query)
+      this.queued.add(query)
+    }
+    this.askQueued()
+  }
+
+  private withdraw(query: Query): void {
+    const { attempt } = query
+    if (attempt === undefined) return
+    query.attempt = undefined
+    if (!attempt.isAnswered) this.asked--
+    if (this.members.get(attempt.id) === query) this.members.delete(attempt.id)
+    this.held.delete(query)
+    attempt.cancelPoll?.()
+    attempt.end()
+  }
+
+  private take(query: Query, answer: Answer): void {
+    if (answer._tag === "Outdated") return this.askAgain([query])
+    if (answer._tag === "Answered") return this.takeFirst(query, answer)
+    this.remove(query)
+    query.owner.fail(queryErrorOf(answer, query.procedure))
+  }
+
+  private takeFirst(query: Query, { exit, id, isLive, isPushed }: Answered): void {
+    const { attempt } = query
+    if (attempt === undefined) return
+    const link = attempt.at?.link
+    attempt.isAnswered = true
+    this.asked--
+    const isMember = isPushed === true && link instanceof Link
+    if (isMember) {
+      if (link !== this.link) this.moveTo(link)
+      this.members.set(id, query)
+      attempt.first = exit
+      this.awaitAnswers(link)
+    } else {
+      if (isLive !== true) attempt.cancelPoll = this.after(pollMs, () => this.askAgain([query]))
+      this.missing.delete(query)
+    }
+    // A single query is of one moment by itself.
+    if (!isMember || (this.all.size === 1 && attempt.barriers === this.barriers)) this.show([[query, exit]])
+    this.askQueued()
+    this.proceed()
+  }
+
+  /** The other members follow to the node that has answered last. It may be the only one that can. */
+  private moveTo(link: Link): void {
+    this.link = link
+    this.barrier?.end()
+    this.barrier = undefined
+    this.askAgain(this.members.values())
+  }
+
+  // Rounds.
+
+  private awaitAnswers(link: Link): void {
+    while (link === this.link && link.isOpen && this.members.size > 0 && this.countAt(link, 0) < partsAhead) {
+      this.countAt(link, 1)
+      this.askNode(link, "Next", (response) => {
+        this.countAt(link, -1)
+        if (response === undefined || link !== this.link) return
+        if (response._tag !== "Answered" || response.part === undefined) return this.startOver()
+        this.takePart(response.part)
+        this.awaitAnswers(link)
+        this.proceed()
+      })
+    }
+  }
+
+  private countAt(link: Link, change: number): number {
+    const count = (this.awaiting.get(link) ?? 0) + change
+    this.awaiting.set(link, count)
+    return count
+  }
+
+  /** Asks the feed of this very connection. If that is lost, there is no response. */
+  private askNode(link: Link, procedure: Feed.Procedure, then: (response?: Response) => void): PendingRequest {
+    const query = { _tag: "Query", service: Feed.service, procedure, payload: null, consistency: "stale" } as const
+    const request = new InternalRequest((id) => ({ ...query, id }), () => {})
+    const user: LinkUser = { opened: () => {}, lost: () => {}, retry: () => then(), take: (...[, , one]) => then(one) }
+    link.ask(request, user)
+    return request
+  }
+
+  /** The node has withheld a part, so what it sends later may lack answers. */
+  private startOver(): void {
+    for (const query of [...this.members.values()]) {
+      if (query.shown !== undefined) this.missing.add(query)
+      this.withdraw(query)
+      this.queued.add(query)
+    }
+    this.after(retryMs, () => this.askQueued())
+  }
+
+  private takePart({ answers, isComplete }: Feed.Part): void {
+    this.isComplete = isComplete
+    for (const { exit, queries } of answers) {
+      for (const id of queries) {
+        const query = this.members.get(id)
+        const latest = exit ?? query?.attempt?.first
+        if (query?.attempt === undefined || latest === undefined) continue
+        query.attempt.first = undefined
+        this.held.set(query, latest)
+        if (this.missing.delete(query)) this.endHold()
+      }
+    }
+  }
+
+  /** Shows the held answers if they are of one moment, and looks after those who wait. */
+  private proceed(): void {
+    if (this.missing.size === 0 || this.held.size === 0) this.endHold()
+    else {
+      this.cancelHold ??= this.after(maxHoldMs, () => {
+        this.missing.clear()
+        this.proceed()
+      })
+    }
+    if (this.isComplete && this.missing.size === 0 && this.held.size > 0) {
+      const answers = [...this.held]
+      this.held.clear()
+      this.show(answers)
+    }
+    if (this.waiters.size > 0) this.serveWaiters()
+  }
+
+  private endHold(): void {
+    this.cancelHold?.()
+    this.cancelHold = undefined
+  }
+
+  private show(answers: ReadonlyArray<readonly [Query, Exit]>): void {
+    const changed = answers.filter(([query, exit]) => query.shown !== (query.shown = jsonOfExit(exit)))
+    for (const [{ owner }, exit] of changed) owner.show(exit)
+    for (const [{ owner }] of changed) owner.wake()
+  }
+
+  // Barriers.
+
+  private serveWaiters(): void {
+    const behind = new Set<Query>()
+    for (const waiter of [...this.waiters]) {
+      for (const query of waiter.queries) {
+        const { attempt } = query
+        const isAhead = attempt?.isAnswered === true && attempt.barriers >= waiter.barriers
+        const isShown = isAhead && attempt.first === undefined && !this.held.has(query)
+        if (isShown || !this.all.has(query)) waiter.queries.delete(query)
+        else if (attempt?.isAnswered === true && !isAhead) behind.add(query)
+      }
+      if (waiter.queries.size === 0 && this.waiters.delete(waiter)) waiter.resume()
+    }
+    const isMember = (query: Query) => query.attempt !== undefined && this.members.get(query.attempt.id) === query
+    if (behind.values().some(isMember)) this.askBarrier()
+    this.askAgain(behind.values().filter((query) => this.all.has(query) && !isMember(query)))
+  }
+
+  private askBarrier(): void {
+    const { barriers, link } = this
+    if (this.barrier !== undefined || link?.isOpen !== true) return
+    const attempts = Array.from(this.members.values(), ({ attempt }) => attempt)
+    let isOver = false
+    const barrier = this.askNode(link, "Barrier", (response) => {
+      isOver = true
+      this.barrier = undefined
+      if (response === undefined) return
+      if (response._tag !== "Answered") return this.startOver()
+      for (const attempt of attempts) if (attempt !== undefined) attempt.barriers = barriers
+      this.proceed()
+    })
+    if (!isOver) this.barrier = barrier
+  }
+}
