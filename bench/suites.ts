@@ -19,6 +19,7 @@ import { groups } from "./suites/groups.ts"
 import { growth } from "./suites/growth.ts"
 import { httpLadder } from "./suites/http-ladder.ts"
 import { ladder } from "./suites/ladder.ts"
+import { liveQueries } from "./suites/live-queries.ts"
 import { live } from "./suites/live.ts"
 import { primaryBackup } from "./suites/primary-backup.ts"
 import { restart } from "./suites/restart.ts"
@@ -43,6 +44,7 @@ export const suites: Suites = [
   httpLadder,
   etcd,
   growth,
+  liveQueries,
   failOverSuite,
   views,
   restart,

@@ -63,6 +63,7 @@ export const contents: Contents = {
     { title: "Pauses and recovery" },
     { title: "Memory and disk" },
   ],
+  "live-queries": [{ title: "From a post to its reader" }, { title: "Many readers" }],
   "fail-over": [
     { title: "The leader of a live cluster is killed", without: gaps, hasNotes: true },
     { title: "The leader of a live cluster is stopped", without: [...gaps, "acknowledged writes"] },
