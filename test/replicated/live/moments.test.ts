@@ -11,7 +11,10 @@ import { Board, collect, listOf, Mirror, probe, set } from "./Board.ts"
 const start = Effect.gen(function* () {
   const cluster = yield* RealCluster.withServices([Board, Mirror])
   const connect = (transports = cluster.transports) =>
-    Effect.map(Layer.build(ReplicatedClient.layer(transports, { isFirstNearest: true })), Effect.provideContext)
+    Effect.map(
+      Layer.build(ReplicatedClient.layer(transports, { isFirstNearest: true })),
+      (context) => <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.provideContext(effect, context),
+    )
   const asWriter = yield* connect()
   yield* asWriter(set(1))
   const leader = yield* cluster.leader

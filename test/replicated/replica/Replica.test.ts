@@ -60,9 +60,10 @@ describe("Replica: a client that waits for a leader", () => {
       Effect.gen(function* () {
         const changes = yield* Queue.unbounded<Option.Option<NodeId>>()
         const client = yield* scriptedOn({ ...log, leaderChanges: Stream.fromQueue(changes) })
+        yield* Queue.offer(changes, Option.none())
+        yield* Effect.sleep(1)
         const first = yield* Effect.forkChild(client.awaitLeader(null))
         const unlikeSelf = yield* Effect.forkChild(client.awaitLeader(self))
-        yield* Queue.offer(changes, Option.none())
         yield* Effect.sleep(1)
         expect(client.heard).toEqual([])
         yield* Queue.offer(changes, Option.some(self))

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
+import * as Image from "../../../src/replicated/machine/snapshot/Image.ts"
 import { LockServer } from "../../../src/services/lock/mod.ts"
 import { run } from "../LocalReplica.ts"
 
@@ -156,7 +157,7 @@ it.effect("LockServer: refuses further claims while all together have reached th
       for (let index = 0; index < 10; index++) yield* locks.Acquire(claim(most + 1 + index, 100_000))
       expect(yield* Effect.flip(locks.Acquire(claim(most + 11)))).toMatchObject(refused)
       // The length is computed again when an image is restored.
-      machine.restore(machine.image)
+      machine.restore(Image.decode(Image.encode(machine.image)))
       expect(yield* Effect.flip(locks.Acquire(claim(most + 11)))).toMatchObject(refused)
       yield* locks.Release(claim(30))
       expect(yield* locks.Acquire(claim(most + 11))).toMatchObject({ claim: claim(most + 11).claim })

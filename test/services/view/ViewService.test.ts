@@ -108,6 +108,8 @@ test("another service does not found a group again for a server on an empty disk
     ])
   const viewAfterRun = Effect.scoped(Effect.gen(function* () {
     yield* Layer.build(server(members[0], Storage.layerMemory()))
+    // The first server to ping becomes the primary.
+    yield* Effect.sleep("200 millis")
     yield* Layer.build(server(members[1], Storage.layerMemory(disk)))
     yield* Effect.sleep("2 seconds")
     return format(yield* (yield* ViewService.client).Get({ group: "orders" }))
