@@ -76,7 +76,7 @@ const data = `<div id="data" class="card" hidden>
 <section aria-labelledby="chosen">
 <div class="bar">
 <div class="grow"><h2 id="chosen"></h2><small id="size"></small></div>
-<small id="read"></small><button id="reload">Reload</button><button id="add" class="primary">Add row</button>
+<small id="read"></small><button id="add" class="primary">Add row</button>
 </div>
 <form id="search" class="bar" role="search">
 <select id="index" aria-label="Search by"></select>
@@ -109,6 +109,9 @@ const dialog = `<dialog id="editor" aria-labelledby="edited"><div class="stack">
 </div>
 <div id="confirmation" class="bar">
 <span class="grow">Delete this row for good?</span><button id="keep">Keep it</button><button id="confirm" class="bad">Delete it</button>
+</div>
+<div id="discarding" class="bar">
+<span class="grow">Discard your changes?</span><button id="go-on">Keep editing</button><button id="discard" class="bad">Discard</button>
 </div>
 </div></dialog>`
 

@@ -98,6 +98,8 @@ dialog:has(#other:not([hidden])) textarea { height: min(16rem, 26vh) }
 @media (max-width: 40rem) {
   h1 { flex: 1 }
   #cluster { order: 1; width: 100% }
+  #overview, #migrations, nav { order: 1 }
+  nav { border-top: 1px solid var(--rule); border-bottom: 0 }
   #search :is(select, label) { flex: 1 }
   #key, div:has(> #chosen) { flex-basis: 100% }
   #read { flex: 1 }

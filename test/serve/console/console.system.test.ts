@@ -54,6 +54,22 @@ it.live("an operator signs in, pages, searches, edits, adds and deletes", () =>
       await sees("#rows button", /^0,10,20$/)
 
       const ada = { id: 10, name: "Ada", city: "Oslo", cents: "1" }
+      await page.focus("#row-2")
+      await put(urlOf("a") + row, { row: { ...ada, id: 1 } })
+      await sees("#rows button", /^0,1,10,20$/)
+      await sees(":focus", /^20$/)
+      await put(urlOf("a") + row, { row: { ...ada, id: 1, city: "Rome" } })
+      await sees("#rows button", /^0,10,20$/)
+      const top = async (selector: string) => (await page.locator(selector).boundingBox())!.y
+      expect(await top("#rows")).toBeLessThan(Math.min(await top("nav"), await top("#overview")))
+
+      await press("10")
+      await page.fill("#draft", "a draft")
+      for (const _ of [1, 2, 3]) await page.keyboard.press("Escape")
+      await sees("#editor", "Discard your changes?")
+      await press("Keep editing")
+      expect(await page.inputValue("#draft")).toBe("a draft")
+      for (const name of ["Close", "Discard"]) await press(name)
       await press("10")
       await enter("#draft", JSON.stringify({ ...ada, cents: true }))
       await sees("#refusal", /Your change was refused.*cents/)

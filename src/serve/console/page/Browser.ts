@@ -32,6 +32,9 @@ export class Browser {
   private next: string | undefined
   /** Counts reads, so that a slow answer cannot replace a later one. */
   private reads = 0
+  private isReading = false
+  /** The rows on display. */
+  private rows: ReadonlyArray<Found> | undefined
   private readonly api: Api
   private readonly window: Window
   private readonly editor: Editor
@@ -39,17 +42,16 @@ export class Browser {
   constructor(api: Api, window: Window) {
     this.api = api
     this.window = window
-    this.editor = new Editor(api)
+    this.editor = new Editor(api, window)
     window.addEventListener("hashchange", () => this.choose())
     on("search", "submit", () => this.search())
     on("reverse", "change", () => this.search())
     on("next", "click", () => this.next === undefined || this.turnTo([...this.cursors, this.next]))
     on("previous", "click", () => this.cursors.length === 0 || this.turnTo(this.cursors.slice(0, -1)))
-    on("reload", "click", () => this.table === undefined ? this.choose() : this.turnTo(this.cursors))
     on("add", "click", () => this.edit(undefined))
   }
 
-  /** Reads the list of tables. Rows are read only on request, so that they do not move under the reader. */
+  /** Reads the list of tables. */
   async refresh(): Promise<Answer<Tables>> {
     const answer = await this.api.ask<Tables>("GET", "tables")
     this.isCurrent = answer.isOk
@@ -64,6 +66,15 @@ export class Browser {
       await this.choose()
     }
     return answer
+  }
+
+  /** Reads what is on display again, unless the reader has asked for something else. */
+  async follow(): Promise<void> {
+    const service = new URLSearchParams(this.window.location.hash.slice(1)).get("state")
+    if (this.isReading || !this.isCurrent) return
+    if (this.table !== undefined) await this.turnTo(this.cursors, "quietly")
+    else if (service !== null) await this.openState(service, "quietly")
+    else if (byId("failure").textContent !== "") await this.choose()
   }
 
   /** Removes the sizes of the tables until they have been read again. */
@@ -105,8 +116,8 @@ export class Browser {
     else if (service !== null) await this.openState(service)
   }
 
-  private async openState(service: string): Promise<void> {
-    const rest = await this.read<Rest>(pathOf(service, "/state"))
+  private async openState(service: string, how?: "quietly"): Promise<void> {
+    const rest = await this.read<Rest>(pathOf(service, "/state"), how)
     if (rest === undefined) return
     show("state", jsonOf(rest.state))
     byId("state").hidden = false
@@ -129,16 +140,15 @@ export class Browser {
     await this.turnTo([])
   }
 
-  private async turnTo(cursors: ReadonlyArray<string>): Promise<Page | undefined> {
+  private async turnTo(cursors: ReadonlyArray<string>, how?: "quietly"): Promise<Page | undefined> {
     if (this.table === undefined) return undefined
     const after = cursors.at(-1)
     const query = { ...this.selection, limit: "25", ...after !== undefined && { after } }
-    const page = await this.read<Page>(pathOf(this.table.name, "/rows"), query)
+    const page = await this.read<Page>(pathOf(this.table.name, "/rows"), how, query)
     if (page === undefined) return undefined
     this.cursors = cursors
     this.next = page.next
-    const grid = gridOf(page.rows, (found, at) => this.edit(found, at))
-    byId("rows").replaceChildren(...page.rows.length > 0 ? grid : [make("caption", {}, "No rows")])
+    if (JSON.stringify(page.rows) !== JSON.stringify(this.rows)) this.showRows(page.rows)
     show("position", `Page ${cursors.length + 1} · ${amount(page.rows.length, "row")}`)
     // A button that became disabled would lose the focus.
     byId("previous").setAttribute("aria-disabled", `${cursors.length === 0}`)
@@ -147,14 +157,25 @@ export class Browser {
     return page
   }
 
+  /** The focus stays with its row, if that is still there. */
+  private showRows(rows: ReadonlyArray<Found>): void {
+    const focused = JSON.stringify(this.rows?.find((_, at) => byId(`row-${at}`).matches(":focus"))?.key)
+    const grid = gridOf(this.rows = rows, (found, at) => this.edit(found, at))
+    byId("rows").replaceChildren(...rows.length > 0 ? grid : [make("caption", {}, "No rows")])
+    const at = rows.findIndex(({ key }) => JSON.stringify(key) === focused)
+    if (at >= 0) byId(`row-${at}`).focus()
+  }
+
   /** Returns `undefined` if the read has failed, or if a later one has begun. */
-  private async read<A>(path: string, query?: Query): Promise<A | undefined> {
+  private async read<A>(path: string, how?: "quietly", query?: Query): Promise<A | undefined> {
     const turn = ++this.reads
-    show("outcome")
-    show("read", "reading…")
+    if (how === undefined) show("outcome")
+    if (how === undefined) show("read", "reading…")
+    this.isReading = true
     const answer = await this.api.ask<A>("GET", path, query && { query })
     if (turn !== this.reads) return undefined
-    show("read", answer.isOk ? `read at ${timeOfDay()}` : "")
+    this.isReading = false
+    show("read", answer.isOk ? `as of ${timeOfDay()}` : "")
     show("failure", ...answer.isOk ? [] : [plain(`Nothing was read: ${answer.detail}`)])
     if (answer.isOk) return answer.value
     byId("page").hidden = true
@@ -170,7 +191,7 @@ export class Browser {
         const page = await this.turnTo(this.cursors)
         show("outcome", "The row ", excerptOf(key), ` was ${outcome}.`)
         // The button that had the focus is gone with the old rows.
-        if (at !== undefined && page !== undefined) byId(at < page.rows.length ? `row-${at}` : "reload").focus()
+        if (at !== undefined && page !== undefined) byId(at < page.rows.length ? `row-${at}` : "key").focus()
         await this.refresh()
       },
     })

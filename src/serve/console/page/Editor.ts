@@ -6,7 +6,7 @@
 import type { Schema } from "effect"
 import type { Changed, Description, Found } from "../../../replicated/wire/rows.ts"
 import { type Answer, type Api, pathOf } from "./Api.ts"
-import { byId, on, show } from "./dom.ts"
+import { byId, on, show, type Window } from "./dom.ts"
 import { excerptOf, fieldsOf } from "./grid.ts"
 import { isRecord, jsonOf, parseExactly, plain } from "./text.ts"
 
@@ -47,21 +47,28 @@ interface Edit {
 
 export class Editor {
   private edit: Edit | undefined
+  /** The text with which the draft began, while the dialog is open. */
+  private original: string | undefined
   private isBusy = false
   /** Whether Ctrl+Enter saves. After a conflict, a repeated key must not overwrite the other change. */
   private hasShortcut = false
   private readonly api: Api
 
-  constructor(api: Api) {
+  constructor(api: Api, window: Window) {
     this.api = api
     on("save", "click", () => this.act((edit) => this.save(edit)))
-    on("delete", "click", () => this.askToConfirm(true))
-    on("keep", "click", () => this.askToConfirm(false))
+    on("delete", "click", () => this.offer("confirmation"))
+    on("keep", "click", () => this.offer("actions"))
     on("confirm", "click", () => this.act((edit) => this.delete(edit)))
     on("adopt", "click", () => this.act((edit) => this.open(edit)))
     // The dialog stays until the outcome of a change is known.
-    on("close", "click", () => this.act(() => byId("editor").close()))
-    on("editor", "cancel", () => this.act(() => byId("editor").close()))
+    on("close", "click", () => this.act(() => this.close()))
+    on("editor", "cancel", () => this.act(() => this.close()))
+    // Browsers close a dialog at the second Escape, whatever the page says.
+    on("editor", "close", () => this.isDirty && byId("editor").showModal())
+    on("go-on", "click", () => this.offer("actions"))
+    on("discard", "click", () => this.discard())
+    window.addEventListener("beforeunload", (event) => this.isDirty && event.preventDefault())
     byId("draft").addEventListener("keydown", ({ ctrlKey, key, metaKey }) => {
       if (key === "Enter" && (ctrlKey || metaKey) && this.hasShortcut) this.act((edit) => this.save(edit))
     })
@@ -75,15 +82,30 @@ export class Editor {
     show("save", "Save")
     this.hasShortcut = !isProtected
     draft.value = jsonOf(found === undefined ? blankOf(schema, schema["$defs"]) : found.row)
+    this.original = draft.value
     draft.readOnly = byId("save").hidden = isProtected
     byId("delete").hidden = isProtected || found === undefined
     byId("adopt").hidden = true
     this.compare("It is stored with further fields, which a change keeps:", found?.stored)
     this.complain(found?.problem && `The Schema refuses this row: ${found.problem}`)
-    this.askToConfirm(false)
+    this.offer("actions")
     draft.setSelectionRange(0, 0)
     byId("editor").showModal()
     draft.focus()
+  }
+
+  private get isDirty(): boolean {
+    return this.original !== undefined && this.original !== byId("draft").value
+  }
+
+  private close(): void {
+    if (this.isDirty) this.offer("discarding")
+    else this.discard()
+  }
+
+  private discard(): void {
+    this.original = undefined
+    byId("editor").close()
   }
 
   /** Runs one action at a time. */
@@ -107,7 +129,7 @@ export class Editor {
 
   private async delete(edit: Edit): Promise<void> {
     if (edit.found === undefined) return
-    this.askToConfirm(false)
+    this.offer("actions")
     const query = { key: JSON.stringify(edit.found.key), ifVersion: edit.found.version }
     await this.settle(edit, await this.api.ask("DELETE", pathOf(edit.table.name, "/row"), { query }))
   }
@@ -116,7 +138,7 @@ export class Editor {
     // Browsers close a dialog at the second Escape, and another row may be open by now.
     if (edit !== this.edit) return
     if (answer.isOk) {
-      byId("editor").close()
+      this.discard()
       return edit.onChanged(answer.value)
     }
     byId("editor").showModal()
@@ -157,9 +179,10 @@ export class Editor {
     show("refusal", ...problem === undefined ? [] : [plain(problem.replace(/\n\s*/g, " "))])
   }
 
-  private askToConfirm(isAsking: boolean): void {
-    byId("confirmation").hidden = !isAsking
-    byId("actions").hidden = isAsking
-    byId(isAsking ? "keep" : "delete").focus()
+  /** Shows one bar of buttons, and puts the focus on a harmless one. */
+  private offer(bar: "actions" | "confirmation" | "discarding"): void {
+    const harmless = { actions: "close", confirmation: "keep", discarding: "go-on" }
+    for (const id of Object.keys(harmless)) byId(id).hidden = id !== bar
+    byId(harmless[bar]).focus()
   }
 }

@@ -13,6 +13,7 @@ export interface Element extends Dom.Element {
   readonly childNodes: Iterable<Element>
   getAttributeNames(): ReadonlyArray<string>
   removeAttribute(name: string): void
+  matches(selector: string): boolean
   isEqualNode(other: Element): boolean
   replaceWith(other: Element): void
   remove(): void

@@ -68,6 +68,8 @@ export class ConsolePage {
     byId("content").hidden = needsToken(answer)
     if (answer.isOk) this.showStatus(answer.value)
     else this.showOutage(answer.detail)
+    // Rows need a leader, and the status must not wait for one.
+    if (answer.isOk) void this.browser.follow()
     if (needsToken(answer)) show("pulse")
     return answer
   }
