@@ -39,7 +39,7 @@ export interface ReplicatedService<
   Required<Pick<Definition<Rpcs, State, Change>, "changes" | "initial" | "rpcs" | "state">>,
   Pick<
     Definition<Rpcs, State, Change, Used>,
-    "migrations" | "onDue" | "stamp" | "gauges" | "version" | "provided" | "watchMiddleware" | "open"
+    "migrations" | "onDue" | "stamp" | "gauges" | "version" | "provided" | "watchMiddleware" | "mayWatch" | "open"
   >,
   TypedClient.Clients<Rpcs, Change> {
   /** The name, unique among the services of a log. */
@@ -101,6 +101,7 @@ const forms = {
   gauges: "object",
   provided: "any",
   watchMiddleware: "array",
+  mayWatch: "function",
   open: "boolean",
 } as const
 
@@ -146,7 +147,7 @@ export const make = <
   name: Name,
   definition: Definition<Rpcs, State, Change, Used>,
 ): ReplicatedService<Rpcs, State, Change, Name, Used> => {
-  checkOptions(`the service "${name}"`, definition, forms, ["topics", "watchMiddleware"])
+  checkOptions(`the service "${name}"`, definition, forms, ["topics", "watchMiddleware", "mayWatch"])
   const { deadlines, rpcs, stamp, whenFull } = definition
   if ("middleware" in definition && !rpcs.requests.values().some(hasMiddleware)) {
     throw new TypeError(

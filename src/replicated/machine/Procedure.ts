@@ -5,7 +5,7 @@
  */
 import { Context, Duration, identity, Option, Result, Schema, SchemaAST } from "effect"
 import { memoize } from "effect/Function"
-import type * as Rpc from "effect/rpc/Rpc"
+import * as Rpc from "effect/rpc/Rpc"
 import { isStreamSchema } from "effect/rpc/RpcSchema"
 import { once } from "../../internal/memoize.ts"
 import { messageOf } from "../../internal/messageOf.ts"
@@ -13,6 +13,7 @@ import { copyOf } from "../../model/Json.ts"
 import { isAnyJson } from "../../model/storable/collections.ts"
 import * as Storable from "../../model/storable/Storable.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
+import { Topics } from "../wire/watches.ts"
 import { defectSchemaOf, parseOptionsOf, propsOf, ReadOnly, TimeLimit } from "./annotations.ts"
 import { Codecs } from "./codec/Codecs.ts"
 import { compileForCommands, type ForCommands } from "./commands/compile.ts"
@@ -20,9 +21,10 @@ import { Migrations } from "./deploy/Migrations.ts"
 import { type DueTable, dueTablesOf } from "./DueRows.ts"
 import * as Exact from "./Exact.ts"
 import { errorOf, watchOf } from "./Middleware.ts"
+import { programOf } from "./programOf.ts"
 import { Provided } from "./Provided.ts"
 import { partsOf } from "./schemaParts.ts"
-import type { Any, Call, Deadlines, Fullness, Gauges, Outcome, Program } from "./Service.ts"
+import type { Any, Body, Call, Deadlines, Fullness, Gauges, Outcome, Program } from "./Service.ts"
 import { Layout } from "./transactions/Layout.ts"
 
 /**
@@ -81,6 +83,8 @@ export interface Compiled {
   readonly provided: Provided
   /** The errors of the middleware that guards its watches. */
   readonly watchError: SchemaCodec.JsonCodec<unknown>
+  /** Its option `mayWatch`, as a read whose payload is the topics. */
+  readonly mayWatch: Procedure | undefined
   readonly state: SchemaCodec.JsonCodec<unknown>
   /** Convert the state to its stored form, and back. */
   readonly codecs: () => Codecs
@@ -180,6 +184,17 @@ const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {
   }
 }
 
+const mayWatchOf = (service: Any): Procedure | undefined => {
+  // The types of `ReplicatedService.make` ensure such a function.
+  const guard = service.mayWatch as ((...given: Parameters<Handle>) => Body<unknown>) | undefined
+  if (guard === undefined) return undefined
+  const mayWatch: Handle = function* (state, topics, call) {
+    return [state, yield* programOf(guard(state, topics, call))]
+  }
+  const rpc = Rpc.make("mayWatch", { payload: Schema.UndefinedOr(Topics), success: Schema.Boolean })
+  return procedureOf({ ...service, handlers: { mayWatch } }, rpc.annotate(ReadOnly, true))
+}
+
 const timedOf = (service: Any, refuse: Refuse): Timed | undefined => {
   const ofState = service.deadlines as Timed["ofState"]
   const ofRows = dueTablesOf(service, refuse)
@@ -223,6 +238,7 @@ const compiled = (service: Any): Compiled => {
     uses: usesOf(service, refuse),
     provided: new Provided(service.provided ?? {}, (schema, what) => codecOf(schema, what, refuse, unshared), refuse),
     watchError: SchemaCodec.make(errorOf(watchOf(service))),
+    mayWatch: mayWatchOf(service),
     state,
     codecs,
     migrations: new Migrations(name, migrations, () => codecs().tables.map(({ codec }) => codec), refuse),

@@ -9,6 +9,7 @@ import type * as RpcGroup from "effect/rpc/RpcGroup"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Key, Table } from "../../model/Table.ts"
+import type { Topics } from "../wire/watches.ts"
 import type * as Middleware from "./Middleware.ts"
 import type { Migration } from "./deploy/Migration.ts"
 import type { Schemas as ProvidedSchemas } from "./Provided.ts"
@@ -190,6 +191,13 @@ export interface Gauge<State> {
 /** Gauges by the names of their metrics. */
 export type Gauges<State> = { readonly [name: string]: Gauge<State> }
 
+/** Guards the watches of a service by its state. The topics are `undefined` for a watch of all changes. */
+export type MayWatch<Rpcs extends Rpc.Any, State, Used extends string = never> = (
+  state: State,
+  topics: Topics | undefined,
+  call: Call,
+) => Body<boolean, never, RpcMiddleware.Provides<Rpc.Middleware<Rpcs>> | Using<Used>>
+
 /** The definition of a service. */
 export interface Definition<Rpcs extends Rpc.Any, State, Change, Used extends string = never> {
   /** The procedures. Annotate the read-only ones with `ReadOnly`. */
@@ -248,6 +256,11 @@ export interface Definition<Rpcs extends Rpc.Any, State, Change, Used extends st
   /** The middleware that guards watches, the innermost first. Default: that of all procedures together. */
   readonly watchMiddleware?: NoInfer<ReadonlyArray<Middleware.Of<Rpcs> & RpcMiddleware.AnyService>>
   /**
+   * Says whether the caller may watch these topics, like a read-only handler. A node asks it before a watch begins, and before it sends
+   * changes, each time inside the middleware of watches. Default: every watch that passes that middleware may go on.
+   */
+  readonly mayWatch?: NoInfer<MayWatch<Rpcs, State, Used>>
+  /**
    * Whether callers without the node's token may use the service. Each procedure must then have middleware. Default:
    * false.
    */
@@ -274,6 +287,7 @@ export interface Any {
   readonly gauges?: object
   readonly provided?: object
   readonly watchMiddleware?: ReadonlyArray<RpcMiddleware.AnyService>
+  readonly mayWatch?: object
   readonly open?: boolean
   /** The Layer that `provide` was given. */
   readonly middleware?: object

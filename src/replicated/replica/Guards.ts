@@ -53,7 +53,7 @@ export interface Guard {
   readonly middleware: ReadonlyArray<RpcMiddleware.Any>
   /** The services that the middleware runs with. */
   readonly context: Context.Context<never>
-  /** Checks what the middleware provides. A watch has no handler, so it needs no check. */
+  /** Checks what the middleware provides. A watch without `mayWatch` has no handler, so it needs no check. */
   readonly check: ProvidedCheck | undefined
 }
 
@@ -100,7 +100,7 @@ const guardsOf = Effect.fnUntraced(function* (service: Service.Any, memo: Layer.
       }
       middleware.push(found)
     }
-    const check = rpc === watch ? undefined : providedCheck
+    const check = rpc === watch && service.mayWatch === undefined ? undefined : providedCheck
     return middleware.length > 0 || isTraced(rpc, "server") ? { rpc, middleware, context, check } : undefined
   })
   const procedures = new Map<string, Guard>()
@@ -141,14 +141,14 @@ export const warnOfGroups = (services: ReadonlyArray<Service.Any>): Effect.Effec
 /** Warns of open services whose watches pass only the middleware of their procedures, which rarely looks at topics. */
 export const warnOfWatches = (services: ReadonlyArray<Service.Any>): Effect.Effect<void> =>
   Effect.forEach(
-    services.filter(({ changes, open, watchMiddleware }) =>
-      open === true && !SchemaAST.isNever(changes.ast) && watchMiddleware === undefined
+    services.filter(({ changes, mayWatch, open, watchMiddleware }) =>
+      open === true && !SchemaAST.isNever(changes.ast) && (mayWatch ?? watchMiddleware) === undefined
     ),
     ({ name }) =>
       Effect.logWarning(
         `service "${name}": a guest who passes its middleware can watch every topic, since the checks of handlers do not ` +
-          'apply to watches. Give the service "topics", and a "watchMiddleware" that fails unless the caller may see the ' +
-          "topics in its payload. If all changes are public, list any of its middleware there",
+          'apply to watches. Give the service "topics", and a "mayWatch" or a "watchMiddleware" that checks them. If all ' +
+          'changes are public, let "mayWatch" return true',
       ),
     { discard: true },
   )

@@ -92,7 +92,7 @@ export class MiddlewareCalls {
     const service = this.with.machine.services.get(request.service)?.service
     if (service === undefined) violated(`service "${request.service}" has guards, but does not run`)
     const payload = { topics: request.topics }
-    const proceed = ({ subscriptions }: Requester) => subscriptions.watch(request)
+    const proceed = ({ services, subscriptions }: Requester) => subscriptions.watch(request, services)
     this.begin({ request, service, payload, guard, success: nothing, error: service.watchError, proceed })
   }
 

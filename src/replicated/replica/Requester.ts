@@ -6,12 +6,14 @@
 import type { Context } from "effect"
 import type * as Provided from "../machine/Provided.ts"
 import * as messages from "../wire/messages.ts"
+import { isLast } from "../wire/watches.ts"
 import type { Core } from "./core.ts"
 import { maxWatches } from "./limits.ts"
 import type { Feed, Screen, Subscription } from "./live/Feed.ts"
 import type { Reader, Result } from "./live/Runs.ts"
 import type { Reads } from "./Reads.ts"
 import type { Watcher } from "./Watches.ts"
+import { WatchGuard, type WatchGuardParts } from "./WatchGuard.ts"
 
 /** Takes the responses to requests. */
 export type Respond = (response: messages.Response) => void
@@ -27,7 +29,7 @@ export interface Requester {
 }
 
 /** The parts of the replica that serve watches and live queries. */
-export interface SubscriptionParts extends Pick<Core, "machine" | "watches"> {
+export interface SubscriptionParts extends WatchGuardParts, Pick<Core, "machine" | "watches"> {
   readonly reads: Reads
   readonly feed: Feed
 }
@@ -41,7 +43,7 @@ const tooMany = (id: number, what: string): messages.Response => {
 export class Subscriptions {
   private isClosed = false
   /** Invariant: `watches.size <= maxWatches`. */
-  private readonly watches = new Map<number, Watcher>()
+  private readonly watches = new Map<number, Watcher & { readonly guard: WatchGuard | undefined }>()
   /** Invariant: `live.size <= maxWatches`, and the feed holds each of them. */
   private readonly live = new Map<number, Subscription>()
   private readonly with: SubscriptionParts
@@ -55,23 +57,25 @@ export class Subscriptions {
     this.screen = screen
   }
 
-  /** Begins a watch, or refuses it. */
-  watch({ epoch, from, id, service, topics }: messages.Watch): void {
-    const { machine } = this.with
+  /** Begins a watch, or refuses it. `provided` comes from its middleware. */
+  watch(request: messages.Watch, provided?: Context.Context<never>): void {
+    const [{ epoch, from, id, service, topics }, { machine }] = [request, this.with]
     const refuse = (problem: string) => this.respond(messages.Invalid({ id, problem }))
     if (!machine.services.has(service)) return refuse(`there is no service "${service}"`)
     if (this.watches.has(id)) return refuse(`watch ${id} has not ended; give each request a number of its own`)
     if (this.watches.size >= maxWatches) return this.respond(tooMany(id, "watches"))
-    const watch: Watcher = { id, service, topics, respond: this.respond, onEnd: () => this.watches.delete(id) }
+    const guard = this.guardOf(request, provided)
+    const respond = guard?.respond ?? this.respond
+    const watch = { id, service, topics, respond, guard, onEnd: () => this.watches.delete(id) }
     this.watches.set(id, watch)
     const after = from === null ? null : { index: Math.max(from, 1) - 1, epoch }
     const begin = () => {
       if (this.watches.get(id) === watch) this.with.watches.begin(watch, after, machine.recordOf(service).history)
     }
-    if (after === null || after.index < machine.recordOf(service).history.next) return begin()
-    // Either this replica lags behind, or the cluster never had these changes.
+    if (guard === undefined && (after === null || after.index < machine.recordOf(service).history.next)) return begin()
+    // This replica may lag behind: it lacks these changes, or the call that has let the caller in.
     this.with.reads.whenCurrent({
-      onCurrent: begin,
+      onCurrent: guard === undefined ? begin : () => guard.check(begin),
       onRefused: (why) => {
         if (this.watches.delete(id)) this.respond(messages.Unavailable({ id, why }))
       },
@@ -100,12 +104,24 @@ export class Subscriptions {
     const watch = this.watches.get(id)
     if (watch === undefined) return
     this.watches.delete(id)
+    watch.guard?.end()
     this.with.watches.end(watch)
   }
 
   close(): void {
     this.isClosed = true
     for (const id of [...this.watches.keys(), ...this.live.keys()]) this.end(id)
+  }
+
+  private guardOf(watch: messages.Watch, provided: Context.Context<never> | undefined): WatchGuard | undefined {
+    const service = this.with.machine.services.get(watch.service)
+    const procedure = service?.service.mayWatch
+    if (service === undefined || procedure === undefined) return undefined
+    const respond: Respond = (response) => {
+      if (isLast(response)) this.end(watch.id)
+      this.respond(response)
+    }
+    return new WatchGuard(this.with, watch, { service, procedure }, { provided, screen: this.screen, respond })
   }
 
   private endLive(id: number): void {
