@@ -23,7 +23,8 @@
 import { Function, Iterable, Option, Result, type Schema } from "effect"
 import { checkOptions, type Forms } from "../internal/options.ts"
 import { DuplicateKey } from "./table/Definition.ts"
-import { type AnyRange, checked, compare, type Cursor, type Key, type Range, spanOf } from "./table/Key.ts"
+import { type AnyRange, checked, compare, type Key, type Range, spanOf } from "./table/Key.ts"
+import { type Page, pageOf, type Paging } from "./table/paging.ts"
 import { definedBy } from "./table/schema.ts"
 import { open, typed } from "./table/opening.ts"
 import { type Indexes, isTable, type Table } from "./table/type.ts"
@@ -31,6 +32,7 @@ import { TableValue } from "./table/value.ts"
 
 export * from "./table/type.ts"
 export { type Bound, Cursor, type Key, type Part, type Prefix, type Range } from "./table/Key.ts"
+export { Page, type PageSchema, Paging } from "./table/paging.ts"
 export { DuplicateKey } from "./table/Definition.ts"
 export {
   type IndexesOf,
@@ -50,13 +52,6 @@ export {
 export type Query<K, I> =
   | ({ readonly index?: undefined } & Range<K>)
   | { readonly [Name in keyof I]: { readonly index: Name } & Range<I[Name]> }[keyof I]
-
-/** The first rows of a range. */
-export interface Page<out Row> {
-  readonly rows: ReadonlyArray<Row>
-  /** If the range has more rows, pass this as `after` to get them. */
-  readonly next: Option.Option<Cursor>
-}
 
 const isDataFirst = (args: IArguments): boolean => args.length > 1 || isTable(args[0])
 
@@ -139,7 +134,7 @@ const queryForms: Forms<AnyRange> = {
   reverse: "boolean",
   after: "any",
 }
-const pageForms: Forms<AnyRange & { readonly limit: number }> = { ...queryForms, limit: "any" }
+const pageForms: Forms<AnyRange & Paging> = { ...queryForms, limit: "any", until: "any" }
 
 /** Only warns: handlers make queries, and an entry of an old log must keep its outcome. */
 const queryOf = (subject: string, query: AnyRange | undefined): AnyRange => {
@@ -197,29 +192,21 @@ export const first: {
   (self: Table<unknown>, query?: AnyRange) => Option.fromUndefinedOr(open(self).first(queryOf("Table.first", query))),
 )
 
-/** The first `limit` rows of a range, and where to continue. The limit must be at least 1. */
+/**
+ * The first `limit` rows of a range, and where to continue. The limit must be at least 1. With `until`, the page ends at that
+ * cursor instead, and has up to four times as many rows.
+ */
 export const page: {
   <K extends Key, I extends Indexes>(
-    query: NoInfer<Query<K, I>> & { readonly limit: number },
+    query: NoInfer<Query<K, I>> & { readonly limit: number; readonly until?: Paging["until"] },
   ): <Row>(self: Table<Row, K, I>) => Page<Row>
   <Row, K extends Key, I extends Indexes>(
     self: Table<Row, K, I>,
-    query: NoInfer<Query<K, I>> & { readonly limit: number },
+    query: NoInfer<Query<K, I>> & { readonly limit: number; readonly until?: Paging["until"] },
   ): Page<Row>
-} = Function.dual(2, (self: Table<unknown>, query: AnyRange & { readonly limit: number }): Page<unknown> => {
+} = Function.dual(2, (self: Table<unknown>, query: AnyRange & Paging): Page<unknown> => {
   checkOptions("Table.page", query, pageForms, "none")
-  const { limit } = query
-  if (!Number.isInteger(limit) || limit < 1) {
-    throw new RangeError(`the limit of a page is ${limit}; use a whole number from 1 on`)
-  }
-  const rows: Array<unknown> = []
-  let last: Cursor | undefined
-  for (const [position, row] of open(self).within(query)) {
-    if (rows.length === limit) return { rows, next: Option.fromUndefinedOr(last) }
-    rows.push(row)
-    last = position
-  }
-  return { rows, next: Option.none() }
+  return pageOf(open(self).within(query), query)
 })
 
 // ---------------------------------------------------------------------------------------------------------------------

@@ -36,7 +36,7 @@ import { Discovery, probe, probeAll, type Prober, type TransportTo } from "./Dis
 import { clientClosed, type TokenRefused } from "./errors.ts"
 import { balanced, indirect } from "./indirect.ts"
 import { Subscriptions } from "./live/Subscriptions.ts"
-import { answersTo } from "./live/View.ts"
+import { answersTo, type Follow } from "./live/View.ts"
 import { expireAll, type Expiring, InFlightLimiter } from "./PendingRequest.ts"
 import type { ReplicatedClientService } from "./ReplicatedClientService.ts"
 import { type Fork, Link, type LinkUser, Route } from "./Route.ts"
@@ -176,8 +176,8 @@ const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers[
   let isClosed = false
   // A page then needs one socket, and hears of its own writes from the node that has decided them.
   const subscriptions = once(() => new Subscriptions(nearLeader(), after))
-  const all = (procedures: ReadonlyArray<Procedure>) =>
-    Stream.suspend(() => isClosed ? Stream.fail(clientClosed) : answersTo(procedures, subscriptions(), streams))
+  const all = (begin: (follow: Follow) => void) =>
+    Stream.suspend(() => isClosed ? Stream.fail(clientClosed) : answersTo(begin, subscriptions(), streams))
   const requests: Omit<ReplicatedClientService, "outage"> = {
     call: (procedure) =>
       Effect.callback((resume) => {
@@ -192,7 +192,7 @@ const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers[
         const lane = laneOf(procedure, consistency === "stale" ? staleQueries : queries)
         return new PendingQuery(procedure, consistency, lane, resume).enter()
       }),
-    live: (procedure) => Stream.flattenIterable(all([procedure])),
+    live: (procedure) => Stream.flattenIterable(all((follow) => follow([procedure]))),
     liveQueries: {
       all,
       caughtUp: Effect.callback((resume) => Effect.sync(subscriptions().whenCurrent(() => resume(Effect.void)))),

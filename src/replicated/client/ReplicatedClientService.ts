@@ -29,8 +29,10 @@ export interface ReplicatedClientService {
   readonly live: (procedure: Procedure) => Stream.Stream<Exit, QueryError>
   /** What `Live` needs. Every client that Synod makes has it. */
   readonly liveQueries?: {
-    /** The answers to several queries, of one moment. */
-    readonly all: (procedures: ReadonlyArray<Procedure>) => Stream.Stream<ReadonlyArray<Exit>, QueryError>
+    /** The answers to several queries, of one moment. `begin` gets a function that names them, at once and again later. */
+    readonly all: (
+      begin: (follow: (procedures: ReadonlyArray<Procedure>) => void) => void,
+    ) => Stream.Stream<ReadonlyArray<Exit>, QueryError>
     /** Waits until the open live queries show all that was acknowledged before. */
     readonly caughtUp: Effect.Effect<void>
   }

@@ -103,7 +103,7 @@ export type LiveClient<Rpcs extends Rpc.Any> = {
 }
 
 /** The query behind a stream of a `LiveClient`. */
-interface LiveSource {
+export interface LiveSource {
   /** Runs the client's middleware. */
   readonly prepare: Effect.Effect<Procedure, unknown>
   readonly decode: (exit: messages.Exit) => Effect.Effect<unknown, unknown>

@@ -16,26 +16,11 @@
  *
  * @module
  */
-import { Array as Arr, Effect, Stream } from "effect"
-import type { Exit } from "../../wire/messages.ts"
-import { ReplicatedClient } from "../ReplicatedClient.ts"
-import { liveSources } from "../TypedClient.ts"
+import { Effect, Stream } from "effect"
+import type { ReplicatedClient } from "../ReplicatedClient.ts"
+import { decodeAll, liveQueries, prepare, sourceOf } from "./sources.ts"
 
-const liveQueries = Effect.flatMap(
-  ReplicatedClient,
-  ({ liveQueries }) =>
-    liveQueries === undefined
-      ? Effect.die(new Error('this ReplicatedClient has no "liveQueries"; pass on that of the client that it wraps'))
-      : Effect.succeed(liveQueries),
-)
-
-const sourceOf = (name: string, stream: object) => {
-  const source = liveSources.get(stream)
-  if (source !== undefined) return { ...source, name }
-  throw new TypeError(
-    `"${name}" of Live.all is not a live query; pass what Service.live returns, and transform the stream of Live.all`,
-  )
-}
+export { type Pages, pages, type PagesOptions } from "./pages.ts"
 
 /** Live queries by name. */
 export type Queries = { readonly [name: string]: Stream.Stream<unknown, unknown, unknown> }
@@ -49,18 +34,13 @@ export const all = <const Q extends Queries>(queries: Q): Stream.Stream<
   Stream.Error<Q[keyof Q]>,
   Stream.Services<Q[keyof Q]> | ReplicatedClient
 > => {
-  const sources = Object.entries(queries).map(([name, stream]) => sourceOf(name, stream))
+  const sources = Object.entries(queries).map(([name, stream]) => sourceOf(`"${name}" of Live.all`, stream))
   const answers = Effect.gen(function* () {
-    const procedures = yield* Effect.forEach(sources, ({ prepare }) => prepare)
-    // An answer that has not changed stays the same object.
-    const values = new WeakMap<Exit, unknown>()
-    const entryOf = ([{ decode, name }, exit]: readonly [typeof sources[number], Exit]) =>
-      Effect.map(values.has(exit) ? Effect.succeed(values.get(exit)) : decode(exit), (value) => {
-        values.set(exit, value)
-        return [name, value] as const
-      })
-    const decodeAll = (exits: ReadonlyArray<Exit>) => Effect.forEach(Arr.zip(sources, exits), entryOf)
-    return (yield* liveQueries).all(procedures).pipe(Stream.mapEffect(decodeAll), Stream.map(Object.fromEntries))
+    const [names, prepared] = [Object.keys(queries), yield* Effect.forEach(sources, prepare)]
+    return (yield* liveQueries).all((follow) => follow(prepared.map(({ procedure }) => procedure))).pipe(
+      Stream.mapEffect((exits) => decodeAll(prepared, exits)),
+      Stream.map((values) => Object.fromEntries(names.map((name, at) => [name, values[at]]))),
+    )
   })
   // Each query decodes its own answers and errors.
   return Stream.unwrap(answers) as ReturnType<typeof all<Q>>

@@ -107,8 +107,13 @@ export class Subscriptions {
     this.after = after
   }
 
-  add(procedure: Procedure, owner: Owner): Query {
+  /** Adds a query. If it takes the place of others, all who depend on those wait for it. */
+  add(procedure: Procedure, owner: Owner, replaced: ReadonlyArray<Query>): Query {
     const query = { procedure, owner }
+    if (replaced.length > 0) {
+      this.missing.add(query)
+      for (const { queries } of this.waiters) if (replaced.some((one) => queries.has(one))) queries.add(query)
+    }
     this.all.add(query)
     this.queued.add(query)
     this.askQueued()

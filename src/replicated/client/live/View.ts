@@ -13,33 +13,35 @@ import type { Owner, Query, Subscriptions } from "./Subscriptions.ts"
 /** A reader that leaves an answer unread for this long has it confirmed first. The next one may be on its way. */
 const maxUnreadMs = 50
 
+/** Replaces the queries of a stream. One that is the same object as before goes on. */
+export type Follow = (procedures: ReadonlyArray<Procedure>) => void
+
 /** Holds only the latest answers, so a slow reader skips the others. */
 class View implements OpenStream {
-  private readonly exits: Array<Exit | undefined>
+  /** In the order of their answers. */
+  private queries: ReadonlyArray<Query> = []
+  private readonly exits = new Map<Procedure, Exit>()
   private isUnread = false
   private isOld = false
+  private isOver = false
   private cancelAging: (() => void) | undefined
   private failure: QueryError | undefined
-  private queries: ReadonlyArray<Query> = []
   private reader: (() => void) | undefined
   private readonly subscriptions: Subscriptions
 
-  constructor(subscriptions: Subscriptions, count: number) {
+  constructor(subscriptions: Subscriptions) {
     this.subscriptions = subscriptions
-    this.exits = Array.from({ length: count }, () => undefined)
   }
 
-  begin(procedures: ReadonlyArray<Procedure>): void {
-    const ownerAt = (at: number): Owner => ({
-      show: (exit) => {
-        this.exits[at] = exit
-        this.isUnread = true
-      },
-      wake: this.wake,
-      fail: (error) => this.fail(error),
-    })
-    this.isUnread = procedures.length === 0
-    this.queries = procedures.map((procedure, at) => this.subscriptions.add(procedure, ownerAt(at)))
+  readonly follow: Follow = (procedures) => {
+    if (this.isOver) return
+    const left = new Map(this.queries.map((query) => [query.procedure, query]))
+    const kept = procedures.map((procedure) => [procedure, left.get(procedure), left.delete(procedure)] as const)
+    const replaced = [...left.values()]
+    for (const { procedure } of replaced) this.exits.delete(procedure)
+    this.isUnread ||= procedures.length === 0
+    this.queries = kept.map(([one, query]) => query ?? this.subscriptions.add(one, this.ownerOf(one), replaced))
+    for (const query of replaced) this.subscriptions.remove(query)
   }
 
   /** Waits until all queries have an answer, and one of those is new. */
@@ -54,8 +56,17 @@ class View implements OpenStream {
   }
 
   end(): void {
+    this.isOver = true
     this.cancelAging?.()
     for (const query of this.queries) this.subscriptions.remove(query)
+  }
+
+  private ownerOf(procedure: Procedure): Owner {
+    const show = (exit: Exit) => {
+      this.exits.set(procedure, exit)
+      this.isUnread = true
+    }
+    return { show, wake: this.wake, fail: (error) => this.fail(error) }
   }
 
   private readonly confirm = Effect.callback<void>((resume) =>
@@ -67,8 +78,8 @@ class View implements OpenStream {
     this.cancelAging = undefined
     this.isOld = false
     this.reader = () => {
-      const exits = this.isUnread ? this.exits.filter((exit) => exit !== undefined) : undefined
-      const isWhole = exits?.length === this.exits.length
+      const exits = this.isUnread ? this.queries.flatMap(({ procedure }) => this.exits.get(procedure) ?? []) : undefined
+      const isWhole = exits?.length === this.queries.length
       const next = isWhole ? Effect.succeed([exits] as const) : this.failure && Effect.fail(this.failure)
       if (next === undefined) return
       this.reader = undefined
@@ -85,10 +96,10 @@ class View implements OpenStream {
   }
 }
 
-/** Streams the answers to some queries, together. */
+/** Streams the answers to some queries, together. `begin` names the first ones. */
 export const answersTo = (
-  procedures: ReadonlyArray<Procedure>,
+  begin: (follow: Follow) => void,
   subscriptions: Subscriptions,
   open: Set<OpenStream>,
 ): Stream.Stream<ReadonlyArray<Exit>, QueryError> =>
-  streamOf(open, () => new View(subscriptions, procedures.length), (view: View) => view.begin(procedures))
+  streamOf(open, () => new View(subscriptions), (view: View) => begin(view.follow))

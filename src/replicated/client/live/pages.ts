@@ -1,0 +1,129 @@
+/**
+ * A long list as several live queries. Each page but the last keeps the cursor at which it ends, and the next begins there. So
+ * pages grow and shrink, and never overlap or leave a gap.
+ *
+ * @module
+ */
+import { Array as Arr, Effect, Option, Semaphore, Stream } from "effect"
+import { checkOptions } from "../../../internal/options.ts"
+import { type Cursor, maxPageLimit, type Page, type Paging } from "../../../model/table/paging.ts"
+import type { Exit } from "../../wire/messages.ts"
+import type { ReplicatedClient } from "../ReplicatedClient.ts"
+import { decodeAll, liveQueries, prepare, type Prepared, sourceOf } from "./sources.ts"
+import type { Follow } from "./View.ts"
+
+/** The rows that are loaded, as of one moment. */
+export interface Pages<out Row> {
+  readonly rows: ReadonlyArray<Row>
+  readonly hasMore: boolean
+  /** Asks for the rows after these. Running it again changes nothing. */
+  readonly loadMore: Effect.Effect<void>
+}
+
+/** The options of `Live.pages`. */
+export interface PagesOptions {
+  /** How many rows to load at a time, up to 1,000. */
+  readonly size: number
+}
+
+/** If splits add more pages than this, the last ones are dropped. A flood of rows must not fill the client's memory. */
+const maxSplits = 64
+
+/** The query of one page. */
+interface Asked extends Prepared {
+  readonly until: Cursor | undefined
+}
+
+type Answered = readonly [Asked, Page<unknown>]
+
+/** Where a page and its halves should end. An empty one joins the next. */
+const endsOf = ([{ until }, { next, rows, split }]: Answered): ReadonlyArray<Cursor> => {
+  if (until === undefined || (rows.length === 0 && Option.isNone(next))) return []
+  const middle = split ?? Option.getOrUndefined(next)
+  return middle === undefined ? [until] : [middle, until]
+}
+
+const ignoresUntil = 'the handler behind Live.pages ignores its cursors; pass "after" and "until" on to Table.page'
+
+/** The pages of one stream. */
+class Pager {
+  follow: Follow = () => {}
+  asked: ReadonlyArray<Asked> = []
+  private loads = 0
+  /** The queries by their cursors. */
+  private known = new Map<string, Asked>()
+  private readonly lock = Semaphore.makeUnsafe(1)
+  private readonly ask: (paging: Omit<Paging, "limit">) => Effect.Effect<Prepared, unknown>
+
+  constructor(ask: Pager["ask"]) {
+    this.ask = ask
+  }
+
+  /** Asks for pages that end at these cursors, and one more. Does nothing if the pages are no longer those of `seen`. */
+  cutAt(ends: ReadonlyArray<Cursor>, seen: Pager["asked"]): Effect.Effect<void, unknown> {
+    const entryOf = (until: Cursor | undefined, at: number) => {
+      const paging = { ...ends[at - 1] && { after: ends[at - 1] }, ...until && { until } }
+      const name = JSON.stringify(paging)
+      const known = this.known.get(name)
+      return Effect.map(known ? Effect.succeed(known) : this.ask(paging), (one) => [name, { ...one, until }] as const)
+    }
+    return this.lock.withPermit(Effect.gen({ self: this }, function* () {
+      if (seen !== this.asked) return
+      this.known = new Map(yield* Effect.forEach([...ends.slice(0, this.loads + maxSplits), undefined], entryOf))
+      this.asked = [...this.known.values()]
+      this.follow(this.asked.map(({ procedure }) => procedure))
+    }))
+  }
+
+  /** The rows of these answers, unless a page has outgrown its answer. Splits the large ones. */
+  take(exits: ReadonlyArray<Exit>): Effect.Effect<ReadonlyArray<Pages<unknown>>, unknown> {
+    const { asked } = this
+    if (exits.length !== asked.length) return Effect.succeed([])
+    return Effect.gen({ self: this }, function* () {
+      // The type of the query says that its answers are pages.
+      const pages = (yield* decodeAll(asked, exits)) as ReadonlyArray<Page<unknown>>
+      const [ends, closed] = [Arr.zip(asked, pages).flatMap(endsOf), pages.slice(0, -1)]
+      const next = pages.at(-1)?.next.pipe(Option.getOrUndefined)
+      if (Arr.dedupe([...ends, next]).length <= ends.length) return yield* Effect.die(new Error(ignoresUntil))
+      const hasGap = closed.some(({ next }) => Option.isSome(next))
+      if (hasGap || closed.some(({ split }) => split !== undefined)) yield* this.cutAt(ends, asked)
+      const loadMore = next === undefined ? Effect.void : this.loadAfter(next)
+      return hasGap ? [] : [{ rows: pages.flatMap(({ rows }) => rows), hasMore: next !== undefined, loadMore }]
+    })
+  }
+
+  private loadAfter(cursor: Cursor): Effect.Effect<void> {
+    const { loads } = this
+    return Effect.suspend(() => {
+      if (loads !== this.loads) return Effect.void
+      this.loads++
+      return Effect.orDie(this.cutAt([...this.asked.flatMap(({ until }) => until ? [until] : []), cursor], this.asked))
+    })
+  }
+}
+
+/**
+ * Follows the first pages of a list, which has neither gaps nor repeats while rows come and go. The procedure takes
+ * `Table.Paging`, passes it on to `Table.page`, and answers with a `Table.Page`.
+ */
+export const pages = <Row, E, R>(
+  query: (paging: Paging) => Stream.Stream<Page<Row>, E, R>,
+  options: PagesOptions,
+): Stream.Stream<Pages<Row>, E, R | ReplicatedClient> => {
+  checkOptions("Live.pages", options, { size: "number" })
+  const { size: limit } = options
+  if (!Number.isInteger(limit) || limit < 1 || limit > maxPageLimit) {
+    throw new RangeError(`the size of live pages is ${limit}; use a whole number from 1 to ${maxPageLimit}`)
+  }
+  const all = Effect.gen(function* () {
+    const context = yield* Effect.context<R>()
+    const pager = new Pager((cursors) =>
+      Effect.provideContext(prepare(sourceOf("the query of Live.pages", query({ ...cursors, limit }))), context)
+    )
+    yield* pager.cutAt([], pager.asked)
+    const begin = (follow: Follow) => (pager.follow = follow)(pager.asked.map(({ procedure }) => procedure))
+    return (yield* liveQueries).all(begin).pipe(Stream.mapEffect((exits) => pager.take(exits)), Stream.flattenIterable)
+  })
+  // The query decodes its own rows and errors.
+  return Stream.unwrap(all) as Stream.Stream<Pages<Row>, E, R | ReplicatedClient>
+}

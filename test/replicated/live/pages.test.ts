@@ -1,0 +1,105 @@
+/** Live pages against their plain twin, which reads the whole list. */
+import { expect, it } from "@effect/vitest"
+import { Effect, Exit, Option, Random, Schema, Stream } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Live, ReadOnly, ReplicatedService, Table } from "@synod/synod"
+import { world } from "../fixture.ts"
+import { clientOn } from "../gate/till.ts"
+import { collect } from "./Board.ts"
+
+const Line = Schema.Struct({ id: Schema.Int, rank: Schema.Int })
+const Lines = Table.schema(Line, { key: ({ id }) => id, indexes: { rank: ({ rank }) => rank } })
+const order = { index: "rank", reverse: true } as const
+
+let runs = 0
+const List = ReplicatedService.make("List", {
+  rpcs: RpcGroup.make(
+    Rpc.make("Change", { payload: { set: Schema.Array(Line), remove: Schema.Array(Schema.Int) } }),
+    Rpc.make("Page", { payload: Table.Paging, success: Table.Page(Line) }).annotate(ReadOnly, true),
+    Rpc.make("Careless", { payload: Table.Paging, success: Table.Page(Line) }).annotate(ReadOnly, true),
+  ),
+  state: Lines,
+  initial: Table.empty(Lines),
+  handlers: {
+    Change: (lines, { remove, set }) =>
+      Effect.succeed([Table.setMany(Table.removeMany(lines, remove), set), undefined]),
+    *Page(lines, paging) {
+      runs++
+      return [lines, Table.page(lines, { ...order, ...paging })]
+    },
+    *Careless(lines, { after, limit }) {
+      return [lines, Table.page(lines, { ...order, after, limit })]
+    },
+  },
+})
+
+const below = (end: number) => Random.nextIntBetween(0, end, { halfOpen: true })
+const lines = (from: number, count: number) =>
+  Array.from({ length: count }, (_, at) => ({ id: from + at, rank: from + at }))
+const change = (set: ReadonlyArray<typeof Line.Type>, remove: ReadonlyArray<number> = []) =>
+  Effect.flatMap(List.client, ({ Change }) => Effect.andThen(Change({ set, remove }), Live.caughtUp))
+
+const test = (name: string, body: () => Effect.fn.Return<void, unknown, any>) =>
+  world(name, (log) => Effect.flatMap(clientOn(log, List), (it) => Effect.provide(Effect.gen(body), it)) as any)
+
+for (const size of [1, 2, 5]) {
+  test(`pages of ${size} always show the start of some state's list, while rows come, go and move`, function* () {
+    const seen = yield* collect(Live.pages(List.live.Page, { size }))
+    let twin = Table.empty(Lines)
+    const states = new Set([""])
+    yield* Effect.sleep(10)
+    for (let step = 0; step < 150; step++) {
+      const count = [1, 1, 2, 25][yield* below(4)]!
+      const set = yield* Effect.replicateEffect(Effect.all({ id: below(80), rank: below(30) }), count)
+      const remove = yield* Effect.replicateEffect(below(80), [0, 2, 60][yield* below(3)]!)
+      twin = Table.setMany(Table.removeMany(twin, remove), set)
+      const all = [...Table.range(twin, order)]
+      states.add(JSON.stringify(all))
+      if (step % 5 === 0) yield* Effect.andThen(seen.at(-1)!.loadMore, seen.at(-1)!.loadMore)
+      yield* change(set, remove)
+      const { hasMore, rows } = seen.at(-1)!
+      expect([rows, hasMore], `step ${step}`).toEqual([all.slice(0, rows.length), rows.length < all.length])
+      expect(rows.length).toBeGreaterThanOrEqual(Math.min(size, all.length))
+    }
+    const starts = seen.map(({ rows }) => JSON.stringify(rows).slice(0, -1))
+    expect(starts.filter((start) => start !== "[" && !states.values().some((all) => all.startsWith(start)))).toEqual([])
+    expect(Math.max(...seen.map(({ rows }) => rows.length))).toBeGreaterThan(20)
+  })
+}
+
+test("loaded rows stay while new ones come, and each of those reruns about one page", function* () {
+  yield* change(lines(0, 100))
+  const seen = yield* collect(Live.pages(List.live.Page, { size: 10 }))
+  for (const _ of [1, 2, 3, 4]) yield* Effect.andThen(Effect.sleep(10), () => seen.at(-1)!.loadMore)
+  yield* Effect.sleep(10)
+  runs = 0
+  for (const line of lines(100, 100)) yield* change([line])
+  expect(seen.at(-1)!.rows).toEqual(lines(50, 150).toReversed())
+  expect(runs).toBeLessThan(130)
+})
+
+test("a flood of rows pushes the last pages out", function* () {
+  yield* change(lines(0, 10))
+  const seen = yield* collect(Live.pages(List.live.Page, { size: 2 }))
+  yield* Effect.andThen(Effect.sleep(10), () => seen.at(-1)!.loadMore)
+  yield* change(lines(10, 1000))
+  expect(seen.at(-1)).toMatchObject({ rows: lines(878, 132).toReversed(), hasMore: true })
+})
+
+test("a handler that ignores where pages end is a defect, not a list with repeats", function* () {
+  yield* change(lines(0, 10))
+  const pages = Live.pages(List.live.Careless, { size: 2 })
+  const exit = yield* Effect.exit(Stream.runForEach(pages, ({ loadMore }) => loadMore))
+  expect(Exit.isFailure(exit) && String(exit.cause)).toMatch(/pass "after" and "until" on to Table.page/)
+})
+
+it("a page with an end grows beyond its limit, says where to split it, and stops at four times that limit", () => {
+  const page = (count: number) => Table.page(Table.fromIterable(Lines, lines(0, count)), { limit: 2, until: [50, 50] })
+  expect(page(3)).toEqual({ rows: lines(0, 3), next: Option.none() })
+  expect(page(8)).toEqual({ rows: lines(0, 8), next: Option.none(), split: [1, 1] })
+  expect(page(9)).toEqual({ rows: lines(0, 8), next: Option.some([7, 7]), split: [1, 1] })
+})
+
+it("Live.pages refuses a size that no page can have", () => {
+  for (const size of [0, 1.5, 1001]) expect(() => Live.pages(List.live.Page, { size })).toThrow(/from 1 to 1000/)
+})
