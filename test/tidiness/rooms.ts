@@ -92,6 +92,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("replicated/client", ["replicated/machine", "replicated/wire", ...contracts, "modules of Node"]),
   room("replicated/server", ["replicated/replica", "replicated/wire", ...contracts]),
   room("replicated", wings),
+  room("atom", ["replicated/client", "model"]),
   room("services", [...services, ...protocols]),
   room("root entry", [...services, ...contracts], { files: /^src\/mod\.ts$/ }),
   room("manifest", [], { files: /^package\.json$/ }),

@@ -1,0 +1,138 @@
+/** The atoms of a client whose replica is in this process. */
+import { Deferred, Effect, Layer, Schema, Stream } from "effect"
+import { AsyncResult, Atom, AtomRegistry } from "effect/reactivity"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { expect, it, onTestFinished } from "vitest"
+import { NodeId, ReadOnly, ReplicatedClient, ReplicatedService, Table } from "@synod/synod"
+import { Atoms } from "@synod/synod/atom"
+import { ReplicatedLog } from "../../src/protocols/mod.ts"
+import { Replica } from "../../src/replicated/mod.ts"
+
+class Rude extends Schema.TaggedError<Rude>()("Rude", {}) {}
+const Card = Schema.Struct({ text: Schema.String, list: Schema.String })
+const Cards = Table.schema(Card, { key: ({ text }) => text, indexes: { list: ({ list }) => list } })
+
+const Board = ReplicatedService.make("Board", {
+  rpcs: RpcGroup.make(
+    Rpc.make("Set", { payload: Card, error: Rude }),
+    Rpc.make("List", { payload: { list: Schema.String }, success: Schema.String }).annotate(ReadOnly, true),
+    Rpc.make("Page", { payload: Table.Paging, success: Table.Page(Card) }).annotate(ReadOnly, true),
+  ),
+  state: Cards,
+  initial: Table.empty(Cards),
+  handlers: {
+    Set: (cards, card) =>
+      card.text === "!" ? Effect.fail(new Rude()) : Effect.succeed([Table.set(cards, card), undefined]),
+    List: (cards, { list }) =>
+      Effect.succeed([cards, [...Table.keys(cards, { index: "list", equals: list })].join("")]),
+    Page: (cards, paging) => Effect.succeed([cards, Table.page(cards, paging)]),
+  },
+})
+
+const id = NodeId.NodeId.make("a")
+const layer = Layer.unwrap(Effect.map(Replica, (a) => ReplicatedClient.layerMemory({ a }))).pipe(
+  Layer.provide(Replica.layer({ id, services: [Board] })),
+  Layer.provide(ReplicatedLog.layerMemory(id)),
+)
+const set = (text: string, list = "todo") => Effect.flatMap(Board.client, ({ Set }) => Set({ text, list }))
+
+const start = () => {
+  const [synod, registry] = [Atoms.make(layer), AtomRegistry.make()]
+  onTestFinished(() => registry.dispose())
+  /** Every value that an atom shows, in a list that grows. */
+  const watch = <A>(atom: Atom.Atom<A>) => {
+    const seen: Array<A> = []
+    registry.subscribe(atom, (value) => seen.at(-1) === value || seen.push(value), { immediate: true })
+    return seen
+  }
+  const run = <Argument, A, E>(atom: Atom.AtomResultFn<Argument, A, E>, argument: Argument) => {
+    registry.set(atom, argument)
+    return Effect.runPromiseExit(AtomRegistry.getResult(registry, atom, { suspendOnWaiting: true }))
+  }
+  const loaded = (atom: Atom.Atom<AsyncResult.AsyncResult<unknown, unknown>>) =>
+    Effect.runPromise(AtomRegistry.getResult(registry, atom))
+  const listOf = (list: string) => synod.live(Board.live.List({ list }))
+  return { synod, registry, watch, run, loaded, todo: listOf("todo"), done: listOf("done") }
+}
+
+const text = AsyncResult.getOrElse(() => "?")
+
+it("a card that moves is never in both atoms, or in neither", async () => {
+  const { done, loaded, run, synod, todo, watch } = start()
+  const move = synod.call((list: string) => set("a", list))
+  await run(move, "todo")
+  const seen = watch(Atom.make((get) => `${text(get(todo))}|${text(get(done))}`))
+  await Promise.all([todo, done].map(loaded))
+  for (const list of ["done", "todo", "done"]) await run(move, list)
+  expect(seen.filter((one) => !one.includes("?"))).toEqual(["a|", "|a", "a|", "|a"])
+})
+
+it("optimistic updates show at once, never twice and never go back, and a failed one is taken back", async () => {
+  const { loaded, registry, run, synod, todo, watch } = start()
+  const seen = watch(Atom.map(todo, text))
+  await loaded(todo)
+  const add = synod.call(set, { optimistic: (card, update) => update(todo, (cards) => cards + card) })
+  for (const card of "ab!") registry.set(add, card)
+  expect(registry.get(todo)).toMatchObject({ value: "ab!", waiting: true })
+  await run(add, "c")
+  expect(seen).toEqual(["?", "", "a", "ab", "ab!", "ab!c", "abc"])
+  expect(registry.get(todo)).toMatchObject({ value: "abc", waiting: false })
+  expect(await run(add, "!")).toMatchObject({ _tag: "Failure" })
+  expect(seen.slice(-2)).toEqual(["abc!", "abc"])
+})
+
+it("an answer that includes a call waits for that call's end", async () => {
+  const { loaded, run, synod, todo, watch } = start()
+  const seen = watch(Atom.map(todo, text))
+  await loaded(todo)
+  const answered = Deferred.makeUnsafe<void>()
+  const slow = synod.call((card: string) => Effect.andThen(set(card), Deferred.await(answered)), {
+    optimistic: (card, update) => update(todo, (cards) => cards + card),
+  })
+  const running = run(slow, "a")
+  await run(synod.call(set), "b")
+  Deferred.doneUnsafe(answered, Effect.void)
+  await running
+  expect(seen).toEqual(["?", "", "a", "ab"])
+})
+
+it("Effect's own optimistic atom follows later answers", async () => {
+  const { loaded, run, synod, todo, watch } = start()
+  const seen = watch(Atom.map(Atom.optimistic(todo), text))
+  await loaded(todo)
+  for (const card of "ab") await run(synod.call(set), card)
+  expect(seen).toEqual(["?", "", "a", "ab"])
+})
+
+it("pages load more when their atom is set, and keep an optimistic row while they split", async () => {
+  const { loaded, registry, run, synod, watch } = start()
+  for (const card of "xyz") await run(synod.call(set), card)
+  const pages = synod.pages(Board.live.Page, { size: 1 })
+  const seen = watch(
+    Atom.map(pages, (one) => text(AsyncResult.map(one, ({ rows }) => rows.map((it) => it.text).join("")))),
+  )
+  await loaded(pages)
+  registry.set(pages, undefined)
+  const add = synod.call(set, {
+    optimistic: (text, update) => update(pages, (all) => ({ ...all, rows: [{ text, list: "todo" }, ...all.rows] })),
+  })
+  await run(synod.call(() => Effect.void), undefined)
+  for (const card of "cba") await run(add, card)
+  expect(seen).toEqual(["?", "x", "xy", "cxy", "bcxy", "abcxy"])
+})
+
+it("an update of an atom that is not live is refused", async () => {
+  const { run, synod, todo } = start()
+  const add = synod.call(set, { optimistic: (_, update) => update(Atom.map(todo, (same) => same), (same) => same) })
+  expect(String(await run(add, "a"))).toMatch(/only an atom of live or pages/)
+})
+
+it("the outage is the client's", async () => {
+  const offline = Layer.effect(
+    ReplicatedClient,
+    Effect.map(ReplicatedClient, (it) => ({ ...it, outage: Stream.make("down") })),
+  )
+  const [{ outage }, { registry }] = [Atoms.make(Layer.provide(offline, layer)), start()]
+  const first = AtomRegistry.toStream(registry, outage).pipe(Stream.filter((why) => why !== undefined), Stream.runHead)
+  expect(await Effect.runPromise(first)).toMatchObject({ value: "down" })
+})
