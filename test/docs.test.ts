@@ -77,11 +77,11 @@ it("the code on every page is part of a file that runs", () => {
   expect(blocks.filter(({ code }) => !running.some((file) => file.includes(code)))).toEqual([])
 })
 
-const entries = ["", "/cli", "/serve", "/role", "/protocols", "/variants", "/testing", "/effect"].map((it) =>
+const entries = ["", "/atom", "/cli", "/serve", "/role", "/protocols", "/variants", "/testing", "/effect"].map((it) =>
   `@synod/synod${it}`
 )
 
-it("pages, examples and docstrings name only the eight entries, and no example imports from src", () => {
+it("pages, examples and docstrings name only the nine entries, and no example imports from src", () => {
   const [examples, { exports }] = [globSync("examples/**/*.ts"), JSON.parse(read("deno.json"))]
   const imported = [...pages, ...examples].flatMap((path) => found(path, /(?<=(from|import\(?) ?")[^"]*\bsrc\/[^"]*/g))
   // The keys of services begin with the package's name too, so in src only imports count.
