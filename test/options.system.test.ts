@@ -1,6 +1,7 @@
 /** Every public function that takes options names one that it does not know. */
 import { Cause, Effect, Layer, Schema, Stream } from "effect"
 import { afterEach, expect, it, vi } from "vitest"
+import { Atoms } from "../src/atom/mod.ts"
 import { KeyValue, ProcessGroup, Table, Transaction } from "../src/mod.ts"
 import { NodeId } from "../src/model/NodeId.ts"
 import { ConsensusProtocol, GenericProtocol, LogProtocol, Pbft, Raft, RegisterProtocol } from "../src/protocols/mod.ts"
@@ -14,6 +15,7 @@ const table = Table.empty(Table.schema(Schema.String, { key: (row) => row }))
 const group = ProcessGroup.make("group", {})
 const register = RegisterProtocol.make({ name: "register", makeRoles: () => [] })
 const generic = GenericProtocol.make({ name: "generic", makeRoles: () => [] })
+const atoms = Atoms.make(TestCluster.layer())
 const inCluster = Effect.provide(Layer.provideMerge(ProcessGroup.layer(), TestCluster.layer()))
 
 /** How to call the methods, and the functions that need their other arguments. */
@@ -21,6 +23,8 @@ const calls: Record<string, (options: never) => unknown> = {
   "Transaction.run": (options) => Transaction.run(Effect.void, options),
   "Read": (options) => inCluster(Effect.flatMap(KeyValue.client, ({ Get }) => Get({ key: "a" }, options))),
   "ReplicatedService.ReplicatedService.watch": KeyValue.watch,
+  "Atoms.Atoms.pages": (options) => atoms.pages(() => Stream.never, options),
+  "Atoms.Atoms.call": (options) => atoms.call(() => Effect.void, options),
   "ProcessGroup.Group.join": (options) => inCluster(Effect.scoped(group.join(options))),
   "ProcessGroup.Group.enlist": (options) => inCluster(Effect.scoped(group.enlist(options))),
   "ProcessGroup.Group.coordinate": (options) => inCluster(group.coordinate(() => Effect.void, options)),

@@ -99,5 +99,5 @@ export interface Window {
     readonly matches: boolean
     addEventListener(type: "change", listener: () => void): void
   }
-  addEventListener(type: string, listener: () => void): void
+  addEventListener(type: string, listener: (event: InputEvent) => void): void
 }

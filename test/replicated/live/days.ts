@@ -72,7 +72,7 @@ const workload: MakeWorkload = ({ violated }) => {
 
 export const subject = { ...ofService(Twin, { workload }), name: "live-queries" }
 
-/** The same comparison without faults, which shows the harm of a slip. */
+/** Compares live queries with their twin, without faults. It shows the harm of a slip. */
 export const witness = compare(questions, 150).pipe(
   Effect.scoped,
   Random.withSeed(1),

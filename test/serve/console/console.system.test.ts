@@ -55,10 +55,10 @@ it.live("an operator signs in, pages, searches, edits, adds and deletes", () =>
 
       const ada = { id: 10, name: "Ada", city: "Oslo", cents: "1" }
       await page.focus("#row-2")
-      await put(urlOf("a") + row, { row: { ...ada, id: 1 } })
+      await put(urlOf("a") + row, { row: { ...ada, id: 1, name: "Edsger" } })
       await sees("#rows button", /^0,1,10,20$/)
       await sees(":focus", /^20$/)
-      await put(urlOf("a") + row, { row: { ...ada, id: 1, city: "Rome" } })
+      await put(urlOf("a") + row, { row: { ...ada, id: 1, name: "Edsger", city: "Rome" } })
       await sees("#rows button", /^0,10,20$/)
       const top = async (selector: string) => (await page.locator(selector).boundingBox())!.y
       expect(await top("#rows")).toBeLessThan(Math.min(await top("nav"), await top("#overview")))
