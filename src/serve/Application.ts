@@ -22,6 +22,7 @@ import type * as HttpPlatform from "effect/http/HttpPlatform"
 import type * as HttpRouter from "effect/http/HttpRouter"
 import { Timers } from "../internal/time/Timers.ts"
 import type { NodeId } from "../model/NodeId.ts"
+import { liveQueries } from "../replicated/client/live/sources.ts"
 import { InvalidReplica, ReplicatedClient, type ReplicatedClientService } from "../replicated/mod.ts"
 import * as Guards from "../replicated/replica/Guards.ts"
 import { Election, type ElectionError } from "../services/election/Election.ts"
@@ -111,14 +112,21 @@ export interface DeferredClient {
   readonly connect: Layer.Layer<never, never, ReplicatedClient>
 }
 
-const delegatingTo = (client: Effect.Effect<ReplicatedClientService>): ReplicatedClientService => ({
-  call: (procedure) => Effect.flatMap(client, ({ call }) => call(procedure)),
-  query: (...request) => Effect.flatMap(client, ({ query }) => query(...request)),
-  live: (procedure) => Stream.unwrap(Effect.map(client, ({ live }) => live(procedure))),
-  watch: (...request) => Stream.unwrap(Effect.map(client, ({ watch }) => watch(...request))),
-  status: Effect.flatMap(client, ({ status }) => status),
-  outage: Stream.unwrap(Effect.map(client, ({ outage }) => outage)),
-})
+const delegatingTo = (client: Effect.Effect<ReplicatedClientService>): Required<ReplicatedClientService> => {
+  const queries = Effect.provideServiceEffect(liveQueries, ReplicatedClient, client)
+  return {
+    call: (procedure) => Effect.flatMap(client, ({ call }) => call(procedure)),
+    query: (...request) => Effect.flatMap(client, ({ query }) => query(...request)),
+    live: (procedure) => Stream.unwrap(Effect.map(client, ({ live }) => live(procedure))),
+    liveQueries: {
+      all: (begin) => Stream.unwrap(Effect.map(queries, ({ all }) => all(begin))),
+      caughtUp: Effect.flatMap(queries, ({ caughtUp }) => caughtUp),
+    },
+    watch: (...request) => Stream.unwrap(Effect.map(client, ({ watch }) => watch(...request))),
+    status: Effect.flatMap(client, ({ status }) => status),
+    outage: Stream.unwrap(Effect.map(client, ({ outage }) => outage)),
+  }
+}
 
 /** A Layer that has waited so long for the cluster needs it to finish. A fiber that it has forked may wait longer. */
 const buildTimeout = "5 seconds"
