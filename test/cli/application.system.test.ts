@@ -31,6 +31,8 @@ it("a day judges singletons and routes, and names those that use the real world"
   const { code, out } = await mailroom("none", ...day)
   expect(out).toContain(`judged a call from the singleton "poster"`)
   expect(out).toContain("judged a call from the route POST /letters/:box")
+  expect(out).toContain(`judged a call from the singleton "counter"`)
+  expect(out).toContain(`NOT JUDGED  the singleton "cashier", once it calls Till.Total through middleware`)
   expect(out).toContain(`NOT JUDGED  the singleton "writer", once it fails with NotCapable`)
   expect(out).toContain(`NOT JUDGED  the singleton "sender", once it waits for a promise`)
   expect(out).toContain("NOT JUDGED  the route GET /send, once it waits for a promise")

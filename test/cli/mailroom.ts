@@ -1,11 +1,12 @@
 /** A program with singletons and routes. `MISTAKE` plants a bug, and some parts try to reach `FILE` and `PORT`. */
 import { writeFileSync } from "node:fs"
 import process from "node:process"
-import { Effect, Layer, Schema } from "effect"
+import { Effect, Layer, Schema, Stream } from "effect"
 import { HttpRouter, HttpServerRequest, HttpServerResponse } from "effect/http"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Invariant, ReadOnly, ReplicatedService } from "@synod/synod"
+import { Invariant, Live, ReadOnly, ReplicatedService } from "@synod/synod"
 import { main } from "@synod/synod/cli"
+import { Till } from "../replicated/gate/till.ts"
 
 const { FILE: file, MISTAKE: mistake, PORT: port } = process.env
 
@@ -40,10 +41,12 @@ const ok = Effect.as(HttpServerResponse.empty())
 if (mistake === "load") writeFileSync(`${file}.loaded`, "")
 
 main({
-  services: [Mailroom],
+  services: [Mailroom, Till],
   invariants: [Invariant.make("no letter is spoiled", [Mailroom], ({ isSpoiled }) => !isSpoiled)],
   singletons: {
     poster: () => Effect.forever(Effect.delay(post("from the singleton"), 200)),
+    counter: () => Stream.runDrain(Live.all({ count: Mailroom.live.Count() })),
+    cashier: () => Stream.runDrain(Live.all({ count: Mailroom.live.Count(), total: Till.live.Total() })),
     writer: () => Effect.sync(() => (console.log("writing"), write())),
     sender: () => Effect.uninterruptible(send),
   },

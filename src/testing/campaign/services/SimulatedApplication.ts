@@ -10,6 +10,8 @@ import * as HttpMethod from "effect/http/HttpMethod"
 import * as HttpServerRequest from "effect/http/HttpServerRequest"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { Procedure } from "../../../replicated/client/calls.ts"
+import { liveQueries } from "../../../replicated/client/live/sources.ts"
+import type { Follow } from "../../../replicated/client/live/View.ts"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
 import { propsOf } from "../../../replicated/machine/annotations.ts"
@@ -209,10 +211,28 @@ export class SimulatedApplication {
           ? Effect.andThen(admit(undefined), own.query(read, consistency))
           : Effect.flatMap(admit(this.#guardOf(read)), ({ query }) => query(read, consistency)),
       live: (read) => Stream.unwrap(Effect.map(admit(this.#guardOf(read)), ({ live }) => live(read))),
+      liveQueries: this.#liveQueriesOf(admit(undefined)),
       watch: (name, ...rest) => {
         const obstacle = this.#find(name)?.watchMiddleware?.length ? `watches ${name} through middleware` : undefined
         return Stream.unwrap(Effect.map(admit(obstacle), ({ watch }) => watch(name, ...rest)))
       },
+    }
+  }
+
+  /** A stream may name new queries at any time, so each list of them is checked. */
+  #liveQueriesOf(admitted: Effect.Effect<ReplicatedClientService>): Effect.Success<typeof liveQueries> {
+    const queries = Effect.provideServiceEffect(liveQueries, ReplicatedClient, admitted)
+    const guarded = (follow: Follow, part: Part | undefined): Follow => (reads) => {
+      const obstacle = reads.map((read) => this.#guardOf(read)).find(Predicate.isString)
+      if (obstacle === undefined) follow(reads)
+      else part?.stop(obstacle)
+    }
+    return {
+      all: (begin) =>
+        Stream.unwrap(
+          Effect.zipWith(queries, CurrentPart, ({ all }, part) => all((follow) => begin(guarded(follow, part)))),
+        ),
+      caughtUp: Effect.flatMap(queries, ({ caughtUp }) => caughtUp),
     }
   }
 
