@@ -106,6 +106,8 @@ export class Ticker {
   private isLeading = false
   private isStopped = false
   private armedMs = Infinity
+  /** Whether the timer is set to repeat the tick of `armedMs`. */
+  private isRepeating = false
   private cancel: () => void = () => {}
   private readonly machine: StateMachine
   private readonly clock: ServiceClock
@@ -136,7 +138,9 @@ export class Ticker {
     this.setAlarm?.(this.isLeading ? Math.min(this.machine.serviceDue, this.dateDueMs) : Infinity)
     if (!this.isLeading) return
     const { nextMs } = this
-    if (!(nextMs < this.armedMs)) return
+    // Once a tick is applied, what is due next must not wait for its repetition.
+    const isTickApplied = this.isRepeating && this.machine.nowMs >= this.armedMs
+    if (!(nextMs < this.armedMs) && !(isTickApplied && nextMs < this.armedMs + retryMs)) return
     this.cancel()
     this.set(nextMs, Math.max(nextMs - this.clock.nowMs, 0))
   }
@@ -173,6 +177,7 @@ export class Ticker {
 
   private set(atMs: number, delayMs: number): void {
     this.armedMs = atMs
+    this.isRepeating = false
     this.cancel = this.timers.after(delayMs, () => this.fire())
   }
 
@@ -182,6 +187,7 @@ export class Ticker {
     if (this.nextMs > nowMs) return this.arm()
     this.tick()
     this.set(nowMs, retryMs)
+    this.isRepeating = true
   }
 }
 
