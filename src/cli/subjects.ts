@@ -5,6 +5,7 @@
  */
 import { Effect, Option, Predicate, Schema } from "effect"
 import { meantBy } from "../internal/options.ts"
+import { singletonsOf } from "../serve/services.ts"
 import { hasFixedMembers, toleratesByzantine } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import type { AnyProtocol } from "../protocols/Protocol.ts"
@@ -121,7 +122,7 @@ export const Choice: Effect.Effect<Choice> = Effect.gen(function* () {
     ...[...own, ...ofServices, ...readyMade].flatMap((service) => onEach(service, protocols)),
     ...protocols.flatMap((protocol) => protocol.kind === "log" ? [ofTwins(protocol)] : []),
   ]
-  const application = { singletons, routes, openRoutes }
+  const application = { singletons: singletonsOf(services, singletons), routes, openRoutes }
   const obstacle = isSandboxed() ? undefined : "such code runs only in a sandbox of Deno"
   const surround = (subject: Subject): Subject => ({
     ...subject,

@@ -3,9 +3,10 @@
  *
  * @module
  */
-import { type Layer, Schema } from "effect"
+import { type Effect, type Layer, Schema, type Scope } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import { checkOptions } from "../internal/options.ts"
+import type { NodeId } from "../model/NodeId.ts"
 import type { ReplicatedClient } from "./client/ReplicatedClient.ts"
 import * as TypedClient from "./client/TypedClient.ts"
 import * as Local from "./machine/Local.ts"
@@ -24,9 +25,33 @@ import type {
 } from "./machine/Service.ts"
 
 export { ReadOnly } from "./machine/annotations.ts"
-export type { Local } from "./machine/Local.ts"
+export { dispatch, type Local, reenter } from "./machine/Local.ts"
 export type * from "./machine/Service.ts"
 export { unavailable } from "./machine/Service.ts"
+
+/** Work that runs on one node at a time, as the option `singletons` of `main` describes it. */
+export interface Singletons {
+  readonly [name: string]: (
+    run: { readonly token: number; readonly node: NodeId },
+  ) => Effect.Effect<unknown, unknown, ReplicatedClient | Scope.Scope>
+}
+
+/** The options of a service besides its `Definition`. */
+export interface Background {
+  /** Work that comes with the service, on every node that has it. Each name must be unique in the program. Default: none. */
+  readonly singletons?: Singletons
+}
+
+/** The options that the callers of a service need. */
+export type Shared = "rpcs" | "changes" | "topics" | "watchMiddleware"
+
+/** What the callers of a service know of it. A web page that imports only this bundles no handler. */
+export interface Contract<Rpcs extends Rpc.Any, Change = never, Name extends string = string>
+  extends TypedClient.Definition<Rpcs, Change>, TypedClient.Clients<Rpcs, Change> {
+  readonly name: Name
+  /** Calls the procedures from a handler of a service that lists this in `contracts`. */
+  readonly local: Local.Local<Rpcs, Name>
+}
 
 /** A replicated service. A `Replica` runs it, and its clients call it. */
 export interface ReplicatedService<
@@ -39,8 +64,19 @@ export interface ReplicatedService<
   Required<Pick<Definition<Rpcs, State, Change>, "changes" | "initial" | "rpcs" | "state">>,
   Pick<
     Definition<Rpcs, State, Change, Used>,
-    "migrations" | "onDue" | "stamp" | "gauges" | "version" | "provided" | "watchMiddleware" | "mayWatch" | "open"
+    | "migrations"
+    | "onDue"
+    | "stamp"
+    | "gauges"
+    | "version"
+    | "provided"
+    | "watchMiddleware"
+    | "mayWatch"
+    | "open"
+    | "contracts"
+    | "reentrant"
   >,
+  Background,
   TypedClient.Clients<Rpcs, Change> {
   /** The name, unique among the services of a log. */
   readonly name: Name
@@ -93,6 +129,9 @@ const forms = {
   changes: "object",
   topics: "function",
   uses: "array",
+  contracts: "array",
+  reentrant: "boolean",
+  singletons: "object",
   handlers: "any",
   onDue: "any",
   deadlines: "any",
@@ -145,7 +184,7 @@ export const make = <
   Used extends string = never,
 >(
   name: Name,
-  definition: Definition<Rpcs, State, Change, Used>,
+  definition: Definition<Rpcs, State, Change, Used> & Background,
 ): ReplicatedService<Rpcs, State, Change, Name, Used> => {
   checkOptions(`the service "${name}"`, definition, forms, ["topics", "watchMiddleware", "mayWatch"])
   const { deadlines, rpcs, stamp, whenFull } = definition
@@ -169,4 +208,25 @@ export const make = <
     },
   }
   return service
+}
+
+/** Defines the contract of a service, apart from its handlers. `implement` adds those. */
+export const contract = <Rpcs extends Rpc.Any, Change = never, Name extends string = string>(
+  name: Name,
+  definition: Pick<Definition<Rpcs, unknown, Change>, Shared>,
+): Contract<Rpcs, Change, Name> => {
+  const { changes, rpcs, topics, watchMiddleware } = forms
+  checkOptions(`the contract "${name}"`, definition, { rpcs, changes, topics, watchMiddleware }, "all")
+  const whole = { changes: Schema.Never, ...definition, name }
+  return { ...whole, ...TypedClient.make(whole), local: Local.make<Rpcs, Name>(name, definition.rpcs) }
+}
+
+/** Defines the service behind a contract. It takes all other options of `make`. */
+export const implement = <Rpcs extends Rpc.Any, State, Change, Name extends string, Used extends string = never>(
+  { changes, name, rpcs, topics, watchMiddleware }: Contract<Rpcs, Change, Name>,
+  definition: Omit<Definition<NoInfer<Rpcs>, State, NoInfer<Change>, Used>, Shared> & Background,
+): ReplicatedService<Rpcs, State, Change, Name, Used> => {
+  // The type of `contract` ensures that they are middleware of these procedures.
+  const guards = watchMiddleware as Definition<Rpcs, State, Change>["watchMiddleware"]
+  return make(name, { ...definition, rpcs, changes, ...topics && { topics }, ...guards && { watchMiddleware: guards } })
 }

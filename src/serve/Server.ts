@@ -211,7 +211,11 @@ const make = Effect.fnUntraced(
         `keys are for a Byzantine fault tolerant protocol, and ${fault}. Otherwise, use "secret" in their place`
       return yield* new InvalidSetting({ setting: ofKeys, problem })
     }
-    return yield* start({ ...own, settings, protocols, services, spans }, fixed, onFailure).pipe(
+    const singletons = yield* Effect.try({
+      try: () => Services.singletonsOf(services, "singletons" in own ? own.singletons : undefined),
+      catch: (error) => error,
+    })
+    return yield* start({ ...own, settings, protocols, services, singletons, spans }, fixed, onFailure).pipe(
       Effect.provideService(CureOfLoss, fixed && allPropose(fixed) ? cureUnder(fixed.name) : undefined),
       withFormat(settings),
       // With the seed of its program, a node would repeat its nonces after each restart.

@@ -40,3 +40,19 @@ export const NodeServices: Context.Reference<Services> = Context.Reference<Servi
     defaultValue: () => builtIn,
   },
 )
+
+/** The singletons of a program, with those that its services bring. Services may share one, as two actors share a job. */
+export const singletonsOf = (
+  services: Services,
+  own: ReplicatedService.Singletons | undefined,
+): ReplicatedService.Singletons | undefined => {
+  // The type of a service's definition ensures their form.
+  const brought = services.flatMap(({ singletons = {} }) => Object.entries(singletons as ReplicatedService.Singletons))
+  if (brought.length === 0) return own
+  const all = new Map(Object.entries({ ...own }))
+  for (const [name, work] of brought) {
+    if (all.has(name) && all.get(name) !== work) throw new Error(`two singletons are named "${name}": rename one`)
+    all.set(name, work)
+  }
+  return Object.fromEntries(all)
+}

@@ -203,9 +203,10 @@ export class DueWork<Frame> {
         latest = Math.max(latest, this.deadline)
         if (runs > maxRunsPerDeadline) throw new Error(endlessProblem)
         const frame = next(where, "")
+        const given = this.instance.stateIn(frame)
         const [returned, changes = []] = this.handle(where, frame, (value, call) => deadlines.onDue(value, call))
         const last = this.instance.stateIn(frame)
-        if (returned === last) throw new Error(unchangedProblem)
+        if (returned === given) throw new Error(unchangedProblem)
         if (!this.instance.commit(state.validateAndFreeze(returned, last), changes, frame)) {
           this.knownDeadline = undefined
         }
@@ -219,10 +220,10 @@ export class DueWork<Frame> {
   private runRow(row: DueRow, timestamp: Timestamp, frame: Frame): void {
     const [state, where] = [this.instance.state(), `${this.service.name}.${row.table.name}`]
     try {
+      const given = this.instance.stateIn(frame)
       const [returned, changes = []] = this.handle(where, frame, (value, call) => row.handle(value, call))
-      const last = this.instance.stateIn(frame)
-      const frozen = state.validateAndFreeze(returned, last)
-      if (row.isLeftIn(frozen, last, timestamp)) throw new Error(stillDueProblem)
+      const frozen = state.validateAndFreeze(returned, this.instance.stateIn(frame))
+      if (row.isLeftIn(frozen, given, timestamp)) throw new Error(stillDueProblem)
       if (!this.instance.commit(frozen, changes, frame)) this.rows.skip(row, timestamp.nowMs)
     } catch (defect) {
       this.rows.skip(row, timestamp.nowMs)

@@ -105,6 +105,8 @@ export class EntryContext {
   hasRunEffect = false
   /** See `Call.dateMs`. */
   dateMs: number | undefined
+  /** See `Call.isFull`. */
+  isFull: boolean | undefined
   /** See `Call.restoreIndex`. */
   restoration: Restoration | undefined
   private nowMs = 0

@@ -95,6 +95,8 @@ export abstract class Evaluator extends MachineState {
   private clients: Array<ClientWrite> = []
   /** The seed of the batch that is being evaluated. */
   private seed = 0
+  /** The services whose due work is running. In a cycle of services, it must not start itself again. */
+  private readonly runningDue = new Set<ServiceInstance>()
 
   constructor(installed: MachineState, stateOf: (service: ServiceInstance) => State) {
     super(installed.services.values().map((one) => [one.service, stateOf(one)] as const), installed.surroundings)
@@ -158,6 +160,11 @@ export abstract class Evaluator extends MachineState {
       late: scheduler.late,
       states: services.map(({ service }) => this.services.get(service)?.state),
     }
+  }
+
+  /** See `Call.isFull`. Only an evaluator whose results all others take over may know it. */
+  setFull(isFull: boolean): void {
+    this.context.isFull = isFull || undefined
   }
 
   private get handledRows(): number {
@@ -315,11 +322,14 @@ export abstract class Evaluator extends MachineState {
   }
 
   private runDue(service: ServiceInstance, seed: number, isOver?: IsOver): boolean {
-    if (service.dueWork.nextMs(this) > this.nowMs) return true
-    return service.dueWork.runOverdue(this, (where, cause) => {
+    if (service.dueWork.nextMs(this) > this.nowMs || this.runningDue.has(service)) return true
+    this.runningDue.add(service)
+    const isDone = service.dueWork.runOverdue(this, (where, cause) => {
       const speculation = this.mayMeetLocks(service) ? this.scheduler.speculationOfDueWork(service) : undefined
       return this.nextFrame({ service, where, cause, limitMs: defaultTimeLimitMs }, seed, undefined, speculation)
     }, isOver)
+    this.runningDue.delete(service)
+    return isDone
   }
 
   /** Prepares the next run of a handler. The services that it may call do their due work first, each for itself. */

@@ -4,29 +4,31 @@
  *
  * @module
  */
-import { Cause, type Context, Exit } from "effect"
+import { Cause, type Context, Exit, type Schema } from "effect"
 import { violated } from "../../internal/invariant.ts"
+import type * as messages from "../wire/messages.ts"
 import type { EntryContext } from "./EntryContext.ts"
 import { type Frame, type Isolation, Pending } from "./Frame.ts"
 import type { Limits } from "./limits.ts"
 import { type Dispatch, undeclared } from "./Local.ts"
-import type { Compiled } from "./Procedure.ts"
+import type { Compiled, Procedure } from "./Procedure.ts"
 import type { ServiceInstance } from "./ServiceInstance.ts"
 
 const quoted = (names: ReadonlyArray<string>): string => names.map((name) => `"${name}"`).join(" uses ")
 
 /**
- * The names of all services that the handlers of a service can reach, each before those that it uses. Throws if one of
- * them is missing, lacks a procedure, or leads back to its caller.
- * In a cycle, the waiting handler would return its own state and overwrite what the inner call changed.
+ * The names of all other services that the handlers of a service can reach, each before those that it uses. Throws if one of
+ * them is missing, lacks a procedure, or leads back to a caller that is not reentrant.
+ * In such a cycle, the waiting handler would return its own state and overwrite what the inner call changed.
  */
 export const reachOf = (root: Compiled, services: ReadonlyArray<Compiled>): ReadonlyArray<string> => {
   const finished = new Set<string>()
-  const visit = ({ name: caller, uses }: Compiled, path: ReadonlyArray<string>): void => {
+  const visit = ({ name: caller, uses }: Compiled, path: ReadonlyArray<Compiled>): void => {
     for (const [name, procedures] of uses) {
       const refuse = (problem: string) => new Error(`service "${caller}" uses "${name}", ${problem}`)
-      if (path.includes(name)) {
-        const cycle = quoted([...path.slice(path.indexOf(name)), name])
+      const at = path.findIndex((service) => service.name === name)
+      if (at >= 0 && !path.slice(at).every(({ isReentrant }) => isReentrant)) {
+        const cycle = quoted([...path.slice(at).map(({ name }) => name), name])
         throw new Error(`services may not call in a cycle, but ${cycle}; move the shared work into a function`)
       }
       const callee = services.find((service) => service.name === name)
@@ -35,11 +37,12 @@ export const reachOf = (root: Compiled, services: ReadonlyArray<Compiled>): Read
       if (missing !== undefined) {
         throw refuse(`whose version on this node has no procedure "${missing}"; give the node a version that has it`)
       }
-      if (!finished.has(name)) visit(callee, [...path, name])
+      if (at >= 0 || finished.has(name)) continue
+      visit(callee, [...path, callee])
       finished.add(name)
     }
   }
-  visit(root, [root.name])
+  visit(root, [root])
   return [...finished].reverse()
 }
 
@@ -49,6 +52,8 @@ interface Shared {
   readonly limits: Limits
   readonly pending: Pending<ServiceInstance>
   readonly isolation: Isolation<ServiceInstance> | undefined
+  /** The services with a handler that waits for a call, and keeps its state meanwhile. */
+  readonly waiting: Array<ServiceInstance>
 }
 
 const none: ReadonlyArray<ServiceInstance> = []
@@ -81,7 +86,12 @@ export class InnerCalls {
     isolation?: Isolation<ServiceInstance>,
   ): Frame<ServiceInstance> {
     if (service.service.uses.size === 0) return { context, limits, calls: undefined, inherits: undefined, isolation }
-    return this.nest(service, isReadOnly, { context, limits, pending: new Pending(), isolation }, undefined)
+    return this.nest(
+      service,
+      isReadOnly,
+      { context, limits, pending: new Pending(), isolation, waiting: [] },
+      undefined,
+    )
   }
 
   private nest(
@@ -90,28 +100,64 @@ export class InnerCalls {
     shared: Shared,
     inherits: Context.Context<never> | undefined,
   ): Frame<ServiceInstance> {
-    const { context, isolation, limits, pending } = shared
-    const dispatch: Dispatch = (service, name, payload, services) => {
-      if (!caller.service.uses.has(service)) throw undeclared(service, name)
-      const callee = this.named(service)
-      const procedure = callee.service.procedures.get(name)
-      if (procedure === undefined) {
-        throw new Error(`service "${service}" has no procedure "${name}"; list the version that has it in "uses"`)
+    const { context, isolation, limits, pending, waiting } = shared
+    const dispatch: Dispatch = (service, name, payload, services, loan) => {
+      const [callee, procedure] = this.find(caller, service, name, isReadOnly)
+      if (loan === undefined) waiting.push(caller)
+      else if (!isReadOnly) caller.lend(loan.state, frame)
+      try {
+        return this.run(callee, name, procedure, payload, shared, services)
+      } finally {
+        if (loan === undefined) waiting.pop()
+        else if (!isReadOnly) loan.state = caller.stateIn(frame)
       }
-      if (isReadOnly && !procedure.isReadOnly) {
-        throw new Error(`it is read-only, and called ${service}.${name}, which is not; call only read-only procedures`)
-      }
-      const decode = () => {
-        const decoded = procedure.payload.decode(payload)
-        if (Exit.isSuccess(decoded)) return decoded.value
-        throw new Error(`a payload does not match the Schema of ${service}.${name}: ${Cause.squash(decoded.cause)}`)
-      }
-      const frame = this.nest(callee, procedure.isReadOnly, shared, services)
-      const exit = callee.call(name, procedure, decode(), decode, frame, (exit) => exit)
-      if (exit._tag !== "Success") frame.calls?.undo()
-      return exit
     }
-    return { context, limits, calls: { dispatch, pending, undo: pending.savepoint() }, inherits, isolation }
+    const frame = { context, limits, calls: { dispatch, pending, undo: pending.savepoint() }, inherits, isolation }
+    return frame
+  }
+
+  /** Throws if the caller may not call this procedure. */
+  private find(
+    caller: ServiceInstance,
+    service: string,
+    name: string,
+    isReadOnly: boolean,
+  ): readonly [ServiceInstance, Procedure] {
+    if (!caller.service.uses.has(service)) throw undeclared(service, name)
+    const callee = this.named(service)
+    const procedure = callee.service.procedures.get(name)
+    if (procedure === undefined) {
+      throw new Error(`service "${service}" has no procedure "${name}"; list the version that has it in "uses"`)
+    }
+    if (isReadOnly && !procedure.isReadOnly) {
+      throw new Error(`it is read-only, and called ${service}.${name}, which is not; call only read-only procedures`)
+    }
+    return [callee, procedure]
+  }
+
+  private run(
+    callee: ServiceInstance,
+    name: string,
+    procedure: Procedure,
+    payload: Schema.Json,
+    shared: Shared,
+    services: Context.Context<never>,
+  ): messages.Exit {
+    if (shared.waiting.includes(callee)) {
+      throw new Error(
+        `${procedure.fullName} was called while a handler of its service waits, which would overwrite its changes; ` +
+          "let that handler make its calls in ReplicatedService.reenter",
+      )
+    }
+    const decode = () => {
+      const decoded = procedure.payload.decode(payload)
+      if (Exit.isSuccess(decoded)) return decoded.value
+      throw new Error(`a payload does not match the Schema of ${procedure.fullName}: ${Cause.squash(decoded.cause)}`)
+    }
+    const frame = this.nest(callee, procedure.isReadOnly, shared, services)
+    const exit = callee.call(name, procedure, decode(), decode, frame, (exit) => exit)
+    if (exit._tag !== "Success") frame.calls?.undo()
+    return exit
   }
 
   /** Throws if there is no such service. */

@@ -14,7 +14,7 @@ import { isAnyJson } from "../../model/storable/collections.ts"
 import * as Storable from "../../model/storable/Storable.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { Topics } from "../wire/watches.ts"
-import { defectSchemaOf, parseOptionsOf, propsOf, ReadOnly, TimeLimit } from "./annotations.ts"
+import { accessOf, defectSchemaOf, parseOptionsOf, propsOf, ReadOnly, TimeLimit } from "./annotations.ts"
 import { Codecs } from "./codec/Codecs.ts"
 import { compileForCommands, type ForCommands } from "./commands/compile.ts"
 import { Migrations } from "./deploy/Migrations.ts"
@@ -61,6 +61,7 @@ export interface Procedure {
   /** As in "Theatre.Book". */
   readonly fullName: string
   readonly isReadOnly: boolean
+  readonly access: ReturnType<typeof accessOf>
   readonly timeLimitMs: number
   readonly payload: SchemaCodec.JsonCodec<unknown>
   readonly success: SchemaCodec.JsonCodec<unknown>
@@ -80,6 +81,7 @@ export interface Compiled {
   readonly procedures: ReadonlyMap<string, Procedure>
   /** The services that its handlers may call, by name, with the procedures that it knows of them. */
   readonly uses: ReadonlyMap<string, ReadonlyArray<string>>
+  readonly isReentrant: boolean
   readonly provided: Provided
   /** The errors of the middleware that guards its watches. */
   readonly watchError: SchemaCodec.JsonCodec<unknown>
@@ -173,6 +175,7 @@ const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {
   return {
     fullName: `${service.name}.${rpc._tag}`,
     isReadOnly: Context.get(annotations, ReadOnly),
+    access: accessOf(rpc),
     timeLimitMs: Duration.toMillis(timeLimit.value),
     payload: codec(payloadSchema, "its payload", (schema) => unshared(schema, parseOptionsOf(rpc))),
     success: codec(successSchema, "its success"),
@@ -201,7 +204,8 @@ const timedOf = (service: Any, refuse: Refuse): Timed | undefined => {
   return ofState === undefined && ofRows.length === 0 ? undefined : { ofState, ofRows }
 }
 
-const usesOf = ({ uses = [] }: Any, refuse: Refuse): Compiled["uses"] => {
+const usesOf = ({ contracts = [], uses: services = [] }: Any, refuse: Refuse): Compiled["uses"] => {
+  const uses = [...services, ...contracts]
   // A module that is still loading gives `undefined`.
   if (!uses.every((used) => typeof used?.name === "string")) {
     throw refuse(`its option "uses" has an item that is not a service; list results of ReplicatedService.make`)
@@ -236,6 +240,7 @@ const compiled = (service: Any): Compiled => {
     name,
     procedures,
     uses: usesOf(service, refuse),
+    isReentrant: service.reentrant === true,
     provided: new Provided(service.provided ?? {}, (schema, what) => codecOf(schema, what, refuse, unshared), refuse),
     watchError: SchemaCodec.make(errorOf(watchOf(service))),
     mayWatch: mayWatchOf(service),

@@ -44,6 +44,11 @@ export interface Call {
    * this service that have emitted changes.
    */
   readonly pendingCalls?: number | undefined
+  /**
+   * Whether a node has no room for more data. No `whenFull` guards due work, so it can use this to put off what would add
+   * some. Never set under PBFT or Mencius.
+   */
+  readonly isFull?: boolean | undefined
 }
 
 /** The result of a procedure: the new state, the answer for the caller, and the changes for watches. */
@@ -198,6 +203,12 @@ export type MayWatch<Rpcs extends Rpc.Any, State, Used extends string = never> =
   call: Call,
 ) => Body<boolean, never, RpcMiddleware.Provides<Rpc.Middleware<Rpcs>> | Using<Used>>
 
+/** What the handlers of other services need to know of a service. */
+export interface AnyContract {
+  readonly name: string
+  readonly rpcs: { readonly requests: ReadonlyMap<string, Rpc.Any>; readonly annotations?: Context.Context<never> }
+}
+
 /** The definition of a service. */
 export interface Definition<Rpcs extends Rpc.Any, State, Change, Used extends string = never> {
   /** The procedures. Annotate the read-only ones with `ReadOnly`. */
@@ -229,6 +240,13 @@ export interface Definition<Rpcs extends Rpc.Any, State, Change, Used extends st
    * together or not at all. A node that lacks one of these services does not start. Default: none.
    */
   readonly uses?: ReadonlyArray<Any & { readonly name: Used }>
+  /** As `uses`, for services of which this module has only the contract. Default: none. */
+  readonly contracts?: ReadonlyArray<AnyContract & { readonly name: Used }>
+  /**
+   * Whether the service may be called while one of its handlers waits in `ReplicatedService.reenter`. Only such services
+   * may use each other in a cycle. Default: false.
+   */
+  readonly reentrant?: boolean
   readonly handlers: Handlers<Rpcs, State, Change, Used>
   /**
    * Handles the rows of tables when they are due, the earliest first. Each entry of the log handles up to 256 rows before
@@ -268,15 +286,15 @@ export interface Definition<Rpcs extends Rpc.Any, State, Change, Used extends st
 }
 
 /** Any replicated service. */
-export interface Any {
-  readonly name: string
+export interface Any extends AnyContract {
   readonly version?: string | undefined
-  readonly rpcs: { readonly requests: ReadonlyMap<string, Rpc.Any>; readonly annotations?: Context.Context<never> }
   readonly state: Schema.Codec<unknown, unknown>
   readonly initial: unknown
   readonly migrations?: ReadonlyArray<Migration>
   readonly changes: Schema.Codec<unknown, unknown>
   readonly uses?: ReadonlyArray<Any>
+  readonly contracts?: ReadonlyArray<AnyContract>
+  readonly reentrant?: boolean
   // Typed loosely, because replicas pass these functions only states, payloads and changes of their own service.
   readonly handlers: object
   readonly topics: object | undefined
@@ -289,6 +307,7 @@ export interface Any {
   readonly watchMiddleware?: ReadonlyArray<RpcMiddleware.AnyService>
   readonly mayWatch?: object
   readonly open?: boolean
+  readonly singletons?: object
   /** The Layer that `provide` was given. */
   readonly middleware?: object
 }

@@ -150,6 +150,14 @@ export class ServiceInstance {
     }
   }
 
+  /** Lets the calls of a waiting handler see its state. Throws if that cannot be stored. */
+  lend(state: unknown, frame: Frame<ServiceInstance>): void {
+    const last = this.stateIn(frame)
+    if (state === last) return
+    const [frozen, nextIndex] = [this.state.validateAndFreeze(state, last), this.indexIn(frame)]
+    frame.calls?.pending.add({ service: this, state: frozen, changes: [], encoded: [], nextIndex, isSampled: false })
+  }
+
   /** At its first use, the initial state is stored. */
   use(): void {
     if (!this.hasRun) this.state = this.state.inUse
@@ -169,8 +177,8 @@ export class ServiceInstance {
   ): Handled<A, E> {
     const { calls, context, inherits, isolation, limits, overrun } = frame
     if (overrun !== undefined) throw overrun
-    const { dateMs, restoration } = context
-    const plain = { index: this.indexIn(frame), quota: limits.quota, dateMs, restoreIndex: restoration?.index }
+    const { dateMs, isFull, restoration } = context
+    const plain = { index: this.indexIn(frame), quota: limits.quota, dateMs, restoreIndex: restoration?.index, isFull }
     const call = isolation === undefined ? plain : isolation.callOf(this, plain)
     const handled = this.state.passTo(
       this.stateIn(frame),
@@ -185,7 +193,8 @@ export class ServiceInstance {
     return handled
   }
 
-  private stateIn({ calls, isolation }: Frame<ServiceInstance>): unknown {
+  /** The state that the next handler of a call gets. */
+  stateIn({ calls, isolation }: Frame<ServiceInstance>): unknown {
     const step = calls?.pending.latest(this)
     if (step !== undefined) return step.state
     return isolation === undefined ? this.state.value : isolation.stateOf(this)

@@ -46,6 +46,23 @@ export const NonTransactional: Context.Reference<boolean> = Context.Reference(
   { defaultValue: () => false },
 )
 
+/**
+ * Marks a procedure that no client can call, with or without a token. Only handlers reach it, and the messages, timers and
+ * jobs of actors. Default: false.
+ */
+export const Internal: Context.Reference<boolean> = Context.Reference("@synod/synod/replicated/Internal", {
+  defaultValue: () => false,
+})
+
+/** Marks a procedure that only callers with the node's token can call, even if its service is open. Default: false. */
+export const NeedsToken: Context.Reference<boolean> = Context.Reference("@synod/synod/replicated/NeedsToken", {
+  defaultValue: () => false,
+})
+
+/** Who may call a procedure: whoever may use its service, only callers with the token, or only handlers. */
+export const accessOf = ({ annotations }: Rpc.Any): "clients" | "token" | "handlers" =>
+  Context.get(annotations, Internal) ? "handlers" : Context.get(annotations, NeedsToken) ? "token" : "clients"
+
 /** The limit of due work, and of a procedure without the annotation. */
 export const defaultTimeLimitMs = 5000
 

@@ -9,7 +9,7 @@ import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import { messageOf } from "../../internal/messageOf.ts"
 import { isKeyOfEffect } from "../../internal/private/effect.ts"
 import * as ThrottledLog from "../../internal/time/ThrottledLog.ts"
-import { isTraced, propsOf, ReadOnly } from "../machine/annotations.ts"
+import { accessOf, isTraced, propsOf, ReadOnly } from "../machine/annotations.ts"
 import { watchOf } from "../machine/Middleware.ts"
 import type * as Service from "../machine/Service.ts"
 import { InvalidReplica, type Options } from "./options.ts"
@@ -88,7 +88,8 @@ const guardsOf = Effect.fnUntraced(function* (service: Service.Any, memo: Layer.
   }
   const providedCheck = yield* makeProvidedCheck(service)
   const guardOf = Effect.fnUntraced(function* (rpc: Rpc.AnyWithProps) {
-    if (isOpen && rpc.middlewares.size === 0) return yield* Effect.fail(unguarded(rpc, rpc === watch))
+    const isExposed = isOpen && accessOf(rpc) === "clients"
+    if (isExposed && rpc.middlewares.size === 0) return yield* Effect.fail(unguarded(rpc, rpc === watch))
     const middleware: Array<RpcMiddleware.Any> = []
     for (const { key } of rpc.middlewares) {
       const found = Context.getOrUndefined(all, Context.Service<RpcMiddleware.Any>(key))

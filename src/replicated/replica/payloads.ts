@@ -49,7 +49,9 @@ export const checkPayload = (
   if (typeof located === "string") {
     return { problem: !machine.isStored && isOfOperator(request) ? noOperator : located }
   }
-  const { isReadOnly, payload: codec } = located.procedure
+  const { access, fullName, isReadOnly, payload: codec } = located.procedure
+  if (access === "handlers") return { problem: `${fullName} is internal: only handlers, timers and jobs reach it` }
+  if (access === "token" && request.guest !== undefined) return { problem: `${fullName} needs the node's token` }
   if (isReadOnly !== isQuery && (isQuery || request.transaction === undefined)) {
     return {
       problem: `${service}.${procedure} ${isReadOnly ? "only reads: query it" : "may change things: call it"}`,

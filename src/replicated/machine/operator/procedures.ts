@@ -76,6 +76,7 @@ const implement = <Payload, Success>(
 ): readonly [string, (instance: ServiceInstance) => Procedure] => [name, (instance) => ({
   fullName: `${instance.service.name}.${name}`,
   isReadOnly,
+  access: "token",
   timeLimitMs: defaultTimeLimitMs,
   payload: codecOf(payload),
   success: codecOf(success),

@@ -29,7 +29,7 @@ import { HeldAnswers } from "./HeldAnswers.ts"
 import { TimeLimits } from "./TimeLimits.ts"
 
 interface Dependencies
-  extends Pick<Core, "origin" | "log" | "submit" | "machine" | "backlogs" | "timers" | "nowMs" | "fork"> {
+  extends Pick<Core, "origin" | "log" | "submit" | "machine" | "backlogs" | "timers" | "nowMs" | "fork" | "budget"> {
   readonly queue: RequestQueue
   /** All slots below are installed. */
   readonly installedEnd: () => number
@@ -116,6 +116,7 @@ export class Leader {
   /** Runs the handlers. The requests that get no answer go back into the queue, unless the batch is refused. */
   private evaluate(evaluator: LeaderEvaluator, { batch, requests }: Draft): Evaluation | undefined {
     const { backlogs, fork, queue } = this.with
+    evaluator.setFull(this.with.budget.full !== undefined)
     const result = this.limits.evaluate(evaluator, batch)
     if ("refusal" in result) {
       this.startOver()

@@ -108,10 +108,11 @@ export const suiteOf = (
 ): Suite => {
   const byName = new Map([[subject.name, subject]])
   const invariants = new Set<Invariant>()
-  for (const { name, uses = [] } of byName.values()) {
+  for (const { contracts = [], name, uses = [] } of byName.values()) {
+    const implemented = program.services.filter((one) => contracts.some(({ name }) => name === one.name))
     const own = program.invariants.filter(({ services }) => services.some((other) => other.name === name))
     for (const invariant of own) invariants.add(invariant)
-    for (const other of [...uses, ...own.flatMap(({ services }) => services)]) {
+    for (const other of [...uses, ...implemented, ...own.flatMap(({ services }) => services)]) {
       if (byName.has(other.name)) continue
       byName.set(other.name, program.services.find(({ name }) => name === other.name) ?? other)
     }

@@ -84,6 +84,7 @@ const drawInputs = Effect.fnUntraced(function* (definition: ReplicatedService.An
   for (const [name, rpc] of definition.rpcs.requests) {
     const [procedure, { middlewares, payloadSchema }] = [service.procedures.get(name), propsOf(rpc)]
     if (procedure === undefined) throw new Error(`${service.name}.${name} was not compiled`)
+    if (procedure.access !== "clients") continue
     for (const payload of yield* sample(payloadSchema, sampling.count, `payload of ${service.name}.${name}`)) {
       const call = { service: service.name, procedure: name, payload: procedure.payload.encode(payload) }
       const provided = middlewares.size > 0 ? callers[inputs.length % callers.length] : undefined
