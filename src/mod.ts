@@ -25,12 +25,16 @@
  * @module
  */
 
+// Defining actors
+export * as Actor from "./actors/Actor.ts"
+export * as Job from "./actors/Job.ts"
+
 // Defining a service
 export * as ReplicatedService from "./replicated/ReplicatedService.ts"
 export * as Invariant from "./replicated/Invariant.ts"
 export * as Table from "./model/Table.ts"
 export type { TaggedErrorClass } from "./internal/TaggedError.ts"
-export { NonTransactional, TimeLimit } from "./replicated/machine/annotations.ts"
+export { Internal, NeedsToken, NonTransactional, TimeLimit } from "./replicated/machine/annotations.ts"
 export * as Migration from "./replicated/machine/deploy/Migration.ts"
 export { ReadOnly } from "./replicated/machine/annotations.ts"
 

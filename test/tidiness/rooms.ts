@@ -94,7 +94,8 @@ export const rooms: ReadonlyArray<Room> = [
   room("replicated", wings),
   room("atom", ["replicated/client", "model"]),
   room("services", [...services, ...protocols]),
-  room("root entry", [...services, ...contracts], { files: /^src\/mod\.ts$/ }),
+  room("actors", ["effect", ...services, "runtime", "model"]),
+  room("root entry", ["actors", ...services, ...contracts], { files: /^src\/mod\.ts$/ }),
   room("manifest", [], { files: /^package\.json$/ }),
   room("serve", [...services, ...protocols, "trace", "internal", "log formats", "manifest"]),
   // Users import the subjects of the stores from this entry, so it reaches up for them.

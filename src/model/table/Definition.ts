@@ -119,6 +119,7 @@ export class Definition {
   readonly header: Header
   /** Whether an operator may only read it. */
   readonly isProtected: boolean
+  readonly options: Options
 
   constructor(row: SchemaAST.AST, options: Options) {
     const { indexes = {}, key, unique = {}, weight = () => 1 } = options
@@ -136,6 +137,7 @@ export class Definition {
     const twice = Object.keys(unique).find((name) => Object.hasOwn(indexes, name))
     if (twice !== undefined) throw new TypeError(`"${twice}" is both in "indexes" and in "unique"; remove one of them`)
     this.row = row
+    this.options = options
     this.isProtected = options.protected === true
     this.keyOf = (row) => checked(key(row), "the key of a row")
     this.indexes = [...named, ...dueIndexes.flatMap((name) => options[name] ? [dueIndexOf(name, options[name])] : [])]

@@ -1,0 +1,125 @@
+/**
+ * Jobs: the way from an actor to the outside. A handler enqueues one in its own write set. Its worker is any Effect, and runs
+ * outside the log, at least once. Its result returns to the actor as a message, exactly once.
+ *
+ * @example
+ * ```ts
+ * import { Job } from "@synod/synod"
+ * import { Effect, Schedule, Schema } from "effect"
+ *
+ * const Ping = Job.make("Ping", {
+ *   payload: Schema.Struct({ url: Schema.String }),
+ *   success: Schema.Int,
+ *   retry: Schedule.spaced("1 minute"),
+ *   run: ({ url }) => Effect.tryPromise(async (signal) => (await fetch(url, { signal })).status),
+ * })
+ * ```
+ * @module
+ */
+import { Effect, Schedule, Schema, SchemaIssue, type Scope } from "effect"
+import type { Workflow } from "effect/workflow"
+import * as WorkflowEngine from "../effect/workflow/WorkflowEngine.ts"
+import { once } from "../internal/memoize.ts"
+import { checkOptions } from "../internal/options.ts"
+import type { ReplicatedClient, ReplicatedService } from "../replicated/mod.ts"
+import * as SchemaCodec from "../runtime/SchemaCodec.ts"
+import { withTurn } from "./Current.ts"
+import type { JobTypes } from "./types.ts"
+import * as Worker from "./worker.ts"
+
+export type { Attempt, Worker } from "./worker.ts"
+export type { Offer } from "./delivery.ts"
+
+/** The options of `Job.make`. */
+export interface Options<Payload, Success, E> {
+  readonly payload: Schema.Codec<Payload, unknown>
+  /** Default: `Schema.Void`. */
+  readonly success?: Schema.Codec<Success, unknown>
+  /** When to try again after an error. Default: ten times, after 1, 2, 4, … seconds. */
+  readonly retry?: Schedule.Schedule<unknown, NoInfer<E>>
+  /** The most attempts that run at once, in the whole cluster. Default: 16. */
+  readonly concurrency?: number
+  /** The work. Give it a timeout: an attempt that hangs keeps its share of `concurrency`. */
+  readonly run: (
+    payload: NoInfer<Payload>,
+    attempt: Worker.Attempt,
+  ) => Effect.Effect<NoInfer<Success>, E, ReplicatedClient | Scope.Scope>
+}
+
+/** The options of `enqueue`. */
+export interface EnqueueOptions {
+  /** Jobs of one actor with the same key here run one at a time, in their order. Default: no order. */
+  readonly orderBy?: string | number | undefined
+}
+
+/** Any job. */
+export interface AnyJob extends JobTypes<string, unknown, unknown> {
+  /** For the services of the actors that use it. */
+  readonly worker: Worker.Worker
+}
+
+/** A job. List it in `uses` of the actors that enqueue it. */
+export interface Job<Name extends string, Payload, Success> extends JobTypes<Name, Payload, Success> {
+  /** In a handler, enqueues it. */
+  readonly enqueue: (
+    payload: Payload,
+    options?: EnqueueOptions,
+  ) => Effect.Effect<void, never, ReplicatedService.Uses<Name>>
+  readonly worker: Worker.Worker
+}
+
+const forms = { payload: "any", success: "any", retry: "any", concurrency: "number", run: "function" } as const
+
+const standardRetry = Schedule.upTo(Schedule.exponential("1 second"), { times: 10 })
+
+/** Defines a job. Its name must be unique in the program. */
+export const make = <const Name extends string, Payload, E, Success = void>(
+  name: Name,
+  options: Options<Payload, Success, E>,
+): Job<Name, Payload, Success> => {
+  checkOptions(`the job "${name}"`, options, forms, "all")
+  // Without a Schema, `Success` has its default.
+  const { concurrency = 16, payload, success = Schema.Void as Schema.Top as Schema.Codec<Success, unknown> } = options
+  if (![payload, success].every(Schema.isSchema)) {
+    throw new TypeError(`"payload" and "success" of the job "${name}" must be Schemas; put fields into Schema.Struct`)
+  }
+  if (!Number.isInteger(concurrency) || concurrency < 1) {
+    throw new TypeError(`"concurrency" of the job "${name}" is ${concurrency}; use a whole number from 1 on`)
+  }
+  const work: object = { name, payload, success, concurrency, retry: options.retry ?? standardRetry, run: options.run }
+  const payloads = once(() => SchemaCodec.make(payload))
+  const refuse = (issue: SchemaIssue.Issue) =>
+    Effect.die(new Error(`a job "${name}" does not match its Schema: ${SchemaIssue.makeFormatterDefault()(issue)}`))
+  const enqueue = (given: Payload, options: EnqueueOptions = {}) => {
+    checkOptions(`${name}.enqueue`, options, { orderBy: "any" }, "all")
+    return Effect.flatMap(
+      Effect.catch(payload.makeEffect(given), refuse),
+      (made) =>
+        withTurn(
+          `${name}.enqueue`,
+          (turn) => turn.enqueue(name, JSON.stringify(payloads().encode(made)), JSON.stringify(options.orderBy)),
+        ),
+    )
+  }
+  // The worker passes `run` only decoded payloads, and `retry` only the errors of `run`.
+  return { _tag: "Job", name, payload, success, enqueue, worker: Worker.make(work as Worker.Work) }
+}
+
+/**
+ * A job that starts a workflow, and waits for its result. Some process must run the workflow's Layer. Up to 256 are under way
+ * at once.
+ */
+export const ofWorkflow = <
+  const Name extends string,
+  Payload extends Workflow.AnyStructSchema & Schema.Codec<unknown, unknown>,
+  Success extends Schema.Codec<unknown, unknown>,
+  Error extends Schema.Codec<unknown, unknown>,
+>(workflow: Workflow.Workflow<Name, Payload, Success, Error>): Job<Name, Payload["Type"], Success["Type"]> =>
+  make<Name, Payload["Type"], unknown, Success["Type"]>(workflow._tag, {
+    payload: workflow.payloadSchema,
+    success: workflow.successSchema,
+    // A workflow retries by itself, and keeps its result.
+    retry: Schedule.recurs(0),
+    concurrency: 256,
+    run: (payload) => Effect.provide(workflow.execute(payload), WorkflowEngine.layer()),
+  })

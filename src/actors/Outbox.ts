@@ -1,0 +1,124 @@
+/**
+ * What the actors of one type have sent, set or enqueued, and what has not taken effect yet.
+ *
+ * Entries that must keep their order share a lane, and only the first of a lane is due. An entry leaves in the write set of
+ * its handler, so it takes effect exactly once.
+ *
+ * @module
+ */
+import { Option, Schema } from "effect"
+import * as Table from "../model/Table.ts"
+import * as limits from "./limits.ts"
+
+/**
+ * A `scheduled` message joins its lane at its date. A `failed` entry has left its lane with an error, and waits for an
+ * operator.
+ */
+export const Kind = Schema.Literals(["message", "scheduled", "timer", "job", "failed"])
+export type Kind = typeof Kind.Type
+
+/** A message, a timer or a job. */
+export const Entry = Schema.Struct({
+  /** The key of its sender, as JSON. */
+  actor: Schema.String,
+  kind: Kind,
+  /** The receiver of a message, the name of a timer, or the order key of a job. */
+  lane: Schema.String,
+  /** Rises within a lane. It follows the time, so an id that an operator has seen never names a later entry. */
+  number: Schema.Natural,
+  service: Schema.String,
+  /** For a job, its name. */
+  procedure: Schema.String,
+  /** JSON, which only its receiver decodes. So an entry outlasts a version that cannot read it. */
+  payload: Schema.String,
+  /** What middleware had provided to the sender, as JSON. */
+  provided: Schema.optionalKey(Schema.String),
+  /** How many messages have led to this one, without a rest. */
+  hops: Schema.Natural,
+  /** Only a job has one. */
+  id: Schema.optionalKey(Schema.String),
+  /** When it is due by the service's time, or by the date. */
+  dueMs: Schema.NullOr(Schema.Finite),
+  dateMs: Schema.NullOr(Schema.Finite),
+  everyMs: Schema.optionalKey(Schema.Finite),
+  /** How often its handler has failed or died, and the latest reason. */
+  fault: Schema.optionalKey(Schema.Struct({ attempts: Schema.Natural, error: Schema.String })),
+})
+export type Entry = typeof Entry.Type
+
+/** Identifies an entry. */
+export const EntryKey = Schema.Tuple([Schema.String, Schema.String, Schema.String, Schema.Natural])
+export type EntryKey = typeof EntryKey.Type
+
+/** An entry that has no place yet. */
+export type Draft = Omit<Entry, "number" | "dueMs">
+
+/** The key of an entry. */
+export const keyOf = ({ actor, kind, lane, number }: Entry): EntryKey => [actor, kind, lane, number]
+
+/** Timers weigh nothing: each has a name, so they are data like rows, and no queue. */
+const weightOf = ({ actor, fault, kind, lane, payload, provided = "" }: Draft): number =>
+  kind === "timer"
+    ? 0
+    : limits.entryWeight + actor.length + lane.length + payload.length + provided.length + (fault?.error.length ?? 0)
+
+/** The entries of all actors of a type. */
+export const Outbox = Table.schema(Entry, {
+  key: keyOf,
+  indexes: { faulty: ({ fault }) => fault === undefined ? null : true },
+  due: ({ dueMs }) => dueMs,
+  dueDate: ({ dateMs }) => dateMs,
+  weight: weightOf,
+  protected: true,
+})
+export type Outbox = typeof Outbox.Type
+
+const laneOf = ({ actor, kind, lane }: Draft) => ({ prefix: [actor, kind, lane] as const })
+
+/** The least time that an entry waits. Actors that answer each other for ever then leave the cluster nearly idle. */
+export const throttleOf = ({ hops }: Pick<Entry, "hops">): number => hops < limits.maxQuickHops ? 0 : limits.throttleMs
+
+/** Why there is no room for an entry; `undefined` if there is. */
+export const lackOfRoom = (outbox: Outbox, draft: Draft): string | undefined => {
+  const most = limits.maxOutboxWeight * (draft.hops === 0 ? 1 : limits.shareOfMessages)
+  if (Table.weight(Table.unlocked(outbox)) + weightOf(draft) > most) {
+    return "too many messages and jobs of its type wait"
+  }
+  if (draft.kind === "scheduled" || Table.count(outbox, laneOf(draft)) < limits.maxLaneLength) return undefined
+  return `${limits.maxLaneLength} of its ${draft.kind}s wait already for ${draft.lane}`
+}
+
+/** Whether an entry is the first of its lane. */
+export const isFirst = (outbox: Outbox, entry: Entry): boolean =>
+  Option.exists(Table.first(outbox, laneOf(entry)), ({ number }) => number === entry.number)
+
+/** Adds an entry at the end of its lane. */
+export const append = (outbox: Outbox, draft: Draft, nowMs: number): Outbox => {
+  const last = Option.getOrUndefined(Table.first(outbox, { ...laneOf(draft), reverse: true }))
+  const number = Math.max(last === undefined ? 0 : last.number + 1, 1000 * Math.floor(nowMs))
+  const isDue = last === undefined && (draft.kind === "message" || draft.kind === "job")
+  return Table.set(outbox, { ...draft, number, dueMs: isDue ? nowMs + throttleOf(draft) : null })
+}
+
+/** Removes an entry. If it was the first of its lane, the next one becomes due. */
+export const remove = (outbox: Outbox, entry: Entry, nowMs: number): Outbox => {
+  const rest = Table.remove(outbox, keyOf(entry))
+  const next = entry.kind === "message" || entry.kind === "job" ? Table.first(rest, laneOf(entry)) : Option.none()
+  if (Option.isNone(next) || next.value.number < entry.number) return rest
+  return Table.set(rest, { ...next.value, dueMs: nowMs + throttleOf(next.value) })
+}
+
+/** Notes that the handler of an entry has failed or died. */
+export const withFault = (entry: Entry, error: string): Entry & Required<Pick<Entry, "fault">> => ({
+  ...entry,
+  fault: { attempts: (entry.fault?.attempts ?? 0) + 1, error: error.slice(0, limits.maxErrorLength).toWellFormed() },
+})
+
+/** Keeps an entry that has failed, for an operator. */
+export const park = (outbox: Outbox, entry: Entry, error: string, nowMs: number): Outbox => {
+  const { everyMs: _, ...once } = withFault(entry, error)
+  return append(outbox, { ...once, kind: "failed", dateMs: null }, nowMs)
+}
+
+/** The lane of the messages for an actor, whose key is JSON. */
+export const laneTo = (service: string, key: string): string => `${service}/${key}`

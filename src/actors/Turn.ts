@@ -1,0 +1,249 @@
+/**
+ * One run of an actor's handler. It holds the state of the service, and the handler's Effects replace that step by step.
+ * The state is immutable, so nothing has changed if the handler fails.
+ *
+ * @module
+ */
+import { Clock, Effect, Option, Record, type Schema, SchemaIssue } from "effect"
+import { memoize } from "effect/Function"
+import type * as Rpc from "effect/rpc/Rpc"
+import type { ActorKey } from "../model/ActorKey.ts"
+import * as Table from "../model/Table.ts"
+import { propsOf } from "../replicated/machine/annotations.ts"
+import { type Call, reenter } from "../replicated/ReplicatedService.ts"
+import * as SchemaCodec from "../runtime/SchemaCodec.ts"
+import { freshId } from "../services/Leases.ts"
+import type { Address, Delivering, Message, Running } from "./Current.ts"
+import * as limits from "./limits.ts"
+import * as Outbox from "./Outbox.ts"
+import { ownTable, type SharedTable } from "./tables.ts"
+import { type Dates, datesOf } from "./timing.ts"
+import { rowKeyOf, type State, tableIn, type Type, withSystem, withTable } from "./Type.ts"
+import type { Self } from "./types.ts"
+
+const nameOf = ({ name, text }: Address): string => text === "null" ? name : `${name} ${text}`
+
+// The Schemas of procedures need no services.
+const codecOf = memoize((rpc: Rpc.Any) =>
+  SchemaCodec.make(propsOf(rpc).payloadSchema as Schema.Codec<unknown, unknown>)
+)
+
+/** The JSON of a message. Dies if it does not match its Schema, so the sender learns of that, and not the receiver. */
+const encode = ({ key, payload, rpc, to }: Message): Effect.Effect<string> =>
+  Effect.matchEffect(propsOf(rpc).payloadSchema.makeEffect({ key, payload }), {
+    onSuccess: (made) => Effect.succeed(JSON.stringify(codecOf(rpc).encode(made))),
+    onFailure: (issue) => {
+      const fault = SchemaIssue.makeFormatterDefault()(issue)
+      return Effect.die(new Error(`a message ${to.name}.${rpc._tag} does not match its Schema: ${fault}`))
+    },
+  })
+
+/** A run of a handler. */
+export class Turn implements Running {
+  readonly _tag = "Turn"
+  state: State
+  readonly caller: Running | undefined
+  readonly hops: number
+  private readonly type: Type
+  private readonly key: ActorKey
+  private readonly rowKey: Table.Key
+  private readonly info: Call
+  private readonly isReadOnly: boolean
+  private knownAddress: Address | undefined
+
+  constructor(type: Type, state: State, key: ActorKey, call: Call, isReadOnly: boolean, outer?: Running | Delivering) {
+    this.type = type
+    this.state = state
+    this.key = key
+    this.rowKey = rowKeyOf(type.contract.keys, key)
+    this.info = call
+    this.isReadOnly = isReadOnly
+    this.caller = outer?._tag === "Turn" ? outer : undefined
+    this.hops = outer?.hops ?? 0
+  }
+
+  get address(): Address {
+    return this.knownAddress ??= this.type.contract.addressOf(this.key)
+  }
+
+  /** What the handler gets. */
+  get self(): Omit<Self<ActorKey, unknown, never>, "timer"> & { readonly timer: unknown } {
+    const { key, type: { contract, tables } } = this
+    return {
+      key,
+      date: this.date,
+      exists: Effect.sync(() => Table.has(this.state.actors, this.rowKey)),
+      state: Effect.sync(() => this.read()),
+      set: (state) => Effect.sync(() => void this.write(state)),
+      update: (f) => Effect.sync(() => this.write(f(this.read()))),
+      timer: (name: string, timing: unknown) =>
+        contract.messages(key, (message) => this.setTimer(name, message, timing)),
+      cancel: (name) => Effect.sync(() => this.cancel(name)),
+      delete: Effect.map(Clock.currentTimeMillis, (nowMs) => this.delete(nowMs)),
+      ...Record.map(tables, (table, name) =>
+        ownTable(table, {
+          actor: key,
+          parts: contract.keys.partsOf(key),
+          read: () => tableIn(this.isBeingDeleted ? this.type.empty : this.state, name),
+          write: (change) => this.writeTable(name, change),
+        })),
+    }
+  }
+
+  private get date(): Effect.Effect<number> {
+    // Reading the clock tells a live query that its answer depends on the time.
+    return Effect.map(Clock.currentTimeMillis, (nowMs) => this.info.dateMs ?? nowMs)
+  }
+
+  // The actor's own data.
+
+  private read(): unknown {
+    const row = Table.get(this.state.actors, this.rowKey)
+    return Option.isSome(row) ? this.type.states.unwrap(row.value) : this.type.initial
+  }
+
+  private write(state: unknown): unknown {
+    this.checkWrite()
+    this.state = withTable(this.state, "actors", Table.set(this.state.actors, this.type.states.wrap(this.key, state)))
+    return state
+  }
+
+  private writeTable(name: string, change: (table: SharedTable) => SharedTable): void {
+    this.checkWrite()
+    const table = tableIn(this.isBeingDeleted ? this.type.empty : this.state, name)
+    const changed = change(table)
+    if (changed === table) return
+    this.create()
+    this.state = withTable(this.state, name, changed)
+  }
+
+  /** Prepares for a new row or timer. The purge of an earlier life would remove those too. */
+  private create(): void {
+    if (this.isBeingDeleted) {
+      throw new Error(`${nameOf(this.address)} was deleted, and its rows are still being removed; try again shortly`)
+    }
+    if (!Table.has(this.state.actors, this.rowKey)) this.write(this.type.initial)
+  }
+
+  private get isBeingDeleted(): boolean {
+    return Table.has(this.state.system.deletions, this.address.text)
+  }
+
+  private delete(nowMs: number): void {
+    this.checkWrite()
+    const without = withTable(this.state, "actors", Table.remove(this.state.actors, this.rowKey))
+    this.state = this.type.purge(without, this.key, nowMs)
+  }
+
+  private checkWrite(): void {
+    if (this.isReadOnly) {
+      throw new Error("it is read-only, and tried to write or to send; remove its annotation ReadOnly")
+    }
+    for (let { caller } = this as Running; caller !== undefined; { caller } = caller) {
+      if (caller.address.name !== this.address.name || caller.address.text !== this.address.text) continue
+      throw new Error(
+        `${
+          nameOf(this.address)
+        } would change while one of its handlers waits for a direct call; send it a message instead`,
+      )
+    }
+  }
+
+  // Other actors, timers and jobs.
+
+  call<A, E>(to: Address, call: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    this.checkUse(to.name)
+    const [own, other] = [this.address.partition(), to.partition()]
+    if (own !== other) {
+      throw new Error(
+        `${nameOf(this.address)} cannot call ${nameOf(to)} directly, because their partition keys differ (${own} and ` +
+          `${other}); use ${to.name}.send, or give both the same partitionKey`,
+      )
+    }
+    let depth = 1
+    for (let { caller } = this as Running; caller !== undefined; { caller } = caller) depth++
+    if (depth > limits.maxDepth) {
+      throw new Error(`direct calls nest deeper than ${limits.maxDepth}; send a message instead`)
+    }
+    return Effect.flatMap(reenter(this.state, call), ([state, exit]) => {
+      this.state = state
+      return exit
+    })
+  }
+
+  send(message: Message, when: unknown): Effect.Effect<void> {
+    this.checkUse(message.to.name)
+    const lane = Outbox.laneTo(message.to.name, message.to.text)
+    return Effect.flatMap(this.draftOf(message), (draft) =>
+      Effect.flatMap(this.date, (todayMs) =>
+        this.append(
+          when === undefined
+            ? { ...draft, kind: "message", lane, dateMs: null }
+            : { ...draft, kind: "scheduled", lane, ...this.delayed(datesOf("a message", when, todayMs), todayMs) },
+        )))
+  }
+
+  enqueue(job: string, payload: string, orderBy: string | undefined): Effect.Effect<void> {
+    this.checkUse(job)
+    const { address: { name: service, text: actor }, hops } = this
+    return Effect.flatMap(freshId, (id) => {
+      const lane = orderBy === undefined ? `${job}#${id}` : Outbox.laneTo(job, orderBy)
+      return this.append({ actor, kind: "job", lane, service, procedure: job, payload, id, hops, dateMs: null })
+    })
+  }
+
+  private setTimer(name: string, message: Message, timing: unknown): Effect.Effect<void> {
+    return Effect.zipWith(this.draftOf(message), this.date, (draft, todayMs) => {
+      this.checkWrite()
+      this.create()
+      const dates = this.delayed(datesOf("a timer", timing, todayMs), todayMs)
+      this.setOutbox(Table.set(this.outbox, { ...draft, kind: "timer", lane: name, number: 0, dueMs: null, ...dates }))
+    })
+  }
+
+  private cancel(name: string): void {
+    this.checkWrite()
+    this.setOutbox(Table.remove(this.outbox, [this.address.text, "timer", name, 0]))
+  }
+
+  private delayed(dates: Dates, todayMs: number): Dates & { readonly hops: number } {
+    const hops = dates.dateMs - todayMs >= limits.restMs ? 0 : this.hops
+    return { ...dates, hops, dateMs: Math.max(dates.dateMs, todayMs + Outbox.throttleOf({ hops })) }
+  }
+
+  private draftOf(message: Message): Effect.Effect<Omit<Outbox.Draft, "kind" | "lane" | "dateMs">> {
+    const { rpc, to } = message
+    return Effect.zipWith(encode(message), Effect.context<never>(), (payload, context) => ({
+      actor: this.address.text,
+      service: to.name,
+      procedure: rpc._tag,
+      payload,
+      hops: this.hops,
+      ...propsOf(rpc).middlewares.size > 0 && { provided: JSON.stringify(this.type.provided.encode(context)) },
+    }))
+  }
+
+  private append(draft: Outbox.Draft): Effect.Effect<void> {
+    return Effect.map(Clock.currentTimeMillis, (nowMs) => {
+      this.checkWrite()
+      const lack = Outbox.lackOfRoom(this.outbox, draft)
+      if (lack !== undefined) {
+        throw new Error(`${nameOf(this.address)} cannot send now: ${lack}; "synod messages list" shows what is stuck`)
+      }
+      this.setOutbox(Outbox.append(this.outbox, draft, nowMs))
+    })
+  }
+
+  private get outbox(): Outbox.Outbox {
+    return this.state.system.outbox
+  }
+
+  private setOutbox(outbox: Outbox.Outbox): void {
+    this.state = withSystem(this.state, { outbox })
+  }
+
+  private checkUse(name: string): void {
+    if (this.type.uses.has(name)) return
+    throw new Error(`the actor "${this.address.name}" uses "${name}"; add that to its option "uses"`)
+  }
+}

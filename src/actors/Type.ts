@@ -1,0 +1,153 @@
+/**
+ * A type of actor in the form that its service runs: the Schema of the service's state, and what is done to that state
+ * for a whole actor.
+ *
+ * @module
+ */
+import { Effect, Iterable, Option, Record, Schema } from "effect"
+import { violated } from "../internal/invariant.ts"
+import { messageOf } from "../internal/messageOf.ts"
+import type { ActorKey, ActorKeys } from "../model/ActorKey.ts"
+import * as Storable from "../model/storable/Storable.ts"
+import * as Table from "../model/Table.ts"
+import { Provided } from "../replicated/machine/Provided.ts"
+import * as SchemaCodec from "../runtime/SchemaCodec.ts"
+import type { Contract } from "./contract.ts"
+import { purgeRows } from "./limits.ts"
+import { Outbox } from "./Outbox.ts"
+import { allWithin, share, type Shared, type SharedTable, showing, type Wrapping, wrappingOf } from "./tables.ts"
+import type { StateIndexes } from "./types.ts"
+
+/** A deleted actor whose rows or timers are not all gone yet. `actor` is its key, as JSON. */
+export const Deletion = Schema.Struct({ actor: Schema.String, dueMs: Schema.Finite })
+export type Deletion = typeof Deletion.Type
+
+const Deletions = Table.schema(Deletion, { key: ({ actor }) => actor, due: ({ dueMs }) => dueMs, protected: true })
+
+/** The part of the state that belongs to Synod. */
+export interface System {
+  /** See `ActorKeys.shape`. A version with another key would not find the actors, so it must not read this state. */
+  readonly key: string
+  readonly outbox: Outbox
+  readonly deletions: typeof Deletions.Type
+}
+
+/** The state of the service. */
+export type State = { readonly [table: string]: SharedTable } & { readonly actors: SharedTable } & {
+  readonly system: System
+}
+
+/** A state with another table of actors' rows. */
+export const withTable = (state: State, name: string, table: SharedTable): State =>
+  Object.assign({}, state, { [name]: table })
+
+/** A state with other tables of Synod. */
+export const withSystem = (state: State, changed: Partial<System>): State =>
+  Object.assign({}, state, { system: { ...state.system, ...changed } })
+
+/** The parts of a definition that decide what is stored. */
+export interface Storage {
+  readonly state?: Schema.Codec<unknown, unknown>
+  readonly initial?: unknown
+  readonly tables?: { readonly [name: string]: Schema.Top }
+  readonly indexes?: StateIndexes<ActorKey, unknown>
+  readonly provided?: object
+}
+
+/** The members of a handler's `self`, and the fields of the service's state. */
+const takenNames = ["key", "date", "exists", "state", "set", "update", "timer", "cancel", "delete", "actors", "system"]
+
+/** The key of an actor in the table of states. Most are strings, which compare fastest alone. */
+export const rowKeyOf = (keys: ActorKeys, key: ActorKey): Table.Key =>
+  key === null || typeof key === "object" ? keys.partsOf(key) : key
+
+/** A later version may add a table, which the stored state then lacks. */
+const orEmpty = (table: Shared["table"]) => Schema.withDecodingDefaultKey<Shared["table"]>(Effect.succeed([]))(table)
+
+/** A type of actor. */
+export class Type {
+  readonly contract: Contract
+  /** The names of the actors and the jobs that its handlers may use. */
+  readonly uses: ReadonlySet<string>
+  readonly states: Wrapping
+  readonly initial: unknown
+  readonly tables: Readonly<Record<string, Shared>>
+  readonly provided: Provided
+  readonly schema: Schema.Codec<State, unknown>
+  /** The state of a service without actors. */
+  readonly empty: State
+
+  /** Throws if the definition is invalid. */
+  constructor(contract: Contract, storage: Storage, uses: ReadonlySet<string>) {
+    const { keys, name } = this.contract = contract
+    const { indexes = {}, provided = {}, state = Schema.Struct({}), tables = {} } = storage
+    const refuse = (problem: string) => new TypeError(`the actor "${name}": ${problem}`)
+    const taken = takenNames.find((table) => Object.hasOwn(tables, table))
+    if (taken !== undefined) throw refuse(`a table cannot be named "${taken}"; give it another name`)
+    this.uses = uses
+    this.states = wrappingOf(keys, state, `the state of the actor "${name}"`)
+    this.initial = initialOf(state, storage.state === undefined ? {} : storage.initial, refuse)
+    this.tables = Record.map(tables, (own, table) => share(keys, own, `the table "${table}" of the actor "${name}"`))
+    this.provided = new Provided(provided, (schema) => SchemaCodec.make(schema), refuse)
+    const actors = Table.schema(this.states.schema, {
+      key: ({ actor }) => rowKeyOf(keys, actor),
+      indexes: Record.map(indexes, (keyOf) => showing(keyOf, (row) => keyOf(this.states.unwrap(row), row.actor))),
+    })
+    const message = `the key of "${name}" is now (${keys.shape}), but a key can never change; define another actor`
+    const system = Schema.Struct({
+      key: Schema.Literal(keys.shape).annotate({ message }),
+      outbox: Outbox,
+      deletions: Deletions,
+    })
+    const schema: Schema.Top = Schema.Struct({
+      system,
+      actors,
+      ...Record.map(this.tables, ({ table }) => orEmpty(table)),
+    })
+    // It has the fields of `State`, which has no type of its own for each table.
+    this.schema = schema as Schema.Codec<State, unknown>
+    this.empty = Schema.decodeUnknownSync(this.schema)({
+      actors: [],
+      system: { key: keys.shape, outbox: [], deletions: [] },
+    })
+  }
+
+  /** Removes some rows and timers of a deleted actor. If there are more, it is due for another step. */
+  purge(state: State, key: ActorKey, nowMs: number): State {
+    const { keys } = this.contract
+    const actor = keys.textOf(key)
+    let room = purgeRows
+    const some = <K>(all: Iterable<K>): ReadonlyArray<K> => {
+      const taken = Array.from(Iterable.take(all, room))
+      room -= taken.length
+      return taken
+    }
+    const { deletions, outbox } = state.system
+    const timers = some(Table.keys(outbox, { prefix: [actor, "timer"] }))
+    const rest = Object.keys(this.tables).sort().reduce((state, name) => {
+      const table = tableIn(state, name)
+      return withTable(state, name, Table.removeMany(table, some(Table.keys(table, allWithin(keys.partsOf(key))))))
+    }, state)
+    // The next step is due at once, but a due row must change its time.
+    const isSame = Option.exists(Table.get(deletions, actor), ({ dueMs }) => dueMs === nowMs)
+    return withSystem(rest, {
+      outbox: Table.removeMany(outbox, timers),
+      deletions: room === 0
+        ? Table.set(deletions, { actor, dueMs: isSame ? nowMs - 1 : nowMs })
+        : Table.remove(deletions, actor),
+    })
+  }
+}
+
+/** A table of the service. */
+export const tableIn = (state: State, name: string): SharedTable =>
+  state[name] ?? violated(`the state has no table "${name}"`)
+
+/** All actors that do not exist share it, so it is frozen. */
+const initialOf = (schema: Schema.Codec<unknown, unknown>, initial: unknown, refuse: (problem: string) => Error) => {
+  try {
+    return Storable.make(schema, { bareRecords: true })(initial)
+  } catch (error) {
+    throw refuse(`its option "initial" does not match its "state": ${messageOf(error)}`)
+  }
+}

@@ -1,0 +1,55 @@
+/**
+ * The procedures that every type of actor has besides its own: for lists, for operators, and for the workers of jobs.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Table from "../model/Table.ts"
+import { Key } from "../model/table/Key.ts"
+import { NeedsToken, ReadOnly } from "../replicated/machine/annotations.ts"
+import * as ReplicatedService from "../replicated/ReplicatedService.ts"
+import { Entry, EntryKey } from "./Outbox.ts"
+
+/** The names of these procedures begin with it, and no name of an actor's own may. */
+export const reserved = "_"
+
+const bound = Schema.optional(Key)
+
+/** A range of actors. */
+export const Listing = Schema.Struct({
+  ...Table.Paging.fields,
+  index: Schema.optional(Schema.String),
+  reverse: Schema.optional(Schema.Boolean),
+  equals: bound,
+  prefix: bound,
+  gt: bound,
+  gte: bound,
+  lt: bound,
+  lte: bound,
+})
+
+export const Procedures = RpcGroup.make(
+  Rpc.make("_list", { payload: Listing, success: Table.Page(Schema.Json) }).annotate(ReadOnly, true),
+  Rpc.make("_messages", {
+    payload: { ...Table.Paging.fields, onlyFaulty: Schema.Boolean },
+    success: Table.Page(Entry),
+  }).annotate(ReadOnly, true),
+  // Both answer false if there is no such entry. `_retry` does so too if the entry only waits for its turn.
+  Rpc.make("_retry", { payload: { entry: EntryKey }, success: Schema.Boolean }),
+  Rpc.make("_discard", { payload: { entry: EntryKey }, success: Schema.Boolean }),
+  // `result` is JSON. It is safe to repeat.
+  Rpc.make("_finish", {
+    payload: { entry: EntryKey, id: Schema.String, result: Schema.String, error: Schema.NullOr(Schema.String) },
+  }),
+).annotateRpcs(NeedsToken, true)
+
+export type Procedures = RpcGroup.Rpcs<typeof Procedures>
+
+/** Reaches these procedures of any type of actor, by its name. */
+export const contractOf = (actor: string): ReplicatedService.Contract<Procedures> =>
+  ReplicatedService.contract(actor, { rpcs: Procedures })
+
+/** The internal procedure that takes the results of a job. */
+export const resultProcedureOf = (job: string): string => `${reserved}resultOf${job}`

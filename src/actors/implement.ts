@@ -1,0 +1,180 @@
+/**
+ * Makes the service behind a type of actor.
+ *
+ * @module
+ */
+import { Context, Effect, Option, Record, Schema } from "effect"
+import * as Rpc from "effect/rpc/Rpc"
+import { checkOptions } from "../internal/options.ts"
+import type { ActorKey } from "../model/ActorKey.ts"
+import * as Table from "../model/Table.ts"
+import { Internal, ReadOnly } from "../replicated/machine/annotations.ts"
+import { programOf } from "../replicated/machine/programOf.ts"
+import * as ReplicatedService from "../replicated/ReplicatedService.ts"
+import * as Admin from "./admin.ts"
+import { addressed, type Contract, contractOf } from "./contract.ts"
+import { Current } from "./Current.ts"
+import { deliver, finish, nowOf, type Offer, retry } from "./delivery.ts"
+import type { AnyJob } from "./Job.ts"
+import * as Outbox from "./Outbox.ts"
+import { Turn } from "./Turn.ts"
+import { type Deletion, type State, type Storage, Type, withSystem } from "./Type.ts"
+import type { Usable } from "./types.ts"
+
+type Call = ReplicatedService.Call
+type Handle = (payload: unknown, self: unknown) => ReplicatedService.Body<unknown, unknown>
+type ByName<A> = { readonly [name: string]: A | undefined }
+
+/** A definition without its types. */
+export interface Definition extends Storage, Pick<ReplicatedService.Any, "migrations" | "open" | "version"> {
+  readonly uses?: ReadonlyArray<Usable>
+  readonly handlers: ByName<Handle>
+  readonly onResult?: ByName<Handle>
+  readonly whenFull?: ByName<(payload: unknown, full: ReplicatedService.Fullness) => unknown>
+}
+
+interface Addressed {
+  readonly key: ActorKey
+  readonly payload: unknown
+}
+
+const forms = {
+  state: "any",
+  initial: "any",
+  tables: "object",
+  indexes: "object",
+  uses: "array",
+  handlers: "object",
+  onResult: "object",
+  migrations: "array",
+  provided: "object",
+  whenFull: "object",
+  open: "boolean",
+  version: "string",
+} as const
+
+/** Runs the handler of an actor as one of its service. */
+const handlerOf =
+  (type: Type, handle: Handle, isReadOnly: boolean) => (state: State, { key, payload }: Addressed, call: Call) =>
+    Effect.withFiber((fiber) => {
+      const turn = new Turn(type, state, key, call, isReadOnly, fiber.getRef(Current))
+      const body = Effect.gen(() => programOf(handle(payload, turn.self)))
+      return Effect.map(Effect.provideService(body, Current, turn), (result) => [turn.state, result])
+    })
+
+const adminHandlers = (
+  takesResult: (job: string) => boolean,
+): ReplicatedService.Handlers<Admin.Procedures, State, never> => ({
+  *_list(state, query) {
+    // The types of a range depend on those of its keys, which are erased here.
+    const page = Table.page(state.actors, query as Table.Query<Table.Key, Table.Indexes> & Table.Paging)
+    return [state, { ...page, rows: page.rows.map(({ actor }) => actor) }]
+  },
+  *_messages(state, { onlyFaulty, ...paging }) {
+    return [state, Table.page(state.system.outbox, onlyFaulty ? { ...paging, index: "faulty" } : paging)]
+  },
+  *_retry(state, { entry: key }, call) {
+    const [entry, now] = [Table.get(state.system.outbox, key), yield* nowOf(call)]
+    const next = Option.isSome(entry) ? retry(state, entry.value, now) : undefined
+    return next === undefined ? [state, false] : [next, true]
+  },
+  *_discard(state, { entry: key }, call) {
+    const [entry, { nowMs }] = [Table.get(state.system.outbox, key), yield* nowOf(call)]
+    if (Option.isNone(entry)) return [state, false]
+    return [withSystem(state, { outbox: Outbox.remove(state.system.outbox, entry.value, nowMs) }), true]
+  },
+  *_finish(state, ending, call) {
+    return [yield* finish(state, ending, takesResult, yield* nowOf(call)), undefined]
+  },
+})
+
+const gaugesOf = (actor: string): ReplicatedService.Gauges<State> => {
+  const gauge = (description: string, read: (state: State) => number) => ({
+    description,
+    read: (state: State) => [[{ actor }, read(state)] as const],
+  })
+  return {
+    synod_actors: gauge("Actors that exist.", ({ actors }) => Table.size(actors)),
+    synod_actor_messages: gauge("Messages, timers and jobs that wait.", ({ system }) => Table.size(system.outbox)),
+    synod_actor_faulty_messages: gauge(
+      "Messages, timers and jobs that have failed or are stuck.",
+      ({ system }) => Table.count(system.outbox, { index: "faulty" }),
+    ),
+  }
+}
+
+const isJob = (used: Usable): used is AnyJob => used?._tag === "Job"
+
+const offering = (jobs: ReadonlyArray<AnyJob>): Offer => (entry) =>
+  jobs.find(({ name }) => name === entry.procedure)?.worker.offer(entry) ??
+    Effect.die(new Error(`the actor no longer has the job "${entry.procedure}" in its option "uses"`))
+
+const resultProcedureOf = ({ keys }: Contract, { name, payload, success }: AnyJob) => {
+  const ended = { payload, result: Schema.Result(success, Schema.String) }
+  return addressed(keys, Rpc.make(Admin.resultProcedureOf(name), { payload: ended }).annotate(Internal, true))
+}
+
+const checkHandlers = (
+  { name, rpcs }: Contract,
+  { handlers, onResult = {} }: Definition,
+  jobs: ReadonlyArray<AnyJob>,
+) => {
+  const missing = rpcs.requests.keys().find((tag) => typeof handlers?.[tag] !== "function")
+  if (missing !== undefined) throw new TypeError(`the actor "${name}" has no handler for "${missing}"; give it one`)
+  const stray = Object.keys(onResult).find((job) => !jobs.some(({ name }) => name === job))
+  if (stray === undefined) return
+  throw new TypeError(`the actor "${name}" takes the results of "${stray}"; add that job to its option "uses"`)
+}
+
+/** Throws if the definition is invalid. */
+export const implement = (actor: Usable, definition: Definition): ReplicatedService.Any => {
+  const contract = contractOf(actor, "the first argument of Actor.implement")
+  const { name } = contract
+  checkOptions(`the actor "${name}"`, definition, forms, "all")
+  const { handlers, migrations = [], onResult = {}, open = false, provided = {}, uses = [], version } = definition
+  const jobs = uses.filter(isJob)
+  const others = uses.filter((used) => !isJob(used)).map((used) => contractOf(used, `an item in "uses" of "${name}"`))
+  checkHandlers(contract, definition, jobs)
+  const type = new Type(contract, definition, new Set([name, ...uses.map(({ name }) => name)]))
+  const answered = jobs.filter(({ name }) => Object.hasOwn(onResult, name))
+  const own = contract.rpcs.add(...answered.map((job) => resultProcedureOf(contract, job)))
+  const all = { ...handlers, ...Record.mapKeys(onResult, Admin.resultProcedureOf) }
+  const wrapped = Array.from(own.requests, ([tag, { annotations }]) => {
+    const handle = all[tag]
+    return [tag, handle && handlerOf(type, handle, Context.get(annotations, ReadOnly))]
+  })
+  const [letIn, offer] = [() => undefined, offering(jobs)]
+  const service: object = {
+    rpcs: own.merge(Admin.Procedures),
+    state: type.schema,
+    initial: type.empty,
+    reentrant: true,
+    contracts: [contract, ...others],
+    uses: jobs.flatMap(({ worker }) => worker.uses),
+    singletons: Object.fromEntries(jobs.map(({ name, worker }) => [`job/${name}`, worker.run])),
+    handlers: { ...Object.fromEntries(wrapped), ...adminHandlers((job) => Object.hasOwn(onResult, job)) },
+    onDue: {
+      system: {
+        *outbox(state: State, entry: Outbox.Entry, call: Call) {
+          return [yield* deliver(type, offer, state, entry, call)]
+        },
+        *deletions(state: State, { actor }: Deletion, call: Call) {
+          return [type.purge(state, JSON.parse(actor), (yield* nowOf(call)).nowMs)]
+        },
+      },
+    },
+    whenFull: {
+      ...Record.map(
+        { ...definition.whenFull },
+        (decide) => ({ payload }: Addressed, full: ReplicatedService.Fullness) => decide?.(payload, full),
+      ),
+      _discard: letIn,
+      _finish: letIn,
+    },
+    mayWatch: () => Effect.succeed(false),
+    gauges: gaugesOf(name),
+    ...{ migrations, open, provided, version },
+  }
+  // The types of `Actor.implement` ensure handlers that match the procedures.
+  return ReplicatedService.make(name, service as ReplicatedService.Definition<never, State, never>)
+}

@@ -1,0 +1,41 @@
+/**
+ * The limits of actors. Under PBFT and Mencius they decide the outcome of stored entries.
+ *
+ * @module
+ */
+
+/** The most messages that may wait between one sender and one receiver, and the most jobs with one order key. */
+export const maxLaneLength = 10_000
+
+/** The most that the messages and jobs of one type of actor may weigh, in UTF-16 units. */
+export const maxOutboxWeight = 268_435_456
+
+/** The handlers of messages may fill only this share of that, so a storm of messages leaves room for calls. */
+export const shareOfMessages = 1 / 2
+
+/** What a message weighs besides its texts. */
+export const entryWeight = 128
+
+/** A message that ends a chain of so many, each sent by the handler of the last, waits `throttleMs` first. */
+export const maxQuickHops = 1000
+export const throttleMs = 10
+
+/** A message that waits at least this long begins a new chain. */
+export const restMs = 1000
+
+/** While a node is full, chains end after so many messages, and try again after `fullPauseMs`. */
+export const maxHopsWhenFull = 16
+export const fullPauseMs = 10_000
+
+/** The first and the longest pause before a message whose handler has died is delivered again. Each death doubles it. */
+export const firstRetryMs = 1000
+export const maxRetryMs = 60_000
+
+/** How deep direct calls between actors may nest. */
+export const maxDepth = 16
+
+/** The most rows of a deleted actor that one step removes. */
+export const purgeRows = 64
+
+/** The longest error that is kept with a message, in UTF-16 units. */
+export const maxErrorLength = 1000

@@ -1,0 +1,201 @@
+/**
+ * The tables of an actor are slices of the tables of its service. There, each row has the key of its actor in the field
+ * `actor`, and each key and index begins with the parts of that key.
+ *
+ * @module
+ */
+import { Effect, Iterable, Option, Result, Schema, SchemaAST } from "effect"
+import { checkOptions } from "../internal/options.ts"
+import type { ActorKey, ActorKeys } from "../model/ActorKey.ts"
+import * as Table from "../model/Table.ts"
+import type { KeyOf, Options } from "../model/table/Definition.ts"
+import { type AnyRange, checked, compare, type Key, type Part } from "../model/table/Key.ts"
+import { definedBy } from "../model/table/schema.ts"
+import type { OwnTable } from "./types.ts"
+
+/** A row of a service's table. */
+export interface StoredRow {
+  readonly actor: ActorKey
+  readonly [field: string]: unknown
+}
+
+/** A table of the service. */
+export type SharedTable = Table.Table<StoredRow, Key, Table.Indexes>
+
+/** How a state or a row is stored: a struct with `actor` among its fields, anything else in the field `value`. */
+export interface Wrapping {
+  readonly schema: Schema.Codec<StoredRow, unknown>
+  readonly wrap: (actor: ActorKey, value: unknown) => StoredRow
+  readonly unwrap: (row: StoredRow) => unknown
+}
+
+const isStruct = (schema: Schema.Top): schema is Schema.Struct<Schema.Struct.Fields> =>
+  SchemaAST.isObjects(schema.ast) && schema.ast.encoding === undefined && "mapFields" in schema
+
+/** Throws if the Schema has a field named `actor`. */
+export const wrappingOf = ({ schema: actor }: ActorKeys, schema: Schema.Top, what: string): Wrapping => {
+  if (!isStruct(schema)) {
+    const stored: Schema.Top = Schema.Struct({ actor, value: schema })
+    // The Schemas of a definition need no services.
+    const codec = stored as Wrapping["schema"]
+    return { schema: codec, wrap: (actor, value) => ({ actor, value }), unwrap: ({ value }) => value }
+  }
+  if ("actor" in schema.fields) {
+    throw new TypeError(`${what} has a field "actor", which holds the actor's key; rename it`)
+  }
+  const stored: Schema.Top = schema.mapFields((fields) => ({ actor, ...fields }), { unsafePreserveChecks: true })
+  return {
+    schema: stored as Wrapping["schema"],
+    wrap: (actor, value) => ({ ...Object(value), actor }),
+    unwrap: ({ actor: _, ...value }) => Object.freeze(value),
+  }
+}
+
+/** An index is rebuilt when the text of its function changes. So a wrapper must show the text of what it wraps. */
+export const showing = <F extends (row: StoredRow) => unknown>(inner: unknown, wrapper: F): F =>
+  Object.assign(wrapper, { toString: () => `actor, ${inner}` })
+
+type Parts = readonly [Part, ...Array<Part>]
+
+const within = (parts: Parts, key: Key): Parts =>
+  typeof checked(key, "a key") === "object" ? [...parts, ...key as Parts] : [...parts, key as Part]
+
+/** A table of all actors of a type, made from that of one. */
+export interface Shared extends Wrapping {
+  readonly table: Schema.Codec<SharedTable, unknown>
+  /** The key of a row within its actor. */
+  readonly keyOf: (row: unknown) => Key
+}
+
+/** Throws if an actor cannot have such a table. */
+export const share = (keys: ActorKeys, own: Schema.Top, what: string): Shared => {
+  const { options } = definedBy(own)
+  const row: unknown = Reflect.get(Object(Reflect.get(own, "from")), "value")
+  if (!Schema.isSchema(row)) throw new TypeError(`${what} must come from Table.schema; use Migration.rows to change it`)
+  const refused = (["due", "dueDate", "weight"] as const).find((option) => options[option] !== undefined)
+  if (refused !== undefined) {
+    const cure = refused === "weight" ? "keep the sum in the actor's state" : "set a timer instead"
+    throw new TypeError(`${what} has the option "${refused}", which the tables of an actor lack; ${cure}`)
+  }
+  const wrapping = wrappingOf(keys, row, `a row of ${what}`)
+  const prefixed = (keyOf: KeyOf<unknown>) =>
+    showing(keyOf, (stored) => {
+      const key = keyOf(wrapping.unwrap(stored))
+      return key === null || key === undefined ? undefined : within(keys.partsOf(stored.actor), key)
+    })
+  const all = (indexes: Options["indexes"] = {}) =>
+    Object.fromEntries(Object.entries(indexes).map(([name, keyOf]) => [name, prefixed(keyOf)]))
+  const table = Table.schema(wrapping.schema, {
+    key: (stored): Key => within(keys.partsOf(stored.actor), options.key(wrapping.unwrap(stored))),
+    indexes: all(options.indexes),
+    unique: all(options.unique),
+    protected: options.protected === true,
+  })
+  return { ...wrapping, table, keyOf: options.key }
+}
+
+/** The lowest string above all that begin with a prefix; `undefined` if there is none. */
+const successorOf = (prefix: string): string | undefined => {
+  const stem = prefix.replace(/\uffff+$/, "")
+  return stem === "" ? undefined : stem.slice(0, -1) + String.fromCharCode(stem.charCodeAt(stem.length - 1) + 1)
+}
+
+/** A range with bounds in place of the start of a string, which means nothing within a key of several parts. */
+const withoutTextPrefix = ({ prefix, ...range }: AnyRange): AnyRange => {
+  if (typeof prefix !== "string") return { ...range, prefix }
+  const [{ gte, lt }, end] = [range, successorOf(prefix)]
+  return {
+    ...range,
+    gte: gte !== undefined && compare(gte, prefix) > 0 ? gte : prefix,
+    lt: end === undefined || (lt !== undefined && compare(lt, end) < 0) ? lt : end,
+  }
+}
+
+/** A range of one actor's rows. Whatever it is given, a cursor too, its prefix keeps it within that actor. */
+const rangeWithin = (parts: Parts, query: AnyRange): Table.Query<Key, Table.Indexes> => {
+  const { after, equals, gt, gte, index, lt, lte, prefix, reverse } = withoutTextPrefix(query)
+  const at = (key: Key | undefined) => key === undefined ? undefined : within(parts, key)
+  const range: AnyRange = {
+    index,
+    reverse,
+    after,
+    prefix: at(prefix) ?? parts,
+    equals: at(equals),
+    gt: at(gt),
+    gte: at(gte),
+    lt: at(lt),
+    lte: at(lte),
+  }
+  // The types of a range depend on those of its keys, which are erased here.
+  return range as Table.Query<Key, Table.Indexes>
+}
+
+/** The rows of one actor. */
+export const allWithin = (parts: Parts): Table.Query<Key, Table.Indexes> => rangeWithin(parts, {})
+
+/** How a table reaches the state of a running handler. */
+export interface Access {
+  readonly actor: ActorKey
+  readonly parts: Parts
+  readonly read: () => SharedTable
+  readonly write: (change: (table: SharedTable) => SharedTable) => void
+}
+
+const anything = "any"
+const rangeForms = {
+  index: "string",
+  reverse: "boolean",
+  limit: "number",
+  equals: anything,
+  prefix: anything,
+  gt: anything,
+  gte: anything,
+  lt: anything,
+  lte: anything,
+  after: anything,
+  until: anything,
+} as const
+
+/** The table of one actor, as its handlers see it. */
+export const ownTable = (
+  { keyOf, unwrap, wrap }: Shared,
+  { actor, parts, read, write }: Access,
+): OwnTable<unknown, Key, Table.Indexes> => {
+  const reading = <A>(use: (table: SharedTable) => A) => Effect.sync(() => use(read()))
+  const writing = (change: (table: SharedTable) => SharedTable) => Effect.sync(() => write(change))
+  const range = (query: AnyRange = {}) => {
+    checkOptions<object>("a range of an actor's table", query, rangeForms, "all")
+    return rangeWithin(parts, query)
+  }
+  return {
+    get: (key) => reading((table) => Option.map(Table.get(table, within(parts, key)), unwrap)),
+    has: (key) => reading((table) => Table.has(table, within(parts, key))),
+    getBy: (index, key) => reading((table) => Option.map(Table.getBy(table, index, within(parts, key)), unwrap)),
+    first: (query) => reading((table) => Option.map(Table.first(table, range(query)), unwrap)),
+    count: (query) => reading((table) => Table.count(table, range(query))),
+    range: (query) =>
+      reading((table) => Array.from(Iterable.take(Table.range(table, range(query)), query?.limit ?? Infinity), unwrap)),
+    page: (query) =>
+      reading((table) => {
+        const page = Table.page(table, { ...range(query), limit: query.limit, until: query.until })
+        return { ...page, rows: page.rows.map(unwrap) }
+      }),
+    set: (row) => writing((table) => Table.set(table, wrap(actor, row))),
+    insert: (row) =>
+      Effect.suspend(() => {
+        const inserted = Table.insert(read(), wrap(actor, row))
+        if (Result.isSuccess(inserted)) return writing((table) => Table.set(table, wrap(actor, row)))
+        const { index, key } = inserted.failure
+        return Effect.fail(new Table.DuplicateKey({ index, key: index === null ? keyOf(row) : own(parts, key) }))
+      }),
+    modify: (key, f) =>
+      writing((table) => Table.modify(table, within(parts, key), (row) => wrap(actor, f(unwrap(row))))),
+    remove: (key) => writing((table) => Table.remove(table, within(parts, key))),
+  }
+}
+
+/** A key of the service's table, without the parts of its actor. */
+const own = ({ length }: Parts, key: Key): Key => {
+  const [first, ...rest] = typeof key === "object" ? key.slice(length) : [key]
+  return first === undefined ? key : rest.length === 0 ? first : [first, ...rest]
+}

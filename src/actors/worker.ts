@@ -1,0 +1,152 @@
+/**
+ * Runs the jobs of one name. The first job of each lane is an element of a `PersistedQueue`, which keeps its attempts and its
+ * pauses. So a job that waits for its next attempt takes no worker.
+ *
+ * @module
+ */
+import {
+  Array as Arr,
+  Cause,
+  Context,
+  Duration,
+  Effect,
+  Exit,
+  Layer,
+  Result,
+  Schedule,
+  Schema,
+  type Scope,
+} from "effect"
+import { PersistedQueue } from "effect/persistence"
+import { retryThroughOutage } from "../effect/calls.ts"
+import * as PersistedQueueStore from "../effect/PersistedQueueStore.ts"
+import { violated } from "../internal/invariant.ts"
+import { once } from "../internal/memoize.ts"
+import type { ReplicatedClient, ReplicatedService } from "../replicated/mod.ts"
+import * as SchemaCodec from "../runtime/SchemaCodec.ts"
+import { Queues } from "../services/stores/queue/service.ts"
+import * as Admin from "./admin.ts"
+import type { Ending, Offer } from "./delivery.ts"
+import { maxErrorLength } from "./limits.ts"
+import * as Outbox from "./Outbox.ts"
+
+/** What the services of actors need to run a job. */
+export interface Worker {
+  readonly uses: ReadonlyArray<ReplicatedService.Any>
+  readonly offer: Offer
+  readonly run: ReplicatedService.Singletons[string]
+}
+
+/** One attempt at a job. */
+export interface Attempt {
+  /** The same in every attempt, and in no other job. Use it as an idempotency key. */
+  readonly id: string
+  /** Counts from 1. */
+  readonly attempt: number
+}
+
+/** A job without its types. */
+export interface Work {
+  readonly name: string
+  readonly payload: Schema.Codec<unknown, unknown>
+  readonly success: Schema.Codec<unknown, unknown>
+  readonly retry: Schedule.Schedule<unknown, unknown>
+  readonly concurrency: number
+  readonly run: (payload: unknown, attempt: Attempt) => Effect.Effect<unknown, unknown, ReplicatedClient | Scope.Scope>
+}
+
+const Element = Schema.Struct({ service: Schema.String, entry: Outbox.EntryKey, payload: Schema.Json })
+
+/** How long the jobs of a node that has died stay with it. */
+const lease = "15 seconds"
+
+/** The pause before the next attempt; `undefined` if the schedule has ended. Only the count is stored, so it is replayed. */
+const pauseOf = Effect.fnUntraced(function* ({ retry }: Work, attempts: number, error: unknown) {
+  const step = yield* Schedule.toStep(retry)
+  let [elapsedMs, pause] = [0, Duration.zero]
+  for (let done = 0; done < attempts; done++) {
+    const next = yield* Effect.exit(step(elapsedMs, error))
+    if (Exit.isFailure(next)) return undefined
+    pause = next.value[1]
+    elapsedMs += Duration.toMillis(pause)
+  }
+  return pause
+})
+
+const reasonOf = (cause: Cause.Cause<unknown>): string =>
+  Cause.prettyErrors(cause).map(({ message, name }) => message || name).join("; ").slice(0, maxErrorLength)
+    .toWellFormed()
+
+/** Makes the worker of a job. */
+export const make = (work: Work): Worker => {
+  const queue = `job/${work.name}`
+  const payloads = once(() => SchemaCodec.make(work.payload))
+  const results = once(() => SchemaCodec.make(Schema.Result(work.success, Schema.String)))
+  const admins = new Map<string, ReturnType<typeof Admin.contractOf>>()
+
+  /** As with `Effect.retry`, only errors are retried, and no defects. */
+  const attempt = (payload: Schema.Json, given: Attempt) =>
+    Effect.flatMap(Effect.orDie(payloads().decode(payload)), (decoded) => work.run(decoded, given)).pipe(
+      Effect.scoped,
+      Effect.map((value) => results().encode(Result.succeed(value))),
+      Effect.exit,
+    )
+
+  const finish = Effect.fnUntraced(function* (service: string, ending: Omit<Ending, "result">, result: Schema.Json) {
+    const admin = admins.get(service) ?? Admin.contractOf(service)
+    admins.set(service, admin)
+    const { _finish } = yield* admin.client
+    yield* retryThroughOutage(_finish({ ...ending, result: JSON.stringify(result) }))
+  })
+
+  const next = Effect.fnUntraced(function* (store: PersistedQueue.PersistedQueueStore["Service"]) {
+    let pause: Duration.Duration | undefined
+    const retryDelay = () => Effect.succeed(pause ?? Duration.seconds(10))
+    const { attempts, element, id } = yield* store.take({
+      name: queue,
+      maxAttempts: Number.MAX_SAFE_INTEGER,
+      retryDelay,
+    })
+    const { entry, payload, service } = yield* Schema.decodeUnknownEffect(Element)(element)
+    const exit = yield* attempt(payload, { id, attempt: attempts })
+    if (Exit.isSuccess(exit)) return yield* finish(service, { entry, id, error: null }, exit.value)
+    const failure = Cause.findError(exit.cause)
+    pause = Result.isSuccess(failure) ? yield* pauseOf(work, attempts, failure.success) : undefined
+    if (pause !== undefined) return yield* exit
+    const error = reasonOf(exit.cause)
+    yield* finish(service, { entry, id, error }, results().encode(Result.fail(error)))
+  }, Effect.scoped)
+
+  const run = Effect.fnUntraced(function* () {
+    const store = Context.get(
+      yield* Layer.build(PersistedQueueStore.layer({ lease })),
+      PersistedQueue.PersistedQueueStore,
+    )
+    // The queue keeps the reason of a failed attempt. If the queue itself fails, the singleton starts again.
+    const loop = Effect.forever(Effect.catchIf(next(store), (error) => !isOfQueue(error), () => Effect.void))
+    yield* Effect.all(Arr.replicate(loop, work.concurrency), { concurrency: "unbounded", discard: true })
+  })
+
+  return { uses: [Queues], offer: offerTo(queue), run }
+}
+
+const isOfQueue = (error: unknown): boolean => error instanceof PersistedQueue.PersistedQueueError
+
+const offerTo = (queue: string): Offer => (job) => {
+  const element: typeof Element.Type = {
+    service: job.service,
+    entry: Outbox.keyOf(job),
+    payload: JSON.parse(job.payload),
+  }
+  const id = job.id ?? violated("a job has no id")
+  const added = Queues.local.Add({
+    queue,
+    id,
+    json: JSON.stringify(element),
+    isNamed: false,
+    delayMs: 0,
+    replacesEnded: true,
+  })
+  // `uses` of the actor's service has the queues.
+  return Effect.asVoid(added) as Effect.Effect<void>
+}

@@ -1,0 +1,84 @@
+/** Jobs, and the results that return from them. */
+import { expect } from "@effect/vitest"
+import { Effect, Layer, Result, Schedule, Schema } from "effect"
+import { Workflow } from "effect/workflow"
+import { type Actor, Job } from "@synod/synod"
+import { WorkflowEngine } from "@synod/synod/effect"
+import { TestCluster } from "@synod/synod/testing"
+import { keyOf } from "../../src/actors/Outbox.ts"
+import { admin, entries, Inbox, inbox, inCluster, Refused, room, run, textsOf } from "./fixture.ts"
+
+/** A job whose attempts a test can see. Texts that begin with "dead" fail. */
+const hook = (options: { concurrency?: number; work?: Effect.Effect<void> } = {}) => {
+  const attempts: Array<{ text: string; id: string; attempt: number }> = []
+  const job = Job.make("Hook", {
+    payload: Schema.String,
+    success: Schema.String,
+    retry: Schedule.upTo(Schedule.spaced("5 seconds"), { times: 2 }),
+    concurrency: options.concurrency ?? 1,
+    run: Effect.fnUntraced(function* (text, attempt) {
+      attempts.push({ text, ...attempt })
+      yield* options.work ?? Effect.void
+      return text.startsWith("dead") ? yield* Effect.fail(new Error("no answer")) : text.toUpperCase()
+    }),
+  })
+  const enqueue = (orderBy: string | undefined, ...texts: ReadonlyArray<string>) =>
+    run(function* () {
+      for (const text of texts) yield* job.enqueue(text, { orderBy })
+    })
+  return { attempts, job, enqueue }
+}
+
+const report = ({ payload, result }: Actor.JobResult<unknown, unknown>) =>
+  Inbox.send("ann").Put({ text: `${JSON.stringify(payload)} ${Result.merge(result)}` })
+const reporting = (job: Actor.Usable) => ({ services: [room([job], { onResult: { [job.name]: report } }), inbox()] })
+
+const ordered = hook()
+inCluster("a dead endpoint holds up only its own key, and each job returns its result or its last error", function* () {
+  yield* Effect.all([ordered.enqueue("x", "dead", "after"), ordered.enqueue("y", "a", "b")])
+  yield* Effect.sleep("4 seconds")
+  expect(yield* textsOf("ann")).toEqual(['"a" A', '"b" B'])
+  yield* Effect.sleep("10 seconds")
+  expect([(yield* textsOf("ann")).slice(2), yield* entries]).toEqual([['"dead" no answer', '"after" AFTER'], []])
+  const dead = ordered.attempts.filter(({ text }) => text === "dead")
+  expect(dead.map(({ attempt }) => attempt)).toEqual([1, 2, 3])
+  expect([dead, ordered.attempts].map((some) => new Set(some.map(({ id }) => id)).size)).toEqual([1, 4])
+}, reporting(ordered.job))
+
+const slow = hook({ concurrency: 3, work: Effect.sleep("10 seconds") })
+inCluster("jobs keep their limit, run again after a crash, and each result arrives once", function* () {
+  const { crash, nodes, restart } = yield* TestCluster
+  yield* slow.enqueue(undefined, "a", "b", "c", "d")
+  yield* Effect.sleep("5 seconds")
+  expect(slow.attempts).toHaveLength(3)
+  yield* Effect.andThen(Effect.forEach(nodes, crash), Effect.forEach(nodes, restart))
+  yield* Effect.sleep("60 seconds")
+  expect((yield* textsOf("ann")).toSorted()).toEqual(['"a" A', '"b" B', '"c" C', '"d" D'])
+  expect(slow.attempts).toHaveLength(7)
+}, reporting(slow.job))
+
+const unheard = hook()
+inCluster("a job of a failed handler never runs, and an error that nobody takes is kept for an operator", function* () {
+  yield* Effect.flip(run(() => Effect.andThen(unheard.job.enqueue("lost"), new Refused())))
+  yield* unheard.enqueue(undefined, "dead")
+  yield* Effect.sleep("15 seconds")
+  const [failed] = yield* entries
+  expect(failed).toMatchObject({ kind: "failed", procedure: "Hook", fault: { error: "no answer" } })
+  yield* (yield* admin)._retry({ entry: keyOf(failed!) })
+  yield* Effect.sleep("1 second")
+  expect(unheard.attempts.map(({ attempt, text }) => text + attempt)).toEqual(["dead1", "dead2", "dead3", "dead1"])
+}, { services: [room([unheard.job]), inbox()] })
+
+const Double = Workflow.make("Double", {
+  payload: { n: Schema.Int },
+  success: Schema.Int,
+  idempotencyKey: ({ n }) => `${n}`,
+})
+const Doubling = Job.ofWorkflow(Double)
+const workflows = Layer.provide(Double.toLayer(({ n }) => Effect.succeed(2 * n)), WorkflowEngine.layer())
+
+inCluster("a handler starts a workflow, and gets its result", function* () {
+  yield* run(() => Doubling.enqueue({ n: 21 }))
+  yield* Effect.sleep("5 seconds")
+  expect(yield* textsOf("ann")).toEqual(['{"n":21} 42'])
+}, { ...reporting(Doubling), singletons: { workflows: () => Layer.build(workflows) } })
