@@ -24,6 +24,16 @@ interface Mounted {
   readonly set: (result: Result) => void
 }
 
+/** An update may meet an answer that it did not expect, such as one without its row. That must not stop the atoms. */
+const tried = (result: Result, apply: Update["apply"]): Result => {
+  try {
+    return AsyncResult.map(result, apply)
+  } catch (error) {
+    Effect.runSync(Effect.logError("an optimistic update has thrown, and is left out", error))
+    return result
+  }
+}
+
 /** The live atoms of one client. */
 export class Display {
   private readonly mounted = new Map<object, Mounted>()
@@ -79,6 +89,6 @@ export class Display {
   private updated(atom: object, answer: Result): Result {
     const own = [...this.pending].flat().filter((update) => update.atom === atom)
     if (own.length === 0) return answer
-    return AsyncResult.waiting(own.reduce((result, { apply }) => AsyncResult.map(result, apply), answer))
+    return AsyncResult.waiting(own.reduce((result, { apply }) => tried(result, apply), answer))
   }
 }

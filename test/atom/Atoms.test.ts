@@ -2,7 +2,7 @@
 import { Deferred, Effect, Layer, Schema, Stream } from "effect"
 import { AsyncResult, Atom, AtomRegistry } from "effect/reactivity"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { expect, it, onTestFinished } from "vitest"
+import { expect, it, onTestFinished, vi } from "vitest"
 import { NodeId, ReadOnly, ReplicatedClient, ReplicatedService, Table } from "@synod/synod"
 import { Atoms } from "@synod/synod/atom"
 import { ReplicatedLog } from "../../src/protocols/mod.ts"
@@ -135,4 +135,17 @@ it("the outage is the client's", async () => {
   const [{ outage }, { registry }] = [Atoms.make(Layer.provide(offline, layer)), start()]
   const first = AtomRegistry.toStream(registry, outage).pipe(Stream.filter((why) => why !== undefined), Stream.runHead)
   expect(await Effect.runPromise(first)).toMatchObject({ value: "down" })
+})
+
+it("an optimistic update that throws is logged and left out, and the atoms go on", async () => {
+  const logged = vi.spyOn(console, "log").mockImplementation(() => {})
+  onTestFinished(() => logged.mockRestore())
+  const { loaded, registry, run, synod, todo, watch } = start()
+  watch(todo)
+  await loaded(todo)
+  const add = synod.call(set, { optimistic: (_, update) => update(todo, () => JSON.parse("no card")) })
+  await run(add, "a")
+  await run(synod.call(set), "b")
+  expect(registry.get(todo)).toMatchObject({ value: "ab", waiting: false })
+  expect(logged.mock.calls.join()).toContain("an optimistic update has thrown")
 })

@@ -16,6 +16,8 @@ const List = ReplicatedService.make("List", {
   rpcs: RpcGroup.make(
     Rpc.make("Change", { payload: { set: Schema.Array(Line), remove: Schema.Array(Schema.Int) } }),
     Rpc.make("Page", { payload: Table.Paging, success: Table.Page(Line) }).annotate(ReadOnly, true),
+    Rpc.make("Filtered", { payload: Table.Paging, success: Table.Page(Line) }).annotate(ReadOnly, true),
+    Rpc.make("Count", { payload: Table.Paging, success: Schema.Int }).annotate(ReadOnly, true),
     Rpc.make("Careless", { payload: Table.Paging, success: Table.Page(Line) }).annotate(ReadOnly, true),
   ),
   state: Lines,
@@ -27,6 +29,12 @@ const List = ReplicatedService.make("List", {
       runs++
       return [lines, Table.page(lines, { ...order, ...paging })]
     },
+    *Filtered(lines, paging) {
+      if (++runs > 10_000) throw new Error("it runs for ever")
+      const page = Table.page(lines, { ...order, ...paging })
+      return [lines, { ...page, rows: page.rows.filter(({ id }) => id % 20 === 0) }]
+    },
+    Count: (lines) => Effect.succeed([lines, Table.size(lines)]),
     *Careless(lines, { after, limit }) {
       return [lines, Table.page(lines, { ...order, after, limit })]
     },
@@ -102,4 +110,22 @@ it("a page with an end grows beyond its limit, says where to split it, and stops
 
 it("Live.pages refuses a size that no page can have", () => {
   for (const size of [0, 1.5, 1001]) expect(() => Live.pages(List.live.Page, { size })).toThrow(/from 1 to 1000/)
+})
+
+test("pages come to rest although their handler filters some down to nothing", function* () {
+  yield* change(lines(1, 200))
+  const seen = yield* collect(Live.pages(List.live.Filtered, { size: 4 }))
+  yield* Effect.sleep(10)
+  yield* seen.at(-1)!.loadMore
+  runs = 0
+  yield* Effect.andThen(change(lines(201, 9)), Effect.sleep(500))
+  expect(runs).toBeLessThan(20)
+  expect(seen.at(-1)!.rows).toEqual([{ id: 200, rank: 200 }])
+})
+
+test("wrong arguments are refused with the cure", function* () {
+  const pages = Live.pages as (query: unknown, options?: unknown) => Stream.Stream<unknown>
+  expect(() => pages(List.live.Page)).toThrow("the size of live pages is undefined")
+  expect(() => pages(List.live.Page({ limit: 1 }), { size: 1 })).toThrow("without calling it")
+  expect(String(yield* Effect.exit(Stream.runDrain(pages(List.live.Count, { size: 1 }))))).toContain("Table.Page")
 })

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Array as Arr, Effect, Option, Semaphore, Stream } from "effect"
+import { Array as Arr, Effect, Option, Predicate, Semaphore, Stream } from "effect"
 import { checkOptions } from "../../../internal/options.ts"
 import { type Cursor, maxPageLimit, type Page, type Paging } from "../../../model/table/paging.ts"
 import type { Exit } from "../../wire/messages.ts"
@@ -16,7 +16,7 @@ import type { Follow } from "./View.ts"
 export interface Pages<out Row> {
   readonly rows: ReadonlyArray<Row>
   readonly hasMore: boolean
-  /** Asks for the rows after these. Running it again changes nothing. */
+  /** Asks for the rows after these, which come with a later element. Running it again changes nothing. */
   readonly loadMore: Effect.Effect<void>
 }
 
@@ -36,13 +36,24 @@ interface Asked extends Prepared {
 
 type Answered = readonly [Asked, Page<unknown>]
 
-/** Where a page and its halves should end. An empty one joins the next. */
-const endsOf = ([{ until }, { next, rows, split }]: Answered): ReadonlyArray<Cursor> => {
-  if (until === undefined || (rows.length === 0 && Option.isNone(next))) return []
+/** The queries whose pages have had rows. */
+const wasFilled = new WeakSet<object>()
+
+/**
+ * Where a page and its halves should end. One that has lost its rows joins the next. One that never had any stays: if its handler
+ * filters rows, it would be joined and split off again for ever.
+ */
+const endsOf = ([{ procedure, until }, { next, rows, split }]: Answered): ReadonlyArray<Cursor> => {
+  if (rows.length > 0) wasFilled.add(procedure)
+  if (until === undefined || (rows.length === 0 && Option.isNone(next) && wasFilled.has(procedure))) return []
   const middle = split ?? Option.getOrUndefined(next)
   return middle === undefined ? [until] : [middle, until]
 }
 
+const isPage = (answer: unknown): answer is Page<unknown> =>
+  Predicate.hasProperty(answer, "next") && Option.isOption(answer.next)
+
+const noPage = "the procedure behind Live.pages does not answer with a page; give it the success Table.Page(Row)"
 const ignoresUntil = 'the handler behind Live.pages ignores its cursors; pass "after" and "until" on to Table.page'
 
 /** The pages of one stream. */
@@ -80,8 +91,8 @@ class Pager {
     const { asked } = this
     if (exits.length !== asked.length) return Effect.succeed([])
     return Effect.gen({ self: this }, function* () {
-      // The type of the query says that its answers are pages.
-      const pages = (yield* decodeAll(asked, exits)) as ReadonlyArray<Page<unknown>>
+      const pages = yield* decodeAll(asked, exits)
+      if (!pages.every(isPage)) return yield* Effect.die(new Error(noPage))
       const [ends, closed] = [Arr.zip(asked, pages).flatMap(endsOf), pages.slice(0, -1)]
       const next = pages.at(-1)?.next.pipe(Option.getOrUndefined)
       if (Arr.dedupe([...ends, next]).length <= ends.length) return yield* Effect.die(new Error(ignoresUntil))
@@ -111,7 +122,10 @@ export const pages = <Row, E, R>(
   options: PagesOptions,
 ): Stream.Stream<Pages<Row>, E, R | ReplicatedClient> => {
   checkOptions("Live.pages", options, { size: "number" })
-  const { size: limit } = options
+  if (typeof query !== "function") {
+    throw new TypeError("the query of Live.pages is no function; pass Service.live.Procedure without calling it")
+  }
+  const limit = options?.size
   if (!Number.isInteger(limit) || limit < 1 || limit > maxPageLimit) {
     throw new RangeError(`the size of live pages is ${limit}; use a whole number from 1 to ${maxPageLimit}`)
   }
