@@ -8,13 +8,15 @@ import { Context, Exit, Predicate, Schema, SchemaAST } from "effect"
 import type { ProblemDetails } from "effect/http/ProblemDetails"
 import type * as Rpc from "effect/rpc/Rpc"
 import { violated } from "../../internal/invariant.ts"
-import { propsOf } from "../../replicated/machine/annotations.ts"
+import type { ActorKeys } from "../../model/ActorKey.ts"
+import { accessOf, propsOf } from "../../replicated/machine/annotations.ts"
 import { watchOf } from "../../replicated/machine/Middleware.ts"
 import { compile, type Procedure } from "../../replicated/machine/Procedure.ts"
 import type { Any } from "../../replicated/machine/Service.ts"
 import type { Caller } from "../../replicated/wire/calls.ts"
 import type { HeaderFields } from "../../replicated/wire/http.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
+import { actorsRoot, keysOf, keysOfService, ownPayloadOf, segmentsOf } from "./actors.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The typed errors of a service as problem details.
@@ -89,6 +91,8 @@ export interface Endpoint {
   readonly isReadOnly: boolean
   /** Checks a payload; `undefined` if the procedure takes none. */
   readonly decode: SchemaCodec.SchemaCodec<unknown>["decode"] | undefined
+  /** The Schema of the body: for an actor, that of its handler's payload. `undefined` if it takes none. */
+  readonly body: Schema.Top | undefined
   /** The status of a success. */
   readonly status: number
   readonly failures: ReadonlyArray<Failure>
@@ -98,6 +102,9 @@ export interface Endpoint {
 
 export interface HttpService {
   readonly service: Any
+  /** The keys of its actors; `undefined` if it is no type of actor. */
+  readonly keys: ActorKeys | undefined
+  /** Internal procedures have none. */
   readonly endpoints: ReadonlyMap<string, Endpoint>
   /** The service's watch; `undefined` if it has no changes. */
   readonly watch: Pick<Endpoint, "rpc" | "denials"> | undefined
@@ -120,10 +127,16 @@ const guardedOf = (service: string, rpc: Rpc.AnyWithProps): Pick<Endpoint, "rpc"
   denials: [...rpc.middlewares].flatMap(({ error }) => failuresOf(service, error, denialStatus)),
 })
 
+const bodyOf = (rpc: Rpc.AnyWithProps): Schema.Top | undefined => {
+  const schema = keysOf(rpc) === undefined ? rpc.payloadSchema : ownPayloadOf(rpc)
+  return SchemaAST.isVoid(schema.ast) ? undefined : schema
+}
+
 const endpointOf = (service: string, rpc: Rpc.AnyWithProps, { isReadOnly, payload }: Procedure): Endpoint => ({
   ...guardedOf(service, rpc),
   isReadOnly,
   decode: SchemaAST.isVoid(rpc.payloadSchema.ast) ? undefined : payload.decode,
+  body: bodyOf(rpc),
   status: successStatusOf(rpc.successSchema),
   failures: failuresOf(service, rpc.errorSchema, failureStatus),
 })
@@ -133,10 +146,15 @@ export const compileHttp = (service: Any): HttpService => {
   const endpoints = new Map<string, Endpoint>()
   for (const [tag, procedure] of compile(service).procedures) {
     const rpc = rpcs.requests.get(tag) ?? violated(`${name}.${tag} was compiled, but is not declared`)
-    endpoints.set(tag, endpointOf(name, propsOf(rpc), procedure))
+    if (procedure.access !== "handlers") endpoints.set(tag, endpointOf(name, propsOf(rpc), procedure))
   }
-  return { service, endpoints, watch: SchemaAST.isNever(changes.ast) ? undefined : guardedOf(name, watchOf(service)) }
+  const watch = SchemaAST.isNever(changes.ast) ? undefined : guardedOf(name, watchOf(service))
+  return { service, keys: keysOfService(service), endpoints, watch }
 }
+
+/** The endpoints of the service's author. A type of actor also has some of Synod's. */
+export const ownEndpointsOf = ({ endpoints, keys }: HttpService): ReadonlyArray<Endpoint> =>
+  [...endpoints.values()].filter(({ rpc }) => keysOf(rpc) === keys)
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Who may reach a service by HTTP, and what its middleware learns about them.
@@ -161,19 +179,14 @@ export const callerOf = (rpc: Rpc.AnyWithProps, { guest, showsToken }: Access, h
   return { guest, headers: Object.fromEntries(shown) }
 }
 
-const ofService = new RegExp(`^${root}/([^/]+)/[^/]+$`)
-
-const decoded = (text: string): string | undefined => {
-  try {
-    return decodeURIComponent(text)
-  } catch {
-    return undefined
-  }
-}
-
-/** Whether a path leads to a service that is open to callers without the node's token. */
+/** Whether a path leads to a service that is open to callers without the node's token, and needs none itself. */
 export const isOpen = (services: ReadonlyArray<Any>, path: string): boolean => {
-  const [, escaped] = ofService.exec(path) ?? []
-  const name = escaped && decoded(escaped)
-  return services.some((service) => service.open === true && service.name === name)
+  const ofActor = segmentsOf(actorsRoot, path)
+  const [name, ...rest] = ofActor ?? segmentsOf(root, path) ?? []
+  const service = services.find((service) => service.open === true && service.name === name)
+  const last = rest.at(-1)
+  if (service === undefined || !last) return false
+  if (ofActor === undefined ? rest.length > 1 : keysOfService(service) === undefined) return false
+  const rpc = service.rpcs.requests.get(last)
+  return rpc === undefined || accessOf(rpc) !== "token"
 }

@@ -6,6 +6,7 @@
  */
 import { Record } from "effect"
 import * as ProblemDetails from "effect/http/ProblemDetails"
+import { actorsRoot } from "./actors.ts"
 import { root } from "./HttpService.ts"
 import * as Idempotency from "./idempotency.ts"
 
@@ -71,7 +72,9 @@ const withExample = (operation: Described): Described => {
   const parameters = Array.isArray(operation["parameters"]) ? operation["parameters"] : []
   return {
     ...operation,
-    parameters: parameters.map((one) => one.required === true ? { ...one, examples: only(path[one.name]) } : one),
+    parameters: parameters.map((one) =>
+      one.required === true && Object.hasOwn(path, one.name) ? { ...one, examples: only(path[one.name]) } : one
+    ),
     ...body === undefined ? {} : { requestBody: bodyWith(Object(operation["requestBody"]), body) },
   }
 }
@@ -127,7 +130,7 @@ export const prepare = async (request: Request): Promise<Request> => {
 const token = { type: "http", scheme: "bearer", description: "The nodes' token, if they have one" }
 
 /** The list means that either one is enough. */
-const security = [{ token: [] }, {}]
+const tokenOrNone = [{ token: [] }, {}]
 
 const Problem = {
   type: "object",
@@ -172,12 +175,13 @@ const withRefusals = (path: string, operation: Described, schema: Described): De
   const all: Readonly<Record<string, string>> = {
     ...ofAll,
     ..."requestBody" in operation ? ofBodies : {},
-    ...path.startsWith(root) ? ofServices : {},
+    ...path.startsWith(root) || path.startsWith(actorsRoot) ? ofServices : {},
   }
   const refusals = Record.map(all, (description, status) => refusal(description, schema, responses[status]))
   // Only a request that takes the header can reuse a key.
   const takesKey = JSON.stringify(responses[422] ?? null).includes("/KeyReusedProblem")
   const parameters = [...Object(operation["parameters"]).map(typed), ...takesKey ? [Idempotency.parameter] : []]
+  const security = Object(operation["security"]).length > 0 ? operation["security"] : tokenOrNone
   return { ...operation, parameters, security, responses: { ...responses, ...refusals } }
 }
 

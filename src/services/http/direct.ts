@@ -4,11 +4,14 @@
  *
  * @module
  */
-import { Effect } from "effect"
+import { Effect, Result } from "effect"
 import { lazy } from "../../internal/lazy.ts"
 import { once } from "../../internal/memoize.ts"
+import type { ActorKey } from "../../model/ActorKey.ts"
+import { accessOf } from "../../replicated/machine/annotations.ts"
 import type { Any } from "../../replicated/machine/Service.ts"
 import type { DirectRoute, DirectRoutes } from "../../replicated/wire/http.ts"
+import { actorsRoot, keyIn, keysOf, segmentsOf } from "./actors.ts"
 import { type Access, compileHttp, type HttpService, root } from "./HttpService.ts"
 import type { Cluster } from "./procedures.ts"
 
@@ -21,24 +24,47 @@ let Procedures: Effect.Effect<typeof import("./procedures.ts")> = Effect.tap(
 /** No URL parser changes such a name. */
 const isPlain = (name: string): boolean => /^\w[\w.-]*$/.test(name)
 
+/** The characters that no URL parser changes, and that the router takes as they are. */
+const plainPath = /^[\w/.~%!$&'()*+,=:@-]+$/
+
+/** URL parsers resolve dots, also escaped ones, and the router refuses empty segments. */
+const isPlainSegment = (segment: string): boolean => segment !== "" && segment !== "." && segment !== ".."
+
+/** The route to an actor, given the segments of its key. */
+type ActorRoute = (segments: ReadonlyArray<string>) => DirectRoute | undefined
+
 /** The routes of these services. Each is prepared for its first request. */
 export const directRoutes = (
   services: ReadonlyArray<Any>,
   cluster: Cluster,
-  accessOf: (guest: string | undefined) => Access,
+  accessOfGuest: (guest: string | undefined) => Access,
 ): DirectRoutes => {
-  const routeTo = (compiled: () => HttpService, procedure: string): DirectRoute => ({ body, guest, headers }) =>
-    Effect.flatMap(
-      Procedures,
-      ({ answerDirectly }) =>
-        answerDirectly(cluster, compiled(), procedure, { headers, body, access: accessOf(guest) }),
-    )
-  const routes = new Map<string, DirectRoute>()
+  const routeTo =
+    (compiled: () => HttpService, procedure: string, key?: ActorKey): DirectRoute => ({ body, guest, headers }) =>
+      Effect.flatMap(
+        Procedures,
+        ({ answerDirectly }) =>
+          answerDirectly(cluster, compiled(), procedure, key, { headers, body, access: accessOfGuest(guest) }),
+      )
+  const [routes, actors] = [new Map<string, DirectRoute>(), new Map<string, Map<string, ActorRoute>>()]
   for (const service of services.filter(({ name }) => isPlain(name))) {
-    const compiled = once(() => compileHttp(service))
-    for (const name of service.rpcs.requests.keys().filter(isPlain)) {
+    const [compiled, ofActors] = [once(() => compileHttp(service)), new Map<string, ActorRoute>()]
+    actors.set(service.name, ofActors)
+    for (const [name, rpc] of service.rpcs.requests) {
+      if (!isPlain(name) || accessOf(rpc) === "handlers") continue
       routes.set(`${root}/${service.name}/${name}`, routeTo(compiled, name))
+      const keys = keysOf(rpc)
+      if (keys === undefined) continue
+      ofActors.set(name, (segments) => {
+        const key = segments.length === keys.fields.length ? keyIn(keys, segments) : undefined
+        return key !== undefined && Result.isSuccess(key) ? routeTo(compiled, name, key.success) : undefined
+      })
     }
   }
-  return (method, target) => method === "POST" ? routes.get(target) : undefined
+  const toActor = (target: string): DirectRoute | undefined => {
+    const segments = segmentsOf(actorsRoot, target)
+    if (segments === undefined || !plainPath.test(target) || !segments.every(isPlainSegment)) return undefined
+    return actors.get(segments[0] ?? "")?.get(segments.at(-1) ?? "")?.(segments.slice(1, -1))
+  }
+  return (method, target) => method === "POST" ? routes.get(target) ?? toActor(target) : undefined
 }

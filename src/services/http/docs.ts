@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Array as Arr, Context, Effect, type Layer, Schema } from "effect"
+import { Array as Arr, Context, Effect, type Layer, Schema, SchemaAST } from "effect"
 import * as HttpApi from "effect/http-api/HttpApi"
 import * as HttpApiEndpoint from "effect/http-api/HttpApiEndpoint"
 import * as HttpApiGroup from "effect/http-api/HttpApiGroup"
@@ -16,19 +16,41 @@ import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as ProblemDetails from "effect/http/ProblemDetails"
 import { violated } from "../../internal/invariant.ts"
 import { messageOf } from "../../internal/messageOf.ts"
+import type { ActorKeys } from "../../model/ActorKey.ts"
+import { accessOf } from "../../replicated/machine/annotations.ts"
 import type { Any } from "../../replicated/machine/Service.ts"
+import { actorsRoot } from "./actors.ts"
 import { api } from "./api.ts"
 import { prepare } from "./description.ts"
 import { Compacted, Ended } from "./events.ts"
-import { compileHttp, type Endpoint, type Failure, type HttpService, noContent, root } from "./HttpService.ts"
+import {
+  compileHttp,
+  type Endpoint,
+  type Failure,
+  type HttpService,
+  noContent,
+  ownEndpointsOf,
+  root,
+} from "./HttpService.ts"
 import { ofCalls, ofCluster } from "./problems.ts"
 import { watchHeaders, watchQuery } from "./procedures.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Describes the routes of a service for OpenAPI.
 
-const pathOf = (...names: ReadonlyArray<string>): `/${string}` =>
-  `${root}/${names.map((name) => encodeURIComponent(name).replaceAll("*", "%2A")).join("/")}`
+const escaped = (name: string): string => encodeURIComponent(name).replaceAll("*", "%2A")
+
+const pathOf = (...names: ReadonlyArray<string>): `/${string}` => `${root}/${names.map(escaped).join("/")}`
+
+/** The parameters of a path for the fields of a key, in their order. */
+const paramsOf = ({ fields, schema: { ast } }: ActorKeys): Record<string, Schema.Codec<unknown, unknown>> =>
+  Object.fromEntries(fields.map(({ name = "key" }, at) => [
+    /^[a-z_]\w*$/i.test(name) ? name : `field${at + 1}`,
+    Schema.make<Schema.Codec<unknown, unknown>>((SchemaAST.isObjects(ast) && ast.propertySignatures[at]?.type) || ast),
+  ]))
+
+const pathToActor = (type: string, params: object, procedure: string): `/${string}` =>
+  `${actorsRoot}/${[escaped(type), ...Object.keys(params).map((name) => `:${name}`), escaped(procedure)].join("/")}`
 
 const problemSchemaOf = ({ schema, status, title, type }: Failure) =>
   Schema.Struct({
@@ -48,9 +70,14 @@ const errorsOf = (
 ): ReadonlyArray<Schema.Top> => [...own.map(problemSchemaOf), ...common]
 
 /** The author's own annotations of the procedure, such as `OpenApi.Description`, come last and win. */
-const ofProcedure = (service: string, { decode, denials, failures, isReadOnly, rpc, status }: Endpoint) =>
-  HttpApiEndpoint.post(rpc._tag, pathOf(service, rpc._tag), {
-    ...decode === undefined ? {} : { payload: HttpApiSchema.asJson()(rpc.payloadSchema) },
+const ofProcedure = (
+  service: string,
+  params: ReturnType<typeof paramsOf> | undefined,
+  { body, denials, failures, isReadOnly, rpc, status }: Endpoint,
+) =>
+  HttpApiEndpoint.post(rpc._tag, params ? pathToActor(service, params, rpc._tag) : pathOf(service, rpc._tag), {
+    ...params === undefined ? {} : { params },
+    ...body === undefined ? {} : { payload: HttpApiSchema.asJson()(body) },
     success: status === noContent
       ? HttpApiSchema.NoContent.annotate({ description: "Success" })
       : rpc.successSchema.pipe(HttpApiSchema.asJson(), HttpApiSchema.status(status)),
@@ -61,6 +88,7 @@ const ofProcedure = (service: string, { decode, denials, failures, isReadOnly, r
       description: isReadOnly
         ? "Only reads. The answer includes every call that was acknowledged before the request."
         : `May change the state of ${service}.`,
+      ...accessOf(rpc) === "token" && { override: { security: [{ token: [] }] } },
     }),
     rpc.annotations,
   ))
@@ -88,13 +116,13 @@ const ofChanges = ({ changes, name, topics }: HttpService["service"], denials: R
 }
 
 /** The endpoints of a service, under its name. */
-const groupOf = ({ endpoints, service, watch }: HttpService): HttpApiGroup.Constraint => {
-  const { name } = service
+const groupOf = (compiled: HttpService): HttpApiGroup.Constraint => {
+  const { keys, service, service: { name }, watch } = compiled
   const all = [
-    ...Array.from(endpoints.values(), (one) => ofProcedure(name, one)),
+    ...ownEndpointsOf(compiled).map((one) => ofProcedure(name, keys && paramsOf(keys), one)),
     ...watch === undefined ? [] : [ofChanges(service, watch.denials)],
   ]
-  const group = HttpApiGroup.make(`services.${name}`).annotate(OpenApi.Title, name)
+  const group = HttpApiGroup.make(`${keys === undefined ? "services" : "actors"}.${name}`).annotate(OpenApi.Title, name)
   const [first, ...rest] = all
   return first === undefined ? group : group.add(first, ...rest)
 }

@@ -1,5 +1,5 @@
 /**
- * The routes of any service: one for each procedure, and one for its changes.
+ * The routes of any service or type of actor: one for each procedure, and one for its changes.
  *
  * @module
  */
@@ -11,6 +11,7 @@ import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as ProblemDetails from "effect/http/ProblemDetails"
 import { invariant, violated } from "../../internal/invariant.ts"
 import { messageOf } from "../../internal/messageOf.ts"
+import type { ActorKey } from "../../model/ActorKey.ts"
 import { nestsAtMost } from "../../model/Json.ts"
 import { Unavailable } from "../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
@@ -19,6 +20,7 @@ import type { Any } from "../../replicated/machine/Service.ts"
 import type { DirectResponse, HeaderFields } from "../../replicated/wire/http.ts"
 import { maxDepth } from "../../replicated/wire/limits.ts"
 import type * as messages from "../../replicated/wire/messages.ts"
+import { actorsRoot, formOf, keyIn, keysOf, keysOfService, segmentsOf } from "./actors.ts"
 import { compacted, EventId, eventIdOf, type Part, respond, startTimeout } from "./events.ts"
 import {
   Access,
@@ -27,6 +29,7 @@ import {
   type Endpoint,
   type HttpService,
   noContent,
+  ownEndpointsOf,
   problemOfFailure,
   root,
 } from "./HttpService.ts"
@@ -50,6 +53,14 @@ interface Posted {
   readonly access: Access
 }
 
+/** What a path names. */
+interface Target {
+  readonly service: HttpService
+  readonly endpoint: Endpoint
+  /** Only the path of an actor has one. */
+  readonly key?: ActorKey | undefined
+}
+
 type Payload = Result.Result<Schema.Json, ProblemDetails.ProblemDetails>
 
 const badPayload = (detail: string): Payload => Result.fail(blank(400, detail))
@@ -71,17 +82,27 @@ const jsonOf = ({ body, headers }: Posted): Payload => {
 const isEmpty = (json: Schema.Json): boolean =>
   json === null || (Predicate.isObject(json) && Object.keys(json).length === 0)
 
+const takesNone = badPayload("this procedure takes no payload: send no body")
+
+/** The caller of an actor has sent the key and the payload apart, and knows nothing of the struct around them. */
+const mismatchOfActor = (fault: string): string => {
+  const [, what = "payload"] = /\n\s*at \["(key|payload)"\]/.exec(fault) ?? []
+  const own = fault.replace(/(\n\s*at )\["(?:key|payload)"\]/g, "$1").replace(/\n\s*at $/gm, "")
+  return `the ${what} does not match its Schema: ${own}`
+}
+
 /** The replicas check the payload too, but their refusal does not say whether the caller is at fault. */
-const payloadFor = ({ decode }: Endpoint, json: Schema.Json): Payload => {
-  if (decode === undefined) {
-    return isEmpty(json) ? Result.succeed(null) : badPayload("this procedure takes no payload: send no body")
-  }
+const payloadFor = ({ endpoint: { body, decode }, key }: Target, given: Schema.Json): Payload => {
+  if (decode === undefined) return isEmpty(given) ? Result.succeed(null) : takesNone
+  if (key !== undefined && body === undefined && !isEmpty(given)) return takesNone
+  const json = key === undefined ? given : { key, payload: body === undefined ? null : given }
   if (!nestsAtMost(json, maxDepth)) {
     return badPayload(`the payload nests deeper than ${maxDepth} levels: make it flatter`)
   }
   const decoded = decode(json)
   if (Exit.isSuccess(decoded)) return Result.succeed(json)
-  return badPayload(`the payload does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}`)
+  const fault = `${Cause.prettyErrors(decoded.cause)[0]?.message}`
+  return badPayload(key === undefined ? `the payload does not match its Schema: ${fault}` : mismatchOfActor(fault))
 }
 
 const responseTo = (
@@ -103,12 +124,12 @@ const responseTo = (
 /** Calls the procedure with the request's payload, and answers with its result. */
 const call = (
   { client, versions }: Cluster,
-  { service: { name: service } }: HttpService,
-  endpoint: Endpoint,
+  target: Target,
   posted: Posted,
 ): Effect.Effect<HttpServerResponse.HttpServerResponse> => {
+  const { endpoint, service: { service: { name: service } } } = target
   const [{ isReadOnly, rpc }, { access, headers }] = [endpoint, posted]
-  const payload = Result.flatMap(jsonOf(posted), (json) => payloadFor(endpoint, json))
+  const payload = Result.flatMap(jsonOf(posted), (json) => payloadFor(target, json))
   if (Result.isFailure(payload)) return Effect.succeed(ProblemDetails.toResponse(payload.failure))
   const asked = { service, procedure: rpc._tag, payload: payload.success, ...callerOf(rpc, access, headers) }
   return Effect.match(
@@ -194,8 +215,8 @@ const missing = (what: string, name: string, known: Iterable<string>) =>
   Effect.fail(blank(404, `there is no ${what} "${name}": use ${[...known].join(", ") || "another name"}`))
 
 /** The procedures that `/docs` lists. */
-const shownOf = ({ endpoints }: HttpService): ReadonlyArray<string> =>
-  [...endpoints].flatMap(([name, { rpc }]) => Context.get(rpc.annotations, OpenApi.Exclude) ? [] : [name])
+const shownOf = (service: HttpService): ReadonlyArray<string> =>
+  ownEndpointsOf(service).flatMap(({ rpc }) => Context.get(rpc.annotations, OpenApi.Exclude) ? [] : [rpc._tag])
 
 const onlyPost = HttpServerResponse.setHeader(
   ProblemDetails.toResponse(blank(405, "a procedure takes only POST, even if it only reads: use that method")),
@@ -216,6 +237,21 @@ const posted = Effect.gen(function* () {
   return { headers, body: new Uint8Array(buffer), access: yield* Access } satisfies Posted
 })
 
+/** Finds the procedure and the actor that the segments after its type name. */
+const locateActor = Effect.fnUntraced(function* (service: HttpService, segments: ReadonlyArray<string>) {
+  const { endpoints, keys = violated("a type of actor has no keys") } = service
+  if (segments.length !== keys.fields.length + 1) {
+    return yield* Effect.fail(blank(404, formOf(service.service.name, keys)))
+  }
+  const procedure = segments.at(-1) ?? ""
+  const endpoint = endpoints.get(procedure)
+  if (endpoint === undefined || keysOf(endpoint.rpc) === undefined) {
+    return yield* missing("procedure", procedure, shownOf(service))
+  }
+  const key = yield* Effect.catch(Effect.fromResult(keyIn(keys, segments)), refuse)
+  return { service, endpoint, key } satisfies Target
+})
+
 /** Serves these services. Each is prepared for its first request. */
 export const layer = (
   services: ReadonlyArray<Any>,
@@ -231,18 +267,31 @@ export const layer = (
       HttpRouter.params,
       ({ service = "" }) => compiled.get(service) ?? missing("service", service, compiled.keys()),
     )
-    const located = Effect.gen(function* () {
-      const [found, { procedure = "" }] = [yield* named, yield* HttpRouter.params]
-      const endpoint = found.endpoints.get(procedure) ??
-        (yield* missing("procedure", procedure, shownOf(found)))
-      return [found, endpoint] as const
+    const ofService = Effect.gen(function* () {
+      const [service, { procedure = "" }] = [yield* named, yield* HttpRouter.params]
+      const endpoint = service.endpoints.get(procedure) ?? (yield* missing("procedure", procedure, shownOf(service)))
+      return { service, endpoint }
     })
-    const called = Effect.flatMap(located, (target) => Effect.flatMap(posted, (one) => call(cluster, ...target, one)))
+    const types = services.filter((service) => keysOfService(service) !== undefined).map(({ name }) => name)
+    const ofActor = Effect.gen(function* () {
+      // The router's own parameter is decoded as a whole, so it cannot tell "/" from %2F.
+      const [path = ""] = (yield* HttpServerRequest).url.split("?", 1)
+      const [type = "", ...rest] = segmentsOf(actorsRoot, path) ?? []
+      const found = types.includes(type) ? compiled.get(type) : undefined
+      return yield* locateActor(yield* found ?? missing("type of actor", type, types), rest)
+    })
     const respond = (problem: ProblemDetails.ProblemDetails) => Effect.succeed(ProblemDetails.toResponse(problem))
-    yield* router.add("POST", `${root}/:service/:procedure`, Effect.catch(called, respond))
-    for (const method of ["GET", "PUT", "PATCH", "DELETE"] as const) {
-      yield* router.add(method, `${root}/:service/:procedure`, Effect.catch(Effect.as(located, onlyPost), respond))
-    }
+    const serve = Effect.fnUntraced(
+      function* <R>(path: `/${string}`, located: Effect.Effect<Target, ProblemDetails.ProblemDetails, R>) {
+        const called = Effect.flatMap(located, (target) => Effect.flatMap(posted, (one) => call(cluster, target, one)))
+        yield* router.add("POST", path, Effect.catch(called, respond))
+        for (const method of ["GET", "PUT", "PATCH", "DELETE"] as const) {
+          yield* router.add(method, path, Effect.catch(Effect.as(located, onlyPost), respond))
+        }
+      },
+    )
+    yield* serve(`${root}/:service/:procedure`, ofService)
+    yield* serve(`${actorsRoot}/*`, ofActor)
     yield* router.add("GET", `${root}/:service/watch`, withClient(Effect.catch(Effect.flatMap(named, watch), respond)))
   }))
 
@@ -260,10 +309,11 @@ export const answerDirectly = (
   cluster: Cluster,
   service: HttpService,
   procedure: string,
+  key: ActorKey | undefined,
   posted: Posted,
 ): Effect.Effect<DirectResponse> => {
   const refusal = refusalOfHeaders("POST", posted.headers) ?? refusalOfBody(posted.body, posted.headers)
   if (refusal !== undefined) return Effect.succeed(toDirect(refusal))
   const endpoint = service.endpoints.get(procedure) ?? violated(`${procedure} is declared, but has no endpoint`)
-  return Effect.map(call(cluster, service, endpoint, posted), toDirect)
+  return Effect.map(call(cluster, { service, endpoint, key }, posted), toDirect)
 }

@@ -14,6 +14,7 @@ import { HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as ProblemDetails from "effect/http/ProblemDetails"
 import { type HeaderFields, retryOfEventSource } from "../../replicated/wire/http.ts"
+import { actorsRoot, otherKeys } from "./actors.ts"
 import { problemWithKey } from "./idempotency.ts"
 import { blank } from "./problems.ts"
 
@@ -57,6 +58,8 @@ const nothing = respond(
   404,
   'no endpoint has this method and path; /docs lists them all. Within a key, write "/" as %2F, ";" as %3B, and "%" as %25',
 )
+
+const noActor = respond(404, `no actor has this path; /docs lists them all. ${otherKeys}`)
 
 /** The problem of a body that is not declared as JSON. */
 export const noJson: ProblemDetails.ProblemDetails = blank(
@@ -111,7 +114,7 @@ export const layer: Layer.Layer<never, never, HttpRouter.HttpRouter> = HttpRoute
       const { headers, method, url } = request
       const problem = problemWithUrl(url)
       if (problem !== undefined) return respond(400, problem)
-      if (isInexact(url)) return nothing
+      if (isInexact(url)) return url.startsWith(actorsRoot) ? noActor : nothing
       const refusal = refusalOfHeaders(method, headers) ?? (hasBody(method) ? yield* checkBody(request) : undefined)
       if (refusal !== undefined) return refusal
       const response = yield* Effect.catch(answer, (error) =>
