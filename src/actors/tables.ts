@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Effect, Iterable, Option, Result, Schema, SchemaAST } from "effect"
+import { Effect, Formatter, Iterable, Option, Predicate, Result, Schema, SchemaAST } from "effect"
 import { checkOptions } from "../internal/options.ts"
 import type { ActorKey, ActorKeys } from "../model/ActorKey.ts"
 import * as Table from "../model/Table.ts"
@@ -46,7 +46,10 @@ export const wrappingOf = ({ schema: actor }: ActorKeys, schema: Schema.Top, wha
   const stored: Schema.Top = schema.mapFields((fields) => ({ actor, ...fields }), { unsafePreserveChecks: true })
   return {
     schema: stored as Wrapping["schema"],
-    wrap: (actor, value) => ({ ...Object(value), actor }),
+    wrap: (actor, value) => {
+      if (Predicate.isObject(value)) return { ...value, actor }
+      throw new TypeError(`${what} must be an object, but is ${Formatter.format(value)}; return the whole new value`)
+    },
     unwrap: ({ actor: _, ...value }) => Object.freeze(value),
   }
 }
