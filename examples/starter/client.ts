@@ -1,13 +1,13 @@
-/** A client of the cluster that `main.ts start` runs. Set SYNOD_NODES to reach other nodes, and SYNOD_TOKEN if they need one. */
+/** A client of the cluster that `main.ts dev` or `main.ts start` runs. Set SYNOD_NODES to reach other nodes, and SYNOD_TOKEN if they need one. */
 import { Config, Console, Effect } from "effect"
 import { WebSocketClient } from "@synod/synod"
 import { Stock } from "./service.ts"
 
 const visit = Effect.gen(function* () {
-  const stock = yield* Stock.client
-  yield* stock.Add({ item: "chair", count: 3 })
-  yield* stock.Take({ item: "chair", count: 1 })
-  yield* Console.log(`${yield* stock.Count({ item: "chair" })} chairs are left`)
+  const chairs = (yield* Stock.client)("chair")
+  yield* chairs.Add({ count: 3 })
+  yield* chairs.Take({ count: 1 })
+  yield* Console.log(`${yield* chairs.Count()} chairs are left`)
 })
 
 await Effect.runPromise(Effect.gen(function* () {

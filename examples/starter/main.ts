@@ -1,5 +1,5 @@
 /** The program of the nodes. It has all commands of `synod`: run it with `--help`. */
 import { main } from "@synod/synod/cli"
-import { invariants, Stock } from "./service.ts"
+import { invariants, StockServer } from "./service.ts"
 
-main({ services: [Stock], invariants })
+main({ services: [StockServer], invariants })

@@ -1,41 +1,42 @@
-/** A replicated service: its procedures, its state, and a handler for each procedure. */
-import { Option, Schema } from "effect"
+/** An actor per item. A web page may import `Stock`, so move that to a file of its own once you have one. */
+import { Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Invariant, ReadOnly, ReplicatedService, Table } from "@synod/synod"
+import { Actor, Invariant, ReadOnly } from "@synod/synod"
 
 export class OutOfStock extends Schema.TaggedError<OutOfStock>()("OutOfStock", { left: Schema.Int }) {}
 
-const goods = { item: Schema.String, count: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 1000 })) }
-const Shelves = Table.schema(Schema.Struct({ item: Schema.String, count: Schema.Int }), { key: ({ item }) => item })
+const goods = { count: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 1000 })) }
 
-const countOf = (shelves: typeof Shelves.Type, item: string) =>
-  Option.getOrUndefined(Table.get(shelves, item))?.count ?? 0
-
-export const Stock = ReplicatedService.make("Stock", {
+/** The contract: what callers see. */
+export const Stock = Actor.make("Stock", {
+  key: Schema.String,
   rpcs: RpcGroup.make(
     Rpc.make("Add", { payload: goods }),
     Rpc.make("Take", { payload: goods, error: OutOfStock }),
-    Rpc.make("Count", { payload: { item: Schema.String }, success: Schema.Int }).annotate(ReadOnly, true),
+    Rpc.make("Count", { success: Schema.Int }).annotate(ReadOnly, true),
   ),
-  state: Shelves,
-  initial: Table.empty(Shelves),
-  // A handler takes the state and a payload, and returns the next state and a result.
+})
+
+/** The state of one actor, and a handler for each procedure. If a handler fails, nothing has changed. */
+export const StockServer = Actor.implement(Stock, {
+  state: Schema.Struct({ left: Schema.Int }),
+  initial: { left: 0 },
   handlers: {
-    *Add(shelves, { count, item }) {
-      return [Table.set(shelves, { item, count: countOf(shelves, item) + count }), undefined]
+    *Add({ count }, stock) {
+      yield* stock.update(({ left }) => ({ left: left + count }))
     },
-    *Take(shelves, { count, item }) {
-      const left = countOf(shelves, item)
+    *Take({ count }, stock) {
+      const { left } = yield* stock.state
       if (left < count) return yield* new OutOfStock({ left })
-      return [Table.set(shelves, { item, count: left - count }), undefined]
+      yield* stock.set({ left: left - count })
     },
-    *Count(shelves, { item }) {
-      return [shelves, countOf(shelves, item)]
+    *Count(_, stock) {
+      return (yield* stock.state).left
     },
   },
 })
 
 /** `simulate` checks these after every call. */
 export const invariants = [
-  Invariant.make("no count is negative", [Stock], (shelves) => [...shelves].every(({ count }) => count >= 0)),
+  Invariant.make("no count is negative", [StockServer], ({ actors }) => [...actors].every(({ left }) => left >= 0)),
 ]

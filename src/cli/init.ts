@@ -46,6 +46,7 @@ const tasks = [
     "deno run -A main.ts simulate --service stock",
     "days of simulated faults",
   ],
+  ["dev", "node main.ts dev", "deno run -A main.ts dev", "in place of start: one node that restarts after each edit"],
 ] as const
 
 const lines = (rows: ReadonlyArray<readonly [command: string, comment: string]>): string => {
@@ -105,7 +106,7 @@ docker compose up --wait`),
 const common = (name: string, image: Containers.Image, ...paragraphs: ReadonlyArray<string>): Files => ({
   "README.md": [
     `# ${name}\n`,
-    "A replicated service, made with Synod. Begin with `service.ts`.\n",
+    "Replicated actors, made with Synod. Begin with `service.ts`.\n",
     ...paragraphs,
     ...inContainers(image.run.join(" ")),
   ].join("\n"),

@@ -12,15 +12,16 @@ needs("curl")
 it("a cluster starts, and answers the commands of the README and of the page on HTTP", async () => {
   const cluster = boot({}, new URL("../../examples/first-service/theatre.ts", import.meta.url).pathname)
   await cluster.up()
-  const here = (line: string) => line.replace(":7201", `:${cluster.port + 100}`)
+  const here = (line: string) => line.replace(/:720[01]/, `:${cluster.port + 100}`)
   const page = commandsOf("docs/http.md")
   const [watching = ""] = page.filter((line) => line.startsWith("curl -N"))
   const said: Array<string> = []
-  for (const line of [...commands, ...page.filter((line) => line !== watching)]) {
+  // The README's first command needs its counter.
+  for (const line of [...commands.slice(1), ...page.filter((line) => line !== watching)]) {
     said.push(await sh(`${here(line)} || echo "exit $?"`, { SYNOD_NODES: cluster.nodes }))
   }
   expect(said).toEqual([
-    ...answers,
+    ...answers.slice(1),
     `{"revision":2}`,
     expect.stringContaining(`"key":"soup","value":"tomato"`),
     expect.stringMatching(/"token":\d+/),
@@ -32,7 +33,7 @@ it("a cluster starts, and answers the commands of the README and of the page on 
 
   // The last command has an Idempotency-Key.
   for (const other of [101, 102]) {
-    expect(await sh(`${page.at(-1)}`.replace(":7201", `:${cluster.port + other}`), {})).toBe(said.at(-1))
+    expect(await sh(`${page.at(-1)}`.replace(":7200", `:${cluster.port + other}`), {})).toBe(said.at(-1))
   }
 
   const watch = spawn("sh", ["-c", `exec ${here(watching)} --silent`], { stdio: ["ignore", "pipe", "pipe"] })

@@ -7,8 +7,7 @@ export const commands: ReadonlyArray<string> = commandsOf("README.md").filter((l
 )
 
 export const answers: ReadonlyArray<unknown> = [
+  "2",
   expect.stringContaining("revision 1"),
-  expect.stringContaining(`"value":"green"`),
-  expect.stringMatching(/^\d+$/m),
   expect.stringMatching(/^\| a .*\| yes /m),
 ]

@@ -1,6 +1,6 @@
 import { Effect, Logger } from "effect"
 import { TestCluster } from "@synod/synod/testing"
-import { Stock } from "../../../examples/starter/service.ts"
+import { Stock, StockServer } from "../../../examples/starter/service.ts"
 import type { Slip } from "../Slip.ts"
 
 export const slip: Slip = {
@@ -9,14 +9,14 @@ export const slip: Slip = {
   edits: [{
     file: "examples/starter/service.ts",
     from: "if (left < count)",
-    to: "if (left ? left < count : !Table.has(shelves, item))",
+    to: "if (left ? left < count : !(yield* stock.exists))",
   }],
   witness: Effect.gen(function* () {
-    const stock = yield* Stock.client
-    yield* stock.Add({ item: "lamp", count: 7 })
-    yield* stock.Take({ item: "lamp", count: 7 })
-    yield* Effect.ignore(stock.Take({ item: "lamp", count: 2 }))
-    const count = yield* stock.Count({ item: "lamp" })
+    const stock = (yield* Stock.client)("lamp")
+    yield* stock.Add({ count: 7 })
+    yield* stock.Take({ count: 7 })
+    yield* Effect.ignore(stock.Take({ count: 2 }))
+    const count = yield* stock.Count()
     return count === 0 ? undefined : `the shelf has ${count} lamps`
-  }).pipe(Effect.provide(TestCluster.layer({ services: [Stock] })), Effect.provide(Logger.layer([]))),
+  }).pipe(Effect.provide(TestCluster.layer({ services: [StockServer] })), Effect.provide(Logger.layer([]))),
 }
