@@ -4,6 +4,7 @@
  * @module
  */
 import type { Suites } from "./harness/Suite.ts"
+import { actors } from "./suites/actors.ts"
 import { atomicCommit } from "./suites/atomic-commit.ts"
 import { campaign } from "./suites/campaign.ts"
 import { capacity } from "./suites/capacity.ts"
@@ -44,6 +45,7 @@ export const suites: Suites = [
   httpLadder,
   etcd,
   growth,
+  actors,
   liveQueries,
   failOverSuite,
   views,
