@@ -1,5 +1,5 @@
 /**
- * Test services and protocols: in a test cluster, in simulated days of faults, and in the explorer.
+ * Test actors, services and protocols: alone, in a test cluster, in simulated days of faults, and in the explorer.
  *
  * @example Write while the leader is down
  * ```ts
@@ -16,6 +16,9 @@
  * ```
  * @module
  */
+
+// Actors without a cluster
+export { type EnqueuedJob, type SentMessage, TestActor, type TestActorService } from "./TestActor.ts"
 
 // Clusters in this process
 export { TestCluster, type TestClusterOptions, type TestClusterService, type TestNode } from "./cluster/TestCluster.ts"

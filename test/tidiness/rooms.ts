@@ -118,6 +118,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("testing/loopback", ["network", "model"], { files: /^src\/testing\/loopback\.ts$/ }),
   room("testing/conformance", ["testing/loopback", "testing/simulation", "testing/checking", ...protocols]),
   room("testing/cluster", ["testing/simulation", "serve", ...services, ...protocols, "internal"]),
+  room("test actor", ["actors", "serve", ...services, "runtime", "model"], { files: /^src\/testing\/TestActor\.ts$/ }),
   room("campaign entry", tools("campaign", "builtin"), { files: /^src\/testing\/campaign\/mod\.ts$/ }),
   room("testing/campaign", belowCampaigns),
   room("testing/builtin/stores", ["effect", ...tools("campaign", "simulation"), ...services, "model"]),
@@ -136,6 +137,7 @@ export const rooms: ReadonlyArray<Room> = [
   ]),
   room("testing/compare", ["testing/loopback", "testing/simulation", "serve", "variants", ...protocols, "internal"]),
   room("testing", [
+    "test actor",
     "testing/compare",
     ...tools("checking", "faults", "explore", "pictures", "simulation", "conformance", "cluster", "campaign"),
     "campaign entry",

@@ -1,0 +1,255 @@
+/**
+ * Actors on one state machine, without a cluster. Nothing runs in the background: whenever the test looks or calls, the
+ * machine first goes through the time that has passed, from one due moment to the next.
+ *
+ * @module
+ */
+import { Clock, Context, Effect, Layer, Result, Schema, Stream } from "effect"
+import * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import { TestClock } from "effect/testing"
+import { Current } from "../actors/Current.ts"
+import * as Outbox from "../actors/Outbox.ts"
+import type { State } from "../actors/Type.ts"
+import type { Actor, JobTypes } from "../actors/types.ts"
+import { messageOf } from "../internal/messageOf.ts"
+import { checkOptions } from "../internal/options.ts"
+import * as Table from "../model/Table.ts"
+import type { Procedure } from "../replicated/client/calls.ts"
+import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
+import type { ReplicatedClientService } from "../replicated/client/ReplicatedClientService.ts"
+import { propsOf } from "../replicated/machine/annotations.ts"
+import { latest } from "../replicated/machine/ClusterVersion.ts"
+import { LeaderEvaluator } from "../replicated/machine/LeaderEvaluator.ts"
+import { compile } from "../replicated/machine/Procedure.ts"
+import { StateMachine } from "../replicated/machine/StateMachine.ts"
+import * as ReplicatedService from "../replicated/ReplicatedService.ts"
+import type * as Wire from "../replicated/wire/messages.ts"
+import { service as transactions } from "../replicated/wire/transactions.ts"
+import * as SchemaCodec from "../runtime/SchemaCodec.ts"
+import type { Services } from "../serve/services.ts"
+
+/** A message that has gone to the actor with this key. */
+export type SentMessage<Key, Rpcs extends Rpc.Any> = Rpcs extends Rpc.Any
+  ? { readonly key: Key; readonly procedure: Rpcs["_tag"]; readonly payload: Rpc.Payload<Rpcs> }
+  : never
+
+/** A job that waits for the test to end it. */
+export interface EnqueuedJob<Payload, Success> {
+  readonly payload: Payload
+  readonly succeed: (value: Success) => Effect.Effect<void>
+  /** Ends it as if its last attempt had failed with this message. */
+  readonly fail: (error: string) => Effect.Effect<void>
+}
+
+/** What a test sees of its actors, besides their answers. */
+export interface TestActorService {
+  /** All messages so far to actors of a type that is not under test. A dated message counts from its date. */
+  readonly sent: <Key, Rpcs extends Rpc.Any>(
+    to: Actor<string, Key, Rpcs>,
+  ) => Effect.Effect<ReadonlyArray<SentMessage<Key, Rpcs>>>
+  /** The jobs that have not ended, the oldest first. Those of one call keep their order only under one `orderBy`. */
+  readonly jobs: <Payload, Success>(
+    job: JobTypes<string, Payload, Success>,
+  ) => Effect.Effect<ReadonlyArray<EnqueuedJob<Payload, Success>>>
+  /**
+   * Takes the reports of the messages, timers and jobs that have failed or died. Those are not tried again. While a report
+   * is not taken, every other step of the test dies, and so does its end.
+   */
+  readonly failures: Effect.Effect<ReadonlyArray<string>>
+}
+
+type Addressed = { readonly key: unknown; readonly payload: unknown }
+type Mailbox = Array<Addressed & { readonly procedure: string }>
+
+/** Takes the place of a type of actor, and keeps its messages. */
+const standIn = ({ name, rpcs }: ReplicatedService.AnyContract, mailbox: Mailbox): ReplicatedService.Any => {
+  const keep = (procedure: string) =>
+    function* (state: null, { key, payload }: Addressed) {
+      const isMessage = (yield* Current)?._tag === "Delivery"
+      if (!isMessage) throw new Error(`a direct call needs its implementation; ${cureOfLack(name)}`)
+      mailbox.push({ key, procedure, payload })
+      return [state, undefined]
+    }
+  const answerless = Array.from(
+    rpcs.requests.values(),
+    (rpc) => Rpc.make(rpc._tag, { payload: propsOf(rpc).payloadSchema }).annotateMerge(rpc.annotations),
+  )
+  const handlers = Object.fromEntries(answerless.map(({ _tag }) => [_tag, keep(_tag)]))
+  const definition: object = { rpcs: RpcGroup.make(...answerless), state: Schema.Null, initial: null, handlers }
+  // Each procedure has a handler that fits it.
+  return ReplicatedService.make(name, definition as ReplicatedService.Definition<never, null, never>)
+}
+
+const cureOfLack = (name: string): string => `add ${name} to the services of TestActor.layer`
+
+const origin = "test"
+
+/** The services under test, those that they use, and stand-ins for the other actors. */
+class Machine extends LeaderEvaluator {
+  readonly #actors: ReadonlyArray<string>
+  readonly #failures: Array<string>
+  /** The ids of all jobs so far, each with its place. */
+  readonly #places = new Map<string | undefined, number>()
+  readonly mailboxes: ReadonlyMap<string, Mailbox>
+
+  constructor(tested: Services, run: (effect: Effect.Effect<unknown>) => void) {
+    const [all, mailboxes] = [new Map(tested.map((one) => [one.name, one])), new Map<string, Mailbox>()]
+    for (const { uses = [] } of all.values()) for (const one of uses) all.set(one.name, all.get(one.name) ?? one)
+    for (const contract of [...all.values()].flatMap(({ contracts = [] }) => contracts)) {
+      if (all.has(contract.name)) continue
+      const mailbox: Mailbox = []
+      mailboxes.set(contract.name, mailbox)
+      all.set(contract.name, standIn(contract, mailbox))
+    }
+    const failures: Array<string> = []
+    // Any other defect reaches its caller, or stays with its message.
+    const onDefect = (where: string, defect: unknown) => {
+      if (where.includes(".onDue")) failures.push(`${where} died: ${messageOf(defect)}`)
+    }
+    const services = Array.from(all.values(), (one) => compile(one))
+    const empty = new StateMachine(services, onDefect, () => {}, onDefect, () => {}, { origin, run })
+    super(empty, new Map(), { overrunOf: () => undefined, isDeploying: () => false })
+    this.mailboxes = mailboxes
+    this.#failures = failures
+    this.#actors = tested.filter(({ rpcs }) => rpcs.requests.has("_finish")).map(({ name }) => name)
+  }
+
+  /** Runs all that is due until a time, each at its own moment. */
+  advance(untilMs: number): void {
+    const dueMs = () => Math.max(this.nowMs, Math.ceil(Math.min(this.serviceDue, this.dateDue)))
+    const nowMs = Math.max(this.nowMs, Math.floor(untilMs))
+    while (dueMs() <= nowMs) this.#tick(dueMs())
+    this.#tick(nowMs)
+    this.findJobs()
+  }
+
+  /** Runs a procedure. `context` has what its middleware would provide. */
+  perform({ payload, procedure, service }: Procedure, context: Context.Context<never>): Wire.Exit {
+    const found = this.mailboxes.has(service) ? undefined : this.services.get(service)
+    if (found === undefined) throw new Error(`the test has called ${service}.${procedure}; ${cureOfLack(service)}`)
+    const provided = found.service.provided.encode(context)
+    const call = { _tag: "Call", session: "", request: 0, settled: 0, service, procedure, payload, provided } as const
+    const kept = this.schedule(call, 1)
+    if ("_tag" in kept) throw new Error(`${service}.${procedure} was refused: ${JSON.stringify(kept)}`)
+    return kept.exit
+  }
+
+  takeFailures(): ReadonlyArray<string> {
+    return this.#failures.splice(0)
+  }
+
+  /** The jobs that have not ended, the oldest first. The outbox keeps no such order, so call this after each call. */
+  findJobs(): ReadonlyArray<Outbox.Entry> {
+    const jobs = this.#actors.flatMap((name) => [...this.outboxOf(name)]).filter(({ kind }) => kind === "job")
+    const placeOf = ({ id }: Outbox.Entry) => this.#places.get(id) ?? this.#places.size
+    jobs.sort((a, b) => placeOf(a) - placeOf(b) || a.number - b.number || (a.payload < b.payload ? -1 : 1))
+    for (const job of jobs) this.#places.set(job.id, placeOf(job))
+    return jobs
+  }
+
+  outboxOf(actor: string): Outbox.Outbox {
+    // It is the service of an actor.
+    return (this.inner.named(actor).value as State).system.outbox
+  }
+
+  #tick(nowMs: number): void {
+    const { batches } = this
+    this.evaluate({ origin, number: batches, seen: batches, nowMs, seed: 1, rules: latest, length: 0, entries: [] })
+    if (this.spoiled !== undefined) throw this.spoiled.defect
+    for (const service of this.#actors) {
+      for (const entry of Table.range(this.outboxOf(service), { index: "faulty" })) {
+        this.#failures.push(`${entry.service}.${entry.procedure} from ${service} ${entry.actor}: ${entry.fault?.error}`)
+        this.perform({ service, procedure: "_discard", payload: { entry: Outbox.keyOf(entry) } }, Context.empty())
+      }
+    }
+  }
+}
+
+/** Runs a step of the test at the present time. Dies if a failure has gone unnoticed. */
+const step = <A>(machine: Machine, use: (context: Context.Context<never>) => A): Effect.Effect<A> =>
+  Effect.zipWith(failuresOf(machine), Effect.context<never>(), (failures, context) => {
+    if (failures.length === 0) return use(context)
+    const cure = 'if the test expects that, take it with "failures" of TestActor'
+    throw new Error(`a message, a timer or a job has failed; ${cure}\n${failures.join("\n")}`)
+  })
+
+const failuresOf = (machine: Machine): Effect.Effect<ReadonlyArray<string>> =>
+  Effect.map(Clock.currentTimeMillis, (nowMs) => {
+    machine.advance(nowMs)
+    return machine.takeFailures()
+  })
+
+const clientOf = (machine: Machine): ReplicatedClientService => {
+  const lacking = (what: string) => Effect.die(new Error(`TestActor has no ${what}; use a TestCluster`))
+  const call = (asked: Procedure) =>
+    asked.service === transactions ? lacking("transactions") : step(machine, (given) => machine.perform(asked, given))
+  return {
+    call,
+    query: (procedure) => Effect.map(call(procedure), (exit) => ({ _tag: "Answered", id: 0, exit, ageMs: 0 })),
+    live: () => Stream.fromEffect(lacking("live queries")),
+    watch: () => Stream.fromEffect(lacking("watches")),
+    status: Effect.succeed([]),
+    outage: Stream.make(undefined),
+  }
+}
+
+const enqueued = <Payload, Success>(
+  machine: Machine,
+  { name, payload, success }: JobTypes<string, Payload, Success>,
+  job: Outbox.Entry,
+): EnqueuedJob<Payload, Success> => {
+  const end = (ended: Result.Result<Success, string>) =>
+    step(machine, (context) => {
+      const first = machine.findJobs().find(({ actor, lane, service }) =>
+        actor === job.actor && lane === job.lane && service === job.service
+      )
+      if (first?.id !== job.id) {
+        throw new Error(`this job "${name}" has ended, or waits for another; end each once, in order`)
+      }
+      const result = JSON.stringify(SchemaCodec.make(Schema.Result(success, Schema.String)).encode(ended))
+      const error = Result.isFailure(ended) ? ended.failure : null
+      const payload = { entry: Outbox.keyOf(job), id: String(job.id), result, error }
+      machine.perform({ service: job.service, procedure: "_finish", payload }, context)
+    })
+  return {
+    payload: Effect.runSync(SchemaCodec.make(payload).decode(JSON.parse(job.payload))),
+    succeed: (value) => end(Result.succeed(value)),
+    fail: (error) => end(Result.fail(error)),
+  }
+}
+
+const serviceOf = (machine: Machine): TestActorService => ({
+  sent: <Key, Rpcs extends Rpc.Any>({ name }: Actor<string, Key, Rpcs>) =>
+    step(machine, () => {
+      const mailbox: ReadonlyArray<unknown> | undefined = machine.mailboxes.get(name)
+      // The Schemas of the contract have decoded them.
+      if (mailbox !== undefined) return [...mailbox] as ReadonlyArray<SentMessage<Key, Rpcs>>
+      throw new Error(`"${name}" is under test, or in no option "uses"; "sent" is for the other actors that they use`)
+    }),
+  jobs: (job) =>
+    step(
+      machine,
+      () =>
+        machine.findJobs().filter(({ procedure }) => procedure === job.name).map((one) => enqueued(machine, job, one)),
+    ),
+  failures: failuresOf(machine),
+})
+
+const make = Effect.fnUntraced(function* (options: { readonly services: Services }) {
+  checkOptions("TestActor.layer", options, { services: "array" }, "all")
+  const run = Effect.runForkWith(yield* Effect.context<never>())
+  const machine = new Machine(options.services, (effect) => void run(effect))
+  yield* Effect.addFinalizer(() => step(machine, () => {}))
+  return Context.add(Context.make(ReplicatedClient, clientOf(machine)), TestActor, serviceOf(machine))
+})
+
+/** Actors without a cluster. */
+export class TestActor extends Context.Service<TestActor, TestActorService>()("@synod/synod/testing/TestActor") {
+  /**
+   * Runs these implementations, and provides their client and a `TestClock`. The client also reaches internal procedures.
+   * Neither middleware nor the workers of jobs run: provide to a call what its middleware would.
+   */
+  static readonly layer = (options: { readonly services: Services }): Layer.Layer<TestActor | ReplicatedClient> =>
+    Layer.provideMerge(Layer.effectContext(make(options)), TestClock.layer())
+}
