@@ -14,7 +14,7 @@ import { exportCommand, importCommand } from "./command/files.ts"
 import { isUnclear, joinValues, markValue, pathOf, switches } from "./command/flags.ts"
 import { kvCommand } from "./command/kv.ts"
 import { membersCommand, protocolCommand } from "./command/members.ts"
-import { initCommand, keysCommand, serveCommand, startCommand } from "./command/nodes.ts"
+import { devCommand, devNodeCommand, initCommand, keysCommand, serveCommand, startCommand } from "./command/nodes.ts"
 import { rowsCommand, tablesCommand } from "./command/rows.ts"
 import {
   chaosCommand,
@@ -34,7 +34,7 @@ import { makeReadFile } from "./pipes.ts"
 export const synod = Command.make("synod").pipe(
   Command.withDescription("Runs, tests and uses a cluster of replicated services"),
   Command.withSubcommands([
-    { group: "Projects", commands: [initCommand] },
+    { group: "Projects", commands: [initCommand, devCommand, devNodeCommand] },
     {
       group: "Nodes",
       commands: [

@@ -6,6 +6,9 @@
 import { Data, Effect, Result } from "effect"
 import { counted } from "../internal/counted.ts"
 import { rest } from "../internal/time/rest.ts"
+import * as Log from "../model/Log.ts"
+import type { NodeId } from "../model/NodeId.ts"
+import { Slot } from "../model/Slot.ts"
 import { allPropose } from "../protocols/Claims.ts"
 import type { Decided } from "../protocols/log/Engine.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
@@ -25,11 +28,15 @@ import { Logs } from "./logs.ts"
 import { print } from "./output.ts"
 
 /** There was no data to look at, or the program is invalid. */
-class NotChecked extends Data.TaggedError("NotChecked")<{ readonly problem: string }> {
+export class NotChecked extends Data.TaggedError("NotChecked")<{ readonly problem: string }> {
   override get message(): string {
     return `nothing was checked: ${this.problem}`
   }
 }
+
+/** A finding as a line of output. */
+export const lineOf = ({ fails, service, text }: Finding): string =>
+  `${fails ? "FAILS" : "note "}  ${service === null ? "" : `${service}: `}${text}`
 
 const linesOf = ({ findings, services }: Preflight, source: string): ReadonlyArray<string> => {
   const checked = services.map(({ name, rows }) => rows === 0 ? name : `${name} (${counted(rows, "row")})`)
@@ -37,9 +44,7 @@ const linesOf = ({ findings, services }: Preflight, source: string): ReadonlyArr
   const none = isUnreadable ? "this program cannot read its data" : "no data of this program's services"
   return [
     `Checked ${source}: ${checked.join(", ") || none}`,
-    ...findings.map(({ fails, service, text }) =>
-      `${fails ? "FAILS" : "note "}  ${service === null ? "" : `${service}: `}${text}`
-    ),
+    ...findings.map(lineOf),
     findings.some(({ fails }) => fails)
       ? "This deploy has not passed the check."
       : "This program can read all of that data.",
@@ -64,18 +69,23 @@ const roomOf = (nodes: ReadonlyArray<Status>): Effect.Effect<Room> =>
     ),
   }))
 
+/** Holds this program's services against the data. */
+const inspect = Effect.fnUntraced(function* (node: NodeId, { slots, snapshot: { end, parts } }: Decided, room: Room) {
+  const services = Services.including((yield* Extensions).services)
+  const program = yield* Effect.mapError(
+    Effect.fromResult(compileAll({ id: node, services })),
+    ({ problem }) => new NotChecked({ problem }),
+  )
+  const snapshot = end === 0 ? undefined : { parts, stores: yield* Effect.orDie(temporaryStores()) }
+  // A signal is heard only between slices.
+  return yield* Effect.orDie(inSlices(preflight(program, snapshot, slots.flat(), room), rest))
+})
+
 /** Prints the findings, and returns the exit code. */
 const check = Effect.fnUntraced(
   function* ({ cluster, node, protocol, time }: Omit<Backup, "kept">, decided: Decided, room: Room) {
-    const services = Services.including((yield* Extensions).services)
-    const program = yield* Effect.mapError(
-      Effect.fromResult(compileAll({ id: node, services })),
-      ({ problem }) => new NotChecked({ problem }),
-    )
-    const { slots, snapshot: { end, parts } } = decided
-    const snapshot = end === 0 ? undefined : { parts, stores: yield* Effect.orDie(temporaryStores()) }
-    // A signal is heard only between slices.
-    const inData = yield* Effect.orDie(inSlices(preflight(program, snapshot, slots.flat(), room), rest))
+    const { slots, snapshot: { end } } = decided
+    const inData = yield* inspect(node, decided, room)
     const runsCalls = (yield* Logs).some((log) => log.name === protocol && allPropose(log))
     const found = runsCalls ? { ...inData, findings: [...inData.findings, ofManyLeaders] } : inData
     yield* print(
@@ -88,11 +98,23 @@ const check = Effect.fnUntraced(
   Effect.scoped,
 )
 
+const explainedAt = (from: string) =>
+  Effect.mapError((problem: string) => new NotChecked({ problem: `"${from}": ${problem}` }))
+
 /** Checks against a backup of any kind. */
 export const ofBackup = Effect.fnUntraced(function* (from: string, until: Until | undefined) {
-  const explained = Effect.mapError((problem: string) => new NotChecked({ problem: `"${from}": ${problem}` }))
+  const explained = explainedAt(from)
   const backup = yield* explained(open(from, until))
   return yield* check(backup, yield* explained(decidedOf(backup)), yield* roomOf([]))
+}, Effect.scoped)
+
+/** The findings on the disk of a cluster's only node, which has stopped. All that it has accepted counts as decided. */
+export const ofSoleNode = Effect.fnUntraced(function* (directory: string) {
+  const explained = explainedAt(directory)
+  const { kept: { state, ...kept }, ...backup } = yield* explained(open(directory))
+  const chosen = Slot.make(Log.endIndex(state.log))
+  const decided = yield* explained(decidedOf({ ...backup, kept: { ...kept, state: { ...state, chosen } } }))
+  return (yield* inspect(backup.node, decided, yield* roomOf([]))).findings
 }, Effect.scoped)
 
 /** Checks against the running cluster. */

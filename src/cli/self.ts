@@ -42,6 +42,9 @@ export const commit: Effect.Effect<string, never, Process.Spawner> = Effect.gen(
 /** The name of the command that simulates the days of a campaign. */
 export const workerName = "simulate-days"
 
+/** The name of the command that runs the node of `dev`. */
+export const devNodeName = "dev-node"
+
 /** The program is a bundle that contains Synod. */
 export class Bundled extends Schema.TaggedError<Bundled>()("Bundled", { command: Schema.String }) {
   override get message(): string {

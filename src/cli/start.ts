@@ -323,8 +323,10 @@ const keepAlive = Effect.fnUntraced(function* (node: NodeId, root: string, first
   })
 })
 
-const isData = (name: string): boolean =>
-  ["secret", unfinishedName, "views", flagsName, publicName].includes(name) || /^[a-z](\.key)?$/.test(name)
+/** Whether `start` or `dev` has made this entry of a directory. */
+export const isData = (name: string): boolean =>
+  ["secret", unfinishedName, "views", flagsName, publicName].includes(name) ||
+  /^([a-z](\.key)?|dev(-[\dT-]+)?)$/.test(name)
 
 /** Creates or checks the directory of a cluster. Returns how each node opens its disk, and how it proves who it is. */
 const openDirectory = Effect.fnUntraced(function* ({ directory, flags, members, protocol }: Cluster) {

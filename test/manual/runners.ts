@@ -4,6 +4,7 @@ export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
   [/^synod (export|import)\b/, "test/cli/files/commands.system.test.ts"],
   [/^deno run -A \S+\.ts export\b/, "test/cli/files/commands.system.test.ts"],
   [/^deno run -A \S+\.ts preflight/, "test/cli/deploy.system.test.ts"],
+  [/^deno run -A \S+\.ts dev$/, "test/cli/dev.system.test.ts"],
   [/^deno (run|test) -A (theatre|visit|follow|service\.test)\.ts\b/, "test/manual/first-service.system.test.ts"],
   [
     /^(synod (start --protocol pbft|keys|kv (put|get) colour)|export SYNOD_KEYS)\b/,
@@ -19,7 +20,7 @@ export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
   [/^(synod explore|deno run -N) .* --serve$/, "test/cli/stepping.system.test.ts"],
   [/^(synod|deno run -A main\.ts) explore\b/, "test/cli/explore.test.ts"],
   [/^deno task synod /, "test/manual/readme.system.test.ts"],
-  [/^((npx -y deno@[\d.]+|deno) task start$|curl .*localhost:7201)/, "test/manual/http.system.test.ts"],
+  [/^((npx -y deno@[\d.]+|deno) task start$|curl .*localhost:720[01])/, "test/manual/http.system.test.ts"],
   [
     /^(synod (serve|backup|restore)|systemctl|deno run -A --no-config install\.js|set -a;|curl --header) /,
     "test/manual/operating.system.test.ts",

@@ -21,6 +21,11 @@ export const chaosService = lazy<typeof import("../chaosService.ts")>(() =>
 )
 export const chaosLiar = lazy<typeof import("../chaosLiar.ts")>(() => import("../chaosLiar.ts" satisfies string))
 export const compare = lazy<typeof import("../compare.ts")>(() => import("../compare.ts" satisfies string))
+export const dev = Effect.andThen(
+  refuseInBundle("dev"),
+  lazy<typeof import("../dev/dev.ts")>(() => import("../dev/dev.ts" satisfies string)),
+)
+export const devNode = lazy<typeof import("../dev/node.ts")>(() => import("../dev/node.ts" satisfies string))
 export const explore = lazy<typeof import("../explore.ts")>(() => import("../explore.ts" satisfies string))
 export const init = Effect.andThen(
   refuseInBundle("init"),

@@ -1,5 +1,5 @@
 /**
- * `synod serve`, `start`, `keys` and `init`: the commands that set nodes up and run them.
+ * `synod serve`, `start`, `dev`, `keys` and `init`: the commands that set nodes up and run them.
  *
  * @module
  */
@@ -9,8 +9,9 @@ import { Argument, Command, Flag } from "effect/cli"
 import { flagOf } from "../../serve/settings/load.ts"
 import { type Setting, settings } from "../../serve/settings/settings.ts"
 import { maxFirstPort, maxStartNodes } from "../limits.ts"
+import { devNodeName } from "../self.ts"
 import { runCommand } from "./ending.ts"
-import { count, countOr, protocol, text, withDefaultText } from "./flags.ts"
+import { boolean, count, countOr, protocol, text, withDefaultText } from "./flags.ts"
 import * as Modules from "./modules.ts"
 
 export const serveCommand = Command.make(
@@ -77,6 +78,29 @@ export const startCommand = Command.make(
 ).pipe(
   Command.withDescription("Starts a cluster on this machine, with one process per node, and shows the nodes' output"),
 )
+
+const devFlags = {
+  directory: text("directory", "PATH", withDefaultText("The data is kept in its subdirectory dev", ".synod")).pipe(
+    Flag.filter((path) => path !== "", () => "a path"),
+    Flag.withDefault(".synod"),
+  ),
+  port: countOr(7100, "port", "PORT", "The port for peers. The port for clients is 100 above it", maxFirstPort),
+  migrate: boolean("migrate", "Run new migrations without asking. The data is still copied first"),
+}
+
+export const devCommand = Command.make(
+  "dev",
+  devFlags,
+  (options) => runCommand(Effect.flatMap(Modules.dev, ({ dev }) => dev(options))),
+).pipe(
+  Command.withDescription("Runs one node, restarts it after each edit, and says if the code no longer fits the data"),
+)
+
+export const devNodeCommand = Command.make(
+  devNodeName,
+  devFlags,
+  (options) => runCommand(Effect.flatMap(Modules.devNode, ({ run }) => run(options))),
+).pipe(Command.unlisted)
 
 export const keysCommand = Command.make(
   "keys",
