@@ -78,8 +78,9 @@ export const make = <const Name extends string, Payload, E, Success = void>(
   options: Options<Payload, Success, E>,
 ): Job<Name, Payload, Success> => {
   checkOptions(`the job "${name}"`, options, forms, "all")
+  const nothing: Schema.Top = Schema.Void
   // Without a Schema, `Success` has its default.
-  const { concurrency = 16, payload, success = Schema.Void as Schema.Top as Schema.Codec<Success, unknown> } = options
+  const { concurrency = 16, payload, success = nothing as Schema.Codec<Success, unknown> } = options
   if (![payload, success].every(Schema.isSchema)) {
     throw new TypeError(`"payload" and "success" of the job "${name}" must be Schemas; put fields into Schema.Struct`)
   }

@@ -39,7 +39,7 @@ export interface Worker {
 
 /** One attempt at a job. */
 export interface Attempt {
-  /** The same in every attempt, and in no other job. Use it as an idempotency key. */
+  /** Identifies the job in all its attempts. Use it as an idempotency key. */
   readonly id: string
   /** Counts from 1. */
   readonly attempt: number

@@ -6,7 +6,6 @@
 import { type Effect, type Layer, Schema, type Scope } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import { checkOptions } from "../internal/options.ts"
-import type { NodeId } from "../model/NodeId.ts"
 import type { ReplicatedClient } from "./client/ReplicatedClient.ts"
 import * as TypedClient from "./client/TypedClient.ts"
 import * as Local from "./machine/Local.ts"
@@ -20,6 +19,7 @@ import type {
   DueOutcome,
   Program,
   Programs,
+  SingletonRun,
   Using,
   WhenFull,
 } from "./machine/Service.ts"
@@ -32,7 +32,7 @@ export { unavailable } from "./machine/Service.ts"
 /** Work that runs on one node at a time, as the option `singletons` of `main` describes it. */
 export interface Singletons {
   readonly [name: string]: (
-    run: { readonly token: number; readonly node: NodeId },
+    run: SingletonRun,
   ) => Effect.Effect<unknown, unknown, ReplicatedClient | Scope.Scope>
 }
 

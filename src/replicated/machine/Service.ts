@@ -203,6 +203,12 @@ export type MayWatch<Rpcs extends Rpc.Any, State, Used extends string = never> =
   call: Call,
 ) => Body<boolean, never, RpcMiddleware.Provides<Rpc.Middleware<Rpcs>> | Using<Used>>
 
+/** One run of a singleton: its fencing token, and its node. */
+export interface SingletonRun {
+  readonly token: number
+  readonly node: NodeId
+}
+
 /** What the handlers of other services need to know of a service. */
 export interface AnyContract {
   readonly name: string
