@@ -18,7 +18,7 @@ import type { AnyProtocol } from "../protocols/Protocol.ts"
 import type { Invariant } from "../replicated/Invariant.ts"
 import { inFlatMemory } from "../runtime/AsyncContext.ts"
 import type { Application } from "../serve/Application.ts"
-import type { Services } from "../serve/services.ts"
+import { problemWithServices, type Services } from "../serve/services.ts"
 import type { Subject } from "../testing/campaign/mod.ts"
 import { run, synod } from "./command.ts"
 import { logUnreported, refuse, skipTeardown } from "./command/ending.ts"
@@ -129,7 +129,7 @@ export const main = (options: Options = {}): void => {
   )
   const ofProtocols = listed === undefined ? Effect.undefined : checkProtocols(args)
   ofProtocols.pipe(
-    Effect.map((problem) => problem ?? problemWithArguments(args)),
+    Effect.map((problem) => problem ?? problemWithServices(services) ?? problemWithArguments(args)),
     Effect.flatMap((problem) => problem === undefined ? run(args) : refuse(problem)),
     Effect.provideServiceEffect(Extensions, extensions),
     Effect.provide(platform),
