@@ -67,11 +67,16 @@ const badPayload = (detail: string): Payload => Result.fail(blank(400, detail))
 
 const decoder = new TextDecoder()
 
+const typeOfServices = /^application\/json\s*(;|$)/i
+
+/** `curl -d` calls any body a form. A web page gains nothing by that: the node's port checks its origin. */
+const typeOfActors = /^application\/(json|x-www-form-urlencoded)\s*(;|$)/i
+
 /** An empty body counts as an empty object. */
-const jsonOf = ({ body, headers }: Posted): Payload => {
+const jsonOf = ({ body, headers }: Posted, type: RegExp): Payload => {
   const text = decoder.decode(body)
   if (text === "") return Result.succeed({})
-  if (!/^application\/json\s*(;|$)/i.test(headers["content-type"] ?? "")) return Result.fail(noJson)
+  if (!type.test(headers["content-type"] ?? "")) return Result.fail(noJson)
   try {
     return Result.succeed(JSON.parse(text))
   } catch (error) {
@@ -129,7 +134,8 @@ const call = (
 ): Effect.Effect<HttpServerResponse.HttpServerResponse> => {
   const { endpoint, service: { service: { name: service } } } = target
   const [{ isReadOnly, rpc }, { access, headers }] = [endpoint, posted]
-  const payload = Result.flatMap(jsonOf(posted), (json) => payloadFor(target, json))
+  const type = target.key === undefined ? typeOfServices : typeOfActors
+  const payload = Result.flatMap(jsonOf(posted, type), (json) => payloadFor(target, json))
   if (Result.isFailure(payload)) return Effect.succeed(ProblemDetails.toResponse(payload.failure))
   const asked = { service, procedure: rpc._tag, payload: payload.success, ...callerOf(rpc, access, headers) }
   return Effect.match(

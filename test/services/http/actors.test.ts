@@ -68,6 +68,8 @@ const plain: ReadonlyArray<Case> = [
   ["Counter/%61/Add", by(3), 200, 5],
   ["Counter/b/Add", by(1), 200, 1, once],
   ["Counter/b/Add", by(1), 200, 1, once],
+  ["Counter/b/Add", by(1), 200, 2, { "content-type": "application/x-www-form-urlencoded" }],
+  ["Counter/b/Add", by(1), 415, problem("application/json"), { "content-type": "text/plain" }],
   ["Counter/c/Add", by(1), 422, problem("key"), once],
   ["Counter/a/Add", by("x"), 400, problem(`the payload does not match its Schema: Expected number\n  at ["by"]`)],
   ["Only/Who", "", 200, [null]],
@@ -199,6 +201,8 @@ const byHttp = async (port: number) => {
   }
   expect(await send("POST actors/Shop/a/Enter")).toBe(1)
   expect(await send("POST actors/Shop/a/Enter", { "x-stranger": "yes" })).toBe("403")
+  const form = { origin: "https://other.example", "content-type": "application/x-www-form-urlencoded" }
+  expect(await send("POST actors/Shop/a/Enter", form, {})).toBe("403")
   for (const [procedure, payload] of Object.entries(closed)) {
     const status = /^(_|Close)/.test(procedure) ? "401" : "404"
     expect(await send(`POST actors/Shop/a/${procedure}`), procedure).toBe(status)
