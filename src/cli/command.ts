@@ -14,6 +14,7 @@ import { exportCommand, importCommand } from "./command/files.ts"
 import { isUnclear, joinValues, markValue, pathOf, switches } from "./command/flags.ts"
 import { kvCommand } from "./command/kv.ts"
 import { membersCommand, protocolCommand } from "./command/members.ts"
+import { messagesCommand } from "./command/messages.ts"
 import { devCommand, devNodeCommand, initCommand, keysCommand, serveCommand, startCommand } from "./command/nodes.ts"
 import { rowsCommand, tablesCommand } from "./command/rows.ts"
 import {
@@ -73,6 +74,7 @@ export const synod = Command.make("synod").pipe(
         rowsCommand,
         exportCommand,
         importCommand,
+        messagesCommand,
         workflowsCommand,
         queuesCommand,
         transactionsCommand,

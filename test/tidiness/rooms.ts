@@ -150,6 +150,7 @@ export const rooms: ReadonlyArray<Room> = [
     ...tools("chaos", "compare", "campaign", "builtin", "faults", "explore", "stepper", "worlds"),
     "campaign entry",
     "worlds entry",
+    "actors",
     "serve",
     "variants",
     ...services,

@@ -38,6 +38,7 @@ export const lock = Effect.andThen(
 )
 export const measure = lazy<typeof import("../measure.ts")>(() => import("../measure.ts" satisfies string))
 export const members = lazy<typeof import("../members.ts")>(() => import("../members.ts" satisfies string))
+export const messages = lazy<typeof import("../work/messages.ts")>(() => import("../work/messages.ts" satisfies string))
 export const queues = lazy<typeof import("../work/queues.ts")>(() => import("../work/queues.ts" satisfies string))
 export const restore = lazy<typeof import("../restore.ts")>(() => import("../restore.ts" satisfies string))
 export const rows = lazy<typeof import("../rows.ts")>(() => import("../rows.ts" satisfies string))

@@ -1,0 +1,61 @@
+/**
+ * `synod messages`: see and mend the messages, timers and jobs of actors.
+ *
+ * @module
+ */
+import { Effect, Option } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import { asClient, client } from "./asClient.ts"
+import { usageError } from "./ending.ts"
+import { boolean, countOr, text, withJson } from "./flags.ts"
+import * as Modules from "./modules.ts"
+
+const type = text("type", "NAME", "Only those that actors of this type have sent").pipe(
+  Flag.optional,
+  Flag.map(Option.getOrUndefined),
+)
+
+const id = Argument.String("id").pipe(Argument.withDescription("The id, as list shows it"))
+
+const list = Command.make(
+  "list",
+  {
+    ...client,
+    type,
+    wantsAll: boolean("all", "Also list those that only wait for their turn or their date"),
+    limit: countOr(100, "limit", "COUNT", "How many to print, at most"),
+  },
+  ({ limit, type, wantsAll, ...at }) =>
+    asClient(at, Effect.flatMap(Modules.messages, ({ list }) => list(type, wantsAll, limit))),
+).pipe(withJson, Command.withDescription("Lists the messages, timers and jobs that are stuck or have failed"))
+
+const forOne = (verb: "show" | "discard", description: string) =>
+  Command.make(
+    verb,
+    { ...client, type, id },
+    ({ id, type, ...at }) => asClient(at, Effect.flatMap(Modules.messages, (messages) => messages[verb](type, id))),
+  ).pipe(withJson, Command.withDescription(description))
+
+const retry = Command.make(
+  "retry",
+  { ...client, type, id: Argument.optional(id) },
+  Effect.fnUntraced(function* ({ id, type, ...at }) {
+    const { retry, retryAll } = yield* Modules.messages
+    if (Option.isSome(id)) return yield* asClient(at, retry(type, id.value))
+    if (type !== undefined) return yield* asClient(at, retryAll(type))
+    return yield* usageError("synod messages retry", "Give an id, or --type to retry all that list shows for that type")
+  }),
+).pipe(
+  withJson,
+  Command.withDescription("Tries one again now. Without an id, all of --type that are stuck or have failed"),
+)
+
+export const messagesCommand = Command.make("messages").pipe(
+  Command.withDescription("Shows and mends the messages, timers and jobs of actors"),
+  Command.withSubcommands([
+    list,
+    forOne("show", "Prints one with its payload and its whole error"),
+    retry,
+    forOne("discard", "Deletes one for good. Those behind it go on. A job that runs is not interrupted"),
+  ]),
+)

@@ -1,0 +1,148 @@
+/**
+ * The messages, timers and jobs of actors, for `synod messages`. It needs none of their code.
+ *
+ * @module
+ */
+import { Effect, Option, Result, Stream } from "effect"
+import { createHash } from "node:crypto"
+import { contractOf } from "../../actors/admin.ts"
+import { type Entry, keyOf } from "../../actors/Outbox.ts"
+import { counted } from "../../internal/counted.ts"
+import type { Cursor } from "../../model/Table.ts"
+import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import { saysNoProcedure } from "../../replicated/wire/wording.ts"
+import { fieldsOf, print, printAll, printError, startOf } from "../output.ts"
+import { tableOf } from "../table.ts"
+import type { StoreCall } from "./Store.ts"
+
+/** An entry, and the type of actor that keeps it. */
+interface Found {
+  readonly type: string
+  readonly entry: Entry
+}
+
+/** Few, because entries come with their payloads. */
+const pageSize = 100
+
+/** How many requests are under way at a time. */
+const concurrency = 16
+
+const isActor = (service: string): StoreCall<boolean> =>
+  Effect.flatMap(contractOf(service).client, ({ _messages }) => _messages({ limit: 1, onlyFaulty: true })).pipe(
+    Effect.as(true),
+    Effect.catchTag("Rejected", (error) => saysNoProcedure(error.problem) ? Effect.succeed(false) : Effect.fail(error)),
+  )
+
+/** The one type of actor that the operator has named, or else all that the nodes run. */
+const typesOf = Effect.fnUntraced(function* (only: string | undefined) {
+  const nodes = (yield* (yield* ReplicatedClient).status).map(({ status }) => status)
+  const services = nodes.filter(Result.isSuccess).map(({ success }) => success.services ?? [])
+  if (services.length === 0) yield* Effect.forEach(nodes, Effect.fromResult)
+  const names = [...new Set(services.flat().map(({ name }) => name))]
+  if (only !== undefined && names.includes(only) && (yield* isActor(only))) return [only]
+  const types = yield* Effect.filter(names, isActor, { concurrency })
+  if (only === undefined) return types
+  const cure = types.length === 0 ? "the nodes run none" : `use ${types.join(", ")}`
+  return yield* Effect.fail(new Error(`there is no type of actor "${only}": ${cure}`))
+})
+
+const entriesOf = (types: ReadonlyArray<string>, onlyFaulty: boolean): Stream.Stream<Found, Error, ReplicatedClient> =>
+  Stream.flatMap(Stream.fromArray(types), (type) => {
+    const { client } = contractOf(type)
+    const pageAfter = Effect.fnUntraced(function* (after: Cursor | null) {
+      const { next, rows } = yield* (yield* client)._messages({ limit: pageSize, onlyFaulty, ...after && { after } })
+      return [rows.map((entry) => ({ type, entry })), next] as const
+    })
+    return Stream.paginate(null, pageAfter)
+  })
+
+/** The key of an entry holds users' text, so an operator gets its digest. */
+const idOf = ({ entry, type }: Found): string =>
+  createHash("sha256").update(JSON.stringify([type, keyOf(entry)])).digest("hex").slice(0, 12)
+
+/** A failed entry no longer says whether it was a timer. That is tried again as a message. */
+const kindOf = ({ id, kind }: Entry): string => id !== undefined ? "job" : kind === "timer" ? kind : "message"
+
+const stateOf = ({ fault, kind }: Entry): string => kind === "failed" ? kind : fault === undefined ? "waiting" : "stuck"
+
+const describe = (found: Found) => {
+  const { entry, entry: { actor, dateMs, fault, kind, lane, procedure, service }, type } = found
+  const [json, isJob] = [JSON.parse(entry.payload), kindOf(entry) === "job"]
+  return {
+    id: idOf(found),
+    kind: kindOf(entry),
+    state: stateOf(entry),
+    sender: { type, key: JSON.parse(actor) },
+    receiver: isJob ? null : { type: service, key: json.key },
+    procedure,
+    timer: kind === "timer" ? lane : null,
+    due: dateMs === null ? null : new Date(dateMs).toJSON(),
+    attempts: fault?.attempts ?? 0,
+    error: fault?.error ?? null,
+    payload: isJob ? json : json.payload,
+  }
+}
+
+const nameOf = (actor: { readonly type: string; readonly key: unknown } | null): string | null =>
+  actor === null ? null : actor.key === null ? actor.type : `${actor.type} ${JSON.stringify(actor.key)}`
+
+const head = ["id", "kind", "state", "sender", "receiver", "procedure", "attempts", "error"]
+
+const cellsOf = ({ attempts, error, id, kind, procedure, receiver, sender, state }: ReturnType<typeof describe>) =>
+  [id, kind, state, nameOf(sender), nameOf(receiver), procedure, `${attempts}`, error].map(startOf)
+
+/** Prints up to `limit` entries that are stuck or have failed. With `wantsAll`, also those that only wait. */
+export const list = Effect.fnUntraced(function* (type: string | undefined, wantsAll: boolean, limit: number) {
+  const found = yield* Stream.runCollect(Stream.take(entriesOf(yield* typesOf(type), !wantsAll), limit + 1))
+  const shown = found.slice(0, limit).map(describe)
+  const none = wantsAll ? "no message, timer or job waits" : "no message, timer or job is stuck or has failed"
+  yield* printAll(shown, shown.length === 0 ? none : tableOf([head, ...shown.map(cellsOf)]))
+  if (found.length > limit) yield* printError(`There are more than these ${limit}. Raise --limit to see them.`)
+})
+
+const gone = (id: string): Effect.Effect<never, Error> =>
+  Effect.fail(new Error(`no message, timer or job has the id "${id}" now: see synod messages list --all`))
+
+/** Searches the faulty entries first, since millions of others may wait. */
+const find = Effect.fnUntraced(function* (type: string | undefined, id: string) {
+  if (!/^[0-9a-f]{12}$/.test(id)) return yield* gone(id)
+  const types = yield* typesOf(type)
+  const all = Stream.concat(entriesOf(types, true), entriesOf(types, false))
+  const found = yield* Stream.runHead(Stream.filter(all, (one) => idOf(one) === id))
+  return Option.isSome(found) ? found.value : yield* gone(id)
+})
+
+/** Prints an entry with its payload and its whole error. */
+export const show = Effect.fnUntraced(function* (type: string | undefined, id: string) {
+  const shown = describe(yield* find(type, id))
+  const { attempts, payload, receiver, sender } = shown
+  const texts = { sender: nameOf(sender), receiver: nameOf(receiver), payload: JSON.stringify(payload) }
+  yield* print(shown, fieldsOf({ ...shown, ...texts, attempts: `${attempts}` }))
+})
+
+/** Tries an entry again at once. */
+export const retry = Effect.fnUntraced(function* (only: string | undefined, id: string) {
+  const { entry, type } = yield* find(only, id)
+  if (yield* (yield* contractOf(type).client)._retry({ entry: keyOf(entry) })) {
+    return yield* print({ retried: 1 }, `the ${kindOf(entry)} is tried again`)
+  }
+  if (entry.fault !== undefined) return yield* gone(id)
+  return yield* Effect.fail(new Error(`the ${kindOf(entry)} only waits for its turn or its date: it needs no retry`))
+})
+
+/** Tries all stuck and failed entries of a type again, each once, and those of a lane in their order. */
+export const retryAll = Effect.fnUntraced(function* (type: string) {
+  const keys = yield* Stream.runCollect(Stream.map(entriesOf(yield* typesOf(type), true), ({ entry }) => keyOf(entry)))
+  const { _retry } = yield* contractOf(type).client
+  const lanes = Map.groupBy(keys, ([actor, , lane]) => JSON.stringify([actor, lane])).values()
+  const done = yield* Effect.forEach(lanes, Effect.forEach((entry) => _retry({ entry })), { concurrency })
+  const retried = done.flat().filter(Boolean).length
+  yield* print({ retried }, `${counted(retried, "message")} tried again`)
+})
+
+/** Deletes an entry for good. */
+export const discard = Effect.fnUntraced(function* (only: string | undefined, id: string) {
+  const { entry, type } = yield* find(only, id)
+  if (!(yield* (yield* contractOf(type).client)._discard({ entry: keyOf(entry) }))) return yield* gone(id)
+  yield* print({ discarded: 1 }, `the ${kindOf(entry)} is discarded`)
+})

@@ -1,0 +1,113 @@
+/** `synod messages`. */
+import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
+import { expect, it } from "@effect/vitest"
+import { Effect, FileSystem, Layer, References, Stdio } from "effect"
+import { TestConsole } from "effect/testing"
+import { WebSocketClient } from "@synod/synod"
+import { Json } from "../../src/cli/output.ts"
+import * as Messages from "../../src/cli/work/messages.ts"
+import type { StoreCall } from "../../src/cli/work/Store.ts"
+import { Inbox, inbox, inCluster, Refused, room, run, textsOf } from "../actors/fixture.ts"
+import { deployed } from "../serve/fixture.ts"
+import { command } from "./inProcess.ts"
+import { freePorts } from "./program.ts"
+
+/** All lines that a command prints, with its error last, and without the padding of tables. */
+const said = (command: StoreCall<void>, isJson = false) =>
+  Effect.gen(function* () {
+    const error = yield* Effect.match(command, { onSuccess: () => [], onFailure: ({ message }) => [message] })
+    const all = [...yield* TestConsole.logLines, ...yield* TestConsole.errorLines, ...error]
+    return all.join("\n").replace(/ +/g, " ").split("\n").filter((line) => !line.startsWith("| -"))
+  }).pipe(
+    Effect.provideService(Json, isJson),
+    Effect.provide([Stdio.layerTest({}), TestConsole.layer], { local: true }),
+    Effect.delay(50),
+  )
+
+const listed = (wantsAll = false) =>
+  Effect.map(
+    said(Messages.list(undefined, wantsAll, 1000), true),
+    (lines) => lines.filter(Boolean).map((line) => JSON.parse(line)),
+  )
+
+const send = (to: string, ...texts: ReadonlyArray<string>) =>
+  run(() => Effect.forEach(texts, (text) => Inbox.send(to).Put({ text }), { discard: true }))
+
+/** Inboxes die of texts that begin with "bug", and refuse those that begin with "no", until they are mended. */
+const broken = () => {
+  const world = { isMended: false }
+  const fate = (text: string) =>
+    world.isMended
+      ? Effect.void
+      : text.startsWith("bug")
+      ? Effect.die(new Error(text))
+      : text.startsWith("no")
+      ? Effect.fail(new Refused())
+      : Effect.void
+  return { world, services: [room(), inbox(fate)] }
+}
+
+const hall = 'Room {"team":"acme","name":"hall"}'
+
+inCluster("lists what is stuck or has failed, and users' text cannot steer the terminal", function* () {
+  expect(yield* said(Messages.list(undefined, false, 9))).toEqual(["no message, timer or job is stuck or has failed"])
+  yield* send("a\u202e", "no", "bug\u001b[2J", "behind")
+  const [failed, stuck, waiting] = yield* listed(true)
+  expect(yield* said(Messages.list("Room", false, 9))).toEqual([
+    "| id | kind | state | sender | receiver | procedure | attempts | error |",
+    `| ${failed.id} | message | failed | ${hall} | Inbox "a\\u202e" | Put | 1 | {"_tag":"Refused"} |`,
+    expect.stringMatching(/^\| [0-9a-f]{12} \| message \| stuck \| .* \| 1 \| .*bug\\u001b\[2J \|$/),
+  ])
+  expect(waiting).toMatchObject({ state: "waiting", receiver: { key: "a\u202e" }, payload: { text: "behind" } })
+  const shown = yield* said(Messages.show(undefined, stuck.id))
+  expect(shown).toContain('payload {"text":"bug\\u001b[2J"}')
+  expect(shown.join("")).not.toMatch(/[\p{Cc}\u202e]/u)
+  expect(yield* said(Messages.list("Inbox", true, 9))).toEqual(["no message, timer or job waits"])
+  expect((yield* said(Messages.list(undefined, true, 2))).at(-1)).toContain("Raise --limit")
+  expect(yield* said(Messages.list("room", false, 9))).toEqual(['there is no type of actor "room": use Inbox, Room'])
+}, { services: broken().services })
+
+const first = broken()
+
+inCluster("discards or retries one message by its id", function* () {
+  yield* send("a", "no", "bug", "behind")
+  const [failed, stuck, waiting] = yield* listed(true)
+  expect(yield* said(Messages.retry(undefined, waiting.id))).toEqual([expect.stringContaining("only waits")])
+  expect(yield* said(Messages.discard(undefined, stuck.id))).toEqual(["the message is discarded"])
+  expect(yield* said(Messages.discard(undefined, stuck.id))).toEqual([expect.stringContaining("no message, timer")])
+  expect(yield* textsOf("a")).toEqual(["behind"])
+  first.world.isMended = true
+  expect(yield* said(Messages.retry("Room", failed.id))).toEqual(["the message is tried again"])
+  expect(yield* textsOf("a")).toEqual(["behind", "no"])
+}, { services: first.services })
+
+const second = broken()
+
+inCluster("retries all of a type once and in their order, also beyond one page", function* () {
+  const texts = Array.from({ length: 105 }, (_, n) => `no ${n}`)
+  yield* send("a", ...texts)
+  yield* Effect.sleep("5 seconds")
+  expect(yield* said(Messages.retryAll("Room"), true)).toEqual(['{"retried":105}'])
+  yield* Effect.sleep("5 seconds")
+  second.world.isMended = true
+  expect(yield* said(Messages.retryAll("Room"))).toEqual(["105 messages tried again"])
+  yield* Effect.sleep("5 seconds")
+  expect([yield* textsOf("a"), yield* listed()]).toEqual([texts, []])
+}, { services: second.services })
+
+it.live("the command line finds a timer of a running node, and discards it", () =>
+  Effect.gen(function* () {
+    const [directory, port] = [yield* (yield* FileSystem.FileSystem).makeTempDirectoryScoped(), freePorts()]
+    const settings = { node: "a", members: `a=127.0.0.1:0:${port}`, secret: "a secret that is long enough", directory }
+    yield* Layer.build(deployed({ ...settings, disk: "new" }, { services: [room(), inbox()] }))
+    const set = run((room) => room.timer("close", { at: 1e13 }).Run({ script: 0 }))
+    yield* Effect.provide(set, WebSocketClient.layer({ urls: [`ws://127.0.0.1:${port}`] }))
+    const messages = (...args: ReadonlyArray<string>) =>
+      Effect.promise(() => command("messages", ...args, "--nodes", `127.0.0.1:${port}`))
+    const timer = JSON.parse((yield* messages("list", "--all", "--json")).out)
+    expect(timer).toMatchObject({ kind: "timer", timer: "close", due: "2286-11-20T17:46:40.000Z" })
+    expect(yield* messages("retry")).toMatchObject({ code: 1, err: expect.stringContaining("Give an id, or --type") })
+    expect(yield* messages("retry", "--type", "Room")).toMatchObject({ code: 0, out: "0 messages tried again" })
+    expect(yield* messages("discard", timer.id)).toMatchObject({ code: 0, out: "the timer is discarded" })
+    expect((yield* messages("show", timer.id)).code).toBe(1)
+  }).pipe(Effect.provideService(References.MinimumLogLevel, "None"), Effect.provide(NodeFileSystem.layer)))
