@@ -195,6 +195,12 @@ groups:
         annotations:
           summary: Jobs of {{ $labels.queue }} have used up their attempts, or were cancelled.
           description: Retry or purge them.
+      - alert: SynodActorMessagesFaulty
+        expr: max by (job, actor) (synod_actor_faulty_messages) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: Messages, timers or jobs of {{ $labels.actor }} are stuck, or have failed.
+          description: Run synod messages list to see why.
       - alert: SynodWorkflowFailures
         expr: |
           increase(synod_workflow_failures_total[5m]) > 0

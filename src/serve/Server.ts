@@ -179,7 +179,7 @@ const problemWith = (options: Options): string | undefined => {
   const problem = problemWithOptions("Server.layer", options, forms, "all")
   if (problem !== undefined) return problem
   if (!Predicate.isObject(options.settings)) return `the option "settings" must be an object, such as { node: "a", … }`
-  return Application.problemWith(options)
+  return Services.problemWithServices(options.services ?? []) ?? Application.problemWith(options)
 }
 
 const make = Effect.fnUntraced(

@@ -33,6 +33,7 @@ it.each([
   [[], [noDefects, ahead, at("b", "synod_log_decided", "0+60000x10"), at("a", "synod_leader_known", "1x10")]],
   [["ServiceDefects"], [noDefects, at("a", "synod_service_defects_total", "_x8 1 1 1", 'where="Shop.Buy"')]],
   [["QueueFailures"], [at("a", "synod_queue_failures_total", "_x8 1 1 1", 'queue="mails"')]],
+  [["ActorMessagesFaulty"], [at("a", "synod_actor_faulty_messages", "0x8 1 1", 'actor="Room"')]],
   // After a restore, members refuse each other until all have started.
   [[], [at("a", "synod_network_refused_total", "0x6 4 9 9 9", 'why="WrongMembers"')]],
   [["MembersRefused"], [at("a", "synod_network_refused_total", "0+9x10", 'why="WrongMembers"')]],

@@ -87,8 +87,9 @@ export abstract class MachineState implements Timestamp {
     if (found === undefined) return `there is no service "${service}"; there are ${list(this.services.keys())}`
     const own = found.service.procedures
     const named = own.get(procedure) ?? procedureOfOperator(found, procedure)
-    if (named === undefined) return `service "${service}" has no procedure "${procedure}"; it has ${list(own.keys())}`
-    return { service: found, procedure: named }
+    if (named !== undefined) return { service: found, procedure: named }
+    const offered = [...own].flatMap(([name, { access }]) => access === "handlers" ? [] : [name])
+    return `service "${service}" has no procedure "${procedure}"; it has ${list(offered)}`
   }
 
   /** The service of this name, and all that its handlers can reach. */

@@ -35,10 +35,14 @@ const observeTransactions = ({ transactions }: StateMachine, { nowMs }: Now): Ef
 export const make = (machine: StateMachine, readClock: () => Now, onDefect: Report): Effect.Effect<void> => {
   const warned = new Set<string>()
   const observe = Effect.fnUntraced(function* (name: string, gauge: Gauge<unknown>, state: unknown, now: Now) {
-    if ((yield* Metric.MetricRegistry).values().some(({ id }) => id === name)) {
+    const series = seriesOf(gauge, state, now)
+    // Services may share a gauge, as all types of actor do, if their labels differ.
+    const own = new Set(series.map(([attributes]) => JSON.stringify(attributes)))
+    const clashes = ({ attributes = {}, description, id }: Metric.Metric.Metadata<unknown, unknown>) =>
+      id === name && (description !== gauge.description || own.has(JSON.stringify(attributes)))
+    if ((yield* Metric.MetricRegistry).values().some(clashes)) {
       throw new Error("the node has another metric of that name; rename the gauge")
     }
-    const series = seriesOf(gauge, state, now)
     for (const [attributes, value] of series.slice(0, maxSeries)) {
       yield* Metric.update(Metric.gauge(name, { description: gauge.description, attributes }), value)
     }

@@ -5,6 +5,7 @@ import { Rpc, RpcGroup } from "effect/rpc"
 import { ReplicatedService } from "@synod/synod"
 import { Replica } from "../../../src/replicated/mod.ts"
 import { scrape } from "../../../src/serve/observability/gauges.ts"
+import { Inbox, inbox, room, run } from "../../actors/fixture.ts"
 import { founder, machines, simulate } from "../simulated.ts"
 
 type Words = ReadonlyArray<string>
@@ -45,6 +46,16 @@ describe("The gauges of a service", () => {
       ])
       yield* set("three")
       expect(yield* lines("words_")).toEqual(["words_count 1", 'words_length{word="three"} 5'])
+    })))
+
+  it.effect("may be shared with another service, as those of all types of actor are", () =>
+    simulate(Effect.gen(function* () {
+      const { on } = yield* machines({ a: founder("a", "a", { services: [room(), inbox()] }) })
+      yield* on("a")(run((room) => Effect.andThen(room.set({ topic: "x" }), Inbox.send("ann").Put({ text: "hi" }))))
+      const text = yield* Effect.delay(on("a")(Effect.flatMap(Replica, scrape)), 100)
+      expect(text.match(/^synod_actors\b.*/gm)?.sort()).toEqual(
+        ["Inbox", "Room"].map((it) => `synod_actors{actor="${it}"} 1`),
+      )
     })))
 
   it.effect("get the present time, also when the log is quiet", () =>
