@@ -162,7 +162,9 @@ export class DueWork<Frame> {
       if (row === undefined) break
       if (isOver?.() === true) return false
       this.handledRows++
-      this.runRow(row, timestamp, next(`${this.service.name}.${row.table.name}`, row.key))
+      const [before, frame] = [this.instance.state(), next(`${this.service.name}.${row.table.name}`, row.key)]
+      // Other services have just done their due work. In a cycle, that may have changed or removed the row.
+      if (this.instance.state() === before) this.runRow(row, timestamp, frame)
       this.runDeadlines(timestamp.nowMs, next)
     }
     return true
