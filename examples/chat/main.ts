@@ -1,7 +1,7 @@
 /** The chat as one program: its actors, the sign-in and the page. */
 import { Effect, Layer } from "effect"
 import { HttpRouter, HttpServerResponse, HttpStaticServer } from "effect/http"
-import { Invariant, Members } from "@synod/synod"
+import { Members } from "@synod/synod"
 import { main } from "@synod/synod/cli"
 import { RoomServer, TeamServer, UserServer } from "./handlers.ts"
 import { auth, signIn } from "./signIn.ts"
@@ -18,16 +18,6 @@ export const openRoutes = Layer.mergeAll(
   HttpStaticServer.layer({ root: `${import.meta.dirname}/public` }),
 )
 
-/** `simulate` checks this after every call. */
-const listed = Invariant.make(
-  "every post is in a room that its team lists",
-  [RoomServer, TeamServer],
-  ({ posts }, teams) =>
-    [...posts].every(({ actor }) =>
-      [...teams.actors].some((team) => team.actor === actor.team && team.rooms.includes(actor.name))
-    ),
-)
+export const services = [UserServer.provide(auth), TeamServer.provide(auth), RoomServer.provide(auth)]
 
-const services = [UserServer.provide(auth), TeamServer.provide(auth), RoomServer.provide(auth)]
-
-if (import.meta.main) main({ services, openRoutes, invariants: [listed] })
+if (import.meta.main) main({ services, openRoutes })

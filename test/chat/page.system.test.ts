@@ -1,0 +1,112 @@
+/** examples/chat on three processes, with two users in a real browser. */
+import { readFileSync, rmSync } from "node:fs"
+import process from "node:process"
+import type { Page } from "playwright-core"
+import { expect, it, onTestFinished } from "vitest"
+import { freePorts, run, type Running, temporaryDirectory } from "../cli/program.ts"
+import { bundle } from "../support/bundle.ts"
+import { useBrowser } from "../trace/browser.ts"
+
+const open = useBrowser()
+const [first, second] = [`${process.cwd()}/examples/chat/main.ts`, `${process.cwd()}/test/chat/second.ts`]
+const script = "examples/chat/public/page.js"
+const secrets = {
+  SYNOD_SECRET: "a secret of some length",
+  SYNOD_TOKEN: "correct horse battery",
+  CHAT_SECRET: "5".repeat(64),
+}
+const names = ["a", "b", "c"]
+
+const enter = async (page: Page, label: string, text: string) => {
+  await page.getByLabel(label).fill(text)
+  await page.getByLabel(label).press("Enter")
+}
+const write = (page: Page, text: string) => enter(page, "Write in #general", text)
+const stored = (page: Page) => page.locator(".posts li[aria-busy=false] p")
+const shows = (page: Page, text: string) => stored(page).and(page.getByText(text, { exact: true })).waitFor()
+
+it("two users chat while the leader is killed and a second version is deployed", async () => {
+  const [port, directory, nodes] = [freePorts(), temporaryDirectory(), new Map<string, Running>()]
+  const members = names.map((node, at) => `${node}=127.0.0.1:${port + at}:${port + 100 + at}`).join()
+  const url = new URL(`http://localhost:${port + 100}`)
+  const delivered: Array<string> = []
+  const hooks = Deno.serve({ hostname: "127.0.0.1", port: port + 109, onListen() {} }, async (request) => {
+    delivered.push((await request.json()).text)
+    return new Response()
+  })
+  onTestFinished(() => hooks.shutdown())
+  const hook = `http://127.0.0.1:${port + 109}`
+  const start = async (node: string, program: string) => {
+    const disk = await nodes.get(node)?.stop("SIGTERM") === undefined ? "new" : "existing"
+    const flags = ["--node", node, "--members", members, "--directory", `${directory}/${node}`, "--disk", disk]
+    const running = run(["serve", ...flags], { ...secrets, CHAT_WEBHOOKS: hook }, program)
+    nodes.set(node, running)
+    await running.printed(/serves clients at/)
+    await running.printed(/leads, |follows /)
+  }
+  onTestFinished(() => rmSync(script, { force: true }))
+  await Promise.all([bundle("examples/chat/page.tsx", script), ...names.map((node) => start(node, first))])
+
+  // The bundle names each module that it holds.
+  const code = readFileSync(script, "utf8")
+  expect(code).toContain("chat/contracts.ts")
+  expect(code.match(/chat\/(handlers|webhook|signIn|main)\.ts|CHAT_SECRET|CHAT_WEBHOOKS/g)).toBeNull()
+
+  const signIn = async (name: string, width: number) => {
+    const opened = await open(url, { width })
+    await opened.page.getByLabel("Name").fill(name)
+    await enter(opened.page, "Password", `the password of ${name}`)
+    await opened.page.getByText("You are in no team").waitFor()
+    return opened
+  }
+  const [{ page: ada, errors }, { page: bob }] = await Promise.all([signIn("ada", 1280), signIn("bob", 390)])
+  await enter(ada, "New team", "acme")
+  await enter(ada, "Name of a user", "bob")
+  await enter(ada, "New room", "random")
+  await enter(ada, "Webhook URL", hook)
+  await ada.getByText(hook).waitFor()
+
+  // More posts than a page holds. Bob's page first shows them after a reload.
+  const old = Array.from({ length: 31 }, (_, at) => `old ${at}`)
+  const headers = { ticket: await ada.evaluate<string>("localStorage.ticket"), "content-type": "application/json" }
+  for (const text of old) {
+    const request = { method: "POST", headers, body: JSON.stringify({ text }) }
+    await (await fetch(`${url}v1/actors/Room/acme/general/Post`, request)).text()
+  }
+  await bob.reload()
+  await shows(bob, "old 30")
+  expect(await stored(bob).count()).toBe(30)
+  await bob.getByRole("button", { name: "Load older posts" }).click()
+  await shows(bob, "old 0")
+
+  const markup = "<img src=x> in #random"
+  await write(bob, markup)
+  await shows(ada, markup)
+  await ada.getByRole("button", { name: "#random 1" }).waitFor()
+  await expect.poll(() => delivered, { timeout: 60_000 }).toEqual([...old, markup])
+  expect(errors).toEqual([])
+
+  const isLeader = (node: string) =>
+    nodes.get(node)?.lines.findLast((line) => /leads, |follows /.test(line))?.includes("leads, ")
+  const [leader = "", ...others] = names.toSorted((one, other) => Number(isLeader(other)) - Number(isLeader(one)))
+  expect(isLeader(leader)).toBe(true)
+  await nodes.get(leader)?.stop("SIGKILL")
+  await write(ada, "after the kill")
+  await shows(bob, "after the kill")
+
+  for (const node of [leader, ...others]) await Promise.all([start(node, second), write(bob, node.toUpperCase())])
+  await shows(bob, "AFTER THE KILL")
+  await write(ada, "deployed")
+  await shows(bob, "deployed")
+  const migrated = [...old, markup, "after the kill", leader, ...others].map((text) => text.toUpperCase())
+  expect(await stored(bob).allTextContents()).toEqual([...migrated, "deployed"])
+
+  await ada.getByRole("button", { name: "Remove bob" }).click()
+  await bob.getByText("You are in no team").waitFor()
+  expect(await bob.textContent("body")).not.toMatch(/acme|deployed/)
+
+  await Promise.all(names.map((node) => nodes.get(node)?.stop("SIGKILL")))
+  await write(ada, "unheard")
+  await ada.getByRole("status").waitFor()
+  expect(await ada.locator(".posts li[aria-busy=true] p").allTextContents()).toEqual(["unheard"])
+})
