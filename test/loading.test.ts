@@ -35,6 +35,12 @@ it("the root entry loads nothing from Node", () => {
   expect(loadedBy("src/mod.ts")(/^(?!src\/|effect\b)/)).toEqual(["crc-32", "sorted-btree/extended/index.js"])
 })
 
+it("the root entry, which pages bundle, loads no server and no workflow engine", () => {
+  const loaded = loadedBy("src/mod.ts")
+  expect([...loaded(/^src\/(storage|services\/http|replicated\/(replica|server))\//), ...loaded(/WorkflowEngine/)])
+    .toEqual([])
+})
+
 it("no entry for tests or for nodes loads ws, which needs a permission", () => {
   expect(loadedBy("src/testing/mod.ts", "src/serve/mod.ts", "src/protocols/mod.ts")(/^ws$/)).toEqual([])
 })

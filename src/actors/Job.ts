@@ -17,8 +17,6 @@
  * @module
  */
 import { Effect, Schedule, Schema, SchemaIssue, type Scope } from "effect"
-import type { Workflow } from "effect/workflow"
-import * as WorkflowEngine from "../effect/workflow/WorkflowEngine.ts"
 import { once } from "../internal/memoize.ts"
 import { checkOptions } from "../internal/options.ts"
 import type { ReplicatedClient, ReplicatedService } from "../replicated/mod.ts"
@@ -105,22 +103,3 @@ export const make = <const Name extends string, Payload, E, Success = void>(
   // The worker passes `run` only decoded payloads, and `retry` only the errors of `run`.
   return { _tag: "Job", name, payload, success, enqueue, worker: Worker.make(work as Worker.Work) }
 }
-
-/**
- * A job that starts a workflow, and waits for its result. Some process must run the workflow's Layer. Up to 256 are under way
- * at once.
- */
-export const ofWorkflow = <
-  const Name extends string,
-  Payload extends Workflow.AnyStructSchema & Schema.Codec<unknown, unknown>,
-  Success extends Schema.Codec<unknown, unknown>,
-  Error extends Schema.Codec<unknown, unknown>,
->(workflow: Workflow.Workflow<Name, Payload, Success, Error>): Job<Name, Payload["Type"], Success["Type"]> =>
-  make<Name, Payload["Type"], unknown, Success["Type"]>(workflow._tag, {
-    payload: workflow.payloadSchema,
-    success: workflow.successSchema,
-    // A workflow retries by itself, and keeps its result.
-    retry: Schedule.recurs(0),
-    concurrency: 256,
-    run: (payload) => Effect.provide(workflow.execute(payload), WorkflowEngine.layer()),
-  })

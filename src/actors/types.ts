@@ -89,7 +89,7 @@ export interface Usable {
 export type Limited<K, I> = Table.Query<K, I> & { readonly limit?: number | undefined }
 
 /** A table of one actor. Its functions are those of `Table`. */
-export interface OwnTable<Row, K extends Table.Key, I extends Table.Indexes> {
+export interface OwnTable<Row, K extends Table.Key, I extends Table.Indexes = Table.NoIndexes> {
   readonly get: (key: K) => Effect.Effect<Option.Option<Row>>
   readonly has: (key: K) => Effect.Effect<boolean>
   readonly getBy: <Name extends keyof I & string>(index: Name, key: I[Name]) => Effect.Effect<Option.Option<Row>>

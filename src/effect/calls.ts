@@ -5,7 +5,8 @@
  */
 import { Array as Arr, Clock, Effect, Predicate, Schedule, type Scope } from "effect"
 import { monotonicMs } from "../internal/time/monotonicMs.ts"
-import { Rejected, ReplicatedClient, Unavailable } from "../replicated/mod.ts"
+import { Rejected, Unavailable } from "../replicated/client/errors.ts"
+import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { saysNoProcedure } from "../replicated/wire/wording.ts"
 import { maxRowsPerCall } from "../services/limits.ts"
 

@@ -3,7 +3,7 @@ import { expect } from "@effect/vitest"
 import { Effect, Layer, Result, Schedule, Schema } from "effect"
 import { Workflow } from "effect/workflow"
 import { type Actor, Job } from "@synod/synod"
-import { WorkflowEngine } from "@synod/synod/effect"
+import { WorkflowEngine, WorkflowJob } from "@synod/synod/effect"
 import { TestCluster } from "@synod/synod/testing"
 import { keyOf } from "../../src/actors/Outbox.ts"
 import { admin, entries, Inbox, inbox, inCluster, Refused, room, run, textsOf } from "./fixture.ts"
@@ -74,7 +74,7 @@ const Double = Workflow.make("Double", {
   success: Schema.Int,
   idempotencyKey: ({ n }) => `${n}`,
 })
-const Doubling = Job.ofWorkflow(Double)
+const Doubling = WorkflowJob.make(Double)
 const workflows = Layer.provide(Double.toLayer(({ n }) => Effect.succeed(2 * n)), WorkflowEngine.layer())
 
 inCluster("a handler starts a workflow, and gets its result", function* () {

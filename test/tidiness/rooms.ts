@@ -99,7 +99,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("manifest", [], { files: /^package\.json$/ }),
   room("serve", [...services, ...protocols, "trace", "internal", "log formats", "manifest"]),
   // Users import the subjects of the stores from this entry, so it reaches up for them.
-  room("effect entry", ["effect", "services", "testing/builtin/stores"], { files: /^src\/effect\/mod\.ts$/ }),
+  room("effect entry", ["effect", "actors", "services", "testing/builtin/stores"], { files: /^src\/effect\/mod\.ts$/ }),
   room("effect", ["serve", ...services, ...protocols, "log formats"]),
   room("testing/checking", ["protocols", "detector role", "role", "model"], { pure: true }),
   room("testing/faults", ["replicated/wire", "model"], { pure: true }),
@@ -120,7 +120,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("testing/cluster", ["testing/simulation", "serve", ...services, ...protocols, "internal"]),
   room("test actor", ["actors", "serve", ...services, "runtime", "model"], { files: /^src\/testing\/TestActor\.ts$/ }),
   room("campaign entry", tools("campaign", "builtin"), { files: /^src\/testing\/campaign\/mod\.ts$/ }),
-  room("testing/campaign", belowCampaigns),
+  room("testing/campaign", ["actors", ...belowCampaigns]),
   room("testing/builtin/stores", ["effect", ...tools("campaign", "simulation"), ...services, "model"]),
   // What tests only Synod itself. The tools that test a user's program do not import it.
   room("testing/builtin", ["testing/campaign", ...belowCampaigns]),

@@ -1,0 +1,28 @@
+/**
+ * Lets an actor start a workflow. It stands apart from `Job`, so that a web page bundles no workflow engine.
+ *
+ * @module
+ */
+import { Effect, Schedule, type Schema } from "effect"
+import type { Workflow } from "effect/workflow"
+import * as WorkflowEngine from "../effect/workflow/WorkflowEngine.ts"
+import * as Job from "./Job.ts"
+
+/**
+ * A job that starts a workflow, and waits for its result. Some process must run the workflow's Layer. Up to 256 are under way
+ * at once.
+ */
+export const make = <
+  const Name extends string,
+  Payload extends Workflow.AnyStructSchema & Schema.Codec<unknown, unknown>,
+  Success extends Schema.Codec<unknown, unknown>,
+  Error extends Schema.Codec<unknown, unknown>,
+>(workflow: Workflow.Workflow<Name, Payload, Success, Error>): Job.Job<Name, Payload["Type"], Success["Type"]> =>
+  Job.make<Name, Payload["Type"], unknown, Success["Type"]>(workflow._tag, {
+    payload: workflow.payloadSchema,
+    success: workflow.successSchema,
+    // A workflow retries by itself, and keeps its result.
+    retry: Schedule.recurs(0),
+    concurrency: 256,
+    run: (payload) => Effect.provide(workflow.execute(payload), WorkflowEngine.layer()),
+  })
