@@ -5,14 +5,15 @@
  */
 import { Context, Effect, Layer, PrimaryKey, Schema } from "effect"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
+import * as Admin from "../../../actors/admin.ts"
 import type { Procedure } from "../../../replicated/client/calls.ts"
 import type { Invariant } from "../../../replicated/Invariant.ts"
 import { propsOf } from "../../../replicated/machine/annotations.ts"
-import { compile } from "../../../replicated/machine/Procedure.ts"
+import { compile, type Compiled } from "../../../replicated/machine/Procedure.ts"
 import { Values } from "../../../replicated/machine/Provided.ts"
 import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import type { Application } from "../../../serve/Application.ts"
-import { including, readyMade, type Services } from "../../../serve/services.ts"
+import { builtIn, including, type Services, singletonsOf } from "../../../serve/services.ts"
 import type { MakeWorkload } from "./Workload.ts"
 
 /** Middleware would deny all random calls, so they bypass it. This header holds what the middleware would provide. */
@@ -31,6 +32,10 @@ export const needsCallers = (service: ReplicatedService.Any): boolean =>
   service.rpcs.requests.values().some((rpc) =>
     PrimaryKey.isPrimaryKey(Reflect.get(propsOf(rpc).payloadSchema, "prototype"))
   )
+
+/** Whether it is the service behind a type of actor. */
+export const isOfActor = ({ procedures }: Compiled): boolean =>
+  Admin.Procedures.requests.keys().every((procedure) => procedures.has(procedure))
 
 /** Replaces each middleware of a service with a stand-in. */
 const bypassed = (service: ReplicatedService.Any): ReplicatedService.Any => {
@@ -72,8 +77,10 @@ export const ProgramUnderTest: Context.Reference<ProgramUnderTest> = Context.Ref
 export const routesInWords = "the program's routes"
 export const singletonInWords = (name: string): string => `the singleton "${name}"`
 export const callFrom = (part: string): string => `a call from ${part}`
-export const partsOf = ({ openRoutes, routes, singletons = {} }: Application): ReadonlyArray<string> => [
-  ...Object.keys(singletons).map(singletonInWords),
+export const partsOf = (
+  { openRoutes, routes, services = [], singletons }: Application & { readonly services?: Services },
+): ReadonlyArray<string> => [
+  ...Object.keys({ ...singletonsOf(services, singletons) }).map(singletonInWords),
   ...(routes ?? openRoutes) === undefined ? [] : [routesInWords],
 ]
 
@@ -81,7 +88,7 @@ export const partsOf = ({ openRoutes, routes, singletons = {} }: Application): R
 export interface Suite {
   /** The nodes run these, in place of ready-made ones of their names. */
   readonly services: Services
-  /** The subject, and those of the others that are not ready-made. */
+  /** The subject, and those of the others that do not come with Synod. */
   readonly called: Services
   readonly invariants: ReadonlyArray<Invariant>
   /** `undefined` for random calls. */
@@ -125,7 +132,7 @@ export const suiteOf = (
   const skipped = new Set(workload === undefined ? services.flatMap(middlewareOf) : [])
   return {
     services: workload === undefined ? services.map(bypassed) : services,
-    called: services.filter((service) => service === subject || !readyMade.includes(service)),
+    called: services.filter((service) => service === subject || !builtIn.includes(service)),
     invariants: [...invariants],
     workload,
     application: obstacle === undefined ? application : {},

@@ -17,7 +17,7 @@ import type * as messages from "../../../replicated/wire/messages.ts"
 import type { Services } from "../../../serve/services.ts"
 import { isArray } from "../../../trace/words.ts"
 import { Dice } from "../../faults/Dice.ts"
-import { providing } from "./Suite.ts"
+import { isOfActor, providing } from "./Suite.ts"
 import type { Workload } from "./Workload.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -129,7 +129,9 @@ export interface Samples {
 
 export const drawSamples: (services: Services) => Effect.Effect<Samples> = Effect.fnUntraced(function* (services) {
   const inputs = (yield* Effect.forEach(services, drawInputs)).flat()
-  const states = services.map((service) => compile(service)).map(({ initial, state }) => state.encode(initial))
+  // Without any actor, the state holds only what is Synod's own.
+  const plain = services.map((service) => compile(service)).filter((service) => !isOfActor(service))
+  const states = plain.map(({ initial, state }) => state.encode(initial))
   return {
     inputs,
     bounds: services.flatMap(boundsOf),

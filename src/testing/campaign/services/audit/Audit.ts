@@ -5,9 +5,11 @@
  * @module
  */
 import { Array, Exit } from "effect"
+import * as Admin from "../../../../actors/admin.ts"
 import type { Procedure } from "../../../../replicated/client/calls.ts"
 import { propsOf } from "../../../../replicated/machine/annotations.ts"
 import type { Answer, Batch, Call, Entry } from "../../../../replicated/machine/Batch.ts"
+import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
 import { timeOf } from "../../../../replicated/machine/Timestamp.ts"
 import { isWaiting } from "../../../../replicated/machine/transactions/Scheduler.ts"
 import { nameOfJob } from "../../../../replicated/machine/transactions/Transactions.ts"
@@ -18,7 +20,7 @@ import { localeUsedBy } from "../../../simulation/RealWorldTraps.ts"
 import type { ClientOperations, Stage } from "../../Subject.ts"
 import type { Judged } from "../../Verdict.ts"
 import { type Leaf, leavesOf, mapLeaves, mayBeRefusal, RandomCaller, type Samples } from "../randomCalls.ts"
-import type { Suite } from "../Suite.ts"
+import { isOfActor, type Suite } from "../Suite.ts"
 import { type Calls, type ClientCall, type HandlerAnswer, isSame, matchCalls, matchReads } from "./Calls.ts"
 import {
   afterTheDay,
@@ -173,6 +175,14 @@ const isDenied = ({ outcome }: ClientCall): boolean =>
 
 const endOf = ({ began, ended = began }: ClientCall): number => ended.atMs
 
+/** What a day should judge of a service. Every actor has procedures of Synod's own, and due work that it may never need. */
+const checksOf = (service: Compiled, counts: ReadonlyMap<string, number>): ReadonlyArray<string> => {
+  const [{ deadlines, name, procedures }, isActor] = [service, isOfActor(service)]
+  const own = procedures.keys().filter((procedure) => !(isActor && Admin.Procedures.requests.has(procedure)))
+  const hasDueWork = isActor ? counts.has(dueWorkOf(name)) : deadlines !== undefined
+  return [...own.map((procedure) => successOf(name, procedure)), ...hasDueWork ? [dueWorkOf(name)] : []]
+}
+
 /** The audit of one day. It stops at the first failure, from which most others would follow. */
 export class Audit {
   readonly #evidence: Evidence
@@ -237,10 +247,7 @@ export class Audit {
     const expected = [
       ...invariants.map(checkOf),
       ...calls.all.some(({ procedure }) => procedure.transaction !== undefined) ? [commits] : [],
-      ...services.flatMap(({ deadlines, name, procedures }) => [
-        ...procedures.keys().map((procedure) => successOf(name, procedure)),
-        ...deadlines === undefined ? [] : [dueWorkOf(name)],
-      ]),
+      ...services.flatMap((service) => checksOf(service, this.#counts)),
     ]
     const denied = Map.groupBy(calls.all.filter(isDenied), ({ procedure }) => nameOf(procedure))
     return {

@@ -12,6 +12,7 @@ import { CommandEvaluator } from "../../../../replicated/machine/commands/Comman
 import type { Evaluation, Run } from "../../../../replicated/machine/Evaluator.ts"
 import type { Frame } from "../../../../replicated/machine/Frame.ts"
 import type { Limits } from "../../../../replicated/machine/limits.ts"
+import type { Dispatch } from "../../../../replicated/machine/Local.ts"
 import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
 import type { ServiceInstance } from "../../../../replicated/machine/ServiceInstance.ts"
 import type { KeptAnswer } from "../../../../replicated/machine/Sessions.ts"
@@ -217,7 +218,21 @@ export class Replay extends Stepwise {
     const { cause, service: { service: { name } }, where } = run
     const isRow = !Predicate.isTagged(cause, "Call") && where.startsWith(`${name}.onDue`)
     if (isRow && this.#program.tested.includes(name)) this.#rows.push([where, cause])
-    return super.begin(run, frame)
+    const { calls } = frame
+    return super.begin(
+      run,
+      calls === undefined ? frame : { ...frame, calls: { ...calls, dispatch: this.#counting(calls.dispatch) } },
+    )
+  }
+
+  /** No client reaches an internal procedure, so the calls of handlers and the messages of actors count for it. */
+  #counting(dispatch: Dispatch): Dispatch {
+    return (service, procedure, ...rest) => {
+      const exit = dispatch(service, procedure, ...rest)
+      const isInternal = this.instanceOf(service).service.procedures.get(procedure)?.access === "handlers"
+      if (isInternal && exit._tag === "Success") this.#count(successOf(service, procedure))
+      return exit
+    }
   }
 
   protected paused(execution?: Execution): void {
