@@ -1,0 +1,13 @@
+import { witness } from "../../actors/days.ts"
+import type { Slip } from "../Slip.ts"
+
+export const slip: Slip = {
+  mistake: "The delete of an actor ends after its first step, although rows are left.",
+  hint: { service: "actors", program: "test/actors/days.ts" },
+  edits: [{
+    file: "src/actors/Type.ts",
+    from: "deletions: room === 0",
+    to: "deletions: room < 0",
+  }],
+  witness,
+}
