@@ -19,6 +19,8 @@ export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
   [/^deno run examples\//, "test/examples.system.test.ts"],
   [/^(synod explore|deno run -N) .* --serve$/, "test/cli/stepping.system.test.ts"],
   [/^(synod|deno run -A main\.ts) explore\b/, "test/cli/explore.test.ts"],
+  [/^deno run -A examples\/actors\/counter\.ts start$/, "test/manual/readme.system.test.ts"],
+  [/^deno run -A examples\/actors\/counter\.ts simulate /, "test/actors/simulate.system.test.ts"],
   [/^deno task synod /, "test/manual/readme.system.test.ts"],
   [/^((npx -y deno@[\d.]+|deno) task start$|curl .*localhost:720[01])/, "test/manual/http.system.test.ts"],
   [
