@@ -23,9 +23,10 @@ const example = '{ after: "5 minutes" } or { at: date }'
 
 const millisOf = (subject: string, option: string, input: Duration.Input): number => {
   const duration = Duration.fromInput(input)
-  if (Option.isSome(duration) && Duration.isFinite(duration.value)) return Duration.toMillis(duration.value)
+  const ms = Option.isNone(duration) || Number.isNaN(input) ? NaN : Duration.toMillis(duration.value)
+  if (Number.isFinite(ms) && (option !== "every" || ms > 0)) return ms
   throw new TypeError(
-    `"${option}" of ${subject} is ${Formatter.format(input)}; use a finite duration, like "5 minutes"`,
+    `"${option}" of ${subject} is ${Formatter.format(input)}; use a positive duration, like "5 minutes"`,
   )
 }
 

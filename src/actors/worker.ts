@@ -22,6 +22,8 @@ import { retryThroughOutage } from "../effect/calls.ts"
 import * as PersistedQueueStore from "../effect/PersistedQueueStore.ts"
 import { violated } from "../internal/invariant.ts"
 import { once } from "../internal/memoize.ts"
+import { messageOf } from "../internal/messageOf.ts"
+import * as Exact from "../replicated/machine/Exact.ts"
 import type { ReplicatedClient, ReplicatedService } from "../replicated/mod.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 import { Queues } from "../services/stores/queue/service.ts"
@@ -57,6 +59,8 @@ export interface Work {
 
 const Element = Schema.Struct({ service: Schema.String, entry: Outbox.EntryKey, payload: Schema.Json })
 
+const noEffect = 'its "run" returned no Effect; write it without async, and wrap promises in Effect.tryPromise'
+
 /** How long the jobs of a node that has died stay with it. */
 const lease = "15 seconds"
 
@@ -80,17 +84,23 @@ const reasonOf = (cause: Cause.Cause<unknown>): string =>
 /** Makes the worker of a job. */
 export const make = (work: Work): Worker => {
   const queue = `job/${work.name}`
-  const payloads = once(() => SchemaCodec.make(work.payload))
+  const payloads = once(() => Exact.make(work.payload))
   const results = once(() => SchemaCodec.make(Schema.Result(work.success, Schema.String)))
   const admins = new Map<string, ReturnType<typeof Admin.contractOf>>()
 
-  /** As with `Effect.retry`, only errors are retried, and no defects. */
-  const attempt = (payload: Schema.Json, given: Attempt) =>
-    Effect.flatMap(Effect.orDie(payloads().decode(payload)), (decoded) => work.run(decoded, given)).pipe(
-      Effect.scoped,
-      Effect.map((value) => results().encode(Result.succeed(value))),
-      Effect.exit,
+  /** A result that its Schema refuses is still no failure. As text, it stays in the outbox until an operator has seen it. */
+  const resultOf = (value: unknown): Schema.Json =>
+    Result.getOrElse(
+      Result.try(() => results().encode(Result.succeed(value))),
+      (error) => `refused: ${messageOf(error)}`,
     )
+
+  /** As with `Effect.retry`, only errors are retried, and no defects. */
+  const attempt = (payload: unknown, given: Attempt) =>
+    Effect.suspend(() => {
+      const running = work.run(payload, given)
+      return Effect.isEffect(running) ? running : Effect.die(new Error(noEffect))
+    }).pipe(Effect.scoped, Effect.map(resultOf), Effect.exit)
 
   const finish = Effect.fnUntraced(function* (service: string, ending: Omit<Ending, "result">, result: Schema.Json) {
     const admin = admins.get(service) ?? Admin.contractOf(service)
@@ -108,7 +118,11 @@ export const make = (work: Work): Worker => {
       retryDelay,
     })
     const { entry, payload, service } = yield* Schema.decodeUnknownEffect(Element)(element)
-    const exit = yield* attempt(payload, { id, attempt: attempts })
+    // A job that this version cannot read in full stays in the queue, for a later one.
+    const warn = ({ message }: Error) =>
+      Effect.logWarning(`a job "${work.name}" waits for a version that can read it: ${message}`)
+    const decoded = yield* Effect.tapError(payloads().decode(payload), warn)
+    const exit = yield* attempt(decoded, { id, attempt: attempts })
     if (Exit.isSuccess(exit)) return yield* finish(service, { entry, id, error: null }, exit.value)
     const failure = Cause.findError(exit.cause)
     pause = Result.isSuccess(failure) ? yield* pauseOf(work, attempts, failure.success) : undefined

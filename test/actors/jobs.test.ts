@@ -82,3 +82,35 @@ inCluster("a handler starts a workflow, and gets its result", function* () {
   yield* Effect.sleep("5 seconds")
   expect(yield* textsOf("ann")).toEqual(['{"n":21} 42'])
 }, { ...reporting(Doubling), singletons: { workflows: () => Layer.build(workflows) } })
+
+const paid: Array<unknown> = []
+const pay = <Payload>(payload: Schema.Codec<Payload, unknown>, work: Effect.Effect<void>) =>
+  Job.make("Pay", { payload, run: (given) => Effect.map(work, () => void paid.push(given)) })
+const Transfer = Schema.Struct({ cents: Schema.Int, iban: Schema.String })
+const hung = pay(Transfer, Effect.never)
+
+inCluster("a job that a deploy would read only in part waits for the rollback", function* () {
+  const { deploy } = yield* TestCluster
+  yield* run(() => hung.enqueue({ cents: 5, iban: "x" }))
+  yield* deploy([room([pay(Schema.Struct({ cents: Schema.Int }), Effect.void)]), inbox()])
+  yield* Effect.sleep("20 seconds")
+  expect(paid).toEqual([])
+  yield* deploy([room([pay(Transfer, Effect.void)]), inbox()])
+  yield* Effect.sleep("20 seconds")
+  expect(paid).toEqual([{ cents: 5, iban: "x" }])
+}, { services: [room([hung]), inbox()] })
+
+const careless = Job.make("Careless", {
+  payload: Schema.Boolean,
+  success: Schema.Int,
+  run: (isAsync) => isAsync ? Promise.resolve(1) as never : Effect.succeed(0.5),
+})
+
+inCluster("an async worker fails once, and a success that its Schema refuses is no failure", function* () {
+  yield* run(() =>
+    Effect.forEach([true, false], (isAsync) => careless.enqueue(isAsync, { orderBy: 1 }), { discard: true })
+  )
+  yield* Effect.sleep("2 seconds")
+  expect(yield* textsOf("ann")).toEqual([expect.stringContaining("without async")])
+  expect(yield* entries).toMatchObject([{ payload: expect.stringContaining("refused: "), fault: {} }])
+}, reporting(careless))

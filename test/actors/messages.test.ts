@@ -164,7 +164,11 @@ inCluster("the handler of a repeating timer can cancel it, and one that fails is
 })
 
 inCluster("a time that is no option is refused with the cure", function* () {
-  for (const timing of ["1 second", 5, {}, { at: 1, after: 1 }, { after: "soon" }, { at: new Date(NaN) }, { in: 1 }]) {
+  for (
+    const timing of ["1 second", 5, {}, { at: 1, after: 1 }, { after: "soon" }, { after: NaN }, { every: 0 }, {
+      at: new Date(NaN),
+    }, { in: 1 }]
+  ) {
     const defect = yield* defectOf(run((room) => room.timer("a", timing as never).Run(tell(""))))
     expect(defect).toMatch(/write \{ after|use a|no option "in"/)
   }

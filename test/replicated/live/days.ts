@@ -56,7 +56,7 @@ const compare = Effect.fnUntraced(function* (chosen: ReadonlyArray<Question>, wr
     yield* Effect.andThen(write, Effect.timeout(Live.caughtUp, "5 seconds"))
     const { expected, ...answers } = seen.at(-1) as { expected: ReadonlyArray<string>; [at: number]: unknown }
     for (const [at, question] of chosen.entries()) {
-      const [shown, right] = [JSON.stringify(answers[at]), expected[questions.indexOf(question)]]
+      const [shown, right] = [JSON.stringify(answers[at]), expected[questions.findIndex((one) => one === question)]]
       if (shown !== right) return `${JSON.stringify(question)} shows ${shown}, and its twin ${right}`
     }
   }
