@@ -16,7 +16,7 @@ import { progress } from "../harness/Progress.ts"
 import type { Suite } from "../harness/Suite.ts"
 import { connectionsTo } from "../ladder/http/connections.ts"
 import { type Nodes, startNodes } from "../live/Nodes.ts"
-import { statuses } from "../live/standing.ts"
+import { leader, statuses } from "../live/standing.ts"
 import { type Place, place } from "../live/SynodCluster.ts"
 import { usages } from "../live/Usage.ts"
 
@@ -36,7 +36,7 @@ const inCluster = <A, E, R>(
 ) =>
   Effect.scoped(Effect.gen(function* () {
     const site = yield* place({ size, program: ["bench/actors/program.ts", "serve", "--log-level", "warn"] })
-    const work = Effect.flatMap(startNodes(site, statuses), (nodes) => use(site, nodes))
+    const work = Effect.flatMap(startNodes(site, statuses), (nodes) => Effect.andThen(leader, use(site, nodes)))
     return yield* Effect.provide(Effect.scoped(work), WebSocketClient.layer({ urls: site.urls, timeout: "1 minute" }))
   }))
 
