@@ -110,8 +110,9 @@ export const make = (work: Work): Worker => {
   })
 
   const next = Effect.fnUntraced(function* (store: PersistedQueue.PersistedQueueStore["Service"]) {
-    let pause: Duration.Duration | undefined
-    const retryDelay = () => Effect.succeed(pause ?? Duration.seconds(10))
+    // It stays so if the job cannot be read, or its end cannot be reported.
+    let pause = Duration.seconds(10)
+    const retryDelay = () => Effect.succeed(pause)
     const { attempts, element, id } = yield* store.take({
       name: queue,
       maxAttempts: Number.MAX_SAFE_INTEGER,
@@ -125,8 +126,11 @@ export const make = (work: Work): Worker => {
     const exit = yield* attempt(decoded, { id, attempt: attempts })
     if (Exit.isSuccess(exit)) return yield* finish(service, { entry, id, error: null }, exit.value)
     const failure = Cause.findError(exit.cause)
-    pause = Result.isSuccess(failure) ? yield* pauseOf(work, attempts, failure.success) : undefined
-    if (pause !== undefined) return yield* exit
+    const planned = Result.isSuccess(failure) ? yield* pauseOf(work, attempts, failure.success) : undefined
+    if (planned !== undefined) {
+      pause = planned
+      return yield* exit
+    }
     const error = reasonOf(exit.cause)
     yield* finish(service, { entry, id, error }, results().encode(Result.fail(error)))
   }, Effect.scoped)

@@ -1,8 +1,8 @@
 /** Live pages against their plain twin, which reads the whole list. */
 import { expect, it } from "@effect/vitest"
-import { Effect, Exit, Option, Random, Schema, Stream } from "effect"
+import { Effect, Exit, Option, Random, Schema, type Scope, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Live, ReadOnly, ReplicatedService, Table } from "@synod/synod"
+import { Live, ReadOnly, type ReplicatedClient, ReplicatedService, Table } from "@synod/synod"
 import { world } from "../fixture.ts"
 import { clientOn } from "../gate/till.ts"
 import { collect } from "./Board.ts"
@@ -47,8 +47,8 @@ const lines = (from: number, count: number) =>
 const change = (set: ReadonlyArray<typeof Line.Type>, remove: ReadonlyArray<number> = []) =>
   Effect.flatMap(List.client, ({ Change }) => Effect.andThen(Change({ set, remove }), Live.caughtUp))
 
-const test = (name: string, body: () => Effect.fn.Return<void, unknown, any>) =>
-  world(name, (log) => Effect.flatMap(clientOn(log, List), (it) => Effect.provide(Effect.gen(body), it)) as any)
+const test = (name: string, body: () => Effect.fn.Return<void, unknown, ReplicatedClient | Scope.Scope>) =>
+  world(name, (log) => Effect.flatMap(clientOn(log, List), (it) => Effect.provide(Effect.gen(body), it)))
 
 for (const size of [1, 2, 5]) {
   test(`pages of ${size} always show the start of some state's list, while rows come, go and move`, function* () {
