@@ -2,11 +2,14 @@
 import { Cause, Effect, Layer, Schema, Stream } from "effect"
 import { afterEach, expect, it, vi } from "vitest"
 import { Atoms } from "../src/atom/mod.ts"
-import { KeyValue, ProcessGroup, Table, Transaction } from "../src/mod.ts"
+import { ownTable, share } from "../src/actors/tables.ts"
+import { ActorKeys } from "../src/model/ActorKey.ts"
+import { Actor, Job, KeyValue, ProcessGroup, Table, Transaction } from "../src/mod.ts"
 import { NodeId } from "../src/model/NodeId.ts"
 import { ConsensusProtocol, GenericProtocol, LogProtocol, Pbft, Raft, RegisterProtocol } from "../src/protocols/mod.ts"
 import { Network, Node, Storage } from "../src/serve/mod.ts"
 import { TestCluster } from "../src/testing/mod.ts"
+import { Lines, Room } from "./actors/fixture.ts"
 import { type Parameter, publicOptions } from "./support/publicOptions.ts"
 
 const id = NodeId.make("a")
@@ -15,6 +18,8 @@ const table = Table.empty(Table.schema(Schema.String, { key: (row) => row }))
 const group = ProcessGroup.make("group", {})
 const register = RegisterProtocol.make({ name: "register", makeRoles: () => [] })
 const generic = GenericProtocol.make({ name: "generic", makeRoles: () => [] })
+const shared = share(new ActorKeys("Room"), Lines, "lines")
+const own = ownTable(shared, { actor: null, parts: [""], read: () => Table.empty(shared.table), write: () => {} })
 const atoms = Atoms.make(TestCluster.layer())
 const inCluster = Effect.provide(Layer.provideMerge(ProcessGroup.layer(), TestCluster.layer()))
 
@@ -22,7 +27,13 @@ const inCluster = Effect.provide(Layer.provideMerge(ProcessGroup.layer(), TestCl
 const calls: Record<string, (options: never) => unknown> = {
   "Transaction.run": (options) => Transaction.run(Effect.void, options),
   "Read": (options) => inCluster(Effect.flatMap(KeyValue.client, ({ Get }) => Get({ key: "a" }, options))),
-  "ReplicatedService.ReplicatedService.watch": KeyValue.watch,
+  "Actor.implement().watch": KeyValue.watch,
+  "Actor.make().list": Room.list,
+  "Actor.implement": (options) => Actor.implement(Room, options),
+  "Actor.OwnTable.first": (options) => own.first(options),
+  "Actor.OwnTable.count": (options) => own.count(options),
+  "Actor.OwnTable.page": (options) => own.page(options),
+  "Job.Job.enqueue": (options) => Job.make("Job", { payload: Schema.Int, run: () => Effect.void }).enqueue(1, options),
   "Atoms.Atoms.pages": (options) => atoms.pages(() => Stream.never, options),
   "Atoms.Atoms.call": (options) => atoms.call(() => Effect.void, options),
   "ProcessGroup.Group.join": (options) => inCluster(Effect.scoped(group.join(options))),

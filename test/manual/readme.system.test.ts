@@ -19,7 +19,11 @@ it("the counter starts as a cluster, and answers the commands and the call that 
     const [, body, path] = /^curl -d '(.*)' localhost:7200(\S+)$/.exec(line) ?? []
     if (path === undefined) said.push(await sh(line, { SYNOD_NODES: nodes }))
     else {said.push(
-        await (await fetch(`http://127.0.0.1:${port + 100}${path}`, { method: "POST", body: `${body}` })).text(),
+        await (await fetch(`http://127.0.0.1:${port + 100}${path}`, {
+          method: "POST",
+          headers: { "content-type": "application/json" },
+          body: `${body}`,
+        })).text(),
       )}
   }
   expect(said).toEqual(answers)

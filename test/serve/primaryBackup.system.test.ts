@@ -66,6 +66,8 @@ it.effect.each([["the members", {}], ["a view service", { viewService }]] as con
       const primary = `${(yield* status("a")).leader}`
       const backup = primary === "c" ? "b" : "c"
       yield* on(backup)(leave)
+      // The backup may hear of the new view just before the primary does.
+      yield* Effect.sleep(10)
       expect((yield* status(primary)).reign).not.toContain(`backup ${backup}`)
       yield* site.crash(id(backup))
       const [took] = yield* Effect.timed(put(primary, "after"))
