@@ -40,5 +40,5 @@ it("a cluster starts, and answers the commands of the README and of the page on 
   await follow(watch).printed(/^data: .*"value":"tomato"/)
 
   const [, formats = "no formats"] = /such as `(disk [^`]+)`/.exec(readFileSync("docs/upgrading.md", "utf8")) ?? []
-  expect(said[commands.indexOf("deno task synod status")]).toContain(formats)
+  expect(said[commands.slice(1).indexOf("deno task synod status")]).toContain(formats)
 })
