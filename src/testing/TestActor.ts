@@ -18,7 +18,7 @@ import * as Table from "../model/Table.ts"
 import type { Procedure } from "../replicated/client/calls.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../replicated/client/ReplicatedClientService.ts"
-import { propsOf } from "../replicated/machine/annotations.ts"
+import { keysOfService, propsOf } from "../replicated/machine/annotations.ts"
 import { latest } from "../replicated/machine/ClusterVersion.ts"
 import { LeaderEvaluator } from "../replicated/machine/LeaderEvaluator.ts"
 import { compile } from "../replicated/machine/Procedure.ts"
@@ -112,7 +112,7 @@ class Machine extends LeaderEvaluator {
     super(empty, new Map(), { overrunOf: () => undefined, isDeploying: () => false })
     this.mailboxes = mailboxes
     this.#failures = failures
-    this.#actors = tested.filter(({ rpcs }) => rpcs.requests.has("_finish")).map(({ name }) => name)
+    this.#actors = tested.filter((one) => keysOfService(one) !== undefined).map(({ name }) => name)
   }
 
   /** Runs all that is due until a time, each at its own moment. */

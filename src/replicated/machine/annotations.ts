@@ -6,6 +6,7 @@
 import { Context, type Duration, Schema, type SchemaAST } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import { ParseOptions, TracingEnabled } from "../../internal/private/effect.ts"
+import { type ActorKeys, OfActor } from "../../model/ActorKey.ts"
 
 /** A procedure with its Schemas and its middleware. Every procedure of an RpcGroup has these properties. */
 export const propsOf = (rpc: Rpc.Any): Rpc.AnyWithProps => rpc as Rpc.AnyWithProps
@@ -62,6 +63,14 @@ export const NeedsToken: Context.Reference<boolean> = Context.Reference("@synod/
 /** Who may call a procedure: whoever may use its service, only callers with the token, or only handlers. */
 export const accessOf = ({ annotations }: Rpc.Any): "clients" | "token" | "handlers" =>
   Context.get(annotations, Internal) ? "handlers" : Context.get(annotations, NeedsToken) ? "token" : "clients"
+
+/** The keys of the actors that have this procedure. Synod's own procedures belong to a whole type, and have none. */
+export const keysOf = ({ annotations }: Rpc.Any): ActorKeys | undefined => Context.get(annotations, OfActor)
+
+/** The keys of a service's actors; `undefined` if it is no type of actor. */
+export const keysOfService = (
+  { rpcs }: { readonly rpcs: { readonly requests: ReadonlyMap<string, Rpc.Any> } },
+): ActorKeys | undefined => rpcs.requests.values().map(keysOf).find((keys) => keys !== undefined)
 
 /** The limit of due work, and of a procedure without the annotation. */
 export const defaultTimeLimitMs = 5000

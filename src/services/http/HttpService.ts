@@ -9,14 +9,14 @@ import type { ProblemDetails } from "effect/http/ProblemDetails"
 import type * as Rpc from "effect/rpc/Rpc"
 import { violated } from "../../internal/invariant.ts"
 import type { ActorKeys } from "../../model/ActorKey.ts"
-import { accessOf, propsOf } from "../../replicated/machine/annotations.ts"
+import { accessOf, keysOf, keysOfService, propsOf } from "../../replicated/machine/annotations.ts"
 import { watchOf } from "../../replicated/machine/Middleware.ts"
 import { compile, type Procedure } from "../../replicated/machine/Procedure.ts"
 import type { Any } from "../../replicated/machine/Service.ts"
 import type { Caller } from "../../replicated/wire/calls.ts"
 import type { HeaderFields } from "../../replicated/wire/http.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
-import { actorsRoot, keysOf, keysOfService, ownPayloadOf, segmentsOf } from "./actors.ts"
+import { actorsRoot, ownPayloadOf, segmentsOf } from "./actors.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The typed errors of a service as problem details.

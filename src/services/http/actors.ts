@@ -3,22 +3,14 @@
  *
  * @module
  */
-import { Context, Result, Schema } from "effect"
+import { Result, Schema } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import { violated } from "../../internal/invariant.ts"
-import { type ActorKey, type ActorKeys, type Field, OfActor } from "../../model/ActorKey.ts"
+import type { ActorKey, ActorKeys, Field } from "../../model/ActorKey.ts"
 import type { Part } from "../../model/table/Key.ts"
-import type { Any } from "../../replicated/machine/Service.ts"
 
 /** The path below which all actors are. */
 export const actorsRoot = "/v1/actors"
-
-/** The keys of the actors that have this procedure. Synod's own procedures belong to a whole type, and have none. */
-export const keysOf = ({ annotations }: Rpc.Any): ActorKeys | undefined => Context.get(annotations, OfActor)
-
-/** The keys of a service's actors; `undefined` if it is no type of actor. */
-export const keysOfService = ({ rpcs }: Any): ActorKeys | undefined =>
-  rpcs.requests.values().map(keysOf).find((keys) => keys !== undefined)
 
 /** The Schema of the payload that the handler of an actor takes. */
 export const ownPayloadOf = ({ _tag, payloadSchema }: Rpc.AnyWithProps): Schema.Top => {

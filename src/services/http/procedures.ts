@@ -16,11 +16,12 @@ import { nestsAtMost } from "../../model/Json.ts"
 import { Unavailable } from "../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
+import { keysOf, keysOfService } from "../../replicated/machine/annotations.ts"
 import type { Any } from "../../replicated/machine/Service.ts"
 import type { DirectResponse, HeaderFields } from "../../replicated/wire/http.ts"
 import { maxDepth } from "../../replicated/wire/limits.ts"
 import type * as messages from "../../replicated/wire/messages.ts"
-import { actorsRoot, formOf, keyIn, keysOf, keysOfService, segmentsOf } from "./actors.ts"
+import { actorsRoot, formOf, keyIn, segmentsOf } from "./actors.ts"
 import { compacted, EventId, eventIdOf, type Part, respond, startTimeout } from "./events.ts"
 import {
   Access,

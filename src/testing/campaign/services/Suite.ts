@@ -5,11 +5,10 @@
  */
 import { Context, Effect, Layer, PrimaryKey, Schema } from "effect"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
-import * as Admin from "../../../actors/admin.ts"
 import type { Procedure } from "../../../replicated/client/calls.ts"
 import type { Invariant } from "../../../replicated/Invariant.ts"
 import { propsOf } from "../../../replicated/machine/annotations.ts"
-import { compile, type Compiled } from "../../../replicated/machine/Procedure.ts"
+import { compile } from "../../../replicated/machine/Procedure.ts"
 import { Values } from "../../../replicated/machine/Provided.ts"
 import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import type { Application } from "../../../serve/Application.ts"
@@ -32,10 +31,6 @@ export const needsCallers = (service: ReplicatedService.Any): boolean =>
   service.rpcs.requests.values().some((rpc) =>
     PrimaryKey.isPrimaryKey(Reflect.get(propsOf(rpc).payloadSchema, "prototype"))
   )
-
-/** Whether it is the service behind a type of actor. */
-export const isOfActor = ({ procedures }: Compiled): boolean =>
-  Admin.Procedures.requests.keys().every((procedure) => procedures.has(procedure))
 
 /** Replaces each middleware of a service with a stand-in. */
 const bypassed = (service: ReplicatedService.Any): ReplicatedService.Any => {

@@ -9,7 +9,7 @@ import { NodeId } from "../../../model/NodeId.ts"
 import type { Procedure } from "../../../replicated/client/calls.ts"
 import { Unavailable } from "../../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
-import { propsOf } from "../../../replicated/machine/annotations.ts"
+import { keysOfService, propsOf } from "../../../replicated/machine/annotations.ts"
 import { compile, type Compiled, type Procedure as Handled } from "../../../replicated/machine/Procedure.ts"
 import type { Values } from "../../../replicated/machine/Provided.ts"
 import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
@@ -17,7 +17,7 @@ import type * as messages from "../../../replicated/wire/messages.ts"
 import type { Services } from "../../../serve/services.ts"
 import { isArray } from "../../../trace/words.ts"
 import { Dice } from "../../faults/Dice.ts"
-import { isOfActor, providing } from "./Suite.ts"
+import { providing } from "./Suite.ts"
 import type { Workload } from "./Workload.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -130,7 +130,7 @@ export interface Samples {
 export const drawSamples: (services: Services) => Effect.Effect<Samples> = Effect.fnUntraced(function* (services) {
   const inputs = (yield* Effect.forEach(services, drawInputs)).flat()
   // Without any actor, the state holds only what is Synod's own.
-  const plain = services.map((service) => compile(service)).filter((service) => !isOfActor(service))
+  const plain = services.filter((service) => keysOfService(service) === undefined).map((service) => compile(service))
   const states = plain.map(({ initial, state }) => state.encode(initial))
   return {
     inputs,

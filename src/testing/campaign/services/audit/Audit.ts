@@ -7,7 +7,7 @@
 import { Array, Exit } from "effect"
 import * as Admin from "../../../../actors/admin.ts"
 import type { Procedure } from "../../../../replicated/client/calls.ts"
-import { propsOf } from "../../../../replicated/machine/annotations.ts"
+import { keysOfService, propsOf } from "../../../../replicated/machine/annotations.ts"
 import type { Answer, Batch, Call, Entry } from "../../../../replicated/machine/Batch.ts"
 import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
 import { timeOf } from "../../../../replicated/machine/Timestamp.ts"
@@ -20,7 +20,7 @@ import { localeUsedBy } from "../../../simulation/RealWorldTraps.ts"
 import type { ClientOperations, Stage } from "../../Subject.ts"
 import type { Judged } from "../../Verdict.ts"
 import { type Leaf, leavesOf, mapLeaves, mayBeRefusal, RandomCaller, type Samples } from "../randomCalls.ts"
-import { isOfActor, type Suite } from "../Suite.ts"
+import type { Suite } from "../Suite.ts"
 import { type Calls, type ClientCall, type HandlerAnswer, isSame, matchCalls, matchReads } from "./Calls.ts"
 import {
   afterTheDay,
@@ -176,8 +176,8 @@ const isDenied = ({ outcome }: ClientCall): boolean =>
 const endOf = ({ began, ended = began }: ClientCall): number => ended.atMs
 
 /** What a day should judge of a service. Every actor has procedures of Synod's own, and due work that it may never need. */
-const checksOf = (service: Compiled, counts: ReadonlyMap<string, number>): ReadonlyArray<string> => {
-  const [{ deadlines, name, procedures }, isActor] = [service, isOfActor(service)]
+const checksOf = (service: Compiled, isActor: boolean, counts: ReadonlyMap<string, number>): ReadonlyArray<string> => {
+  const { deadlines, name, procedures } = service
   const own = procedures.keys().filter((procedure) => !(isActor && Admin.Procedures.requests.has(procedure)))
   const hasDueWork = isActor ? counts.has(dueWorkOf(name)) : deadlines !== undefined
   return [...own.map((procedure) => successOf(name, procedure)), ...hasDueWork ? [dueWorkOf(name)] : []]
@@ -243,11 +243,13 @@ export class Audit {
   /** What the audit has judged, and how often. */
   get judged(): Judged {
     const { calls, samples, suite: { called, invariants } } = this.#evidence
-    const services = this.#program.services.filter(({ name }) => called.some((service) => service.name === name))
     const expected = [
       ...invariants.map(checkOf),
       ...calls.all.some(({ procedure }) => procedure.transaction !== undefined) ? [commits] : [],
-      ...services.flatMap((service) => checksOf(service, this.#counts)),
+      ...this.#program.services.flatMap((service) => {
+        const definition = called.find(({ name }) => name === service.name)
+        return definition === undefined ? [] : checksOf(service, keysOfService(definition) !== undefined, this.#counts)
+      }),
     ]
     const denied = Map.groupBy(calls.all.filter(isDenied), ({ procedure }) => nameOf(procedure))
     return {
