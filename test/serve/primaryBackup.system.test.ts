@@ -1,6 +1,6 @@
 /** Primary and backup in the deployed node. */
 import { expect, it } from "@effect/vitest"
-import { Duration, Effect, Layer, Logger, References, Stream } from "effect"
+import { Duration, Effect, Layer, Logger, Option, References, Stream } from "effect"
 import { PrimaryBackup } from "@synod/synod/protocols"
 import { Logs } from "../../src/cli/logs.ts"
 import { majority } from "../../src/model/Quorum.ts"
@@ -65,9 +65,8 @@ it.effect.each([["the members", {}], ["a view service", { viewService }]] as con
       const { on, put, restart, site, status } = yield* machines({ ...group("abc", settings), v })
       const primary = `${(yield* status("a")).leader}`
       const backup = primary === "c" ? "b" : "c"
-      yield* on(backup)(leave)
-      // The backup may hear of the new view just before the primary does.
-      yield* Effect.sleep(10)
+      const known = yield* on(backup)(Effect.andThen(leave, Effect.flatMap(ReplicatedLog, ({ leader }) => leader)))
+      expect(known).toEqual(Option.some(primary))
       expect((yield* status(primary)).reign).not.toContain(`backup ${backup}`)
       yield* site.crash(id(backup))
       const [took] = yield* Effect.timed(put(primary, "after"))

@@ -434,9 +434,9 @@ const serviceOf = (
     Effect.suspend(() => {
       if (isAlone()) return Effect.void
       client.send(replica.name, "", request)
-      const next = request.leaves === true
-        ? Stream.drop(feed.leaderChanges, 1)
-        : Stream.filter(feed.leaderChanges, (leader) => isOther(leader, self))
+      // One that leaves may get the same leader back. It knows of none until that leader has begun anew.
+      const changes = Stream.drop(feed.leaderChanges, request.leaves === true ? 1 : 0)
+      const next = Stream.filter(changes, (leader) => isOther(leader, self))
       return Effect.asVoid(Effect.timeoutOption(Effect.ignore(Stream.runHead(next)), resignTimeout))
     })
   return {
