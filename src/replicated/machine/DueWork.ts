@@ -205,6 +205,8 @@ export class DueWork<Frame> {
         latest = Math.max(latest, this.deadline)
         if (runs > maxRunsPerDeadline) throw new Error(endlessProblem)
         const frame = next(where, "")
+        // Other services have just done their due work. In a cycle, that may have moved the deadline.
+        if ((this.deadline ?? Infinity) > nowMs) break
         const given = this.instance.stateIn(frame)
         const [returned, changes = []] = this.handle(where, frame, (value, call) => deadlines.onDue(value, call))
         const last = this.instance.stateIn(frame)
