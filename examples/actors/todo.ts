@@ -55,7 +55,8 @@ export const Mail = Job.make("Mail", {
   payload: Schema.Struct({ to: Schema.String, text: Schema.String }),
   retry: Schedule.upTo(Schedule.exponential("1 second"), { times: 5 }),
   concurrency: 4,
-  run: ({ text, to }, { id }) => Effect.timeout(sendMail(to, text, id), "10 seconds"),
+  timeout: "10 seconds",
+  run: ({ text, to }, { id }) => sendMail(to, text, id),
 })
 
 export const UserServer = Actor.implement(User, {

@@ -8,6 +8,7 @@ const origins = Config.withDefault(Config.Array(Schema.URL, "CHAT_WEBHOOKS"), []
 export const Deliver = Job.make("Deliver", {
   payload: Schema.Struct({ url: Schema.String, post: Schema.Json }),
   retry: Schedule.upTo(Schedule.exponential("1 second"), { times: 8 }),
+  timeout: "10 seconds",
   run: Effect.fnUntraced(
     function* ({ url, post }, { id }) {
       const isAllowed = (yield* origins).some(({ origin }) => origin === URL.parse(url)?.origin)
@@ -16,7 +17,6 @@ export const Deliver = Job.make("Deliver", {
       const options = { body: HttpBody.jsonUnsafe(post), headers: { "idempotency-key": id } }
       yield* HttpClientResponse.filterStatusOk(yield* HttpClient.post(url, options))
     },
-    Effect.timeout("10 seconds"),
     Effect.provideService(FetchHttpClient.RequestInit, { redirect: "error" }),
     Effect.provide(FetchHttpClient.layer),
   ),

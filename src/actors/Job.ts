@@ -16,7 +16,7 @@
  * ```
  * @module
  */
-import { Effect, Schedule, Schema, SchemaIssue, type Scope } from "effect"
+import { type Cause, Duration, Effect, Schedule, Schema, SchemaIssue, type Scope } from "effect"
 import { once } from "../internal/memoize.ts"
 import { checkOptions } from "../internal/options.ts"
 import type { ReplicatedClient, ReplicatedService } from "../replicated/mod.ts"
@@ -29,15 +29,18 @@ export type { Attempt, Worker } from "./worker.ts"
 export type { Offer } from "./delivery.ts"
 
 /** The options of `Job.make`. */
-export interface Options<Payload, Success, E> {
+export interface Options<Payload, Success, Error, E> {
   readonly payload: Schema.Codec<Payload, unknown>
   /** Default: `Schema.Void`. */
   readonly success?: Schema.Codec<Success, unknown>
-  /** When to try again after an error. Default: ten times, after 1, 2, 4, … seconds. */
-  readonly retry?: Schedule.Schedule<unknown, NoInfer<E>>
+  /** The errors that are an answer, such as a declined card. They are not retried. Default: none. */
+  readonly error?: Schema.Codec<Error, unknown>
+  /** When to try again after any other error. Default: ten times, after 1, 2, 4, … seconds. */
+  readonly retry?: Schedule.Schedule<unknown, NoInfer<E> | Cause.TimeoutError>
+  /** An attempt that takes longer is interrupted, and fails. Default: one minute. */
+  readonly timeout?: Duration.Input
   /** The most attempts that run at once, in the whole cluster. Default: 16. */
   readonly concurrency?: number
-  /** The work. Give it a timeout: an attempt that hangs keeps its share of `concurrency`. */
   readonly run: (
     payload: NoInfer<Payload>,
     attempt: Worker.Attempt,
@@ -51,13 +54,14 @@ export interface EnqueueOptions {
 }
 
 /** Any job. */
-export interface AnyJob extends JobTypes<string, unknown, unknown> {
+export interface AnyJob extends JobTypes<string, unknown, unknown, unknown> {
   /** For the services of the actors that use it. */
   readonly worker: Worker.Worker
 }
 
 /** A job. List it in `uses` of the actors that enqueue it. */
-export interface Job<Name extends string, Payload, Success> extends JobTypes<Name, Payload, Success> {
+export interface Job<Name extends string, Payload, Success, Error = never>
+  extends JobTypes<Name, Payload, Success, Error> {
   /** In a handler, enqueues it. */
   readonly enqueue: (
     payload: Payload,
@@ -66,29 +70,40 @@ export interface Job<Name extends string, Payload, Success> extends JobTypes<Nam
   readonly worker: Worker.Worker
 }
 
-const forms = { payload: "any", success: "any", retry: "any", concurrency: "number", run: "function" } as const
+const forms = {
+  payload: "any",
+  success: "any",
+  error: "any",
+  retry: "any",
+  timeout: "duration",
+  concurrency: "number",
+  run: "function",
+} as const
 
 const standardRetry = Schedule.upTo(Schedule.exponential("1 second"), { times: 10 })
 
 /** Defines a job. Its name must be unique in the program. */
-export const make = <const Name extends string, Payload, E, Success = void>(
+export const make = <const Name extends string, Payload, E, Success = void, Error = never>(
   name: Name,
-  options: Options<Payload, Success, E>,
-): Job<Name, Payload, Success> => {
+  options: Options<Payload, Success, Error, E>,
+): Job<Name, Payload, Success, Error> => {
   checkOptions(`the job "${name}"`, options, forms, "all")
-  const nothing: Schema.Top = Schema.Void
-  // Without a Schema, `Success` has its default.
-  const { concurrency = 16, payload, success = nothing as Schema.Codec<Success, unknown> } = options
-  if (![payload, success].every(Schema.isSchema)) {
-    throw new TypeError(`"payload" and "success" of the job "${name}" must be Schemas; put fields into Schema.Struct`)
+  const { concurrency = 16, error = Schema.Never, payload, retry = standardRetry, run, success = Schema.Void } = options
+  if (![payload, success, error].every(Schema.isSchema)) {
+    throw new TypeError(`"payload", "success" and "error" of the job "${name}" must be Schemas; use Schema.Struct`)
   }
   if (!Number.isInteger(concurrency) || concurrency < 1) {
     throw new TypeError(`"concurrency" of the job "${name}" is ${concurrency}; use a whole number from 1 on`)
   }
-  const work: object = { name, payload, success, concurrency, retry: options.retry ?? standardRetry, run: options.run }
+  const timeout = Duration.fromInputUnsafe(options.timeout ?? "1 minute")
+  if (!Duration.isPositive(timeout)) throw new TypeError(`"timeout" of the job "${name}" must be positive`)
+  const ended: Schema.Top = Schema.Result(success, options.error ? Schema.Union([error, Schema.String]) : Schema.String)
+  // Without a Schema, `Success` and `Error` have their defaults.
+  const result = ended as JobTypes<Name, Payload, Success, Error>["result"]
+  const work: object = { name, payload, result, isAnswer: Schema.is(error), concurrency, retry, timeout, run }
   const payloads = once(() => SchemaCodec.make(payload))
   const refuse = (issue: SchemaIssue.Issue) =>
-    Effect.die(new Error(`a job "${name}" does not match its Schema: ${SchemaIssue.makeFormatterDefault()(issue)}`))
+    Effect.die(new TypeError(`a job "${name}" does not match its Schema: ${SchemaIssue.makeFormatterDefault()(issue)}`))
   const enqueue = (given: Payload, options: EnqueueOptions = {}) => {
     checkOptions(`${name}.enqueue`, options, { orderBy: "any" }, "all")
     return Effect.flatMap(
@@ -101,5 +116,5 @@ export const make = <const Name extends string, Payload, E, Success = void>(
     )
   }
   // The worker passes `run` only decoded payloads, and `retry` only the errors of `run`.
-  return { _tag: "Job", name, payload, success, enqueue, worker: Worker.make(work as Worker.Work) }
+  return { _tag: "Job", name, payload, result, enqueue, worker: Worker.make(work as Worker.Work) }
 }

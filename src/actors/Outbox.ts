@@ -92,6 +92,9 @@ export const lackOfRoom = (outbox: Outbox, draft: Draft): string | undefined => 
 export const isFirst = (outbox: Outbox, entry: Entry): boolean =>
   Option.exists(Table.first(outbox, laneOf(entry)), ({ number }) => number === entry.number)
 
+/** About when an entry has joined its lane, by the service's time. */
+export const appendedMs = ({ number }: Entry): number => Math.floor(number / 1000)
+
 /** Adds an entry at the end of its lane. */
 export const append = (outbox: Outbox, draft: Draft, nowMs: number): Outbox => {
   const last = Option.getOrUndefined(Table.first(outbox, { ...laneOf(draft), reverse: true }))

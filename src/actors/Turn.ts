@@ -19,7 +19,7 @@ import * as Outbox from "./Outbox.ts"
 import { ownTable, type SharedTable } from "./tables.ts"
 import { type Dates, datesOf } from "./timing.ts"
 import { rowKeyOf, type State, tableIn, type Type, withSystem, withTable } from "./Type.ts"
-import type { Self } from "./types.ts"
+import type { Own } from "./types.ts"
 
 const nameOf = ({ name, text }: Address): string => text === "null" ? name : `${name} ${text}`
 
@@ -50,6 +50,7 @@ export class Turn implements Running {
   private readonly info: Call
   private readonly isReadOnly: boolean
   private knownAddress: Address | undefined
+  private hasDeleted = false
 
   constructor(type: Type, state: State, key: ActorKey, call: Call, isReadOnly: boolean, outer?: Running | Delivering) {
     this.type = type
@@ -67,7 +68,7 @@ export class Turn implements Running {
   }
 
   /** What the handler gets. */
-  get self(): Omit<Self<ActorKey, unknown, never>, "timer"> & { readonly timer: unknown } {
+  get self(): Omit<Own<ActorKey, unknown, never>, "timer"> & { readonly timer: unknown } {
     const { key, type: { contract, tables } } = this
     return {
       key,
@@ -119,6 +120,10 @@ export class Turn implements Running {
 
   /** Prepares for a new row or timer. The purge of an earlier life would remove those too. */
   private create(): void {
+    // A small actor is gone at once. If that were enough, such a handler would pass its tests, and die with real data.
+    if (this.hasDeleted) {
+      throw new Error("it added a row or a timer after it had deleted its actor; send the actor a message that does so")
+    }
     if (this.isBeingDeleted) {
       throw new Error(`${nameOf(this.address)} was deleted, and its rows are still being removed; try again shortly`)
     }
@@ -131,6 +136,14 @@ export class Turn implements Running {
 
   private delete(nowMs: number): void {
     this.checkWrite()
+    const hidden = this.info.hiddenTables?.().at(0)
+    if (hidden !== undefined) {
+      throw new Error(
+        `this version lacks the table ${hidden}, so it cannot delete all of an actor; deploy one that has the table, ` +
+          "or drop it with Migration.state",
+      )
+    }
+    this.hasDeleted = true
     const without = withTable(this.state, "actors", Table.remove(this.state.actors, this.rowKey))
     this.state = this.type.purge(without, this.key, nowMs)
   }

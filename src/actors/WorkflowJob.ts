@@ -17,10 +17,14 @@ export const make = <
   Payload extends Workflow.AnyStructSchema & Schema.Codec<unknown, unknown>,
   Success extends Schema.Codec<unknown, unknown>,
   Error extends Schema.Codec<unknown, unknown>,
->(workflow: Workflow.Workflow<Name, Payload, Success, Error>): Job.Job<Name, Payload["Type"], Success["Type"]> =>
-  Job.make<Name, Payload["Type"], unknown, Success["Type"]>(workflow._tag, {
+>(
+  workflow: Workflow.Workflow<Name, Payload, Success, Error>,
+): Job.Job<Name, Payload["Type"], Success["Type"], Error["Type"]> =>
+  Job.make<Name, Payload["Type"], unknown, Success["Type"], Error["Type"]>(workflow._tag, {
     payload: workflow.payloadSchema,
     success: workflow.successSchema,
+    error: workflow.errorSchema,
+    timeout: Infinity,
     // A workflow retries by itself, and keeps its result.
     retry: Schedule.recurs(0),
     concurrency: 256,

@@ -39,6 +39,8 @@ export const Procedures = RpcGroup.make(
   // Both answer false if there is no such entry. `_retry` does so too if the entry only waits for its turn.
   Rpc.make("_retry", { payload: { entry: EntryKey }, success: Schema.Boolean }),
   Rpc.make("_discard", { payload: { entry: EntryKey }, success: Schema.Boolean }),
+  Rpc.make("_isRunning", { payload: { entry: EntryKey, id: Schema.String }, success: Schema.Boolean })
+    .annotate(ReadOnly, true),
   // `result` is JSON. It is safe to repeat.
   Rpc.make("_finish", {
     payload: { entry: EntryKey, id: Schema.String, result: Schema.String, error: Schema.NullOr(Schema.String) },

@@ -9,6 +9,7 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import { once } from "../internal/memoize.ts"
 import { checkOptions } from "../internal/options.ts"
 import { type ActorKey, ActorKeys, OfActor } from "../model/ActorKey.ts"
+import { rangeForms } from "../model/table/Key.ts"
 import { propsOf } from "../replicated/machine/annotations.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
 import * as Admin from "./admin.ts"
@@ -54,18 +55,7 @@ export const addressed = (keys: ActorKeys, rpc: Rpc.Any): AnyRpc => {
 
 type Method = (payload: unknown, options?: unknown) => unknown
 
-const listForms = {
-  index: "string",
-  reverse: "boolean",
-  limit: "number",
-  equals: "any",
-  prefix: "any",
-  gt: "any",
-  gte: "any",
-  lt: "any",
-  lte: "any",
-  after: "any",
-} as const
+const listForms = { ...rangeForms, limit: "number" } as const
 
 const listing = (name: string): (options?: ListOptions) => Effect.Effect<unknown, unknown, unknown> => {
   const admin = once(() => Admin.contractOf(name))

@@ -94,7 +94,9 @@ export function* deliver(type: Type, offer: Offer, state: State, entry: Outbox.E
   const offered = yield* Effect.exit(offer(entry))
   if (Exit.isFailure(offered)) return yield* backOff(state, entry, reasonOf(offered.cause), now)
   const { fault: _, ...running } = entry
-  return change(state, Table.set({ ...running, dueMs: null }))
+  // It is offered again while it runs, ever more rarely. That shows if a deploy or an operator has left it without a worker.
+  const dueMs = now.nowMs + Math.max(limits.maxRetryMs, now.nowMs - Outbox.appendedMs(entry))
+  return change(state, Table.set({ ...running, dueMs }))
 }
 
 /** How a job has ended, as its worker reports it. */

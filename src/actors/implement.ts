@@ -15,11 +15,12 @@ import * as Admin from "./admin.ts"
 import { addressed, type Contract, contractOf } from "./contract.ts"
 import { Current } from "./Current.ts"
 import { deliver, finish, nowOf, type Offer, retry } from "./delivery.ts"
-import type { AnyJob } from "./Job.ts"
+import type { AnyJob, Worker } from "./Job.ts"
 import * as Outbox from "./Outbox.ts"
 import { Turn } from "./Turn.ts"
 import { type Deletion, type State, type Storage, Type, withSystem } from "./Type.ts"
 import type { Usable } from "./types.ts"
+import * as Unreadable from "./unreadable.ts"
 
 type Call = ReplicatedService.Call
 type Handle = (payload: unknown, self: unknown) => ReplicatedService.Body<unknown, unknown>
@@ -83,6 +84,9 @@ const adminHandlers = (
     if (Option.isNone(entry)) return [state, false]
     return [withSystem(state, { outbox: Outbox.remove(state.system.outbox, entry.value, nowMs) }), true]
   },
+  *_isRunning(state, { entry, id }) {
+    return [state, Option.exists(Table.get(state.system.outbox, entry), (job) => job.id === id)]
+  },
   *_finish(state, ending, call) {
     return [yield* finish(state, ending, takesResult, yield* nowOf(call)), undefined]
   },
@@ -105,14 +109,13 @@ const gaugesOf = (actor: string): ReplicatedService.Gauges<State> => {
 
 const isJob = (used: Usable): used is AnyJob => used?._tag === "Job"
 
-const offering = (jobs: ReadonlyArray<AnyJob>): Offer => (entry) =>
-  jobs.find(({ name }) => name === entry.procedure)?.worker.offer(entry) ??
-    Effect.die(new Error(`the actor no longer has the job "${entry.procedure}" in its option "uses"`))
-
-const resultProcedureOf = ({ keys }: Contract, { name, payload, success }: AnyJob) => {
-  const ended = { payload, result: Schema.Result(success, Schema.String) }
-  return addressed(keys, Rpc.make(Admin.resultProcedureOf(name), { payload: ended }).annotate(Internal, true))
+const offering = (jobs: ReadonlyMap<string, Worker>, receivers: Unreadable.Receivers): Offer => (entry) => {
+  const [worker, fault] = [jobs.get(entry.procedure), Unreadable.faultOf(receivers, entry)]
+  return worker === undefined || fault !== undefined ? Effect.die(new Error(fault)) : worker.offer(entry)
 }
+
+const resultProcedureOf = ({ keys }: Contract, { name, payload, result }: AnyJob) =>
+  addressed(keys, Rpc.make(Admin.resultProcedureOf(name), { payload: { payload, result } }).annotate(Internal, true))
 
 const checkHandlers = (
   { name, rpcs }: Contract,
@@ -143,7 +146,11 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
     const handle = all[tag]
     return [tag, handle && handlerOf(type, handle, Context.get(annotations, ReadOnly))]
   })
-  const [letIn, offer] = [() => undefined, offering(jobs)]
+  const receivers = {
+    actors: new Map([...others, { name, rpcs: own }].map(({ name, rpcs }) => [name, rpcs.requests])),
+    jobs: new Map(jobs.map(({ name, worker }) => [name, worker])),
+  }
+  const [letIn, offer] = [() => undefined, offering(receivers.jobs, receivers)]
   const service: object = {
     rpcs: own.merge(Admin.Procedures),
     state: type.schema,
@@ -173,6 +180,7 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
     },
     mayWatch: () => Effect.succeed(false),
     gauges: gaugesOf(name),
+    preflight: ({ system }: State) => Unreadable.describeAll(receivers, system.outbox),
     ...{ migrations, open, provided, version },
   }
   // The types of `Actor.implement` ensure handlers that match the procedures.

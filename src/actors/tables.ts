@@ -9,7 +9,7 @@ import { checkOptions } from "../internal/options.ts"
 import type { ActorKey, ActorKeys } from "../model/ActorKey.ts"
 import * as Table from "../model/Table.ts"
 import type { KeyOf, Options } from "../model/table/Definition.ts"
-import { type AnyRange, checked, compare, type Key, type Part } from "../model/table/Key.ts"
+import { type AnyRange, checked, compare, type Key, type Part, rangeForms } from "../model/table/Key.ts"
 import { definedBy } from "../model/table/schema.ts"
 import type { OwnTable } from "./types.ts"
 
@@ -32,6 +32,15 @@ export interface Wrapping {
 const isStruct = (schema: Schema.Top): schema is Schema.Struct<Schema.Struct.Fields> =>
   SchemaAST.isObjects(schema.ast) && schema.ast.encoding === undefined && "mapFields" in schema
 
+const isAllOptional = ({ fields }: Schema.Struct<Schema.Struct.Fields>): boolean =>
+  Object.keys(fields).length > 0 &&
+  Object.values(fields).every(({ ast }) => SchemaAST.isOptional(SchemaAST.toEncoded(ast)))
+
+/** Without it, a struct of optional fields would read what an earlier version has stored in `value` as an empty one. */
+const noValue = Schema.optionalKey(
+  Schema.Never.annotate({ message: 'it was stored as no struct; move its field "value" with Migration.rows' }),
+)
+
 /** Throws if the Schema has a field named `actor`. */
 export const wrappingOf = ({ schema: actor }: ActorKeys, schema: Schema.Top, what: string): Wrapping => {
   if (!isStruct(schema)) {
@@ -43,7 +52,8 @@ export const wrappingOf = ({ schema: actor }: ActorKeys, schema: Schema.Top, wha
   if ("actor" in schema.fields) {
     throw new TypeError(`${what} has a field "actor", which holds the actor's key; rename it`)
   }
-  const stored: Schema.Top = schema.mapFields((fields) => ({ actor, ...fields }), { unsafePreserveChecks: true })
+  const guard = isAllOptional(schema) && { value: noValue }
+  const stored: Schema.Top = schema.mapFields((own) => ({ actor, ...guard, ...own }), { unsafePreserveChecks: true })
   return {
     schema: stored as Wrapping["schema"],
     wrap: (actor, value) => {
@@ -144,20 +154,7 @@ export interface Access {
   readonly write: (change: (table: SharedTable) => SharedTable) => void
 }
 
-const anything = "any"
-const rangeForms = {
-  index: "string",
-  reverse: "boolean",
-  limit: "number",
-  equals: anything,
-  prefix: anything,
-  gt: anything,
-  gte: anything,
-  lt: anything,
-  lte: anything,
-  after: anything,
-  until: anything,
-} as const
+const queryForms = { ...rangeForms, limit: "number", until: "any" } as const
 
 /** The table of one actor, as its handlers see it. */
 export const ownTable = (
@@ -167,7 +164,7 @@ export const ownTable = (
   const reading = <A>(use: (table: SharedTable) => A) => Effect.sync(() => use(read()))
   const writing = (change: (table: SharedTable) => SharedTable) => Effect.sync(() => write(change))
   const range = (query: AnyRange = {}) => {
-    checkOptions<object>("a range of an actor's table", query, rangeForms, "all")
+    checkOptions<object>("a range of an actor's table", query, queryForms, "all")
     return rangeWithin(parts, query)
   }
   return {

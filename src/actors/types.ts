@@ -114,7 +114,7 @@ export type OwnTables<Tables extends TableSchemas> = {
 }
 
 /** The actor whose handler is running, apart from its tables. */
-export interface Self<Key, State, Rpcs extends Rpc.Any> {
+export interface Own<Key, State, Rpcs extends Rpc.Any> {
   readonly key: Key
   /** The date, in milliseconds since 1970. See `Call.dateMs` of a service. */
   readonly date: Effect.Effect<number>
@@ -133,6 +133,11 @@ export interface Self<Key, State, Rpcs extends Rpc.Any> {
   readonly delete: Effect.Effect<void>
 }
 
+/** What a handler gets, for the functions that it calls: `Actor.Self<typeof Room, typeof State.Type, typeof tables>`. */
+export type Self<Contract, State = unknown, Tables extends TableSchemas = Record<never, never>> = Contract extends
+  Actor<infer _Name, infer Key, infer Rpcs> ? Own<Key, State, Rpcs> & OwnTables<Tables>
+  : never
+
 /** One handler per procedure. If it fails or dies, nothing has changed. */
 export type Handlers<Rpcs extends Rpc.Any, Me, R> = {
   readonly [Tag in Rpcs["_tag"]]: NoInfer<Handler<Extract<Rpcs, { readonly _tag: Tag }>, Me, R>>
@@ -144,25 +149,26 @@ export type Handler<P extends Rpc.Any, Me, R> = (
   self: Me,
 ) => Service.Body<Rpc.Success<P>, Rpc.Error<P>, Service.Provided<P> | R>
 
-/** How a job has ended: with its result, or with the message of its last error. */
-export interface JobResult<Payload, Success> {
+/** How a job has ended: with its result, with an error that it declares, or with the message of its last other error. */
+export interface JobResult<Payload, Success, Error = never> {
   readonly payload: Payload
-  readonly result: Result.Result<Success, string>
+  readonly result: Result.Result<Success, Error | string>
 }
 
 /** Carries the types of a job. */
-export interface JobTypes<out Name extends string, out Payload, out Success> {
+export interface JobTypes<out Name extends string, out Payload, out Success, out Error = never> {
   readonly _tag: "Job"
   readonly name: Name
   readonly payload: Schema.Codec<Payload, unknown>
-  readonly success: Schema.Codec<Success, unknown>
+  readonly result: Schema.Codec<Result.Result<Success, Error | string>, unknown>
 }
 
 /** The handlers of results, by the names of their jobs. */
 export type OnResult<Used extends Usable, Me, R> = {
   readonly [Name in Extract<Used, { readonly _tag: "Job" }>["name"]]?: NoInfer<
     (
-      ended: Used extends JobTypes<Name, infer Payload, infer Success> ? JobResult<Payload, Success> : never,
+      ended: Used extends JobTypes<Name, infer Payload, infer Success, infer Error> ? JobResult<Payload, Success, Error>
+        : never,
       self: Me,
     ) => Service.Body<void, never, R>
   >
@@ -194,12 +200,12 @@ export interface Definition<
   readonly uses?: ReadonlyArray<Used>
   readonly handlers: Handlers<
     Rpcs,
-    Self<Key, State["Type"], Rpcs> & OwnTables<Tables>,
+    Own<Key, State["Type"], Rpcs> & OwnTables<Tables>,
     Service.Using<Name | Used["name"]>
   >
   /** Without a handler here, the result of a job is dropped, and its last error is kept for an operator. */
   readonly onResult?: NoInfer<
-    OnResult<Used, Self<Key, State["Type"], Rpcs> & OwnTables<Tables>, Service.Using<Name | Used["name"]>>
+    OnResult<Used, Own<Key, State["Type"], Rpcs> & OwnTables<Tables>, Service.Using<Name | Used["name"]>>
   >
   /** The states are the rows of "state.actors", and each table is "state.NAME". */
   readonly migrations?: Service.Definition<Rpcs, unknown, never>["migrations"]

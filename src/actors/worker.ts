@@ -12,6 +12,7 @@ import {
   Effect,
   Exit,
   Layer,
+  Option,
   Result,
   Schedule,
   Schema,
@@ -28,14 +29,17 @@ import type { ReplicatedClient, ReplicatedService } from "../replicated/mod.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 import { Queues } from "../services/stores/queue/service.ts"
 import * as Admin from "./admin.ts"
-import type { Ending, Offer } from "./delivery.ts"
+import type { Offer } from "./delivery.ts"
 import { maxErrorLength } from "./limits.ts"
 import * as Outbox from "./Outbox.ts"
+import { faultIn } from "./unreadable.ts"
 
 /** What the services of actors need to run a job. */
 export interface Worker {
   readonly uses: ReadonlyArray<ReplicatedService.Any>
   readonly offer: Offer
+  /** Why this version cannot run a job with this JSON as its payload; `undefined` if it can. */
+  readonly faultIn: (payload: string) => string | undefined
   readonly run: ReplicatedService.Singletons[string]
 }
 
@@ -51,7 +55,10 @@ export interface Attempt {
 export interface Work {
   readonly name: string
   readonly payload: Schema.Codec<unknown, unknown>
-  readonly success: Schema.Codec<unknown, unknown>
+  readonly result: Schema.Codec<Result.Result<unknown, unknown>, unknown>
+  /** Whether an error is one that the job declares. */
+  readonly isAnswer: (error: unknown) => boolean
+  readonly timeout: Duration.Duration
   readonly retry: Schedule.Schedule<unknown, unknown>
   readonly concurrency: number
   readonly run: (payload: unknown, attempt: Attempt) => Effect.Effect<unknown, unknown, ReplicatedClient | Scope.Scope>
@@ -85,29 +92,29 @@ const reasonOf = (cause: Cause.Cause<unknown>): string =>
 export const make = (work: Work): Worker => {
   const queue = `job/${work.name}`
   const payloads = once(() => Exact.make(work.payload))
-  const results = once(() => SchemaCodec.make(Schema.Result(work.success, Schema.String)))
+  const results = once(() => SchemaCodec.make(work.result))
   const admins = new Map<string, ReturnType<typeof Admin.contractOf>>()
 
   /** A result that its Schema refuses is still no failure. As text, it stays in the outbox until an operator has seen it. */
-  const resultOf = (value: unknown): Schema.Json =>
-    Result.getOrElse(
-      Result.try(() => results().encode(Result.succeed(value))),
-      (error) => `refused: ${messageOf(error)}`,
+  const jsonOf = (result: Result.Result<unknown, unknown>): string =>
+    JSON.stringify(
+      Result.getOrElse(Result.try(() => results().encode(result)), (error) => `refused: ${messageOf(error)}`),
     )
 
-  /** As with `Effect.retry`, only errors are retried, and no defects. */
+  const tooLong = `an attempt took over ${Duration.format(work.timeout)}, which is the job's option "timeout"`
+  const limit = { duration: work.timeout, orElse: () => Effect.fail(new Cause.TimeoutError(tooLong)) }
+
   const attempt = (payload: unknown, given: Attempt) =>
     Effect.suspend(() => {
       const running = work.run(payload, given)
       return Effect.isEffect(running) ? running : Effect.die(new Error(noEffect))
-    }).pipe(Effect.scoped, Effect.map(resultOf), Effect.exit)
+    }).pipe(Effect.scoped, Effect.timeoutOrElse(limit), Effect.exit)
 
-  const finish = Effect.fnUntraced(function* (service: string, ending: Omit<Ending, "result">, result: Schema.Json) {
+  const adminOf = (service: string) => {
     const admin = admins.get(service) ?? Admin.contractOf(service)
     admins.set(service, admin)
-    const { _finish } = yield* admin.client
-    yield* retryThroughOutage(_finish({ ...ending, result: JSON.stringify(result) }))
-  })
+    return admin.client
+  }
 
   const next = Effect.fnUntraced(function* (store: PersistedQueue.PersistedQueueStore["Service"]) {
     // It stays so if the job cannot be read, or its end cannot be reported.
@@ -119,20 +126,22 @@ export const make = (work: Work): Worker => {
       retryDelay,
     })
     const { entry, payload, service } = yield* Schema.decodeUnknownEffect(Element)(element)
+    const { _finish, _isRunning } = yield* adminOf(service)
+    // An operator may have discarded it, or its last worker may have died just after it had reported the end.
+    if (!(yield* retryThroughOutage(_isRunning({ entry, id })))) return
+    const finish = (result: Result.Result<unknown, unknown>, error: string | null) =>
+      retryThroughOutage(_finish({ entry, id, result: jsonOf(result), error }))
     // A job that this version cannot read in full stays in the queue, for a later one.
-    const warn = ({ message }: Error) =>
-      Effect.logWarning(`a job "${work.name}" waits for a version that can read it: ${message}`)
-    const decoded = yield* Effect.tapError(payloads().decode(payload), warn)
-    const exit = yield* attempt(decoded, { id, attempt: attempts })
-    if (Exit.isSuccess(exit)) return yield* finish(service, { entry, id, error: null }, exit.value)
-    const failure = Cause.findError(exit.cause)
-    const planned = Result.isSuccess(failure) ? yield* pauseOf(work, attempts, failure.success) : undefined
-    if (planned !== undefined) {
-      pause = planned
-      return yield* exit
-    }
-    const error = reasonOf(exit.cause)
-    yield* finish(service, { entry, id, error }, results().encode(Result.fail(error)))
+    const exit = yield* attempt(yield* payloads().decode(payload), { id, attempt: attempts })
+    if (Exit.isSuccess(exit)) return yield* finish(Result.succeed(exit.value), null)
+    // As with `Effect.retry`, only errors are retried, and no defects.
+    const [failure, reason] = [Cause.findErrorOption(exit.cause), reasonOf(exit.cause)]
+    if (Option.isNone(failure)) return yield* finish(Result.fail(reason), reason)
+    if (work.isAnswer(failure.value)) return yield* finish(Result.fail(failure.value), reason)
+    const planned = yield* pauseOf(work, attempts, failure.value)
+    if (planned === undefined) return yield* finish(Result.fail(reason), reason)
+    pause = planned
+    yield* exit
   }, Effect.scoped)
 
   const run = Effect.fnUntraced(function* () {
@@ -145,7 +154,7 @@ export const make = (work: Work): Worker => {
     yield* Effect.all(Arr.replicate(loop, work.concurrency), { concurrency: "unbounded", discard: true })
   })
 
-  return { uses: [Queues], offer: offerTo(queue), run }
+  return { uses: [Queues], offer: offerTo(queue), faultIn: (payload) => faultIn(payloads(), payload), run }
 }
 
 const isOfQueue = (error: unknown): boolean => error instanceof PersistedQueue.PersistedQueueError

@@ -23,7 +23,7 @@
 import { Function, Iterable, Option, Result, type Schema } from "effect"
 import { checkOptions, type Forms } from "../internal/options.ts"
 import { DuplicateKey } from "./table/Definition.ts"
-import { type AnyRange, checked, compare, type Key, type Range, spanOf } from "./table/Key.ts"
+import { type AnyRange, checked, compare, type Key, type Range, rangeForms, spanOf } from "./table/Key.ts"
 import { type Page, pageOf, type Paging } from "./table/paging.ts"
 import { definedBy } from "./table/schema.ts"
 import { open, typed } from "./table/opening.ts"
@@ -123,22 +123,11 @@ export const getBy: {
     Option.fromUndefinedOr(open(self).getBy(index, checked(key, "the key"))),
 )
 
-const queryForms: Forms<AnyRange> = {
-  index: "string",
-  equals: "any",
-  prefix: "any",
-  gt: "any",
-  gte: "any",
-  lt: "any",
-  lte: "any",
-  reverse: "boolean",
-  after: "any",
-}
-const pageForms: Forms<AnyRange & Paging> = { ...queryForms, limit: "any", until: "any" }
+const pageForms: Forms<AnyRange & Paging> = { ...rangeForms, limit: "any", until: "any" }
 
 /** Only warns: handlers make queries, and an entry of an old log must keep its outcome. */
 const queryOf = (subject: string, query: AnyRange | undefined): AnyRange => {
-  checkOptions(subject, query, queryForms, "none")
+  checkOptions(subject, query, rangeForms, "none")
   return query === undefined ? {} : query
 }
 

@@ -68,6 +68,7 @@ export interface ReplicatedService<
     | "onDue"
     | "stamp"
     | "gauges"
+    | "preflight"
     | "version"
     | "provided"
     | "watchMiddleware"
@@ -138,6 +139,7 @@ const forms = {
   whenFull: "any",
   stamp: "any",
   gauges: "object",
+  preflight: "function",
   provided: "any",
   watchMiddleware: "array",
   mayWatch: "function",

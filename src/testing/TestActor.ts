@@ -35,11 +35,11 @@ export type SentMessage<Key, Rpcs extends Rpc.Any> = Rpcs extends Rpc.Any
   : never
 
 /** A job that waits for the test to end it. */
-export interface EnqueuedJob<Payload, Success> {
+export interface EnqueuedJob<Payload, Success, Error = never> {
   readonly payload: Payload
   readonly succeed: (value: Success) => Effect.Effect<void>
   /** Ends it as if its last attempt had failed with this message. */
-  readonly fail: (error: string) => Effect.Effect<void>
+  readonly fail: (error: Error | string) => Effect.Effect<void>
 }
 
 /** What a test sees of its actors, besides their answers. */
@@ -49,9 +49,9 @@ export interface TestActorService {
     to: Actor<string, Key, Rpcs>,
   ) => Effect.Effect<ReadonlyArray<SentMessage<Key, Rpcs>>>
   /** The jobs that have not ended, the oldest first. Those of one call keep their order only under one `orderBy`. */
-  readonly jobs: <Payload, Success>(
-    job: JobTypes<string, Payload, Success>,
-  ) => Effect.Effect<ReadonlyArray<EnqueuedJob<Payload, Success>>>
+  readonly jobs: <Payload, Success, Failure>(
+    job: JobTypes<string, Payload, Success, Failure>,
+  ) => Effect.Effect<ReadonlyArray<EnqueuedJob<Payload, Success, Failure>>>
   /**
    * Takes the reports of the messages, timers and jobs that have failed or died. Those are not tried again. While a report
    * is not taken, every other step of the test dies, and so does its end.
@@ -194,12 +194,12 @@ const clientOf = (machine: Machine): ReplicatedClientService => {
   }
 }
 
-const enqueued = <Payload, Success>(
+const enqueued = <Payload, Success, Failure>(
   machine: Machine,
-  { name, payload, success }: JobTypes<string, Payload, Success>,
+  { name, payload, result: results }: JobTypes<string, Payload, Success, Failure>,
   job: Outbox.Entry,
-): EnqueuedJob<Payload, Success> => {
-  const end = (ended: Result.Result<Success, string>) =>
+): EnqueuedJob<Payload, Success, Failure> => {
+  const end = (ended: Result.Result<Success, Failure | string>) =>
     step(machine, (context) => {
       const first = machine.findJobs().find(({ actor, lane, service }) =>
         actor === job.actor && lane === job.lane && service === job.service
@@ -207,8 +207,8 @@ const enqueued = <Payload, Success>(
       if (first?.id !== job.id) {
         throw new Error(`this job "${name}" has ended, or waits for another; end each once, in order`)
       }
-      const result = JSON.stringify(SchemaCodec.make(Schema.Result(success, Schema.String)).encode(ended))
-      const error = Result.isFailure(ended) ? ended.failure : null
+      const result = JSON.stringify(SchemaCodec.make(results).encode(ended))
+      const error = Result.isFailure(ended) ? messageOf(ended.failure) : null
       const payload = { entry: Outbox.keyOf(job), id: String(job.id), result, error }
       machine.perform({ service: job.service, procedure: "_finish", payload }, context)
     })

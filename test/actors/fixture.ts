@@ -23,7 +23,7 @@ export const Inbox = Actor.make("Inbox", {
 
 /** `fate` says what its handlers do with a text, after they have kept it. */
 export const inbox = (fate: (text: string) => Effect.Effect<void, Refused> = () => Effect.void) => {
-  const keep = ({ text }: { text: string }, self: Actor.Self<string, ReadonlyArray<string>, never>) =>
+  const keep = ({ text }: { text: string }, self: Actor.Self<typeof Inbox, ReadonlyArray<string>>) =>
     Effect.andThen(self.update((texts) => [...texts, text]), () => fate(text))
   return Actor.implement(Inbox, {
     state: Schema.Array(text),
@@ -48,9 +48,7 @@ export const Line = Schema.Struct({ id: Schema.String, by: Schema.String })
 export const Lines = Table.schema(Line, { key: ({ id }) => id, indexes: { by: ({ by }) => by } })
 const State = Schema.Struct({ topic: Schema.String })
 
-export type Room =
-  & Actor.Self<{ team: string; name: string }, typeof State.Type, RpcGroup.Rpcs<typeof Room.rpcs>>
-  & Actor.OwnTables<{ lines: typeof Lines }>
+export type Room = Actor.Self<typeof Room, typeof State.Type, { lines: typeof Lines }>
 type Script = (room: Room) => ReplicatedService.Body<unknown, Refused, unknown>
 
 const scripts: Array<Script> = []

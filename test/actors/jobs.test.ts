@@ -51,7 +51,7 @@ inCluster("jobs keep their limit, run again after a crash, and each result arriv
   yield* slow.enqueue(undefined, "a", "b", "c", "d")
   yield* Effect.sleep("5 seconds")
   expect(slow.attempts).toHaveLength(3)
-  yield* Effect.andThen(Effect.forEach(nodes, crash), Effect.forEach(nodes, restart))
+  yield* Effect.andThen(Effect.forEach(nodes, crash, { concurrency: "unbounded" }), Effect.forEach(nodes, restart))
   yield* Effect.sleep("60 seconds")
   expect((yield* textsOf("ann")).toSorted()).toEqual(['"a" A', '"b" B', '"c" C', '"d" D'])
   expect(slow.attempts).toHaveLength(7)
@@ -93,8 +93,8 @@ inCluster("a job that a deploy would read only in part waits for the rollback", 
   const { deploy } = yield* TestCluster
   yield* run(() => hung.enqueue({ cents: 5, iban: "x" }))
   yield* deploy([room([pay(Schema.Struct({ cents: Schema.Int }), Effect.void)]), inbox()])
-  yield* Effect.sleep("20 seconds")
-  expect(paid).toEqual([])
+  yield* Effect.sleep("70 seconds")
+  expect([paid, yield* entries]).toMatchObject([[], [{ fault: { error: expect.stringContaining("iban") } }]])
   yield* deploy([room([pay(Transfer, Effect.void)]), inbox()])
   yield* Effect.sleep("20 seconds")
   expect(paid).toEqual([{ cents: 5, iban: "x" }])
@@ -114,3 +114,29 @@ inCluster("an async worker fails once, and a success that its Schema refuses is 
   expect(yield* textsOf("ann")).toEqual([expect.stringContaining("without async")])
   expect(yield* entries).toMatchObject([{ payload: expect.stringContaining("refused: "), fault: {} }])
 }, reporting(careless))
+
+const discarded = hook()
+inCluster("a job that an operator discards has no further attempt", function* () {
+  yield* discarded.enqueue("x", "dead", "next")
+  yield* Effect.sleep("1 second")
+  yield* (yield* admin)._discard({ entry: keyOf((yield* entries)[0]!) })
+  yield* Effect.sleep("20 seconds")
+  expect(discarded.attempts.map(({ text }) => text)).toEqual(["dead", "next"])
+}, reporting(discarded.job))
+
+const charges: Array<string> = []
+const Charge = Job.make("Charge", {
+  payload: Schema.Literals(["declined", "hangs"]),
+  error: Refused,
+  retry: Schedule.recurs(1),
+  run: (card) => (charges.push(card), card === "declined" ? Effect.fail(new Refused()) : Effect.never),
+})
+const reportError = ({ result }: Actor.JobResult<string, void, Refused>) =>
+  Inbox.send("ann").Put({ text: Result.merge(result) instanceof Refused ? "typed" : `${Result.merge(result)}` })
+
+inCluster("a declared error returns as it is and at once, and an attempt that hangs ends after a minute", function* () {
+  yield* run(() => Effect.andThen(Charge.enqueue("declined", { orderBy: 1 }), Charge.enqueue("hangs", { orderBy: 1 })))
+  yield* Effect.sleep("125 seconds")
+  expect(charges).toEqual(["declined", "hangs", "hangs"])
+  expect(yield* textsOf("ann")).toEqual(["typed", expect.stringContaining('option "timeout"')])
+}, { services: [room([Charge], { onResult: { Charge: reportError } }), inbox()] })

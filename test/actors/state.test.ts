@@ -79,7 +79,7 @@ inCluster("a deleted actor is empty at once, loses its rows in slices, and leave
     yield* room.delete
     return [yield* room.exists, yield* room.lines.count(), yield* defectOf(room.lines.set({ id: "new", by: "ann" }))]
   })
-  expect(seen).toEqual([false, 0, expect.stringContaining("still being removed")])
+  expect(seen).toEqual([false, 0, expect.stringContaining("after it had deleted")])
   yield* Effect.sleep("1 second")
   expect((yield* Room.list()).rows).toEqual([attic])
   yield* fill(["new"])
@@ -115,7 +115,7 @@ const Tally = Actor.make("Tally", { key: Schema.Int, rpcs: Config.rpcs })
 const bumping = {
   state: Schema.Int,
   initial: 0,
-  handlers: { Bump: (_: unknown, self: Actor.Self<unknown, number, never>) => self.update((count) => count + 1) },
+  handlers: { Bump: (_: unknown, self: Actor.Own<unknown, number, never>) => self.update((count) => count + 1) },
 }
 
 inCluster("an actor without a key is a singleton, and a primary key holds within one actor", function* () {
@@ -175,4 +175,19 @@ it.each([
   ["add that job", implement({ onResult: { Mail: () => Effect.void } })],
 ])("a definition is refused: %s", (problem, define) => {
   expect(define).toThrow(problem)
+})
+
+inCluster("no row is added to an actor whose old rows are still being removed", function* () {
+  yield* fill(Array.from({ length: 100 }, (_, at) => `${at}`))
+  const steps = [script((room) => room.delete), script((room) => room.lines.set({ id: "new", by: "ann" }))]
+  expect(yield* defectOf(run(() => Effect.forEach(steps, Room.local(hall).Run), attic))).toContain(
+    "still being removed",
+  )
+})
+
+inCluster("a handler that deletes its actor cannot add a row, even if it had few", function* () {
+  yield* fill(["a"])
+  const reset = run((room) => Effect.andThen(room.delete, room.lines.set({ id: "b", by: "ann" })))
+  expect(yield* defectOf(reset)).toContain("send the actor a message")
+  expect(yield* ids()).toEqual(["a"])
 })

@@ -4,6 +4,7 @@
  * @module
  */
 import { Formatter, Schema } from "effect"
+import type { Forms } from "../../internal/options.ts"
 
 const Part = Schema.Union([Schema.String, Schema.Finite, Schema.Boolean])
 /** A part of a key. Strings sort by their UTF-16 code units, and `false` comes before `true`. A number must be finite. */
@@ -97,6 +98,19 @@ export interface Range<K> {
 /** A range of any table or index. */
 export interface AnyRange extends Pick<Range<Key>, "reverse" | "after">, Partial<Record<Condition, Key | undefined>> {
   readonly index?: string | undefined
+}
+
+/** The options of a range, for `checkOptions`. */
+export const rangeForms: Forms<AnyRange> = {
+  index: "string",
+  equals: "any",
+  prefix: "any",
+  gt: "any",
+  gte: "any",
+  lt: "any",
+  lte: "any",
+  reverse: "boolean",
+  after: "any",
 }
 
 /** Negative if a position lies below a range, positive if it lies above, and otherwise 0. */

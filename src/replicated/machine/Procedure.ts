@@ -106,6 +106,7 @@ export interface Compiled {
   readonly change: SchemaCodec.JsonCodec<unknown>
   readonly topics: ((change: unknown) => ReadonlyArray<string>) | undefined
   readonly gauges: Gauges<unknown>
+  readonly preflight: ((state: unknown) => Iterable<string>) | undefined
   /** What runs without a call; `undefined` if nothing does. */
   readonly deadlines: Timed | undefined
 }
@@ -256,6 +257,7 @@ const compiled = (service: Any): Compiled => {
     change: codecOf(changes, "the Schema of its changes", refuse),
     topics: service.topics as Compiled["topics"],
     gauges: gauges as Compiled["gauges"],
+    preflight: service.preflight as Compiled["preflight"],
     deadlines: timedOf(service, refuse),
   }
 }

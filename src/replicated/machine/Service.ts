@@ -49,6 +49,11 @@ export interface Call {
    * some. Never set under PBFT or Mencius.
    */
   readonly isFull?: boolean | undefined
+  /**
+   * Finds the stored tables with rows that this version's Schema lacks, as in "state.notes". Another version may see them
+   * again, so a handler that must delete all of something should give up if there are any.
+   */
+  readonly hiddenTables?: (() => ReadonlyArray<string>) | undefined
 }
 
 /** The result of a procedure: the new state, the answer for the caller, and the changes for watches. */
@@ -272,6 +277,8 @@ export interface Definition<Rpcs extends Rpc.Any, State, Change, Used extends st
   readonly stamp?: NoInfer<Stamp<State, Change, Rpcs>>
   /** Metrics of the state. Default: none. */
   readonly gauges?: NoInfer<Gauges<State>>
+  /** Says what else this version would get wrong in the data. Each sentence fails `synod preflight`. Default: nothing. */
+  readonly preflight?: NoInfer<(state: State) => Iterable<string>>
   /**
    * The Schema of each service that middleware provides, by its key, as in `{ Caller: Schema.String }`. Its value goes
    * through the log to the handler. With `null` it stays at the node, for other middleware. Default: none.
@@ -309,6 +316,7 @@ export interface Any extends AnyContract {
   readonly whenFull: object
   readonly stamp?: object
   readonly gauges?: object
+  readonly preflight?: object
   readonly provided?: object
   readonly watchMiddleware?: ReadonlyArray<RpcMiddleware.AnyService>
   readonly mayWatch?: object

@@ -67,6 +67,7 @@ export class ServiceInstance {
   private readonly surroundings: Surroundings
   private readonly onResults: (results: ReadonlyArray<ServiceResult>) => void
   private readonly slowState = new SlowStateDetector()
+  private readonly hiddenTables = (): ReadonlyArray<string> => this.state.hiddenTables.map(({ name }) => name)
 
   constructor(service: Compiled, state: State, surroundings: Surroundings, onResults: ServiceInstance["onResults"]) {
     this.service = service
@@ -178,7 +179,8 @@ export class ServiceInstance {
     const { calls, context, inherits, isolation, limits, overrun } = frame
     if (overrun !== undefined) throw overrun
     const { dateMs, isFull, restoration } = context
-    const plain = { index: this.indexIn(frame), quota: limits.quota, dateMs, restoreIndex: restoration?.index, isFull }
+    const [index, { quota }, { hiddenTables }] = [this.indexIn(frame), limits, this]
+    const plain = { index, quota, dateMs, restoreIndex: restoration?.index, isFull, hiddenTables }
     const call = isolation === undefined ? plain : isolation.callOf(this, plain)
     const handled = this.state.passTo(
       this.stateIn(frame),

@@ -84,6 +84,11 @@ export abstract class State {
     return undefined
   }
 
+  /** The stored tables with rows that the Schema does not name. */
+  get hiddenTables(): ReadonlyArray<{ readonly name: string; readonly size: number }> {
+    return []
+  }
+
   /** The state for a handler that may change it. */
   get inUse(): State {
     return this

@@ -19,6 +19,7 @@ import { Meter, type Resources } from "./deploy/room.ts"
 import type { Obstacle, Obstacles } from "./Obstacle.ts"
 import type { Compiled } from "./Procedure.ts"
 import { type Rest, State, toDefect, type Written } from "./State.ts"
+import { tablesWithin } from "./stored/moves.ts"
 import * as Patch from "./stored/Patch.ts"
 import { isFields, isRows, pathTo, untransformed } from "./stored/Stored.ts"
 import { type Place, tableAt } from "./transactions/Layout.ts"
@@ -61,6 +62,10 @@ export const readerOf = (
   ...evaluates && { lent: new Map() },
 })
 
+/** `Table.migrate` may have made a table of the struct around a stored one. */
+const isRead = (value: unknown, [name, ...rest]: ReadonlyArray<string>): boolean =>
+  name === undefined || value instanceof TableValue ? value !== undefined : isRead(partAt(value, [name]), rest)
+
 /** A stored state, as one program sees it. */
 export class StoredState extends State implements Data {
   readonly stored: Stored | undefined
@@ -94,6 +99,13 @@ export class StoredState extends State implements Data {
   override get obstacle(): Obstacle | undefined {
     const loaded = this.loaded ??= this.load(this.reader)
     return "value" in loaded ? undefined : loaded
+  }
+
+  override get hiddenTables(): State["hiddenTables"] {
+    return tablesWithin(this.obstacle === undefined ? this.stored : undefined).flatMap(({ path, rows: { size } }) => {
+      const names = path.filter((name) => name !== untransformed)
+      return size === 0 || isRead(this.value, names) ? [] : [{ name: ["state", ...names].join("."), size }]
+    }).toArray()
   }
 
   with(frozen: unknown): StoredState {

@@ -107,7 +107,7 @@ const Row = Schema.Struct({ id: Int })
 const Rows = Table.schema(Row, { key: ({ id }) => id })
 const IndexedRows = Table.schema(Row, { key: ({ id }) => id, indexes: { third: ({ id }) => id % 3 } })
 
-type Self = Actor.Self<number, number, RpcGroup.Rpcs<typeof actors.Left.rpcs>> & Actor.OwnTables<{ rows: typeof Rows }>
+type Self = Actor.Self<typeof actors.Left, number, { rows: typeof Rows }>
 type Uses = ReplicatedService.Using<Side | "Diary" | "Work">
 
 const take = (step: Step, place: Place, self: Self): Effect.Effect<unknown, never, Uses> => {

@@ -161,7 +161,7 @@ const Shop = Actor.make("Shop", {
   ).middleware(Door),
 })
 
-const count = (_: void, shop: Actor.Self<string, number, never>) => shop.update((calls) => calls + 1)
+const count = (_: void, shop: Actor.Own<string, number, never>) => shop.update((calls) => calls + 1)
 
 const shop = Actor.implement(Shop, {
   state: Schema.Int,
@@ -182,6 +182,7 @@ const closed = {
   _messages: { limit: 1, onlyFaulty: false },
   _retry: { entry },
   _discard: { entry },
+  _isRunning: { entry, id: "a" },
   _finish: { entry, id: "a", result: "null", error: null },
   "~rows.List": { table: "Shop.actors" },
   "~rows.Delete": { table: "Shop.actors", key: "a" },

@@ -12,14 +12,11 @@ import { partAt } from "../../../model/storable/Storable.ts"
 import { collision, weightFunction } from "../../../model/table/Definition.ts"
 import type { Key } from "../../../model/table/Key.ts"
 import { Rows } from "../../../model/table/Rows.ts"
-import { TableValue } from "../../../model/table/value.ts"
 import type { Context } from "../codec/Codec.ts"
 import { TableCodec } from "../codec/TableCodec.ts"
 import { duplicatesOf, OnStore, rowsOf } from "../rows/OnStore.ts"
 import { costOfRow, type Work } from "../snapshot/Work.ts"
-import { tablesWithin } from "../stored/moves.ts"
 import { diff } from "../stored/Patch.ts"
-import { untransformed } from "../stored/Stored.ts"
 import type { StoredState } from "../StoredState.ts"
 import { bytesOfRow, Meter } from "./room.ts"
 
@@ -201,18 +198,11 @@ function* inspectTable(codec: TableCodec, rows: Rows, context: Context, isAhead:
   return { ...report, isPartial: !isAhead && unique.some(isRebuilt) }
 }
 
-/** `Table.migrate` may have made a table of the struct around a stored one. */
-const isRead = (value: unknown, [name, ...rest]: ReadonlyArray<string>): boolean =>
-  name === undefined || value instanceof TableValue ? value !== undefined : isRead(partAt(value, [name]), rest)
-
-const unnamedIn = (state: StoredState): ReadonlyArray<string> =>
-  tablesWithin(state.obstacle === undefined ? state.stored : undefined).flatMap(({ path, rows: { size } }) => {
-    const names = path.filter((name) => name !== untransformed)
-    return size === 0 || isRead(state.value, names) ? [] : [
-      `the table ${["state", ...names].join(".")} is not in the Schema. It keeps its ${counted(size, "row")}, which ` +
-      "a version with the table would see again. To delete them, drop it with Migration.state",
-    ]
-  }).toArray()
+const unnamedIn = ({ hiddenTables }: StoredState): ReadonlyArray<string> =>
+  hiddenTables.map(({ name, size }) =>
+    `the table ${name} is not in the Schema. It keeps its ${counted(size, "row")}, which a version with the table ` +
+    "would see again. To delete them, drop it with Migration.state"
+  )
 
 /**
  * Inspects a state as it would be once its pending migrations have begun. Ahead of a deploy, it cannot wait for new indexes.

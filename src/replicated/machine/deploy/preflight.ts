@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Cause, Exit, Predicate } from "effect"
+import { Cause, Exit, Predicate, Result } from "effect"
 import { counted, sizeOf } from "../../../internal/counted.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import type { RowStores } from "../../../model/RowStore.ts"
@@ -150,6 +150,14 @@ const isConverted = ({ obstacle, stored }: StoredState, { codecs }: Compiled): b
     Predicate.isNotNullish(partAt(stored, path)) && !isRows(partAt(stored, path), "Table")
   )
 
+/** What the service itself finds. Rows that its Schema refuses make it throw, and so leave the rest unchecked. */
+const ofService = (state: StoredState, { preflight }: Compiled): ReadonlyArray<OfService> => {
+  if (preflight === undefined) return []
+  const faults = Result.try(() => Array.from(preflight(state.migrated().value)))
+  return Result.getOrElse(faults, (error) => [`its own check has died: ${messageOf(error)}`])
+    .map((text) => ({ kind: "refused", fails: true, text }))
+}
+
 /** Holds a program against a snapshot, if there is one, and the commands after it. `room` is what the nodes have. */
 export function* preflight(
   program: ReadonlyArray<Compiled>,
@@ -189,7 +197,8 @@ export function* preflight(
       findings.push({ service, kind: "migration", fails: false, text: converted })
     }
     services.push({ name: service, rows: report.tables.reduce((sum, { rows }) => sum + rows, 0) })
-    findings.push(...[...ofReport(report), ...ofMemory(needs)].map((finding) => ({ service, ...finding })))
+    const own = report.obstacle === undefined ? ofService(storedStateOf(instance), instance.service) : []
+    findings.push(...[...ofReport(report), ...own, ...ofMemory(needs)].map((finding) => ({ service, ...finding })))
   }
   return { services, findings: [...findings, ...ofDisk(grown, rewritten, resources.allowance.room.diskBytes)] }
 }

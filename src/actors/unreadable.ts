@@ -1,0 +1,65 @@
+/**
+ * Finds the waiting messages, timers and jobs that this version of a program cannot read.
+ *
+ * @module
+ */
+import { Cause, Exit, type Schema } from "effect"
+import { memoize } from "effect/Function"
+import type * as Rpc from "effect/rpc/Rpc"
+import { counted } from "../internal/counted.ts"
+import { messageOf } from "../internal/messageOf.ts"
+import { propsOf } from "../replicated/machine/annotations.ts"
+import * as Exact from "../replicated/machine/Exact.ts"
+import type { JsonCodec } from "../runtime/SchemaCodec.ts"
+import type { Entry, Outbox } from "./Outbox.ts"
+
+/** Why a codec refuses this JSON; `undefined` if it does not. */
+export const faultIn = (codec: JsonCodec<unknown>, json: string): string | undefined => {
+  const decoded = codec.decode(JSON.parse(json))
+  if (Exit.isSuccess(decoded)) return undefined
+  return `its payload does not match the Schema: ${messageOf(Cause.squash(decoded.cause))}`
+}
+
+// The Schemas of procedures need no services.
+const codecOf = memoize((rpc: Rpc.Any) => Exact.make(propsOf(rpc).payloadSchema as Schema.Codec<unknown, unknown>))
+
+/** What a type of actor can send to and enqueue, by name. */
+export interface Receivers {
+  readonly actors: ReadonlyMap<string, ReadonlyMap<string, Rpc.Any>>
+  readonly jobs: ReadonlyMap<string, { readonly faultIn: (payload: string) => string | undefined }>
+}
+
+/** Why an entry cannot take effect; `undefined` if it can. */
+export const faultOf = (
+  { actors, jobs }: Receivers,
+  { id, payload, procedure, service }: Entry,
+): string | undefined => {
+  if (id !== undefined) {
+    const job = jobs.get(procedure)
+    return job === undefined ? `"${procedure}" is no longer in the option "uses"` : job.faultIn(payload)
+  }
+  const procedures = actors.get(service)
+  if (procedures === undefined) return `"${service}" is no longer in the option "uses"`
+  const rpc = procedures.get(procedure)
+  return rpc === undefined ? "this version has no such procedure" : faultIn(codecOf(rpc), payload)
+}
+
+/** One sentence for each procedure and job with such entries. It leaves out those that are known to be faulty. */
+export const describeAll = (receivers: Receivers, outbox: Outbox): Iterable<string> => {
+  const found = new Map<string, { readonly fault: string; readonly noun: string; readonly to: string; count: number }>()
+  for (const entry of outbox) {
+    const fault = entry.fault === undefined ? faultOf(receivers, entry) : undefined
+    if (fault === undefined) continue
+    const noun = entry.kind === "scheduled" ? "message" : entry.kind
+    const to = noun === "job" ? `of ${entry.procedure}` : `for ${entry.service}.${entry.procedure}`
+    const group = found.get(noun + to) ?? { fault, noun, to, count: 0 }
+    found.set(noun + to, group)
+    group.count++
+  }
+  return found.values().map(({ count, fault, noun, to }) =>
+    `${
+      counted(count, `waiting ${noun}`)
+    } ${to} would be stuck: ${fault}. Keep what reads them, or first discard them ` +
+    'with "synod messages"'
+  )
+}

@@ -1,0 +1,66 @@
+/** Versions of an actor that do not fit what an earlier one has stored, sent or enqueued. */
+import { expect, it } from "@effect/vitest"
+import { Effect, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Actor, Job, type ReplicatedService } from "@synod/synod"
+import { TestCluster } from "@synod/synod/testing"
+import { preflight } from "../../src/replicated/machine/deploy/preflight.ts"
+import { compile } from "../../src/replicated/machine/Procedure.ts"
+import { finish } from "../../src/replicated/machine/snapshot/Work.ts"
+import { Queues } from "../../src/services/stores/queue/service.ts"
+import { MemoryEngine } from "../../src/storage/rows/Engine.ts"
+import { Stores } from "../../src/storage/rows/Store.ts"
+import { Bench } from "../replicated/Bench.ts"
+import { defectOf, hall, inbox, inCluster, Lines, room, run, script } from "./fixture.ts"
+
+inCluster("a version that lacks a table with rows deletes no actor, because they would return", function* () {
+  const { deploy } = yield* TestCluster
+  yield* run((room) => room.lines.set({ id: "a", by: "ann" }))
+  yield* deploy([room([], { tables: {} }), inbox()])
+  expect(yield* defectOf(run((room) => room.delete))).toMatch(/lacks the table state.lines.*Migration.state/)
+  yield* deploy([room(), inbox()])
+  yield* run((room) => room.delete)
+  expect(yield* run((room) => room.lines.count())).toBe(0)
+  yield* deploy([room([], { tables: { pins: Lines } }), inbox()])
+  expect(yield* defectOf(run((room) => room.delete))).toBe("it did not die")
+})
+
+inCluster("a state that was no struct is not read as an empty one", function* () {
+  const { deploy } = yield* TestCluster
+  yield* run((room) => room.set(7 as never))
+  const state = Schema.Struct({ count: Schema.optionalKey(Schema.Int) })
+  yield* deploy([room([], { state, initial: {}, indexes: {} }), inbox()])
+  expect(yield* defectOf(run((room) => room.state))).toContain("was stored as no struct")
+}, { services: [room([], { state: Schema.Int, initial: 0, indexes: {} }), inbox()] })
+
+const findingsOf = (bench: Bench, ...services: ReadonlyArray<ReplicatedService.Any>) => {
+  const source = { parts: bench.image, stores: new Stores(new MemoryEngine(Effect.void)) }
+  return finish(preflight(services.map(compile), source, [])).findings.flatMap(({ fails, text }) => fails ? [text] : [])
+}
+
+const pay = (name: string, payload: Schema.Codec<unknown, unknown>) =>
+  Job.make(name, { payload, run: () => Effect.void })
+const bell = (rpc: string, text: Schema.Codec<unknown, unknown>) => {
+  const Bell = Actor.make("Bell", { rpcs: RpcGroup.make(Rpc.make(rpc, { payload: { text } })) })
+  return { Bell, server: Actor.implement(Bell, { handlers: { [rpc]: () => Effect.void } as never }) }
+}
+
+it("preflight fails a version that cannot read a waiting message or job, and counts those of one fault", () => {
+  const [job, old] = [pay("Pay", Schema.Int), bell("Ring", Schema.String)]
+  const program = (job: Actor.Usable, { Bell, server } = old) => [room([job, Bell]), inbox(), server, Queues]
+  const bench = new Bench(...program(job))
+  const payload = script(function* () {
+    for (const text of ["a", "b"]) yield* old.Bell.send(undefined, { after: "1 day" }).Ring!({ text })
+    yield* job.enqueue(5)
+  })
+  bench.call(bench.open(), "Room.Run", { key: hall, payload })
+  expect(findingsOf(bench, ...program(job))).toEqual([])
+  expect(findingsOf(bench, ...program(pay("Charge", Schema.Int), bell("Chime", Schema.String)))).toEqual([
+    expect.stringMatching(/^1 waiting job of Pay would be stuck: .*option "uses"/),
+    expect.stringMatching(/^2 waiting messages for Bell.Ring would be stuck: .*no such procedure/),
+  ])
+  expect(findingsOf(bench, ...program(pay("Pay", Schema.String), bell("Ring", Schema.Int)))).toEqual([
+    expect.stringMatching(/^1 waiting job of Pay would be stuck: .*Expected string/),
+    expect.stringMatching(/^2 waiting messages for Bell.Ring would be stuck: .*Expected number/),
+  ])
+})
