@@ -1,8 +1,15 @@
-/** The README's command that simulates its counter. */
+/** `simulate` on the examples of actors. */
 import { expect, it } from "vitest"
 import { commandsOf, sh } from "../manual/page.ts"
 
 it("an actor passes days of faults with random calls", async () => {
   const [line] = commandsOf("README.md").filter((line) => line.includes(" simulate "))
   expect(await sh(`${line}`)).toMatch(/passed/i)
+})
+
+it("random calls get into a room of the chat, which takes a team, one of its members and one of its rooms", async () => {
+  const report = await sh('deno run -A examples/chat/main.ts simulate --service room --seeds 6 --duration "2 seconds"')
+  for (const reached of ["Room.Post", "Room.Notice", "Room.SetWebhook", "User.Register"]) {
+    expect(report).toContain(`judged a successful call of ${reached}:`)
+  }
 })

@@ -233,6 +233,7 @@ export class SimulatedApplication {
           Effect.zipWith(queries, CurrentPart, ({ all }, part) => all((follow) => begin(guarded(follow, part)))),
         ),
       caughtUp: Effect.flatMap(queries, ({ caughtUp }) => caughtUp),
+      stall: Stream.unwrap(Effect.map(queries, ({ stall }) => stall)),
     }
   }
 

@@ -9,7 +9,7 @@ import { NodeId } from "../../../model/NodeId.ts"
 import type { Procedure } from "../../../replicated/client/calls.ts"
 import { Unavailable } from "../../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
-import { keysOfService, propsOf } from "../../../replicated/machine/annotations.ts"
+import { keysOf, keysOfService, propsOf } from "../../../replicated/machine/annotations.ts"
 import { compile, type Compiled, type Procedure as Handled } from "../../../replicated/machine/Procedure.ts"
 import type { Values } from "../../../replicated/machine/Provided.ts"
 import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
@@ -17,6 +17,7 @@ import type * as messages from "../../../replicated/wire/messages.ts"
 import type { Services } from "../../../serve/services.ts"
 import { isArray } from "../../../trace/words.ts"
 import { Dice } from "../../faults/Dice.ts"
+import { jobOf } from "./jobs.ts"
 import { providing } from "./Suite.ts"
 import type { Workload } from "./Workload.ts"
 
@@ -49,46 +50,51 @@ export const leavesOf = (json: Schema.Json): Leaves => {
 // ---------------------------------------------------------------------------------------------------------------------
 // What the Schemas and the initial states of services say about their calls.
 
-/** A call that clients may make. */
+/** A call of a procedure. */
 interface Input {
   readonly call: Procedure
   readonly service: Compiled
   readonly procedure: Handled
   /** What its middleware provides; `undefined` if it has none. */
   readonly provided: Values | undefined
+  /** All that its middleware may provide. The same place stands for the same user in every service. */
+  readonly users: ReadonlyArray<Values>
 }
 
-/** How many payloads to draw for each procedure, and how large their strings and collections may be. */
-const sampling = { count: 24, size: 4 }
+/** How many payloads to draw for each procedure, and how many users. */
+const [payloadCount, userCount] = [24, 3]
 
-const sample = (schema: Schema.Top, count: number, what: string) =>
+/** Strings and collections are short. */
+const sample = (schema: Schema.Top, options: Arbitrary.SampleOptions, what: string) =>
   Effect.catchCause(
-    Effect.suspend(() => Arbitrary.sampleEffect(Arbitrary.schema(schema), { ...sampling, count })),
+    Effect.suspend(() => Arbitrary.sampleEffect(Arbitrary.schema(schema), { size: 4, ...options })),
     () => Effect.die(new Error(`no ${what} can be drawn from its Schema; give the service a workload`)),
   )
 
-/** Draws a few callers: what the middleware of a service might provide. */
-const drawCallers = ({ name, provided = {} }: ReplicatedService.Any, service: Compiled) => {
-  const schemas = Object.fromEntries(Object.entries(provided).filter(([, schema]) => schema !== null))
-  return Effect.map(
-    sample(Schema.Struct(schemas), 3, `provided service of ${name}`),
-    (drawn) =>
-      drawn.map((services) => service.provided.encode(Context.makeUnsafe(new Map(Object.entries(Object(services)))))),
-  )
-}
+/** Draws what the middleware of a service might provide. With one seed, services get equal values from equal Schemas. */
+const drawUsers = Effect.fnUntraced(function* ({ name, provided = {} }: ReplicatedService.Any, seed: number) {
+  const users = Array.from({ length: userCount }, () => new Map<string, unknown>())
+  for (const [key, schema] of Object.entries(provided).filter(([, schema]) => schema !== null)) {
+    const drawn = yield* sample(schema, { count: userCount, seed: `${seed} ${key}` }, `provided service of ${name}`)
+    users.forEach((user, index) => user.set(key, drawn[index]))
+  }
+  return users.map((user) => Context.makeUnsafe(user))
+})
 
-const drawInputs = Effect.fnUntraced(function* (definition: ReplicatedService.Any) {
+/** Draws calls of the procedures that clients reach, and of those that take the results of jobs. */
+const drawInputs = Effect.fnUntraced(function* (definition: ReplicatedService.Any, seed: number) {
   const service = compile(definition)
-  const callers = yield* drawCallers(definition, service)
+  const all = (yield* drawUsers(definition, seed)).map((user) => service.provided.encode(user))
   const inputs: Array<Input> = []
   for (const [name, rpc] of definition.rpcs.requests) {
     const [procedure, { middlewares, payloadSchema }] = [service.procedures.get(name), propsOf(rpc)]
     if (procedure === undefined) throw new Error(`${service.name}.${name} was not compiled`)
-    if (procedure.access !== "clients") continue
-    for (const payload of yield* sample(payloadSchema, sampling.count, `payload of ${service.name}.${name}`)) {
+    const isSynods = keysOf(rpc) !== keysOfService(definition)
+    if (isSynods || (procedure.access === "handlers" && jobOf(rpc) === undefined)) continue
+    const users = middlewares.size > 0 ? all : []
+    for (const payload of yield* sample(payloadSchema, { count: payloadCount }, `payload of ${service.name}.${name}`)) {
       const call = { service: service.name, procedure: name, payload: procedure.payload.encode(payload) }
-      const provided = middlewares.size > 0 ? callers[inputs.length % callers.length] : undefined
-      inputs.push({ call, service, procedure, provided })
+      inputs.push({ call, service, procedure, users, provided: users[inputs.length % userCount] })
     }
   }
   return inputs
@@ -120,6 +126,8 @@ const isSmall = ([leaf]: Leaves[number]): boolean =>
 /** What callers choose from. */
 export interface Samples {
   readonly inputs: ReadonlyArray<Input>
+  /** Calls that bring the results of jobs. No client may make them. */
+  readonly results: ReadonlyArray<Procedure>
   readonly bounds: Leaves
   /** The values in the initial states, and in what middleware provides. */
   readonly known: Leaves
@@ -128,15 +136,18 @@ export interface Samples {
 }
 
 export const drawSamples: (services: Services) => Effect.Effect<Samples> = Effect.fnUntraced(function* (services) {
-  const inputs = (yield* Effect.forEach(services, drawInputs)).flat()
+  const seed = yield* Random.nextInt
+  const drawn = (yield* Effect.forEach(services, (service) => drawInputs(service, seed))).flat()
+  const inputs = drawn.filter(({ procedure }) => procedure.access !== "handlers")
   // Without any actor, the state holds only what is Synod's own.
   const plain = services.filter((service) => keysOfService(service) === undefined).map((service) => compile(service))
   const states = plain.map(({ initial, state }) => state.encode(initial))
   return {
     inputs,
+    results: drawn.filter(({ procedure }) => procedure.access === "handlers").map(({ call }) => call),
     bounds: services.flatMap(boundsOf),
     known: leavesOf([...states, ...new Set(inputs.map(({ provided = null }) => provided))]).filter(isSmall),
-    dice: new Dice(yield* Random.withSeed(Effect.service(Random.Random), yield* Random.nextInt)),
+    dice: new Dice(yield* Random.withSeed(Effect.service(Random.Random), seed)),
   }
 })
 
@@ -145,7 +156,9 @@ export const drawSamples: (services: Services) => Effect.Effect<Samples> = Effec
 // procedure may undo what a bug in another needs (Groce et al., "Swarm testing", ISSTA 2012).
 
 /** A call that has been answered. No Schema can draw an id that the service chose, or the amount that is left. */
-interface Exchange extends Pick<Input, "provided" | "service"> {
+interface Exchange {
+  /** The place of its user, or -1 if it had none. */
+  readonly user: number
   readonly asked: Leaves
   readonly answered: Leaves
 }
@@ -170,6 +183,8 @@ export class RandomCaller {
   #exchanges: ReadonlyArray<Exchange> = []
   /** The last two writes that returned something, which is often the id of a new row. */
   #results: ReadonlyArray<Exchange> = []
+  /** The latest success of each procedure. A call that is hard to get right shows the way to those like it. */
+  readonly #successes = new Map<Handled, Exchange>()
 
   constructor(samples: Samples, procedures: "all" | "some") {
     const { dice, inputs } = this.samples = samples
@@ -189,11 +204,9 @@ export class RandomCaller {
   /** Fills an input with this caller's values, as far as its Schema allows. */
   next(input: Input | undefined = this.#pickFrom(...this.#mix)): Input {
     invariant(input !== undefined, "the service has no procedure to call")
-    const { call, procedure, service } = input
+    const { call, procedure, users } = input
     const { dice } = this.samples
-    const earlier = dice.isDrawn(this.#likelihoods.followUp)
-      ? this.#pickFrom(this.#exchanges, this.#results)
-      : undefined
+    const earlier = dice.isDrawn(this.#likelihoods.followUp) ? this.#earlier(input) : undefined
     let { payload } = call
     for (const [place, [drawn, field]] of leavesOf(payload).entries()) {
       for (let tries = dice.isDrawn(this.#likelihoods.fresh) ? 0 : maxTries; tries > 0; tries--) {
@@ -206,17 +219,24 @@ export class RandomCaller {
         break
       }
     }
-    const sameCaller = earlier?.service === service && dice.isDrawn(0.8) ? earlier.provided : undefined
-    return { ...input, call: { ...call, payload }, provided: input.provided && (sameCaller ?? input.provided) }
+    const sameUser = earlier !== undefined && dice.isDrawn(0.8) ? users[earlier.user] : undefined
+    return { ...input, call: { ...call, payload }, provided: sameUser ?? input.provided }
   }
 
-  learn({ call, procedure, provided, service }: Input, exit: messages.Exit): void {
+  learn({ call, procedure, provided, users }: Input, exit: messages.Exit): void {
     if (exit._tag === "Died") return
     const answered = leavesOf(exit._tag === "Success" ? exit.value : exit.error).filter(isSmall)
-    const exchange = { service, provided, asked: leavesOf(call.payload), answered }
+    const exchange = { user: users.findIndex((user) => user === provided), asked: leavesOf(call.payload), answered }
     this.#exchanges = [...this.#exchanges, exchange].slice(-remembered)
+    if (exit._tag === "Success") this.#successes.set(procedure, exchange)
     if (exit._tag === "Failure" || procedure.isReadOnly || answered.length === 0) return
     this.#results = [...this.#results, exchange].slice(-2)
+  }
+
+  /** The exchange on which a call follows up. */
+  #earlier({ service }: Input): Exchange | undefined {
+    const own = [...service.procedures.values()].flatMap((procedure) => this.#successes.get(procedure) ?? [])
+    return this.#pickFrom(this.#exchanges, this.#results, [...this.#successes.values()], own)
   }
 
   /** Mostly a value of the same field. A number may be off by one. */
@@ -228,7 +248,9 @@ export class RandomCaller {
       named,
       named,
       other,
-      dice.isDrawn(0.3) ? like(asked.filter(isSmall), drawn) : [],
+      dice.isDrawn(named.length === 0 && typeof drawn === "string" ? 0.7 : 0.3)
+        ? like(asked.filter(isSmall), drawn)
+        : [],
     )
     return typeof value === "number" && dice.isDrawn(0.15) ? value + dice.oneOf(-1, 1) : value
   }

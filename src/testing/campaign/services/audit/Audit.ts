@@ -5,11 +5,11 @@
  * @module
  */
 import { Array, Exit } from "effect"
-import * as Admin from "../../../../actors/admin.ts"
 import type { Procedure } from "../../../../replicated/client/calls.ts"
-import { keysOfService, propsOf } from "../../../../replicated/machine/annotations.ts"
+import { keysOf, keysOfService, propsOf } from "../../../../replicated/machine/annotations.ts"
 import type { Answer, Batch, Call, Entry } from "../../../../replicated/machine/Batch.ts"
 import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
+import type { Any } from "../../../../replicated/machine/Service.ts"
 import { timeOf } from "../../../../replicated/machine/Timestamp.ts"
 import { isWaiting } from "../../../../replicated/machine/transactions/Scheduler.ts"
 import { nameOfJob } from "../../../../replicated/machine/transactions/Transactions.ts"
@@ -19,6 +19,7 @@ import { drop } from "../../../faults/drop.ts"
 import { localeUsedBy } from "../../../simulation/RealWorldTraps.ts"
 import type { ClientOperations, Stage } from "../../Subject.ts"
 import type { Judged } from "../../Verdict.ts"
+import { drawEnding, jobOf } from "../jobs.ts"
 import { type Leaf, leavesOf, mapLeaves, mayBeRefusal, RandomCaller, type Samples } from "../randomCalls.ts"
 import type { Suite } from "../Suite.ts"
 import { type Calls, type ClientCall, type HandlerAnswer, isSame, matchCalls, matchReads } from "./Calls.ts"
@@ -72,7 +73,7 @@ const afterWait = (replay: Replay, dice: Dice): number => {
 
 /** Makes random calls until one fails, and returns how many. Each run has its own pace. */
 const callAtRandom = (replay: Replay, last: Batch, caller: RandomCaller, calls: number): number => {
-  const { dice } = caller.samples
+  const { dice, results } = caller.samples
   const [waits, maxPauseMs] = [dice.oneOf(0.01, 0.03, 0.03, 0.2), dice.oneOf(2, 1000, 1000)]
   let request = 0
   while (request < calls && replay.failure === undefined) {
@@ -82,6 +83,8 @@ const callAtRandom = (replay: Replay, last: Batch, caller: RandomCaller, calls: 
     const exit = replay.perform(batch, withoutSession(input.call, input.provided, request++))
     if (exit === undefined) throw new Error("a call has met a lock, although there are no transactions")
     caller.learn(input, exit)
+    const ending = results.length > 0 && dice.isDrawn(0.3) ? drawEnding(replay, results, dice) : undefined
+    if (ending !== undefined) replay.perform(batch, withoutSession(ending, undefined, request++))
   }
   return request
 }
@@ -176,11 +179,14 @@ const isDenied = ({ outcome }: ClientCall): boolean =>
 const endOf = ({ began, ended = began }: ClientCall): number => ended.atMs
 
 /** What a day should judge of a service. Every actor has procedures of Synod's own, and due work that it may never need. */
-const checksOf = (service: Compiled, isActor: boolean, counts: ReadonlyMap<string, number>): ReadonlyArray<string> => {
-  const { deadlines, name, procedures } = service
-  const own = procedures.keys().filter((procedure) => !(isActor && Admin.Procedures.requests.has(procedure)))
-  const hasDueWork = isActor ? counts.has(dueWorkOf(name)) : deadlines !== undefined
-  return [...own.map((procedure) => successOf(name, procedure)), ...hasDueWork ? [dueWorkOf(name)] : []]
+const checksOf = (definition: Any, { deadlines, name }: Compiled, counts: ReadonlyMap<string, number>): Judged => {
+  const keys = keysOfService(definition)
+  const hasDueWork = keys === undefined ? deadlines !== undefined : counts.has(dueWorkOf(name))
+  const own = [...definition.rpcs.requests.values()].filter((rpc) => keysOf(rpc) === keys).map((rpc) => {
+    const [job, success] = [jobOf(rpc), successOf(name, rpc._tag)]
+    return [job === undefined ? success : `a result of the job "${job}" in ${name}.onResult`, counts.get(success) ?? 0]
+  })
+  return { ...Object.fromEntries(own), ...hasDueWork && { [dueWorkOf(name)]: counts.get(dueWorkOf(name)) ?? 0 } }
 }
 
 /** The audit of one day. It stops at the first failure, from which most others would follow. */
@@ -246,17 +252,18 @@ export class Audit {
     const expected = [
       ...invariants.map(checkOf),
       ...calls.all.some(({ procedure }) => procedure.transaction !== undefined) ? [commits] : [],
-      ...this.#program.services.flatMap((service) => {
-        const definition = called.find(({ name }) => name === service.name)
-        return definition === undefined ? [] : checksOf(service, keysOfService(definition) !== undefined, this.#counts)
-      }),
     ]
+    const ofServices = this.#program.services.flatMap((service) => {
+      const definition = called.find(({ name }) => name === service.name)
+      return definition === undefined ? [] : Object.entries(checksOf(definition, service, this.#counts))
+    })
     const denied = Map.groupBy(calls.all.filter(isDenied), ({ procedure }) => nameOf(procedure))
     return {
       "an answer to a client, against the log and the handlers": this.#heard,
       ...this.#locale && { [`other locales: ${this.#locale.message}. ${harm}`]: 0 },
       ...samples && { "a further call without a cluster": this.#madeAlone },
       ...Object.fromEntries(expected.map((what) => [what, this.#counts.get(what) ?? 0])),
+      ...Object.fromEntries(ofServices),
       ...Object.fromEntries(this.#guarded.values().map((name) => [`an answer of ${name} after its middleware`, 0])),
       ...Object.fromEntries(
         denied.entries().map(([name, all]) => [`nothing of ${name}, because middleware denied the call`, all.length]),

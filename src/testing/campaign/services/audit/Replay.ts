@@ -75,7 +75,7 @@ abstract class Stepwise extends CommandEvaluator {
     return kept
   }
 
-  protected instanceOf(name: string): ServiceInstance {
+  instanceOf(name: string): ServiceInstance {
     const instance = this.services.get(name)
     if (instance === undefined) throw new Error(`the nodes do not run the service "${name}"`)
     return instance

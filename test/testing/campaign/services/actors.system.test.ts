@@ -1,0 +1,41 @@
+/** What days without workers find in actors that have jobs. */
+import { expect, it } from "@effect/vitest"
+import { Effect, Result, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Actor, Job, NeedsToken, type ReplicatedService } from "@synod/synod"
+import { Finding, ofService, Plan, withNodeCount } from "../../../../src/testing/campaign/mod.ts"
+
+const dayOf = Effect.fnUntraced(function* (service: ReplicatedService.Any) {
+  const subject = yield* withNodeCount(ofService(service), 1)
+  const [verdict] = yield* Finding.trace(yield* Plan.plan(subject, 1, { schedule: { faulty: [], strikes: [] } }))
+  return verdict
+})
+
+const Charge = Job.make("Charge", { payload: Schema.Int, success: Schema.Int, run: Effect.succeed })
+const Refund = Job.make("Refund", { payload: Schema.Int, run: () => Effect.void })
+
+const Cart = Actor.make("Cart", { key: Schema.String, rpcs: RpcGroup.make(Rpc.make("Buy").annotate(NeedsToken, true)) })
+
+const cart = (charged: (result: Result.Result<number, string>) => Effect.Effect<void>) =>
+  Actor.implement(Cart, {
+    uses: [Charge, Refund],
+    handlers: { Buy: () => Charge.enqueue(1, { orderBy: "card" }) },
+    onResult: { Charge: ({ result }) => charged(result), Refund: () => Effect.void },
+  })
+
+it.effect("jobs succeed and fail at random, and the day names a result that never came", () =>
+  Effect.gen(function* () {
+    const seen = new Set<string>()
+    const { judged = {}, violations } = yield* dayOf(cart(({ _tag }) => Effect.sync(() => void seen.add(_tag))))
+    expect([violations, seen]).toEqual([[], new Set(["Success", "Failure"])])
+    expect(judged['a result of the job "Charge" in Cart.onResult']).toBeGreaterThan(0)
+    expect(judged['a result of the job "Refund" in Cart.onResult']).toBe(0)
+  }))
+
+it.effect("a defect in onResult fails the day", () =>
+  Effect.gen(function* () {
+    const { violations } = yield* dayOf(
+      cart((result) => Result.isFailure(result) ? Effect.die("no card") : Effect.void),
+    )
+    expect(violations).toMatchObject([{ kind: "defect", what: expect.stringContaining("no card") }])
+  }))
