@@ -5,13 +5,13 @@
  */
 import { Effect, Option, Predicate, Schema } from "effect"
 import { meantBy } from "../internal/options.ts"
-import { singletonsOf } from "../serve/services.ts"
 import { hasFixedMembers, toleratesByzantine } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import type { AnyProtocol } from "../protocols/Protocol.ts"
 import type { Invariant } from "../replicated/Invariant.ts"
+import { problemWithProgram } from "../serve/byzantine/node.ts"
 import { builtIn as inEveryNode } from "../serve/protocols.ts"
-import { builtIn } from "../serve/services.ts"
+import { builtIn, singletonsOf } from "../serve/services.ts"
 import {
   bank,
   CommitProtocols,
@@ -31,7 +31,7 @@ import {
   views,
   WorkerPool,
 } from "../testing/campaign/mod.ts"
-import { ProgramUnderTest } from "../testing/campaign/services/Suite.ts"
+import { ProgramUnderTest, suiteOf } from "../testing/campaign/services/Suite.ts"
 import { Extensions } from "./Extensions.ts"
 import { Protocols } from "./protocols.ts"
 import { isSandboxed } from "./sandbox.ts"
@@ -57,22 +57,30 @@ export const nameOn = ({ drawsProtocols, name }: Pick<Subject, "drawsProtocols" 
   protocol === usual.name && !drawsProtocols ? name : `${name}-${protocol}`
 
 /** Why a log cannot carry a service; `undefined` if it can. */
-const problemWithLog = (service: Subject, log: LogProtocol): string | undefined => {
+const problemWithLog = (service: Subject, log: LogProtocol, program: Extensions): string | undefined => {
   if (log.reads === "none") return "a service needs linearizable reads, and that protocol claims none"
   if (log.snapshots === false) return "a service needs snapshots, and that protocol claims none"
   if (service.needsWriteSets === true && hasFixedMembers(log)) {
     return "there every replica runs the handlers, so their results must not change with a deploy"
   }
-  if (service.needsTransactions === true && toleratesByzantine(log)) {
+  if (!toleratesByzantine(log)) return undefined
+  if (service.needsTransactions === true) {
     return "transactions trust every node, so a Byzantine fault tolerant protocol does not offer them"
   }
+  if (service.tested === undefined) return undefined
+  const { services } = suiteOf(service.tested.service, service.tested.workload, {
+    services: program.services,
+    invariants: program.invariants ?? [],
+    application: {},
+  })
+  return problemWithProgram(services, singletonsOf(services, undefined))
 }
 
 /** A service on each of these protocols that can carry one, as in `key-value-raft`. */
-const onEach = (service: Subject, protocols: ReadonlyArray<AnyProtocol>): ReadonlyArray<Subject> =>
+const onEach = (service: Subject, protocols: ReadonlyArray<AnyProtocol>, program: Extensions): ReadonlyArray<Subject> =>
   protocols.flatMap((protocol) =>
     service.takesProtocol === true && protocol.kind === "log" && nameOn(service, protocol.name) !== service.name &&
-      problemWithLog(service, protocol) === undefined
+      problemWithLog(service, protocol, program) === undefined
       ? [onProtocol(service, protocol)]
       : []
   )
@@ -91,22 +99,16 @@ export interface Choice {
 
 /** The subjects of a program: its own, then its services, then the protocols and the ready-made services. */
 export const Choice: Effect.Effect<Choice> = Effect.gen(function* () {
-  const {
-    invariants = [],
-    openRoutes,
-    protocols: ownProtocols = [],
-    routes,
-    services,
-    singletons,
-    subjects: own,
-  } = yield* Extensions
+  const program = yield* Extensions
+  const { invariants = [], openRoutes, protocols: ownProtocols = [], routes, services, singletons } = program
+  const own = program.subjects
   const protocols = yield* Protocols
   // A service that has its own subject may not pass with random requests.
   const lacksOwn = (subject: Subject) => !own.some(({ name }) => name === subject.name)
   const ofServices = services.map((service) => ofService(service)).filter(lacksOwn)
   const readyMade = [keyValue(), lockServer(), election(), multicast(), bank(), deploys()].filter(lacksOwn)
   const onUsual = (service: Subject) =>
-    service.drawsProtocols ? [service] : [service, ...onEach(service, [...inEveryNode, ...ownProtocols])]
+    service.drawsProtocols ? [service] : [service, ...onEach(service, [...inEveryNode, ...ownProtocols], program)]
   const special = [...CommitProtocols.all.map((one) => ofCommit(one)), views(), primaryBackup(), primaryBackupPaxos()]
   const usual = [
     ...own,
@@ -119,7 +121,7 @@ export const Choice: Effect.Effect<Choice> = Effect.gen(function* () {
     ...readyMade.flatMap(onUsual),
   ]
   const others = [
-    ...[...own, ...ofServices, ...readyMade].flatMap((service) => onEach(service, protocols)),
+    ...[...own, ...ofServices, ...readyMade].flatMap((service) => onEach(service, protocols, program)),
     ...protocols.flatMap((protocol) => protocol.kind === "log" ? [ofTwins(protocol)] : []),
   ]
   const application = { singletons: singletonsOf(services, singletons), routes, openRoutes }
@@ -205,7 +207,7 @@ const serviceOn = Effect.fnUntraced(function* (service: Subject, protocol: Subje
     return yield* refuse("that is only a subject. If it is a protocol for a log, pass it to main({ protocols })")
   }
   if (value.kind !== "log") return yield* refuse(`a service needs a log, and that is a ${value.kind} protocol`)
-  const problem = problemWithLog(service, value)
+  const problem = problemWithLog(service, value, yield* Extensions)
   if (problem !== undefined) return yield* refuse(problem)
   if (service.protocol !== undefined) {
     return yield* refuse(`it runs on ${service.protocol.name}; name the service alone`)

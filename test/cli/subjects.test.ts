@@ -3,10 +3,12 @@ import { expect, it } from "@effect/vitest"
 import { Effect, Layer, Option } from "effect"
 import { Invariant, KeyValue } from "@synod/synod"
 import { Raft } from "@synod/synod/protocols"
+import { ListServer, UserServer } from "../../examples/actors/todo.ts"
 import { Extensions } from "../../src/cli/Extensions.ts"
 import { day } from "../../src/cli/simulate.ts"
 import { named, nameOn, problemWithInvariants, subjectName, Subjects, withService } from "../../src/cli/subjects.ts"
 import { Day, ofService, Plan, withNodeCount, WorkerPool } from "../../src/testing/campaign/mod.ts"
+import { Till } from "../replicated/gate/till.ts"
 import { Tally } from "./tally.ts"
 
 it.effect.each(
@@ -32,6 +34,8 @@ it.effect.each(["mencius", "multi-paxos"])(
       expect(setup.mix).toMatchObject({ paris: { protocol }, tokyo: { protocol } })
     }),
 )
+
+const todo = [ListServer, UserServer]
 
 const invariants = [Invariant.make("no count is negative", [Tally, KeyValue], (count) => count >= 0)]
 
@@ -130,3 +134,19 @@ it("invariants under a wrong name, or in a wrong place, are refused unless they 
     undefined,
   ])
 })
+
+it.effect.each(
+  [
+    ["user", todo, 'user cannot be simulated on pbft: the singleton "job/Mail" would trust a single node'],
+    ["list", todo, 'list cannot be simulated on pbft: the singleton "job/Mail" would trust a single node'],
+    ["till", [Till], 'till cannot be simulated on pbft: service "Till": middleware runs at one node'],
+  ] as const,
+)(
+  "%s on PBFT is refused before any day, for the reason that a node would give",
+  ([service, services, reason]) =>
+    Effect.gen(function* () {
+      const subjects = named({ service: Option.some(service), protocol: Option.some("pbft") })
+      const { message } = yield* Effect.flip(Effect.provideService(subjects, Extensions, { services, subjects: [] }))
+      expect(message).toContain(reason)
+    }),
+)

@@ -86,20 +86,28 @@ const problemWithService = (service: Service.Any): string | undefined => {
     : undefined
 }
 
+/** Why such a node cannot run these services and singletons; `undefined` if it can. */
+export const problemWithProgram = (
+  services: ReadonlyArray<Service.Any>,
+  singletons: object = {},
+): string | undefined => {
+  for (const name of Object.keys(singletons)) {
+    return `${trustsOneNode(`the singleton "${name}"`)}: run the work in a client that wins an election`
+  }
+  for (const service of services) {
+    const problem = problemWithService(service)
+    if (problem !== undefined) return `service "${service.name}": ${problem}`
+  }
+}
+
 /** Checks what a node is to run with this protocol. */
 const checkSupported = Effect.fnUntraced(
-  function* ({ services, settings, singletons = {} }: Options, protocol: LogProtocol) {
+  function* ({ services, settings, singletons }: Options, protocol: LogProtocol) {
     for (const [setting, problem] of [...problemsWith(settings, protocol), ...Fixed.problemsWith(settings, protocol)]) {
       return yield* new InvalidSetting({ setting, problem })
     }
-    for (const name of Object.keys(singletons)) {
-      const problem = `${trustsOneNode(`the singleton "${name}"`)}: run the work in a client that wins an election`
-      return yield* Effect.fail(new Error(problem))
-    }
-    for (const service of services) {
-      const problem = problemWithService(service)
-      if (problem !== undefined) return yield* Effect.fail(new Error(`service "${service.name}": ${problem}`))
-    }
+    const problem = problemWithProgram(services, singletons)
+    if (problem !== undefined) return yield* Effect.fail(new Error(problem))
   },
 )
 

@@ -3,6 +3,7 @@ import { expect, it } from "@effect/vitest"
 import { Effect, Result, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, Job, NeedsToken, type ReplicatedService } from "@synod/synod"
+import { Pbft } from "@synod/synod/protocols"
 import { Finding, ofService, Plan, withNodeCount } from "../../../../src/testing/campaign/mod.ts"
 
 const dayOf = Effect.fnUntraced(function* (service: ReplicatedService.Any) {
@@ -38,4 +39,13 @@ it.effect("a defect in onResult fails the day", () =>
       cart((result) => Result.isFailure(result) ? Effect.die("no card") : Effect.void),
     )
     expect(violations).toMatchObject([{ kind: "defect", what: expect.stringContaining("no card") }])
+  }))
+
+it.effect("a day whose nodes refuse to start fails with their reason, and has a trace", () =>
+  Effect.gen(function* () {
+    const subject = ofService(cart(() => Effect.void), { protocol: Pbft.pbft })
+    const [{ violations }] = yield* Finding.trace(
+      yield* Plan.plan(subject, 1, { schedule: { faulty: [], strikes: [] } }),
+    )
+    expect(violations[0]?.what).toContain('the singleton "job/Charge" would trust a single node')
   }))

@@ -212,7 +212,9 @@ export class Audit {
     const { journal, suite: { invariants, services } } = evidence
     this.#evidence = evidence
     this.#stage = stage
-    this.#program = { services: journal.services, tested: services.map(({ name }) => name), invariants }
+    // If no node has started, the journal has no services.
+    const tested = journal.services.length === 0 ? [] : services.map(({ name }) => name)
+    this.#program = { services: journal.services, tested, invariants }
     this.#replay = new Replay(this.#program, this.#counts)
   }
 
