@@ -19,7 +19,7 @@ import { leader, statuses } from "../live/standing.ts"
 import { place } from "../live/SynodCluster.ts"
 
 const efforts = {
-  full: { many: 10_000, posts: 1000, rounds: 3, writes: 10_000 },
+  full: { many: 10_000, posts: 1000, rounds: 5, writes: 50_000 },
   quick: { many: 1000, posts: 200, rounds: 1, writes: 2000 },
 } as const satisfies Record<Effort, unknown>
 

@@ -151,21 +151,14 @@ class CoalescingDelay {
 }
 
 /**
- * How long to hold back a datagram: several round trips on a local network. When writes stop, followers learn this much
+ * How long to hold back a datagram: the time in which a client on a local network makes its next call. When writes stop, followers learn this much
  * later that the last slot is decided, and so do the clients that watch there.
  */
-const idleMs = 10
-
-/**
- * The wait after a long datagram, beside which one more costs little. Followers would otherwise learn of a long entry's decision
- * just ahead of the next entry, and apply one before they store the other.
- */
-const [longBytes, afterLongMs] = [65_536, 3]
+const idleMs = 2
 
 /** Holds back one datagram, and passes it to `send` only if no other goes the same way within a moment. */
 class IdleSend {
   private held: Envelope | undefined
-  private waitMs = idleMs
   private stopTimer = () => {}
   private readonly timers: Timers
   private readonly send: (envelope: Envelope) => void
@@ -175,16 +168,11 @@ class IdleSend {
     this.send = send
   }
 
-  /** Notes the size of a datagram that leaves. */
-  sent(bytes: number): void {
-    this.waitMs = bytes < longBytes ? idleMs : afterLongMs
-  }
-
   /** Holds a datagram, and returns the one that it replaces. The timer of that one goes on for the new one. */
   hold(envelope: Envelope): Envelope | undefined {
     const { held } = this
     this.held = envelope
-    if (held === undefined) this.stopTimer = this.timers.after(this.waitMs, this.end)
+    if (held === undefined) this.stopTimer = this.timers.after(idleMs, this.end)
     return held
   }
 
@@ -325,7 +313,6 @@ export class Peer {
       warn("TooLarge", `dropped a datagram to ${this.node}: it has ${bytes} bytes, and a frame at most ${frameBytes}`)
       return this.lose(envelope, this.tooLarge, "too large")
     }
-    this.idleSend.sent(bytes)
     for (const oldest of this.queue.push({ from: envelope.from, to: envelope.to, text, bytes })) {
       warn(
         "Overflow",

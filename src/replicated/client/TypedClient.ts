@@ -134,7 +134,7 @@ export interface WatchOptions extends ReadOptions {
    */
   readonly progress?: boolean | undefined
   /**
-   * Whether to watch at the node that answers this client's calls. In a quiet cluster, followers learn of a change 10 ms
+   * Whether to watch at the node that answers this client's calls. In a quiet cluster, followers learn of a change 2 ms
    * after their leader. Default: no, which spreads the watches over all nodes.
    */
   readonly atLeader?: boolean | undefined

@@ -183,28 +183,12 @@ it.effect("Peer: low-priority messages are lost with the connection, and their t
     expect(young.frames).toEqual([["waits for 25 ms"]])
   }))
 
-it.effect("Peer: a message for a quiet moment leaves after 10 ms, without a further delay", () =>
+it.effect("Peer: a message for a quiet moment leaves after 2 ms, without a further delay", () =>
   Effect.gen(function* () {
     const { old, pass, say } = yield* connected
     yield* say("when it is quiet", { whenQuiet: true })
-    yield* pass(9)
+    yield* pass(1)
     expect(old.frames).toEqual([])
     yield* pass(1)
     expect(old.frames).toEqual([["when it is quiet"]])
-  }))
-
-it.effect("Peer: a message for a quiet moment waits only 3 ms, if the one before it was long", () =>
-  Effect.gen(function* () {
-    const { old, pass, say } = yield* connected
-    for (const [length, waitMs] of [[65_536, 3], [100, 10]] as const) {
-      yield* say("x".repeat(length))
-      old.leave()
-      old.frames.length = 0
-      yield* say("when it is quiet", { whenQuiet: true })
-      yield* pass(waitMs - 1)
-      expect(old.frames).toEqual([])
-      yield* pass(1)
-      expect(old.frames).toEqual([["when it is quiet"]])
-      old.leave()
-    }
   }))
