@@ -1,9 +1,10 @@
 /** `synod messages`. */
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { expect, it } from "@effect/vitest"
-import { Effect, FileSystem, Layer, References, Stdio } from "effect"
+import { Effect, FileSystem, Layer, References, Schema, Stdio } from "effect"
 import { TestConsole } from "effect/testing"
-import { WebSocketClient } from "@synod/synod"
+import { Actor, WebSocketClient } from "@synod/synod"
+import { TestCluster } from "@synod/synod/testing"
 import { Json } from "../../src/cli/output.ts"
 import * as Messages from "../../src/cli/work/messages.ts"
 import type { StoreCall } from "../../src/cli/work/Store.ts"
@@ -111,3 +112,17 @@ it.live("the command line finds a timer of a running node, and discards it", () 
     expect(yield* messages("discard", timer.id)).toMatchObject({ code: 0, out: "the timer is discarded" })
     expect((yield* messages("show", timer.id)).code).toBe(1)
   }).pipe(Effect.provideService(References.MinimumLogLevel, "None"), Effect.provide(NodeFileSystem.layer)))
+
+inCluster("a type that cannot be served is named, and hides no message of the others", function* () {
+  yield* send("a", "yes", "no")
+  const [{ id }] = yield* listed()
+  const handlers = { Put: () => Effect.void, Ring: () => Effect.void, Texts: () => Effect.succeed([]) }
+  const rekeyed = Actor.implement(Actor.make("Inbox", { key: Schema.Int, rpcs: Inbox.rpcs }), { handlers })
+  yield* (yield* TestCluster).deploy([room(), rekeyed])
+  const problem = expect.stringMatching(/^cannot read the messages of Inbox: .*cannot read its data/)
+  const lines = yield* said(Messages.list(undefined, false, 9))
+  expect(lines).toEqual([expect.stringContaining("| id |"), expect.stringContaining(id), problem])
+  expect(yield* said(Messages.discard(undefined, id))).toEqual(["the message is discarded"])
+  expect(yield* said(Messages.discard(undefined, id))).toEqual([problem])
+  expect(yield* said(Messages.list(undefined, false, 9))).toEqual([problem])
+}, { services: broken().services })

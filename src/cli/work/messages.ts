@@ -33,17 +33,24 @@ const isActor = (service: string): StoreCall<boolean> =>
     Effect.catchTag("Rejected", (error) => saysNoProcedure(error.problem) ? Effect.succeed(false) : Effect.fail(error)),
   )
 
-/** The one type of actor that the operator has named, or else all that the nodes run. */
+/** The one type of actor that the operator has named, or else all that answer. `lack` names those that do not. */
 const typesOf = Effect.fnUntraced(function* (only: string | undefined) {
   const nodes = (yield* (yield* ReplicatedClient).status).map(({ status }) => status)
   const services = nodes.filter(Result.isSuccess).map(({ success }) => success.services ?? [])
   if (services.length === 0) yield* Effect.forEach(nodes, Effect.fromResult)
   const names = [...new Set(services.flat().map(({ name }) => name))]
-  if (only !== undefined && names.includes(only) && (yield* isActor(only))) return [only]
-  const types = yield* Effect.filter(names, isActor, { concurrency })
-  if (only === undefined) return types
+  if (only !== undefined && names.includes(only) && (yield* isActor(only))) return { types: [only], lack: undefined }
+  const problems = new Map<string, string>()
+  const note = (name: string) => ({ message }: Error) =>
+    Effect.as(Effect.sync(() => problems.set(name, message)), false)
+  const types = yield* Effect.filter(names, (name) => Effect.catch(isActor(name), note(name)), { concurrency })
+  const [first] = problems.values()
+  const lack = first === undefined
+    ? undefined
+    : new Error(`cannot read the messages of ${[...problems.keys()].join(", ")}: ${first}`)
+  if (only === undefined) return { types, lack }
   const cure = types.length === 0 ? "the nodes run none" : `use ${types.join(", ")}`
-  return yield* Effect.fail(new Error(`there is no type of actor "${only}": ${cure}`))
+  return yield* Effect.fail(lack ?? new Error(`there is no type of actor "${only}": ${cure}`))
 })
 
 const entriesOf = (types: ReadonlyArray<string>, onlyFaulty: boolean): Stream.Stream<Found, Error, ReplicatedClient> =>
@@ -93,11 +100,15 @@ const cellsOf = ({ attempts, error, id, kind, procedure, receiver, sender, state
 
 /** Prints up to `limit` entries that are stuck or have failed. With `wantsAll`, also those that only wait. */
 export const list = Effect.fnUntraced(function* (type: string | undefined, wantsAll: boolean, limit: number) {
-  const found = yield* Stream.runCollect(Stream.take(entriesOf(yield* typesOf(type), !wantsAll), limit + 1))
+  const { lack, types } = yield* typesOf(type)
+  const found = yield* Stream.runCollect(Stream.take(entriesOf(types, !wantsAll), limit + 1))
   const shown = found.slice(0, limit).map(describe)
   const none = wantsAll ? "no message, timer or job waits" : "no message, timer or job is stuck or has failed"
-  yield* printAll(shown, shown.length === 0 ? none : tableOf([head, ...shown.map(cellsOf)]))
+  if (shown.length > 0 || lack === undefined) {
+    yield* printAll(shown, shown.length === 0 ? none : tableOf([head, ...shown.map(cellsOf)]))
+  }
   if (found.length > limit) yield* printError(`There are more than these ${limit}. Raise --limit to see them.`)
+  if (lack !== undefined) return yield* Effect.fail(lack)
 })
 
 const gone = (id: string): Effect.Effect<never, Error> =>
@@ -106,10 +117,10 @@ const gone = (id: string): Effect.Effect<never, Error> =>
 /** Searches the faulty entries first, since millions of others may wait. */
 const find = Effect.fnUntraced(function* (type: string | undefined, id: string) {
   if (!/^[0-9a-f]{12}$/.test(id)) return yield* gone(id)
-  const types = yield* typesOf(type)
+  const { lack, types } = yield* typesOf(type)
   const all = Stream.concat(entriesOf(types, true), entriesOf(types, false))
   const found = yield* Stream.runHead(Stream.filter(all, (one) => idOf(one) === id))
-  return Option.isSome(found) ? found.value : yield* gone(id)
+  return Option.isSome(found) ? found.value : yield* lack === undefined ? gone(id) : Effect.fail(lack)
 })
 
 /** Prints an entry with its payload and its whole error. */
@@ -132,7 +143,8 @@ export const retry = Effect.fnUntraced(function* (only: string | undefined, id: 
 
 /** Tries all stuck and failed entries of a type again, each once, and those of a lane in their order. */
 export const retryAll = Effect.fnUntraced(function* (type: string) {
-  const keys = yield* Stream.runCollect(Stream.map(entriesOf(yield* typesOf(type), true), ({ entry }) => keyOf(entry)))
+  const { types } = yield* typesOf(type)
+  const keys = yield* Stream.runCollect(Stream.map(entriesOf(types, true), ({ entry }) => keyOf(entry)))
   const { _retry } = yield* contractOf(type).client
   const lanes = Map.groupBy(keys, ([actor, , lane]) => JSON.stringify([actor, lane])).values()
   const done = yield* Effect.forEach(lanes, Effect.forEach((entry) => _retry({ entry })), { concurrency })
