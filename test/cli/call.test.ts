@@ -1,13 +1,16 @@
 /** `synod call`, which knows nothing of the service that it calls. */
 import { expect, it } from "@effect/vitest"
-import { Effect, Result, type Schema, Stdio } from "effect"
+import { Effect, Layer, References, Result, type Schema, Stdio } from "effect"
 import { TestConsole } from "effect/testing"
 import { call } from "../../src/cli/call.ts"
 import { Json } from "../../src/cli/output.ts"
 import { ReplicatedClient } from "../../src/mod.ts"
+import { inbox, room } from "../actors/fixture.ts"
+import { deployed } from "../serve/fixture.ts"
 import { alone } from "../services/http/fixture.ts"
 import { Theatre } from "../services/http/theatre.ts"
 import { command } from "./inProcess.ts"
+import { freePorts, temporaryDirectory } from "./program.ts"
 
 /** The exit code or the error, and what was printed. */
 const synod = (procedure: string, payload: Schema.Json = null, idempotencyKey?: string) =>
@@ -49,3 +52,19 @@ it("A payload that is not JSON is refused with an example", async () => {
   const { code, err } = await command("call", "Theatre", "Book", "{seat:4A}", "--nodes", "127.0.0.1:1")
   expect([code, err]).toEqual([1, expect.stringContaining("JSON in single quotes")])
 })
+
+it.live("It calls the actor with the key in --actor, and says so if the key is missing", () =>
+  Effect.gen(function* () {
+    const [directory, port] = [temporaryDirectory(), freePorts()]
+    const settings = { node: "a", members: `a=127.0.0.1:0:${port}`, secret: "a secret that is long enough", directory }
+    yield* Layer.build(deployed({ ...settings, disk: "new" }, { services: [room(), inbox()] }))
+    const onInbox = (...args: ReadonlyArray<string>) =>
+      Effect.promise(() => command("call", "Inbox", ...args, "--nodes", `127.0.0.1:${port}`, "--json"))
+    expect(yield* onInbox("Put", '{"text":"a"}', "--actor", "ann")).toMatchObject({ code: 0 })
+    expect(yield* onInbox("Put", '{"key":"ann","payload":{"text":"b"}}')).toMatchObject({ code: 0 })
+    expect(yield* onInbox("Texts", "--actor", '"ann"')).toMatchObject({ code: 0, out: '["a","b"]' })
+    for (const args of [["Put", '{"text":"c"}'], ["Texts"]]) {
+      expect(yield* onInbox(...args)).toMatchObject({ code: 1, err: expect.stringMatching(/key \(string\).*--actor/) })
+    }
+    expect((yield* onInbox("Put", "{}", "--actor", "ann")).err).toMatch(/does not match its Schema.*text/)
+  }).pipe(Effect.provideService(References.MinimumLogLevel, "None")))

@@ -97,6 +97,8 @@ const headerOf = (line: string): Option.Option<readonly [name: string, value: st
   return name === undefined ? Option.none() : Option.some([name.toLowerCase(), value.trim()])
 }
 
+const parseJson = Schema.decodeOption(Schema.fromJsonString(Schema.Json))
+
 export const callCommand = Command.make(
   "call",
   {
@@ -106,18 +108,23 @@ export const callCommand = Command.make(
       Flag.atLeast(0),
     ),
     key: text("idempotency-key", "KEY", "Calls with the same key take effect once within an hour").pipe(Flag.optional),
-    service: Argument.String("service").pipe(Argument.withDescription("The name of the service")),
+    actor: text("actor", "KEY", "The key of the actor to call: JSON, or else a plain text. A singleton has null").pipe(
+      Flag.map((key) => Option.getOrElse(parseJson(key), () => key)),
+      Flag.optional,
+    ),
+    service: Argument.String("service").pipe(Argument.withDescription("The name of the service, or the type of actor")),
     procedure: Argument.String("procedure").pipe(Argument.withDescription("The name of the procedure")),
     payload: Argument.String("payload").pipe(
       Argument.withDescription("The payload as JSON, if the procedure takes one"),
       Argument.filterMap(
-        Schema.decodeOption(Schema.fromJsonString(Schema.Json)),
+        parseJson,
         () => `JSON in single quotes, with finite numbers, such as '{"seat":"4A"}'`,
       ),
       Argument.withDefault(null),
     ),
   },
-  ({ headers, key, payload, procedure, service, ...at }) => {
+  ({ actor, headers, key, payload: own, procedure, service, ...at }) => {
+    const payload = Option.isSome(actor) ? { key: actor.value, payload: own } : own
     const more = {
       headers: headers.length === 0 ? undefined : Object.fromEntries(headers),
       idempotencyKey: Option.getOrUndefined(key),
@@ -127,7 +134,7 @@ export const callCommand = Command.make(
   },
 ).pipe(
   withJson,
-  Command.withShortDescription("Calls a procedure of a service"),
+  Command.withShortDescription("Calls a procedure of a service or an actor"),
   Command.withDescription(
     "Calls a procedure of a service, and prints its result as JSON. If the procedure fails with one of its errors, " +
       "prints that as JSON and exits with 2",
@@ -135,7 +142,7 @@ export const callCommand = Command.make(
   Command.withExamples([{
     command: `synod call Theatre Book '{"seat":"4A","guest":"Ada"}'`,
     description: "Book a seat",
-  }]),
+  }, { command: `synod call Counter Add '{"by":1}' --actor visits`, description: "Call an actor" }]),
 )
 
 const end = Command.make(

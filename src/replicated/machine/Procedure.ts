@@ -14,7 +14,7 @@ import { isAnyJson } from "../../model/storable/collections.ts"
 import * as Storable from "../../model/storable/Storable.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { Topics } from "../wire/watches.ts"
-import { accessOf, defectSchemaOf, parseOptionsOf, propsOf, ReadOnly, TimeLimit } from "./annotations.ts"
+import { accessOf, defectSchemaOf, keysOf, parseOptionsOf, propsOf, ReadOnly, TimeLimit } from "./annotations.ts"
 import { Codecs } from "./codec/Codecs.ts"
 import { compileForCommands, type ForCommands } from "./commands/compile.ts"
 import { Migrations } from "./deploy/Migrations.ts"
@@ -62,6 +62,7 @@ export interface Procedure {
   readonly fullName: string
   readonly isReadOnly: boolean
   readonly access: ReturnType<typeof accessOf>
+  readonly actorKeys?: ReturnType<typeof keysOf>
   readonly timeLimitMs: number
   readonly payload: SchemaCodec.JsonCodec<unknown>
   readonly success: SchemaCodec.JsonCodec<unknown>
@@ -177,6 +178,7 @@ const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {
     fullName: `${service.name}.${rpc._tag}`,
     isReadOnly: Context.get(annotations, ReadOnly),
     access: accessOf(rpc),
+    actorKeys: keysOf(rpc),
     timeLimitMs: Duration.toMillis(timeLimit.value),
     payload: codec(payloadSchema, "its payload", (schema) => unshared(schema, parseOptionsOf(rpc))),
     success: codec(successSchema, "its success"),

@@ -6,6 +6,7 @@
  */
 import { Cause, Exit, Predicate, PrimaryKey, Schema } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
+import type { ActorKeys } from "../../model/ActorKey.ts"
 import { CheckedJson, nestsAtMost } from "../../model/Json.ts"
 import { digestOf, digestsOf, type Key } from "../machine/IdempotencyCache.ts"
 import { maxIdempotencyKeyLength } from "../machine/limits.ts"
@@ -35,6 +36,10 @@ export interface Accepted {
 /** An accepted payload, or an error message. */
 export type Checked = Accepted | { readonly problem: string }
 
+const lackOfKey = (actor: string, { fields, shape }: ActorKeys): string =>
+  `${actor} is an actor, so a call needs its key (${fields.length === 0 ? "null" : shape}): ` +
+  'give synod call --actor KEY, or send {"key":…,"payload":…}'
+
 /**
  * Decodes the payload. For a log of commands it is encoded again: decoding may fill in values that depend on time or chance,
  * and these must be the same at every replica. An idempotency key needs that form too, to recognise an equal payload.
@@ -49,7 +54,7 @@ export const checkPayload = (
   if (typeof located === "string") {
     return { problem: !machine.isStored && isOfOperator(request) ? noOperator : located }
   }
-  const { access, fullName, isReadOnly, payload: codec } = located.procedure
+  const { access, actorKeys, fullName, isReadOnly, payload: codec } = located.procedure
   if (access === "handlers") return { problem: `${fullName} is internal: only handlers, timers and jobs reach it` }
   if (access === "token" && request.guest !== undefined) return { problem: `${fullName} needs the node's token` }
   if (isReadOnly !== isQuery && (isQuery || request.transaction === undefined)) {
@@ -62,6 +67,9 @@ export const checkPayload = (
   }
   const decoded = codec.decode(payload)
   if (Exit.isFailure(decoded)) {
+    if (actorKeys !== undefined && !Predicate.hasProperty(payload, "payload")) {
+      return { problem: lackOfKey(service, actorKeys) }
+    }
     return { problem: `the payload does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}` }
   }
   if (isQuery) return { located, payload: decoded.value, json: null }
