@@ -8,6 +8,7 @@ import { join } from "node:path"
 import process from "node:process"
 import { Console, Effect } from "effect"
 import { makeDataDirectory, writing } from "../../internal/files.ts"
+import { saysKeyChanged } from "../../replicated/wire/wording.ts"
 import { defaultProtocol } from "../../serve/settings/settings.ts"
 import { filesOf } from "../../storage/sqlite/files.ts"
 import { printWords } from "../output.ts"
@@ -27,11 +28,11 @@ const keepCopy = Effect.fnUntraced(function* (directory: string) {
 const isCopy = (name: string): boolean => name.startsWith(`${nodeName}-`) && isData(name)
 
 /** The ways out if the program does not fit the data. */
-const curesIn = (directory: string): string => {
+const curesIn = (directory: string, mayMigrate: boolean): string => {
   const copy = readdirSync(directory).filter(isCopy).sort().at(-1)
   return [
     "This code does not fit the data. The data is unchanged, and the node is stopped. You can:",
-    "undo the edit, or add a migration (docs/changing-a-service.md)",
+    `undo the edit${mayMigrate ? ", or add a migration (docs/changing-a-service.md)" : ""}`,
     ...copy === undefined
       ? []
       : [`use the data from before the last migration: dev --directory ${join(directory, copy)}`],
@@ -43,7 +44,8 @@ const curesIn = (directory: string): string => {
 const check = Effect.fnUntraced(function* ({ directory, migrate }: Options) {
   const findings = yield* ofSoleNode(join(directory, nodeName))
   for (const finding of findings) yield* printWords(({ part }) => part(lineOf(finding)))
-  if (findings.some(({ fails }) => fails)) return yield* Effect.as(Console.log(curesIn(directory)), exitCodes.unfit)
+  const cures = () => curesIn(directory, !findings.some(({ text }) => saysKeyChanged(text)))
+  if (findings.some(({ fails }) => fails)) return yield* Effect.as(Console.log(cures()), exitCodes.unfit)
   if (!findings.some(({ kind }) => kind === "migration")) return undefined
   return migrate ? yield* Effect.as(keepCopy(directory), undefined) : exitCodes.mustAsk
 })

@@ -127,7 +127,7 @@ export class InnerCalls {
     const callee = this.named(service)
     const procedure = callee.service.procedures.get(name)
     if (procedure === undefined) {
-      throw new Error(`service "${service}" has no procedure "${name}"; list the version that has it in "uses"`)
+      throw new Error(`service "${service}" has no procedure "${name}"; deploy a version that has it`)
     }
     if (isReadOnly && !procedure.isReadOnly) {
       throw new Error(`it is read-only, and called ${service}.${name}, which is not; call only read-only procedures`)

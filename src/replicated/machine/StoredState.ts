@@ -11,6 +11,7 @@ import { partAt } from "../../model/storable/Storable.ts"
 import type { Key } from "../../model/table/Key.ts"
 import { lentRows, noKeys, Row, type Rows, type Stored } from "../../model/table/Rows.ts"
 import { TableValue } from "../../model/table/value.ts"
+import { saysKeyChanged } from "../wire/wording.ts"
 import { type Context, faultOf, type Pair } from "./codec/Codec.ts"
 import type { PlacedTable } from "./codec/Codecs.ts"
 import type { TableCodec } from "./codec/TableCodec.ts"
@@ -281,11 +282,10 @@ export class StoredState extends State implements Data {
       this.view = { stored, value: validateAndFreeze(codecs().root.load(stored, view, reader), view?.value) }
       return this.view
     } catch (error) {
-      const cure = "The data is kept: let the Schema accept it, add a migration, or start the version that wrote it"
-      return {
-        why: `this version of service "${name}" cannot read its data: ${faultOf(error)}. ${cure}`,
-        isLasting: true,
-      }
+      const fault = faultOf(error)
+      const mend = saysKeyChanged(fault) ? "" : "let the Schema accept it, add a migration, or "
+      const cure = `The data is kept: ${mend}start the version that wrote it`
+      return { why: `this version of service "${name}" cannot read its data: ${fault}. ${cure}`, isLasting: true }
     }
   }
 }

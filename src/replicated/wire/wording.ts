@@ -14,6 +14,9 @@ export const saysNoService = (problem: string): boolean => problem.startsWith("t
 /** Whether a node has refused a request because it, or another node, does not know the procedure. */
 export const saysNoProcedure = (problem: string): boolean => problem.includes(' has no procedure "')
 
+/** Whether data is unreadable because the key of an actor has changed. No migration mends that. */
+export const saysKeyChanged = (problem: string): boolean => problem.includes("a key can never change")
+
 const deleting = "delete data that is no longer needed (synod kv delete, synod workflows purge, synod queues purge)"
 
 /** What a full node lacks, and how to make room. Errors, logs and the status all say this. */
