@@ -15,7 +15,8 @@ import * as messages from "../../wire/messages.ts"
 import { Outdated } from "../../wire/watches.ts"
 import type { ReadClock } from "../clocks.ts"
 import { middlewareTimeoutMs } from "../limits.ts"
-import type { Reads } from "../Reads.ts"
+import type { Read, Reads } from "../Reads.ts"
+import type { BlockedRequests } from "../transactions/BlockedRequests.ts"
 import { type Client, type LiveQueries, sliceMs } from "./LiveQueries.ts"
 import type { Reader, Result } from "./Runs.ts"
 
@@ -32,7 +33,8 @@ export interface Subscription extends Reader {
 }
 
 /** The parts of the replica that a feed needs. */
-export interface FeedParts extends Pick<Core, "after" | "nowMs"> {
+export interface FeedParts extends Pick<Core, "after" | "machine" | "nowMs"> {
+  readonly blocked: BlockedRequests
   readonly liveQueries: LiveQueries
   readonly reads: Reads
   readonly readClock: ReadClock
@@ -172,10 +174,9 @@ export class Feed implements Client {
     }
     if (procedure === ("Next" satisfies Procedure)) return enter(this.awaited)
     this.openBarriers++
-    this.with.reads.whenCurrent({
-      onCurrent: () => enter(this.barriers),
-      onRefused: (why) => this.endBarrier(messages.Unavailable({ id, why })),
-    })
+    const onRefused = (why: string) => this.endBarrier(messages.Unavailable({ id, why }))
+    const onCurrent = () => this.afterCommits({ onCurrent: () => enter(this.barriers), onRefused })
+    this.with.reads.whenCurrent({ onCurrent, onRefused })
   }
 
   step(): void {
@@ -195,6 +196,24 @@ export class Feed implements Client {
       })
       this.send()
     })
+  }
+
+  /** Another cluster may have acknowledged a commit that is still open here. Each query waits for that as a plain read does. */
+  private afterCommits({ onCurrent, onRefused }: Read): void {
+    const { blocked, machine } = this.with
+    if (machine.transactions.open.values().every(({ isAtHome }) => isAtHome)) return onCurrent()
+    const left = new Set(
+      this.subscriptions.values().filter(({ query }) => machine.mayMeetLocks(query.accepted.located.service)),
+    )
+    if (left.size === 0) return onCurrent()
+    const refuse = () => {
+      if (left.size > 0) onRefused("it cannot wait here for the locks of a transaction")
+      left.clear()
+    }
+    for (const one of left) {
+      const onAnswer = () => left.delete(one) && left.size === 0 && onCurrent()
+      blocked.read({ query: one.query, onAnswer, onRefused: refuse, onParked: () => {} })
+    }
   }
 
   private has(subscription: Subscription): boolean {

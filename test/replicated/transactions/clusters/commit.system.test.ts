@@ -1,7 +1,7 @@
 /** Two-phase commit between two test clusters, and what others see of it. */
 import { describe, expect, it } from "@effect/vitest"
 import { Clock, Effect, Fiber, Stream } from "effect"
-import { Transaction } from "../../../../src/mod.ts"
+import { Live, Transaction } from "../../../../src/mod.ts"
 import { identify, send } from "../../../../src/replicated/client/transactions/requests.ts"
 import type { ReplicatedClientService } from "../../../../src/replicated/mod.ts"
 import { Bank } from "../services.ts"
@@ -41,6 +41,14 @@ const abandoned = Effect.fnUntraced(function* ({ paris, tokyo }: Pair, timeout: 
   return (yield* Effect.fromNullishOr((yield* tokyo.list)[0])).name
 })
 
+/** Follows Ada's balance, into the array that it returns. */
+const balancesAt = Effect.fnUntraced(function* ({ cluster }: Side) {
+  const seen: Array<number> = []
+  const balances = Stream.runForEach(Bank.live.Balance(ada), (balance) => Effect.sync(() => seen.push(balance)))
+  yield* Effect.forkChild(Effect.provide(balances, cluster))
+  return yield* Effect.delay(Effect.succeed(seen), "100 millis")
+})
+
 describe("a cluster that has not heard of a commit", () => {
   test(
     "holds back plain reads, shows the old state to live queries and watches, and then catches up",
@@ -64,6 +72,15 @@ describe("a cluster that has not heard of a commit", () => {
     },
   )
 
+  test("lets a client wait until its live queries show the commit", function* (both) {
+    const { cluster, nodes } = both.tokyo
+    const [live, caughtUp] = [yield* balancesAt(both.tokyo), Effect.provide(Live.caughtUp, cluster)]
+    yield* untold(both)
+    const shown = yield* Effect.forkChild(Effect.map(caughtUp, () => live.at(-1)))
+    yield* Effect.delay(nodes.heal, "3 seconds")
+    expect(yield* Fiber.join(shown)).toBe(2)
+  })
+
   test("commits after all nodes of both clusters have restarted", function* (both) {
     yield* untold(both)
     for (const { nodes } of [both.paris, both.tokyo]) {
@@ -86,6 +103,18 @@ test("steady transactions starve no read, and no read sees a part of one", funct
     expect([before <= there, there <= (yield* paris.bank.Balance(ada))]).toEqual([true, true])
   }
   expect(yield* paris.bank.Balance(ada)).toBeGreaterThan(3)
+})
+
+test("once a client has caught up, its live queries in each cluster show its transaction", function* (both) {
+  const sides = [both.tokyo, both.paris]
+  const seen = yield* Effect.forEach(sides, balancesAt)
+  for (const balance of [1, 2, 3]) {
+    yield* payBoth(both)
+    for (const [at, { cluster }] of sides.entries()) {
+      yield* Effect.provide(Live.caughtUp, cluster)
+      expect(seen[at]?.at(-1)).toBe(balance)
+    }
+  }
 })
 
 test("the locks of a dead client are free within a second of its timeout, in both clusters", function* (both) {
