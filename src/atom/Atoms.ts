@@ -9,6 +9,7 @@ import * as Atom from "effect/reactivity/Atom"
 import { checkOptions } from "../internal/options.ts"
 import type { Page, Paging } from "../model/Table.ts"
 import * as Live from "../replicated/client/live/Live.ts"
+import { liveQueries } from "../replicated/client/live/sources.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { Display, type Update } from "./Display.ts"
 
@@ -41,7 +42,7 @@ export interface Atoms<R, LayerError = never> {
     call: (argument: Argument) => Effect.Effect<A, E, R>,
     options?: CallOptions<NoInfer<Argument>>,
   ) => Atom.AtomResultFn<Argument, A, E | LayerError>
-  /** Why no node can be reached; `undefined` while one can, and before the first attempt. */
+  /** Why the live atoms may be out of date: no node can be reached, or none answers them. Otherwise it is `undefined`. */
   readonly outage: Atom.Atom<string | undefined>
 }
 
@@ -92,6 +93,14 @@ const updatesOf = <Argument>({ optimistic }: CallOptions<Argument>, argument: Ar
   return updates
 }
 
+const outages: Stream.Stream<string | undefined, never, ReplicatedClient> = Stream.unwrap(
+  Effect.zipWith(
+    ReplicatedClient,
+    liveQueries,
+    ({ outage }, { stall }) => Stream.zipLatestWith(outage, stall, (unreachable, stalled) => unreachable ?? stalled),
+  ),
+)
+
 /** Makes the atoms of a client. The Layer also provides the client's part of any middleware. It is built at the first use, and stays. */
 export const make = <R, E>(layer: Layer.Layer<R | ReplicatedClient, E>): Atoms<R | ReplicatedClient, E> => {
   const runtime: Runtime<R, E> = Atom.keepAlive(Atom.context()(Layer.provideMerge(Layer.fresh(layerShared), layer)))
@@ -100,7 +109,6 @@ export const make = <R, E>(layer: Layer.Layer<R | ReplicatedClient, E>): Atoms<R
     made.add(atom)
     return atom
   }
-  const outages = runtime.atom(Stream.unwrap(Effect.map(ReplicatedClient, ({ outage }) => outage)))
   return {
     live,
     pages: (query, options) => {
@@ -122,6 +130,6 @@ export const make = <R, E>(layer: Layer.Layer<R | ReplicatedClient, E>): Atoms<R
       })
       return runtime.fn(run)
     },
-    outage: Atom.map(outages, AsyncResult.getOrElse(() => undefined)),
+    outage: Atom.map(runtime.atom(outages), AsyncResult.getOrElse(() => undefined)),
   }
 }

@@ -121,6 +121,7 @@ const delegatingTo = (client: Effect.Effect<ReplicatedClientService>): Required<
     liveQueries: {
       all: (begin) => Stream.unwrap(Effect.map(queries, ({ all }) => all(begin))),
       caughtUp: Effect.flatMap(queries, ({ caughtUp }) => caughtUp),
+      stall: Stream.unwrap(Effect.map(queries, ({ stall }) => stall)),
     },
     watch: (...request) => Stream.unwrap(Effect.map(client, ({ watch }) => watch(...request))),
     status: Effect.flatMap(client, ({ status }) => status),

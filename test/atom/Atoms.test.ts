@@ -127,15 +127,25 @@ it("an update of an atom that is not live is refused", async () => {
   expect(String(await run(add, "a"))).toMatch(/only an atom of live or pages/)
 })
 
-it("the outage is the client's", async () => {
-  const offline = Layer.effect(
-    ReplicatedClient,
-    Effect.map(ReplicatedClient, (it) => ({ ...it, outage: Stream.make("down") })),
-  )
-  const [{ outage }, { registry }] = [Atoms.make(Layer.provide(offline, layer)), start()]
-  const first = AtomRegistry.toStream(registry, outage).pipe(Stream.filter((why) => why !== undefined), Stream.runHead)
-  expect(await Effect.runPromise(first)).toMatchObject({ value: "down" })
-})
+it.each([["down", "stalled", "down"], [undefined, "stalled", "stalled"]])(
+  "if the client's outage is %s and its queries are %s, the outage is %s",
+  async (unreachable, stalled, value) => {
+    const offline = Layer.effect(
+      ReplicatedClient,
+      Effect.map(ReplicatedClient, (it) => ({
+        ...it,
+        outage: Stream.make(unreachable),
+        liveQueries: { ...it.liveQueries!, stall: Stream.make(stalled) },
+      })),
+    )
+    const [{ outage }, { registry }] = [Atoms.make(Layer.provide(offline, layer)), start()]
+    const first = AtomRegistry.toStream(registry, outage).pipe(
+      Stream.filter((why) => why !== undefined),
+      Stream.runHead,
+    )
+    expect(await Effect.runPromise(first)).toMatchObject({ value })
+  },
+)
 
 it("an optimistic update that throws is logged and left out, and the atoms go on", async () => {
   const logged = vi.spyOn(console, "log").mockImplementation(() => {})

@@ -113,6 +113,18 @@ export class ReplicatedClient
 
 const closed = Effect.fail(clientClosed)
 
+/** A problem that comes and goes. Its stream ends with the scope. */
+interface Report {
+  readonly tell: (problem: string | undefined) => void
+  readonly changes: Stream.Stream<string | undefined>
+}
+
+const makeReport = Effect.fnUntraced(function* (fork: Fork): Effect.fn.Return<Report, never, Scope.Scope> {
+  const ref = yield* SubscriptionRef.make<string | undefined>(undefined)
+  yield* Effect.addFinalizer(() => PubSub.shutdown(ref.pubsub))
+  return { tell: (problem) => fork(SubscriptionRef.set(ref, problem)), changes: SubscriptionRef.changes(ref) }
+})
+
 /** Makes a client for one or more nodes. When its scope closes, the client closes its session and disconnects. */
 export const make: (
   transports: ReadonlyArray<Transport>,
@@ -124,17 +136,15 @@ export const make: (
     const { after } = yield* Timers
     const fork = Effect.runForkWith(yield* Effect.context<never>())
     const first = isFirstNearest ? 0 : yield* Random.nextIntBetween(0, transports.length, { halfOpen: true })
-    const outage = yield* SubscriptionRef.make<string | undefined>(undefined)
-    const onOutage = (problem: string | undefined) => fork(SubscriptionRef.set(outage, problem))
-    const nodes = nodesOf(transports, first, options, { after, fork, onOutage })
+    const [outage, stall] = [yield* makeReport(fork), yield* makeReport(fork)]
+    const nodes = nodesOf(transports, first, options, { after, fork, onOutage: outage.tell })
     const deadlines = new Deadlines(Duration.toMillis(timeout), { after, nowMs: () => monotonicMs(clock) }, expireAll)
-    const { close, requests } = requestsTo(nodes, deadlines, after)
-    yield* Effect.addFinalizer(() => PubSub.shutdown(outage.pubsub))
+    const { close, requests } = requestsTo(nodes, deadlines, after, stall)
     yield* Effect.addFinalizer(close)
     if (options.returnsToFirst && nodes.first !== undefined) {
       yield* Effect.forkScoped(keepTo(nodes.first, nodes, deadlines))
     }
-    const client: ReplicatedClientService = { ...requests, outage: SubscriptionRef.changes(outage) }
+    const client: ReplicatedClientService = { ...requests, outage: outage.changes }
     return metrics ? yield* measured(client) : client
   },
   inFlatMemory,
@@ -155,7 +165,7 @@ const keepTo = Effect.fnUntraced(function* (link: Link, { any, leader }: Nodes, 
 })
 
 /** Makes the requests of a client. `close` ends its sessions, fails what is under way, and disconnects. */
-const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers["after"]) => {
+const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers["after"], stall: Report) => {
   const { any, leader, nearLeader } = nodes
   const makeLane = (route: Route): Lane => ({
     route,
@@ -175,7 +185,7 @@ const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers[
   const streams = new Set<OpenStream>()
   let isClosed = false
   // A page then needs one socket, and hears of its own writes from the node that has decided them.
-  const subscriptions = once(() => new Subscriptions(nearLeader(), after))
+  const subscriptions = once(() => new Subscriptions(nearLeader(), after, stall.tell))
   const all = (begin: (follow: Follow) => void) =>
     Stream.suspend(() => isClosed ? Stream.fail(clientClosed) : answersTo(begin, subscriptions(), streams))
   const requests: Omit<ReplicatedClientService, "outage"> = {
@@ -196,6 +206,7 @@ const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers[
     liveQueries: {
       all,
       caughtUp: Effect.callback((resume) => Effect.sync(subscriptions().whenCurrent(() => resume(Effect.void)))),
+      stall: stall.changes,
     },
     watch: (service, from, options) =>
       Stream.suspend(() =>

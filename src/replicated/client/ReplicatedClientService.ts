@@ -35,6 +35,8 @@ export interface ReplicatedClientService {
     ) => Stream.Stream<ReadonlyArray<Exit>, QueryError>
     /** Waits until the open live queries show all that was acknowledged before. */
     readonly caughtUp: Effect.Effect<void>
+    /** Why waiting queries have had no answer for two seconds, as without a majority. Otherwise it is `undefined`. */
+    readonly stall: Stream.Stream<string | undefined>
   }
   /**
    * Watches the changes of a service from an index on, or only new ones (`null`). Each change comes once, and in order.

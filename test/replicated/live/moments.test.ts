@@ -2,6 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Layer, Stream } from "effect"
 import { Live, ReplicatedClient } from "@synod/synod"
+import { liveQueries } from "../../../src/replicated/client/live/sources.ts"
 import type { Transport } from "../../../src/replicated/client/Transport.ts"
 import type { Request } from "../../../src/replicated/wire/messages.ts"
 import { simulate } from "../../support/simulate.ts"
@@ -140,6 +141,24 @@ it.effect("a thousand queries of one client all come back after their node has c
       false,
       true,
     ]]])
+  })))
+
+it.effect("a client says that its queries are stalled while the nodes have no majority, and not for a new leader", () =>
+  simulate(Effect.gen(function* () {
+    const { asWriter, connect, crash, followersFirst, names, restart } = yield* start
+    const asReader = yield* connect(followersFirst)
+    const { stall } = yield* asReader(liveQueries)
+    const [seen, told] = [yield* asReader(collect(list(0))), yield* collect(stall)]
+    const [, follower, leader] = followersFirst.flatMap(({ address }) => names.filter((node) => node === address))
+    yield* Effect.andThen(Effect.delay(crash(leader!), 100), Effect.sleep("10 seconds"))
+    expect(told).toEqual([undefined])
+    yield* Effect.andThen(crash(follower!), Effect.sleep("6 seconds"))
+    expect(told.at(-1)).toEqual(expect.any(String))
+    yield* Effect.sleep("20 seconds")
+    expect(told.slice(1)).not.toContain(undefined)
+    yield* restart(follower!)
+    yield* Effect.andThen(asWriter(set(2)), asReader(Live.caughtUp))
+    expect([seen, told.at(-1)]).toEqual([[[1], [1, 2]], undefined])
   })))
 
 it("Live.all refuses a stream that is not a live query", () => {

@@ -28,6 +28,9 @@ const [pollMs, retryMs] = [500, 100]
 /** If no missing query comes back for this long, the others go on without them. Their index may be being rebuilt. */
 const maxHoldMs = 2000
 
+/** Queries that wait for this long without any answer count as stalled. A change of the leader takes less. */
+const stallMs = 2000
+
 /** Takes the answers to a query. All owners get theirs before any is woken. */
 export interface Owner {
   readonly show: (exit: Exit) => void
@@ -100,9 +103,14 @@ export class Subscriptions {
   private barriers = 0
   private barrier: PendingRequest | undefined
   private readonly waiters = new Set<Waiter>()
+  /** Why the queries are stalled, if they are. */
+  private stall: string | undefined
+  private cancelStall: (() => void) | undefined
+  private readonly onStall: (problem: string | undefined) => void
   private readonly route: Route
 
-  constructor(route: Route, after: Timers["after"]) {
+  constructor(route: Route, after: Timers["after"], onStall: Subscriptions["onStall"]) {
+    this.onStall = onStall
     this.route = route
     this.after = after
   }
@@ -145,6 +153,8 @@ export class Subscriptions {
   // Asking.
 
   private askQueued(): void {
+    if (this.asked + this.queued.size === 0) this.endStall()
+    else this.cancelStall ??= this.after(stallMs, () => this.noteStall())
     for (const query of this.queued) {
       if (this.asked >= maxAsked) return
       this.queued.delete(query)
@@ -153,6 +163,17 @@ export class Subscriptions {
       query.attempt.barriers = this.barriers
       this.route.ask(query.attempt)
     }
+  }
+
+  private noteStall(): void {
+    this.cancelStall = this.after(stallMs, () => this.noteStall())
+    if (this.stall !== this.route.problem) this.onStall(this.stall = this.route.problem)
+  }
+
+  private endStall(): void {
+    this.cancelStall?.()
+    this.cancelStall = undefined
+    if (this.stall !== undefined) this.onStall(this.stall = undefined)
   }
 
   private askAgain(queries: Iterable<Query>): void {
@@ -188,6 +209,7 @@ export class Subscriptions {
     const link = attempt.at?.link
     attempt.isAnswered = true
     this.asked--
+    this.endStall()
     const isMember = isPushed === true && link instanceof Link
     if (isMember) {
       if (link !== this.link) this.moveTo(link)
