@@ -6,7 +6,7 @@ import { useAtom, useAtomRefresh, useAtomSet, useAtomValue } from "@effect/atom-
 import { Effect, Option } from "effect"
 import { AsyncResult, Atom } from "effect/reactivity"
 // @ts-types="@types/react"
-import { type ComponentProps, type SubmitEvent, useEffect, useState, useSyncExternalStore } from "react"
+import { type ComponentProps, type SubmitEvent, useEffect, useRef, useState, useSyncExternalStore } from "react"
 // @ts-types="@types/react-dom/client"
 import { createRoot } from "react-dom/client"
 import {
@@ -37,8 +37,21 @@ const signOut = () => {
 }
 
 /** The latest answer. A query that has failed shows nothing, not even what it showed before. */
-const answerOf = <A, E>(result: AsyncResult.AsyncResult<A, E>) =>
-  AsyncResult.isSuccess(result) ? result.value : undefined
+const useAnswer = <A,>(result: AsyncResult.AsyncResult<A, { readonly _tag: string }>) => {
+  const isSignedOut = Option.exists(AsyncResult.error(result), ({ _tag }) => _tag === "SignedOut")
+  useEffect(() => void (isSignedOut && signOut()), [isSignedOut])
+  return AsyncResult.isSuccess(result) ? result.value : undefined
+}
+
+/** Tells the user if a query has failed, since it then stays silent until it is started again. */
+const Failed = ({ query, what }: { query: Atom.Atom<AsyncResult.AsyncResult<unknown, unknown>>; what: string }) => {
+  const [result, retry] = [useAtomValue(query), useAtomRefresh(query)]
+  return AsyncResult.isFailure(result) && (
+    <p className="hint">
+      You cannot see {what}. <button type="button" onClick={retry}>Try again</button>
+    </p>
+  )
+}
 
 const inTeam = (team: string, call: (client: ReturnType<Effect.Success<typeof Team.client>>) => Call): Call =>
   Effect.flatMap(Team.client, (at) => call(at(team)))
@@ -153,7 +166,7 @@ let drafts = 0
 
 const Posts = ({ room, user }: { room: RoomKey; user: string }) => {
   const [[result, loadMore], call, isVisible] = [useAtom(postsOf(room)), useCall(), useIsVisible()]
-  const posts = answerOf(result)
+  const [posts, scroller] = [useAnswer(result), useRef<HTMLDivElement>(null)]
   const newest = posts?.rows.find(({ id }) => id > 0)?.id
   useEffect(() => {
     if (newest && isVisible) call(Effect.ignore(inRoom(room, ({ MarkRead }) => MarkRead({ id: newest }))), "")
@@ -161,10 +174,12 @@ const Posts = ({ room, user }: { room: RoomKey; user: string }) => {
   const send = (text: string) => {
     const post: typeof Post.Type = { id: -++drafts, kind: "post", by: user, text, date: Date.now() }
     call(inRoom(room, ({ Post }) => Post({ text })), `This was not sent: ${text}`, { room, post })
+    scroller.current?.scrollTo(0, 0)
   }
   return (
     <>
-      <div className="posts">
+      <div className="posts" ref={scroller}>
+        <Failed query={postsOf(room)} what="this room" />
         <ol aria-label="Posts">
           {posts?.hasMore && (
             <li className="hint">
@@ -181,12 +196,12 @@ const Posts = ({ room, user }: { room: RoomKey; user: string }) => {
 }
 
 const Unread = ({ room }: { room: RoomKey }) => {
-  const count = answerOf(useAtomValue(unreadOf(room)))
+  const count = useAnswer(useAtomValue(unreadOf(room)))
   return count ? <mark>{count}</mark> : null
 }
 
 const Webhook = ({ room }: { room: RoomKey }) => {
-  const [webhook, call] = [answerOf(useAtomValue(webhookOf(room))), useCall()]
+  const [webhook, call] = [useAnswer(useAtomValue(webhookOf(room))), useCall()]
   const set = (url: string | null) =>
     call(inRoom(room, ({ SetWebhook }) => SetWebhook({ url })), "The webhook was not changed.")
   return (
@@ -207,19 +222,16 @@ const Webhook = ({ room }: { room: RoomKey }) => {
 
 /** The menu's part for one team, and its open room. */
 const TeamView = ({ onPick, team, user }: { onPick: () => void; team: string; user: string }) => {
-  const [result, retry, call] = [useAtomValue(rosterOf(team)), useAtomRefresh(rosterOf(team)), useCall()]
+  const [roster, call] = [useAnswer(useAtomValue(rosterOf(team))), useCall()]
   const [room, setRoom] = useState({ team, name: "general" })
-  if (AsyncResult.isFailure(result)) {
+  if (roster === undefined) {
     return (
       <main>
-        <p className="hint">
-          You cannot see this team. <button type="button" onClick={retry}>Try again</button>
-        </p>
+        <Failed query={rosterOf(team)} what="this team" />
       </main>
     )
   }
-  if (!AsyncResult.isSuccess(result)) return null
-  const { members, owner, rooms } = result.value
+  const { members, owner, rooms } = roster
   const addRoom = (name: string) => call(inTeam(team, ({ AddRoom }) => AddRoom({ name })), "The room was not added.")
   const invite = (user: string) => call(inTeam(team, ({ Invite }) => Invite({ user })), `${user} was not invited.`)
   const remove = (user: string) => call(inTeam(team, ({ Remove }) => Remove({ user })), `${user} was not removed.`)
@@ -273,11 +285,8 @@ const TeamView = ({ onPick, team, user }: { onPick: () => void; team: string; us
 }
 
 const Chat = ({ user }: { user: string }) => {
-  const [result, call] = [useAtomValue(teamsOf(user)), useCall()]
+  const [teams, call] = [useAnswer(useAtomValue(teamsOf(user))), useCall()]
   const [[chosen, choose], [isMenuOpen, setMenuOpen]] = [useState(""), useState(false)]
-  const isSignedOut = Option.exists(AsyncResult.error(result), ({ _tag }) => _tag === "SignedOut")
-  useEffect(() => void (isSignedOut && signOut()), [isSignedOut])
-  const teams = answerOf(result)
   const team = teams?.includes(chosen) ? chosen : teams?.[0]
   const create = (name: string) => {
     call(inTeam(name, ({ Create }) => Create()), `The team ${name} was not created. Its name may be taken.`)
@@ -295,6 +304,7 @@ const Chat = ({ user }: { user: string }) => {
       </header>
       <nav className="teams">
         <h3>Teams</h3>
+        <Failed query={teamsOf(user)} what="your teams" />
         {teams?.map((name) => (
           <button
             key={name}

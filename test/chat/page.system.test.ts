@@ -37,7 +37,8 @@ it("two users chat while the leader is killed and a second version is deployed",
   onTestFinished(() => hooks.shutdown())
   const hook = `http://127.0.0.1:${port + 109}`
   const start = async (node: string, program: string) => {
-    const disk = await nodes.get(node)?.stop("SIGTERM") === undefined ? "new" : "existing"
+    const disk = nodes.has(node) ? "existing" : "new"
+    await nodes.get(node)?.stop("SIGTERM")
     const flags = ["--node", node, "--members", members, "--directory", `${directory}/${node}`, "--disk", disk]
     const running = run(["serve", ...flags], { ...secrets, CHAT_WEBHOOKS: hook }, program)
     nodes.set(node, running)
@@ -59,7 +60,8 @@ it("two users chat while the leader is killed and a second version is deployed",
     await opened.page.getByText("You are in no team").waitFor()
     return opened
   }
-  const [{ page: ada, errors }, { page: bob }] = await Promise.all([signIn("ada", 1280), signIn("bob", 390)])
+  const users = await Promise.all([signIn("ada", 1280), signIn("bob", 390)])
+  const [{ page: ada }, { page: bob }] = users
   await enter(ada, "New team", "acme")
   await enter(ada, "Name of a user", "bob")
   await enter(ada, "New room", "random")
@@ -71,7 +73,8 @@ it("two users chat while the leader is killed and a second version is deployed",
   const headers = { ticket: await ada.evaluate<string>("localStorage.ticket"), "content-type": "application/json" }
   for (const text of old) {
     const request = { method: "POST", headers, body: JSON.stringify({ text }) }
-    await (await fetch(`${url}v1/actors/Room/acme/general/Post`, request)).text()
+    const answer = await fetch(`${url}v1/actors/Room/acme/general/Post`, request)
+    expect(await answer.json()).toBe(old.indexOf(text) + 1)
   }
   await bob.reload()
   await shows(bob, "old 30")
@@ -82,9 +85,11 @@ it("two users chat while the leader is killed and a second version is deployed",
   const markup = "<img src=x> in #random"
   await write(bob, markup)
   await shows(ada, markup)
+  // Bob had scrolled up. His own post takes him back to the end, which is 0 in a reversed column.
+  expect(await bob.evaluate("document.querySelector('.posts').scrollTop")).toBe(0)
   await ada.getByRole("button", { name: "#random 1" }).waitFor()
   await expect.poll(() => delivered, { timeout: 60_000 }).toEqual([...old, markup])
-  expect(errors).toEqual([])
+  expect(users.flatMap(({ errors }) => errors)).toEqual([])
 
   const isLeader = (node: string) =>
     nodes.get(node)?.lines.findLast((line) => /leads, |follows /.test(line))?.includes("leads, ")
@@ -94,6 +99,7 @@ it("two users chat while the leader is killed and a second version is deployed",
   await write(ada, "after the kill")
   await shows(bob, "after the kill")
 
+  // These posts are in capitals, since each may be stored before the migration or after it.
   for (const node of [leader, ...others]) await Promise.all([start(node, second), write(bob, node.toUpperCase())])
   await shows(bob, "AFTER THE KILL")
   await write(ada, "deployed")
@@ -104,6 +110,16 @@ it("two users chat while the leader is killed and a second version is deployed",
   await ada.getByRole("button", { name: "Remove bob" }).click()
   await bob.getByText("You are in no team").waitFor()
   expect(await bob.textContent("body")).not.toMatch(/acme|deployed/)
+
+  // The first query that meets a ticket which no longer holds leads back to the sign-in.
+  await enter(bob, "New team", "solo")
+  await bob.getByText("No posts yet").waitFor()
+  await bob.getByRole("button", { name: "Menu" }).click()
+  await enter(bob, "New room", "side")
+  await bob.getByRole("button", { name: "#side" }).waitFor()
+  await bob.evaluate("localStorage.ticket = 'expired'")
+  await bob.getByRole("button", { name: "#side" }).click()
+  await bob.getByRole("button", { name: "Sign in" }).waitFor()
 
   await Promise.all(names.map((node) => nodes.get(node)?.stop("SIGKILL")))
   await write(ada, "unheard")
