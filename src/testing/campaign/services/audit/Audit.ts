@@ -6,7 +6,7 @@
  */
 import { Array, Exit } from "effect"
 import type { Procedure } from "../../../../replicated/client/calls.ts"
-import { keysOf, keysOfService, propsOf } from "../../../../replicated/machine/annotations.ts"
+import { accessOf, keysOf, keysOfService, propsOf } from "../../../../replicated/machine/annotations.ts"
 import type { Answer, Batch, Call, Entry } from "../../../../replicated/machine/Batch.ts"
 import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
 import type { Any } from "../../../../replicated/machine/Service.ts"
@@ -344,7 +344,9 @@ export class Audit {
   get #guarded(): ReadonlySet<string> {
     const { services, workload } = this.#evidence.suite
     const all = services.flatMap(({ name, rpcs }) =>
-      [...rpcs.requests.values()].map((rpc) => [name, propsOf(rpc)] as const)
+      [...rpcs.requests.values()].filter((rpc) => accessOf(rpc) !== "handlers").map((rpc) =>
+        [name, propsOf(rpc)] as const
+      )
     )
     const guarded = all.filter(([, { middlewares }]) => workload !== undefined && middlewares.size > 0)
     return new Set(guarded.map(([service, { _tag: procedure }]) => nameOf({ service, procedure })))
