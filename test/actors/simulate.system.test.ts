@@ -13,3 +13,10 @@ it("random calls get into a room of the chat, which takes a team, one of its mem
     expect(report).toContain(`judged a successful call of ${reached}:`)
   }
 })
+
+it("the chat keeps its posts in order and a stranger out, under faults", async () => {
+  const report = await sh("deno run -A test/chat/days.ts simulate --service room --seeds 3")
+  expect(report).toContain("judged a successful call of Room.Post:")
+  expect(report).toContain("an answer of Room.Post after its middleware")
+  expect(report).not.toContain("an answer of Room.Notice after its middleware")
+})

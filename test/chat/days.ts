@@ -1,6 +1,6 @@
 /**
- * The chat under simulated faults: `deno run -A test/chat/days.ts simulate --service room`. Random calls seldom get into a
- * room, which takes a team and one of its members. So this has a workload.
+ * The chat under simulated faults: `deno run -A test/chat/days.ts simulate --service room`. Unlike random calls, its workload
+ * goes through middleware, and checks that a stranger reads nothing.
  */
 import { Effect, Random } from "effect"
 import { Invariant } from "@synod/synod"

@@ -68,7 +68,8 @@ const visit = Effect.fnUntraced(function* (url: string) {
     statusOf("v1/actors/Room/acme/general/Notice", ada, { kind: "reminder", text: "hello" }),
     statusOf("v1/services/Room/_messages", eve, { limit: 9, onlyFaulty: false }),
   ])
-  expect(closed.filter((status) => status !== 401 && status !== 404)).toEqual([])
+  // A guest lacks the token, and an internal procedure has no route.
+  expect(closed).toEqual([401, 401, 404, 404, 401])
 
   const refusals = yield* Effect.all([
     Effect.flip(Room.list()),
@@ -76,7 +77,13 @@ const visit = Effect.fnUntraced(function* (url: string) {
     Effect.flip(Stream.runDrain(Room.live(general).Latest({ limit: 9 }))),
     Effect.flip(Stream.runDrain(Watched.watch())),
   ]).pipe(RpcClient.withHeaders({ ticket: eve }), Effect.provide(WebSocketClient.layer({ urls: [url] })))
-  expect(refusals.map(({ _tag }) => _tag)).toEqual(["Rejected", "Rejected", "Forbidden", "Rejected"])
+  const rejected = (words: string) => ({ _tag: "Rejected", problem: expect.stringContaining(words) })
+  expect(refusals).toMatchObject([
+    rejected('has no procedure "_list"'),
+    rejected('has no procedure "Hash"'),
+    { _tag: "Forbidden" },
+    rejected("does not let this caller watch"),
+  ])
 })
 
 it.live("only the right password gives a ticket, and a ticket opens nothing of another team", () => {

@@ -10,7 +10,7 @@ import { as } from "./trusting.ts"
 const outcomeOf = <R>(call: Effect.Effect<unknown, { readonly _tag: string }, R>) =>
   Effect.match(call, { onSuccess: () => "ok", onFailure: ({ _tag }) => _tag })
 
-inChat("each procedure refuses strangers, and some refuse all but the owner", function* ({ acme, hall, user }) {
+inChat("each procedure refuses strangers, and some refuse other members too", function* ({ acme, hall, user }) {
   yield* as("ada", hall.Post({ text: "secret" }))
   const forOwner = {
     Teams: user("ada").Teams(),
