@@ -104,6 +104,21 @@ it("Effect's own optimistic atom follows later answers", async () => {
   expect(seen).toEqual(["?", "", "a", "ab"])
 })
 
+it("Effect's own optimistic call starts a live atom anew, and its value does not go back", async () => {
+  const { loaded, registry, run, synod, todo, watch } = start()
+  const optimistic = Atom.optimistic(todo)
+  const seen = watch(Atom.map(optimistic, text))
+  await loaded(todo)
+  const add = Atom.optimisticFn(optimistic, {
+    reducer: (cards, card: string) => AsyncResult.map(cards, (all) => all + card),
+    fn: synod.call((card: string) => set(card)),
+  })
+  registry.mount(add)
+  await run(add, "a")
+  await run(synod.call(set), "b")
+  expect(seen).toEqual(["?", "", "a", "ab"])
+})
+
 it("pages load more when their atom is set, and keep an optimistic row while they split", async () => {
   const { loaded, registry, run, synod, watch } = start()
   for (const card of "xyz") await run(synod.call(set), card)

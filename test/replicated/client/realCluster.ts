@@ -15,18 +15,18 @@ import { Counter } from "./counter.ts"
 const names = ["a", "b", "c"].map((name) => NodeId.make(name))
 const delayMs = 2
 
-const layerOf = (services: ReadonlyArray<Any>) => (id: NodeId) =>
+const layerOf = (services: ReadonlyArray<Any>, keep: number) => (id: NodeId) =>
   Replica.layer({ id, services, compactAfterLength: 20_000 }).pipe(
     Layer.provideMerge(
-      MultiPaxos.layer({ id, members: names, pace: { heartbeat: 20, electionTimeout: [100, 200] } }),
+      MultiPaxos.layer({ id, members: names, pace: { heartbeat: 20, electionTimeout: [100, 200], keep } }),
     ),
   )
 
-/** Starts a cluster with these services. */
-export const withServices = Effect.fnUntraced(function* (services: ReadonlyArray<Any>) {
+/** Starts a cluster with these services. A node keeps so many slots below its snapshot. */
+export const withServices = Effect.fnUntraced(function* (services: ReadonlyArray<Any>, keep = 1024) {
   const cluster = yield* Cluster.make({
     nodes: names,
-    layer: layerOf(services),
+    layer: layerOf(services, keep),
     links: { ...Link.perfect, delay: Link.constant(delayMs) },
     syncTime: 1,
   })
@@ -94,6 +94,7 @@ export const withServices = Effect.fnUntraced(function* (services: ReadonlyArray
     names,
     /** Cuts a node off from the others, but not from clients. */
     isolate: (node: NodeId) => cluster.partition([[node], names.filter((other) => other !== node)]),
+    heal: cluster.heal,
   }
 })
 

@@ -64,6 +64,17 @@ world(
     }),
 )
 
+world("a write is shown although it came while middleware held the first answer", (log) =>
+  Effect.gen(function* () {
+    const slow = definition.provide(Layer.succeed(Auth, (effect, { headers: { authorization = "" } }) =>
+      Effect.tap(Effect.provideService(effect, Caller, "x"), Effect.sleep(authorization.endsWith("bob") ? 200 : 0))))
+    yield* Effect.gen(function* () {
+      const seen = yield* collect(Till.live.Total(undefined, as("bob")))
+      yield* Effect.andThen(Effect.delay(pay, 50), Effect.sleep("1 second"))
+      expect(seen).toEqual(["0, x", "1, x"])
+    }).pipe(Effect.provide(yield* clientOn(log, slow)))
+  }))
+
 world("middleware that hangs for one query holds up the others only for a while", (log) =>
   Effect.gen(function* () {
     let hangs = false

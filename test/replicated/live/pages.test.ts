@@ -17,6 +17,7 @@ const List = ReplicatedService.make("List", {
     Rpc.make("Change", { payload: { set: Schema.Array(Line), remove: Schema.Array(Schema.Int) } }),
     Rpc.make("Page", { payload: Table.Paging, success: Table.Page(Line) }).annotate(ReadOnly, true),
     Rpc.make("Filtered", { payload: Table.Paging, success: Table.Page(Line) }).annotate(ReadOnly, true),
+    Rpc.make("Below", { payload: Table.Paging, success: Table.Page(Line) }).annotate(ReadOnly, true),
     Rpc.make("Count", { payload: Table.Paging, success: Schema.Int }).annotate(ReadOnly, true),
     Rpc.make("Careless", { payload: Table.Paging, success: Table.Page(Line) }).annotate(ReadOnly, true),
   ),
@@ -33,6 +34,9 @@ const List = ReplicatedService.make("List", {
       if (++runs > 10_000) throw new Error("it runs for ever")
       const page = Table.page(lines, { ...order, ...paging })
       return [lines, { ...page, rows: page.rows.filter(({ id }) => id % 20 === 0) }]
+    },
+    *Below(lines, paging) {
+      return [lines, Table.page(lines, { ...order, lt: Option.getOrThrow(Table.get(lines, -1)).rank, ...paging })]
     },
     Count: (lines) => Effect.succeed([lines, Table.size(lines)]),
     *Careless(lines, { after, limit }) {
@@ -121,6 +125,18 @@ test("pages come to rest although their handler filters some down to nothing", f
   yield* Effect.andThen(change(lines(201, 9)), Effect.sleep(500))
   expect(runs).toBeLessThan(20)
   expect(seen.at(-1)!.rows).toEqual([{ id: 200, rank: 200 }])
+})
+
+test("cursors stay valid when the state moves the range of the pages past them", function* () {
+  yield* change([...lines(0, 40), { id: -1, rank: 20 }])
+  const seen = yield* collect(Live.pages(List.live.Below, { size: 3 }))
+  for (const _ of [1, 2]) yield* Effect.andThen(Effect.sleep(10), () => seen.at(-1)!.loadMore)
+  for (const rank of [15, 5, 35]) {
+    yield* change([{ id: -1, rank }])
+    const { rows } = seen.at(-1)!
+    expect(rows.length).toBeGreaterThanOrEqual(3)
+    expect(rows).toEqual(lines(rank - rows.length, rows.length).toReversed())
+  }
 })
 
 test("wrong arguments are refused with the cure", function* () {
