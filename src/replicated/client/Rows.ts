@@ -84,10 +84,15 @@ export const tables: Read<Wire.Tables, ReplicatedClient> = Effect.gen(function* 
   return { tables: found.flat(), services: services.map(({ tables: _, ...service }) => service) }
 })
 
-/** The state of a service outside its tables. */
-export const state: (service: string) => Read<Wire.Rest, ReplicatedClient> = Effect.fnUntraced(function* (service) {
+/** Fails unless an operator can read this service. */
+export const checkService: (service: string) => Read<void, ReplicatedClient> = Effect.fnUntraced(function* (service) {
   const names = (yield* directory).map(({ name }) => name)
   if (!names.includes(service)) return yield* missing("service", service, names)
+})
+
+/** The state of a service outside its tables. */
+export const state: (service: string) => Read<Wire.Rest, ReplicatedClient> = Effect.fnUntraced(function* (service) {
+  yield* checkService(service)
   return yield* query(yield* ReplicatedClient, service, procedures.state, null)
 })
 

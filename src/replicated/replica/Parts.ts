@@ -304,6 +304,7 @@ export class Parts {
     this.readClock.applied()
     this.reads.applied(applier.end)
     this.liveQueries.advanced()
+    this.core.dataVersions.advanced()
     this.ticker.arm()
     this.coordinator?.advanced()
   }

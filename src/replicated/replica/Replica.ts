@@ -78,6 +78,7 @@ export const makeReplica: (
       identity: host?.identity,
       gauges: Gauges.make(core.machine, () => clock.read(), core.onDefect),
       applied: Effect.sync(() => applier.end),
+      dataVersion: (service, after) => core.dataVersions.await(service, after),
       failure: Deferred.await(failure),
       snapshot: applier.snapshot,
     }

@@ -31,6 +31,7 @@ import { type BeginSlice, untimed } from "../machine/slice.ts"
 import { advance, type Work } from "../machine/snapshot/Work.ts"
 import { StateMachine } from "../machine/StateMachine.ts"
 import { makeTelemetrySink } from "../machine/telemetry.ts"
+import { DataVersions } from "./DataVersions.ts"
 import * as Defects from "./Defects.ts"
 import { MemoryBudget } from "./MemoryBudget.ts"
 import type { Options } from "./options.ts"
@@ -51,6 +52,7 @@ export interface Core {
   readonly submit: Submit
   readonly machine: StateMachine
   readonly watches: Watches
+  readonly dataVersions: DataVersions
   readonly budget: MemoryBudget
   readonly meter: TrafficMeter
   readonly backlogs: Defects.Backlogs
@@ -146,6 +148,7 @@ export const makeCore: (
       submit: submitTo(log, fork),
       machine,
       watches,
+      dataVersions: new DataVersions(machine),
       budget,
       backlogs,
       onDefect,

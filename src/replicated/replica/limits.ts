@@ -67,3 +67,6 @@ export const maxReadLength: number = 2 ** 23
 
 /** More calls than can change a service in a millisecond. A restored cluster skips to the date times this. */
 export const indexesPerMs = 1000
+
+/** How long a request waits for the data of a service to change. Proxies end silent requests after 30 seconds or more. */
+export const maxVersionWaitMs = 20_000

@@ -44,6 +44,8 @@ export interface ReplicaService {
   readonly isUnconfirmed?: (() => boolean) | undefined
   /** Sets the gauges of its services, in the caller's registry of metrics. */
   readonly gauges?: Effect.Effect<void> | undefined
+  /** The version of a service's stored data at this replica. It waits up to 20 seconds for one above `after`. */
+  readonly dataVersion?: ((service: string, after: number) => Effect.Effect<number>) | undefined
   /** All slots below this one are applied. */
   readonly applied?: Effect.Effect<number> | undefined
 }

@@ -76,6 +76,10 @@ export type Page = typeof Page.Type
 export const Rest = Schema.Struct({ state: Schema.Json })
 export type Rest = typeof Rest.Type
 
+/** It grows when the data of a service changes, and sometimes without a change. A later read shows all changes up to it. */
+export const DataVersion = Schema.Struct({ version: Schema.Natural })
+export type DataVersion = typeof DataVersion.Type
+
 /** Sets a row. `ifVersion` is the version that the row of its key must have, or `null` if there must be none. */
 export const Put = Schema.Struct({ row: Schema.Json, ifVersion: Schema.optionalKey(Schema.NullOr(Schema.String)) })
 export type Put = typeof Put.Type

@@ -257,6 +257,15 @@ const TablesGroup = HttpApiGroup.make("tables").add(
     params: { service: Schema.String },
     success: Rows.Rest,
   }).annotateMerge(described("Read a state", "Returns the state of a service outside its tables.")),
+  HttpApiEndpoint.get("version", `${Rows.root}/:service/version`, {
+    ...reading,
+    params: { service: Schema.String },
+    query: { after: Schema.optionalKey(Schema.Natural) },
+    success: Rows.DataVersion,
+  }).annotateMerge(described(
+    "Wait for a change",
+    "Returns the version of a service's data. With `after`, it waits up to 20 seconds for a higher one.",
+  )),
   HttpApiEndpoint.get("list", `${Rows.root}/:table/rows`, {
     ...reading,
     query: Rows.Selection.fields,

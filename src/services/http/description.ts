@@ -42,6 +42,7 @@ const examples: { readonly [operation: string]: Example } = {
   "elections.campaign": { path: { election: "example" }, body: { candidate: "ada", timeToLiveMs, claim: "example" } },
   "elections.keepAlive": { path: { election: "example", claim: "example" } },
   "tables.state": { path: { service: "KeyValue" } },
+  "tables.version": { path: { service: "KeyValue" } },
   "tables.describe": { path: ofTable },
   "tables.list": { path: ofTable },
   "tables.get": { path: ofTable },

@@ -11,6 +11,8 @@ import { type QueryError, Unavailable } from "../../replicated/client/errors.ts"
 import * as Members from "../../replicated/client/Members.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import * as Rows from "../../replicated/client/Rows.ts"
+import type { ReplicaService } from "../../replicated/wire/Connection.ts"
+import { RowsRefused } from "../../replicated/wire/rows.ts"
 import type { Position } from "../../replicated/wire/watches.ts"
 import { Election } from "../election/Election.ts"
 import { KeyValue, type Revision, type WatchedKeys, watchRevisions } from "../keyvalue/KeyValue.ts"
@@ -141,28 +143,37 @@ const members = HttpApiBuilder.group(
   }),
 )
 
-const tables = HttpApiBuilder.group(
-  api,
-  "tables",
-  Effect.fnUntraced(function* (handlers) {
-    const asClient = Effect.provideService(ReplicatedClient, yield* ReplicatedClient)
-    const at = <A, E>({ table }: { readonly table: string }, use: (table: Rows.RemoteTable) => Effect.Effect<A, E>) =>
-      Effect.flatMap(asClient(Rows.open(table)), use)
-    return handlers.handleAll({
-      all: () => asClient(Rows.tables),
-      state: ({ params }) => asClient(Rows.state(params.service)),
-      describe: ({ params }) => at(params, (table) => table.describe),
-      list: ({ params, query }) => at(params, (table) => table.list(query)),
-      get: ({ params, query }) => at(params, (table) => table.get(query)),
-      put: ({ params, payload }) => at(params, (table) => table.put(payload)),
-      delete: ({ params, query }) => at(params, (table) => table.delete(query)),
-      write: ({ params, payload }) => at(params, (table) => table.write(payload)),
-      check: ({ params, payload }) => at(params, (table) => table.check(payload)),
-    })
-  }),
-)
+const noReplica = "this server has no replica whose data it could watch: ask a node"
+
+const tables = ({ dataVersion }: Pick<ReplicaService, "dataVersion">) =>
+  HttpApiBuilder.group(
+    api,
+    "tables",
+    Effect.fnUntraced(function* (handlers) {
+      const asClient = Effect.provideService(ReplicatedClient, yield* ReplicatedClient)
+      const at = <A, E>({ table }: { readonly table: string }, use: (table: Rows.RemoteTable) => Effect.Effect<A, E>) =>
+        Effect.flatMap(asClient(Rows.open(table)), use)
+      return handlers.handleAll({
+        all: () => asClient(Rows.tables),
+        state: ({ params }) => asClient(Rows.state(params.service)),
+        version: Effect.fnUntraced(function* ({ params: { service }, query: { after = -1 } }) {
+          yield* asClient(Rows.checkService(service))
+          if (dataVersion === undefined) return yield* new RowsRefused({ reason: "Unsupported", problem: noReplica })
+          return { version: yield* dataVersion(service, after) }
+        }),
+        describe: ({ params }) => at(params, (table) => table.describe),
+        list: ({ params, query }) => at(params, (table) => table.list(query)),
+        get: ({ params, query }) => at(params, (table) => table.get(query)),
+        put: ({ params, payload }) => at(params, (table) => table.put(payload)),
+        delete: ({ params, query }) => at(params, (table) => table.delete(query)),
+        write: ({ params, payload }) => at(params, (table) => table.write(payload)),
+        check: ({ params, payload }) => at(params, (table) => table.check(payload)),
+      })
+    }),
+  )
 
 const encodeElectionEvent = Schema.encodeSync(ElectionEvent)
 
 /** Handles all endpoints with the client from the context. */
-export const handlers = Layer.mergeAll(keyvalue, locks, elections, members, tables)
+export const handlers = (replica: Pick<ReplicaService, "dataVersion">) =>
+  Layer.mergeAll(keyvalue, locks, elections, members, tables(replica))

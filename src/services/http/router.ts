@@ -11,6 +11,7 @@ import * as HttpServer from "effect/http/HttpServer"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
 import type { Any } from "../../replicated/machine/Service.ts"
+import type { ReplicaService } from "../../replicated/wire/Connection.ts"
 import { maxParamLength } from "../limits.ts"
 import { api, layerExact } from "./api.ts"
 import * as Docs from "./docs.ts"
@@ -24,8 +25,8 @@ export interface Options {
   /** Services that come with Synod. They have endpoints or clients of their own, so the API's description omits them. */
   readonly readyMade: ReadonlyArray<Any>
   readonly own: ReadonlyArray<Any>
-  /** Says whether the cluster can take calls with a key. Default: it can. */
-  readonly replica?: Versions | undefined
+  /** Says whether the cluster can take calls with a key. Default: it can. It also tells when data changes. */
+  readonly replica?: Versions & Pick<ReplicaService, "dataVersion"> | undefined
   /** The node's own port. A request that names another has passed a proxy. Default: any request may have. */
   readonly port?: number
 }
@@ -33,7 +34,7 @@ export interface Options {
 const routesOf = ({ own, port, readyMade, replica = {} }: Options, client: ReplicatedClientService) =>
   Layer.mergeAll(
     HttpApiBuilder.layer(api).pipe(
-      Layer.provide(handlers),
+      Layer.provide(handlers(replica)),
       Layer.provide(layerExact),
       Layer.provide(layerProblemDetails({ includeDetails: true })),
       Layer.provide(Layer.succeed(ReplicatedClient, keyedOnceUpgraded(client, replica))),

@@ -62,7 +62,7 @@ export const served = <A>(program: (served: Served) => Effect.Effect<A>): Effect
 export const alone = (services: ReadonlyArray<ReplicatedService.Any>) => {
   const id = NodeId.NodeId.make("a")
   return Layer.unwrap(Effect.map(Replica, (a) => ReplicatedClient.layerMemory({ a }))).pipe(
-    Layer.provide(Replica.layer({ id, services })),
+    Layer.provideMerge(Replica.layer({ id, services })),
     Layer.provide(ReplicatedLog.layerMemory(id)),
     Layer.provide(Layer.succeed(References.MinimumLogLevel, "None")),
     Layer.orDie,
@@ -74,7 +74,8 @@ export const servedWith = <A>(
   own: ReadonlyArray<ReplicatedService.Any>,
   program: (served: Omit<Served, "replica">) => Effect.Effect<A>,
 ): Effect.Effect<A> =>
-  Effect.flatMap(make({ readyMade, own }), (handle) => program({ ask: askOf(handle), handle })).pipe(
+  Effect.flatMap(Replica, (replica) => make({ readyMade, own, replica: { dataVersion: replica.dataVersion } })).pipe(
+    Effect.flatMap((handle) => program({ ask: askOf(handle), handle })),
     Effect.scoped,
     Effect.provide(alone([...readyMade, ...own])),
   )

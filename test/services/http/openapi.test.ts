@@ -63,6 +63,7 @@ it.live("/openapi.json describes every operation with all its statuses", () =>
           "GET /v1/status": "200 400 401 403 421 500",
           "GET /v1/tables": "200 400 401 403 404 409 412 421 500 501 502 503 504",
           "GET /v1/tables/{service}/state": "200 400 401 403 404 409 412 421 500 501 502 503 504",
+          "GET /v1/tables/{service}/version": "200 400 401 403 404 409 412 421 500 501 502 503 504",
           "GET /v1/tables/{table}": "200 400 401 403 404 409 412 421 500 501 502 503 504",
           "GET /v1/tables/{table}/row": "200 400 401 403 404 409 412 421 500 501 502 503 504",
           "GET /v1/tables/{table}/rows": "200 400 401 403 404 409 412 421 500 501 502 503 504",
@@ -131,7 +132,7 @@ it.live("/openapi.json has an example for every operation, and /docs makes it wo
         return [`${method.toUpperCase()} ${filled}`, body] as const
       })
     )
-    expect(requests).toHaveLength(31)
+    expect(requests).toHaveLength(32)
     // The page runs it from its source text alone.
     const prepared: typeof prepare = new Function(`return ${prepare}`)()
     for (const [what, body] of requests) {
