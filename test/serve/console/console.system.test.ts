@@ -107,6 +107,64 @@ it.live("an operator signs in, pages, searches, edits, adds and deletes", () =>
       expect(errors.filter((text) => !/status of 4\d\d/.test(text))).toEqual([])
     })))
 
+it.live("rows follow the changes at any node, and an idle table is not read", () =>
+  Effect.flatMap(cluster(["a", "b", "c"], {}), ({ urlOf }) =>
+    Effect.promise(async () => {
+      const { page, requests } = await open(new URL(`${urlOf("a")}/console`))
+      const { press, sees } = userOf(page)
+      const rename = (name: string) => put(urlOf("b") + row, { row: { id: 1, name, city: "Rome", cents: "1" } })
+      const count = (part: string) => requests.filter((url) => url.includes(part)).length
+      await eventually(() => Promise.resolve(count("/version?after="))).toBe(1)
+      const before = [count("/rows?"), count("/version")]
+      await put(`${urlOf("c")}/v1/kv/k`, { value: "of another service" })
+      for (const _ of [1, 2, 3]) await page.waitForResponse("**/status")
+      expect([count("/rows?"), count("/version")]).toEqual(before)
+      await rename("Ada")
+      await sees("#rows", "Ada")
+
+      await page.hover("#row-1")
+      await page.mouse.down()
+      await Promise.all([page.waitForResponse(/\/rows\?/), rename("Grace")])
+      await page.waitForRequest(/\/version/)
+      await page.mouse.up()
+      await sees("#editor", "Close")
+      await sees("#rows", "Grace")
+      await page.fill("#draft", "a draft")
+      await rename("Edsger")
+      await sees("#rows", "Edsger")
+      expect(await page.inputValue("#draft")).toBe("a draft")
+      for (const name of ["Close", "Discard"]) await press(name)
+
+      const hide = (value: boolean) =>
+        page.evaluate(`Object.defineProperty(document, "hidden", { value: ${value}, configurable: true })
+          document.dispatchEvent(new Event("visibilitychange", { bubbles: true }))`)
+      await page.waitForResponse("**/status")
+      await Promise.all([
+        page.waitForEvent("requestfailed", (request) => request.url().includes("/version")),
+        hide(true),
+      ])
+      await rename("Tony")
+      await hide(false)
+      await sees("#rows", "Tony")
+    })))
+
+it.live("the version of a service's data is guarded like its rows", () =>
+  Effect.flatMap(cluster(["a"], { token, operatorToken }), ({ urlOf }) =>
+    Effect.promise(async () => {
+      const statusOf = async (path: string, shown: string, more = {}) => {
+        const headers = { authorization: `Bearer ${shown}`, ...more }
+        const response = await fetch(`${urlOf("a")}/v1/tables/${path}`, { headers })
+        await response.body?.cancel()
+        return response.status
+      }
+      expect(await statusOf("Shop/version", "wrong")).toBe(401)
+      expect(await statusOf("Shop/version", token)).toBe(403)
+      expect(await statusOf("Shop/version", operatorToken, { "sec-fetch-site": "cross-site" })).toBe(403)
+      expect(await statusOf("Shop/version", operatorToken)).toBe(200)
+      expect(await statusOf("Shop/version?after=soon", operatorToken)).toBe(400)
+      expect(await statusOf("Nothing/version", operatorToken)).toBe(404)
+    })))
+
 it.live("it shows traffic, migrations and lost members, and no old figures once its own node is gone", () =>
   Effect.flatMap(cluster(["a", "b", "c"], {}), ({ stop, urlOf }) =>
     Effect.promise(async () => {

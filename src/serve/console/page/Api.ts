@@ -22,6 +22,7 @@ interface Options {
   readonly query?: Query
   readonly body?: Schema.Json
   readonly timeoutMs?: number
+  readonly until?: AbortSignal
 }
 
 export const pathOf = (table: string, rest = ""): string => `tables/${encodeURIComponent(table)}${rest}`
@@ -47,7 +48,11 @@ export class Api {
   }
 
   /** `A` is the type of the route's Schema. */
-  async ask<A>(method: string, path: string, { body, query, timeoutMs = 15_000 }: Options = {}): Promise<Answer<A>> {
+  async ask<A>(
+    method: string,
+    path: string,
+    { body, query, timeoutMs = 15_000, until }: Options = {},
+  ): Promise<Answer<A>> {
     const headers = {
       // A header has one byte per character.
       ...this.token !== "" &&
@@ -55,7 +60,7 @@ export class Api {
       ...this.cluster !== null && { "synod-cluster": this.cluster },
       ...body !== undefined && { "content-type": "application/json" },
     }
-    const signal = AbortSignal.timeout(timeoutMs)
+    const signal = AbortSignal.any([AbortSignal.timeout(timeoutMs), ...until ? [until] : []])
     const init = { method, headers, signal, cache: "no-store", redirect: "error", body: JSON.stringify(body) } as const
     try {
       const response = await fetch(`${this.root}${path}${query ? `?${new URLSearchParams(query)}` : ""}`, init)

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Description, Found, Page, Rest, TableInfo, Tables } from "../../../replicated/wire/rows.ts"
+import type { DataVersion, Description, Found, Page, Rest, TableInfo, Tables } from "../../../replicated/wire/rows.ts"
 import { type Answer, type Api, pathOf, type Query } from "./Api.ts"
 import { byId, type Element, make, on, show, type Window } from "./dom.ts"
 import { Editor } from "./Editor.ts"
@@ -33,6 +33,8 @@ export class Browser {
   /** Counts reads, so that a slow answer cannot replace a later one. */
   private reads = 0
   private isReading = false
+  /** Ends the wait for changes, while there is one. */
+  private watching: AbortController | undefined
   /** The rows on display. */
   private rows: ReadonlyArray<Found> | undefined
   private readonly api: Api
@@ -44,6 +46,8 @@ export class Browser {
     this.window = window
     this.editor = new Editor(api, window)
     window.addEventListener("hashchange", () => this.choose())
+    // A browser opens only six connections to a node, so a hidden tab must not hold one.
+    window.addEventListener("visibilitychange", () => this.watching?.abort())
     on("search", "submit", () => this.search())
     on("reverse", "change", () => this.search())
     on("next", "click", () => this.next === undefined || this.turnTo([...this.cursors, this.next]))
@@ -68,19 +72,46 @@ export class Browser {
     return answer
   }
 
-  /** Reads what is on display again, unless the reader has asked for something else. */
+  /** Repeats a read that has failed, and resumes a wait for changes that has ended. */
   async follow(): Promise<void> {
-    const service = new URLSearchParams(this.window.location.hash.slice(1)).get("state")
-    if (this.isReading || !this.isCurrent) return
-    if (this.table !== undefined) await this.turnTo(this.cursors, "quietly")
-    else if (service !== null) await this.openState(service, "quietly")
-    else if (byId("failure").textContent !== "") await this.choose()
+    if (!this.isCurrent || this.window.document.hidden) return
+    if (this.watching?.signal.aborted !== false || byId("failure").textContent !== "") await this.readAgain()
+    void this.watch()
   }
 
   /** Removes the sizes of the tables until they have been read again. */
   expire(): void {
     this.isCurrent = false
     this.showList()
+  }
+
+  /** The service whose state the URL names. */
+  private get state(): string | null {
+    return new URLSearchParams(this.window.location.hash.slice(1)).get("state")
+  }
+
+  /** Reads what is on display again, unless the reader has asked for something else. Returns whether it is new. */
+  private async readAgain(): Promise<boolean> {
+    if (this.isReading) return false
+    if (this.table !== undefined) return await this.turnTo(this.cursors, "quietly") !== undefined
+    if (this.state !== null) return this.openState(this.state, "quietly")
+    if (byId("failure").textContent !== "") await this.choose()
+    return false
+  }
+
+  /** Reads again after each change of the chosen service, at most ten times per second, until a request fails. */
+  private async watch(): Promise<void> {
+    const service = this.table?.service ?? this.state
+    if (service === null || this.watching?.signal.aborted === false || this.window.document.hidden) return
+    const watching = this.watching = new AbortController()
+    for (let shown = -1; byId("failure").textContent === "";) {
+      const options = { ...shown >= 0 && { query: { after: `${shown}` } }, timeoutMs: 35_000, until: watching.signal }
+      const answer = await this.api.ask<DataVersion>("GET", pathOf(service, "/version"), options)
+      if (!answer.isOk) break
+      if (answer.value.version > shown && await this.readAgain()) shown = answer.value.version
+      await new Promise<void>((resolve) => this.window.setTimeout(resolve, 100))
+    }
+    watching.abort()
   }
 
   /** Picks a table to start with, unless the URL names one. */
@@ -109,18 +140,21 @@ export class Browser {
     const named = new URLSearchParams(this.window.location.hash.slice(1))
     const [table, service] = [named.get("table"), named.get("state")]
     this.table = undefined
+    this.watching?.abort()
     for (const id of ["search", "add", "page", "state"]) byId(id).hidden = true
     show("chosen", plain(table ?? service ?? "Choose a table", 120))
     this.showList()
     if (table !== null) await this.openTable(table)
     else if (service !== null) await this.openState(service)
+    void this.watch()
   }
 
-  private async openState(service: string, how?: "quietly"): Promise<void> {
+  private async openState(service: string, how?: "quietly"): Promise<boolean> {
     const rest = await this.read<Rest>(pathOf(service, "/state"), how)
-    if (rest === undefined) return
+    if (rest === undefined) return false
     show("state", jsonOf(rest.state))
     byId("state").hidden = false
+    return true
   }
 
   private async openTable(name: string): Promise<void> {
@@ -145,7 +179,8 @@ export class Browser {
     const after = cursors.at(-1)
     const query = { ...this.selection, limit: "25", ...after !== undefined && { after } }
     const page = await this.read<Page>(pathOf(this.table.name, "/rows"), how, query)
-    if (page === undefined) return undefined
+    // A click is lost if its button is replaced between press and release.
+    if (page === undefined || (how === "quietly" && byId("rows").matches(":active"))) return undefined
     this.cursors = cursors
     this.next = page.next
     if (JSON.stringify(page.rows) !== JSON.stringify(this.rows)) this.showRows(page.rows)
@@ -175,7 +210,7 @@ export class Browser {
     const answer = await this.api.ask<A>("GET", path, query && { query })
     if (turn !== this.reads) return undefined
     this.isReading = false
-    show("read", answer.isOk ? `as of ${timeOfDay()}` : "")
+    show("read", answer.isOk ? `read at ${timeOfDay()}` : "")
     show("failure", ...answer.isOk ? [] : [plain(`Nothing was read: ${answer.detail}`)])
     if (answer.isOk) return answer.value
     byId("page").hidden = true

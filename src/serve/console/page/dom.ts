@@ -27,6 +27,7 @@ export interface Element extends Dom.Element {
 /** The browser's window. */
 export interface Window extends Dom.Window {
   readonly location: Dom.Window["location"] & { reload(): void }
+  readonly document: { readonly hidden: boolean }
 }
 
 export type Child = Element | string
