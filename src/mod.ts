@@ -28,6 +28,7 @@
 // Defining actors
 export * as Actor from "./actors/Actor.ts"
 export * as Job from "./actors/Job.ts"
+export { JobFailed } from "./actors/JobFailed.ts"
 
 // Defining a service
 export * as ReplicatedService from "./replicated/ReplicatedService.ts"

@@ -68,7 +68,7 @@ export const UserServer = Actor.implement(User, {
     LastError: (_, user) => user.state,
   },
   onResult: {
-    Mail: ({ result }, user) => user.set(Result.isFailure(result) ? result.failure : null),
+    Mail: ({ result }, user) => user.set(Result.isFailure(result) ? result.failure.message : null),
   },
 })
 

@@ -130,7 +130,7 @@ export const RoomServer = Actor.implement(Room, {
     *Deliver({ payload, result }, room) {
       const state = yield* room.state
       if (Result.isSuccess(result) || state.webhook.url !== payload.url) return
-      yield* room.set({ ...state, webhook: { url: null, error: result.failure } })
+      yield* room.set({ ...state, webhook: { url: null, error: result.failure.message } })
     },
   },
 })

@@ -22,6 +22,7 @@ import { checkOptions } from "../internal/options.ts"
 import type { ReplicatedClient, ReplicatedService } from "../replicated/mod.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 import { withTurn } from "./Current.ts"
+import { JobFailed } from "./JobFailed.ts"
 import type { JobTypes } from "./types.ts"
 import * as Worker from "./worker.ts"
 
@@ -97,7 +98,7 @@ export const make = <const Name extends string, Payload, E, Success = void, Erro
   }
   const timeout = Duration.fromInputUnsafe(options.timeout ?? "1 minute")
   if (!Duration.isPositive(timeout)) throw new TypeError(`"timeout" of the job "${name}" must be positive`)
-  const ended: Schema.Top = Schema.Result(success, options.error ? Schema.Union([error, Schema.String]) : Schema.String)
+  const ended: Schema.Top = Schema.Result(success, options.error ? Schema.Union([error, JobFailed]) : JobFailed)
   // Without a Schema, `Success` and `Error` have their defaults.
   const result = ended as JobTypes<Name, Payload, Success, Error>["result"]
   const work: object = { name, payload, result, isAnswer: Schema.is(error), concurrency, retry, timeout, run }

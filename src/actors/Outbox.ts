@@ -37,6 +37,8 @@ export const Entry = Schema.Struct({
   hops: Schema.Natural,
   /** Only a job has one. */
   id: Schema.optionalKey(Schema.String),
+  /** Whether the version that enqueued a job takes its result. Another one may lead when it ends. */
+  isAwaited: Schema.optionalKey(Schema.Boolean),
   /** When it is due by the service's time, or by the date. */
   dueMs: Schema.NullOr(Schema.Finite),
   dateMs: Schema.NullOr(Schema.Finite),

@@ -201,7 +201,8 @@ export class Turn implements Running {
     const { address: { name: service, text: actor }, hops } = this
     return Effect.flatMap(freshId, (id) => {
       const lane = orderBy === undefined ? `${job}#${id}` : Outbox.laneTo(job, orderBy)
-      return this.append({ actor, kind: "job", lane, service, procedure: job, payload, id, hops, dateMs: null })
+      const own = { id, isAwaited: this.type.awaited.has(job), dateMs: null }
+      return this.append({ actor, kind: "job", lane, service, procedure: job, payload, hops, ...own })
     })
   }
 

@@ -69,6 +69,8 @@ export class Type {
   readonly contract: Contract
   /** The names of the actors and the jobs that its handlers may use. */
   readonly uses: ReadonlySet<string>
+  /** The names of the jobs whose results it takes. */
+  readonly awaited: ReadonlySet<string>
   readonly states: Wrapping
   readonly initial: unknown
   readonly tables: Readonly<Record<string, Shared>>
@@ -78,13 +80,14 @@ export class Type {
   readonly empty: State
 
   /** Throws if the definition is invalid. */
-  constructor(contract: Contract, storage: Storage, uses: ReadonlySet<string>) {
+  constructor(contract: Contract, storage: Storage, uses: Iterable<string>, awaited: Iterable<string>) {
     const { keys, name } = this.contract = contract
     const { indexes = {}, provided = {}, state = Schema.Struct({}), tables = {} } = storage
     const refuse = (problem: string) => new TypeError(`the actor "${name}": ${problem}`)
     const taken = takenNames.find((table) => Object.hasOwn(tables, table))
     if (taken !== undefined) throw refuse(`a table cannot be named "${taken}"; give it another name`)
-    this.uses = uses
+    this.uses = new Set(uses)
+    this.awaited = new Set(awaited)
     this.states = wrappingOf(keys, state, `the state of the actor "${name}"`)
     this.initial = initialOf(state, storage.state === undefined ? {} : storage.initial, refuse)
     this.tables = Record.map(tables, (own, table) => share(keys, own, `the table "${table}" of the actor "${name}"`))

@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { Cause, Clock, Context, Effect, Exit, Option } from "effect"
+import { Cause, Clock, Context, Effect, Exit, Number, Option } from "effect"
 import * as Table from "../model/Table.ts"
 import type * as Wire from "../replicated/wire/calls.ts"
 import { type Call, dispatch, type Program, reenter } from "../replicated/ReplicatedService.ts"
@@ -94,8 +94,8 @@ export function* deliver(type: Type, offer: Offer, state: State, entry: Outbox.E
   const offered = yield* Effect.exit(offer(entry))
   if (Exit.isFailure(offered)) return yield* backOff(state, entry, reasonOf(offered.cause), now)
   const { fault: _, ...running } = entry
-  // It is offered again while it runs, ever more rarely. That shows if a deploy or an operator has left it without a worker.
-  const dueMs = now.nowMs + Math.max(limits.maxRetryMs, now.nowMs - Outbox.appendedMs(entry))
+  // It is offered again while it runs. That shows if a deploy or an operator has left it without a worker.
+  const dueMs = now.nowMs + Number.clamp(now.nowMs - Outbox.appendedMs(entry), limits.reofferMs)
   return change(state, Table.set({ ...running, dueMs }))
 }
 
@@ -108,11 +108,11 @@ export interface Ending {
 }
 
 /** Ends a job, and sends its result if the actor takes that. */
-export function* finish(state: State, ending: Ending, takesResult: (job: string) => boolean, now: Now): Program<State> {
+export function* finish(type: Type, state: State, ending: Ending, now: Now): Program<State> {
   const job = Option.getOrUndefined(Table.get(state.system.outbox, ending.entry))
   if (job?.id !== ending.id) return state
   const outbox = Outbox.remove(state.system.outbox, job, now.nowMs)
-  if (takesResult(job.procedure)) {
+  if (job.isAwaited === true || type.awaited.has(job.procedure)) {
     const { actor, hops, service } = job
     const payload = `{"key":${actor},"payload":{"payload":${job.payload},"result":${ending.result}}}`
     const message = { actor, service, payload, hops, procedure: resultProcedureOf(job.procedure), dateMs: null }

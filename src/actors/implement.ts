@@ -3,12 +3,12 @@
  *
  * @module
  */
-import { Context, Effect, Option, Record, Schema } from "effect"
+import { Context, Effect, Exit, Option, Record, SchemaAST } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import { checkOptions } from "../internal/options.ts"
 import type { ActorKey } from "../model/ActorKey.ts"
 import * as Table from "../model/Table.ts"
-import { Internal, ReadOnly } from "../replicated/machine/annotations.ts"
+import { Internal, propsOf, ReadOnly } from "../replicated/machine/annotations.ts"
 import { programOf } from "../replicated/machine/programOf.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
 import * as Admin from "./admin.ts"
@@ -54,18 +54,25 @@ const forms = {
   version: "string",
 } as const
 
+const notRun = "it returned an Effect, which has not run; write yield* before it"
+
 /** Runs the handler of an actor as one of its service. */
-const handlerOf =
-  (type: Type, handle: Handle, isReadOnly: boolean) => (state: State, { key, payload }: Addressed, call: Call) =>
+const handlerOf = (type: Type, handle: Handle, rpc: Rpc.Any) => {
+  const isReadOnly = Context.get(rpc.annotations, ReadOnly)
+  // Any other Schema refuses an Effect by itself, or means it, as that of an Exit does.
+  const takesAnything = SchemaAST.isVoid(propsOf(rpc).successSchema.ast)
+  return (state: State, { key, payload }: Addressed, call: Call) =>
     Effect.withFiber((fiber) => {
       const turn = new Turn(type, state, key, call, isReadOnly, fiber.getRef(Current))
       const body = Effect.gen(() => programOf(handle(payload, turn.self)))
-      return Effect.map(Effect.provideService(body, Current, turn), (result) => [turn.state, result])
+      return Effect.map(Effect.provideService(body, Current, turn), (result) => {
+        if (takesAnything && Effect.isEffect(result) && !Exit.isExit(result)) throw new Error(notRun)
+        return [turn.state, result]
+      })
     })
+}
 
-const adminHandlers = (
-  takesResult: (job: string) => boolean,
-): ReplicatedService.Handlers<Admin.Procedures, State, never> => ({
+const adminHandlers = (type: Type): ReplicatedService.Handlers<Admin.Procedures, State, never> => ({
   *_list(state, query) {
     // The types of a range depend on those of its keys, which are erased here.
     const page = Table.page(state.actors, query as Table.Query<Table.Key, Table.Indexes> & Table.Paging)
@@ -88,7 +95,7 @@ const adminHandlers = (
     return [state, Option.exists(Table.get(state.system.outbox, entry), (job) => job.id === id)]
   },
   *_finish(state, ending, call) {
-    return [yield* finish(state, ending, takesResult, yield* nowOf(call)), undefined]
+    return [yield* finish(type, state, ending, yield* nowOf(call)), undefined]
   },
 })
 
@@ -109,8 +116,9 @@ const gaugesOf = (actor: string): ReplicatedService.Gauges<State> => {
 
 const isJob = (used: Usable): used is AnyJob => used?._tag === "Job"
 
-const offering = (jobs: ReadonlyMap<string, Worker>, receivers: Unreadable.Receivers): Offer => (entry) => {
-  const [worker, fault] = [jobs.get(entry.procedure), Unreadable.faultOf(receivers, entry)]
+const offering = (jobs: ReadonlyMap<string, Worker>): Offer => (entry) => {
+  const worker = jobs.get(entry.procedure)
+  const fault = Unreadable.faultOfJob(worker, entry)
   return worker === undefined || fault !== undefined ? Effect.die(new Error(fault)) : worker.offer(entry)
 }
 
@@ -138,19 +146,19 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
   const jobs = uses.filter(isJob)
   const others = uses.filter((used) => !isJob(used)).map((used) => contractOf(used, `an item in "uses" of "${name}"`))
   checkHandlers(contract, definition, jobs)
-  const type = new Type(contract, definition, new Set([name, ...uses.map(({ name }) => name)]))
-  const answered = jobs.filter(({ name }) => Object.hasOwn(onResult, name))
+  const type = new Type(contract, definition, [name, ...uses.map(({ name }) => name)], Object.keys(onResult))
+  const answered = jobs.filter(({ name }) => type.awaited.has(name))
   const own = contract.rpcs.add(...answered.map((job) => resultProcedureOf(contract, job)))
   const all = { ...handlers, ...Record.mapKeys(onResult, Admin.resultProcedureOf) }
-  const wrapped = Array.from(own.requests, ([tag, { annotations }]) => {
+  const wrapped = Array.from(own.requests, ([tag, rpc]) => {
     const handle = all[tag]
-    return [tag, handle && handlerOf(type, handle, Context.get(annotations, ReadOnly))]
+    return [tag, handle && handlerOf(type, handle, rpc)]
   })
   const receivers = {
     actors: new Map([...others, { name, rpcs: own }].map(({ name, rpcs }) => [name, rpcs.requests])),
     jobs: new Map(jobs.map(({ name, worker }) => [name, worker])),
   }
-  const [letIn, offer] = [() => undefined, offering(receivers.jobs, receivers)]
+  const [letIn, offer] = [() => undefined, offering(receivers.jobs)]
   const service: object = {
     rpcs: own.merge(Admin.Procedures),
     state: type.schema,
@@ -159,7 +167,7 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
     contracts: [contract, ...others],
     uses: jobs.flatMap(({ worker }) => worker.uses),
     singletons: Object.fromEntries(jobs.map(({ name, worker }) => [`job/${name}`, worker.run])),
-    handlers: { ...Object.fromEntries(wrapped), ...adminHandlers((job) => Object.hasOwn(onResult, job)) },
+    handlers: { ...Object.fromEntries(wrapped), ...adminHandlers(type) },
     onDue: {
       system: {
         *outbox(state: State, entry: Outbox.Entry, call: Call) {

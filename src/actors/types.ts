@@ -18,6 +18,7 @@ import type {
   StaleClient,
   TypedClient,
 } from "../replicated/mod.ts"
+import type { JobFailed } from "./JobFailed.ts"
 
 /** A key as callers pass it. That of a singleton is left out. */
 export type KeyArgument<Key> = [Key] extends [null] ? void : Key
@@ -149,10 +150,10 @@ export type Handler<P extends Rpc.Any, Me, R> = (
   self: Me,
 ) => Service.Body<Rpc.Success<P>, Rpc.Error<P>, Service.Provided<P> | R>
 
-/** How a job has ended: with its result, with an error that it declares, or with the message of its last other error. */
+/** How a job has ended: with its result, with an error that it declares, or without an answer. */
 export interface JobResult<Payload, Success, Error = never> {
   readonly payload: Payload
-  readonly result: Result.Result<Success, Error | string>
+  readonly result: Result.Result<Success, Error | JobFailed>
 }
 
 /** Carries the types of a job. */
@@ -160,7 +161,7 @@ export interface JobTypes<out Name extends string, out Payload, out Success, out
   readonly _tag: "Job"
   readonly name: Name
   readonly payload: Schema.Codec<Payload, unknown>
-  readonly result: Schema.Codec<Result.Result<Success, Error | string>, unknown>
+  readonly result: Schema.Codec<Result.Result<Success, Error | JobFailed>, unknown>
 }
 
 /** The handlers of results, by the names of their jobs. */

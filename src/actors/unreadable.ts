@@ -11,6 +11,7 @@ import { messageOf } from "../internal/messageOf.ts"
 import { propsOf } from "../replicated/machine/annotations.ts"
 import * as Exact from "../replicated/machine/Exact.ts"
 import type { JsonCodec } from "../runtime/SchemaCodec.ts"
+import { resultProcedureOf } from "./admin.ts"
 import type { Entry, Outbox } from "./Outbox.ts"
 
 /** Why a codec refuses this JSON; `undefined` if it does not. */
@@ -23,23 +24,28 @@ export const faultIn = (codec: JsonCodec<unknown>, json: string): string | undef
 // The Schemas of procedures need no services.
 const codecOf = memoize((rpc: Rpc.Any) => Exact.make(propsOf(rpc).payloadSchema as Schema.Codec<unknown, unknown>))
 
+interface Reader {
+  readonly faultIn: (payload: string) => string | undefined
+}
+
 /** What a type of actor can send to and enqueue, by name. */
 export interface Receivers {
   readonly actors: ReadonlyMap<string, ReadonlyMap<string, Rpc.Any>>
-  readonly jobs: ReadonlyMap<string, { readonly faultIn: (payload: string) => string | undefined }>
+  readonly jobs: ReadonlyMap<string, Reader>
 }
 
-/** Why an entry cannot take effect; `undefined` if it can. */
-export const faultOf = (
-  { actors, jobs }: Receivers,
-  { id, payload, procedure, service }: Entry,
-): string | undefined => {
-  if (id !== undefined) {
-    const job = jobs.get(procedure)
-    return job === undefined ? `"${procedure}" is no longer in the option "uses"` : job.faultIn(payload)
-  }
+/** Why a job cannot run with this worker, or without one; `undefined` if it can. */
+export const faultOfJob = (worker: Reader | undefined, { payload, procedure }: Entry): string | undefined =>
+  worker === undefined ? `"${procedure}" is no longer in the option "uses"` : worker.faultIn(payload)
+
+const faultOf = ({ actors, jobs }: Receivers, entry: Entry): string | undefined => {
+  const { id, isAwaited, payload, procedure, service } = entry
   const procedures = actors.get(service)
   if (procedures === undefined) return `"${service}" is no longer in the option "uses"`
+  if (id !== undefined) {
+    const isUnheard = isAwaited === true && !procedures.has(resultProcedureOf(procedure))
+    return faultOfJob(jobs.get(procedure), entry) ?? (isUnheard ? 'it has no handler in "onResult"' : undefined)
+  }
   const rpc = procedures.get(procedure)
   return rpc === undefined ? "this version has no such procedure" : faultIn(codecOf(rpc), payload)
 }

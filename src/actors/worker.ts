@@ -30,6 +30,7 @@ import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 import { Queues } from "../services/stores/queue/service.ts"
 import * as Admin from "./admin.ts"
 import type { Offer } from "./delivery.ts"
+import { JobFailed } from "./JobFailed.ts"
 import { maxErrorLength } from "./limits.ts"
 import * as Outbox from "./Outbox.ts"
 import { faultIn } from "./unreadable.ts"
@@ -98,7 +99,8 @@ export const make = (work: Work): Worker => {
   /** A result that its Schema refuses is still no failure. As text, it stays in the outbox until an operator has seen it. */
   const jsonOf = (result: Result.Result<unknown, unknown>): string =>
     JSON.stringify(
-      Result.getOrElse(Result.try(() => results().encode(result)), (error) => `refused: ${messageOf(error)}`),
+      Result.getOrElse(Result.try(() => results().encode(result)), (error) =>
+        `the job's Schema has refused its result: ${messageOf(error)}`),
     )
 
   const tooLong = `an attempt took over ${Duration.format(work.timeout)}, which is the job's option "timeout"`
@@ -136,10 +138,11 @@ export const make = (work: Work): Worker => {
     if (Exit.isSuccess(exit)) return yield* finish(Result.succeed(exit.value), null)
     // As with `Effect.retry`, only errors are retried, and no defects.
     const [failure, reason] = [Cause.findErrorOption(exit.cause), reasonOf(exit.cause)]
-    if (Option.isNone(failure)) return yield* finish(Result.fail(reason), reason)
+    const giveUp = finish(Result.fail(new JobFailed({ message: reason })), reason)
+    if (Option.isNone(failure)) return yield* giveUp
     if (work.isAnswer(failure.value)) return yield* finish(Result.fail(failure.value), reason)
     const planned = yield* pauseOf(work, attempts, failure.value)
-    if (planned === undefined) return yield* finish(Result.fail(reason), reason)
+    if (planned === undefined) return yield* giveUp
     pause = planned
     yield* exit
   }, Effect.scoped)

@@ -9,6 +9,7 @@ import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { TestClock } from "effect/testing"
 import { Current } from "../actors/Current.ts"
+import type { JobFailed } from "../actors/JobFailed.ts"
 import * as Outbox from "../actors/Outbox.ts"
 import type { State } from "../actors/Type.ts"
 import type { Actor, JobTypes } from "../actors/types.ts"
@@ -38,8 +39,8 @@ export type SentMessage<Key, Rpcs extends Rpc.Any> = Rpcs extends Rpc.Any
 export interface EnqueuedJob<Payload, Success, Error = never> {
   readonly payload: Payload
   readonly succeed: (value: Success) => Effect.Effect<void>
-  /** Ends it as if its last attempt had failed with this message. */
-  readonly fail: (error: Error | string) => Effect.Effect<void>
+  /** Ends it with an error that it declares, or with `JobFailed`. */
+  readonly fail: (error: Error | JobFailed) => Effect.Effect<void>
 }
 
 /** What a test sees of its actors, besides their answers. */
@@ -199,7 +200,7 @@ const enqueued = <Payload, Success, Failure>(
   { name, payload, result: results }: JobTypes<string, Payload, Success, Failure>,
   job: Outbox.Entry,
 ): EnqueuedJob<Payload, Success, Failure> => {
-  const end = (ended: Result.Result<Success, Failure | string>) =>
+  const end = (ended: Result.Result<Success, Failure | JobFailed>) =>
     step(machine, (context) => {
       const first = machine.findJobs().find(({ actor, lane, service }) =>
         actor === job.actor && lane === job.lane && service === job.service

@@ -47,7 +47,10 @@ const bell = (rpc: string, text: Schema.Codec<unknown, unknown>) => {
 
 it("preflight fails a version that cannot read a waiting message or job, and counts those of one fault", () => {
   const [job, old] = [pay("Pay", Schema.Int), bell("Ring", Schema.String)]
-  const program = (job: Actor.Usable, { Bell, server } = old) => [room([job, Bell]), inbox(), server, Queues]
+  const program = (
+    job: Actor.Usable,
+    { Bell, server } = old,
+  ) => [room([job, Bell], { onResult: { [job.name]: () => Effect.void } }), inbox(), server, Queues]
   const bench = new Bench(...program(job))
   const payload = script(function* () {
     for (const text of ["a", "b"]) yield* old.Bell.send(undefined, { after: "1 day" }).Ring!({ text })
@@ -55,6 +58,9 @@ it("preflight fails a version that cannot read a waiting message or job, and cou
   })
   bench.call(bench.open(), "Room.Run", { key: hall, payload })
   expect(findingsOf(bench, ...program(job))).toEqual([])
+  expect(findingsOf(bench, room([job, old.Bell]), ...program(job).slice(1))).toEqual([
+    expect.stringMatching(/^1 waiting job of Pay would be stuck: .*"onResult"/),
+  ])
   expect(findingsOf(bench, ...program(pay("Charge", Schema.Int), bell("Chime", Schema.String)))).toEqual([
     expect.stringMatching(/^1 waiting job of Pay would be stuck: .*option "uses"/),
     expect.stringMatching(/^2 waiting messages for Bell.Ring would be stuck: .*no such procedure/),

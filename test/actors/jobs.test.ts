@@ -30,7 +30,7 @@ const hook = (options: { concurrency?: number; work?: Effect.Effect<void> } = {}
 }
 
 const report = ({ payload, result }: Actor.JobResult<unknown, unknown>) =>
-  Inbox.send("ann").Put({ text: `${JSON.stringify(payload)} ${Result.merge(result)}` })
+  Inbox.send("ann").Put({ text: `${JSON.stringify(payload)} ${Result.getOrElse(result, ({ message }) => message)}` })
 const reporting = (job: Actor.Usable) => ({ services: [room([job], { onResult: { [job.name]: report } }), inbox()] })
 
 const ordered = hook()
@@ -112,7 +112,7 @@ inCluster("an async worker fails once, and a success that its Schema refuses is 
   )
   yield* Effect.sleep("2 seconds")
   expect(yield* textsOf("ann")).toEqual([expect.stringContaining("without async")])
-  expect(yield* entries).toMatchObject([{ payload: expect.stringContaining("refused: "), fault: {} }])
+  expect(yield* entries).toMatchObject([{ payload: expect.stringContaining("refused its result"), fault: {} }])
 }, reporting(careless))
 
 const discarded = hook()
@@ -140,3 +140,15 @@ inCluster("a declared error returns as it is and at once, and an attempt that ha
   expect(charges).toEqual(["declined", "hangs", "hangs"])
   expect(yield* textsOf("ann")).toEqual(["typed", expect.stringContaining('option "timeout"')])
 }, { services: [room([Charge], { onResult: { Charge: reportError } }), inbox()] })
+
+const awaited = hook({ work: Effect.sleep("10 seconds") })
+inCluster("the result of a job waits if the version that sees it end has no handler for it", function* () {
+  const { deploy } = yield* TestCluster
+  yield* awaited.enqueue(undefined, "a")
+  yield* deploy([room([awaited.job]), inbox()])
+  yield* Effect.sleep("30 seconds")
+  expect(yield* entries).toMatchObject([{ kind: "message", fault: { error: expect.stringContaining("no procedure") } }])
+  yield* deploy(reporting(awaited.job).services)
+  yield* Effect.sleep("30 seconds")
+  expect(yield* textsOf("ann")).toEqual(['"a" A'])
+}, reporting(awaited.job))

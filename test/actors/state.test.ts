@@ -191,3 +191,30 @@ inCluster("a handler that deletes its actor cannot add a row, even if it had few
   expect(yield* defectOf(reset)).toContain("send the actor a message")
   expect(yield* ids()).toEqual(["a"])
 })
+
+const Careless = Actor.make("Careless", {
+  rpcs: RpcGroup.make(
+    ...["Returns", "Fails", "Waits", "Calls"].map((tag) => Rpc.make(tag)),
+    Rpc.make("Halves", { success: Schema.Int }),
+  ),
+})
+const careless = {
+  *Returns(_: void, self: Actor.Self<typeof Careless>) {
+    return self.set({})
+  },
+  Fails: () => Effect.fail(new Error("no stock")),
+  Waits: () => Effect.promise(() => Promise.resolve()),
+  Calls: () => Inbox.client,
+  Halves: () => Effect.succeed(0.5),
+}
+
+inCluster("a handler with a usual mistake dies, and names the cure", function* () {
+  const client = (yield* Careless.client)() as Record<string, () => Effect.Effect<unknown, unknown>>
+  expect(yield* Effect.forEach(Object.keys(careless), (tag) => defectOf(client[tag]!()))).toEqual([
+    expect.stringContaining("write yield* before it"),
+    expect.stringMatching(/an error that its procedure does not declare.*no stock/),
+    expect.stringContaining("a job"),
+    expect.stringContaining("send or local"),
+    expect.stringMatching(/its result does not match.*Expected an integer/),
+  ])
+}, { services: [Actor.implement(Careless, { handlers: careless as never })] })

@@ -66,5 +66,6 @@ it.live("It calls the actor with the key in --actor, and says so if the key is m
     for (const args of [["Put", '{"text":"c"}'], ["Texts"]]) {
       expect(yield* onInbox(...args)).toMatchObject({ code: 1, err: expect.stringMatching(/key \(string\).*--actor/) })
     }
+    expect((yield* onInbox("Texts", "--actor", "42")).err).toContain(`--actor '"42"'`)
     expect((yield* onInbox("Put", "{}", "--actor", "ann")).err).toMatch(/does not match its Schema.*text/)
   }).pipe(Effect.provideService(References.MinimumLogLevel, "None")))

@@ -3,7 +3,16 @@ import { expect, it } from "@effect/vitest"
 import { Context, Effect, Result, Schema, Stream } from "effect"
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
 import { TestClock } from "effect/testing"
-import { Actor, Job, Migration, type ReplicatedClient, type ReplicatedService, Table, Transaction } from "@synod/synod"
+import {
+  Actor,
+  Job,
+  JobFailed,
+  Migration,
+  type ReplicatedClient,
+  type ReplicatedService,
+  Table,
+  Transaction,
+} from "@synod/synod"
 import { TestActor } from "@synod/synod/testing"
 import { defectOf, hall, Inbox, inbox, Refused, Room, room, run, script } from "../actors/fixture.ts"
 
@@ -71,7 +80,7 @@ it.effect("any other failure ends the test, at its next step or at its end", () 
 
 const Hook = Job.make("Hook", { payload: Schema.BigInt, success: Schema.BigInt, run: () => Effect.die("it ran") })
 const report = ({ payload, result }: Actor.JobResult<bigint, bigint>) =>
-  Inbox.send("ann").Put({ text: `${payload}: ${Result.merge(result)}` })
+  Inbox.send("ann").Put({ text: `${payload}: ${Result.getOrElse(result, ({ message }) => message)}` })
 
 alone(
   "a test sees the jobs, and ends each once and in order",
@@ -82,7 +91,7 @@ alone(
     for (const n of [7n, 6n, 5n]) yield* run(() => Hook.enqueue(n))
     const [first, second, third] = yield* jobs(Hook)
     expect(yield* defectOf(second!.succeed(0n))).toContain("waits for another")
-    yield* Effect.all([third!.fail("down"), first!.succeed(1n)])
+    yield* Effect.all([third!.fail(new JobFailed({ message: "down" })), first!.succeed(1n)])
     expect(yield* defectOf(first!.succeed(1n))).toContain("has ended")
     expect(yield* texts).toEqual(["7: down", "9: 1"])
     expect((yield* jobs(Hook)).map(({ payload }) => payload)).toEqual([8n, 6n, 5n])

@@ -62,7 +62,7 @@ export class SeededRandom {
 }
 
 const waits =
-  "it suspended; a handler runs to completion by itself and waits for nothing, so leave that to a due row or a singleton"
+  "it suspended; a handler runs to completion by itself and waits for nothing, so leave that to a job, a due row or a singleton"
 
 const endless = `it retried or repeated more than ${maxRetries} times; give the schedule a limit, or write a loop`
 
@@ -73,10 +73,14 @@ const noReadings = forbidden("the value of a metric, which differs between nodes
 const noService =
   `handlers have none of their node's services; let a middleware provide it, and give it a Schema in "provided"`
 
+const noClient = "a handler has no client; reach an actor with send or local, and a service with local"
+
 /** The message of a defect, with the cure if there is a usual one. */
 export const describeDefect = (defect: unknown): string => {
   if (!(defect instanceof Error)) return Formatter.format(defect)
-  return defect.message.startsWith("Service not found") ? `${defect.message}; ${noService}` : defect.message
+  const { message } = defect
+  if (!message.startsWith("Service not found")) return message
+  return `${message}; ${message.includes("ReplicatedClient") ? noClient : noService}`
 }
 
 const perform = <A, E>(effect: Effect.Effect<A, E>, services: Context.Context<never>): Exit.Exit<A, E> =>

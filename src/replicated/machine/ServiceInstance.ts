@@ -12,7 +12,7 @@ import { DueWork } from "./DueWork.ts"
 import { describeDefect } from "./EntryContext.ts"
 import type { Frame, Step } from "./Frame.ts"
 import type { Obstacles } from "./Obstacle.ts"
-import { checkOutcome } from "./outcome.ts"
+import { checkOutcome, encodeError, encodeResult } from "./outcome.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
 import type { Body, Call } from "./Service.ts"
 import { SlowStateDetector } from "./SlowStateDetector.ts"
@@ -108,7 +108,7 @@ export class ServiceInstance {
     frame: Frame<ServiceInstance>,
     sealExit: (exit: messages.Exit) => Sealed,
   ): Sealed {
-    const { error: errors, fullName, handle, isReadOnly, success } = procedure
+    const { fullName, handle, isReadOnly } = procedure
     const isSampled = !isReadOnly && this.digests?.samples(name) === true
     const seal = !isSampled ? sealExit : (exit: messages.Exit) => {
       this.digests?.answered(exit)
@@ -124,15 +124,15 @@ export class ServiceInstance {
       if (Exit.isFailure(exit)) {
         const error = Cause.findErrorOption(exit.cause)
         if (Option.isNone(error)) throw Cause.squash(exit.cause)
-        return seal({ _tag: "Failure", error: errors.encode(error.value) })
+        return seal({ _tag: "Failure", error: encodeError(procedure, error.value) })
       }
       const [returned, result, changes = []] = checkOutcome(exit.value, "[state, result] or [state, result, changes]")
       if (isReadOnly) {
         if (returned !== given || changes.length > 0) throw new Error(isReading)
-        return seal({ _tag: "Success", value: success.encode(result) })
+        return seal({ _tag: "Success", value: encodeResult(procedure, result) })
       }
       const state = this.state.validateAndFreeze(returned, this.stateIn(frame))
-      const sealed = seal({ _tag: "Success", value: success.encode(result) })
+      const sealed = seal({ _tag: "Success", value: encodeResult(procedure, result) })
       this.commit(state, changes, frame, isSampled)
       return sealed
     } catch (defect) {

@@ -38,7 +38,10 @@ export type Checked = Accepted | { readonly problem: string }
 
 const lackOfKey = (actor: string, { fields, shape }: ActorKeys): string =>
   `${actor} is an actor, so a call needs its key (${fields.length === 0 ? "null" : shape}): ` +
-  'give synod call --actor KEY, or send {"key":…,"payload":…}'
+  `give synod call --actor KEY as JSON, as in --actor '"42"' for a string, or send {"key":…,"payload":…}`
+
+const hasKey = (payload: unknown, { schema }: ActorKeys): boolean =>
+  Predicate.hasProperty(payload, "payload") && Predicate.hasProperty(payload, "key") && Schema.is(schema)(payload.key)
 
 /**
  * Decodes the payload. For a log of commands it is encoded again: decoding may fill in values that depend on time or chance,
@@ -67,10 +70,9 @@ export const checkPayload = (
   }
   const decoded = codec.decode(payload)
   if (Exit.isFailure(decoded)) {
-    if (actorKeys !== undefined && !Predicate.hasProperty(payload, "payload")) {
-      return { problem: lackOfKey(service, actorKeys) }
-    }
-    return { problem: `the payload does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}` }
+    const fault = `the payload does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}`
+    const lacksKey = actorKeys !== undefined && !hasKey(payload, actorKeys)
+    return { problem: lacksKey ? `${fault}. ${lackOfKey(service, actorKeys)}` : fault }
   }
   if (isQuery) return { located, payload: decoded.value, json: null }
   if (machine.isStored && request.idempotencyKey === undefined) {

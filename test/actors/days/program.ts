@@ -154,7 +154,8 @@ const implement = (side: Side, { deaf, hasJobs = true, isIndexed = false }: Vers
     uses: [actors[partnerOf({ side, key: 0 }).side], Diary, ...hasJobs ? [Work] : []],
     handlers: { Do: carryOut, Take: carryOut },
     onResult: !hasJobs ? {} : {
-      Work: ({ payload: { id }, result }, { key }) => write(key, { _tag: "Ended", id, result: Result.merge(result) }),
+      Work: ({ payload: { id }, result }, { key }) =>
+        write(key, { _tag: "Ended", id, result: Result.getOrElse(result, ({ message }) => message) }),
     },
   })
 }

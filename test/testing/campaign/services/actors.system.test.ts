@@ -2,7 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Result, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Actor, Job, NeedsToken, type ReplicatedService } from "@synod/synod"
+import { Actor, Job, JobFailed, NeedsToken, type ReplicatedService } from "@synod/synod"
 import { Pbft } from "@synod/synod/protocols"
 import { Finding, ofService, Plan, withNodeCount } from "../../../../src/testing/campaign/mod.ts"
 
@@ -17,7 +17,7 @@ const Refund = Job.make("Refund", { payload: Schema.Int, run: () => Effect.void 
 
 const Cart = Actor.make("Cart", { key: Schema.String, rpcs: RpcGroup.make(Rpc.make("Buy").annotate(NeedsToken, true)) })
 
-const cart = (charged: (result: Result.Result<number, string>) => Effect.Effect<void>) =>
+const cart = (charged: (result: Result.Result<number, JobFailed>) => Effect.Effect<void>) =>
   Actor.implement(Cart, {
     uses: [Charge, Refund],
     handlers: { Buy: () => Charge.enqueue(1, { orderBy: "card" }) },
