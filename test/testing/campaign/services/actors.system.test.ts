@@ -2,7 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Result, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Actor, Job, JobFailed, NeedsToken, type ReplicatedService } from "@synod/synod"
+import { Actor, Job, type JobFailed, NeedsToken, type ReplicatedService } from "@synod/synod"
 import { Pbft } from "@synod/synod/protocols"
 import { Finding, ofService, Plan, withNodeCount } from "../../../../src/testing/campaign/mod.ts"
 
