@@ -18,6 +18,7 @@ const Messages = Table.schema(Message, { key: ({ number, room }) => [room, numbe
 export const Chat = ReplicatedService.make("Chat", {
   rpcs: RpcGroup.make(
     Rpc.make("Post", { payload: { room: Schema.Int, count: Schema.Int }, success: Schema.Int }),
+    Rpc.make("Put", { payload: Message }),
     Rpc.make("Latest", { payload: { room: Schema.Int }, success: Schema.Array(Message) }).annotate(ReadOnly, true),
   ),
   state: Schema.Struct({ last: Schema.Int, messages: Messages }),
@@ -27,6 +28,9 @@ export const Chat = ReplicatedService.make("Chat", {
       const text = "Shall we meet at the usual place at eight?"
       const added = Array.from({ length: count }, (_, at) => ({ room, number: last + at + 1, text }))
       return [{ last: last + count, messages: Table.setMany(messages, added) }, last + count]
+    },
+    *Put({ last, messages }, message) {
+      return [{ last, messages: Table.set(messages, message) }, undefined]
     },
     *Latest(state, { room }) {
       return [state, [...Iterable.take(Table.range(state.messages, { prefix: [room], reverse: true }), shown)]]

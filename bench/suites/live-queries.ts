@@ -61,9 +61,16 @@ const fanOutOf = Effect.fnUntraced(function* (readers: Clients, count: number) {
 const secondsOf = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
   Effect.map(Effect.timed(effect), ([time]) => Duration.toSeconds(time))
 
-/** The rate of posts to a room that nobody reads beside idle pages, divided by that without them. */
+/** The table must not grow meanwhile, or it would move to the disk between two measurements. */
+const put = Effect.flatten(Effect.zipWith(
+  Chat.client,
+  Random.nextIntBetween(1, 1000),
+  ({ Put }, number) => Put({ room: -1, number, text: "Shall we meet at the usual place at nine?" }),
+))
+
+/** The rate of puts to a room that nobody reads beside idle pages, divided by that without them. */
 const costOf = Effect.fnUntraced(function* (readers: Clients, rooms: number, writes: number) {
-  const write = secondsOf(Effect.replicateEffect(post(-1), writes, { concurrency: 64, discard: true }))
+  const write = secondsOf(Effect.replicateEffect(Effect.orDie(put), writes, { concurrency: 64, discard: true }))
   const beside = yield* Effect.scoped(Effect.andThen(open(readers, roomsUpTo(rooms)), Effect.delay(write, "1 second")))
   return (yield* Effect.delay(write, "1 second")) / beside
 })
@@ -89,12 +96,12 @@ const sectionsOf = (
 }, {
   title: "Many readers",
   measured:
-    `${counted(many, "reader")}: of one room, until the last has a post; idle, while 64 callers post to another ` +
+    `${counted(many, "reader")}: of one room, until the last has a post; idle, while 64 callers write to another ` +
     "room; and all at one follower, from its kill until they are current again.",
   table: {
     columns: [
       { title: "one room", unit: "ms", digits: 0 },
-      { title: "rate of posts, divided by that without readers", digits: 2 },
+      { title: "rate of puts, divided by that without readers", digits: 2 },
       { title: "after a kill", unit: "s", digits: 1 },
     ],
     rows: [others],
@@ -118,7 +125,7 @@ const run = Effect.gen(function* () {
     }
     yield* progress("many readers")
     const fanOut = yield* fanOutOf(anywhere, many)
-    const cost = median(yield* Effect.replicateEffect(costOf(anywhere, many, writes), rounds))
+    const cost = median((yield* Effect.replicateEffect(costOf(anywhere, many, writes), rounds + 1)).slice(1))
     const follower = yield* nodes.follower
     const atFollower = yield* connect(site.urls, urlOf(follower))
     yield* open(atFollower, roomsUpTo(many))
