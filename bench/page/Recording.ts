@@ -1,15 +1,10 @@
 /**
- * The results behind the page of benchmarks: one full run per suite, all from one machine.
+ * The results behind the page of benchmarks: one full run per suite.
  *
  * @module
  */
-import { Array as Arr, Effect, Equal, Struct } from "effect"
-import {
-  type BenchReport,
-  formatMachine,
-  type Machine,
-  type SuiteResult,
-} from "../../src/testing/compare/report/Report.ts"
+import { Array as Arr, Effect, Struct } from "effect"
+import { type BenchReport, type Machine, type SuiteResult } from "../../src/testing/compare/report/Report.ts"
 import { commandOf, PageRefused } from "./PageRefused.ts"
 
 /** The results of a suite that did not fail. */
@@ -54,7 +49,7 @@ export const recordingsOf: (
   )
 })
 
-/** The last recording of each suite. Refuses them if a suite has none, or if their machines or runtimes differ. */
+/** The last recording of each suite. Refuses them if a suite has none. The page's machine is that of the first. */
 export const lastOf: (
   suites: ReadonlyArray<string>,
   recordings: ReadonlyArray<Recording>,
@@ -67,17 +62,7 @@ export const lastOf: (
       cure: `run \`${commandOf("SUITE")}\` for each, and name all of the files`,
     })
   }
-  const [first] = all
-  const other = all.find(({ run }) => !Equal.equals(run.machine, first.run.machine))
-  if (other !== undefined) {
-    return yield* new PageRefused({
-      problem:
-        `${first.file} (${formatMachine(first.run.machine)}) and ${other.file} (${formatMachine(other.run.machine)}) ` +
-        "are from different machines or runtimes",
-      cure: "measure every suite on one of them, and name all of the files",
-    })
-  }
-  return { machine: first.run.machine, all }
+  return { machine: all[0].run.machine, all }
 })
 
 /** A recording as a run of its own. It leaves out the plots, which repeat the tables. */

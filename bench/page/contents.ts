@@ -63,7 +63,7 @@ export const contents: Contents = {
     { title: "Pauses and recovery" },
     { title: "Memory and disk" },
   ],
-  "actors": [],
+  "actors": [{ title: "Calls to actors" }, { title: "Messages, timers and idle actors" }],
   "live-queries": [{ title: "From a post to its reader" }, { title: "Many readers" }],
   "fail-over": [
     { title: "The leader of a live cluster is killed", without: gaps, hasNotes: true },

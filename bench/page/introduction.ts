@@ -22,7 +22,7 @@ export const headlinesIntroduction = (machine: Machine): string =>
 \`deno task bench headlines\` measures everything on this page in one run of about half an hour. [The bench](../bench/README.md) has the other
 suites. For your own protocol or your own regions, use [\`synod compare\`](compare.md).
 
-Figures in simulated time are the same on every machine. All others were measured on this one:
+Figures in simulated time are the same on every machine. Unless a suite names another, all others were measured on this one:
 ${formatMachine(machine)}.
 It is noisy, so compare the figures of one suite with each other.`
 
@@ -52,7 +52,7 @@ excerpts of [\`bench/recorded\`](recorded). To renew a suite here, run
 **Did a change cost speed?** \`deno task bench against <commit>\` runs the working tree and that commit in turns, for up to three minutes. It prints
 their ratios for puts, processor time, memory and start-up, and says whether each differs by more than the noise. It needs git and Linux.
 
-**The machine.** Figures in virtual or simulated time are the same on every machine. All others were measured on this one:
+**The machine.** Figures in virtual or simulated time are the same on every machine. Unless a suite names another, all others were measured on this one:
 ${formatMachine(machine)}.
 
 **Noise.** Compare figures of one run with each other rather than with figures of another run. The rows of one client among the transfers

@@ -76,8 +76,8 @@ export const compose: (page: Page, given: ReadonlyArray<string>) => Effect.Effec
   const headlines = all.filter(({ result }) => page.headlines.suites.includes(result.name))
   const rest = all.filter((recording) => !headlines.includes(recording))
   return {
-    text: yield* markdown(page.contents, introduction(machine, page.suites), rest),
-    headlines: yield* markdown(page.contents, headlinesIntroduction(machine), headlines),
+    text: yield* markdown(page.contents, introduction(machine, page.suites), machine, rest),
+    headlines: yield* markdown(page.contents, headlinesIntroduction(machine), machine, headlines),
     recordings: all,
   }
 })

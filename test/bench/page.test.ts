@@ -3,7 +3,12 @@ import { Effect, FileSystem, Schema } from "effect"
 import { platform } from "../../bench/harness/platform.ts"
 import type { Excerpt } from "../../bench/page/contents.ts"
 import { type Page, writePage } from "../../bench/page/page.ts"
-import { type BenchReport, BenchReportJson, type SuiteResult } from "../../src/testing/compare/report/Report.ts"
+import {
+  type BenchReport,
+  BenchReportJson,
+  formatMachine,
+  type SuiteResult,
+} from "../../src/testing/compare/report/Report.ts"
 import { report, section } from "../testing/compare/fixture.ts"
 
 const { title } = section
@@ -135,7 +140,21 @@ describe("the page of benchmarks", () => {
     const again = runOf(resultOf("b", "b anew"))
     const failed: SuiteResult = { _tag: "Failed", name: "b", title: "", description: "", elapsedMs: 1, cause: "boom" }
     const skipped: SuiteResult = { ...failed, _tag: "Completed", report: { sections: [] } }
-    const elsewhere = /recorded\/a\.json \(CPU, 2 cores.*0\.json .*different machines or runtimes: measure every suite/
+
+    it.effect.each([{ cores: 8 }, { deno: "3" }, { effect: "5" }])(
+      "names the machine under the one suite that ran with %o",
+      (other) =>
+        Effect.gen(function* () {
+          const { record } = yield* newPage()
+          expect(yield* record(both)).not.toContain("on another machine")
+          const machine = { ...again.machine, ...other }
+          const parts = (yield* record({ ...again, machine })).split("Measured on another machine or runtime: ")
+          expect(parts).toHaveLength(2)
+          expect(parts[1]).toMatch(/b anew/)
+          expect(parts[1]!.startsWith(formatMachine(machine))).toBe(true)
+        }),
+    )
+
     it.effect.each<{ readonly what: string; readonly run: BenchReport; readonly why: RegExp }>([
       { what: "a quick run", run: { ...again, quick: true }, why: /0\.json is from a quick run.*without --quick/ },
       { what: "one protocol", run: { ...again, protocol: "raft" }, why: /only the protocol raft.*without --protocol/ },
@@ -147,9 +166,6 @@ describe("the page of benchmarks", () => {
       },
       { what: "an unfinished run", run: runOf(), why: /no suite has ended/ },
       { what: "a comparison", run: runOf(resultOf("against")), why: /"against", which is not a suite of the page/ },
-      { what: "another machine", run: { ...again, machine: { ...again.machine, cores: 8 } }, why: elsewhere },
-      { what: "another Deno", run: { ...again, machine: { ...again.machine, deno: "3" } }, why: elsewhere },
-      { what: "another Effect", run: { ...again, machine: { ...again.machine, effect: "5" } }, why: elsewhere },
     ])("refuses $what, says why, and writes nothing", ({ run, why }) =>
       Effect.gen(function* () {
         const { record, written } = yield* newPage()
