@@ -155,7 +155,12 @@ describe("Under Mencius", () => {
       const { crash, failures, on, start } = yield* deployed({ a: 1, b: 1, c: 1 })
       expect(yield* on("a")(set)).toBe(1)
       yield* Effect.andThen(crash("abc"), start("bc", 2))
-      expect([...failures.values()]).toEqual(Array(2).fill(expect.stringContaining("differs from the majority")))
+      // The answer needed the vote of only one of them. Once that has stopped, the other may never learn of the votes.
+      expect(failures.size).toBeGreaterThan(0)
+      for (const node of ids("bc")) {
+        if (failures.has(node)) expect(failures.get(node)).toContain("differs from the majority")
+        else expect([yield* on(node)(soon(get)), yield* on(node)(soon(stale))]).not.toContain(2)
+      }
       yield* start("bc", 1)
       expect(yield* on("b")(get)).toBe(1)
     })))
