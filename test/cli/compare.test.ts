@@ -51,15 +51,26 @@ it.effect("runs in the regions that --pick names", () =>
 
 it.effect("prints the JSON that it writes, and exits with 1 if a protocol that it was given ran nowhere", () =>
   Effect.gen(function* () {
-    const own = [{ ...raft, name: "large", sizes: { least: 7, most: 7 } }, { ...raft, name: "other" }]
+    const own = [{ ...raft, name: "large", sizes: { least: 700, most: 700 } }, { ...raft, name: "other" }]
     const { code, json, out } = yield* compare(own, "--json", "--protocol", "large", "--protocol", "paxos")
     expect(code).toBe(1)
     expect(out).toBe(json)
     expect(json).not.toContain('"other"')
     expect(Schema.decodeSync(BenchReportJson)(json).suites).toMatchObject([
-      { report: { notes: [expect.stringContaining("large works with exactly 7 members, not with 3")] } },
+      { report: { notes: [expect.stringContaining("large works with exactly 700 members, not with 3")] } },
     ])
   }))
+
+it.effect.each([7, 2])(
+  "runs a protocol on the %i members that it claims",
+  (size) =>
+    Effect.map(compare([{ ...raft, name: "mine", sizes: { least: size, most: size } }]), ({ code, out }) => {
+      expect(code).toBe(0)
+      expect(out).toContain(
+        `mine works with exactly ${size} members, so it runs on ${size} nodes where the others have 3.`,
+      )
+    }),
+)
 
 it.effect("takes any flag for load as --load, and sets the protocols with many leaders beside Multi-Paxos", () =>
   Effect.gen(function* () {

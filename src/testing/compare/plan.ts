@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import { toleratesByzantine } from "../../protocols/Claims.ts"
+import { nearestSize } from "../../protocols/Claims.ts"
 import type { AnyProtocol, Protocol } from "../../protocols/Protocol.ts"
 import { at } from "./at.ts"
 import { maxNodes } from "./limits.ts"
@@ -44,11 +44,13 @@ export class InvalidComparison extends Schema.TaggedError<InvalidComparison>()("
 }
 
 /**
- * The size of a protocol's group where others have this many nodes. One that is Byzantine needs more to tolerate any
- * fault.
+ * The size of a protocol's group where others have this many nodes. It is the nearest size that the protocol claims,
+ * if a comparison can have that size.
  */
-export const sizeOf = (protocol: AnyProtocol, nodes: number): number =>
-  toleratesByzantine(protocol) ? Math.max(nodes, protocol.sizes.least) : nodes
+export const sizeOf = (protocol: AnyProtocol, nodes: number): number => {
+  const size = nearestSize(protocol, nodes)
+  return size >= 2 && size <= maxNodes ? size : nodes
+}
 
 /** The networks of a comparison. */
 export interface Plan {

@@ -7,6 +7,7 @@
 import { Array, Clock, DateTime, Effect, type FileSystem, Schema } from "effect"
 import { lazy } from "../../internal/lazy.ts"
 import { checkOptions, type Forms } from "../../internal/options.ts"
+import { formatSizes, toleratesByzantine } from "../../protocols/Claims.ts"
 import type { AnyProtocol } from "../../protocols/Protocol.ts"
 import { hasLeader } from "./cluster.ts"
 import { attempt, notesOn } from "./LeftOut.ts"
@@ -142,6 +143,9 @@ const forms: Forms<Options<AnyProtocol>> = {
   onStep: "function",
 }
 
+const reasonForSize = (protocol: AnyProtocol): string =>
+  toleratesByzantine(protocol) ? "tolerates Byzantine faults" : `works with ${formatSizes(protocol.sizes)}`
+
 const singleCommits = Effect.fnUntraced(function* (options: Options<AnyProtocol>, planned: Plan) {
   const { leader, nodes, worldwide } = planned
   const counts = yield* Effect.forEach(options.protocols, (protocol) => count(protocol, sizeOf(protocol, nodes)))
@@ -153,8 +157,8 @@ const singleCommits = Effect.fnUntraced(function* (options: Options<AnyProtocol>
   const regional = surveys.filter(({ topology }) => worldwide.includes(topology))
 
   const leftOut = [...Array.getFailures(counts), ...timed.leftOut, ...Array.getFailures(attempts)]
-  const larger = options.protocols.filter((protocol) => sizeOf(protocol, nodes) > nodes).map((protocol) =>
-    `${protocol.name} tolerates Byzantine faults, ` +
+  const resized = options.protocols.filter((protocol) => sizeOf(protocol, nodes) !== nodes).map((protocol) =>
+    `${protocol.name} ${reasonForSize(protocol)}, ` +
     `so it runs on ${sizeOf(protocol, nodes)} nodes where the others have ${nodes}.`
   )
   const hasFailed = (protocol: AnyProtocol) =>
@@ -169,7 +173,7 @@ const singleCommits = Effect.fnUntraced(function* (options: Options<AnyProtocol>
       contentionSection(surveys),
       ...timed.sections,
     ].filter(({ table }) => table.rows.length > 0),
-    notes: [...larger, ...notesOn(leftOut)],
+    notes: [...resized, ...notesOn(leftOut)],
     failed: options.protocols.filter(hasFailed).map(({ name }) => name),
   }
 })

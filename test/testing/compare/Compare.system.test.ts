@@ -138,7 +138,11 @@ describe("a protocol is left out with the reason, and the others are shown, if i
   const broken = ConsensusProtocol.make({ name: "odd", makeRoles: () => [] })
 
   it.effect.each<[string, Protocol, string]>([
-    ["needs more nodes", { ...paxos, name: "odd", sizes: { least: 4, most: 4 } }, "exactly 4 members, not with 3"],
+    [
+      "needs too many nodes",
+      { ...paxos, name: "odd", sizes: { least: 16, most: 16 } },
+      "exactly 16 members, not with 3",
+    ],
     ["never commits", stuck, "a command was never committed"],
     ["throws", alone(() => JSON.parse("{")), "crashed; restarting it from its durable state: "],
     ["talks to itself for ever", alone(() => {}), "without end while no time passes"],
