@@ -5,7 +5,7 @@
  * @module
  */
 import { main } from "@synod/synod/cli"
-import { MultiPaxos, Paxos, Raft, Viewstamped } from "@synod/synod/protocols"
+import { LogParts, MultiPaxos, Paxos, Raft, Viewstamped } from "@synod/synod/protocols"
 import { Ballot, Role } from "@synod/synod/role"
 
 /** A replica gives its pre-vote whatever the log of the one that asks. Votes still compare logs. */
@@ -38,6 +38,15 @@ export const quietMultiPaxos = MultiPaxos.variant({
   },
 })
 
+/** Raft without pre-vote: a replica without a leader stands when it times out, unless it has no vote or a lease binds it. */
+export const plainRaft = Raft.variant({
+  name: "plain-raft",
+  onTimer: {
+    Election: (state, context, { original, rules }) =>
+      state.whole && !state.bound && LogParts.leaderOf(state) === null ? rules.stand(state, context) : original(state),
+  },
+})
+
 /** Wrong: a proposer proposes its own value, whatever the acceptors have accepted. */
 export const hastyPaxos = Paxos.variant({
   name: "hasty-paxos",
@@ -45,5 +54,5 @@ export const hastyPaxos = Paxos.variant({
 })
 
 if (import.meta.main) {
-  main({ protocols: [eagerRaft, unanimousRaft, reversedViewstamped, quietMultiPaxos, hastyPaxos] })
+  main({ protocols: [eagerRaft, unanimousRaft, reversedViewstamped, quietMultiPaxos, plainRaft, hastyPaxos] })
 }

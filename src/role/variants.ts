@@ -1,12 +1,13 @@
 /**
- * The two ways in which a variant differs from its protocol: changed rules, and replaced handlers.
+ * The ways in which a variant differs from its protocol: changed rules, replaced handlers, further messages and fields.
  *
  * @module
  */
-import { Predicate, Record } from "effect"
-import type * as Message from "./Message.ts"
-import { failWithoutProgram, inTable, tagsOf, throwFirst } from "./mistakes.ts"
-import { ignore, type Role } from "./Role.ts"
+import { Predicate, Record, Schema } from "effect"
+import { memoize } from "effect/Function"
+import * as Message from "./Message.ts"
+import * as Mistakes from "./mistakes.ts"
+import { type Fields, ignore, type Role, type StateOf } from "./Role.ts"
 import type { AnyProgram, StepContext } from "./Step.ts"
 
 /** Takes the rules as they are, and returns those that differ. */
@@ -60,7 +61,7 @@ export const changeRules = <Rules extends object>(
 ): Rules => {
   if (!Predicate.isFunction(change)) throw new TypeError(`${protocol}: rules must be a function, ${example}`)
   const changed = change(original)
-  throwFirst(mistakesIn(protocol, original, changed))
+  Mistakes.throwFirst(mistakesIn(protocol, original, changed))
   if (unchecked) return { ...original, ...changed }
   const checked = Object.entries(changed).map(([name, rule]) => [name, answering(protocol, name, rule)] as const)
   return { ...original, ...Record.fromEntries(checked) }
@@ -91,27 +92,121 @@ type Erased<State, Receives, Rules> = (
   replaced: Replaced<State, Receives, AnyProgram<State>, Rules>,
 ) => AnyProgram<State>
 
+type Run<State> = (state: State) => AnyProgram<State>
+
+/** What the handler of a timer gets in a variant, besides the state and the context. */
+export interface ReplacedTimer<State, P, Rules> extends Pick<Replaced<State, never, P, Rules>, "rules"> {
+  /** The handler that it replaces, in the mode of the given state. */
+  readonly original: (state: State) => P
+}
+
+/** Handlers that replace those of a role's timers in every mode. `P` is the type of the role's programs. */
+export type TimerOverrides<State, Timer extends string, P, Rules> = {
+  readonly [Name in Timer]?: (state: State, context: StepContext, replaced: ReplacedTimer<State, P, Rules>) => P
+}
+
+/** A role that may be a variant. */
+export interface Overridden<State extends object, Receives extends Message.Any> extends Role<State, Receives> {
+  /** Handles a timer as the variant does, with `base` in place of the protocol's own handler. The explorer needs that. */
+  aroundTimer?(state: State, timer: string, context: StepContext, base: Run<State>): AnyProgram<State>
+}
+
 /** The role with these handlers. A node checks it, even if it does not check the original. Throws if one could never run. */
 export const override = <State extends object, Receives extends Message.Any, Rules>(
-  role: Role<State, Receives>,
+  role: Overridden<State, Receives>,
   on: object,
   rules: Rules,
-): Role<State, Receives> => {
-  throwFirst(inTable(role.name, "on", on, "message", tagsOf(role.receives) ?? Object.keys(on)))
+  onTimer: object = {},
+): Overridden<State, Receives> => {
+  const tags = Mistakes.tagsOf(role.receives) ?? Object.keys(on)
+  Mistakes.throwFirst(Mistakes.inTable(role.name, "on", on, "message", tags))
+  Mistakes.throwFirst(Mistakes.inTable(role.name, "onTimer", onTimer, "timer", role.timers))
   // Only the caller knows which messages the role may send. It has checked the handlers as `Overrides`.
   const handlers = on as { readonly [tag: string]: Erased<State, Receives, Rules> }
+  const timers = onTimer as TimerOverrides<State, string, AnyProgram<State>, Rules>
+  const fire = (state: State, timer: string, context: StepContext, original: Run<State>): AnyProgram<State> => {
+    const handler = timers[timer]
+    return handler === undefined
+      ? original(state)
+      : handler(state, context, { original, rules }) ?? Mistakes.failWithoutProgram()
+  }
   return {
     ...role,
     unchecked: false,
     vouched: false,
+    aroundTimer: (state, timer, context, base) =>
+      fire(state, timer, context, (state) => role.aroundTimer?.(state, timer, context, base) ?? base(state)),
     handle(state, stimulus, context) {
+      if (stimulus._tag === "Timer" && Object.hasOwn(timers, stimulus.name)) {
+        return fire(state, stimulus.name, context, (state) => role.handle(state, stimulus, context) ?? ignore(state))
+      }
       if (stimulus._tag !== "Message") return role.handle(state, stimulus, context)
       const { message } = stimulus
       const handler = handlers[message._tag]
       if (handler === undefined) return role.handle(state, stimulus, context)
       const original = (state: State, message: Receives): AnyProgram<State> =>
         role.handle(state, { _tag: "Message", message }, context) ?? ignore(state)
-      return handler(state, message, context, { original, rules }) ?? failWithoutProgram()
+      return handler(state, message, context, { original, rules }) ?? Mistakes.failWithoutProgram()
     },
+  }
+}
+
+/** The messages and the fields that a protocol adds to the one it builds on. */
+export interface Additions<F extends Fields, Messages extends ReadonlyArray<Message.Kind>> {
+  /** Further messages between replicas. Each needs a handler. */
+  readonly messages?: Messages
+  /** Further fields of the state. The inherited handlers leave them as they are. */
+  readonly state?: {
+    readonly fields: F
+    readonly initial: NoInfer<StateOf<F>>
+    readonly durable?: ReadonlyArray<NoInfer<keyof F & string>>
+  }
+}
+
+type AnyAdditions = Additions<Fields, ReadonlyArray<Message.Kind>>
+
+function* mistakesInAdditions(protocol: string, role: Role, added: AnyAdditions, on: object): Generator<string> {
+  const { messages = [], state = { fields: {}, initial: {} } } = added
+  if (!Predicate.isObject(state?.fields) || !Predicate.isObject(state.initial)) {
+    return yield `${protocol}: state must be like { fields: { count: Schema.Int }, initial: { count: 0 } }`
+  }
+  const { durable = [], fields, initial } = state
+  yield* Mistakes.unknownOptions(protocol, state, ["fields", "initial", "durable"], "state.")
+  yield* Mistakes.notLists(protocol, { messages, "state.durable": durable })
+  for (const field of Object.keys(fields)) {
+    if (Object.hasOwn(role.fields, field)) {
+      yield `${protocol} adds a field "${field}", which its original has: rename it`
+    }
+    if (!Object.hasOwn(initial, field)) yield `${protocol} has no first value for "${field}": add it to state.initial`
+  }
+  yield* Mistakes.unknownNames(protocol, "added field", [...Object.keys(initial), ...durable], Object.keys(fields))
+  const tags = messages.map(({ tag }) => tag)
+  const taken = [role.receives, role.sends].flatMap((it) => Mistakes.tagsOf(it) ?? [])
+  for (const tag of tags.filter((tag) => taken.includes(tag))) {
+    yield `${protocol} adds a message "${tag}", which its original has: rename it, or only replace its handler in "on"`
+  }
+  yield* Mistakes.unhandled(protocol, { on }, { messages: tags, timers: [] })
+}
+
+/**
+ * Adds messages and fields to each role that it is given, or throws if they do not fit. The roles share their Schemas,
+ * because compiling those is slow.
+ */
+export const extension = (protocol: string, added: AnyAdditions, on: object): (role: Role) => Role => {
+  const { messages = [], state } = added
+  const withMessages = memoize((schema: Role["receives"]) => Schema.Union([schema, Message.union(messages)]))
+  const withFields = memoize((fields: Fields) => Schema.Struct({ ...fields, ...state?.fields }))
+  return (role) => {
+    Mistakes.throwFirst(mistakesInAdditions(protocol, role, added, on))
+    return {
+      ...role,
+      ...messages.length > 0 && { receives: withMessages(role.receives), sends: withMessages(role.sends) },
+      ...state !== undefined && {
+        state: withFields(role.fields),
+        fields: withFields(role.fields).fields,
+        durable: [...role.durable, ...state.durable ?? []],
+        initial: (start) => ({ ...role.initial(start), ...state.initial }),
+      },
+    }
   }
 }

@@ -80,6 +80,7 @@ it.each<readonly [string, () => unknown]>([
 })
 
 it("a protocol does not warn of an option that it refuses when it is used", () => {
-  for (const make of [Raft.variant, Paxos.variant, OrderedLog.make]) make({ name: "mine", spare: 1 } as never)
+  const makers: ReadonlyArray<(definition: never) => object> = [Raft.variant, Paxos.variant, OrderedLog.make]
+  for (const make of makers) make({ name: "mine", spare: 1 } as never)
   expect(console.warn).not.toHaveBeenCalled()
 })

@@ -2,12 +2,21 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { readFileSync } from "node:fs"
-import { MultiPaxos, OrderedLog, Paxos, Raft, Viewstamped } from "@synod/synod/protocols"
-import { Message, Role } from "@synod/synod/role"
-import { Explore, PaxosWorlds } from "@synod/synod/testing"
+import { MultiPaxos, OrderedLog, Paxos, Pbft, Raft, Viewstamped } from "@synod/synod/protocols"
+import { Address, Message, reply, Role, runStep } from "@synod/synod/role"
+import { Explore, PaxosWorlds, standardWorlds } from "@synod/synod/testing"
+import { countingRaft } from "../../examples/counting-raft.ts"
 import { sequencer } from "../../examples/fixed-sequencer.ts"
-import { eagerRaft, hastyPaxos, quietMultiPaxos, reversedViewstamped, unanimousRaft } from "../../examples/one-rule.ts"
+import {
+  eagerRaft,
+  hastyPaxos,
+  plainRaft,
+  quietMultiPaxos,
+  reversedViewstamped,
+  unanimousRaft,
+} from "../../examples/one-rule.ts"
 import { ReadIndex } from "../../src/protocols/log/mod.ts"
+import { settle } from "../../src/protocols/log/settings.ts"
 import { clashAmong } from "../../src/protocols/reconfiguration/claims.ts"
 import { chain } from "../../src/variants/mod.ts"
 import { ballot, clientOf, id, options, Replicas, slot } from "./log/Replicas.ts"
@@ -18,7 +27,7 @@ describe("A variant", () => {
   it("takes fewer than ten lines, and no cast", () => {
     const text = ["one-rule", "flexible-paxos"].map((name) => readFileSync(`examples/${name}.ts`, "utf8")).join("\n")
     const variants = Array.from(text.matchAll(/^( *)\S.*\.variant\(\{\n[^]*?^\1\}\)$/gm), ([code]) => code.split("\n"))
-    expect(variants).toHaveLength(6)
+    expect(variants).toHaveLength(7)
     for (const lines of variants) expect(lines.length, lines[1]).toBeLessThan(10)
     expect(variants.flat().filter((line) => /\b(as|any)\b/.test(line))).toEqual([])
   })
@@ -121,6 +130,136 @@ describe("A variant", () => {
     expect(Raft.variant({ name: "a", on: { Prepare: Role.ignore } }).name).toBe("a")
     // @ts-expect-error: a term is a number
     expect(Raft.variant({ name: "b", on: { Vote: (state) => Role.ignore({ ...state, term: "1" }) } }).name).toBe("b")
+  })
+})
+
+describe("A variant that replaces the handler of a timer", () => {
+  const exploreTakeover = Effect.fnUntraced(function* (protocol: typeof Raft.raft) {
+    const worlds = (yield* standardWorlds(protocol)).filter(({ name }) => name === "takeover")
+    return yield* Effect.forEach(worlds, (world) => Explore.check(world))
+  })
+
+  it("makes Raft ask for votes without a pre-vote", () => {
+    const askedBy = ({ makeReplica }: typeof plainRaft) => {
+      const replicas = new Replicas(makeReplica, "abc")
+      replicas.fire("a", "Election")
+      return tagsOf(replicas.flying)
+    }
+    expect(askedBy(eagerRaft)).toEqual(["PreVote", "PreVote"])
+    expect(askedBy(plainRaft)).toEqual(["RequestVote", "RequestVote"])
+  })
+
+  it.effect("is explored with that handler, although the worlds skip pre-votes", () =>
+    Effect.gen(function* () {
+      const usurping = Raft.variant({
+        name: "usurping",
+        onTimer: {
+          Election: (state, context, { rules }) => OrderedLog.lead({ ...state, term: 1 }, context, rules),
+        },
+      })
+      expect(yield* exploreTakeover(plainRaft)).toMatchObject([{ verdict: "holds" }])
+      for (const wrong of [usurping, usurping.variant({ name: "heir" })]) {
+        const [report] = yield* exploreTakeover(wrong)
+        expect(report?.counterexamples).toHaveLength(1)
+      }
+    }))
+
+  it("may be one of Paxos, of PBFT, or of a log with a timer of its own", () => {
+    const self = Address.make(id("a"), "Replica")
+    const fire = (role: Role.Role, name: string) => {
+      const step = { self, from: self, members: [self.node], outputs: [], randomInt: () => 0 }
+      return runStep(role, role.initial(step), { _tag: "Timer", name }, step)
+    }
+    const fail = () => {
+      throw new Error("replaced")
+    }
+    const [, proposer, learner] = Paxos.variant({
+      name: "mine",
+      onTimer: { Proposer: { Retry: fail }, Learner: { Poll: fail } },
+    }).makeRoles({ size: 3, quorums: options(3).quorums, patience: Paxos.patience })
+    const napping = OrderedLog.make({ name: "nap", stand: Role.ignore, timers: ["Nap"], onTimer: { Nap: Role.ignore } })
+    const pbft = Pbft.pbft.variant({ name: "mine", onTimer: { Election: fail } })
+    const roles = {
+      Retry: proposer,
+      Poll: learner,
+      Nap: napping.variant({ name: "mine", onTimer: { Nap: fail } }).makeReplica(options(3)),
+      Election: pbft.makeReplica(Effect.runSync(settle(options(4).quorums))),
+    }
+    for (const [timer, role] of Object.entries(roles)) expect(() => role && fire(role, timer)).toThrow("replaced")
+  })
+})
+
+describe("A variant that adds a message and a field", () => {
+  const Ping = Message.make("Ping", { hops: Schema.Natural })
+  const state = { fields: { pings: Schema.Natural }, initial: { pings: 0 } }
+
+  it("sends and handles the message, and keeps the field through an election and a commit", () => {
+    const replicas = new Replicas(countingRaft.makeReplica, "abc")
+    replicas.elect("a")
+    replicas.propose("a", "x")
+    replicas.deliver()
+    expect(tagsOf(replicas.answers)).toEqual(["ProposalsDecided"])
+    expect(replicas.members.map((node) => replicas.state(node).timeouts)).toEqual([0, 1, 1])
+  })
+
+  it("has them in its Schemas and on its disk, beside those of its original", () => {
+    const { durable, receives, sends, state: schema } = countingRaft.makeReplica(options(3))
+    const first = new Replicas(countingRaft.makeReplica, "abc").state("a")
+    expect(durable).toEqual([...Raft.makeReplica(options(3)).durable, "timeouts"])
+    expect([first, { ...first, timeouts: "1" }].map(Schema.is(schema))).toEqual([true, false])
+    const messages = [{ _tag: "TimedOut" }, Raft.Outdated({ term: 1 }), Ping({ hops: 1 })]
+    for (const schema of [receives, sends]) expect(messages.map(Schema.is(schema))).toEqual([true, true, false])
+  })
+
+  it("has variants itself, and runs in one node with them", () => {
+    const heir = countingRaft.variant({
+      name: "heir",
+      messages: [Ping],
+      state,
+      on: { Ping: (state, { hops }) => Role.ignore({ ...state, pings: state.timeouts + hops }) },
+    })
+    const replicas = new Replicas(heir.makeReplica, "abc")
+    replicas.receive("a", "b", { _tag: "TimedOut" }, Ping({ hops: 2 }))
+    expect(replicas.state("a").pings).toBe(3)
+    expect(clashAmong([Raft.raft, countingRaft, heir], options(3))).toBeUndefined()
+  })
+
+  it.each<[object, string]>([
+    [{ onTimer: { Nap: Role.ignore } }, 'has no timer "Nap": use one of Election, Heartbeat, Lease, Rejoin'],
+    [{ onTimer: { Election: 1 } }, "onTimer.Election must be a function"],
+    [{ messages: [Raft.Vote] }, 'adds a message "Vote", which its original has: rename it, or only replace its'],
+    [{ messages: [Ping] }, 'never handles its message "Ping": add a handler to "on"'],
+    [{ messages: Ping }, "messages must be a list"],
+    [{ state: { fields: { term: Schema.Int }, initial: { term: 0 } } }, '"term", which its original has: rename it'],
+    [{ state: state.fields }, "state must be like { fields"],
+    [{ state: { ...state, initial: {} } }, 'no first value for "pings": add it to state.initial'],
+    [{ state: { ...state, durable: ["pongs"] } }, 'has no added field "pongs": use one of pings'],
+    [{ state: { ...state, durabel: [] } }, '"state.durabel"'],
+  ])("is refused with the cure, mistake %#", (changes, words) => {
+    expect(() => Raft.variant({ name: "odd", ...changes }).makeReplica(options(3))).toThrow(words)
+  })
+
+  it("does not compile with what it has not declared", () => {
+    const name = "odd"
+    const variants = [
+      // @ts-expect-error: Raft has no such timer
+      Raft.variant({ name, onTimer: { Nap: Role.ignore } }),
+      // @ts-expect-error: the field is a number
+      Raft.variant({ name, state, onTimer: { Lease: (state) => Role.ignore({ ...state, pings: "1" }) } }),
+      // @ts-expect-error: so is its first value
+      Raft.variant({ name, state: { ...state, initial: { pings: "0" } } }),
+      Raft.variant({
+        name,
+        onTimer: {
+          // @ts-expect-error: Ping is not among its messages
+          *Lease(state) {
+            yield* reply(Ping({ hops: 1 }))
+            return state
+          },
+        },
+      }),
+    ]
+    expect(variants).toHaveLength(4)
   })
 })
 

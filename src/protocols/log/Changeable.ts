@@ -1,34 +1,53 @@
 /**
- * A protocol for a replicated log that has variants: protocols that differ from it in a rule or a handler.
+ * A protocol for a replicated log that has variants: protocols that differ from it in a rule, a handler, a message or a field.
  *
  * @module
  */
+import { Struct } from "effect"
 import type * as Message from "../../role/Message.ts"
 import { knownOptions, throwFirst, unknownOptions } from "../../role/mistakes.ts"
-import type { Role } from "../../role/Role.ts"
-import { changeRules, override, type Overrides, type RuleChange } from "../../role/variants.ts"
+import type { Fields, Role, StateOf } from "../../role/Role.ts"
+import type { Additions, Overrides, RuleChange, TimerOverrides } from "../../role/variants.ts"
+import { changeRules, extension, override } from "../../role/variants.ts"
 import { type LogClaims, namesOfLog } from "../Claims.ts"
 import type { Handling, LogRules } from "./Action.ts"
 import type { Replaceable } from "./Engine.ts"
 import * as LogProtocol from "./LogProtocol.ts"
+import type { Kinds } from "./ordered/Definition.ts"
 import type { ReplicaOptions } from "./settings.ts"
 
-/** How a variant differs from its original. It keeps every claim that it does not state. */
-export interface Changes<State, Receives extends Message.Any, Rules>
+/** How a variant differs from its original. It keeps every claim that it does not state. `Timer` are the paper's own timers. */
+export interface Changes<State, Receives extends Message.Any, Rules, Timer extends string = never>
   extends Pick<LogProtocol.LogProtocol, "name" | "leastToElect">, Partial<LogClaims> {
   /** Takes the rules of the original, and returns those that differ. */
   readonly rules?: RuleChange<Rules>
   /** Handlers that replace those of the original in every mode, also while a replica has no vote. */
   readonly on?: Overrides<State, Receives, Handling<State, Receives>, Rules>
+  /** Handlers that replace those of the original's timers, in every mode too. */
+  readonly onTimer?:
+    & TimerOverrides<State, "Election" | "Heartbeat" | "Lease" | "Rejoin", Handling<State, Receives>, Rules>
+    & TimerOverrides<State, Timer, Handling<State, Receives, Timer>, Rules>
 }
 
+/** A state with further fields. */
+export type Extended<State, F extends Fields> = [keyof F] extends [never] ? State : State & StateOf<F>
+
 /** A protocol with the types of its state, its messages and its rules. */
-export interface Changeable<State extends object, Receives extends Message.Any, Rules> extends LogProtocol.LogProtocol {
+export interface Changeable<State extends object, Receives extends Message.Any, Rules, Timer extends string = never>
+  extends LogProtocol.LogProtocol {
   readonly makeReplica: (options: ReplicaOptions) => Role<State, Receives>
   /** The rules of a replica with these settings. */
   readonly rulesOf: (options: ReplicaOptions) => Rules
   /** Another protocol, with these changes. One node can run both. */
-  readonly variant: (changes: Changes<State, Receives, Rules>) => Changeable<State, Receives, Rules>
+  readonly variant: {
+    <F extends Fields = Record<never, never>, const Messages extends Kinds = readonly []>(
+      changes:
+        & Additions<F, Messages>
+        & NoInfer<Changes<Extended<State, F>, Receives | Message.Of<Messages>, Rules, Timer>>,
+    ): NoInfer<Changeable<Extended<State, F>, Receives | Message.Of<Messages>, Rules, Timer>>
+    // `Parameters` and `ReturnType` see only the last signature.
+    (changes: Changes<State, Receives, Rules, Timer>): Changeable<State, Receives, Rules, Timer>
+  }
 }
 
 /** What makes such a protocol. */
@@ -39,7 +58,7 @@ export interface Definition<State extends Replaceable, Receives extends Message.
   readonly replicaOf: (rules: Rules) => Role<State, Receives>
 }
 
-const optionsOfVariant = ["name", "rules", "on", "leastToElect", ...namesOfLog]
+const optionsOfVariant = ["name", "rules", "on", "onTimer", "messages", "state", "leastToElect", ...namesOfLog]
 
 /** The protocol whose replicas follow these rules. */
 export const make = <
@@ -52,19 +71,26 @@ export const make = <
     return rules
   }
   const makeReplica = (options: ReplicaOptions) => replicaOf(rulesOf(options))
+  const variant = (changes: Additions<Fields, Kinds> & Changes<State, Receives, Rules>): object => {
+    const { on = {}, onTimer, rules: change, ...rest } = changes
+    const claims = Struct.omit(rest, ["messages", "state"])
+    const extend = extension(claims.name, rest, on)
+    return make<State, Receives, Rules>({
+      ...stated,
+      ...knownOptions(claims, optionsOfVariant),
+      rulesOf: (options, final) => changeRules(claims.name, open(options, final), change),
+      replicaOf: (rules) => {
+        throwFirst(unknownOptions(claims.name, claims, optionsOfVariant))
+        // The additions keep all of the original's state and messages.
+        return override(extend(replicaOf(rules)) as Role<State, Receives>, on, rules, onTimer)
+      },
+    })
+  }
   return {
     ...LogProtocol.make({ ...stated, makeReplica, rulesOf }),
     makeReplica,
     rulesOf,
-    variant: ({ on = {}, rules: change, ...claims }) =>
-      make({
-        ...stated,
-        ...knownOptions(claims, optionsOfVariant),
-        rulesOf: (options, final) => changeRules(claims.name, open(options, final), change),
-        replicaOf: (rules) => {
-          throwFirst(unknownOptions(claims.name, claims, optionsOfVariant))
-          return override(replicaOf(rules), on, rules)
-        },
-      }),
+    // Only the caller knows the fields and the messages that its handlers were checked against.
+    variant: variant as Changeable<State, Receives, Rules>["variant"],
   }
 }

@@ -15,7 +15,7 @@ import type { LogState } from "./state.ts"
 
 export * from "./Action.ts"
 export { sendParts, sentSlots } from "./catchUp.ts"
-export type { Changeable, Changes } from "./Changeable.ts"
+export type { Changeable, Changes, Extended } from "./Changeable.ts"
 export { askersOf, decide, nextBatch, withdraw } from "./proposals.ts"
 export * from "./Entry.ts"
 export * from "./events.ts"

@@ -7,7 +7,7 @@ import type { Quorums } from "../../model/Quorum.ts"
 import type * as Message from "../../role/Message.ts"
 import { knownOptions, throwFirst, unknownNames, unknownOptions } from "../../role/mistakes.ts"
 import type { Program } from "../../role/Step.ts"
-import { changeRules, override, type Overrides, type RuleChange } from "../../role/variants.ts"
+import { changeRules, override, type Overrides, type RuleChange, type TimerOverrides } from "../../role/variants.ts"
 import { type Claims, names } from "../Claims.ts"
 import * as ConsensusProtocol from "../consensus/ConsensusProtocol.ts"
 import type { Accept, Accepted, Ask, Decided, Learn, Nack, Prepare, Promise, Propose } from "./messages.ts"
@@ -60,6 +60,9 @@ export type Handlers<State, Receives extends Message.Any, Sends, Timer = never, 
   PaxosRules
 >
 
+/** Handlers that replace those of one role's timers. */
+export type OnTimer<S, M, T extends string, E = never> = TimerOverrides<S, T, Program<S, M, T, E>, PaxosRules>
+
 /** How a variant differs from Paxos. It keeps every claim that it does not state. */
 export interface Changes extends Partial<Claims> {
   readonly name: string
@@ -71,13 +74,18 @@ export interface Changes extends Partial<Claims> {
     readonly Proposer?: Handlers<ProposerState, Propose | Promise | Nack | Decided, Prepare | Accept | Learn, "Retry">
     readonly Learner?: Handlers<LearnerState, Accepted | Learn, Ask | Propose | Decided, "Poll", Decided>
   }
+  /** The handlers of timers that differ, by role. */
+  readonly onTimer?: {
+    readonly Proposer?: OnTimer<ProposerState, Prepare | Accept | Learn, "Retry">
+    readonly Learner?: OnTimer<LearnerState, Ask | Propose | Decided, "Poll", Decided>
+  }
 }
 
-const optionsOfVariant = ["name", "rules", "on", ...names]
+const optionsOfVariant = ["name", "rules", "on", "onTimer", ...names]
 
 /** Paxos with these changes, as a protocol of its own. */
 export const variant = (changes: Changes): ConsensusProtocol.ConsensusProtocol => {
-  const { on = {}, rules: change, ...claims } = changes
+  const { on = {}, onTimer = {}, rules: change, ...claims } = changes
   const changed = (quorums: Quorums): PaxosRules => changeRules(claims.name, rulesOf(quorums), change)
   return ConsensusProtocol.make({
     ...paxos,
@@ -86,11 +94,12 @@ export const variant = (changes: Changes): ConsensusProtocol.ConsensusProtocol =
     makeRoles: ({ patience, quorums }) => {
       throwFirst(unknownOptions(claims.name, changes, optionsOfVariant))
       throwFirst(unknownNames(claims.name, "role", Object.keys(on), ["Acceptor", "Proposer", "Learner"]))
+      throwFirst(unknownNames(claims.name, "role with a timer", Object.keys(onTimer), ["Proposer", "Learner"]))
       const rules = changed(quorums)
       return [
         override(makeAcceptor(rules), on.Acceptor ?? {}, rules),
-        override(makeProposer(quorums, patience, rules), on.Proposer ?? {}, rules),
-        override(makeLearner(quorums, patience.poll, rules), on.Learner ?? {}, rules),
+        override(makeProposer(quorums, patience, rules), on.Proposer ?? {}, rules, onTimer.Proposer),
+        override(makeLearner(quorums, patience.poll, rules), on.Learner ?? {}, rules, onTimer.Learner),
       ]
     },
   })

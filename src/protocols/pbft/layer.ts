@@ -15,7 +15,7 @@ import { type Envelope, Network, type NetworkService } from "../../network/Netwo
 import * as Message from "../../role/Message.ts"
 import { throwFirst, unknownOptions } from "../../role/mistakes.ts"
 import type { Role } from "../../role/Role.ts"
-import { changeRules, override, type Overrides, type RuleChange } from "../../role/variants.ts"
+import { changeRules, override, type Overrides, type RuleChange, type TimerOverrides } from "../../role/variants.ts"
 import type { Storage } from "../../storage/Storage.ts"
 import { type LogClaims, maxLiars, namesOfLog, usualOfLog } from "../Claims.ts"
 import { maxCommandDepth, maxUncheckedSlots, maxWaitingFullMessages, maxWaitingMessages } from "../limits.ts"
@@ -225,6 +225,8 @@ export interface Changes extends Partial<LogClaims> {
   readonly rules?: RuleChange<PbftRules>
   /** Handlers that replace those of the original. They also get the messages of members that the replica ignores. */
   readonly on?: Overrides<State, Between | Local, Action, PbftRules>
+  /** Handlers that replace those of the original's timers. */
+  readonly onTimer?: TimerOverrides<State, "Election" | "Heartbeat", Action, PbftRules>
 }
 
 /** PBFT, or a variant of it. */
@@ -255,14 +257,14 @@ const protocolOf = (
       throw new TypeError(`${claims.name} has fixed members, and cannot run in views: they trust every member`)
     },
     rulesOf,
-    variant: ({ on = {}, rules: change, ...stated }) =>
+    variant: ({ on = {}, onTimer, rules: change, ...stated }) =>
       protocolOf(
         { ...claims, ...stated },
         (settings) => {
-          throwFirst(unknownOptions(stated.name, stated, ["name", "rules", "on", ...namesOfLog]))
+          throwFirst(unknownOptions(stated.name, stated, ["name", "rules", "on", "onTimer", ...namesOfLog]))
           return changeRules(stated.name, rulesOf(settings), change)
         },
-        (rules) => override(replicaOf(rules), on, rules),
+        (rules) => override(replicaOf(rules), on, rules, onTimer),
       ),
   }
 }

@@ -21,6 +21,7 @@ import { cancelTimer, setTimer } from "../../role/Command.ts"
 import type * as Message from "../../role/Message.ts"
 import { ignore, type Role, type Stimulus } from "../../role/Role.ts"
 import type { StepContext } from "../../role/Step.ts"
+import type { Overridden } from "../../role/variants.ts"
 import * as Model from "../explore/Model.ts"
 import { always, type Property, sometimes } from "../explore/Property.ts"
 import {
@@ -158,16 +159,18 @@ export const withPending = <State extends LogState, Receives extends Message.Any
   initial: (start) => ({ ...replica.initial(start), pending: Log.fromIterable(proposalsOf(commands)) }),
 })
 
-/** A replica that stands as soon as its election timer fires, as if all others had just agreed. */
+/** A replica that stands as soon as its election timer fires, as if all others had just agreed. A variant's handler runs first. */
 export const skippingPreVotes = <State extends Replaceable, Own extends Message.Any>(
-  replica: Role<State, Common | Own>,
+  replica: Overridden<State, Common | Own>,
 ): Role<State, Common | Own> => ({
   ...replica,
   handle(state, stimulus, context) {
     const stands = stimulus._tag === "Timer" && stimulus.name === "Election" && state.mode._tag !== "Rejoining"
     if (!stands) return replica.handle(state, stimulus, context)
     const mode = PreCandidate({ nonce: 0, agreed: context.members })
-    return replica.handle({ ...state, mode }, { _tag: "Message", message: PreVoted({ nonce: 0 }) }, context)
+    const stand = (state: State) =>
+      replica.handle({ ...state, mode }, { _tag: "Message", message: PreVoted({ nonce: 0 }) }, context) ?? ignore(state)
+    return replica.aroundTimer?.(state, "Election", context, stand) ?? stand(state)
   },
 })
 

@@ -7,7 +7,7 @@ import type { Sets } from "../../../model/Quorum.ts"
 import type * as Message from "../../../role/Message.ts"
 import type { Fields, StateOf } from "../../../role/Role.ts"
 import type { StepContext } from "../../../role/Step.ts"
-import type { RuleChange } from "../../../role/variants.ts"
+import type { Additions, RuleChange } from "../../../role/variants.ts"
 import type { LogClaims } from "../../Claims.ts"
 import type { Action, Common, Handling } from "../Action.ts"
 import type { Follower, PreCandidate } from "../state.ts"
@@ -74,21 +74,13 @@ export interface Declarations<
   Modes extends Kinds,
   Timer extends string,
   OwnRules,
-> extends Partial<LogClaims> {
+> extends Additions<F, Messages>, Partial<LogClaims> {
   /** As users write it: "my-log". */
   readonly name: string
   /** How many members must take part in an election, besides that its quorums must meet all others. Default: 1. */
   readonly leastToElect?: (members: number) => number
   /** The paper's word for the number of a leadership, such as `"term"`. It names a durable field. Default: `"round"`. */
   readonly round?: Round
-  /** The other fields of the paper. */
-  readonly state?: {
-    readonly fields: F
-    readonly initial: NoInfer<StateOf<F>>
-    readonly durable?: ReadonlyArray<NoInfer<keyof F & string>>
-  }
-  /** The messages of the paper. Each needs a handler in some mode. */
-  readonly messages?: Messages
   /** The modes besides `Follower`, `PreCandidate`, `Leader` and `Rejoining`. */
   readonly ownModes?: Modes
   /** Rules that only the protocol's own handlers read. A variant may change them like the others. */

@@ -57,7 +57,8 @@ export function make<
   Changeable.Changeable<
     State<Round, F, Message.Of<Modes>>,
     Internal<Message.Of<Messages>>,
-    Rules<State<Round, F, Message.Of<Modes>>, Message.Of<Messages>> & OwnRules
+    Rules<State<Round, F, Message.Of<Modes>>, Message.Of<Messages>> & OwnRules,
+    Timer
   >
 >
 /** Only the caller knows the types that its handlers were checked against. */
