@@ -16,6 +16,7 @@ export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
     /^(synod (start --cluster|transactions)|deno run -A examples\/two-stores)\b/,
     "test/manual/transactions.system.test.ts",
   ],
+  [/^deno run (-A )?examples\/plain-roles\.ts\b/, "test/manual/plain-roles.system.test.ts"],
   [/^deno run examples\//, "test/examples.system.test.ts"],
   [/^(synod explore|deno run -N) .* --serve$/, "test/cli/stepping.system.test.ts"],
   [/^(synod|deno run -A main\.ts) explore\b/, "test/cli/explore.test.ts"],
