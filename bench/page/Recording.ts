@@ -4,7 +4,7 @@
  * @module
  */
 import { Array as Arr, Effect, Struct } from "effect"
-import { type BenchReport, type Machine, type SuiteResult } from "../../src/testing/compare/report/Report.ts"
+import type { BenchReport, Machine, SuiteResult } from "../../src/testing/compare/report/Report.ts"
 import { commandOf, PageRefused } from "./PageRefused.ts"
 
 /** The results of a suite that did not fail. */
