@@ -5,5 +5,5 @@
  */
 import { Schema } from "effect"
 
-/** A job has used up its attempts, or has died. An attempt may still have had its effect. `message` is of its last error. */
+/** A job has used up its attempts, or has died. An attempt may still have had its effect. `message` comes from its last error. */
 export class JobFailed extends Schema.TaggedError<JobFailed>()("JobFailed", { message: Schema.String }) {}

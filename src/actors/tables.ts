@@ -36,9 +36,11 @@ const isAllOptional = ({ fields }: Schema.Struct<Schema.Struct.Fields>): boolean
   Object.keys(fields).length > 0 &&
   Object.values(fields).every(({ ast }) => SchemaAST.isOptional(SchemaAST.toEncoded(ast)))
 
-/** Without it, a struct of optional fields would read what an earlier version has stored in `value` as an empty one. */
+/** An earlier version may have stored a plain value. Without this field, a struct of optional fields would read it as empty. */
 const noValue = Schema.optionalKey(
-  Schema.Never.annotate({ message: 'it was stored as no struct; move its field "value" with Migration.rows' }),
+  Schema.Never.annotate({
+    message: 'it was stored as a plain value, not as a struct; move its field "value" with Migration.rows',
+  }),
 )
 
 /** Throws if the Schema has a field named `actor`. */

@@ -100,7 +100,7 @@ export const make = (work: Work): Worker => {
   const jsonOf = (result: Result.Result<unknown, unknown>): string =>
     JSON.stringify(
       Result.getOrElse(Result.try(() => results().encode(result)), (error) =>
-        `the job's Schema has refused its result: ${messageOf(error)}`),
+        `the job's result does not match its Schema: ${messageOf(error)}`),
     )
 
   const tooLong = `an attempt took over ${Duration.format(work.timeout)}, which is the job's option "timeout"`
@@ -138,11 +138,11 @@ export const make = (work: Work): Worker => {
     if (Exit.isSuccess(exit)) return yield* finish(Result.succeed(exit.value), null)
     // As with `Effect.retry`, only errors are retried, and no defects.
     const [failure, reason] = [Cause.findErrorOption(exit.cause), reasonOf(exit.cause)]
-    const giveUp = finish(Result.fail(new JobFailed({ message: reason })), reason)
-    if (Option.isNone(failure)) return yield* giveUp
+    const giveUp = () => finish(Result.fail(new JobFailed({ message: reason })), reason)
+    if (Option.isNone(failure)) return yield* giveUp()
     if (work.isAnswer(failure.value)) return yield* finish(Result.fail(failure.value), reason)
     const planned = yield* pauseOf(work, attempts, failure.value)
-    if (planned === undefined) return yield* giveUp
+    if (planned === undefined) return yield* giveUp()
     pause = planned
     yield* exit
   }, Effect.scoped)

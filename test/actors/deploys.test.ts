@@ -25,12 +25,12 @@ inCluster("a version that lacks a table with rows deletes no actor, because they
   expect(yield* defectOf(run((room) => room.delete))).toBe("it did not die")
 })
 
-inCluster("a state that was no struct is not read as an empty one", function* () {
+inCluster("a state that was a plain value is not read as an empty struct", function* () {
   const { deploy } = yield* TestCluster
   yield* run((room) => room.set(7 as never))
   const state = Schema.Struct({ count: Schema.optionalKey(Schema.Int) })
   yield* deploy([room([], { state, initial: {}, indexes: {} }), inbox()])
-  expect(yield* defectOf(run((room) => room.state))).toContain("was stored as no struct")
+  expect(yield* defectOf(run((room) => room.state))).toContain("was stored as a plain value")
 }, { services: [room([], { state: Schema.Int, initial: 0, indexes: {} }), inbox()] })
 
 const findingsOf = (bench: Bench, ...services: ReadonlyArray<ReplicatedService.Any>) => {

@@ -112,7 +112,7 @@ inCluster("an async worker fails once, and a success that its Schema refuses is 
   )
   yield* Effect.sleep("2 seconds")
   expect(yield* textsOf("ann")).toEqual([expect.stringContaining("without async")])
-  expect(yield* entries).toMatchObject([{ payload: expect.stringContaining("refused its result"), fault: {} }])
+  expect(yield* entries).toMatchObject([{ payload: expect.stringContaining("result does not match"), fault: {} }])
 }, reporting(careless))
 
 const discarded = hook()

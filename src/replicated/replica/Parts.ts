@@ -215,7 +215,7 @@ export class Parts {
     return undefined
   }
 
-  /** What it tells its peers of its state. */
+  /** The digests of its state, which it sends to its peers. */
   protected get digests(): Digests | undefined {
     return this.checkpoints && { run: this.core.origin, checkpoints: this.checkpoints.latest }
   }
