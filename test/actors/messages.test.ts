@@ -64,6 +64,7 @@ inCluster("a message that fails steps aside, and an operator can send it again",
   expect(yield* textsOf("ann")).toEqual(["1", "2"])
   yield* (yield* TestCluster).deploy([room(), inbox()])
   expect(yield* (yield* admin)._retry({ entry: keyOf(failed!) })).toBe(true)
+  yield* Effect.sleep("1 second")
   expect([yield* textsOf("ann"), yield* entries]).toEqual([["1", "2", "bad"], []])
 }, { services: [room(), picky] })
 

@@ -13,10 +13,12 @@ import {
   Layer,
   Queue,
   Random,
+  Scheduler,
   Schema,
   type Scope,
   Semaphore,
 } from "effect"
+import { invariant } from "../../internal/invariant.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { Membership } from "../../model/Membership.ts"
 import { NodeId } from "../../model/NodeId.ts"
@@ -43,6 +45,7 @@ import type { Settings } from "../../serve/settings/settings.ts"
 import { type Contents, Storage, StorageError, type StorageService } from "../../storage/mod.ts"
 import { SqliteDisk } from "../../storage/sqlite/serve.ts"
 import { NodeDown } from "../simulation/Cluster.ts"
+import { Gate } from "../simulation/Hardware.ts"
 import { Cluster } from "../simulation/mod.ts"
 import * as SimulatedKeys from "./keys.ts"
 import * as Peers from "./peers.ts"
@@ -191,12 +194,26 @@ class Process extends Context.Service<Process, ProcessService>()("@synod/synod/t
 /** The room of a node with the default heap. It is fixed, so that a test does the same on every machine. */
 const maxBytes = 800 * 2 ** 20
 
+/** The connections that a process opens. They carry no request once its machine has crashed. */
+const untilCrash = (reach: Reach, gate: Gate): Reach => (address) => ({
+  address,
+  connect: (listener) =>
+    reach(address).connect({
+      ...listener,
+      opened: (node, send, cluster) =>
+        listener.opened(node, (request) => gate.hasCrashed ? undefined : send(request), cluster),
+    }),
+})
+
 /** Runs the server until it fails. It starts an empty disk as the manual says. */
 const serve = Effect.fnUntraced(
   function* (program: Program, host: Host, own: ProcessDisk, serves: (services: Context.Context<Services>) => void) {
     const { admission = (same) => same, node, references, settings, ...options } = program
-    const { isReplaced, reach, registry } = host
-    const wire = yield* Network
+    const { isReplaced, registry } = host
+    const machine = yield* Effect.context<Network>()
+    const [wire, gate] = [Context.get(machine, Network), Context.get(machine, Scheduler.Scheduler)]
+    invariant(gate instanceof Gate, "a process runs on simulated hardware")
+    const reach = untilCrash(host.reach, gate)
     const { disk, isEmpty } = yield* own.mounted
     const kind: Settings["disk"] = !isEmpty || settings.join !== undefined
       ? "existing"

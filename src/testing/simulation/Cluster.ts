@@ -72,7 +72,6 @@ class Incarnation<R> {
   readonly #surroundings: Context.Context<never>
   readonly #services = Deferred.makeUnsafe<Context.Context<R>>()
   readonly #death = Deferred.makeUnsafe<never, NodeDown>()
-  #alive = true
 
   constructor(node: NodeId, hardware: Hardware, scope: Scope.Closeable) {
     this.#node = node
@@ -113,7 +112,7 @@ class Incarnation<R> {
   }
 
   get isAlive(): boolean {
-    return this.#alive
+    return !this.#gate.hasCrashed
   }
 
   /**
@@ -121,8 +120,7 @@ class Incarnation<R> {
    * lost.
    */
   kill(): void {
-    if (!this.#alive) return
-    this.#alive = false
+    if (!this.isAlive) return
     this.#hardware.endLife(this.#gate)
     this.#hardware.disk.crash()
     Deferred.doneUnsafe(this.#death, Exit.fail(new NodeDown({ node: this.#node })))
@@ -137,11 +135,11 @@ class Incarnation<R> {
   #gateNetwork(network: NetworkService): NetworkService {
     return {
       send: (envelope) => {
-        if (this.#alive) network.send(envelope)
+        if (this.isAlive) network.send(envelope)
       },
       attach: (node, deliver) =>
         network.attach(node, (envelope) => {
-          if (this.#alive) this.#gate.arrive(() => deliver(envelope))
+          if (this.isAlive) this.#gate.arrive(() => deliver(envelope))
         }),
     }
   }
@@ -151,14 +149,14 @@ class Incarnation<R> {
     // Checked again afterwards: an operation that a crash interrupts never returns.
     const ifAlive = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
       Effect.suspend(() =>
-        this.#alive
-          ? Effect.flatMap(effect, (value) => this.#alive ? Effect.succeed(value) : Effect.never)
+        this.isAlive
+          ? Effect.flatMap(effect, (value) => this.isAlive ? Effect.succeed(value) : Effect.never)
           : Effect.never
       )
     return {
       load: ifAlive(storage.load),
       write: (writes) => {
-        if (this.#alive) storage.write(writes)
+        if (this.isAlive) storage.write(writes)
       },
       sync: ifAlive(Effect.provideService(storage.sync, Clock.Clock, clock)),
       deletesCells: storage.deletesCells === true,

@@ -111,6 +111,8 @@ export class Gate implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher 
   readonly executionMode: "sync" | "async"
   readonly #scheduler: Scheduler.Scheduler
   readonly #dispatcher: Scheduler.SchedulerDispatcher
+  /** Whether the node has crashed. Its finalizers still run, and must reach nothing. */
+  hasCrashed = false
   #isShut = false
   #tasks: Array<readonly [task: Task, priority: number]> = []
   #arrived: Array<Task> = []
@@ -223,6 +225,7 @@ const assemble = (parts: Parts): Hardware => {
     },
     endLife: (gate) => {
       if (life === gate) life = undefined
+      gate.hasCrashed = true
       gate.open()
     },
     surroundings: (gate) => {
