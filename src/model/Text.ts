@@ -5,10 +5,8 @@
  * @module
  */
 import { Equal, Hash, Schema, SchemaTransformation } from "effect"
+import { knobs } from "../internal/knobs.ts"
 import { unchecked } from "./storable/Storable.ts"
-
-/** A text that is shorter than this stays a string. */
-export const longLength = 16_384
 
 /** Reads a text from its place on a disk. Throws if the disk fails. */
 export type Source = () => string
@@ -63,7 +61,7 @@ export class LongText implements Equal.Equal {
 export type Text = string | LongText
 
 /** The text with this content. */
-export const of = (content: string): Text => content.length < longLength ? content : new LongText(content)
+export const of = (content: string): Text => content.length < knobs.longTextLength ? content : new LongText(content)
 
 /** The content of a text. */
 export const read = (text: Text): string => typeof text === "string" ? text : text.read()

@@ -23,9 +23,6 @@ export const maxNodes = 25
 /** The vacated addresses that a view remembers. */
 export const maxVacated = 64
 
-/** The messages of later views that a node keeps. They save the first election of a view from a timeout. */
-export const maxEarlyMessages = 16
-
 // Primary/backup
 
 /** The highest `missedPings`. A roster grows with it. **Stored:** the view service refuses a higher one. */
@@ -35,9 +32,6 @@ export const maxMissedPings = 100
 
 /** The length of the name of a transaction, in code points. */
 export const maxTransactionNameLength = 256
-
-/** The transactions that one message lists. */
-export const maxListedTransactions = 4096
 
 // PBFT
 

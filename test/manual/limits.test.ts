@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs"
 import { expect, it } from "vitest"
 import { maxLogBytes, minLogBytes } from "../../src/cli/backup/Archive.ts"
 import * as files from "../../src/cli/files/limits.ts"
+import { knobs } from "../../src/internal/knobs.ts"
 import * as client from "../../src/replicated/client/limits.ts"
 import * as machine from "../../src/replicated/machine/limits.ts"
 import * as replica from "../../src/replicated/replica/limits.ts"
@@ -23,7 +24,7 @@ const inCode = {
   "headers of a call": [wire.maxHeadersLength],
   "an `Idempotency-Key`": [machine.maxIdempotencyKeyLength],
   "a client's calls in flight, and likewise its reads": [client.maxInFlight],
-  "length of those calls, and of those reads": [client.maxInFlightLength],
+  "length of those calls, and of those reads": [knobs.maxInFlightLength],
   "sessions": [standard.sessions],
   "life of an unused session": [standard.sessionTimeToLiveMs],
   "kept answers, one or all together": [standard.answersLength],

@@ -1,9 +1,10 @@
 import { expect, it } from "@effect/vitest"
 import { Equal, Schema } from "effect"
+import { knobs } from "../../src/internal/knobs.ts"
 import * as Storable from "../../src/model/storable/Storable.ts"
 import * as Text from "../../src/model/Text.ts"
 
-const long = "x".repeat(Text.longLength)
+const long = "x".repeat(knobs.longTextLength)
 
 it("only a long text is wrapped, and it is stored as a string", () => {
   expect(Text.of(long.slice(1))).toBe(long.slice(1))

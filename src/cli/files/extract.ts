@@ -4,6 +4,7 @@
  * @module
  */
 import { Iterable, Result, type Schema } from "effect"
+import { knobs } from "../../internal/knobs.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { RowStores } from "../../model/RowStore.ts"
 import { partAt } from "../../model/storable/Storable.ts"
@@ -14,7 +15,7 @@ import { storedStateOf } from "../../replicated/machine/deploy/Upkeep.ts"
 import { tablesOf } from "../../replicated/machine/operator/NamedTable.ts"
 import type { Compiled } from "../../replicated/machine/Procedure.ts"
 import { StoredTables, tablesIn, tooLarge } from "../../replicated/machine/rows/StoredTables.ts"
-import { advance, costOfRow, rowsPerStep, type Work } from "../../replicated/machine/snapshot/Work.ts"
+import { advance, costOfRow, type Work } from "../../replicated/machine/snapshot/Work.ts"
 import { StateMachine } from "../../replicated/machine/StateMachine.ts"
 import { isRows, toJson, untransformed } from "../../replicated/machine/stored/Stored.ts"
 import type { StoredState } from "../../replicated/machine/StoredState.ts"
@@ -34,7 +35,7 @@ function* unload(machine: StateMachine, stores: RowStores): Work<void> {
   }
   machine.catchUp()
   while (machine.tables !== undefined && machine.tables.write(records, { batches, underWay: 0 }) > 0) {
-    yield rowsPerStep * costOfRow
+    yield knobs.rowsPerStep * costOfRow
   }
   machine.readRecords()
 }

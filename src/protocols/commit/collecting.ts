@@ -5,12 +5,12 @@
  * @module
  */
 import { Schema } from "effect"
+import { knobs } from "../../internal/knobs.ts"
 import * as Address from "../../model/Address.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { send } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
 import * as Role from "../../role/Role.ts"
-import { maxListedTransactions } from "../limits.ts"
 
 /** A transaction of an initiator. Its name may be used again, but its number never is. */
 export const Numbered = Schema.Struct({ name: Schema.String, number: Schema.Natural })
@@ -39,8 +39,8 @@ export const noneEnded: Ended = { below: 0, except: [] }
 
 /** All below `next` that are not `open`, as far as one message can say it. `open` must ascend. */
 export const endedOf = (next: number, open: ReadonlyArray<number>): Ended => ({
-  below: open[maxListedTransactions] ?? next,
-  except: open.slice(0, maxListedTransactions),
+  below: open[knobs.maxListedTransactions] ?? next,
+  except: open.slice(0, knobs.maxListedTransactions),
 })
 
 /** Whether the transaction with this number is among them. */

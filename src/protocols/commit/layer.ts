@@ -17,6 +17,7 @@ import {
   Schema,
   type Scope,
 } from "effect"
+import { knobs } from "../../internal/knobs.ts"
 import { type Forms, only } from "../../internal/options.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Network, NodeIdTaken } from "../../network/Network.ts"
@@ -33,7 +34,7 @@ import {
   type ResourceService,
   type Work,
 } from "../AtomicCommit.ts"
-import { maxListedTransactions, maxTransactionNameLength } from "../limits.ts"
+import { maxTransactionNameLength } from "../limits.ts"
 import {
   type Ended,
   endedOf,
@@ -241,7 +242,7 @@ class Initiator {
     const ended = endedOf(this.#ledger.next(), [...this.#open.keys()].sort((a, b) => a - b))
     const requests = members.flatMap((member) => {
       const transactions = open.filter(({ missing, outcome }) => outcome !== undefined && missing.has(member))
-        .slice(0, maxListedTransactions).map(({ begun, name }): Numbered => ({ name, number: begun.number }))
+        .slice(0, knobs.maxListedTransactions).map(({ begun, name }): Numbered => ({ name, number: begun.number }))
       const hasNews = transactions.length > 0 || isNewer(ended, this.#confirmedBy(member))
       return hasNews ? [[member, Finish({ transactions, ended })] as const] : []
     })

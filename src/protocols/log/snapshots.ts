@@ -4,6 +4,7 @@
  * @module
  */
 import { invariant } from "../../internal/invariant.ts"
+import { knobs } from "../../internal/knobs.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import * as Log from "../../model/Log.ts"
 import type { Attachment } from "../../model/RowStore.ts"
@@ -45,9 +46,6 @@ export function* reportLog<State extends Stored>(state: State): Reporting<State>
   return chosen === state.chosen ? state : { ...state, chosen }
 }
 
-/** Measuring more slots than this would stop the node. Earlier ones are taken to be as long as these, on average. */
-const measuredLength = 4_194_304
-
 /** A checkpoint takes long to send. So each of its parts lets the log keep a little more, up to this many parts. */
 const [lengthPerAttached, slotsPerAttached, maxAttached] = [16_384, 16, 1024]
 
@@ -71,7 +69,7 @@ const firstKept = (
   for (let slot: number = end; slot > lowest; slot--) {
     length += JsonLength.ofAll(entryAt(log, slot - 1).commands)
     if (length > maxLength) return slot
-    if (length > measuredLength) return Math.max(lowest, end - Math.floor((end - slot + 1) * maxLength / length))
+    if (length > knobs.measuredLength) return Math.max(lowest, end - Math.floor((end - slot + 1) * maxLength / length))
   }
   return lowest
 }
@@ -90,7 +88,7 @@ export function* compact<State extends Stored>(
   // After a crash the replica may know fewer decided slots than its service, which will ask again.
   if (from.node !== self.node || end > state.chosen || end <= state.snapshot.end) return state
   // A long snapshot and the incoming one would push each other out, again and again.
-  if (parts.length >= partsAtOnce && isReceiving(state)) return state
+  if (parts.length >= knobs.partsPerSync && isReceiving(state)) return state
   const both = Image.stage(state, 0, parts.slice(0, upTo))
   if (upTo !== undefined) return { ...state, incoming: null, parts: both }
   const image = checksum === undefined ? Image.of(end, Text.lazily(parts)) : { end, length: parts.length, checksum }
@@ -106,9 +104,6 @@ export function* compact<State extends Stored>(
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Snapshots on their way from the service of a node to its replica, a few parts at a time.
-
-/** How many parts of a snapshot one sync writes: half a million characters at most. */
-export const partsAtOnce = 8
 
 const isInMemory = (part: Text.Text): boolean => typeof part !== "string" && !part.isOnDisk
 
@@ -135,7 +130,7 @@ export class Draft {
   add(part: string): boolean {
     this.ofRest = Checksum.join(this.ofRest, Checksum.of(part))
     const upTo = this.texts.push(Text.of(part))
-    if (upTo % partsAtOnce !== 0) return false
+    if (upTo % knobs.partsPerSync !== 0) return false
     this.send(Compact({ end: this.end, parts: this.parts, upTo }))
     return true
   }
@@ -149,8 +144,8 @@ export class Draft {
   /** The messages that repeat parts which have not reached the disk. The replica may have crashed, or needed their place. */
   *repeats(): Generator<Compact> {
     const { end, parts } = this
-    for (let upTo = partsAtOnce; upTo < parts.length; upTo += partsAtOnce) {
-      if (parts.slice(upTo - partsAtOnce, upTo).some(isInMemory)) yield Compact({ end, parts, upTo })
+    for (let upTo = knobs.partsPerSync; upTo < parts.length; upTo += knobs.partsPerSync) {
+      if (parts.slice(upTo - knobs.partsPerSync, upTo).some(isInMemory)) yield Compact({ end, parts, upTo })
     }
   }
 

@@ -10,6 +10,7 @@
  * @module
  */
 import { invariant } from "../../internal/invariant.ts"
+import { knobs } from "../../internal/knobs.ts"
 import * as Address from "../../model/Address.ts"
 import type { Ballot } from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
@@ -36,9 +37,6 @@ export interface Parts {
   /** The files that may replace the parts of the checkpoint. Absent once the receiver has asked for those parts. */
   readonly offer?: Offer
 }
-
-/** A longer chunk of files would take too long to write and sync. */
-const maxChunkLength = 2 ** 20
 
 /** The longest time that one message of a transfer may take, in shortest election timeouts. */
 export const maxWait = 32
@@ -86,7 +84,7 @@ export function* serve(
   yield* emit(Served({ node: from.node, first, received: { image, length: index }, isLast: false }))
   const offer = attachment && (index < own || index >= image.length) ? attachedFiles?.offer(attachment.name) : undefined
   if (attachedFiles !== undefined && offer !== undefined && index >= image.length) {
-    const maxLength = Math.min(Math.max(maxMessageLength, maxPartLength), maxChunkLength)
+    const maxLength = Math.min(Math.max(maxMessageLength, maxPartLength), knobs.maxChunkLength)
     return { image, index, parts: [attachedFiles.chunk(offer, index - image.length, maxLength)], offer }
   }
   const end = Math.min(index - index % maxParts + maxParts, image.length)

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { knobs } from "../../internal/knobs.ts"
 import * as Address from "../../model/Address.ts"
 import * as Log from "../../model/Log.ts"
 import type { NodeId } from "../../model/NodeId.ts"
@@ -88,9 +89,6 @@ export function* catchUp(state: State, context: Context): Action {
   return yield* ask({ ...state, incoming, source: node === undefined ? null : { node, age: 0 } })
 }
 
-/** The weight at which an answer with slots is full. Checking it must not stop the receiver for long. */
-const fullWeight = 2 ** 18
-
 function* serveSlots(state: State, first: number, context: Context): Action {
   const { chosen, log, proofs, stable } = state
   const end = Math.min(chosen, first + Math.min(maxFetchedSlots, context.rules.maxTransfer))
@@ -98,7 +96,7 @@ function* serveSlots(state: State, first: number, context: Context): Action {
   let weight = 0
   for (let slot = first; slot < end; slot++) {
     const batch = at(log, slot)
-    if (slot > first && weight + weightOf(batch) > fullWeight) break
+    if (slot > first && weight + weightOf(batch) > knobs.fullFetchLength) break
     slots.push({ batch, commits: at(proofs, slot).commits })
     weight += weightOf(batch)
   }

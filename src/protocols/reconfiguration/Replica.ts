@@ -5,13 +5,13 @@
  * @module
  */
 import { Schema } from "effect"
+import { knobs } from "../../internal/knobs.ts"
 import * as Address from "../../model/Address.ts"
 import { send } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
 import { isUnchecked } from "../../role/mistakes.ts"
 import type { Fields, Role } from "../../role/Role.ts"
 import type { StepContext } from "../../role/Step.ts"
-import { maxEarlyMessages } from "../limits.ts"
 import { Compact, ProposalRefused, ProposalsUnresolved, Propose, ReadIndex, ReadRefused } from "../log/messages.ts"
 import { Notice } from "../log/Notice.ts"
 import type { ReplicaOptions } from "../log/settings.ts"
@@ -43,7 +43,7 @@ import { deliver, greetFounders, isOfClient, meetFounder, run, start, startRepli
 
 /** Keeps a message of a later view, and catches up with its sender. */
 const postpone = (state: State, message: InView, context: StepContext, setup: Setup.Setup): Action => {
-  const early = [...state.early, { from: context.from, message }].slice(-maxEarlyMessages)
+  const early = [...state.early, { from: context.from, message }].slice(-knobs.maxEarlyMessages)
   return Copying.catchUp({ ...state, early }, context, setup)
 }
 

@@ -5,6 +5,7 @@
  * @module
  */
 import { Effect, Equal, Fiber, Layer, Option, Schema, type Scope, Stream } from "effect"
+import { knobs } from "../../internal/knobs.ts"
 import { checkOptions, type Forms, only } from "../../internal/options.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { advance, Slot } from "../../model/Slot.ts"
@@ -36,9 +37,6 @@ const Cells = Schema.Struct({
 type Cells = typeof Cells.Type
 const decode = Schema.decodeUnknownEffect(Cells)
 const decodeSnapshot = Schema.decodeEffect(Schema.fromJsonString(Cells))
-
-/** The fewest slots between two snapshots. */
-const snapshotEvery = 256
 
 const failing = (operation: StorageError["operation"]) => ({ message }: Error) =>
   new StorageError({ operation, problem: message })
@@ -112,7 +110,7 @@ export class ReplicatedDisk {
       }
       this.#next = advance(slot)
       this.#applied.notify()
-      if (this.#next - this.#snapshotEnd >= Math.max(snapshotEvery, this.#cells.size)) yield* this.#compact()
+      if (this.#next - this.#snapshotEnd >= Math.max(knobs.coordinatorSlots, this.#cells.size)) yield* this.#compact()
     })
   }
 

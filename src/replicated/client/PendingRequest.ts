@@ -4,10 +4,11 @@
  * @module
  */
 import { invariant } from "../../internal/invariant.ts"
+import { knobs } from "../../internal/knobs.ts"
 import type { Deadlines } from "../../internal/time/Deadlines.ts"
 import type { Request, Response } from "../wire/messages.ts"
 import type { Rejected, TokenRefused } from "./errors.ts"
-import { maxInFlight, maxInFlightLength } from "./limits.ts"
+import { maxInFlight } from "./limits.ts"
 
 /**
  * A response that settles a request, or the refusal of the client's token by all nodes. Here `Unavailable` is final.
@@ -207,7 +208,7 @@ export class InFlightLimiter {
   private hasRoomFor(length: number): boolean {
     if (this.running.size === 0) return true
     // One request is enough to find out whether answers come again.
-    return !this.isStalled && this.runningLength + length <= maxInFlightLength && !this.isWindowFull
+    return !this.isStalled && this.runningLength + length <= knobs.maxInFlightLength && !this.isWindowFull
   }
 
   private get isWindowFull(): boolean {

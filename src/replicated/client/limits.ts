@@ -10,17 +10,8 @@
  */
 export const maxInFlight = 1024
 
-/**
- * The greatest `JsonLength` of their payloads together. That is enough to keep a network busy. With more, heartbeats on
- * the connection would arrive too late.
- */
-export const maxInFlightLength = 2_097_152
-
 /** The most lanes for one kind of request: calls, linearizable reads, or stale reads. */
 export const maxLanes = 32
-
-/** A watch pauses while the changes of this many calls wait for its reader. */
-export const maxUnreadChanges = 1024
 
 /** The longest frame that a node may send, in bytes. A browser has its own limit. */
 export const maxResponseBytes: number = 64 * 2 ** 20

@@ -4,11 +4,11 @@
  * @module
  */
 import { Array as Arr, Effect, Stream } from "effect"
+import { knobs } from "../../internal/knobs.ts"
 import type { Caller } from "../wire/calls.ts"
 import { Changed, type Request, Unwatch, Watch, type Watching } from "../wire/messages.ts"
 import type { Topics } from "../wire/watches.ts"
 import { ChangesCompacted, Rejected, Unavailable, type WatchError } from "./errors.ts"
-import { maxUnreadChanges } from "./limits.ts"
 import { type Answer, PendingRequest, rejectionOf } from "./PendingRequest.ts"
 import type { Route } from "./Route.ts"
 import { type OpenStream, streamOf } from "./streams.ts"
@@ -103,7 +103,7 @@ class PendingWatch extends PendingRequest {
     const { unread } = this
     if (!Arr.isArrayNonEmpty(unread)) return this.failure ?? Effect.andThen(this.told, this.read)
     this.unread = []
-    if (unread.length >= maxUnreadChanges && this.failure === undefined) this.route.ask(this)
+    if (unread.length >= knobs.maxUnreadChanges && this.failure === undefined) this.route.ask(this)
     return Effect.succeed(unread)
   })
 
@@ -134,7 +134,7 @@ class PendingWatch extends PendingRequest {
     // Only the latest progress matters to the reader.
     if (this.unread.at(-1)?.changes.length === 0) this.unread.pop()
     this.unread.push(changed)
-    if (this.unread.length >= maxUnreadChanges) this.at?.link.forget(this)
+    if (this.unread.length >= knobs.maxUnreadChanges) this.at?.link.forget(this)
     this.wake()
   }
 

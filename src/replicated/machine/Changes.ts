@@ -7,6 +7,7 @@
 import CRC32 from "crc-32"
 import { Exit, Predicate, Schema } from "effect"
 import { violated } from "../../internal/invariant.ts"
+import { knobs } from "../../internal/knobs.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { include, type Position, type Topics } from "../wire/watches.ts"
 import { type Limits, maxEpochs } from "./limits.ts"
@@ -247,9 +248,6 @@ const onlyOf = <A>(all: ReadonlyArray<A> | undefined): A | undefined => all?.len
 
 type Appended = readonly [changes: Changes, limits: Limits, topics: TopicsOfChanges]
 
-/** The most calls that wait for `catchUp`. */
-const maxAppended = 1024
-
 /** The changes of a service, from index 1 on. The oldest are dropped when there are too many. */
 export class ChangeHistory {
   private start: number
@@ -322,7 +320,7 @@ export class ChangeHistory {
 
   /** Adds the changes of a call. */
   append(...call: Appended): void {
-    if (this.appended.push(call) === maxAppended) this.catchUp()
+    if (this.appended.push(call) === knobs.maxAppended) this.catchUp()
   }
 
   /** Links the appended calls, and drops the oldest ones. Whatever depends on that does it first. */

@@ -8,6 +8,7 @@
  * @module
  */
 import { invariant, violated } from "../../internal/invariant.ts"
+import { knobs } from "../../internal/knobs.ts"
 import { type Interval, under } from "../../model/RowStore.ts"
 import { type Definition, unplacedIn } from "../../model/table/Definition.ts"
 import { type Key, spanOf } from "../../model/table/Key.ts"
@@ -59,9 +60,6 @@ export class TableReads implements Observer {
 /** The space of the fields outside tables, and the position of `call.index` in it. */
 const [rest, callIndex] = ["", "index"]
 
-/** A space with more intervals gets a single one around them all. */
-const maxIntervals = 256
-
 const spaceOf = ({ name }: Place, index: string | undefined): string => index === undefined ? name : `${name} ${index}`
 
 const positionOf = (key: Key, indexKey?: Key): string =>
@@ -104,7 +102,7 @@ const intervalsOf = ({ fields, tables }: Access): ReadonlyMap<string, ReadonlyAr
     for (const key of keys) add(spaceOf(place, undefined), under(positionOf(key)))
     for (const scan of scans) add(spaceOf(place, scan.range.index), intervalOf(scan, place.definition))
   }
-  for (const [space, all] of spaces) if (all.length > maxIntervals) spaces.set(space, [all.reduce(around)])
+  for (const [space, all] of spaces) if (all.length > knobs.maxIntervals) spaces.set(space, [all.reduce(around)])
   return spaces
 }
 

@@ -5,6 +5,7 @@
  */
 import { Effect, Option } from "effect"
 import { violated } from "../../internal/invariant.ts"
+import { knobs } from "../../internal/knobs.ts"
 import { rest } from "../../internal/time/rest.ts"
 import { CureOfLoss } from "../../model/Membership.ts"
 import * as Slot from "../../model/Slot.ts"
@@ -33,9 +34,6 @@ interface Dependencies extends Pick<Core, "log" | "machine" | "budget"> {
   /** Called when a snapshot has replaced the state. */
   readonly onRestored: () => void
 }
-
-/** How many slots, entries and due rows to apply before other work has a turn. */
-const entriesAtOnce = 512
 
 /**
  * How many of them to apply at once while a node replays its log after a start. Its code is still cold, and it needs
@@ -168,7 +166,7 @@ export class Applier {
     // A snapshot would slow down the replay, and be out of date at its end.
     if (this.end >= this.replayEnd) this.with.compactor.compactIfDue(this.end, "busy")
     this.with.onProgress()
-    if (++this.sincePause < (slot < this.replayEnd ? replayedAtOnce : entriesAtOnce)) return true
+    if (++this.sincePause < (slot < this.replayEnd ? replayedAtOnce : knobs.entriesAtOnce)) return true
     this.sincePause = 0
     return false
   }

@@ -5,6 +5,7 @@
  */
 import { Cause, Option } from "effect"
 import { invariant, violated } from "../../internal/invariant.ts"
+import { knobs } from "../../internal/knobs.ts"
 import type { ProposeError } from "../../protocols/ReplicatedLog.ts"
 import { type Answer, type Batch, Configure, type Entry } from "../machine/Batch.ts"
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
@@ -14,7 +15,7 @@ import type { NotLeader, Unavailable, Unknown } from "../wire/messages.ts"
 import type { ServiceClock } from "./clocks.ts"
 import type { Identification } from "./cluster.ts"
 import type { Core } from "./core.ts"
-import { fullBatchLength, maxBatchRequests, maxOpenRequests } from "./limits.ts"
+import { maxOpenRequests } from "./limits.ts"
 
 /** The outcome of a request whose batch is not known to be decided. It reveals nothing that a handler has computed. */
 export type Unanswered = Omit<NotLeader, "id"> | Omit<Unavailable, "id"> | Omit<Unknown, "id">
@@ -108,7 +109,11 @@ export class RequestQueue {
   }
 
   /** Makes the batch that follows a state, with at most so many requests. */
-  take(rules: number, after: Pick<MachineState, "batches" | "limits">, maxCount: number = maxBatchRequests): Draft {
+  take(
+    rules: number,
+    after: Pick<MachineState, "batches" | "limits">,
+    maxCount: number = knobs.maxBatchRequests,
+  ): Draft {
     const [requests, limits] = [this.shift(maxCount), this.with.limits(rules)]
     if (maxCount > 0 && !Limits.equals(after.limits, limits)) {
       requests.unshift({ entry: Configure({ limits }), length: 0, resolve: ignore })
@@ -150,7 +155,7 @@ export class RequestQueue {
     if (this.again.length > 0) this.waiting = [...this.again.splice(0), ...this.waiting]
     let [count, length] = [0, 0]
     for (const request of this.waiting) {
-      if (count === maxCount || length >= fullBatchLength) break
+      if (count === maxCount || length >= knobs.fullBatchLength) break
       count++
       length += request.length
     }

@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect, Option, type Schema } from "effect"
+import { knobs } from "../../internal/knobs.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { longRest, rest } from "../../internal/time/rest.ts"
 import type { RowStores } from "../../model/RowStore.ts"
@@ -14,7 +15,6 @@ import { importing, StoredTables, type StoreImage, tooLarge } from "../machine/r
 import type { StateMachineImage } from "../machine/snapshot/Image.ts"
 import type { Work } from "../machine/snapshot/Work.ts"
 import type { Core } from "./core.ts"
-import { maxUnstoredChanges } from "./limits.ts"
 import { bytesIn } from "./MemoryBudget.ts"
 import type { Leader } from "./writeSets/Leader.ts"
 
@@ -32,9 +32,6 @@ const maxLengthPerLook = 2 ** 22
 
 /** The share of `heapLength` for each of the two generations of the cache. */
 const cacheShare = 1 / 16
-
-/** A snapshot with more parts takes seconds to read. */
-const manyParts = 256
 
 /** The store of one replica. */
 export class RowKeeper {
@@ -60,7 +57,7 @@ export class RowKeeper {
 
   /** Does the work of starting from a snapshot. A later one must not take its checkpoint away, and earlier ones go afterwards. */
   restoring<E>({ attachment, end, parts }: Snapshot, work: Effect.Effect<void, E>): Effect.Effect<void, E> {
-    if (attachment === undefined) return parts.length > manyParts ? this.spilling(work, end) : work
+    if (attachment === undefined) return parts.length > knobs.manyParts ? this.spilling(work, end) : work
     const hold = Effect.sync(() => this.with.stores.hold(attachment.name))
     return Effect.andThen(Effect.acquireUseRelease(hold, () => work, Effect.sync), this.dropUnused)
   }
@@ -109,7 +106,7 @@ export class RowKeeper {
     if (tables !== undefined) this.follow(tables)
     this.isBehind = waiting > 1
     this.isMovingIn &&= this.isBehind
-    leader.throttle(waiting > maxUnstoredChanges && !this.isMovingIn)
+    leader.throttle(waiting > knobs.maxUnstoredChanges && !this.isMovingIn)
     if (waiting === 0) return this.reclaim()
     if (this.isWriteDue) return
     this.isWriteDue = true

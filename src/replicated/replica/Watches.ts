@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { knobs } from "../../internal/knobs.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import type { ChangeHistory, Changes, Indexed, TopicLink } from "../machine/Changes.ts"
 import { Changed, ChangesCompacted, type Response, Unavailable, Watching } from "../wire/messages.ts"
@@ -261,9 +262,6 @@ class TopicIndex<A extends Interested> {
   }
 }
 
-/** The most visits in one turn of the event loop. */
-const visitsPerTurn = 500
-
 /** Visits its members in rounds, with a pause after each. It visits a few at a time, so that the node never blocks for long. */
 class Rounds<A> {
   private readonly members = new Set<A>()
@@ -297,7 +295,7 @@ class Rounds<A> {
   }
 
   private go(left: Iterator<A>): void {
-    for (let visited = 0; visited < visitsPerTurn; visited++) {
+    for (let visited = 0; visited < knobs.visitsPerTurn; visited++) {
       const { done, value } = left.next()
       if (done === true) {
         this.cancel = this.members.size === 0 ? undefined : this.pause()

@@ -17,6 +17,7 @@ import {
   type Scope,
   Stream,
 } from "effect"
+import { knobs } from "../../internal/knobs.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { safely } from "../../internal/time/timeLimit.ts"
 import { Timers } from "../../internal/time/Timers.ts"
@@ -205,14 +206,11 @@ const slicesOf = ({ within }: Timers, clock: Clock.Clock): BeginSlice =>
     return () => monotonicMs(clock) > endMs
   }
 
-/** The most that a slice may cost. It takes some milliseconds, and in a simulation nothing else ends a slice. */
-const costOfSlice = 524_288
-
 /** Runs long work in slices: the first at once, with a rest after each. Fails with whatever the work throws. */
 export const inSlices = <A>(work: Work<A>, rest: Effect.Effect<void>): Effect.Effect<A, unknown> =>
   Effect.gen(function* () {
     const beginSlice = slicesOf(yield* Timers, yield* Clock.Clock)
-    const slice = Effect.try({ try: () => advance(work, costOfSlice, beginSlice()), catch: (error) => error })
+    const slice = Effect.try({ try: () => advance(work, knobs.sliceLength, beginSlice()), catch: (error) => error })
     for (;; yield* rest) {
       const result = yield* slice
       if (result.done === true) return result.value

@@ -8,12 +8,6 @@
 /** The greatest `JsonLength` of a payload and what middleware provides, unless the options give another. */
 export const defaultMaxPayloadLength = 1_048_576
 
-/** The most requests in a batch. */
-export const maxBatchRequests = 256
-
-/** A batch takes no further request once its payloads have this `JsonLength`. */
-export const fullBatchLength = 131_072
-
 /** The most requests that wait for the log, or for their outcome. */
 export const maxOpenRequests = 65_536
 
@@ -26,17 +20,8 @@ export const maxWaitingReads = 65_536
  */
 export const maxWatches = 16_384
 
-/** The answers to live queries that are kept for equal queries, in UTF-16 units. */
-export const maxKeptAnswersLength: number = 2 ** 23
-
-/** A connection gets no further answers to live queries made while about this much of them waits for it. */
-export const maxUnsentAnswersLength: number = 2 ** 20
-
 /** How long middleware may take to let a request in. It is half of a client's default timeout. */
 export const middlewareTimeoutMs = 5000
-
-/** A leader proposes nothing while more changes than this wait for its store of rows. */
-export const maxUnstoredChanges = 16_384
 
 /** How many stopped runs of handlers are remembered. The oldest are forgotten first. */
 export const maxOverruns = 1024
@@ -49,9 +34,6 @@ export const maxSeries = 2000
 
 /** The bundles that wait for the log, with an allowance for each. */
 export const maxPoolLength: number = 2 ** 24
-
-/** The verified bundles that are kept, so that each is checked once on its way through a node. */
-export const maxVerifiedLength: number = 2 ** 22
 
 /** The latest responses, which are kept for clients whose bundle arrives after the log has it. */
 export const maxRepliesLength: number = 2 ** 22

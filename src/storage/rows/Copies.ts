@@ -10,6 +10,7 @@
 import { Buffer } from "node:buffer"
 import { crc32 } from "node:zlib"
 import { Equal } from "effect"
+import { knobs } from "../../internal/knobs.ts"
 import type { CheckpointFiles, ChunkReceipt, Offer } from "../../model/RowStore.ts"
 import type { Engine, File, Reader, Staging } from "./Engine.ts"
 import { after, savedIn } from "./Stretches.ts"
@@ -21,9 +22,6 @@ const headLength = 64
 const checksumOf = ({ name }: Offer, position: number, file: string, bytes: Uint8Array): string =>
   `${crc32(bytes, crc32(`${name} ${position} ${file}`))}`
 
-/** A slice of the check ends with the stretch that reaches one of these. */
-const [keysPerSlice, lengthPerSlice] = [16_384, 2 ** 22]
-
 /** Reads all of a checkpoint, and yields between slices. Throws if it is damaged. */
 function* checking(reader: Reader): Generator<void, void> {
   let [from, keys, length] = [after(""), 0, 0]
@@ -31,7 +29,7 @@ function* checking(reader: Reader): Generator<void, void> {
   for (const stretch of stretches) {
     keys += stretch.count
     length += stretch.length
-    if (keys < keysPerSlice && length < lengthPerSlice && stretch !== stretches.at(-1)) continue
+    if (keys < knobs.checkedKeys && length < knobs.checkedLength && stretch !== stretches.at(-1)) continue
     yield
     const to = after(stretch.last)
     if (reader.count({ from, to }) !== keys) throw new Error("it has other rows than it has counted")

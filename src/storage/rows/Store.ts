@@ -6,6 +6,7 @@
 import { Effect, Schema } from "effect"
 import { crc32 } from "../../internal/hashes.ts"
 import { invariant } from "../../internal/invariant.ts"
+import { knobs } from "../../internal/knobs.ts"
 import { rest } from "../../internal/time/rest.ts"
 import {
   type Attachment,
@@ -23,12 +24,6 @@ import { after, intervalOf, lengthOf, savedIn, spaceOf, type Stretch, Stretches 
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Remembers where texts were removed. A removal writes only a few bytes, so by itself a database may never get round to freeing their space.
-
-/** Less garbage is left alone. */
-const minGarbageLength = 2 ** 23
-
-/** The most that one compaction should copy. The last checkpoint keeps the old files, so the disk needs that much room. */
-const maxCopiedLength = 2 ** 27
 
 /** The bounds and the length of what was removed from a space. */
 const Removed = Schema.Struct({ first: Schema.String, last: Schema.String, length: Schema.Number })
@@ -62,12 +57,12 @@ class Garbage {
   /** Forgets an interval that is at least a fifth garbage, and returns it. */
   take(stretches: Stretches): Interval | undefined {
     for (const [space, removed] of this.spaces) {
-      if (removed.length < minGarbageLength) continue
+      if (removed.length < knobs.minGarbageLength) continue
       const within = stretches.within(intervalOf(removed))
       const kept = within.reduce((sum, { length }) => sum + length, 0)
       if (4 * removed.length < kept) continue
       let copied = 0
-      const last = within.slice(0, -1).find(({ length }) => (copied += length) >= maxCopiedLength)?.last
+      const last = within.slice(0, -1).find(({ length }) => (copied += length) >= knobs.maxCopiedLength)?.last
       if (last === undefined) this.spaces.delete(space)
       else {
         const length = Math.ceil(removed.length * (1 - copied / kept))
@@ -87,13 +82,13 @@ class Garbage {
 // A checkpoint as parts of a snapshot, in a form that does not depend on the database. Each pair is a line: its key, a tab, and its
 // text. The lines of each stretch are cut into parts, and each part begins with the CRC-32 of its rest, in eight hexadecimal digits.
 
-const [partLength, checksumDigits] = [65_000, 8]
+const checksumDigits = 8
 
 const checksumOf = (text: string, index: number): string =>
   crc32(text, index).toString(16).padStart(checksumDigits, "0")
 
 /** How many parts a stretch takes. */
-const partsIn = ({ length }: Stretch): number => Math.ceil(length / partLength)
+const partsIn = ({ length }: Stretch): number => Math.ceil(length / knobs.checkpointPartLength)
 
 /** Reads the parts of a checkpoint, in any order. */
 class Exporter {
@@ -113,8 +108,8 @@ class Exporter {
   part(index: number): string {
     const source = this.sources[index]
     if (source === undefined) throw new RangeError(`the checkpoint has no part ${index}`)
-    const from = (index - source.start) * partLength
-    const text = this.textOf(source.stretch).slice(from, from + partLength)
+    const from = (index - source.start) * knobs.checkpointPartLength
+    const text = this.textOf(source.stretch).slice(from, from + knobs.checkpointPartLength)
     return checksumOf(text, index) + text
   }
 
@@ -149,9 +144,6 @@ class Importer {
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The stores.
-
-/** The most that cached pages may take, roughly, in UTF-16 units. */
-const maxCachedLength = 2 ** 17
 
 /** How many keys it notes during a prefetch. */
 const maxAsked = 256
@@ -262,7 +254,7 @@ export class Store implements RowStore {
   }
 
   private cache(request: string, page: Page): Page {
-    if (this.cachedLength > maxCachedLength) this.forgetPages()
+    if (this.cachedLength > knobs.maxCachedLength) this.forgetPages()
     this.cachedLength += page.pairs.reduce(
       (sum, [key, text]) => sum + 64 + key.length + text.length,
       256 + request.length,

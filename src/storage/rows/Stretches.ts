@@ -6,6 +6,7 @@
  */
 import { Schema } from "effect"
 import { invariant } from "../../internal/invariant.ts"
+import { knobs } from "../../internal/knobs.ts"
 import type { Interval, Page, Pair } from "../../model/RowStore.ts"
 import type { Database, Reader } from "./Engine.ts"
 import { PrefixFilter, prefixOf } from "./PrefixFilter.ts"
@@ -22,12 +23,6 @@ export interface Stretch {
   /** Only a stretch in which scans have found nothing has one. */
   filter?: PrefixFilter | undefined
 }
-
-/** Making a filter reads its stretch, so only one is made for this many scans that a filter could have saved. */
-const missesPerFilter = 48
-
-/** A stretch is split beyond these. It takes no keys from outside its bounds beyond three quarters, so ascending keys cause no split. */
-const [maxCount, maxLength] = [1024, 2 ** 19]
 
 /** The length of a pair in a part. */
 export const lengthOf = (key: string, textLength: number): number => textLength === 0 ? 0 : key.length + textLength + 2
@@ -47,8 +42,10 @@ const overlap = (a: Interval, b: Interval): Interval => ({
   to: a.to < b.to ? a.to : b.to,
 })
 
+/** A stretch takes no keys from outside its bounds once it is three quarters full, so ascending keys cause no split. */
 const hasRoomFor = (stretch: Stretch | undefined, key: string): stretch is Stretch =>
-  stretch !== undefined && 4 * stretch.count < 3 * maxCount && 4 * stretch.length < 3 * maxLength &&
+  stretch !== undefined && 4 * stretch.count < 3 * knobs.maxStretchKeys &&
+  4 * stretch.length < 3 * knobs.maxStretchLength &&
   stretch.first.startsWith(spaceOf(key))
 
 /** The stretch of these pairs, if there are any. */
@@ -64,8 +61,7 @@ const filterOf = (pairs: ReadonlyArray<Pair>): PrefixFilter => {
   return filter
 }
 
-/** The stretches are saved in the database itself, so many to a text, outside all spaces. A shorter text is the last. */
-const perText = 2048
+/** The stretches are saved in the database itself, several to a text, outside all spaces. A shorter text is the last. */
 const keyOfText = (number: number): string => `~stretches ${number}`
 
 const decodeSaved = Schema.decodeUnknownSync(
@@ -75,7 +71,7 @@ const decodeSaved = Schema.decodeUnknownSync(
 /** The stretches of a checkpoint. */
 export const savedIn = (reader: Reader): Array<Stretch> => {
   const all: Array<Stretch> = []
-  for (let number = 0; all.length === number * perText; number++) {
+  for (let number = 0; all.length === number * knobs.stretchesPerText; number++) {
     for (const [first, last, count, length] of decodeSaved(reader.get(keyOfText(number)))) {
       all.push({ first, last, count, length, removed: 0 })
     }
@@ -117,7 +113,9 @@ export class Stretches {
     if (length === 0) stretch.removed++
     else stretch.filter?.add(key)
     if (stretch.count === 0) this.all.splice(at, 1)
-    else if (stretch.count > maxCount || (stretch.length > maxLength && stretch.count > 1)) this.halve(at)
+    else if (stretch.count > knobs.maxStretchKeys || (stretch.length > knobs.maxStretchLength && stretch.count > 1)) {
+      this.halve(at)
+    }
   }
 
   /** Reads from one stretch. */
@@ -125,7 +123,7 @@ export class Stretches {
     const [{ from, to }, [start, end]] = [interval, this.positionsOf(interval)]
     if (start >= end) return { pairs: [], rest: undefined }
     const at = reverse ? end - 1 : start
-    if (2 * this.at(at).removed >= maxCount) {
+    if (2 * this.at(at).removed >= knobs.maxStretchKeys) {
       this.cut(at, reverse ? to : from)
       return this.scan(interval, limit, reverse)
     }
@@ -150,9 +148,11 @@ export class Stretches {
 
   /** Writes these stretches into the database, and yields after each text. */
   *saving(all: ReadonlyArray<Stretch>): Generator<void> {
-    for (let at = 0; at <= all.length; at += perText) {
-      const saved = all.slice(at, at + perText).map(({ count, first, last, length }) => [first, last, count, length])
-      yield this.db.set(keyOfText(at / perText), JSON.stringify(saved))
+    for (let at = 0; at <= all.length; at += knobs.stretchesPerText) {
+      const saved = all.slice(at, at + knobs.stretchesPerText).map((
+        { count, first, last, length },
+      ) => [first, last, count, length])
+      yield this.db.set(keyOfText(at / knobs.stretchesPerText), JSON.stringify(saved))
     }
   }
 
@@ -219,7 +219,7 @@ export class Stretches {
     if (prefix === undefined) return scan()
     if (stretch.filter !== undefined) return stretch.filter.mayHave(prefix) ? scan() : []
     const pairs = scan()
-    if (pairs.length > 0 || ++this.misses % missesPerFilter > 0) return pairs
+    if (pairs.length > 0 || ++this.misses % knobs.missesPerFilter > 0) return pairs
     // A time limit may end this at any point, so the stretch gets only a complete filter.
     stretch.filter = filterOf(this.db.scan(intervalOf(stretch), Infinity, false))
     return pairs

@@ -7,9 +7,10 @@
 import { Schema } from "effect"
 import { compiled } from "../../internal/compiled.ts"
 import { violated } from "../../internal/invariant.ts"
+import { knobs } from "../../internal/knobs.ts"
 import * as JsonText from "../../model/JsonText.ts"
 import { Membership } from "../../model/Membership.ts"
-import { longLength, LongText, type Source } from "../../model/Text.ts"
+import { LongText, type Source } from "../../model/Text.ts"
 import { segmentBytes } from "../limits.ts"
 import type { Contents, Write } from "../Storage.ts"
 import { Damage } from "./failures.ts"
@@ -323,7 +324,7 @@ export class Records {
     return Array.from({ length: endIndex - firstIndex }, (_, offset) => {
       const place = entries.get(firstIndex + offset)
       if (place === undefined) throw new Damage(`the log "${name}" has no entry ${firstIndex + offset}`)
-      if (guard === undefined || place.length < longLength) return this.valueAt(place)
+      if (guard === undefined || place.length < knobs.longTextLength) return this.valueAt(place)
       return place.held?.deref() ?? this.holdAt(place, undefined, guard)
     })
   }

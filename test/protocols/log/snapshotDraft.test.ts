@@ -1,7 +1,8 @@
 /** Snapshots that go to an SQLite disk while they are written. */
 import { expect, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
-import { Slot, Text } from "../../../src/model/mod.ts"
+import { knobs } from "../../../src/internal/knobs.ts"
+import { Slot } from "../../../src/model/mod.ts"
 import { Draft } from "../../../src/protocols/log/snapshots.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/mod.ts"
 import type { StorageService } from "../../../src/storage/mod.ts"
@@ -11,7 +12,7 @@ import { elected, id, Machine, pace, startAll } from "./machines.ts"
 
 const snapshotOf = (end: number, length: number) => ({
   end: Slot.Slot.make(end),
-  parts: Array.from({ length }, (_, index) => `${end}.${index}é`.padEnd(index === 0 ? 0 : Text.longLength)),
+  parts: Array.from({ length }, (_, index) => `${end}.${index}é`.padEnd(index === 0 ? 0 : knobs.longTextLength)),
 })
 const [old, next, last] = [snapshotOf(1, 20), snapshotOf(2, 70), snapshotOf(3, 18)]
 

@@ -1,9 +1,9 @@
 /** Parts of several snapshots that cross each other on their way to a follower, step by step. */
 import { expect, it } from "vitest"
+import { knobs } from "../../../src/internal/knobs.ts"
 import * as Text from "../../../src/model/Text.ts"
 import * as Image from "../../../src/protocols/log/Image.ts"
 import { CatchUp, Compact, Part } from "../../../src/protocols/log/messages.ts"
-import { partsAtOnce } from "../../../src/protocols/log/snapshots.ts"
 import { Learn } from "../../../src/protocols/multipaxos/messages.ts"
 import * as Raft from "../../../src/protocols/raft/mod.ts"
 import { ballot, Cluster, slot, withoutC } from "../multipaxos/Cluster.ts"
@@ -107,7 +107,7 @@ it("a follower continues a transfer on the disk of an earlier release, which doe
 
 it("a follower keeps long parts as texts that can leave its memory", () => {
   const cluster = new Cluster("abc")
-  cluster.receive("c", "a", part(3, ["p".repeat(Text.longLength), "q"], 0))
+  cluster.receive("c", "a", part(3, ["p".repeat(knobs.longTextLength), "q"], 0))
   expect([...cluster.state("c").parts]).toEqual([expect.any(Text.LongText)])
 })
 
@@ -140,9 +140,9 @@ it("a follower that has installed a snapshot ignores a part of it that comes aga
 })
 
 it.each([
-  { length: partsAtOnce, learned: 2, isKept: false },
-  { length: partsAtOnce - 1, learned: 2, isKept: true },
-  { length: partsAtOnce, learned: 3, isKept: true },
+  { length: knobs.partsPerSync, learned: 2, isKept: false },
+  { length: knobs.partsPerSync - 1, learned: 2, isKept: true },
+  { length: knobs.partsPerSync, learned: 3, isKept: true },
 ])(
   "a follower that has $learned of the 3 slots of an incoming snapshot keeps its own of $length parts: $isKept",
   ({ isKept, learned, length }) => {

@@ -9,8 +9,8 @@ export const slip: Slip = {
   hint: { service: "deploys" },
   edits: [{
     file: "src/replicated/machine/deploy/Upkeep.ts",
-    from: "bytesPerSlice) return draft",
-    to: "bytesPerSlice) return this.cursors.set(codec, { last: key, done: done + count }), draft",
+    from: "backfillLength) {\n        return draft",
+    to: "backfillLength) {\n        return this.cursors.set(codec, { last: key, done: done + count }), draft",
   }],
   witness: Effect.gen(function* () {
     const [shop, cluster] = [yield* Shop.client, yield* TestCluster]

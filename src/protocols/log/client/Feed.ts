@@ -6,6 +6,7 @@
  */
 import { Clock, Effect, Option, type Schema, Stream } from "effect"
 import { violated } from "../../../internal/invariant.ts"
+import { knobs } from "../../../internal/knobs.ts"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import { rest } from "../../../internal/time/rest.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
@@ -25,9 +26,6 @@ import {
 import { Signal } from "../../Signal.ts"
 
 type Commands = ReadonlyArray<Schema.Json>
-
-/** How many slots a stream reads at a time. */
-const pageSlots = 64
 
 /** How long a reader with a backlog may keep the node busy before it must rest. */
 const busyMs = 10
@@ -154,7 +152,7 @@ export class Feed<in out E> {
       (slot) =>
         Effect.flatMap(this.more.until(() => slot < Log.endIndex(this.slots)), () => {
           if (slot < Log.firstIndex(this.slots)) return Effect.fail(this.compacted)
-          const page = Log.slice(this.slots, slot, slot + pageSlots)
+          const page = Log.slice(this.slots, slot, slot + knobs.pageSlots)
           return Effect.succeed([told(slot, page), Option.some(Slot.advance(slot, page.length))])
         }),
     )

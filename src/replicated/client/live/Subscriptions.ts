@@ -7,6 +7,7 @@
  *
  * @module
  */
+import { knobs } from "../../../internal/knobs.ts"
 import type { Timers } from "../../../internal/time/Timers.ts"
 import { jsonOfExit } from "../../wire/frames.ts"
 import * as Feed from "../../wire/live.ts"
@@ -15,9 +16,6 @@ import { type Procedure, queryErrorOf } from "../calls.ts"
 import type { QueryError } from "../errors.ts"
 import { type Answer, InternalRequest, PendingRequest } from "../PendingRequest.ts"
 import { Link, type LinkUser, type Route } from "../Route.ts"
-
-/** The most queries that wait for their first answer at a time. */
-const maxAsked = 256
 
 /** How many parts of rounds a node may send ahead. */
 const partsAhead = 3
@@ -156,7 +154,7 @@ export class Subscriptions {
     if (this.asked + this.queued.size === 0) this.endStall()
     else this.cancelStall ??= this.after(stallMs, () => this.noteStall())
     for (const query of this.queued) {
-      if (this.asked >= maxAsked) return
+      if (this.asked >= knobs.maxAskedQueries) return
       this.queued.delete(query)
       this.asked++
       query.attempt = new Attempt(query.procedure, (answer) => this.take(query, answer), () => this.askAgain([query]))

@@ -7,6 +7,7 @@
  * @module
  */
 import { Result } from "effect"
+import { knobs } from "../../../internal/knobs.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
 import { type Definition, unplacedIn, weightFunction, weights } from "../../../model/table/Definition.ts"
@@ -20,7 +21,7 @@ import { fieldOf, isFields, isRows, untransformed } from "../stored/Stored.ts"
 import { type Codec, type Context, expect, faultOf, mustRecheck, type Pair, storeAt, type Whole } from "./Codec.ts"
 import { Placement } from "./Placement.ts"
 
-/** The size of a sample. A table with no more rows gets new indexes at once. */
+/** The size of a sample. */
 const sampledRows = 256
 
 /** The size of later samples of a table in a store. A follower takes one for each read, if much has changed meanwhile. */
@@ -144,7 +145,7 @@ export class TableCodec implements Codec {
     // The leader's slices do not reach an inner table.
     const sampling = new Sampling(path === undefined ? undefined : context.beginSlice)
     const checked = without(stored, this.mismatchesIn(stored, last, context, sampling))
-    const isQuick = path === undefined || stored.size <= sampledRows || context.buildsIndexes === true
+    const isQuick = path === undefined || stored.size <= knobs.rowsIndexedAtOnce || context.buildsIndexes === true
     const withUnplaced = this.placement.withUnplaced(checked)
     const isRebuilt = isQuick && this.incompleteIn(checked).length + withUnplaced.length > 0
     const rows = isRebuilt ? this.rebuilt(checked, context, sampling) : checked

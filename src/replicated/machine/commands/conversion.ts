@@ -5,6 +5,7 @@
  */
 import { Iterable } from "effect"
 import { memoize } from "effect/Function"
+import { knobs } from "../../../internal/knobs.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { Rows } from "../../../model/table/Rows.ts"
 import { TableValue } from "../../../model/table/value.ts"
@@ -13,7 +14,7 @@ import type { TableCodec } from "../codec/TableCodec.ts"
 import { offline } from "../deploy/room.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import { piecesOf } from "../snapshot/json.ts"
-import { costOfRow, rowsPerStep, type Work } from "../snapshot/Work.ts"
+import { costOfRow, type Work } from "../snapshot/Work.ts"
 import { apply, diff, whole } from "../stored/Patch.ts"
 import { difference, digestOf, untransformed } from "../stored/Stored.ts"
 import { type Data, raw, readerOf, unused } from "../StoredState.ts"
@@ -33,7 +34,7 @@ export const unconvertibleIn = ({ services, transactions: { open } }: CommandEva
 function* storing({ rows }: TableValue, codec: TableCodec, context: Context): Work<void> {
   const ofNone = digestOf(Rows.of(rows.header))
   let digest = ofNone
-  for (const pairs of Iterable.chunksOf(rows.entries(), rowsPerStep)) {
+  for (const pairs of Iterable.chunksOf(rows.entries(), knobs.rowsPerStep)) {
     for (const [key, row] of pairs) codec.storeRow(key, row, undefined, context)
     const chunk = Rows.of(rows.header, pairs.map(([key]) => key), pairs.map(([, row]) => row))
     digest = digest + digestOf(chunk) - ofNone | 0

@@ -5,6 +5,7 @@
  */
 import { Cause, Exit, identity, Iterable, type Schema, SchemaAST, SchemaGetter, SchemaTransformation } from "effect"
 import { invariant } from "../../../internal/invariant.ts"
+import { knobs } from "../../../internal/knobs.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
 import { type Definition, definitionOf } from "../../../model/table/Definition.ts"
@@ -16,8 +17,8 @@ import { isMutable } from "../codec/Codecs.ts"
 import { type Difference, ofRow } from "../differences.ts"
 import * as Exact from "../Exact.ts"
 import { schemaOf } from "../schemaParts.ts"
-import { itemsAtOnce, itemsOf, LazyJson, listed, piecesOf } from "../snapshot/json.ts"
-import { costOfRow, rowsPerStep, type Work } from "../snapshot/Work.ts"
+import { itemsOf, LazyJson, listed, piecesOf } from "../snapshot/json.ts"
+import { costOfRow, type Work } from "../snapshot/Work.ts"
 import { hasAmbiguous, isAmbiguous, namingCodec } from "./ambiguous.ts"
 import { differenceOf, noteRows } from "./Digest.ts"
 
@@ -116,9 +117,6 @@ export const withNamedTypes = (ast: AST): AST => hasAmbiguous(ast) ? replaceTabl
 // ---------------------------------------------------------------------------------------------------------------------
 // Decodes a state in steps, by building its large tables first.
 
-/** How many rows one value may encode or decode at once. */
-const rowsAtOnce = 1024
-
 /** Decodes JSON in one step. */
 export type Decode = (json: unknown) => Exit.Exit<unknown, Schema.SchemaError>
 
@@ -212,7 +210,7 @@ export class StateReader {
   /** The first pass only finds the large tables, if there are any. The second gets them ready-made. */
   private *inSteps(decode: Decode, json: unknown): Work<ReturnType<Decode>> {
     const [wanted, built] = [new Map<ReadonlyArray<unknown>, Kind>(), new Map<unknown, TableValue>()]
-    const first = this.decodeIn({ left: rowsAtOnce, wanted, built }, decode, json)
+    const first = this.decodeIn({ left: knobs.rowsAtOnce, wanted, built }, decode, json)
     if (wanted.size === 0) return first
     for (const [rows, kind] of wanted) built.set(rows, yield* this.build(rows, kind))
     return this.decodeIn({ left: 0, wanted: undefined, built }, decode, json)
@@ -244,8 +242,8 @@ export class StateReader {
     const { decodeRows, definition } = kind
     let table = TableValue.of(definition, [], "refused")
     let [isFrozen, digest] = [true, 0]
-    for (let from = 0; from < json.length; from += rowsPerStep) {
-      const rows = rowsIn(yield* this.inSteps(decodeRows, json.slice(from, from + rowsPerStep)))
+    for (let from = 0; from < json.length; from += knobs.rowsPerStep) {
+      const rows = rowsIn(yield* this.inSteps(decodeRows, json.slice(from, from + knobs.rowsPerStep)))
       table = table.withNew(rows)
       isFrozen &&= areValid(rows, kind)
       if (isFrozen) digest = digest + digestOf(rows, kind) | 0
@@ -293,7 +291,7 @@ export class StateWriter {
   }
 
   private encoded(encode: Encode, value: unknown): { readonly json: unknown; readonly isLazy: boolean } {
-    this.left = rowsAtOnce
+    this.left = knobs.rowsAtOnce
     this.isLazy = false
     const json = encode(value)
     return { json, isLazy: this.isLazy }
@@ -310,7 +308,7 @@ export class StateWriter {
   }
 
   private chunksOf(table: TableValue, encodeRows: Encode): Iterable<Iterable<string>> {
-    return Iterable.flatMap(Iterable.chunksOf(table, itemsAtOnce), (rows): Iterable<Iterable<string>> => {
+    return Iterable.flatMap(Iterable.chunksOf(table, knobs.itemsAtOnce), (rows): Iterable<Iterable<string>> => {
       const { isLazy, json } = this.encoded(encodeRows, rows)
       invariant(Array.isArray(json), "the rows of a table were not encoded as an array")
       return isLazy ? json.map((row) => piecesOf(row, Infinity)) : [[itemsOf(json)]]

@@ -4,6 +4,7 @@
  * @module
  */
 import { violated } from "../../../internal/invariant.ts"
+import { knobs } from "../../../internal/knobs.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { type Key, spanOf } from "../../../model/table/Key.ts"
 import type { Rows } from "../../../model/table/Rows.ts"
@@ -14,9 +15,6 @@ import { withPart } from "../stored/Stored.ts"
 import { StoredState } from "../StoredState.ts"
 import type { TransactionRecords } from "../transactions/Transactions.ts"
 import { bytesOfRow, Meter, type Resources } from "./room.ts"
-
-/** Besides its time, a slice ends after so many rows, or so many that need a migration, or at this size. */
-const [rowsPerSlice, convertedPerSlice, bytesPerSlice] = [512, 128, 524_288]
 
 /** How far the backfill of a table has come. */
 interface Cursor {
@@ -94,7 +92,9 @@ class Backfill {
     const [draft, isOver] = [rows.draft(), beginSlice()]
     let [count, converted, bytes] = [0, 0, 0]
     for (const [key, row] of rows.contents.rows(spanOf({ after: last === undefined ? undefined : [last, last] }))) {
-      if (count === rowsPerSlice || converted === convertedPerSlice || bytes >= bytesPerSlice) return draft
+      if (count === knobs.backfillRows || converted === knobs.backfillConversions || bytes >= knobs.backfillLength) {
+        return draft
+      }
       if (count > 0 && isOver()) return draft
       const renewed = codec.renewed(key, row, rows.header, context)
       if (renewed !== row) {

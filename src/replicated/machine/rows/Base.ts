@@ -5,6 +5,7 @@
  * @module
  */
 import { invariant } from "../../../internal/invariant.ts"
+import { knobs } from "../../../internal/knobs.ts"
 import { type Interval, type Pair, type RowStore, under } from "../../../model/RowStore.ts"
 import type { Contents } from "../../../model/table/Contents.ts"
 import { isSame, type Key } from "../../../model/table/Key.ts"
@@ -151,14 +152,8 @@ interface Step {
   readonly horizon: number
 }
 
-/** A step ends after so many changes, or with the one that brings it to this length. */
-const [changesPerStep, lengthPerStep] = [1024, 2 ** 20]
-
-/** A table takes seconds to move in, and calls wait for each step. So those steps gain only this many rows on the calls. */
-const movedPerStep = 256
-
 /** Most readers want one row, and some want all. */
-const [firstLimit, lastLimit] = [2, 256]
+const firstLimit = 2
 
 /** One table in a store. */
 export class Base {
@@ -220,9 +215,9 @@ export class Base {
     const [{ step }, last, own] = [this, this.lastScans.get(kind), { count: 0 }]
     this.lastScans.set(kind, own)
     for (
-      let left: Interval | undefined = interval, limit = Math.min(firstLimit + (last ?? own).count, lastLimit);
+      let left: Interval | undefined = interval, limit = Math.min(firstLimit + (last ?? own).count, knobs.maxScanRows);
       left !== undefined;
-      limit = Math.min(4 * limit, lastLimit)
+      limit = Math.min(4 * limit, knobs.maxScanRows)
     ) {
       const { pairs, rest } = this.store.scan(left, limit, reverse)
       left = rest
@@ -259,11 +254,12 @@ export class Base {
   /** Takes a step with the first of these changes, of which there are about `count`. Returns whether those were all. */
   advance(pending: Iterable<Change>, count: number, { batches, isOver, underWay }: Progress): boolean {
     const arrived = this.backlog === undefined ? Infinity : Math.max(0, count - this.backlog)
-    const limit = Math.min(changesPerStep, arrived + movedPerStep)
+    const limit = Math.min(knobs.changesPerStep, arrived + knobs.movedPerStep)
     const changes: Array<Change> = []
     let [length, isDone] = [0, true]
     for (const change of pending) {
-      isDone = changes.length < limit && length < lengthPerStep && (changes.length < arrived || isOver?.() !== true)
+      isDone = changes.length < limit && length < knobs.lengthPerStep &&
+        (changes.length < arrived || isOver?.() !== true)
       if (!isDone) break
       length += this.write(change)
       changes.push(change)

@@ -7,6 +7,7 @@
  */
 import { Iterable } from "effect"
 import { invariant } from "../../../internal/invariant.ts"
+import { knobs } from "../../../internal/knobs.ts"
 import type { Interval } from "../../../model/RowStore.ts"
 import { type Contents, duplicatesIn, type Entry, InHeap, order } from "../../../model/table/Contents.ts"
 import { all, compare, type Cursor, type Key, type Span, spanOf } from "../../../model/table/Key.ts"
@@ -235,8 +236,6 @@ const ownEntry = (text: string): Entry => {
 // ---------------------------------------------------------------------------------------------------------------------
 // Reads a whole table while calls go on. A version in a store does not last that long, so each page may come from a later one.
 
-const [perPage, lengthPerPage] = [256, 2 ** 20]
-
 /** The rows of a table. It leaves out those that a later migration has converted, or a later write has replaced unread. */
 export function* rowsOf(rows: Rows): Generator<readonly [Key, Row]> {
   const { contents, header } = rows
@@ -246,7 +245,7 @@ export function* rowsOf(rows: Rows): Generator<readonly [Key, Row]> {
     let length = 0
     for (const pair of recent.rows(spanOf({ after }))) {
       after = [pair[0], pair[0]]
-      if (page.push(pair) === perPage || (length += pair[1].length) > lengthPerPage) break
+      if (page.push(pair) === knobs.rowsPerPage || (length += pair[1].length) > knobs.lengthPerPage) break
     }
     if (page.length === 0) return
     yield* page.filter(([, { data, version }]) => data !== undefined && version <= header.migrations.length)
@@ -256,9 +255,9 @@ export function* rowsOf(rows: Rows): Generator<readonly [Key, Row]> {
 /** The neighbours in an index that have the same key, for each page. Pages overlap, so both of a pair are from one version. */
 export function* duplicatesOf(contents: OnStore, index: string): Generator<ReadonlyArray<readonly [Entry, Entry]>> {
   for (let after: Cursor | undefined, recent; (recent = contents.recent) !== undefined;) {
-    const page = Iterator.from(recent.entries(spanOf({ index, after }))).take(perPage + 1).toArray()
+    const page = Iterator.from(recent.entries(spanOf({ index, after }))).take(knobs.rowsPerPage + 1).toArray()
     yield [...duplicatesIn(page)]
-    const last = page[perPage - 1]
+    const last = page[knobs.rowsPerPage - 1]
     if (last === undefined) return
     after = [last.indexKey, last.key]
   }

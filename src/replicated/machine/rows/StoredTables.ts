@@ -5,6 +5,7 @@
  */
 import { Schema } from "effect"
 import { invariant, violated } from "../../../internal/invariant.ts"
+import { knobs } from "../../../internal/knobs.ts"
 import { isArray } from "../../../model/Json.ts"
 import { type RowStore, type RowStores, under } from "../../../model/RowStore.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
@@ -29,9 +30,6 @@ import { OnStore } from "./OnStore.ts"
 /** A write or a read. */
 type Call = Pick<Batch.Call, "procedure" | "payload"> & { readonly _tag: "Call" | "Query" }
 type Entry = Batch.Entry | Call
-
-/** Fewer calls gain nothing. More could keep a node waiting for a cold disk for too long. */
-const [minCalls, callsAtOnce] = [8, 64]
 
 /** How many fields of a payload to try, and the longest that may be a key. */
 const [maxFields, maxHintLength] = [16, 128]
@@ -71,9 +69,9 @@ export class Prefetcher {
 
   /** Call it before each entry of a batch. */
   before(entries: ReadonlyArray<Entry>, at: number): void {
-    if (at % callsAtOnce !== 0 || entries.length - at < minCalls) return
+    if (at % knobs.maxPrefetchedCalls !== 0 || entries.length - at < knobs.minPrefetchedCalls) return
     this.learn()
-    this.calls = byProcedure(entries.slice(at, at + callsAtOnce))
+    this.calls = byProcedure(entries.slice(at, at + knobs.maxPrefetchedCalls))
     if (this.calls.size === 0) return
     const keys: Array<string | undefined> = []
     for (const [procedure, calls] of this.calls) {
@@ -165,9 +163,6 @@ type Records = ReadonlyMap<string, ServiceRecord>
 
 /** A table of the installed state, with its contents. */
 type Installed = Placed & { readonly contents: OnStore }
-
-/** How many keys of dropped tables to remove at a time. */
-const removedAtOnce = 512
 
 const replace = (records: Records, { path, service }: Place, rows: Rows): void => {
   const record = records.get(service) ?? violated(`there is no record of service "${service}"`)
@@ -308,7 +303,7 @@ export class StoredTables {
     const ids = new Set(places.keys().map(({ id }) => id))
     const space = store.spaces.find((space) => !ids.has(Keys.ownerOf(space).table))
     if (space === undefined) return false
-    for (const [key, text] of store.scan(under(space), removedAtOnce, false).pairs) {
+    for (const [key, text] of store.scan(under(space), knobs.removedAtOnce, false).pairs) {
       store.set(key, undefined, text.length)
     }
     return true

@@ -8,8 +8,8 @@
  */
 import { Cause, Exit, Option, Schema } from "effect"
 import { Sha256 } from "../../../internal/hashes.ts"
+import { knobs } from "../../../internal/knobs.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
-import { maxPartLength } from "../../../protocols/ReplicatedLog.ts"
 import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import { IndexName, Restoration } from "../Batch.ts"
 import { Chain } from "../Chain.ts"
@@ -84,9 +84,6 @@ const Header = Schema.Struct({
 const header = SchemaCodec.make(Header)
 const image = SchemaCodec.make(StateMachineImage)
 
-/** Four texts of this length fit on a page of V8's heap, but only three of the longest permitted parts. */
-const usualLength = maxPartLength - 336
-
 /** A state sits two levels below the list of services, and its own lists and records one more. */
 const levelsOfService = 2
 
@@ -94,7 +91,7 @@ const levelsOfService = 2
 export function* writing(
   value: StateMachineImage,
   add: (part: string) => void,
-  partLength: number = usualLength,
+  partLength: number = knobs.imagePartLength,
 ): Work<string> {
   const lazy = (all: ReadonlyArray<unknown>, levels: number) =>
     new LazyJson(() => listed("[", all.map((one) => piecesOf(one, levels)), "]"))

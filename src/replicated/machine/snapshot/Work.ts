@@ -11,9 +11,6 @@ export type Work<A> = Generator<number, A, void>
 /** What a row of a table costs, roughly, where its length is not at hand. */
 export const costOfRow = 512
 
-/** How many rows of a large table one step builds or converts. */
-export const rowsPerStep = 256
-
 /** Does steps until they have cost this much, their time is over, or the work is done. */
 export const advance = <A>(work: Work<A>, cost: number, isOver: IsOver = untimed()): IteratorResult<number, A> => {
   let result = work.next()

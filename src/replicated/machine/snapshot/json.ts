@@ -3,16 +3,14 @@
  *
  * @module
  */
+import { knobs } from "../../../internal/knobs.ts"
 import type { Work } from "./Work.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Reading.
 
-/** How much text to read at a time. A longer value is read item by item. */
-const windowLength = 524_288
-
 /** Returns the same value as `JSON.parse` of the joined parts. There must be no white space between the tokens. */
-export const read = (parts: Iterable<string>, window: number = windowLength): Work<unknown> =>
+export const read = (parts: Iterable<string>, window: number = knobs.windowLength): Work<unknown> =>
   new Reader(parts[Symbol.iterator](), window).whole()
 
 const quote = 0x22
@@ -208,9 +206,6 @@ class Reader {
 // ---------------------------------------------------------------------------------------------------------------------
 // Writing.
 
-/** Longer arrays are written this many items at a time. */
-export const itemsAtOnce = 16
-
 /** Objects are split down to this level, which is the level of the lists and records in a service's state. */
 const levels = 4
 
@@ -234,8 +229,9 @@ export class LazyJson {
 export function* piecesOf(json: unknown, depth: number = levels): Generator<string> {
   if (typeof json !== "object" || json === null) yield JSON.stringify(json ?? null)
   else if (json instanceof LazyJson) yield* json.pieces()
-  else if (Array.isArray(json) && json.length > itemsAtOnce && depth < Infinity) yield* listed("[", chunksOf(json), "]")
-  else if (depth === 0) yield JSON.stringify(json)
+  else if (Array.isArray(json) && json.length > knobs.itemsAtOnce && depth < Infinity) {
+    yield* listed("[", chunksOf(json), "]")
+  } else if (depth === 0) yield JSON.stringify(json)
   else if (Array.isArray(json)) yield* listed("[", json.map((item) => piecesOf(item, depth - 1)), "]")
   else yield* listed("{", membersOf(json, depth - 1), "}")
 }
@@ -252,7 +248,9 @@ export function* listed(open: string, parts: Iterable<Iterable<string>>, close: 
 }
 
 function* chunksOf(items: ReadonlyArray<unknown>): Generator<Iterable<string>> {
-  for (let from = 0; from < items.length; from += itemsAtOnce) yield [itemsOf(items.slice(from, from + itemsAtOnce))]
+  for (let from = 0; from < items.length; from += knobs.itemsAtOnce) {
+    yield [itemsOf(items.slice(from, from + knobs.itemsAtOnce))]
+  }
 }
 
 /** The JSON of an array without its brackets. */

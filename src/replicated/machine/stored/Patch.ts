@@ -6,6 +6,7 @@
  */
 import { Schema } from "effect"
 import { invariant, violated } from "../../../internal/invariant.ts"
+import { knobs } from "../../../internal/knobs.ts"
 import { InHeap } from "../../../model/table/Contents.ts"
 import { isSame, type Key } from "../../../model/table/Key.ts"
 import {
@@ -46,7 +47,6 @@ export type RowPatch =
  * new row, so only short rows are sent this way.
  */
 type Replaced = readonly [length: number, digest: number, weight: number, version: number, keys: IndexKeys]
-const maxReplacedLength = 1024
 
 /** Patches come only from `diff`, and logs and snapshots have checksums. `apply` asserts that one fits its value. */
 export const Patch: Schema.Codec<Patch> = Schema.Any
@@ -94,7 +94,7 @@ const haveSameKeys = ({ keys }: Row, before: Row | undefined): boolean => {
 const replacedOf = (old: Row | undefined, row: Row): Replaced | null | undefined => {
   if (old === undefined) return null
   const { digest, keys, length, version, weight } = old
-  const isShort = length > 0 && length <= maxReplacedLength && isFlat(old.data) && isFlat(row.data)
+  const isShort = length > 0 && length <= knobs.maxReplacedLength && isFlat(old.data) && isFlat(row.data)
   return isShort && digest !== undefined ? [length, digest, weight, version, keys] : undefined
 }
 

@@ -6,9 +6,10 @@
  */
 import { Iterable, Schema } from "effect"
 import { invariant } from "../../../internal/invariant.ts"
+import { knobs } from "../../../internal/knobs.ts"
 import { noKeys, Row, Rows, type Stored } from "../../../model/table/Rows.ts"
-import { itemsAtOnce, itemsOf, LazyJson, listed, piecesOf } from "../snapshot/json.ts"
-import { costOfRow, rowsPerStep, type Work } from "../snapshot/Work.ts"
+import { itemsOf, LazyJson, listed, piecesOf } from "../snapshot/json.ts"
+import { costOfRow, type Work } from "../snapshot/Work.ts"
 import { apply, isBracketed, type Patch } from "./Patch.ts"
 import { digestOf, digestOfRow, isFields, isFlat, isList, setField } from "./Stored.ts"
 
@@ -33,9 +34,6 @@ const piecesWithRows = (stored: Stored): Iterable<string> => {
   return listed(`["new rows",${JSON.stringify(stored.header)},[`, chunksOf(stored), "]]")
 }
 
-/** Rows are written several at a time, but only while they are shorter than this together. */
-const lengthAtOnce = 65_536
-
 function* chunksOf(table: Rows): Generator<Iterable<string>> {
   const entries = Iterator.from(table.entries())
   for (let count = 1, next; (next = entries.next()).done !== true;) {
@@ -46,7 +44,7 @@ function* chunksOf(table: Rows): Generator<Iterable<string>> {
     )
     const text = rows.some((row) => row[1] instanceof LazyJson) ? undefined : itemsOf(rows)
     yield* text === undefined ? rows.map((row) => piecesOf(row, 1)) : [[text]]
-    count = text !== undefined && text.length > lengthAtOnce ? 1 : Math.min(2 * count, itemsAtOnce)
+    count = text !== undefined && text.length > knobs.lengthAtOnce ? 1 : Math.min(2 * count, knobs.itemsAtOnce)
   }
 }
 
@@ -80,7 +78,7 @@ export function* restoring(image: StoredImage): Work<Stored> {
   }
   if (image.length !== 3 || image[0] !== "new rows" || image[1] === null) return apply(image, undefined)
   let rows = Rows.of(image[1])
-  for (const chunk of Iterable.chunksOf(image[2], rowsPerStep)) {
+  for (const chunk of Iterable.chunksOf(image[2], knobs.rowsPerStep)) {
     const draft = rows.draft()
     for (const patch of chunk) {
       if (patch.length === 1) throw damaged()

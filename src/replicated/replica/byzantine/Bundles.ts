@@ -8,6 +8,7 @@
  * @module
  */
 import { Predicate } from "effect"
+import { knobs } from "../../../internal/knobs.ts"
 import type { Keys } from "../../../model/Keys.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { Key } from "../../machine/IdempotencyCache.ts"
@@ -21,7 +22,7 @@ import type { Call, Request } from "../../wire/messages.ts"
 import type { Signatories } from "../../wire/Signatories.ts"
 import { type Bundle, fits, publicKeyIn, statements } from "../../wire/signed.ts"
 import * as Transactions from "../../wire/transactions.ts"
-import { maxPoolLength, maxVerifiedLength } from "../limits.ts"
+import { maxPoolLength } from "../limits.ts"
 import { checkPayload, keysOf } from "../payloads.ts"
 import { type Owner, SharedRoom } from "../SharedRoom.ts"
 
@@ -71,7 +72,7 @@ export const isSame = (one: unknown, other: unknown): boolean => {
 
 /** Reads and checks bundles. */
 export class Bundles {
-  private readonly recent = new Recent<Verified>(maxVerifiedLength)
+  private readonly recent = new Recent<Verified>(knobs.maxVerifiedLength)
   private readonly keys: NodeKeys
   private readonly machine: StateMachine
 

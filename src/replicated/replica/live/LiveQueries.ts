@@ -5,8 +5,8 @@
  * @module
  */
 import { Array as Arr } from "effect"
+import { knobs } from "../../../internal/knobs.ts"
 import type { Core } from "../core.ts"
-import { maxUnsentAnswersLength } from "../limits.ts"
 import type { Queries } from "../Queries.ts"
 import type { LiveMetrics } from "./metrics.ts"
 import { type Reader, type Result, Runs } from "./Runs.ts"
@@ -16,9 +16,6 @@ export const sliceMs = 10
 
 /** Reruns may take this long at full speed. Beyond that, they get a fifth of the node's time. */
 const [burstMs, share] = [250, 1 / 5]
-
-/** The most queries that share one time limit. */
-const maxTogether = 64
 
 /** The live queries of one connection. */
 export interface Client {
@@ -109,7 +106,7 @@ export class LiveQueries {
       if (result !== undefined) runs.join(reader, result.run)
     }
     runs.observe()
-    for (let length = 0, isOver = false;; isOver = nowMs() >= endMs || length >= maxUnsentAnswersLength) {
+    for (let length = 0, isOver = false;; isOver = nowMs() >= endMs || length >= knobs.maxUnsentAnswersLength) {
       const missing = this.missingOf(stale, take)
       if (isOver || missing.length === 0) return done
       const readings = queries().some(missing, endMs - nowMs())
@@ -159,7 +156,9 @@ export class LiveQueries {
     for (const reader of stale) {
       const result = reader.run === undefined ? this.runs.find(reader) : undefined
       if (reader.run !== undefined || result !== undefined) take(reader, result)
-      else if (!missing.has(reader.likelyKey) && missing.set(reader.likelyKey, reader).size === maxTogether) break
+      else if (
+        !missing.has(reader.likelyKey) && missing.set(reader.likelyKey, reader).size === knobs.maxQueriesTogether
+      ) break
     }
     return [...missing.values()]
   }

@@ -5,13 +5,13 @@
  * @module
  */
 import { Sha256 } from "../../../internal/hashes.ts"
+import { knobs } from "../../../internal/knobs.ts"
 import type { Procedure } from "../../machine/Procedure.ts"
 import type * as Provided from "../../machine/Provided.ts"
 import type { Call } from "../../machine/Service.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import { jsonOfExit } from "../../wire/frames.ts"
 import type { Exit } from "../../wire/messages.ts"
-import { maxKeptAnswersLength } from "../limits.ts"
 import type { Query, Reading } from "../Queries.ts"
 import { ReadIndex } from "./ReadIndex.ts"
 
@@ -187,7 +187,7 @@ export class Runs {
     this.drop(result.run.key)
     this.keptLength += result.length
     for (const key of this.kept.keys()) {
-      if (this.keptLength <= maxKeptAnswersLength) break
+      if (this.keptLength <= knobs.maxKeptAnswersLength) break
       this.drop(key)
     }
     this.kept.set(result.run.key, result)

@@ -6,6 +6,7 @@
  * @module
  */
 import { Effect } from "effect"
+import { knobs } from "../../../internal/knobs.ts"
 import type { Timers } from "../../../internal/time/Timers.ts"
 import { maxAbortedTransactions } from "../../machine/limits.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
@@ -51,9 +52,6 @@ interface Dependencies {
 
 /** How often the leader asks about lingering transactions, and deletes the records of commits that others have finished. */
 const roundMs = 250
-
-/** The most attempts in one order. */
-const maxAtOnce = 1024
 
 /** Another cluster with which this one shares transactions. At most one order per task is under way. */
 interface RemoteCluster {
@@ -217,5 +215,5 @@ export class CommitCoordinator {
 const addTo = <A>(lists: Map<RemoteCluster, Array<A>>, remote: RemoteCluster, item: A): void => {
   const list = lists.get(remote)
   if (list === undefined) lists.set(remote, [item])
-  else if (list.length < maxAtOnce) list.push(item)
+  else if (list.length < knobs.attemptsPerOrder) list.push(item)
 }

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { knobs } from "../../../internal/knobs.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
 import type { Slot } from "../../../model/Slot.ts"
@@ -23,12 +24,6 @@ export interface InstallerParts extends Pick<Core, "machine" | "budget" | "soon"
   readonly compactor: Compactor
   readonly rows: RowKeeper | undefined
 }
-
-/** Digests and histories catch up after write sets of this length. */
-const lengthPerCatchUp = 65_536
-
-/** A short patch may change long rows. So the store catches up, and other work has a turn, after reading this much of them. */
-const readPerCatchUp = 524_288
 
 const writeSetAt = (last: LoggedPart, joined: string, slot: Slot, index: number): WriteSet => {
   try {
@@ -65,7 +60,7 @@ export class Installer {
     leader.installed(writeSet, own)
     onAnswered(own?.late)
     budget.applied(0, writeSet.services.length)
-    const hasReadMuch = machine.tables !== undefined && machine.tables.readLength > readPerCatchUp
+    const hasReadMuch = machine.tables !== undefined && machine.tables.readLength > knobs.readLengthPerCatchUp
     this.catchUpAfter(part.count * length, hasReadMuch)
     return hasReadMuch ? Infinity : Math.max(writeSet.entries + writeSet.dueRows, part.count * length / costOfRow)
   }
@@ -74,7 +69,7 @@ export class Installer {
   private catchUpAfter(length: number, isUrgent: boolean): void {
     const { machine, rows, soon } = this.with
     const sum = this.sinceCatchUp += length
-    if (!isUrgent && sum < Math.min(lengthPerCatchUp, rows?.lengthPerLook ?? Infinity)) return
+    if (!isUrgent && sum < Math.min(knobs.lengthPerCatchUp, rows?.lengthPerLook ?? Infinity)) return
     this.sinceCatchUp = 0
     soon(() => rows === undefined ? machine.catchUp() : rows.installed(sum))
   }

@@ -8,6 +8,7 @@
  * @module
  */
 import { Cause, Effect, Option, Schedule, type Schema } from "effect"
+import { knobs } from "../../../internal/knobs.ts"
 import type { ProposeError } from "../../../protocols/ReplicatedLog.ts"
 import { idOf, type Link, maxHeaderLength, type Part, toCommands } from "../../machine/Chain.ts"
 import { withWriteSets } from "../../machine/ClusterVersion.ts"
@@ -63,7 +64,7 @@ export class Leader {
   private endPause: (() => void) | undefined
   private restsFromUpkeep = false
   private isThrottled = false
-  private partLength = 524_288
+  private partLength = knobs.writeSetPartLength
   private readonly with: Dependencies
 
   constructor(dependencies: Dependencies) {

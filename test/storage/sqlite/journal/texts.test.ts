@@ -1,10 +1,11 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { knobs } from "../../../../src/internal/knobs.ts"
 import * as Text from "../../../../src/model/Text.ts"
 import type { Write } from "../../../../src/storage/mod.ts"
 import { alter, type Opened, opening, optionsFor, temporaryDirectory } from "../fixture.ts"
 
-const long = (letter: string) => `"é\n${letter.repeat(Text.longLength)}\uD83D`
+const long = (letter: string) => `"é\n${letter.repeat(knobs.longTextLength)}\uD83D`
 
 /** Gives the log `firstIndex`, and these entries from `from` on. */
 const change = (firstIndex: number, from: number, ...values: ReadonlyArray<string>): Write => ({
