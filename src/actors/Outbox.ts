@@ -35,6 +35,8 @@ export const Entry = Schema.Struct({
   provided: Schema.optionalKey(Schema.String),
   /** How many messages have led to this one, without a rest. */
   hops: Schema.Natural,
+  /** The bucket of its receiver, if it has come from another partition. Otherwise it belongs to that of its sender. */
+  bucket: Schema.optionalKey(Schema.Natural),
   /** Only a job has one. */
   id: Schema.optionalKey(Schema.String),
   /** Whether the version that enqueued a job takes its result. Another one may lead when it ends. */
@@ -81,8 +83,12 @@ const laneOf = ({ actor, kind, lane }: Draft) => ({ prefix: [actor, kind, lane] 
 export const throttleOf = ({ hops }: Pick<Entry, "hops">): number => hops < limits.maxQuickHops ? 0 : limits.throttleMs
 
 /** Why there is no room for an entry; `undefined` if there is. */
-export const lackOfRoom = (outbox: Outbox, draft: Draft): string | undefined => {
-  const most = limits.maxOutboxWeight * (draft.hops === 0 ? 1 : limits.shareOfMessages)
+export const lackOfRoom = (
+  outbox: Outbox,
+  draft: Draft,
+  share: number = draft.hops === 0 ? 1 : limits.shareOfMessages,
+): string | undefined => {
+  const most = limits.maxOutboxWeight * share
   if (Table.weight(Table.unlocked(outbox)) + weightOf(draft) > most) {
     return "too many messages and jobs of its type wait"
   }

@@ -8,11 +8,13 @@ import { Clock, Effect, Option, Record, type Schema, SchemaIssue } from "effect"
 import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
 import type { ActorKey } from "../model/ActorKey.ts"
+import { contains } from "../model/Partition.ts"
 import * as Table from "../model/Table.ts"
 import { propsOf } from "../replicated/machine/annotations.ts"
 import { type Call, reenter } from "../replicated/ReplicatedService.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 import { freshId } from "../services/Leases.ts"
+import * as Channels from "./Channels.ts"
 import type { Address, Delivering, Message, Running } from "./Current.ts"
 import * as limits from "./limits.ts"
 import * as Outbox from "./Outbox.ts"
@@ -186,6 +188,7 @@ export class Turn implements Running {
 
   send(message: Message, when: unknown): Effect.Effect<void> {
     this.checkUse(message.to.name)
+    this.checkChannel(message)
     const lane = Outbox.laneTo(message.to.name, message.to.text)
     return Effect.flatMap(this.draftOf(message), (draft) =>
       Effect.flatMap(this.date, (todayMs) =>
@@ -254,6 +257,14 @@ export class Turn implements Running {
 
   private setOutbox(outbox: Outbox.Outbox): void {
     this.state = withSystem(this.state, { outbox })
+  }
+
+  private checkChannel({ key, to }: Message): void {
+    const { partition } = this.info
+    const bucket = partition && this.type.receivers.get(to.name)?.bucketOf(key)
+    if (partition === undefined || bucket === undefined || contains(partition, bucket)) return
+    const lack = Channels.lackOfRoom(this.state.system, bucket)
+    if (lack !== undefined) throw new Error(`${nameOf(this.address)} cannot send now: ${lack}; see "synod partitions"`)
   }
 
   private checkUse(name: string): void {

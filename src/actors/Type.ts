@@ -8,14 +8,25 @@ import { Effect, Iterable, Option, Record, Schema } from "effect"
 import { violated } from "../internal/invariant.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import type { ActorKey, ActorKeys } from "../model/ActorKey.ts"
+import { contains, type Range } from "../model/Partition.ts"
 import * as Storable from "../model/storable/Storable.ts"
 import * as Table from "../model/Table.ts"
 import { Provided } from "../replicated/machine/Provided.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
+import * as Channels from "./Channels.ts"
 import type { Contract } from "./contract.ts"
 import { purgeRows } from "./limits.ts"
-import { Outbox } from "./Outbox.ts"
-import { allWithin, share, type Shared, type SharedTable, showing, type Wrapping, wrappingOf } from "./tables.ts"
+import { type Entry, Outbox } from "./Outbox.ts"
+import {
+  allWithin,
+  share,
+  type Shared,
+  type SharedTable,
+  showing,
+  type StoredRow,
+  type Wrapping,
+  wrappingOf,
+} from "./tables.ts"
 import type { StateIndexes } from "./types.ts"
 
 /** A deleted actor whose rows or timers are not all gone yet. `actor` is its key, as JSON. */
@@ -25,10 +36,9 @@ export type Deletion = typeof Deletion.Type
 const Deletions = Table.schema(Deletion, { key: ({ actor }) => actor, due: ({ dueMs }) => dueMs, protected: true })
 
 /** The part of the state that belongs to Synod. */
-export interface System {
+export interface System extends Channels.Channels {
   /** See `ActorKeys.shape`. A version with another key would not find the actors, so it must not read this state. */
   readonly key: string
-  readonly outbox: Outbox
   readonly deletions: typeof Deletions.Type
 }
 
@@ -62,13 +72,15 @@ export const rowKeyOf = (keys: ActorKeys, key: ActorKey): Table.Key =>
   key === null || typeof key === "object" ? keys.partsOf(key) : key
 
 /** A later version may add a table, which the stored state then lacks. */
-const orEmpty = (table: Shared["table"]) => Schema.withDecodingDefaultKey<Shared["table"]>(Effect.succeed([]))(table)
+const orEmpty = (table: Schema.Top) => Schema.withDecodingDefaultKey<Schema.Top>(Effect.succeed([]))(table)
 
 /** A type of actor. */
 export class Type {
   readonly contract: Contract
   /** The names of the actors and the jobs that its handlers may use. */
   readonly uses: ReadonlySet<string>
+  /** The contracts of those actors, and its own. */
+  readonly receivers: ReadonlyMap<string, Contract>
   /** The names of the jobs whose results it takes. */
   readonly awaited: ReadonlySet<string>
   readonly states: Wrapping
@@ -78,15 +90,24 @@ export class Type {
   readonly schema: Schema.Codec<State, unknown>
   /** The state of a service without actors. */
   readonly empty: State
+  private readonly indexes: StateIndexes<ActorKey, unknown>
 
   /** Throws if the definition is invalid. */
-  constructor(contract: Contract, storage: Storage, uses: Iterable<string>, awaited: Iterable<string>) {
+  constructor(
+    contract: Contract,
+    storage: Storage,
+    others: ReadonlyArray<Contract>,
+    jobs: Iterable<string>,
+    awaited: Iterable<string>,
+  ) {
     const { keys, name } = this.contract = contract
     const { indexes = {}, provided = {}, state = Schema.Struct({}), tables = {} } = storage
     const refuse = (problem: string) => new TypeError(`the actor "${name}": ${problem}`)
     const taken = takenNames.find((table) => Object.hasOwn(tables, table))
     if (taken !== undefined) throw refuse(`a table cannot be named "${taken}"; give it another name`)
-    this.uses = new Set(uses)
+    this.receivers = new Map([...others, contract].map((one) => [one.name, one]))
+    this.uses = new Set([...this.receivers.keys(), ...jobs])
+    this.indexes = indexes
     this.awaited = new Set(awaited)
     this.states = wrappingOf(keys, state, `the state of the actor "${name}"`)
     this.initial = initialOf(state, storage.state === undefined ? {} : storage.initial, refuse)
@@ -101,6 +122,7 @@ export class Type {
       key: Schema.Literal(keys.shape).annotate({ message }),
       outbox: Outbox,
       deletions: Deletions,
+      ...Record.map(Channels.tables, orEmpty),
     })
     const schema: Schema.Top = Schema.Struct({
       system,
@@ -113,6 +135,21 @@ export class Type {
       actors: [],
       system: { key: keys.shape, outbox: [], deletions: [] },
     })
+  }
+
+  /** Whether an entry belongs to a partition. After a split, those of the other half stay for a while. */
+  isOwned({ actor, bucket }: Pick<Entry, "actor" | "bucket">, partition: Range | undefined): boolean {
+    return partition === undefined || contains(partition, bucket ?? this.contract.bucketOf(JSON.parse(actor)))
+  }
+
+  /** The place of an actor in a list. */
+  positionOf(row: StoredRow, index: string | undefined): Table.Cursor {
+    const key = rowKeyOf(this.contract.keys, row.actor)
+    if (index === undefined) return [key, key]
+    return [
+      this.indexes[index]?.(this.states.unwrap(row), row.actor) ?? violated("a listed actor is not in its index"),
+      key,
+    ]
   }
 
   /** Removes some rows and timers of a deleted actor. If there are more, it is due for another step. */

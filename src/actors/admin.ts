@@ -7,7 +7,7 @@ import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../model/Table.ts"
-import { Key } from "../model/table/Key.ts"
+import { Cursor, Key } from "../model/table/Key.ts"
 import { NeedsToken, ReadOnly } from "../replicated/machine/annotations.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
 import { Entry, EntryKey } from "./Outbox.ts"
@@ -30,8 +30,16 @@ export const Listing = Schema.Struct({
   lte: bound,
 })
 
+/** The keys of one partition, with their places in the order of all. */
+export const Listed = Schema.Struct({ ...Table.Page(Schema.Json).fields, positions: Schema.Array(Cursor) })
+
+/** `result` is JSON. It is safe to repeat. */
+export const Finish = Rpc.make("_finish", {
+  payload: { entry: EntryKey, id: Schema.String, result: Schema.String, error: Schema.NullOr(Schema.String) },
+}).annotate(NeedsToken, true)
+
 export const Procedures = RpcGroup.make(
-  Rpc.make("_list", { payload: Listing, success: Table.Page(Schema.Json) }).annotate(ReadOnly, true),
+  Rpc.make("_list", { payload: Listing, success: Listed }).annotate(ReadOnly, true),
   Rpc.make("_messages", {
     payload: { ...Table.Paging.fields, onlyFaulty: Schema.Boolean },
     success: Table.Page(Entry),
@@ -41,10 +49,7 @@ export const Procedures = RpcGroup.make(
   Rpc.make("_discard", { payload: { entry: EntryKey }, success: Schema.Boolean }),
   Rpc.make("_isRunning", { payload: { entry: EntryKey, id: Schema.String }, success: Schema.Boolean })
     .annotate(ReadOnly, true),
-  // `result` is JSON. It is safe to repeat.
-  Rpc.make("_finish", {
-    payload: { entry: EntryKey, id: Schema.String, result: Schema.String, error: Schema.NullOr(Schema.String) },
-  }),
+  Finish,
 ).annotateRpcs(NeedsToken, true)
 
 export type Procedures = RpcGroup.Rpcs<typeof Procedures>

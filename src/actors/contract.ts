@@ -3,18 +3,20 @@
  *
  * @module
  */
-import { Effect, Predicate, PrimaryKey, Record, type Schema } from "effect"
+import { Effect, Predicate, PrimaryKey, Record, Result, type Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import { once } from "../internal/memoize.ts"
 import { checkOptions } from "../internal/options.ts"
 import { type ActorKey, ActorKeys, OfActor } from "../model/ActorKey.ts"
-import { rangeForms } from "../model/table/Key.ts"
+import * as Partition from "../model/Partition.ts"
+import { partAt } from "../model/storable/Storable.ts"
 import { propsOf } from "../replicated/machine/annotations.ts"
+import { BucketOf } from "../replicated/machine/partitions/Placement.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
 import * as Admin from "./admin.ts"
 import { type Address, type Message, withTurn } from "./Current.ts"
-import type { Actor, ListOptions, Options, Usable } from "./types.ts"
+import { listing } from "./list.ts"
+import type { Actor, Options, Usable } from "./types.ts"
 
 /** A procedure without its types. */
 export type AnyRpc = Rpc.Rpc<string, Schema.Top, Schema.Top, Schema.Top>
@@ -28,6 +30,7 @@ export interface Contract {
   /** One function per procedure, which passes its message to `use`. */
   readonly messages: <A>(key: ActorKey, use: (message: Message) => A) => Record<string, (payload: unknown) => A>
   readonly addressOf: (key: ActorKey) => Address
+  readonly bucketOf: (key: ActorKey) => number
 }
 
 const contracts = new WeakMap<object, Contract>()
@@ -55,16 +58,6 @@ export const addressed = (keys: ActorKeys, rpc: Rpc.Any): AnyRpc => {
 
 type Method = (payload: unknown, options?: unknown) => unknown
 
-const listForms = { ...rangeForms, limit: "number" } as const
-
-const listing = (name: string): (options?: ListOptions) => Effect.Effect<unknown, unknown, unknown> => {
-  const admin = once(() => Admin.contractOf(name))
-  return (options = {}) => {
-    checkOptions(`${name}.list`, options, listForms, "all")
-    return Effect.flatMap(admin().client, ({ _list }) => _list({ ...options, limit: options.limit ?? 100 }))
-  }
-}
-
 const checkNames = (name: string, { requests }: ReplicatedService.AnyContract["rpcs"]): void => {
   const taken = requests.keys().find((tag) => tag.startsWith(Admin.reserved))
   if (taken === undefined) return
@@ -73,7 +66,14 @@ const checkNames = (name: string, { requests }: ReplicatedService.AnyContract["r
 
 const erased = (name: string, options: Options<ActorKey, Rpc.Any>): Contract => {
   const keys = new ActorKeys(name, options.key)
-  const rpcs = RpcGroup.make(...options.rpcs.requests.values().map((rpc) => addressed(keys, rpc)))
+  // An actor whose `partitionKey` throws can call no other one directly, so it may live anywhere.
+  const bucketOf = (key: ActorKey) =>
+    Partition.bucketOf(Result.getOrUndefined(Result.try(() => addressOf(key).partition())) ?? JSON.stringify(null))
+  // A node checks the payload first. A client only makes a guess.
+  const ofPayload: BucketOf = (payload) => bucketOf(partAt(payload, ["key"]) as ActorKey)
+  const rpcs = RpcGroup.make(
+    ...options.rpcs.requests.values().map((rpc) => addressed(keys, rpc).annotate(BucketOf, ofPayload)),
+  )
     .annotateMerge(options.rpcs.annotations)
   const { partitionKey } = options
   const procedures = Record.fromEntries(rpcs.requests)
@@ -83,7 +83,7 @@ const erased = (name: string, options: Options<ActorKey, Rpc.Any>): Contract => 
   }
   const messages: Contract["messages"] = (key, use) =>
     Record.map(procedures, (rpc) => (payload) => use({ to: addressOf(key), rpc, key, payload }))
-  return { name, keys, rpcs, messages, addressOf }
+  return { name, keys, rpcs, messages, addressOf, bucketOf }
 }
 
 /** Makes a contract. */

@@ -7,10 +7,13 @@
  * @module
  */
 import { Cause, Clock, Context, Effect, Exit, Number, Option } from "effect"
+import { contains, type Range } from "../model/Partition.ts"
 import * as Table from "../model/Table.ts"
 import type * as Wire from "../replicated/wire/calls.ts"
 import { type Call, dispatch, type Program, reenter } from "../replicated/ReplicatedService.ts"
+import type { Channel } from "../services/partitions/letters.ts"
 import { resultProcedureOf } from "./admin.ts"
+import * as Channels from "./Channels.ts"
 import { Current } from "./Current.ts"
 import * as limits from "./limits.ts"
 import * as Outbox from "./Outbox.ts"
@@ -79,16 +82,36 @@ function* run(type: Type, state: State, entry: Outbox.Entry, now: Now): Program<
   return change(next, (outbox) => Outbox.park(outbox, entry, error, now.nowMs))
 }
 
+const misplaced = "this version expects its actor in another partition; go back to the earlier partitionKey"
+
+/** The channel of a message for another partition. Partitions never merge, so all later ones of its lane take it too. */
+const channelOf = ({ contract, receivers }: Type, entry: Outbox.Entry, own: Range): Channel | undefined => {
+  const target = entry.kind === "message"
+    ? receivers.get(entry.service)?.bucketOf(JSON.parse(entry.payload).key)
+    : undefined
+  if (target === undefined || contains(own, target)) return undefined
+  return { source: contract.bucketOf(JSON.parse(entry.actor)), target }
+}
+
 /** Handles an entry that is due. */
 export function* deliver(type: Type, offer: Offer, state: State, entry: Outbox.Entry, call: Call): Program<State> {
   const now = yield* nowOf(call)
   const without = () => Table.remove(state.system.outbox, Outbox.keyOf(entry))
+  const { partition } = call
+  if (!type.isOwned(entry, partition)) {
+    return partition?.isSweeping ? change(state, without) : yield* backOff(state, entry, misplaced, now)
+  }
   if (entry.kind === "scheduled") {
     return change(state, () => Outbox.append(without(), { ...entry, kind: "message", dateMs: null }, now.nowMs))
   }
   if (entry.kind === "timer" && Table.has(state.system.deletions, entry.actor)) return change(state, without)
   if (call.isFull === true && (entry.hops >= limits.maxHopsWhenFull || entry.everyMs !== undefined)) {
     return change(state, Table.set(postponed(entry, limits.fullPauseMs, now)))
+  }
+  const channel = partition && channelOf(type, entry, partition)
+  if (channel !== undefined) {
+    if (entry.bucket !== undefined) return yield* backOff(state, entry, misplaced, now)
+    return withSystem(state, Channels.post(state.system, channel, entry, now.nowMs))
   }
   if (entry.kind !== "job") return yield* run(type, state, entry, now)
   const offered = yield* Effect.exit(offer(entry))

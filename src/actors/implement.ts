@@ -3,22 +3,25 @@
  *
  * @module
  */
-import { Context, Effect, Exit, Option, Record, SchemaAST } from "effect"
+import { Context, Effect, Exit, Record, SchemaAST } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import { checkOptions } from "../internal/options.ts"
 import type { ActorKey } from "../model/ActorKey.ts"
 import * as Table from "../model/Table.ts"
 import { Internal, propsOf, ReadOnly } from "../replicated/machine/annotations.ts"
+import { Placement } from "../replicated/machine/partitions/Placement.ts"
 import { programOf } from "../replicated/machine/programOf.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
 import * as Admin from "./admin.ts"
 import { addressed, type Contract, contractOf } from "./contract.ts"
 import { Current } from "./Current.ts"
-import { deliver, finish, nowOf, type Offer, retry } from "./delivery.ts"
+import { deliver, nowOf, type Offer } from "./delivery.ts"
 import type { AnyJob, Worker } from "./Job.ts"
-import * as Outbox from "./Outbox.ts"
+import type * as Outbox from "./Outbox.ts"
+import { placementOf } from "./placement.ts"
+import * as System from "./system.ts"
 import { Turn } from "./Turn.ts"
-import { type Deletion, type State, type Storage, Type, withSystem } from "./Type.ts"
+import { type Deletion, type State, type Storage, Type } from "./Type.ts"
 import type { Usable } from "./types.ts"
 import * as Unreadable from "./unreadable.ts"
 
@@ -72,33 +75,6 @@ const handlerOf = (type: Type, handle: Handle, rpc: Rpc.Any) => {
     })
 }
 
-const adminHandlers = (type: Type): ReplicatedService.Handlers<Admin.Procedures, State, never> => ({
-  *_list(state, query) {
-    // The types of a range depend on those of its keys, which are erased here.
-    const page = Table.page(state.actors, query as Table.Query<Table.Key, Table.Indexes> & Table.Paging)
-    return [state, { ...page, rows: page.rows.map(({ actor }) => actor) }]
-  },
-  *_messages(state, { onlyFaulty, ...paging }) {
-    return [state, Table.page(state.system.outbox, onlyFaulty ? { ...paging, index: "faulty" } : paging)]
-  },
-  *_retry(state, { entry: key }, call) {
-    const [entry, now] = [Table.get(state.system.outbox, key), yield* nowOf(call)]
-    const next = Option.isSome(entry) ? retry(state, entry.value, now) : undefined
-    return next === undefined ? [state, false] : [next, true]
-  },
-  *_discard(state, { entry: key }, call) {
-    const [entry, { nowMs }] = [Table.get(state.system.outbox, key), yield* nowOf(call)]
-    if (Option.isNone(entry)) return [state, false]
-    return [withSystem(state, { outbox: Outbox.remove(state.system.outbox, entry.value, nowMs) }), true]
-  },
-  *_isRunning(state, { entry, id }) {
-    return [state, Option.exists(Table.get(state.system.outbox, entry), (job) => job.id === id)]
-  },
-  *_finish(state, ending, call) {
-    return [yield* finish(type, state, ending, yield* nowOf(call)), undefined]
-  },
-})
-
 const gaugesOf = (actor: string): ReplicatedService.Gauges<State> => {
   const gauge = (description: string, read: (state: State) => number) => ({
     description,
@@ -107,6 +83,10 @@ const gaugesOf = (actor: string): ReplicatedService.Gauges<State> => {
   return {
     synod_actors: gauge("Actors that exist.", ({ actors }) => Table.size(actors)),
     synod_actor_messages: gauge("Messages, timers and jobs that wait.", ({ system }) => Table.size(system.outbox)),
+    synod_actor_outgoing_messages: gauge(
+      "Messages that wait for other partitions.",
+      ({ system }) => Table.size(system.letters),
+    ),
     synod_actor_faulty_messages: gauge(
       "Messages, timers and jobs that have failed or are stuck.",
       ({ system }) => Table.count(system.outbox, { index: "faulty" }),
@@ -146,7 +126,7 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
   const jobs = uses.filter(isJob)
   const others = uses.filter((used) => !isJob(used)).map((used) => contractOf(used, `an item in "uses" of "${name}"`))
   checkHandlers(contract, definition, jobs)
-  const type = new Type(contract, definition, [name, ...uses.map(({ name }) => name)], Object.keys(onResult))
+  const type = new Type(contract, definition, others, jobs.map(({ name }) => name), Object.keys(onResult))
   const answered = jobs.filter(({ name }) => type.awaited.has(name))
   const own = contract.rpcs.add(...answered.map((job) => resultProcedureOf(contract, job)))
   const all = { ...handlers, ...Record.mapKeys(onResult, Admin.resultProcedureOf) }
@@ -160,14 +140,14 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
   }
   const [letIn, offer] = [() => undefined, offering(receivers.jobs)]
   const service: object = {
-    rpcs: own.merge(Admin.Procedures),
+    rpcs: own.merge(System.proceduresOf(contract)).annotate(Placement, placementOf(contract)),
     state: type.schema,
     initial: type.empty,
     reentrant: true,
     contracts: [contract, ...others],
     uses: jobs.flatMap(({ worker }) => worker.uses),
     singletons: Object.fromEntries(jobs.map(({ name, worker }) => [`job/${name}`, worker.run])),
-    handlers: { ...Object.fromEntries(wrapped), ...adminHandlers(type) },
+    handlers: { ...Object.fromEntries(wrapped), ...System.handlersOf(type) },
     onDue: {
       system: {
         *outbox(state: State, entry: Outbox.Entry, call: Call) {
@@ -185,6 +165,7 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
       ),
       _discard: letIn,
       _finish: letIn,
+      "~letters.Drop": letIn,
     },
     mayWatch: () => Effect.succeed(false),
     gauges: gaugesOf(name),

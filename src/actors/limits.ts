@@ -42,3 +42,12 @@ export const purgeRows = 64
 
 /** The longest error that is kept with a message, in UTF-16 units. */
 export const maxErrorLength = 1000
+
+/** Messages from other partitions may fill only this share of an outbox. */
+export const shareOfLetters = 1 / 4
+
+/** So many letters may wait for a bucket even while other buckets hold up half of the room. */
+export const minWaitingLetters = 100
+
+/** How many stored keys show whether a deploy has changed a partition key. */
+export const sampledKeys = 16

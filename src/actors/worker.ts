@@ -24,8 +24,9 @@ import * as PersistedQueueStore from "../effect/PersistedQueueStore.ts"
 import { violated } from "../internal/invariant.ts"
 import { once } from "../internal/memoize.ts"
 import { messageOf } from "../internal/messageOf.ts"
+import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import * as Exact from "../replicated/machine/Exact.ts"
-import type { ReplicatedClient, ReplicatedService } from "../replicated/mod.ts"
+import type { ReplicatedService } from "../replicated/mod.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 import { Queues } from "../services/stores/queue/service.ts"
 import * as Admin from "./admin.ts"
@@ -128,8 +129,8 @@ export const make = (work: Work): Worker => {
       retryDelay,
     })
     const { entry, payload, service } = yield* Schema.decodeUnknownEffect(Element)(element)
-    const { _finish, _isRunning } = yield* adminOf(service)
-    // An operator may have discarded it, or its last worker may have died just after it had reported the end.
+    const [{ _finish }, { _isRunning }] = [yield* adminOf(service), yield* atHome(adminOf(service))]
+    // An operator may have discarded it, its actor may have moved, or its last worker may have died just after it had reported the end.
     if (!(yield* retryThroughOutage(_isRunning({ entry, id })))) return
     const finish = (result: Result.Result<unknown, unknown>, error: string | null) =>
       retryThroughOutage(_finish({ entry, id, result: jsonOf(result), error }))
@@ -149,7 +150,7 @@ export const make = (work: Work): Worker => {
 
   const run = Effect.fnUntraced(function* () {
     const store = Context.get(
-      yield* Layer.build(PersistedQueueStore.layer({ lease })),
+      yield* atHome(Layer.build(PersistedQueueStore.layer({ lease }))),
       PersistedQueue.PersistedQueueStore,
     )
     // The queue keeps the reason of a failed attempt. If the queue itself fails, the singleton starts again.
@@ -159,6 +160,10 @@ export const make = (work: Work): Worker => {
 
   return { uses: [Queues], offer: offerTo(queue), faultIn: (payload) => faultIn(payloads(), payload), run }
 }
+
+/** Each partition has a queue for the jobs of its own actors. */
+const atHome = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
+  Effect.updateService(effect, ReplicatedClient, (whole) => whole.partitions?.home ?? whole)
 
 const isOfQueue = (error: unknown): boolean => error instanceof PersistedQueue.PersistedQueueError
 

@@ -114,6 +114,16 @@ export const knobs = {
   checkpointPartLength: 65_000,
   stretchesPerText: 2048,
 
+  // Partitions
+
+  /** A page of a split ends after so many rows were looked at, or at this length. */
+  splitPageRows: 1024,
+  splitPageLength: 131_072,
+  /** A longer message goes to another partition in pieces. */
+  maxLetterLength: 131_072,
+  /** The most letters that one call carries, or drops. */
+  lettersPerCall: 256,
+
   // Watches, live queries and clients
 
   /** The most watches that a node visits in one turn of the event loop. */

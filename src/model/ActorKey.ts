@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Context, Predicate, Schema, SchemaAST } from "effect"
+import { Array as Arr, Context, Predicate, Schema, SchemaAST } from "effect"
 import type { Part } from "./table/Key.ts"
 
 /** The key of some actor. */
@@ -68,6 +68,13 @@ export class ActorKeys {
     if (typeof key !== "object") return [key]
     // Its Schema has at least one field, and none is optional.
     return this.fields.map(({ name }) => key[String(name)]) as [Part, ...Array<Part>]
+  }
+
+  /** The key whose parts stand at the front of these. */
+  fromParts(parts: ReadonlyArray<Part>): ActorKey {
+    const named = Arr.zipWith(this.fields, parts, ({ name }, part) => [name, part] as const)
+    const [first] = named
+    return first === undefined ? null : first[0] === undefined ? first[1] : Object.fromEntries(named)
   }
 
   /** A key as JSON. Equal keys have the same text, whatever the order of their fields is. */

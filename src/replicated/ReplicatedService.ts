@@ -226,7 +226,7 @@ export const contract = <Rpcs extends Rpc.Any, Change = never, Name extends stri
 /** Defines the service behind a contract. It takes all other options of `make`. */
 export const implement = <Rpcs extends Rpc.Any, State, Change, Name extends string, Used extends string = never>(
   { changes, name, rpcs, topics, watchMiddleware }: Contract<Rpcs, Change, Name>,
-  definition: Omit<Definition<NoInfer<Rpcs>, State, NoInfer<Change>, Used>, Shared> & Background,
+  definition: Omit<Definition<Rpcs, State, NoInfer<Change>, Used>, Shared> & Background,
 ): ReplicatedService<Rpcs, State, Change, Name, Used> => {
   // The type of `contract` ensures that they are middleware of these procedures.
   const guards = watchMiddleware as Definition<Rpcs, State, Change>["watchMiddleware"]

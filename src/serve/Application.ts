@@ -23,6 +23,7 @@ import type * as HttpRouter from "effect/http/HttpRouter"
 import { Timers } from "../internal/time/Timers.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import { liveQueries } from "../replicated/client/live/sources.ts"
+import { placementOf } from "../replicated/machine/partitions/Placement.ts"
 import { InvalidReplica, ReplicatedClient, type ReplicatedClientService } from "../replicated/mod.ts"
 import * as Guards from "../replicated/replica/Guards.ts"
 import { Election, type ElectionError } from "../services/election/Election.ts"
@@ -112,7 +113,10 @@ export interface DeferredClient {
   readonly connect: Layer.Layer<never, never, ReplicatedClient>
 }
 
-const delegatingTo = (client: Effect.Effect<ReplicatedClientService>): Required<ReplicatedClientService> => {
+const delegatingTo = (
+  client: Effect.Effect<ReplicatedClientService>,
+  made: () => ReplicatedClientService | undefined,
+): Required<ReplicatedClientService> => {
   const queries = Effect.provideServiceEffect(liveQueries, ReplicatedClient, client)
   return {
     call: (procedure) => Effect.flatMap(client, ({ call }) => call(procedure)),
@@ -126,6 +130,9 @@ const delegatingTo = (client: Effect.Effect<ReplicatedClientService>): Required<
     watch: (...request) => Stream.unwrap(Effect.map(client, ({ watch }) => watch(...request))),
     status: Effect.flatMap(client, ({ status }) => status),
     outage: Stream.unwrap(Effect.map(client, ({ outage }) => outage)),
+    get partitions() {
+      return made()?.partitions
+    },
   }
 }
 
@@ -138,19 +145,25 @@ const tooEarly = "a Layer waits for the cluster, but the node cannot start befor
 /** Makes one for a node. */
 export const makeDeferredClient: Effect.Effect<DeferredClient> = Effect.map(
   Deferred.make<ReplicatedClientService>(),
-  (client) => ({
-    build: (effect, refuse) =>
-      Effect.flatMap(Deferred.make<void>(), (wanted) => {
-        const deferred = delegatingTo(Effect.andThen(Deferred.succeed(wanted, undefined), Deferred.await(client)))
-        const stuck = Effect.andThen(
-          Deferred.await(wanted),
-          Effect.delay(Effect.failSync(() => refuse(tooEarly)), buildTimeout),
-        )
-        return Effect.raceFirst(Effect.provideService(effect, ReplicatedClient, deferred), stuck)
-      }),
-    client: delegatingTo(Deferred.await(client)),
-    connect: Layer.effectDiscard(Effect.flatMap(ReplicatedClient, (made) => Deferred.succeed(client, made))),
-  }),
+  (client) => {
+    let made: ReplicatedClientService | undefined
+    return {
+      build: (effect, refuse) =>
+        Effect.flatMap(Deferred.make<void>(), (wanted) => {
+          const deferred = delegatingTo(
+            Effect.andThen(Deferred.succeed(wanted, undefined), Deferred.await(client)),
+            () => made,
+          )
+          const stuck = Effect.andThen(
+            Deferred.await(wanted),
+            Effect.delay(Effect.failSync(() => refuse(tooEarly)), buildTimeout),
+          )
+          return Effect.raceFirst(Effect.provideService(effect, ReplicatedClient, deferred), stuck)
+        }),
+      client: delegatingTo(Deferred.await(client), () => made),
+      connect: Layer.effectDiscard(Effect.flatMap(ReplicatedClient, (own) => Deferred.succeed(client, made = own))),
+    }
+  },
 )
 
 const withMiddleware = Effect.fnUntraced(function* (id: NodeId, services: Services) {
@@ -220,19 +233,30 @@ const campaign = Effect.fnUntraced(function* (name: string, work: Singleton, nod
   }
 }, (effect, name) => Effect.annotateLogs(effect, "singleton", name))
 
+/** The work of actors, such as their jobs, runs once per partition. So each partition elects its own master. */
+const campaignHere = Effect.fnUntraced(function* (name: string, work: Singleton, node: NodeId) {
+  const whole = yield* ReplicatedClient
+  const withWhole: Singleton = (run) => Effect.provideService(work(run), ReplicatedClient, whole)
+  yield* Effect.provideService(campaign(name, withWhole, node), ReplicatedClient, whole.partitions?.home ?? whole)
+})
+
 /** Takes part in running the singletons until the scope closes. */
 export const runSingletons: (
   singletons: { readonly [name: string]: Singleton },
   node: NodeId,
-) => Effect.Effect<void, never, ReplicatedClient | Scope.Scope> = Effect.fnUntraced(function* (singletons, node) {
-  const { after } = yield* Timers
-  const tooLate = Effect.callback<void>((resume) => Effect.sync(after(stopMs, () => resume(Effect.void))))
-  const all = Effect.forEach(Object.entries(singletons), ([name, work]) => campaign(name, work, node), {
-    concurrency: "unbounded",
-  })
-  // Not a fiber of the scope, which would wait for it without a limit.
-  yield* Effect.acquireRelease(
-    Effect.forkDetach(Effect.interruptible(all)),
-    (fiber) => Effect.raceFirst(Fiber.interrupt(fiber), tooLate),
-  )
-})
+  services?: Services,
+) => Effect.Effect<void, never, ReplicatedClient | Scope.Scope> = Effect.fnUntraced(
+  function* (singletons, node, services = []) {
+    const ofActors = services.filter(placementOf).flatMap(({ singletons = {} }) => Object.keys(singletons))
+    const run = ([name, work]: [string, Singleton]) =>
+      (ofActors.includes(name) ? campaignHere : campaign)(name, work, node)
+    const { after } = yield* Timers
+    const tooLate = Effect.callback<void>((resume) => Effect.sync(after(stopMs, () => resume(Effect.void))))
+    const all = Effect.forEach(Object.entries(singletons), run, { concurrency: "unbounded" })
+    // Not a fiber of the scope, which would wait for it without a limit.
+    yield* Effect.acquireRelease(
+      Effect.forkDetach(Effect.interruptible(all)),
+      (fiber) => Effect.raceFirst(Fiber.interrupt(fiber), tooLate),
+    )
+  },
+)

@@ -32,6 +32,7 @@ import { ReplicatedLog } from "../protocols/ReplicatedLog.ts"
 import { Replica, ReplicatedClient, type ReplicatedService } from "../replicated/mod.ts"
 import { check as checkServices } from "../replicated/replica/options.ts"
 import { inFlatMemory } from "../runtime/AsyncContext.ts"
+import { noPartitions } from "../services/partitions/contract.ts"
 import { ViewService } from "../services/view/mod.ts"
 import * as Application from "./Application.ts"
 import { ByzantineModule } from "./byzantine/module.ts"
@@ -210,6 +211,9 @@ const make = Effect.fnUntraced(
       const problem =
         `keys are for a Byzantine fault tolerant protocol, and ${fault}. Otherwise, use "secret" in their place`
       return yield* new InvalidSetting({ setting: ofKeys, problem })
+    }
+    if (settings.partition !== 0 && (fixed !== undefined || !Services.hasActors(services))) {
+      return yield* new InvalidSetting({ setting: "partition", problem: noPartitions })
     }
     const singletons = yield* Effect.try({
       try: () => Services.singletonsOf(services, "singletons" in own ? own.singletons : undefined),

@@ -71,8 +71,31 @@ interface Destination {
   readonly id: string
 }
 
-/** Makes the clusters of a node. */
-export const make: (options: Options) => Effect.Effect<Clusters, never, Scope.Scope> = Effect.fnUntraced(
+/** Makes the clusters of a node. The other partitions of its deployment need no setting. */
+export const make = (options: Options): Effect.Effect<Clusters, never, Scope.Scope> =>
+  Effect.map(makeListed(options), ({ check, knows, send }) => {
+    const { own } = options
+    const partitionOf = ({ id }: Cluster) => own.partitions?.directory.find((partition) => partition.id === id)
+    return {
+      knows: (cluster) => partitionOf(cluster) !== undefined || knows(cluster),
+      // A client may have heard of a new partition first.
+      check: (cluster) =>
+        partitionOf(cluster)
+          ? Effect.void
+          : Effect.mapError(check(cluster), (unreachable) =>
+            own.partitions?.directory.length ? { ...unreachable, isFinal: false } : unreachable),
+      send: (cluster, order) => {
+        const partition = cluster && partitionOf(cluster)
+        if (!partition || own.partitions === undefined) return send(cluster, order)
+        return Effect.mapError(
+          Effect.flatMap(own.partitions.at(partition), (client) => Requests.send(client, partition.id, order)),
+          ({ message }) => ({ problem: `partition ${partition.number}: ${message}`, isFinal: false }),
+        )
+      },
+    }
+  })
+
+const makeListed: (options: Options) => Effect.Effect<Clusters, never, Scope.Scope> = Effect.fnUntraced(
   function* ({ identity, listed, own }) {
     const checked = new Set<string>()
     // A client keeps to the first cluster that it finds. One that is founded anew under the same name needs another.

@@ -11,6 +11,7 @@ import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { ReplicatedLog } from "../protocols/ReplicatedLog.ts"
 import { Views } from "../protocols/Views.ts"
 import { atClientPort } from "../replicated/client/Discovery.ts"
+import { makeRouted } from "../replicated/client/ReplicatedClient.ts"
 import * as Transport from "../replicated/client/Transport.ts"
 import * as Catalogs from "../replicated/machine/catalog.ts"
 import { Replica, ReplicatedClient } from "../replicated/mod.ts"
@@ -33,10 +34,11 @@ import { Members, type MembersService } from "./membership/Members.ts"
 import type { Ports } from "./network/contract.ts"
 import { OwnRoutes } from "./network/routes.ts"
 import { reconnectMs, ServerNetwork } from "./network/ServerNetwork.ts"
+import * as PartitionLeader from "./partitions/leader.ts"
 import * as PeerStatus from "./peerStatus.ts"
 import type { Protocols } from "./protocols.ts"
 import { ServerDisk } from "./ServerDisk.ts"
-import { NodeServices, type Services } from "./services.ts"
+import { NodeServices, type Services, withPartitions } from "./services.ts"
 import { selfOf } from "./settings/load.ts"
 import type { Settings } from "./settings/settings.ts"
 import { Version } from "./version.ts"
@@ -73,11 +75,14 @@ const clientOf = ({ node }: Settings, reachAny: Reach, allPropose: boolean) =>
   Layer.unwrap(Effect.gen(function* () {
     const members = yield* Members
     const reach = withinCluster(reachAny, members.identity)
-    return ReplicatedClient.layer([Transport.memory(node, yield* Replica), ...othersOf(members).map(reach)], {
-      isFirstNearest: true,
-      returnsToFirst: allPropose,
-      transportTo: (contact) => contact.node === node ? undefined : atClientPort(reach)(contact),
-    })
+    return Layer.effect(
+      ReplicatedClient,
+      makeRouted([Transport.memory(node, yield* Replica), ...othersOf(members).map(reach)], {
+        isFirstNearest: true,
+        returnsToFirst: allPropose,
+        transportTo: (contact) => contact.node === node ? undefined : atClientPort(reach)(contact),
+      }, atClientPort(reachAny)),
+    )
   }))
 
 /** The node's services. */
@@ -105,6 +110,7 @@ const replicaOf = (
     return (yield* ServeParts).replica({
       id: settings.node,
       services,
+      partition: settings.partition,
       compactAfterLength: settings.snapshotBytes,
       mostBytes: yield* MaxMemoryBytes,
       others: Effect.flatMap(peers, (peers) =>
@@ -165,8 +171,8 @@ export const routesOf = (options: Options, deferred: DeferredClient) =>
     : Effect.flatMap(Effect.flatten(RouterModule), ({ makeRouter }) => makeRouter(options, deferred))
 
 /** The author's background work. It starts last, and stops first. */
-const singletonsOf = ({ settings, singletons }: Options) =>
-  singletons === undefined ? Layer.empty : Layer.effectDiscard(runSingletons(singletons, settings.node))
+const singletonsOf = ({ services, settings, singletons }: Options) =>
+  singletons === undefined ? Layer.empty : Layer.effectDiscard(runSingletons(singletons, settings.node, services))
 
 /**
  * Starts a node. `fixed` is its protocol, if every member proposes in that. All settings are checked before the disk is
@@ -188,10 +194,12 @@ export const layer = (options: Options, fixed?: LogProtocol) =>
       : Log.layer(settings, protocols, spans, reach)
     const listed = yield* Clusters.listedIn(settings, ports)
     const deferred = yield* makeDeferredClient
-    const services = yield* buildMiddleware(settings.node, options.services, deferred)
+    const all = isFixed ? options.services : withPartitions(options.services)
+    const services = yield* buildMiddleware(settings.node, all, deferred)
     const routes = yield* routesOf(options, deferred)
     return singletonsOf(options).pipe(
       Layer.provide(clients),
+      Layer.provide(Layer.effectDiscard(PartitionLeader.run(services))),
       Layer.provide([Layer.succeed(OwnRoutes, routes), Layer.succeed(NodeServices, options.services)]),
       Layer.provide(deferred.connect),
       Layer.provideMerge(clientOf(settings, reach, isFixed)),
@@ -200,7 +208,7 @@ export const layer = (options: Options, fixed?: LogProtocol) =>
       Layer.provideMerge(log),
       Layer.provide(peers),
       Layer.provideMerge(
-        Members.layer(settings, { protocols, isFixed, reach, newDiskId, catalog: catalogOf(options.services) }),
+        Members.layer(settings, { protocols, isFixed, reach, newDiskId, catalog: catalogOf(all) }),
       ),
       Layer.provide(yield* diskOf(settings, ports)),
     )

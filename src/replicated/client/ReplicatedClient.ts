@@ -14,8 +14,9 @@ import {
   Option,
   PubSub,
   Random,
-  type Scope,
+  Scope,
   Stream,
+  Struct,
   SubscriptionRef,
 } from "effect"
 import { once } from "../../internal/memoize.ts"
@@ -37,6 +38,9 @@ import { clientClosed, type TokenRefused } from "./errors.ts"
 import { balanced, indirect } from "./indirect.ts"
 import { Subscriptions } from "./live/Subscriptions.ts"
 import { answersTo, type Follow } from "./live/View.ts"
+import { RoutedQueries } from "./partitions/RoutedQueries.ts"
+import { type Connect, Router } from "./partitions/Router.ts"
+import { transportsTo } from "./partitions/transports.ts"
 import { expireAll, type Expiring, InFlightLimiter } from "./PendingRequest.ts"
 import type { ReplicatedClientService } from "./ReplicatedClientService.ts"
 import { type Fork, Link, type LinkUser, Route } from "./Route.ts"
@@ -115,40 +119,83 @@ const closed = Effect.fail(clientClosed)
 
 /** A problem that comes and goes. Its stream ends with the scope. */
 interface Report {
-  readonly tell: (problem: string | undefined) => void
+  /** Adds a source. The stream shows a problem while any source has one. */
+  readonly reporter: () => (problem: string | undefined) => void
   readonly changes: Stream.Stream<string | undefined>
 }
 
 const makeReport = Effect.fnUntraced(function* (fork: Fork): Effect.fn.Return<Report, never, Scope.Scope> {
   const ref = yield* SubscriptionRef.make<string | undefined>(undefined)
   yield* Effect.addFinalizer(() => PubSub.shutdown(ref.pubsub))
-  return { tell: (problem) => fork(SubscriptionRef.set(ref, problem)), changes: SubscriptionRef.changes(ref) }
+  const problems: Array<string | undefined> = []
+  const reporter: Report["reporter"] = () => {
+    const at = problems.push(undefined) - 1
+    return (problem) => {
+      problems[at] = problem
+      fork(SubscriptionRef.set(ref, problems.find((one) => one !== undefined)))
+    }
+  }
+  return { reporter, changes: SubscriptionRef.changes(ref) }
 })
 
 /** Makes a client for one or more nodes. When its scope closes, the client closes its session and disconnects. */
-export const make: (
+export const make = (
   transports: ReadonlyArray<Transport>,
-  options?: Options,
+  options: Options = {},
+): Effect.Effect<ReplicatedClientService, never, Scope.Scope> => makeRouted(transports, options, options.transportTo)
+
+/** As `make`, with a way of its own to the nodes of other partitions. */
+export const makeRouted: (
+  transports: ReadonlyArray<Transport>,
+  options: Options,
+  transportTo: TransportTo | undefined,
 ) => Effect.Effect<ReplicatedClientService, never, Scope.Scope> = Effect.fnUntraced(
-  function* (transports, options = {}) {
-    const { isFirstNearest = false, metrics = false, timeout = "10 seconds" } = options
-    const clock = yield* Clock.Clock
-    const { after } = yield* Timers
-    const fork = Effect.runForkWith(yield* Effect.context<never>())
-    const first = isFirstNearest ? 0 : yield* Random.nextIntBetween(0, transports.length, { halfOpen: true })
-    const [outage, stall] = [yield* makeReport(fork), yield* makeReport(fork)]
-    const nodes = nodesOf(transports, first, options, { after, fork, onOutage: outage.tell })
-    const deadlines = new Deadlines(Duration.toMillis(timeout), { after, nowMs: () => monotonicMs(clock) }, expireAll)
-    const { close, requests } = requestsTo(nodes, deadlines, after, stall)
-    yield* Effect.addFinalizer(close)
-    if (options.returnsToFirst && nodes.first !== undefined) {
-      yield* Effect.forkScoped(keepTo(nodes.first, nodes, deadlines))
+  function* (transports, options, transportTo) {
+    const [context, { after }] = [yield* Effect.context<never>(), yield* Timers]
+    const stall = yield* makeReport(Effect.runForkWith(context))
+    const home = yield* ofCluster(transports, options, stall)
+    const connect: Connect = (partition, scope) => {
+      const own = { ...Struct.pick(options, ["timeout"]), ...transportTo && { transportTo }, cluster: partition().id }
+      const client = ofCluster(transportsTo(partition, transports, transportTo, after), own, stall)
+      return Effect.setContext(client, Context.add(context, Scope.Scope, scope))
     }
-    const client: ReplicatedClientService = { ...requests, outage: outage.changes }
-    return metrics ? yield* measured(client) : client
+    const router = new Router(home, connect, yield* Scope.fork(yield* Effect.scope, "parallel"))
+    const { all, caughtUp } = new RoutedQueries(router)
+    const client: ReplicatedClientService = {
+      ...home,
+      call: (procedure) => router.send(procedure, ({ call }) => call(procedure)),
+      query: (procedure, consistency) => router.send(procedure, ({ query }) => query(procedure, consistency)),
+      live: (procedure) => Stream.flattenIterable(all((follow) => follow([procedure]))),
+      liveQueries: { all, caughtUp, stall: stall.changes },
+      watch: router.watch,
+      partitions: router,
+    }
+    return options.metrics ? yield* measured(client) : client
   },
   inFlatMemory,
 )
+
+/** Makes the client of one cluster. */
+const ofCluster = Effect.fnUntraced(function* (
+  transports: ReadonlyArray<Transport>,
+  options: Options,
+  stall: Report,
+): Effect.fn.Return<ReplicatedClientService, never, Scope.Scope> {
+  const { isFirstNearest = false, timeout = "10 seconds" } = options
+  const clock = yield* Clock.Clock
+  const { after } = yield* Timers
+  const fork = Effect.runForkWith(yield* Effect.context<never>())
+  const first = isFirstNearest ? 0 : yield* Random.nextIntBetween(0, transports.length, { halfOpen: true })
+  const outage = yield* makeReport(fork)
+  const nodes = nodesOf(transports, first, options, { after, fork, onOutage: outage.reporter() })
+  const deadlines = new Deadlines(Duration.toMillis(timeout), { after, nowMs: () => monotonicMs(clock) }, expireAll)
+  const { close, requests } = requestsTo(nodes, deadlines, after, stall)
+  yield* Effect.addFinalizer(close)
+  if (options.returnsToFirst && nodes.first !== undefined) {
+    yield* Effect.forkScoped(keepTo(nodes.first, nodes, deadlines))
+  }
+  return { ...requests, outage: outage.changes }
+})
 
 /** Brings the routes back to a link within a second, once its node takes calls again. */
 const keepTo = Effect.fnUntraced(function* (link: Link, { any, leader }: Nodes, deadlines: Deadlines<Expiring>) {
@@ -185,7 +232,7 @@ const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers[
   const streams = new Set<OpenStream>()
   let isClosed = false
   // A page then needs one socket, and hears of its own writes from the node that has decided them.
-  const subscriptions = once(() => new Subscriptions(nearLeader(), after, stall.tell))
+  const subscriptions = once(() => new Subscriptions(nearLeader(), after, stall.reporter()))
   const all = (begin: (follow: Follow) => void) =>
     Stream.suspend(() => isClosed ? Stream.fail(clientClosed) : answersTo(begin, subscriptions(), streams))
   const requests: Omit<ReplicatedClientService, "outage"> = {

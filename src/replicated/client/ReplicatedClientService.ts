@@ -4,6 +4,7 @@
  * @module
  */
 import type { Effect, Result, Stream } from "effect"
+import type { Directory, Partition } from "../../model/Partition.ts"
 import type { Answered, Changed, Exit, Status } from "../wire/messages.ts"
 import type { Consistency, Procedure } from "./calls.ts"
 import type { CallError, QueryError, Unavailable, WatchError } from "./errors.ts"
@@ -53,4 +54,25 @@ export interface ReplicatedClientService {
    * and before the first attempt. The stream ends with the client.
    */
   readonly outage: Stream.Stream<string | undefined>
+  /** What transactions and lists need to reach single partitions. A client that wraps another should pass it on. */
+  readonly partitions?: ClientPartitions | undefined
+}
+
+/**
+ * The partitions that a client knows.
+ *
+ * @internal
+ */
+export interface ClientPartitions {
+  /** Empty until it hears of a second partition. */
+  readonly directory: Directory
+  /** A client of only the partition at its own addresses. */
+  readonly home: ReplicatedClientService
+  /** A client of only this partition. */
+  at(partition: Partition): Effect.Effect<ReplicatedClientService>
+  learn(directory: Directory, homeFrom?: number): void
+  /** The client of the likely owner. It follows no hints. */
+  clientFor(request: Procedure): Effect.Effect<ReplicatedClientService>
+  /** Learns from an error of such a client. Returns whether the request should go elsewhere. */
+  follows(error: CallError, request: Procedure): boolean
 }

@@ -27,6 +27,9 @@ export type LinkThrough = (by: Link, node: NodeId) => Link
 /** How long the only connected node may be of no use, before a balancer gets the chance to choose another. */
 const redialAfter = "1 second"
 
+/** The pause of a request that must wait by itself, as when its actor moves. */
+const askAgainAfter = "40 millis"
+
 /**
  * Sends requests to one node at a time. If that node cannot answer, or is slow to connect, the route moves. It goes at
  * once to a leader that a node names, and otherwise to the next node after a pause. The pauses grow until an answer
@@ -171,6 +174,11 @@ export class Route implements LinkUser {
     this.ask(pending)
   }
 
+  private askLater(pending: PendingRequest, problem: string): void {
+    this.latestProblem = problem
+    this.fork(Effect.delay(Effect.sync(() => this.askAgain(pending)), askAgainAfter))
+  }
+
   /** Handles a response to a request of this route. */
   take(link: Link, pending: PendingRequest, response: Response): void {
     switch (response._tag) {
@@ -180,6 +188,7 @@ export class Route implements LinkUser {
         return this.askAgain(pending)
       case "Unavailable":
         if (response.isFinal === true) return pending.answer(response)
+        if (response.isPause === true) return this.askLater(pending, `${link.address}: ${response.why}`)
         this.leave(link, `${link.address}: ${response.why}`, "busy")
         return this.askAgain(pending)
       case "Unknown":

@@ -25,6 +25,7 @@ import {
   ReadOnly,
 } from "../machine/annotations.ts"
 import * as Middleware from "../machine/Middleware.ts"
+import { routingOf } from "../machine/partitions/Placement.ts"
 import type { Caller } from "../wire/calls.ts"
 import type * as messages from "../wire/messages.ts"
 import { concern, type Position, type Topics } from "../wire/watches.ts"
@@ -325,6 +326,7 @@ const makeStub = (service: string, rpc: Rpc.Any): Stub => {
   const defectSchema = defectSchemaOf(rpc)
   const defects = defectSchema && codec(defectSchema)
   const isReadOnly = Context.get(annotations, ReadOnly)
+  const routing = routingOf(rpc)
   const isTransactional = !Context.get(annotations, NonTransactional)
   // Nothing reads the headers of such a procedure, so they stay here.
   const isPlain = middlewares.size === 0 && !isTraced(props, "client") && !isTraced(props, "server")
@@ -351,7 +353,7 @@ const makeStub = (service: string, rpc: Rpc.Any): Stub => {
     }
   }
   const send = <A>(fiber: Fiber.Fiber<unknown, unknown>, made: unknown, caller: Caller | undefined, ask: Ask<A>) => {
-    const asked = { service, procedure, payload: encode(made), ...caller }
+    const asked = { service, procedure, payload: encode(made), ...routing, ...caller }
     return isTransactional ? inTransaction(fiber, asked, isReadOnly, ask) : ask(asked, undefined)
   }
   return {

@@ -22,7 +22,15 @@ import {
   type Query,
   type Request,
 } from "../wire/messages.ts"
-import { type CallError, OutcomeUnknown, type QueryError, Rejected, SessionExpired, Unavailable } from "./errors.ts"
+import {
+  type CallError,
+  OutcomeUnknown,
+  type QueryError,
+  refused,
+  Rejected,
+  SessionExpired,
+  Unavailable,
+} from "./errors.ts"
 import { maxLanes } from "./limits.ts"
 import {
   type Answer,
@@ -45,6 +53,8 @@ export interface Procedure extends Caller {
    * query needs none.
    */
   readonly idempotencyKey?: string | undefined
+  /** Lets the client choose the partition. Without it, the first one that it asks sends it on. */
+  readonly bucketOf?: ((payload: Schema.Json) => number) | undefined
 }
 
 type Resume<A, E> = (outcome: Effect.Effect<A, E>) => void
@@ -128,7 +138,7 @@ export class PendingCall extends CallerRequest<Exit, CallError> {
   }
 
   request(id: number): Request {
-    const { guest, headers, idempotencyKey, payload, procedure, service, span } = this.procedure
+    const { guest, headers, idempotencyKey, isLocal, payload, procedure, service, span } = this.procedure
     const { name: session, calls: { oldest: settled } } = this.session ??
       violated("a call is sent before it has a session")
     const isFirst = !this.isInDoubt
@@ -143,9 +153,9 @@ export class PendingCall extends CallerRequest<Exit, CallError> {
       payload,
       isFirst,
     }
-    return (guest ?? headers ?? idempotencyKey ?? span) === undefined
+    return (guest ?? headers ?? idempotencyKey ?? isLocal ?? span) === undefined
       ? call
-      : { ...call, guest, headers, idempotencyKey, span }
+      : { ...call, guest, headers, idempotencyKey, isLocal, span }
   }
 
   protected take(answer: Answer): void {
@@ -155,7 +165,9 @@ export class PendingCall extends CallerRequest<Exit, CallError> {
       case "NoSession":
         return this.leaveSession()
       case "Unavailable":
-        return this.fail(new Unavailable({ problem: answer.why, isRefused: true }), answer.why)
+        // The log has looked into the session first, so no earlier attempt has taken effect either.
+        if (answer.moved !== undefined) this.isInDoubt = false
+        return this.fail(refused(answer), answer.why)
       case "Invalid":
         return this.refuse(answer.problem, answer.reason === "Token" ? undefined : answer.reason)
       case "TokenRefused":
@@ -212,7 +224,7 @@ export type Consistency = Query["consistency"]
 /** The error for an answer that does not serve a query. */
 export const queryErrorOf = (answer: Answer, { procedure, service }: Procedure): QueryError => {
   if (answer._tag === "TokenRefused") return answer
-  if (answer._tag === "Unavailable") return new Unavailable({ problem: answer.why, isRefused: true })
+  if (answer._tag === "Unavailable") return refused(answer)
   return new Rejected({ service, procedure, ...rejectionOf(answer, "a query") })
 }
 

@@ -4,6 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
+import { Moved } from "../wire/partitions.ts"
 import { Position } from "../wire/watches.ts"
 
 /** A problem begins with the address of its node. That is no URL if the node runs in this process, as in a test. */
@@ -26,6 +27,8 @@ export class Unavailable extends Schema.TaggedError<Unavailable>()("Unavailable"
   isRefused: Schema.optionalKey(Schema.Boolean),
   /** The client's scope has closed, so only another client can try again. */
   isClosed: Schema.optionalKey(Schema.Boolean),
+  /** Another partition owns it. A client follows that by itself. */
+  moved: Schema.optionalKey(Moved),
 }) {
   override get message(): string {
     if (this.mayTakeEffect === true) {
@@ -40,6 +43,10 @@ export class Unavailable extends Schema.TaggedError<Unavailable>()("Unavailable"
     return `the call was not carried out in time and never will be: try again later${elsewhere} (${this.problem})`
   }
 }
+
+/** The error for a final refusal. */
+export const refused = ({ moved, why }: { readonly why: string; readonly moved?: Moved | undefined }): Unavailable =>
+  new Unavailable({ problem: why, isRefused: true, ...moved && { moved } })
 
 /** The error of every request after the client's scope has closed. */
 export const clientClosed: Unavailable = new Unavailable({ problem: "the client is closed", isClosed: true })

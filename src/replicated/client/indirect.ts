@@ -61,7 +61,7 @@ const overlapping = ({ address, connect }: Transport, after: Timers["after"]): T
  * Starts one attempt after the other, and keeps the connection that opens first, as in RFC 8305. It fails when all `ways`
  * have, with the problem of the last one. So `spares` never delay or replace an error.
  */
-const race =
+export const race =
   (ways: ReadonlyArray<Connect>, spares: ReadonlyArray<Connect>, after: Timers["after"]): Connect => (listener) => {
     const attempts = [...ways, ...spares]
     const running = new Map<number, () => void>()

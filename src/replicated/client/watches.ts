@@ -8,7 +8,7 @@ import { knobs } from "../../internal/knobs.ts"
 import type { Caller } from "../wire/calls.ts"
 import { Changed, type Request, Unwatch, Watch, type Watching } from "../wire/messages.ts"
 import type { Topics } from "../wire/watches.ts"
-import { ChangesCompacted, Rejected, Unavailable, type WatchError } from "./errors.ts"
+import { ChangesCompacted, refused, Rejected, type WatchError } from "./errors.ts"
 import { type Answer, PendingRequest, rejectionOf } from "./PendingRequest.ts"
 import type { Route } from "./Route.ts"
 import { type OpenStream, streamOf } from "./streams.ts"
@@ -55,8 +55,8 @@ class PendingWatch extends PendingRequest {
   }
 
   request(id: number): Request {
-    const { guest, headers, service, span, topics } = this.watched
-    return Watch({ id, service, from: this.next, epoch: this.epoch, topics, guest, headers, span })
+    const { guest, headers, isLocal, service, span, topics } = this.watched
+    return Watch({ id, service, from: this.next, epoch: this.epoch, topics, guest, headers, isLocal, span })
   }
 
   override cancellation(id: number): Request {
@@ -91,7 +91,7 @@ class PendingWatch extends PendingRequest {
       case "TokenRefused":
         return this.fail(answer)
       case "Unavailable":
-        return this.fail(new Unavailable({ problem: answer.why, isRefused: true }))
+        return this.fail(refused(answer))
       default: {
         return this.fail(new Rejected({ service, procedure: "watch", ...rejectionOf(answer, "a watch") }))
       }

@@ -48,6 +48,7 @@ export interface Call {
   readonly keys?: ReadonlyArray<Key> | undefined
   /** The transaction that it belongs to. Then the procedure may also be a read-only one. */
   readonly transaction?: Ticket | undefined
+  readonly isLocal?: boolean | undefined
 }
 export const Call: Message.Message<Omit<Call, typeof decoded>> = Message.make("Call", {
   session: Schema.String,
@@ -59,6 +60,7 @@ export const Call: Message.Message<Omit<Call, typeof decoded>> = Message.make("C
   provided: Schema.optionalKey(Provided.Values),
   keys: Schema.optionalKey(Schema.Array(Key)),
   transaction: Schema.optionalKey(Ticket),
+  isLocal: Schema.optionalKey(Schema.Boolean),
 })
 
 /** Gives a read a place in the queue for these locks. Only the replica that holds the read back knows its name. */

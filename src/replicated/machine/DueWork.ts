@@ -74,6 +74,8 @@ const attempt = <A>(use: () => A): Exit.Exit<A> => {
 export class DueWork<Frame> {
   /** How many due rows the latest batch has handled, together with those before it that ran out of time. */
   handledRows = 0
+  /** While its rows move between partitions, nothing is due. */
+  isSuspended = false
   /** When `deadlines` next run, in milliseconds since 1970. Where rows have replaced them, only a snapshot asks. */
   private knownDeadline: number | undefined | "outdated"
   private rows: DueRows
@@ -94,6 +96,7 @@ export class DueWork<Frame> {
 
   /** When something is next due by the service's time; `Infinity` if nothing is. */
   get due(): number {
+    if (this.isSuspended) return Infinity
     const deadline = this.runsDeadlines ? this.deadline : undefined
     const due = this.runsRows ? this.rows.due : undefined
     return Math.min(deadline ?? Infinity, due ?? Infinity)
@@ -101,7 +104,7 @@ export class DueWork<Frame> {
 
   /** When something is next due by the date; `Infinity` if nothing is. */
   get dueDate(): number {
-    return (this.runsRows ? this.rows.dueDate : undefined) ?? Infinity
+    return (this.runsRows && !this.isSuspended ? this.rows.dueDate : undefined) ?? Infinity
   }
 
   /** The service's time at which it next runs without a call, for either reason, as of this timestamp. */

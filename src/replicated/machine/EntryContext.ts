@@ -11,7 +11,7 @@ import { digestOf } from "./IdempotencyCache.ts"
 import { maxRetries } from "./limits.ts"
 import { Dispatch } from "./Local.ts"
 import { programOf } from "./programOf.ts"
-import type { Body } from "./Service.ts"
+import type { Body, OwnPartition } from "./Service.ts"
 import { type Emit, standIns, type TelemetrySink, WriteOnlyMetrics } from "./telemetry.ts"
 import type { Timestamp } from "./Timestamp.ts"
 
@@ -113,6 +113,8 @@ export class EntryContext {
   isFull: boolean | undefined
   /** See `Call.restoreIndex`. */
   restoration: Restoration | undefined
+  /** See `Call.partition`. */
+  partition: OwnPartition | undefined
   private nowMs = 0
   private seed = 0
   private ordinal = 0

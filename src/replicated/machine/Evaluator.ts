@@ -306,6 +306,8 @@ export abstract class Evaluator extends MachineState {
     if (Exit.isFailure(decoded)) {
       return this.unsupported(`a payload does not match the Schema of ${where}: ${Cause.squash(decoded.cause)}`)
     }
+    const obstacle = this.ownership?.obstacleTo(service.service, procedure, entry)
+    if (obstacle !== undefined) return this.answerToObstacle(obstacle)
     const provided = entry.provided && service.service.provided.decode(entry.provided)
     if (typeof provided === "string") return this.unsupported(`in ${where}, ${provided}`)
     // An earlier call of the batch may have made something due.

@@ -112,6 +112,16 @@ export class IdempotencyCache {
     return Log.slice(this.queue, this.queue.firstIndex, this.queue.endIndex)
   }
 
+  /** The answers from a position on, the oldest first. A position stays valid until a snapshot is restored. */
+  *since(
+    position: number,
+  ): Generator<readonly [position: number, { readonly key: Key } & Pick<Row, "exit" | "length">]> {
+    for (let at = Math.max(position, this.queue.firstIndex), row; (row = Log.get(this.queue, at)); at++) {
+      const { exit, length, untilMs: _, ...key } = row
+      yield [at, { key, exit, length: length - rememberedKeyLength }]
+    }
+  }
+
   knows({ name }: Key, nowMs: number): boolean {
     return (this.byName.get(name)?.untilMs ?? 0) > nowMs
   }

@@ -8,20 +8,25 @@ import { Result } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { lentRows } from "../../model/table/Rows.ts"
+import * as Partitions from "../wire/partitions.ts"
 import * as TransactionWire from "../wire/transactions.ts"
-import type { Answer, Batch } from "./Batch.ts"
+import type { Answer, Batch, Call, Restoration } from "./Batch.ts"
 import { movesBetween } from "./deploy/room.ts"
 import { storedStateOf, Upkeep } from "./deploy/Upkeep.ts"
 import { type Due, nothingDue } from "./DueWork.ts"
 import { Evaluator, type Run } from "./Evaluator.ts"
 import type { Frame } from "./Frame.ts"
 import type { MachineState } from "./MachineState.ts"
-import type { Obstacle } from "./Obstacle.ts"
-import type { ServiceInstance } from "./ServiceInstance.ts"
+import { type Obstacle, refusalFor } from "./Obstacle.ts"
+import { effectsOf } from "./partitions/effects.ts"
+import type { Ownership } from "./partitions/Ownership.ts"
+import type { ServiceInstance, ServiceResult } from "./ServiceInstance.ts"
 import type { ServiceRecord } from "./ServiceRecord.ts"
+import type { KeptAnswer } from "./Sessions.ts"
 import { withMoves } from "./stored/moves.ts"
 import { diff } from "./stored/Patch.ts"
 import { type Data, readerOf, StoredState, unused } from "./StoredState.ts"
+import type { SpeculativeRun } from "./transactions/SpeculativeRun.ts"
 import type { UncommittedWrites } from "./transactions/UncommittedWrites.ts"
 import type { ServiceWrite } from "./WriteSet.ts"
 
@@ -49,6 +54,7 @@ export class LeaderEvaluator extends Evaluator {
   /** The new data of services that this node lacks. Only the commit of a transaction changes those. */
   private readonly foreign = new Map<string, Data>()
   private readonly policy: Policy
+  private followed: Ownership | undefined
 
   constructor(installed: MachineState, records: ReadonlyMap<string, ServiceRecord>, policy: Policy) {
     super(installed, ({ service, state }) => {
@@ -69,6 +75,7 @@ export class LeaderEvaluator extends Evaluator {
     this.active.find()
     const become = (service: ServiceInstance, state: StoredState) => this.commit([{ service, state, published: [] }])
     this.upkeep = new Upkeep(this.services.values(), this.transactions, become, this.surroundings)
+    this.followOwnership()
   }
 
   /** The latest handler to begin in this batch. */
@@ -109,8 +116,43 @@ export class LeaderEvaluator extends Evaluator {
     return { _tag: "Invalid", problem }
   }
 
-  protected override answerToObstacle({ isLasting, why }: Obstacle): Answer {
-    return { _tag: "Unavailable", why, ...isLasting && !this.policy.isDeploying() && { isFinal: true } }
+  protected override answerToObstacle(obstacle: Obstacle): Answer {
+    return refusalFor(obstacle, this.policy.isDeploying)
+  }
+
+  protected override beginAfter(restoration: Restoration): void {
+    super.beginAfter(restoration)
+    this.followOwnership()
+  }
+
+  protected override commit(results: ReadonlyArray<ServiceResult>): void {
+    super.commit(results)
+    if (results[0]?.service === this.partitions) this.followOwnership()
+  }
+
+  protected override execute(entry: Call, seed: number, speculation?: SpeculativeRun): KeptAnswer | Answer {
+    if (entry.service !== Partitions.service) return super.execute(entry, seed, speculation)
+    const planned = Result.try(() => effectsOf(entry, this, this.written))
+    if (Result.isFailure(planned)) return this.unsupported(messageOf(planned.failure))
+    const kept = super.execute(entry, seed, speculation)
+    if ("_tag" in kept || kept.exit._tag !== "Success") return kept
+    this.commit(Array.from(planned.success.states, ([service, state]) => ({ service, state, published: [] })))
+    for (const answer of planned.success.remembered) this.write({ _tag: "Remembered", ...answer })
+    return kept
+  }
+
+  private followOwnership(): void {
+    const { followed, ownership } = this
+    if (ownership === undefined || ownership === followed) return
+    this.followed = ownership
+    this.context.partition = ownership.own
+    for (const service of this.services.values()) {
+      const isSuspended = ownership.suspends(service.service)
+      if (isSuspended === service.dueWork.isSuspended) continue
+      service.dueWork.isSuspended = isSuspended
+      this.active.add(service)
+      if (followed?.own?.mode === "spare") this.upkeep.reopen(service)
+    }
   }
 
   /** A transaction has promised to commit. If this version cannot read its rows, they are stored as they are. */

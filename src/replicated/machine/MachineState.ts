@@ -5,6 +5,7 @@
  */
 import type { Context } from "effect"
 import type * as messages from "../wire/messages.ts"
+import * as Partitions from "../wire/partitions.ts"
 import type { Head, Restoration } from "./Batch.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { EntryContext } from "./EntryContext.ts"
@@ -14,6 +15,7 @@ import { InnerCalls } from "./InnerCalls.ts"
 import { type Limits, standard } from "./limits.ts"
 import type { Obstacle } from "./Obstacle.ts"
 import { procedureOfOperator } from "./operator/procedures.ts"
+import { Ownership } from "./partitions/Ownership.ts"
 import type { Compiled, Procedure } from "./Procedure.ts"
 import { ServiceInstance, type ServiceResult, type Surroundings } from "./ServiceInstance.ts"
 import { Sessions } from "./Sessions.ts"
@@ -49,6 +51,9 @@ export abstract class MachineState implements Timestamp {
   readonly surroundings: Surroundings
   protected readonly context: EntryContext
   protected readonly inner: InnerCalls
+  /** The service that says what this partition owns, if the node runs it. */
+  protected readonly partitions: ServiceInstance | undefined
+  private knownOwnership: Ownership | undefined
 
   constructor(states: Iterable<readonly [Compiled, State]>, surroundings: Surroundings) {
     const commit = (results: ReadonlyArray<ServiceResult>) => this.commit(results)
@@ -59,6 +64,16 @@ export abstract class MachineState implements Timestamp {
         .map(([service, state]) => [service.name, new ServiceInstance(service, state, surroundings, commit)]),
     )
     this.inner = new InnerCalls(this.services)
+    this.partitions = this.services.get(Partitions.service)
+  }
+
+  get ownership(): Ownership | undefined {
+    if (this.partitions === undefined) return undefined
+    const { knownOwnership: known, partitions: { value }, restoration, surroundings: { partition = 0 } } = this
+    const restoreIndex = restoration === undefined ? 0 : restoration.index
+    if (known !== undefined && known.state === value && known.restoreIndex === restoreIndex) return known
+    // That is the Schema of the service.
+    return this.knownOwnership = new Ownership(value as Partitions.State, restoreIndex, partition)
   }
 
   /** The latest restore from a backup, if there was one. */
@@ -117,6 +132,7 @@ export abstract class MachineState implements Timestamp {
     isolation?: Isolation<ServiceInstance>,
   ): messages.Exit {
     this.surroundings.obstacles.met = undefined
+    this.context.partition = this.ownership?.own
     this.context.setForRead(timestamp, seed, this.ordinal, provided)
     const frame = this.inner.frameOf(service, true, this.context, this.limits, isolation)
     return service.call(name, procedure, payload, () => payload, frame, (exit) => exit)

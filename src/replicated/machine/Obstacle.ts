@@ -1,14 +1,26 @@
 /**
- * What keeps a version of a service from working with the stored data.
+ * What keeps a node from running a handler: its version does not fit the stored data, or its partition does not own them.
  *
  * @module
  */
+import type { Unavailable } from "../wire/messages.ts"
+import type { Moved } from "../wire/partitions.ts"
 
 /** Why a node cannot run a handler. If that is not lasting, it ends without another version of the service. */
 export interface Obstacle {
   readonly why: string
   readonly isLasting: boolean
+  /** See `Unavailable` in `wire/messages.ts`. */
+  readonly isPause?: boolean
+  readonly moved?: Moved
 }
+
+/** Refuses a request. During a deploy, another member may run a version that can serve it. */
+export const refusalFor = ({ isLasting, ...rest }: Obstacle, isDeploying: () => boolean): Omit<Unavailable, "id"> => ({
+  _tag: "Unavailable",
+  ...rest,
+  ...isLasting && (rest.moved !== undefined || !isDeploying()) && { isFinal: true },
+})
 
 /** Holds the obstacle that the running handler has met, if any. Such a run does not count, whatever it returns. */
 export interface Obstacles {

@@ -21,6 +21,7 @@ import { Migrations } from "./deploy/Migrations.ts"
 import { type DueTable, dueTablesOf } from "./DueRows.ts"
 import * as Exact from "./Exact.ts"
 import { errorOf, watchOf } from "./Middleware.ts"
+import { BucketOf, type Placement, placementOf } from "./partitions/Placement.ts"
 import { programOf } from "./programOf.ts"
 import { Provided } from "./Provided.ts"
 import { partsOf } from "./schemaParts.ts"
@@ -63,6 +64,7 @@ export interface Procedure {
   readonly isReadOnly: boolean
   readonly access: ReturnType<typeof accessOf>
   readonly actorKeys?: ReturnType<typeof keysOf>
+  readonly bucketOf?: BucketOf | undefined
   readonly timeLimitMs: number
   readonly payload: SchemaCodec.JsonCodec<unknown>
   readonly success: SchemaCodec.JsonCodec<unknown>
@@ -83,6 +85,7 @@ export interface Compiled {
   /** The services that its handlers may call, by name, with the procedures that it knows of them. */
   readonly uses: ReadonlyMap<string, ReadonlyArray<string>>
   readonly isReentrant: boolean
+  readonly placement: Placement | undefined
   readonly provided: Provided
   /** The errors of the middleware that guards its watches. */
   readonly watchError: SchemaCodec.JsonCodec<unknown>
@@ -179,6 +182,7 @@ const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {
     isReadOnly: Context.get(annotations, ReadOnly),
     access: accessOf(rpc),
     actorKeys: keysOf(rpc),
+    bucketOf: Context.get(annotations, BucketOf),
     timeLimitMs: Duration.toMillis(timeLimit.value),
     payload: codec(payloadSchema, "its payload", (schema) => unshared(schema, parseOptionsOf(rpc))),
     success: codec(successSchema, "its success"),
@@ -244,6 +248,7 @@ const compiled = (service: Any): Compiled => {
     procedures,
     uses: usesOf(service, refuse),
     isReentrant: service.reentrant === true,
+    placement: placementOf(service),
     provided: new Provided(service.provided ?? {}, (schema, what) => codecOf(schema, what, refuse, unshared), refuse),
     watchError: SchemaCodec.make(errorOf(watchOf(service))),
     mayWatch: mayWatchOf(service),

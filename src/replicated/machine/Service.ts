@@ -54,6 +54,18 @@ export interface Call {
    * again, so a handler that must delete all of something should give up if there are any.
    */
   readonly hiddenTables?: (() => ReadonlyArray<string>) | undefined
+  /** Present if the cluster is one of several partitions. */
+  readonly partition?: OwnPartition | undefined
+}
+
+/** A partition, which owns the buckets from `from` on, and below `to`. */
+export interface OwnPartition {
+  readonly number: number
+  readonly from: number
+  readonly to: number
+  readonly mode: "serving" | "spare" | "restored"
+  /** Whether it still has rows of the buckets that it has given away. */
+  readonly isSweeping: boolean
 }
 
 /** The result of a procedure: the new state, the answer for the caller, and the changes for watches. */

@@ -178,9 +178,9 @@ export class ServiceInstance {
   ): Handled<A, E> {
     const { calls, context, inherits, isolation, limits, overrun } = frame
     if (overrun !== undefined) throw overrun
-    const { dateMs, isFull, restoration } = context
+    const { dateMs, isFull, partition, restoration } = context
     const [index, { quota }, { hiddenTables }] = [this.indexIn(frame), limits, this]
-    const plain = { index, quota, dateMs, restoreIndex: restoration?.index, isFull, hiddenTables }
+    const plain = { index, quota, dateMs, restoreIndex: restoration?.index, isFull, hiddenTables, partition }
     const call = isolation === undefined ? plain : isolation.callOf(this, plain)
     const handled = this.state.passTo(
       this.stateIn(frame),

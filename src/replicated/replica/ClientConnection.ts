@@ -15,6 +15,7 @@ import * as JsonLength from "../../model/JsonLength.ts"
 import { type Call, Close, decoded, type Entry, KeepAlive, Open } from "../machine/Batch.ts"
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
 import type { Key } from "../machine/IdempotencyCache.ts"
+import { refusalFor } from "../machine/Obstacle.ts"
 import type * as Provided from "../machine/Provided.ts"
 import type { Fullness } from "../machine/Service.ts"
 import { nonceOfConnection } from "../machine/transactions/Room.ts"
@@ -244,17 +245,18 @@ export class ClientConnection implements Connection {
     { consistency, id }: messages.Query,
     { hasToldTime, obstacle }: Pick<Reading, "hasToldTime" | "obstacle">,
   ): messages.Response | undefined {
-    if (obstacle !== undefined) {
-      const isFinal = obstacle.isLasting && !this.with.isDeploying()
-      return messages.Unavailable({ id, why: obstacle.why, ...isFinal && { isFinal } })
-    }
+    if (obstacle !== undefined) return { ...refusalFor(obstacle, this.with.isDeploying), id }
     const referral = hasToldTime && consistency !== "stale" ? this.with.readClock.referral() : undefined
     return referral && { ...referral, id }
   }
 
   private watch(request: messages.Watch, guard: Guard | undefined): void {
     invariant(request.guest === undefined || guard !== undefined, "the watches of an open service have no guard")
-    if (guard === undefined) this.client.subscriptions.watch(request)
+    const { isDeploying, machine } = this.with
+    const watched = machine.services.get(request.service)
+    const obstacle = watched && machine.ownership?.obstacleTo(watched.service, undefined, request)
+    if (obstacle !== undefined) this.respond({ ...refusalFor(obstacle, isDeploying), id: request.id })
+    else if (guard === undefined) this.client.subscriptions.watch(request)
     else this.middleware.watch(request, guard)
   }
 
@@ -347,7 +349,8 @@ const entryOf = (
   }
   const incompatibility = parts.refusalOf(entry)
   if (incompatibility !== undefined) return messages.Unavailable({ id, ...incompatibility })
-  return transaction === undefined ? entry : { ...entry, transaction }
+  if (transaction !== undefined) return { ...entry, transaction }
+  return call.isLocal === true && machine.isStored ? { ...entry, isLocal: true } : entry
 }
 
 const problemWithLength = (length: number, maxLength: number): string | undefined =>

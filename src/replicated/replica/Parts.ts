@@ -29,6 +29,7 @@ import type { Engine } from "./Engine.ts"
 import { defaultMaxPayloadLength } from "./limits.ts"
 import { LiveQueries } from "./live/LiveQueries.ts"
 import { liveMetrics } from "./live/metrics.ts"
+import { LocalPartition } from "./LocalPartition.ts"
 import type { Options } from "./options.ts"
 import * as PeerMonitor from "./PeerMonitor.ts"
 import { Queries } from "./Queries.ts"
@@ -103,6 +104,7 @@ export class Parts {
   readonly identification: Identification
   readonly rules: CommonRules
   readonly commonServices: CommonServices
+  readonly partition: LocalPartition | undefined
 
   // Into the log, while it leads: calls, the time, and the steps of two-phase commit.
   readonly clock: ServiceClock
@@ -181,6 +183,7 @@ export class Parts {
     const readClock = this.readClock = new ReadClock({ ...core, clock, tick })
     this.queries = new Queries({ ...core, momentOf: (service) => readClock.momentOf(service) })
     this.liveQueries = liveQueries
+    this.partition = machine.ownership && new LocalPartition(machine, () => liveQueries.runs.endAll())
     this.blocked = new BlockedRequests(this.queries, queue, origin)
 
     const isLeader = () => this.isLeader
@@ -285,10 +288,12 @@ export class Parts {
 
   // Events of the log. The applier reports only what is decided.
 
-  private readonly onInstalled = ({ head, services }: WriteSet, own: Evaluation | undefined): void => {
+  private readonly onInstalled = (writeSet: WriteSet, own: Evaluation | undefined): void => {
+    const { head, services } = writeSet
     this.observeTime()
     if (head.founding !== undefined) this.identification.observe()
     this.rules.observe()
+    this.partition?.installed(writeSet)
     if (services.some(({ migrations }) => migrations !== undefined) || (this.isLeader && own === undefined)) {
       this.compatibility.inspectAgain()
       this.checkAtSlot = 0
@@ -319,6 +324,7 @@ export class Parts {
     this.blocked.dismiss()
     this.compatibility.inspectAgain()
     this.liveQueries.runs.endAll()
+    this.partition?.restored()
     for (const [name, { history }] of machine.records) watches.replaced(name, history)
   }
 
@@ -329,7 +335,8 @@ export class Parts {
 
   private observeTime(): void {
     const { machine, origin } = this.core
-    this.clock.observe(machine.nowMs, machine.origin === origin ? "itself" : "another")
+    const nowMs = Math.max(machine.nowMs, machine.ownership?.state.notBeforeMs ?? 0)
+    this.clock.observe(nowMs, machine.origin === origin ? "itself" : "another")
   }
 
   private checkCompatibility(): void {

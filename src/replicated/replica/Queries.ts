@@ -147,6 +147,8 @@ export class Queries {
     if (defect !== undefined) return died(defect.message)
     const { machine, momentOf, seed } = this.with
     const { accepted: { located, payload }, provided, request } = query
+    const refusal = machine.ownership?.obstacleTo(located.service.service, located.procedure, request)
+    if (refusal !== undefined) return { ...died(refusal.why), obstacle: refusal }
     const speculation = awaited !== undefined && machine.mayMeetLocks(located.service)
       ? new SpeculativeRun()
       : undefined

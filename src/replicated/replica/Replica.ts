@@ -16,6 +16,7 @@ import { withManyLeaders } from "./commands/manyLeaders.ts"
 import { Machine, makeCore, supervise } from "./core.ts"
 import * as Gauges from "./gauges.ts"
 import * as Guards from "./Guards.ts"
+import type { LocalPartition } from "./LocalPartition.ts"
 import { withOneLeader } from "./oneLeader.ts"
 import { compileAll, InvalidReplica, type Options, replicaForms, settle } from "./options.ts"
 
@@ -25,6 +26,8 @@ export interface RunningReplica extends ReplicaService {
   readonly failure: Effect.Effect<never, Failure>
   /** Replaces the applied log with a snapshot, and returns the slot at which that ends. Fails with the reason if it cannot. */
   readonly snapshot?: Effect.Effect<number, string>
+  /** @internal */
+  readonly partition?: LocalPartition | undefined
 }
 
 /** The replica of this node. */
@@ -73,7 +76,7 @@ export const makeReplica: (
       isOpen: guards.values().some(({ isOpen }) => isOpen),
       obstacle: () => rules.obstacleTo(ClusterVersion.withCallers),
       hasOlderMember: () => rules.areUnknown(ClusterVersion.withCallers),
-      fitsData: () => parts.compatibility.fitsData,
+      fitsData: () => parts.compatibility.fitsData && parts.partition?.fitsProgram !== false,
       isUnconfirmed: () => parts.obstacle !== undefined,
       identity: host?.identity,
       gauges: Gauges.make(core.machine, () => clock.read(), core.onDefect),
@@ -81,6 +84,7 @@ export const makeReplica: (
       dataVersion: (service, after) => core.dataVersions.await(service, after),
       failure: Deferred.await(failure),
       snapshot: applier.snapshot,
+      partition: parts.partition,
     }
   },
 )

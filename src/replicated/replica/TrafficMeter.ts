@@ -7,6 +7,7 @@
 import { isOfFeed } from "../wire/live.ts"
 import * as Members from "../wire/members.ts"
 import type { Request, Response } from "../wire/messages.ts"
+import * as Partitions from "../wire/partitions.ts"
 import { isOfOperator } from "../wire/rows.ts"
 import type { Traffic } from "../wire/Status.ts"
 import * as Transactions from "../wire/transactions.ts"
@@ -22,6 +23,7 @@ const shortestMs = 0.01
 /** Whether a request is a call or a read of a service. Requests about rows and members do not count. */
 export const isTraffic = (request: Request): boolean =>
   (request._tag === "Call" || request._tag === "Query") && !isOfOperator(request) && !isOfFeed(request) &&
+  request.service !== Partitions.service && !Partitions.isOfPartitions(request) &&
   (request.service === Transactions.service ? request.procedure === "Call" : request.service !== Members.service)
 
 interface Measurement {

@@ -139,7 +139,7 @@ export const makeCore: (
     const origin = Math.abs(seed()).toString(36)
     const onChanges: OnChanges = (...change) => watches.changed(...change)
     const telemetry = makeTelemetrySink(origin, context, safely)
-    const resources = { allowance: budget, beginSlice: slicesOf(timers, hostClock) }
+    const resources = { allowance: budget, partition: options.partition, beginSlice: slicesOf(timers, hostClock) }
     const machine = new Machine(services, onDefect, onChanges, onCopy, onSlowState, telemetry, resources)
     return {
       ...tasks,

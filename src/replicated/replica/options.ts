@@ -56,6 +56,8 @@ export interface Options {
   readonly results?: ResultLog | undefined
   /** The clusters that a deployed node reaches. Without them, the replica has only transactions of its own cluster. */
   readonly clusters?: Clusters
+  /** The setting `partition` of a deployed node. Default: 0. */
+  readonly partition?: number
   /** The size of the disk's contents in bytes, for `Status`. Default: 0, which means unknown. */
   readonly diskBytes?: Effect.Effect<number>
   /** How large the disk's contents may grow before a leader refuses calls. Default: `Infinity`. */
@@ -90,6 +92,7 @@ export const replicaForms: Forms<Options> = {
   rules: "number",
   results: "object",
   clusters: "object",
+  partition: "number",
   diskBytes: "object",
   mostDiskBytes: "object",
   rows: { stores: "object", heapLength: "number" },

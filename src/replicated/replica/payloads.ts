@@ -16,6 +16,7 @@ import { type Fullness, unavailable } from "../machine/Service.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 import { maxDepth } from "../wire/limits.ts"
 import * as messages from "../wire/messages.ts"
+import { isOfPartitions } from "../wire/partitions.ts"
 import { isOfOperator, noOperator } from "../wire/rows.ts"
 import { lackOf } from "../wire/wording.ts"
 import type { Enlisted } from "./transactions/TransactionRequests.ts"
@@ -58,7 +59,11 @@ export const checkPayload = (
     return { problem: !machine.isStored && isOfOperator(request) ? noOperator : located }
   }
   const { access, actorKeys, fullName, isReadOnly, payload: codec } = located.procedure
-  if (access === "handlers") return { problem: `${fullName} is internal: only handlers, timers and jobs reach it` }
+  // The port asks for the operator's token, but does not look inside a transaction. A log of commands cannot split.
+  const isByOperator = request.guest === undefined && !("transaction" in request) && machine.isStored
+  if (isOfPartitions(request) ? !isByOperator : access === "handlers") {
+    return { problem: `${fullName} is internal: only handlers, timers and jobs reach it` }
+  }
   if (access === "token" && request.guest !== undefined) return { problem: `${fullName} needs the node's token` }
   if (isReadOnly !== isQuery && (isQuery || request.transaction === undefined)) {
     return {

@@ -177,7 +177,7 @@ export class GuestConnection {
       case "Call":
       case "Query":
       case "Watch":
-        return { ...request, guest: this.name }
+        return { ...request, guest: this.name, isLocal: undefined }
       default:
         return request
     }
@@ -216,4 +216,11 @@ export class GuestConnection {
     this.requests.giveAll()
     this.watches.giveAll()
   }
+}
+
+/** A response as a guest may see it: without the addresses of nodes. */
+export const forGuest = (response: Response): Response => {
+  if (response._tag !== "Unavailable" || response.moved === undefined) return response
+  const directory = response.moved.directory.map((partition) => ({ ...partition, members: [] }))
+  return { ...response, moved: { ...response.moved, directory } }
 }

@@ -23,11 +23,12 @@ import { decodeRequests, encodeResponse, Outbox, payloadLength } from "../wire/f
 import { isOfFeed } from "../wire/live.ts"
 import * as Members from "../wire/members.ts"
 import { Answered, type Call, Invalid, type Query, type Request, type Response, Unavailable } from "../wire/messages.ts"
+import { isOfPartitions } from "../wire/partitions.ts"
 import { riskOf } from "../wire/token.ts"
 import { isOfOperator } from "../wire/rows.ts"
 import * as Transactions from "../wire/transactions.ts"
 import { isLast, isLive } from "../wire/watches.ts"
-import type { GuestConnection } from "./Guests.ts"
+import { forGuest, type GuestConnection } from "./Guests.ts"
 import { maxFullSockets } from "./limits.ts"
 import { listen, type OperatorCheck } from "./listener.ts"
 import * as metrics from "./metrics.ts"
@@ -266,7 +267,7 @@ class ClientSocket {
     if (!wasOpen && !watches.has(id)) return
     if (isLive(response)) watches.add(id)
     else if (!wasOpen && isLast(response)) watches.delete(id)
-    const length = this.respond(response)
+    const length = this.respond(this.guest === undefined ? response : forGuest(response))
     if (job !== undefined) this.with.scheduler.finish(this.flow, job, length)
   }
 
@@ -318,7 +319,7 @@ const endTransaction: Transactions.Procedure = "End"
 
 const isReserved = (request: Call | Query): boolean => {
   const { _tag, procedure, service } = request
-  if (isOfOperator(request)) return true
+  if (isOfOperator(request) || isOfPartitions(request)) return true
   if (_tag === "Call") return false
   return service === Members.service
     ? procedure !== listMembers

@@ -22,6 +22,8 @@ export const Caller = Schema.Struct({
    * request then reaches only an open service, and counts towards that address's share.
    */
   guest: Schema.optional(Name),
+  /** The request concerns the partition that it reaches, and not the whole deployment. A guest cannot say so. */
+  isLocal: Schema.optional(Schema.Boolean),
 })
 export type Caller = typeof Caller.Type
 

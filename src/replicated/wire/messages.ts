@@ -10,6 +10,7 @@ import { NodeId } from "../../model/NodeId.ts"
 import * as Message from "../../role/Message.ts"
 import { Caller, Exit, Guest } from "./calls.ts"
 import { Part } from "./live.ts"
+import { Moved } from "./partitions.ts"
 import type { Attested, Relay, Submit } from "./signed.ts"
 import { Status } from "./Status.ts"
 import { type Outdated, Topics } from "./watches.ts"
@@ -186,7 +187,14 @@ export type Leads = typeof Leads.Type
  * Nothing was done, for the reason in `why`. This ends a watch. The client tries again, here or at another node, unless
  * `isFinal` says that this would not help.
  */
-export const Unavailable = Message.make("Unavailable", { id: Count, why: Schema.String, isFinal: added.flag })
+export const Unavailable = Message.make("Unavailable", {
+  id: Count,
+  why: Schema.String,
+  isFinal: added.flag,
+  /** Only this request must wait, so the client asks again shortly, and keeps its node. */
+  isPause: added.flag,
+  moved: Schema.optional(Moved),
+})
 export type Unavailable = typeof Unavailable.Type
 
 /** The request may have taken effect, or may do so later. To find out, send it again in the same session. */

@@ -4,9 +4,10 @@
  * @module
  */
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
-import { Context, Effect, FileSystem, Layer, Option, Queue, Schema } from "effect"
+import { Context, Effect, FileSystem, Layer, Option, Queue, Random, Schema } from "effect"
 import { lazy } from "../../internal/lazy.ts"
 import type { Keys } from "../../model/Keys.ts"
+import * as Location from "../../model/Location.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { check, type Options, WebSocketNetwork } from "../../network/websocket/mod.ts"
 import { scheduler } from "../../network/websocket/Pacer.ts"
@@ -15,6 +16,7 @@ import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import type { Transport } from "../../replicated/client/Transport.ts"
 import { Replica, ReplicatedClient } from "../../replicated/mod.ts"
 import * as Server from "../../replicated/server/mod.ts"
+import { forwardingName } from "../../replicated/wire/partitions.ts"
 import { directRoutes } from "../../services/http/direct.ts"
 import * as Http from "../../services/http/mod.ts"
 import { CurrentSurvey } from "../../services/http/status.ts"
@@ -165,8 +167,17 @@ const originsOf = (members: ReadonlyArray<Member>, { tls }: Server.Options): Rea
 const forwardingOf = Effect.fnUntraced(function* (settings: Settings, book: AddressBook) {
   const { privateKey, secret } = settings
   const shared = Option.isNone(privateKey) && { secret }
+  const { partitions } = yield* ReplicatedClient
+  const random = yield* Random.Random
+  const ofPartition = (name: string) => {
+    const named = partitions?.directory.flatMap(({ from, members }) =>
+      members.filter(({ node }) => name === forwardingName(from, node) || name === forwardingName(from, ""))
+    )
+    const chosen = named?.[Math.floor(random.nextDoubleUnsafe() * named.length)]
+    return chosen && Location.parse(chosen.address)
+  }
   const addressOf = (node: string) => {
-    const member = book.listed.find(({ id }) => id === node)
+    const member = book.listed.find(({ id }) => id === node) ?? ofPartition(node)
     return member && `${member.host}:${member.clientPort}`
   }
   return { peers: { addressOf, ...shared, ...Option.getOrUndefined(yield* Certificates.trusted(settings)) } }

@@ -246,6 +246,7 @@ export const parse: (values: Given) => Effect.Effect<Settings, InvalidSetting> =
       variants: read("variants"),
       viewService: read("viewService"),
       serves: read("serves"),
+      partition: read("partition"),
       clusters: read("clusters"),
       clusterTokens: read("clusterTokens"),
       clusterAuthorities: read("clusterAuthorities"),

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Config, Duration, Option, Redacted } from "effect"
+import { Config, Duration, Option, Redacted, Schema } from "effect"
 import { oddCharacterIn } from "../../internal/text.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { ClientPorts, ListenHost, type Member, Members } from "./Member.ts"
@@ -35,6 +35,7 @@ export interface Settings {
   readonly variants: "needed" | "all"
   readonly viewService: ReadonlyArray<string>
   readonly serves: "services" | "views"
+  readonly partition: number
   readonly clusters: Option.Option<string>
   readonly clusterTokens: Option.Option<Redacted.Redacted>
   readonly clusterAuthorities: Option.Option<string>
@@ -180,6 +181,13 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
     "services; or views, to run the view service for other clusters in place of the program's own services, routes and singletons",
     "KIND",
     Config.Literals(["services", "views"], "serves"),
+  ),
+  partition: otherwise(
+    0,
+    "0",
+    "The number of this cluster among the partitions. With any other than 0, it serves nobody until synod partitions split gives it actors",
+    "NUMBER",
+    Config.schema(Schema.Natural, "partition"),
   ),
   clusters: optional(
     "none",

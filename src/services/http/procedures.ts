@@ -17,6 +17,7 @@ import { Unavailable } from "../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
 import { keysOf, keysOfService } from "../../replicated/machine/annotations.ts"
+import { routingOf } from "../../replicated/machine/partitions/Placement.ts"
 import type { Any } from "../../replicated/machine/Service.ts"
 import type { DirectResponse, HeaderFields } from "../../replicated/wire/http.ts"
 import { maxDepth } from "../../replicated/wire/limits.ts"
@@ -138,7 +139,13 @@ const call = (
   const type = target.key === undefined ? typeOfServices : typeOfActors
   const payload = Result.flatMap(jsonOf(posted, type), (json) => payloadFor(target, json))
   if (Result.isFailure(payload)) return Effect.succeed(ProblemDetails.toResponse(payload.failure))
-  const asked = { service, procedure: rpc._tag, payload: payload.success, ...callerOf(rpc, access, headers) }
+  const asked = {
+    service,
+    procedure: rpc._tag,
+    payload: payload.success,
+    ...routingOf(rpc),
+    ...callerOf(rpc, access, headers),
+  }
   return Effect.match(
     isReadOnly
       ? Effect.map(client.query(asked, "linearizable"), ({ exit }) => exit)

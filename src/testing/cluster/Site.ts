@@ -384,6 +384,8 @@ export interface Options extends Omit<Cluster.Options<Process, never>, "layer"> 
   readonly programOf: (machine: NodeId, isReplaced: boolean) => Program | undefined
   /** Called when a process has ended by itself. Nothing restarts it. */
   readonly onFailure: (machine: NodeId, failure: Failure) => Effect.Effect<void>
+  /** The host name of a machine. Default: the machine's name. */
+  readonly hostOf?: (machine: NodeId) => string
   /** Reaches the hosts of other sites; `undefined` for an address that none of them has. */
   readonly elsewhere?: (address: string) => Transport | undefined
   /** Called when the nodes of two machines have judged each other. */
@@ -457,9 +459,9 @@ const portRegistryOf = (hosts: ReadonlyMap<string, NodeId>): PortRegistry => {
 
 /** Starts the machines. They stop when the scope closes. */
 export const make: (options: Options, boot?: Boot) => Effect.Effect<Site, never, Scope.Scope> = Effect.fnUntraced(
-  function* ({ elsewhere, onFailure, onHandshake, programOf, ...options }, boot = Cluster.make) {
+  function* ({ elsewhere, hostOf = String, onFailure, onHandshake, programOf, ...options }, boot = Cluster.make) {
     const world = { fork: Effect.runForkWith(yield* Effect.context<never>()), timers: yield* Timers }
-    const hosts = new Map<string, NodeId>(options.nodes.map((machine) => [machine, machine]))
+    const hosts = new Map<string, NodeId>(options.nodes.map((machine) => [hostOf(machine), machine]))
     const registry = portRegistryOf(hosts)
     const programs = new Map<NodeId, Program | undefined>()
     // Nodes connect to each other before all machines have started.

@@ -3,13 +3,15 @@
  *
  * @module
  */
-import { Clock, Context, Effect, Layer, Random, References, Schedule, Scheduler } from "effect"
+import { Clock, Context, Effect, Layer, Random, References, Schedule, Scheduler, type Scope } from "effect"
 import { type Forms, problemWithOptions } from "../../internal/options.ts"
 import { Entropy } from "../../model/Entropy.ts"
 import { NodeId } from "../../model/NodeId.ts"
+import { buckets, evenStart } from "../../model/Partition.ts"
 import { hasFixedMembers, toleratesByzantine } from "../../protocols/Claims.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
-import { make as makeClient, ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import type { TransportTo } from "../../replicated/client/Discovery.ts"
+import { makeRouted, ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { Transport } from "../../replicated/client/Transport.ts"
 import type { Batch } from "../../replicated/machine/Batch.ts"
 import { ofJson } from "../../replicated/machine/differences.ts"
@@ -21,6 +23,7 @@ import { Server } from "../../serve/mod.ts"
 import { OwnRoutes } from "../../serve/network/routes.ts"
 import { defaultName } from "../../serve/protocols.ts"
 import type { Services } from "../../serve/services.ts"
+import { awaitSplit, beginSplit } from "../../services/partitions/operator.ts"
 import { Events } from "../simulation/Events.ts"
 import type { Cluster } from "../simulation/mod.ts"
 import { startFreeRun } from "../simulation/Run.ts"
@@ -114,7 +117,7 @@ class ClusterLinks {
   settingsOf(cluster: string): Server.Settings {
     const entryOf = (name: string) =>
       `${name}=${["a", "b", "c"].map((node) => Site.clientPortOf(`${node}.${name}`)).join()}`
-    const others = this.names.filter((name) => name !== cluster)
+    const others = this.names.includes(cluster) ? this.names.filter((name) => name !== cluster) : this.names.slice(1)
     return others.length === 0 ? { cluster } : { cluster, clusters: others.map(entryOf).join(";") }
   }
 
@@ -132,11 +135,16 @@ class ClusterLinks {
     this.isolated.delete(cluster)
   }
 
-  /** The transport from a cluster to a node of another one, once that has started. */
-  reach(from: string, address: string): Transport | undefined {
-    const [, node = "", to = ""] = /^(\w+)\.(.+):\d+$/.exec(address) ?? []
-    const transport = this.sites.get(to)?.reach(Site.clientPortOf(node))
-    return transport && { address, connect: this.between([from, to], transport) }
+  /** The transport from a cluster, or from the test, to a node of another one, once that has started. */
+  reach(from: string | undefined, address: string): Transport | undefined {
+    const [, node = "", to = firstName] = /^(\w+)(?:\.(.+))?:\d+$/.exec(address) ?? []
+    const transport = this.sites.get(to)?.reach(Site.clientPortOf(this.hostOf(to, node)))
+    return transport && { address, connect: this.between(from === undefined ? [] : [from, to], transport) }
+  }
+
+  /** Partitions pass their addresses around, so those must mean the same everywhere. */
+  hostOf(cluster: string, node: string): string {
+    return this.names.includes(cluster) ? node : `${node}.${cluster}`
   }
 
   private between(ends: Connection["ends"], transport: Transport): Transport["connect"] {
@@ -173,11 +181,13 @@ export interface TestClusterOptions
   readonly protocol?: string
   /** Decides how fibers interleave, and what `Random` draws. Default: 1. Inside `Simulation.run`, that seed decides. */
   readonly seed?: number | string
+  /** How many partitions share the actors. `other("partition-1")` and so on give their nodes. Default: 1. */
+  readonly partitions?: number
   /**
    * Further clusters by their names, for transactions over several. All clusters list each other in their settings. The
    * first one is named "synod". Default: none.
    */
-  readonly others?: { readonly [name: string]: Omit<TestClusterOptions, "others" | "seed"> }
+  readonly others?: { readonly [name: string]: Omit<TestClusterOptions, "others" | "partitions" | "seed"> }
 }
 
 /** The name of a node of a test cluster. There is a node "d" only if the protocol is Byzantine. */
@@ -211,11 +221,13 @@ export interface TestClusterService {
   readonly heal: Effect.Effect<void>
   /** Asks one of your own routes at a node, as a caller with the nodes' token. Any other path gives 404. */
   readonly fetch: (node: TestNode, path: string, init?: RequestInit) => Effect.Effect<Response, Cluster.NodeDown>
+  /** Starts the nodes of the next partition, gives it half of this one's buckets, and waits until that is done. */
+  readonly split: Effect.Effect<void, Error>
   /** The nodes and the client of another cluster, as in `Effect.provide(Bank.client, cluster.other("tokyo"))`. */
   readonly other: (name: string) => Context.Context<TestCluster | ReplicatedClient>
 }
 
-type OneCluster = Omit<TestClusterOptions, "others" | "seed">
+type OneCluster = Omit<TestClusterOptions, "others" | "partitions" | "seed">
 
 type Names = ReadonlyArray<TestNode>
 
@@ -259,11 +271,17 @@ const answer = Effect.fnUntraced(function* (request: Request) {
   return route === undefined ? new Response(null, { status: 404 }) : yield* Effect.promise(() => route.handler(request))
 })
 
+/** What a cluster needs of the others. */
+interface Deployment extends Pick<TestClusterService, "other"> {
+  readonly split: (cluster: string, program: OneCluster, at?: number) => Effect.Effect<void, Error>
+}
+
 const startCluster = Effect.fnUntraced(function* (
   cluster: string,
   given: OneCluster,
   links: ClusterLinks,
-  other: TestClusterService["other"],
+  { other, split }: Deployment,
+  partition = 0,
 ) {
   const { protocol = defaultName, ...options } = given
   const claims = options.protocols?.find(({ name }) => name === protocol) ?? {}
@@ -280,9 +298,11 @@ const startCluster = Effect.fnUntraced(function* (
     const problem = agreement.difference ?? failure
     return problem === undefined ? Effect.void : Effect.die(problem)
   })
-  const settings = { members: Site.membersOf(nodes), protocol, ...links.settingsOf(cluster) }
+  const hostOf = (node: NodeId) => links.hostOf(cluster, node)
+  const settings = { members: Site.membersOf(nodes, hostOf), protocol, partition, ...links.settingsOf(cluster) }
   const site = yield* Site.make({
     nodes,
+    hostOf,
     programOf: (node) => ({ ...options, ...deployed.get(node), node, settings, references: referencesNow() }),
     elsewhere: (address) => links.reach(cluster, address),
     onFailure: (_, { error, hadStarted }) => Effect.sync(() => void (hadStarted && (failure ??= error))),
@@ -294,7 +314,10 @@ const startCluster = Effect.fnUntraced(function* (
   // A node that restarts must see what it saw at its first start, and nothing that the test provides.
   const context = yield* Effect.context<never>()
   const restart = (node: NodeId) => Effect.setContext(Effect.andThen(site.restart(node), site.started(node)), context)
-  const client = yield* isByzantine ? SimulatedKeys.client(nodes, site.reach) : makeClient(nodes.map(site.reach))
+  const abroad: TransportTo = ({ address }) => links.reach(undefined, address.replace(/:\d+/, ""))
+  const client = yield* isByzantine
+    ? SimulatedKeys.client(nodes, site.reach)
+    : makeRouted(nodes.map(hostOf).map(site.reach), {}, abroad)
   return Context.make(ReplicatedClient, client).pipe(Context.add(TestCluster, {
     nodes: names,
     leader: leaderOf(names, site),
@@ -312,24 +335,50 @@ const startCluster = Effect.fnUntraced(function* (
     heal: Effect.map(site.heal, () => links.heal(cluster)),
     fetch: (node, path, init) =>
       site.on(NodeId.make(node))(Effect.suspend(() => answer(new Request(new URL(path, `http://${node}`), init)))),
+    split: Effect.suspend(() => split(cluster, { ...given, ...[...deployed.values()].at(-1) })),
     other,
   }))
 })
 
-const startAll = Effect.fnUntraced(function* (first: OneCluster, others: ReadonlyArray<readonly [string, OneCluster]>) {
-  const names = [firstName, ...others.map(([name]) => name)]
-  const links = new ClusterLinks(names)
-  const started = new Map<string, Context.Context<TestCluster | ReplicatedClient>>()
-  const other = (name: string) => {
-    const cluster = started.get(name)
-    if (cluster !== undefined) return cluster
-    throw new Error(`the test has no cluster "${name}", only ${names.join(", ")}; add it to the option "others"`)
-  }
-  for (const [name, options] of [[firstName, first] as const, ...others]) {
-    started.set(name, yield* startCluster(name, options, links, other))
-  }
-  return other(firstName)
-})
+const startAll = Effect.fnUntraced(
+  function* (first: OneCluster, others: ReadonlyArray<readonly [string, OneCluster]>, partitions: number) {
+    const names = [firstName, ...others.map(([name]) => name)]
+    const links = new ClusterLinks(names)
+    const started = new Map<string, Context.Context<TestCluster | ReplicatedClient>>()
+    const other = (name: string) => {
+      const cluster = started.get(name)
+      if (cluster !== undefined) return cluster
+      throw new Error(
+        `the test has no cluster "${name}", only ${[...started.keys()].join(", ")}; add it to the option "others"`,
+      )
+    }
+    const context = yield* Effect.context<Scope.Scope>()
+    let count = 1
+    const split: Deployment["split"] = Effect.fnUntraced(function* (cluster: string, program: OneCluster, at?: number) {
+      if (names.indexOf(cluster) > 0) {
+        return yield* refused("only the first cluster of a test and its partitions can split")
+      }
+      const [name, number] = [`partition-${count}`, count++]
+      started.set(name, yield* startCluster(name, program, links, { other, split }, number))
+      const [source, spare] = [
+        Context.get(other(cluster), ReplicatedClient),
+        Context.get(other(name), ReplicatedClient),
+      ]
+      const target = yield* beginSplit(source, spare, at)
+      yield* Effect.retry(awaitSplit(source, target), {
+        while: (error) => error._tag === "Unavailable" && !error.isClosed,
+      })
+    }, (effect) => Effect.setContext(effect, context))
+    for (const [name, options] of [[firstName, first] as const, ...others]) {
+      started.set(name, yield* startCluster(name, options, links, { other, split }))
+    }
+    while (count < partitions) {
+      const last = split(count === 1 ? firstName : `partition-${count - 1}`, first, evenStart(count, partitions))
+      yield* Effect.mapError(last, ({ message }) => refused(message))
+    }
+    return other(firstName)
+  },
+)
 
 const ofEach: Forms<OneCluster> = {
   protocol: "string",
@@ -347,11 +396,19 @@ const problemWithOther = ([name, options]: readonly [string, OneCluster]): strin
 }
 
 const make = Effect.fnUntraced(function* (given: TestClusterOptions) {
-  const { others = {}, seed, ...first } = given
-  const problem = problemWithOptions("TestCluster.layer", given, { ...ofEach, seed: "any", others: "object" }, "all") ??
+  const { others = {}, partitions = 1, seed, ...first } = given
+  const problem = problemWithOptions(
+    "TestCluster.layer",
+    given,
+    { ...ofEach, seed: "any", others: "object", partitions: "number" },
+    "all",
+  ) ??
     Object.entries(others).map(problemWithOther).find((problem) => problem !== undefined)
   if (problem !== undefined) return yield* refused(problem)
-  const all = startAll(first, Object.entries(others))
+  if (!Number.isInteger(partitions) || partitions < 1 || partitions > buckets) {
+    return yield* refused(`"partitions" is ${partitions}; use a whole number from 1 to ${buckets}`)
+  }
+  const all = startAll(first, Object.entries(others), partitions)
   if ((yield* Events) !== undefined) {
     return yield* seed === undefined ? all : refused(`inside Simulation.run, pass "seed" to the simulation`)
   }

@@ -17,7 +17,7 @@ import {
   type QueryError,
   Rejected,
   type TokenRefused,
-  type Unavailable,
+  Unavailable,
 } from "../errors.ts"
 import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
 import type { Enclosing } from "./Current.ts"
@@ -108,6 +108,10 @@ const abortIn = ({ found: [found], nowMs }: Wire.Receipt, attempt: Wire.Attempt)
 
 const unconfirmed = new Again("its effect failed, but its home did not confirm what it had read; see synod status")
 
+/** Each partition takes part as a cluster of its own. */
+const ownerOf = (client: ReplicatedClientService, procedure: Procedure): Effect.Effect<ReplicatedClientService> =>
+  client.partitions?.directory.length ? client.partitions.clientFor(procedure) : Effect.succeed(client)
+
 const participantOf = (client: ReplicatedClientService): Effect.Effect<Participant, Stop> =>
   Effect.mapError(Participant.of(client), stopOf)
 
@@ -180,11 +184,11 @@ export class Attempt implements Enclosing {
       if (this.unanswered.size === 0) this.ownMs += this.nowMs() - this.idleSinceMs
       const call = { procedure, client, fiber, sinceMs: this.nowMs() }
       this.unanswered.add(call)
-      const firstClient = this.firstClient ??= client
-      const sent = Effect.flatMap(
-        participantOf(firstClient),
-        (home) => Effect.flatMap(participantOf(client), (participant) => this.send(home, participant, procedure)),
-      )
+      const sent = Effect.flatMap(ownerOf(client, procedure), (owner) =>
+        Effect.flatMap(
+          participantOf(this.firstClient ??= owner),
+          (home) => Effect.flatMap(participantOf(owner), (participant) => this.send(home, participant, procedure)),
+        ))
       return Effect.matchEffect(sent, {
         onSuccess: (exit) => {
           this.unanswered.delete(call)
@@ -193,7 +197,10 @@ export class Attempt implements Enclosing {
           this.idleSinceMs = this.nowMs()
           return Effect.succeed(exit)
         },
-        onFailure: (stop) => this.halt(stop),
+        onFailure: (stop) => {
+          const hasMoved = stop instanceof Unavailable && client.partitions?.follows(stop, procedure)
+          return this.halt(hasMoved ? new Again(stop.problem) : stop)
+        },
       })
     })
   }

@@ -191,6 +191,7 @@ export class Upkeep {
   /** What can be done now, if anything. */
   next(isCommon: IsCommon): Task | undefined {
     for (const [service, backfill] of this.open) {
+      if (service.dueWork.isSuspended) continue
       const state = storedStateOf(service)
       const { name } = service.service
       const uncommitted = this.transactions.open.values().map(({ uncommitted }) => uncommitted.get(name))

@@ -30,6 +30,8 @@ export interface Allowance {
 export interface Resources {
   readonly allowance: Allowance
   readonly beginSlice: BeginSlice
+  /** The setting `partition` of its node. Default: 0. */
+  readonly partition?: number | undefined
 }
 
 const boundless: Room = { memoryBytes: Infinity, diskBytes: Infinity }

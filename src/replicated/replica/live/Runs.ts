@@ -40,9 +40,9 @@ export class Reader {
   readonly ownKey: string
 
   constructor(query: Query, values: Provided.Values | undefined) {
-    const { payload, procedure, service } = query.request
+    const { isLocal, payload, procedure, service } = query.request
     this.query = query
-    this.key = JSON.stringify([service, procedure, payload])
+    this.key = JSON.stringify([service, procedure, payload, isLocal])
     this.ownKey = values === undefined ? this.key : this.key + JSON.stringify(values)
   }
 

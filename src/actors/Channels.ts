@@ -1,0 +1,127 @@
+/**
+ * The two ends of the channels between partitions, for the messages that one type of actor sends.
+ *
+ * A message leaves its lane and becomes a letter in one write set. At the other end, it is counted and joins a lane there in
+ * one write set. So it arrives once and in order, and a handler that dies holds up only that lane. Counters never expire.
+ *
+ * @module
+ */
+import { Iterable, Option, Schema } from "effect"
+import { knobs } from "../internal/knobs.ts"
+import { contains, type Range } from "../model/Partition.ts"
+import * as Table from "../model/Table.ts"
+import { cut } from "../replicated/machine/snapshot/json.ts"
+import { type Channel, Counter, Letter } from "../services/partitions/letters.ts"
+import * as limits from "./limits.ts"
+import * as Outbox from "./Outbox.ts"
+
+const keyOf = ({ source, target }: Channel) => [target, source] as const
+
+export const tables = {
+  letters: Table.schema(Letter, {
+    key: ({ number, source, target }) => [target, source, number] as const,
+    weight: ({ text }) => limits.entryWeight + text.length,
+    protected: true,
+  }),
+  sent: Table.schema(Counter, { key: keyOf, protected: true }),
+  /** `partial` holds the first pieces of a long message. */
+  received: Table.schema(Schema.Struct({ ...Counter.fields, partial: Schema.String }), { key: keyOf, protected: true }),
+}
+
+/** The channels, and the lanes that they lead to. */
+export type Channels = { readonly [Name in keyof typeof tables]: typeof tables[Name]["Type"] } & {
+  readonly outbox: Outbox.Outbox
+}
+
+const decodeEntry = Schema.decodeSync(Schema.fromJsonString(Outbox.Entry))
+
+/** Why no more may be sent to a bucket elsewhere. Half of the room is kept for the partitions that take their letters. */
+export const lackOfRoom = ({ letters }: Channels, target: number): string | undefined => {
+  const share = Table.weight(Table.unlocked(letters)) / limits.maxOutboxWeight
+  const isFull = share >= 1 ||
+    (share >= 1 / 2 && Table.count(Table.unlocked(letters), { prefix: [target] }) >= limits.minWaitingLetters)
+  return isFull ? "too many messages wait for the partition of its receiver" : undefined
+}
+
+/** Moves the first message of a lane into a channel. */
+export const post = (
+  channels: Channels,
+  channel: Channel,
+  { fault: _, ...entry }: Outbox.Entry,
+  nowMs: number,
+): Channels => {
+  const last = Option.match(Table.get(channels.sent, keyOf(channel)), {
+    onNone: () => 0,
+    onSome: ({ number }) => number,
+  })
+  const pieces = Array.from(cut([JSON.stringify(entry)], knobs.maxLetterLength))
+  const letters = pieces.map((text, at) => ({
+    ...channel,
+    number: last + at + 1,
+    text,
+    isLast: at === pieces.length - 1,
+  }))
+  return {
+    ...channels,
+    outbox: Outbox.remove(channels.outbox, entry, nowMs),
+    letters: Table.setMany(channels.letters, letters),
+    sent: Table.set(channels.sent, { ...channel, number: last + pieces.length }),
+  }
+}
+
+/** The first letters for a range of buckets, as many as fit into a call. */
+export const waiting = (
+  { letters }: Channels,
+  range: Range,
+  after: Channel | null,
+  limit: number,
+): ReadonlyArray<Letter> => {
+  const gte = after === null ? [range.from] as const : [after.target, after.source + 1] as const
+  let length = 0
+  return Array.from(Iterable.takeWhile(
+    Iterable.take(Table.range(letters, { gte, lt: [range.to] }), limit),
+    ({ text }) => (length += text.length) <= 2 * knobs.maxLetterLength,
+  ))
+}
+
+const receivedOn = ({ received }: Channels, { source, target }: Channel) =>
+  Option.getOrElse(Table.get(received, [target, source]), () => ({ source, target, number: 0, partial: "" }))
+
+const acceptOne = (channels: Channels, letter: Letter, nowMs: number): Channels => {
+  const [{ isLast, number, source, target, text }, last] = [letter, receivedOn(channels, letter)]
+  if (number !== last.number + 1) return channels
+  const received = Table.set(channels.received, { source, target, number, partial: isLast ? "" : last.partial + text })
+  if (!isLast) return { ...channels, received }
+  const sent = decodeEntry(last.partial + text)
+  // Its sender may have lived here before a split, and the rows of its old lane may still be here.
+  const draft = { ...sent, lane: `${sent.lane} (received)`, bucket: target }
+  // Handlers that wait for room to send must not wait for themselves, so letters leave some of theirs free.
+  if (Outbox.lackOfRoom(channels.outbox, draft, limits.shareOfLetters) !== undefined) return channels
+  return { ...channels, received, outbox: Outbox.append(channels.outbox, draft, nowMs) }
+}
+
+/** Takes the letters for its own buckets. Returns the counters of their channels. */
+export const accept = (
+  before: Channels,
+  letters: ReadonlyArray<Letter>,
+  own: Range,
+  nowMs: number,
+): readonly [Channels, ReadonlyArray<Counter>] => {
+  const owned = letters.filter(({ target }) => contains(own, target))
+  const channels = owned.reduce((channels, letter) => acceptOne(channels, letter, nowMs), before)
+  const distinct = new Map(owned.map(({ source, target }) => [`${source} ${target}`, { source, target }]))
+  return [channels, Array.from(distinct.values(), (one) => ({ ...one, number: receivedOn(channels, one).number }))]
+}
+
+/** Drops letters that have arrived. After a split, the other partition may have sent very many of them. */
+export const drop = (channels: Channels, received: ReadonlyArray<Counter>): Channels => {
+  const keys = Iterable.flatMap(
+    received,
+    ({ number, source, target }) =>
+      Table.keys(channels.letters, { prefix: [target, source], lte: [target, source, number] }),
+  )
+  return {
+    ...channels,
+    letters: Table.removeMany(channels.letters, [...Iterable.take(keys, knobs.lettersPerCall)]),
+  }
+}

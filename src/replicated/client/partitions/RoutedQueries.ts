@@ -1,0 +1,100 @@
+/**
+ * Live queries over several partitions. Each runs at its owner, and follows its actor when that moves. Only the answers of
+ * one partition are of one moment.
+ *
+ * @module
+ */
+import { Array as Arr, Deferred, Effect, Stream } from "effect"
+import { violated } from "../../../internal/invariant.ts"
+import type { Exit } from "../../wire/calls.ts"
+import type { Procedure } from "../calls.ts"
+import type { QueryError } from "../errors.ts"
+import type { Follow } from "../live/View.ts"
+import type { ReplicatedClientService as Client } from "../ReplicatedClientService.ts"
+import { maxHints, type Router } from "./Router.ts"
+
+type Answers = Stream.Stream<ReadonlyArray<Exit>, QueryError>
+
+const queriesOf = ({ liveQueries }: Client) => liveQueries ?? violated("the client of a partition has no live queries")
+
+/** The latest answers to queries, each from the client at the same position. */
+const zipped = (procedures: ReadonlyArray<Procedure>, clients: ReadonlyArray<Client>): Answers => {
+  const streams = Array.from(new Set(clients), (client) => {
+    const own = procedures.filter((_, at) => clients[at] === client)
+    return Stream.map(queriesOf(client).all((follow) => follow(own)), (exits) => Arr.zip(own, exits))
+  })
+  return Stream.zipLatestAll(...streams).pipe(
+    Stream.map((groups) => new Map(groups.flat())),
+    Stream.map((exits) => procedures.map((one) => exits.get(one) ?? violated("a query has no answer"))),
+    Stream.buffer({ capacity: 1, strategy: "sliding" }),
+  )
+}
+
+/** The queries behind one stream. */
+interface Wanted {
+  procedures: ReadonlyArray<Procedure>
+  onChange: Follow | undefined
+  /** How many hints have come since the last answer. */
+  hints: number
+}
+
+/** The live queries of a client. */
+export class RoutedQueries {
+  /** How often a stream has begun again elsewhere. */
+  private moves = 0
+  private readonly router: Router
+
+  constructor(router: Router) {
+    this.router = router
+  }
+
+  readonly all = (begin: (follow: Follow) => void): Answers =>
+    Stream.suspend(() => {
+      const wanted: Wanted = { procedures: [], onChange: undefined, hints: 0 }
+      begin((procedures) => {
+        wanted.procedures = procedures
+        wanted.onChange?.(procedures)
+      })
+      return Stream.mapArray(this.answersTo(wanted), (answers) => {
+        wanted.hints = 0
+        return answers
+      })
+    })
+
+  /** A query that has moved meanwhile has yet to catch up at its new owner. */
+  readonly caughtUp: Effect.Effect<void> = Effect.suspend(() => {
+    const { moves, router } = this
+    const all = Effect.forEach(router.clients, (client) => queriesOf(client).caughtUp, { concurrency: "unbounded" })
+    const again = Effect.suspend(() => this.moves === moves ? Effect.void : this.caughtUp)
+    return Effect.flatMap(all, () => router.directory.length === 0 ? Effect.void : Effect.delay(again, "1 millis"))
+  })
+
+  private answersTo(wanted: Wanted): Answers {
+    const [{ router }, { procedures }] = [this, wanted]
+    const clients = Effect.forEach(procedures, (procedure) => router.clientFor(procedure))
+    const answers = Effect.map(
+      clients,
+      (all) =>
+        new Set(all).size > 1
+          ? this.fromSeveral(wanted, procedures, all)
+          : queriesOf(all[0] ?? router.first).all((follow) => (wanted.onChange = follow)(wanted.procedures)),
+    )
+    const follows = (error: QueryError) =>
+      wanted.hints++ < maxHints && router.follows(error, procedures.length === 1 ? procedures[0] : undefined)
+    return Stream.catchIf(Stream.unwrap(answers), follows, () => {
+      this.moves++
+      return this.answersTo(wanted)
+    })
+  }
+
+  /** Other queries may have other owners, so any change begins anew. */
+  private fromSeveral(wanted: Wanted, procedures: Wanted["procedures"], clients: ReadonlyArray<Client>): Answers {
+    const changed = Deferred.makeUnsafe<void>()
+    wanted.onChange = () => void Deferred.doneUnsafe(changed, Effect.void)
+    return zipped(procedures, clients).pipe(
+      Stream.interruptWhen(Deferred.await(changed)),
+      Stream.takeWhile(() => wanted.procedures === procedures),
+      Stream.concat(Stream.suspend(() => this.answersTo(wanted))),
+    )
+  }
+}

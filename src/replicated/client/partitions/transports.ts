@@ -1,0 +1,58 @@
+/**
+ * Reaches the nodes of another partition: at their own addresses if possible, or else through the client's own nodes, as from
+ * behind a proxy or from a web page.
+ *
+ * @module
+ */
+import { Array as Arr } from "effect"
+import type { Timers } from "../../../internal/time/Timers.ts"
+import type { Partition } from "../../../model/Partition.ts"
+import { forwardingName } from "../../wire/partitions.ts"
+import type { TransportTo } from "../Discovery.ts"
+import { race } from "../indirect.ts"
+import type { Listener, Transport } from "../Transport.ts"
+
+/** One transport per member, or one for all if the members are unknown. */
+export const transportsTo = (
+  latest: () => Partition,
+  given: ReadonlyArray<Transport>,
+  transportTo: TransportTo | undefined,
+  after: Timers["after"],
+): ReadonlyArray<Transport> => {
+  const { from, id, members, number } = latest()
+  const through = (node: string) => given.flatMap(({ forwardedTo }) => forwardedTo?.(forwardingName(from, node)) ?? [])
+  const first = (ways: ReadonlyArray<Transport["connect"]>, listener: Listener) => {
+    if (ways.length > 0) return race(ways, [], after)(listener)
+    listener.lost(`this client has no way to partition ${number}: give it the option "transportTo"`)
+    return () => {}
+  }
+  const forwardedTo = (node: string): Transport => ({
+    address: through(node)[0]?.address ?? `partition ${number}`,
+    connect: (listener) => first(through(node).map(({ connect }) => connect), listener),
+  })
+  const canForward = through("").length > 0
+  return Arr.makeBy(members.length, (at): Transport => {
+    const direct = () => {
+      const member = latest().members[at]
+      return member && transportTo?.(member)
+    }
+    const connect: Transport["connect"] = (listener) => {
+      const own = Arr.fromNullishOr(direct()).map((transport) => checked(transport, id))
+      return first([...own, ...through("").map(({ connect }) => connect)], listener)
+    }
+    return { address: (direct() ?? forwardedTo("")).address, connect, ...canForward && { forwardedTo } }
+  })
+}
+
+/** In the client's network, anybody may have a node's address. */
+const checked = ({ connect }: Transport, id: string): Transport["connect"] => (listener) =>
+  connect({
+    ...listener,
+    opened: (node, send, cluster) => {
+      if (cluster?.id === id) return listener.opened(node, send, cluster)
+      const isRestored = cluster?.ancestors.includes(id) === true
+      listener.lost(
+        isRestored ? "it was restored from a backup: run synod partitions resume" : "it is of another cluster",
+      )
+    },
+  }, id)

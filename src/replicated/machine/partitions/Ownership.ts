@@ -1,0 +1,116 @@
+/**
+ * Decides which requests a partition serves. Only its own log counts for that, and no client's directory.
+ *
+ * @module
+ */
+import type { Schema } from "effect"
+import { contains, ownerOf, rangeAt } from "../../../model/Partition.ts"
+import * as Wire from "../../wire/partitions.ts"
+import type { Obstacle } from "../Obstacle.ts"
+import type { Compiled, Procedure } from "../Procedure.ts"
+import type { OwnPartition } from "../Service.ts"
+
+/** A call, a query or a watch. */
+export interface Asked {
+  readonly procedure?: string
+  readonly payload?: Schema.Json
+  readonly isLocal?: boolean | undefined
+  readonly transaction?: unknown
+}
+
+const pause = (why: string): Obstacle => ({ why, isLasting: false, isPause: true })
+
+const frozen = pause("its actor is moving to another partition")
+const held = pause("the partitions are taking a backup")
+const unsampled = pause("this partition is registering a new type of actor")
+
+/** Why this version of a service would look for its actors in other partitions than theirs; `undefined` if it would not. */
+export const misplacementOf = ({ name, placement }: Compiled, samples: Wire.Samples): string | undefined => {
+  const sampled = samples.find(({ service }) => service === name)
+  const lost = sampled?.keys.find(([key, bucket]) => placement?.bucketOfKey(key) !== bucket)
+  return lost &&
+    `this version gives "${name}" another partitionKey, so it would not find its actors. That cannot change after a ` +
+      "split. The data is kept: go back to the earlier partitionKey"
+}
+
+/** What a partition owns, in one state of its log. */
+export class Ownership {
+  readonly state: Wire.State
+  readonly restoreIndex: number
+  /** `undefined` if it is the only partition. */
+  readonly own: OwnPartition | undefined
+  private readonly misfits = new Map<Compiled, Obstacle | undefined>()
+
+  /** `setting` is the number that the node's settings give its partition. */
+  constructor(state: Wire.State, restoreIndex: number, setting: number) {
+    const { directory, from, split } = this.state = state
+    this.restoreIndex = restoreIndex
+    const number = state.number ?? setting
+    if (number === 0 && directory.length <= 1) return
+    const mode = directory.length === 0 ? "spare" : restoreIndex === state.restoreIndex ? "serving" : "restored"
+    const range = mode === "spare" ? { from, to: from } : rangeAt(directory, from)
+    this.own = { number, ...range, mode, isSweeping: split?.phase === "sweeping" }
+  }
+
+  /** Whether a service must do no work by itself: no due rows, no migrations. */
+  suspends(service: Compiled): boolean {
+    if (service.placement === undefined) return false
+    if (this.state.split?.phase === "frozen") return true
+    return this.own !== undefined && (this.own.mode !== "serving" || this.misfitOf(service) !== undefined)
+  }
+
+  /** Why a request cannot run here now; `undefined` if it can. A watch has no procedure. */
+  obstacleTo(service: Compiled, procedure: Procedure | undefined, asked: Asked): Obstacle | undefined {
+    const { own, state: { isHeld, split } } = this
+    if ((own === undefined && split?.phase !== "frozen") || service.name === Wire.service) return undefined
+    const bucket = asked.payload === undefined ? undefined : procedure?.bucketOf?.(asked.payload)
+    const refusal = own && this.refusalOf(own, service, bucket, asked)
+    if (refusal !== undefined) return refusal
+    const takesLocks = asked.transaction !== undefined
+    if (isHeld && (takesLocks || asked.procedure === Wire.acceptLetters)) return held
+    // Until the cut, nobody else writes to the frozen buckets. So plain reads go on.
+    if (split?.phase !== "frozen" || service.placement === undefined) return undefined
+    if (procedure?.isReadOnly !== false && !takesLocks) return undefined
+    return bucket === undefined || bucket >= split.target.from ? frozen : undefined
+  }
+
+  /** Why this program cannot place the actors of a service. */
+  misfitOf(service: Compiled): Obstacle | undefined {
+    const { misfits, own, state: { samples } } = this
+    if (own === undefined || misfits.has(service)) return misfits.get(service)
+    const why = misplacementOf(service, samples)
+    const isNew = service.placement !== undefined && samples.every((sampled) => sampled.service !== service.name)
+    const misfit = why !== undefined ? { why, isLasting: true } : isNew ? unsampled : undefined
+    misfits.set(service, misfit)
+    return misfit
+  }
+
+  private refusalOf(
+    own: OwnPartition,
+    service: Compiled,
+    bucket: number | undefined,
+    { isLocal = false }: Asked,
+  ): Obstacle | undefined {
+    const { mode, number } = own
+    if (mode === "spare") {
+      return pause(`partition ${number} has no actors yet: give it some with synod partitions split`)
+    }
+    if (mode === "restored" && !(isLocal && service.placement !== undefined && bucket === undefined)) {
+      return { why: `partition ${number} was restored from a backup: run synod partitions resume`, isLasting: true }
+    }
+    const misfit = this.misfitOf(service)
+    if (misfit !== undefined) return misfit
+    if (bucket !== undefined) return contains(own, bucket) ? undefined : this.moved(service, bucket)
+    if (isLocal) return undefined
+    if (service.placement === undefined) return own.from === 0 ? undefined : this.moved(service, null)
+    return { why: `"${service.name}" spans several partitions, and this request would reach only one`, isLasting: true }
+  }
+
+  private moved({ name: service }: Compiled, bucket: number | null): Obstacle {
+    const { directory, from: by } = this.state
+    const why = `it belongs to partition ${
+      ownerOf(directory, bucket ?? 0).number
+    }: use a current client, or a node there`
+    return { why, isLasting: true, moved: { service, bucket, by, directory } }
+  }
+}

@@ -1,0 +1,45 @@
+/**
+ * How a service says which bucket each of its calls and rows belongs to. A service that says nothing lives in the first
+ * partition.
+ *
+ * @module
+ */
+import { Context, type Schema } from "effect"
+import type * as Rpc from "effect/rpc/Rpc"
+import type { Key } from "../../../model/table/Key.ts"
+import type { Stored } from "../../../model/table/Rows.ts"
+import type { AnyContract } from "../Service.ts"
+
+/** Finds the bucket of a call in the JSON of its payload. */
+export type BucketOf = (payload: Schema.Json) => number
+
+/** Annotates a procedure. In a service with a `Placement`, one without it concerns all buckets of a partition. */
+export const BucketOf: Context.Reference<BucketOf | undefined> = Context.Reference<BucketOf | undefined>(
+  "@synod/synod/replicated/BucketOf",
+  { defaultValue: () => undefined },
+)
+
+/** All data of such a service must be rows of tables. */
+export interface Placement {
+  /** It also answers for tables that only other versions have. */
+  readonly bucketOfRow: (path: ReadonlyArray<string>, key: Key, row: Stored) => number
+  /** The key is that of an actor, as JSON. */
+  readonly bucketOfKey: (key: string) => number
+  /** Some keys of this state, and some made-up ones. */
+  readonly sampleKeys: (state: Stored | undefined) => ReadonlyArray<string>
+}
+
+/** Annotates the RpcGroup of a service. */
+export const Placement: Context.Reference<Placement | undefined> = Context.Reference<Placement | undefined>(
+  "@synod/synod/replicated/Placement",
+  { defaultValue: () => undefined },
+)
+
+export const placementOf = ({ rpcs: { annotations } }: AnyContract): Placement | undefined =>
+  annotations && Context.get(annotations, Placement)
+
+/** What a request carries, so that its client can choose the partition. */
+export const routingOf = ({ annotations }: Rpc.Any): { readonly bucketOf: BucketOf } | undefined => {
+  const bucketOf = Context.get(annotations, BucketOf)
+  return bucketOf && { bucketOf }
+}

@@ -1,0 +1,63 @@
+/**
+ * What the steps of a split do to the data of other services. Their handlers only say whether a step counts.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import * as Wire from "../../wire/partitions.ts"
+import type { Call } from "../Batch.ts"
+import { storedStateOf } from "../deploy/Upkeep.ts"
+import type { MachineState } from "../MachineState.ts"
+import type { ServiceInstance } from "../ServiceInstance.ts"
+import type { Data, StoredState } from "../StoredState.ts"
+import { misplacementOf } from "./Ownership.ts"
+import { applyTo, type Page, parse } from "./Page.ts"
+
+interface Effects {
+  readonly states: ReadonlyMap<ServiceInstance, StoredState>
+  readonly remembered: Page["remembered"]
+}
+
+const none: Effects = { states: new Map(), remembered: [] }
+
+const hasText = Schema.is(Schema.Struct({ text: Schema.String, isLast: Schema.optionalKey(Schema.Boolean) }))
+const hasSamples = Schema.is(Schema.Struct({ samples: Wire.Samples }))
+
+const cure = "start the new nodes with the program of the others"
+
+const instanceOf = ({ services }: MachineState, name: string): ServiceInstance => {
+  const instance = services.get(name)
+  if (instance?.service.placement === undefined) throw new Error(`the new nodes lack the actors "${name}": ${cure}`)
+  return instance
+}
+
+const ofPage = (machine: MachineState, { changes, remembered }: Page): Effects => {
+  const states = new Map<ServiceInstance, StoredState>()
+  for (const change of changes) {
+    const instance = instanceOf(machine, change.service)
+    const state = states.get(instance) ?? storedStateOf(instance)
+    states.set(instance, state.withData(applyTo(state, change)))
+  }
+  for (const { obstacle } of states.values()) if (obstacle?.isLasting) throw new Error(obstacle.why)
+  return { states, remembered: remembered.filter(({ key }) => !machine.idempotencyCache.knows(key, machine.nowMs)) }
+}
+
+/** What a call of the service of partitions changes elsewhere if it succeeds. Throws if it must not run. */
+export const effectsOf = (
+  { payload, procedure }: Call,
+  machine: MachineState,
+  records: ReadonlyMap<string, { readonly data: Data }>,
+): Effects => {
+  const incoming = machine.ownership?.state.incoming
+  if (procedure === "Join" && hasSamples(payload)) {
+    const used = records.entries().find(([name, { data }]) => name !== Wire.service && data.stored !== undefined)
+    if (used && !incoming) throw new Error(`the new nodes have data of "${used[0]}": start them on empty disks`)
+    const other = payload.samples.find(({ service }) =>
+      misplacementOf(instanceOf(machine, service).service, payload.samples)
+    )
+    if (other) throw new Error(`the new nodes give "${other.service}" another partitionKey: ${cure}`)
+  }
+  if (!hasText(payload)) return none
+  if (procedure === "Sweep") return ofPage(machine, parse(payload.text))
+  return incoming && payload.isLast ? ofPage(machine, parse(incoming.pieces.join("") + payload.text)) : none
+}

@@ -1,0 +1,93 @@
+/**
+ * A replica's view of its partition, for the node's work on splits and messages. It shows only what is installed.
+ *
+ * @module
+ */
+import { Effect, Queue, type Scope, Stream } from "effect"
+import { violated } from "../../internal/invariant.ts"
+import type { Range } from "../../model/Partition.ts"
+import type { Ownership } from "../machine/partitions/Ownership.ts"
+import { Transfer } from "../machine/partitions/Transfer.ts"
+import type { InstalledState } from "../machine/InstalledState.ts"
+import type { WriteSet } from "../machine/WriteSet.ts"
+import type { Samples } from "../wire/partitions.ts"
+
+/**
+ * Only a replica that runs the service of partitions has one.
+ *
+ * @internal
+ */
+export class LocalPartition {
+  private readonly machine: InstalledState
+  private readonly transfers = new Set<Transfer>()
+  private readonly listeners = new Set<(ownership: Ownership) => void>()
+  private readonly onRangeChange: () => void
+  private told: Ownership
+
+  constructor(machine: InstalledState, onRangeChange: () => void) {
+    this.machine = machine
+    this.onRangeChange = onRangeChange
+    this.told = this.ownership
+  }
+
+  get ownership(): Ownership {
+    return this.machine.ownership ?? violated("the replica has no service of partitions")
+  }
+
+  /** The ownership, now and after each change. A slow reader gets only the latest. */
+  readonly changes: Stream.Stream<Ownership> = Stream.callback((queue) => {
+    const listener = (ownership: Ownership) => void Queue.offerUnsafe(queue, ownership)
+    listener(this.ownership)
+    return whileIn(this.listeners, listener)
+  }, { bufferSize: 1, strategy: "sliding" })
+
+  /** The service's time. */
+  get nowMs(): number {
+    return this.machine.nowMs
+  }
+
+  /** The names of the open transactions. */
+  get transactions(): ReadonlySet<string> {
+    return new Set(this.machine.transactions.open.keys())
+  }
+
+  /** Whether this program looks for all actors where they are. */
+  get fitsProgram(): boolean {
+    return this.machine.services.values().every(({ service }) => !this.ownership.misfitOf(service)?.isLasting)
+  }
+
+  /** Where this program puts some keys of each type of actor. */
+  sample(): Samples {
+    return this.machine.services.values().flatMap(({ service: { name, placement } }) => {
+      if (placement === undefined) return []
+      const keys = placement.sampleKeys(this.machine.records.get(name)?.data.stored)
+      return [{ service: name, keys: keys.map((key) => [key, placement.bucketOfKey(key)] as const) }]
+    }).toArray()
+  }
+
+  /** Begins a transfer, which follows the log until the scope closes. */
+  transfer(kind: "copy" | "remove", range: Range): Effect.Effect<Transfer, never, Scope.Scope> {
+    return Effect.suspend(() => whileIn(this.transfers, new Transfer(this.machine, kind, range)))
+  }
+
+  installed(writeSet: WriteSet): void {
+    for (const transfer of this.transfers) transfer.installed(writeSet)
+    this.observe()
+  }
+
+  restored(): void {
+    for (const transfer of this.transfers) transfer.startOver()
+    this.observe()
+  }
+
+  private observe(): void {
+    const { ownership, told } = this
+    if (ownership === told) return
+    this.told = ownership
+    if (ownership.own?.to !== told.own?.to || ownership.own?.mode !== told.own?.mode) this.onRangeChange()
+    for (const listener of this.listeners) listener(ownership)
+  }
+}
+
+const whileIn = <A>(set: Set<A>, item: A): Effect.Effect<A, never, Scope.Scope> =>
+  Effect.as(Effect.acquireRelease(Effect.sync(() => set.add(item)), () => Effect.sync(() => set.delete(item))), item)

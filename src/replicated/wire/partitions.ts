@@ -1,0 +1,99 @@
+/**
+ * What a partition stores about itself, and what it tells clients and other partitions.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import { maxNodeIdLength } from "../../model/limits.ts"
+import { NodeId } from "../../model/NodeId.ts"
+import { Bucket, Directory, Partition } from "../../model/Partition.ts"
+
+/** The service that holds that state. A node runs it if it has actors, and one leader. */
+export const service = "~partitions"
+
+/** The procedure by which a type of actor takes messages from other partitions. */
+export const acceptLetters = "~letters.Accept"
+
+/** Whether only partitions and operators may make a request. */
+export const isOfPartitions = (request: { readonly service: string; readonly procedure: string }): boolean =>
+  request.service === service ? request.procedure !== "Report" : request.procedure.startsWith("~letters.")
+
+/** Refuses a request that belongs to another partition. It has had no effect here, and no copy of it ever will. */
+export const Moved = Schema.Struct({
+  service: Schema.String,
+  /** `null` for a service without keys, which lives in the first partition. */
+  bucket: Schema.NullOr(Bucket),
+  /** The first bucket of the partition that refuses. */
+  by: Bucket,
+  directory: Directory,
+})
+export type Moved = typeof Moved.Type
+
+/** For each type of actor, some keys as JSON, with their buckets. They show if a deploy has changed a partition key. */
+export const Samples = Schema.Array(
+  Schema.Struct({ service: Schema.String, keys: Schema.Array(Schema.Tuple([Schema.String, Bucket])) }),
+)
+export type Samples = typeof Samples.Type
+
+/** A split, at the partition that gives buckets away. It can be undone until the cut, which begins the phase "sweeping". */
+export const Split = Schema.Struct({
+  target: Partition,
+  /** The end of the range that moves. */
+  to: Schema.Natural,
+  phase: Schema.Literals(["copying", "frozen", "sweeping"]),
+  /** The share of the rows that this phase has looked at, from 0 to 1. */
+  progress: Schema.Finite,
+})
+export type Split = typeof Split.Type
+
+/** A copy, at the partition that receives it. */
+const Incoming = Schema.Struct({
+  /** The ids of the two clusters. */
+  source: Schema.String,
+  target: Schema.String,
+  epoch: Schema.Natural,
+  /** How many pieces of pages have come, and those of the page that is not complete. */
+  received: Schema.Natural,
+  pieces: Schema.Array(Schema.String),
+})
+
+const shown = {
+  /** Its first bucket. */
+  from: Bucket,
+  /** Empty until it splits, or has received its buckets. */
+  directory: Directory,
+  split: Schema.NullOr(Split),
+  /** Why the latest split is held up, or was undone. */
+  problem: Schema.NullOr(Schema.String),
+}
+
+export const State = Schema.Struct({
+  ...shown,
+  /** `null` until it takes part in a split. Until then, the setting `partition` counts. */
+  number: Schema.NullOr(Schema.Natural),
+  samples: Samples,
+  /** Rises with each copy, freeze and hold, so a former leader cannot go on with its own. */
+  epoch: Schema.Natural,
+  /** Whether messages and transactions wait, so that the backups of all partitions fit together. */
+  isHeld: Schema.Boolean,
+  /** When a freeze or a hold ends by itself. */
+  untilMs: Schema.NullOr(Schema.Finite),
+  incoming: Schema.NullOr(Incoming),
+  /** The service's time at the source of its actors. Their time must not go back. */
+  notBeforeMs: Schema.Finite,
+  /** `Call.restoreIndex` when it last agreed with the other partitions; 0 if it was never restored. */
+  restoreIndex: Schema.Natural,
+})
+export type State = typeof State.Type
+
+/** A spare cluster waits for a split. A restored one waits until an operator has checked it against the others. */
+export const Mode = Schema.Literals(["serving", "spare", "restored"])
+export type Mode = typeof Mode.Type
+
+/** What a partition says about itself. */
+export const Report = Schema.Struct({ ...shown, number: Schema.Natural, mode: Mode })
+export type Report = typeof Report.Type
+
+/** The name under which a node forwards to a node of another partition, or to any of them if `node` is empty. */
+export const forwardingName = (from: number, node: string): NodeId =>
+  NodeId.make(`_p${from}.${node}`.slice(0, maxNodeIdLength))

@@ -1,0 +1,131 @@
+/**
+ * What the leader of a partition does besides its calls. The partition's state says which tasks there are, so the next leader
+ * takes them over. A cluster that has never split has none.
+ *
+ * @module
+ */
+import { Cause, Effect, Equal, FiberMap, Option, Stream } from "effect"
+import { violated } from "../../internal/invariant.ts"
+import { messageOf } from "../../internal/messageOf.ts"
+import { merge, ownerOf, type Partition, rangeAt } from "../../model/Partition.ts"
+import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
+import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import type { Ownership } from "../../replicated/machine/partitions/Ownership.ts"
+import { placementOf } from "../../replicated/machine/partitions/Placement.ts"
+import { Replica } from "../../replicated/replica/Replica.ts"
+import { contactsOf } from "../../services/partitions/operator.ts"
+import { Partitions } from "../../services/partitions/contract.ts"
+import { contractOf } from "../../services/partitions/letters.ts"
+import { Members, type MembersService } from "../membership/Members.ts"
+import type { Services } from "../services.ts"
+import { carry } from "./courier.ts"
+import { clientAt, type Duty } from "./duty.ts"
+import { copyAndCut, sweep } from "./split.ts"
+
+interface Leading extends Duty {
+  readonly members: MembersService
+  readonly actors: ReadonlyArray<ReturnType<typeof contractOf>>
+}
+
+interface Task {
+  /** Completes "cannot …". */
+  readonly what: string
+  /** The task starts over when these change. */
+  readonly given: ReadonlyArray<string | number>
+  readonly run: Effect.Effect<unknown, Error>
+}
+
+/** Exchanges directories. Each new partition does so with all that it knows, so all soon know each other. */
+const greet = Effect.fnUntraced(function* (duty: Duty, other: Partition) {
+  const { Learn } = yield* clientAt(duty, other, Partitions.client)
+  const directory = yield* Learn({ directory: duty.local.ownership.state.directory })
+  const known = duty.local.ownership.state.directory
+  if (merge(known, directory) !== known) yield* duty.own.Learn({ directory })
+})
+
+/** Waits until the cluster has other members than the directory says, and corrects that. */
+const trackMembers = Effect.fnUntraced(function* ({ members: { book }, own }: Leading, self: Partition) {
+  while (Equal.equals(contactsOf(book.view), self.members)) yield* Effect.sleep("1 second")
+  yield* own.Learn({ directory: [{ ...self, members: contactsOf(book.view), version: self.version + 1 }] })
+})
+
+function* tasksOf(duty: Leading, { own: owned, restoreIndex, state }: Ownership): Generator<Task> {
+  const [{ actors, local, members, own }, { directory, from, samples, split }] = [duty, state]
+  if (directory.length === 0) return
+  const self = ownerOf(directory, from)
+  // A restored cluster may be a copy for a test, and must leave the partitions of its source alone.
+  if (self.id !== members.identity().id) {
+    if (owned !== undefined || split === null || restoreIndex === state.restoreIndex) return
+    const run = own.Undo({ target: split.target.id, problem: "the cluster was restored from a backup" })
+    return yield { what: "undo a split", given: [], run }
+  }
+  if (split !== null) {
+    const isCut = split.phase === "sweeping"
+    const step: Task["run"] = isCut ? sweep(duty, split) : copyAndCut(duty, split)
+    const run = Effect.tapError(step, ({ message }) => own.Note({ progress: 0, problem: message }))
+    yield { what: isCut ? "finish its split" : "split", given: [split.target.id, split.target.from], run }
+  }
+  if (owned === undefined) return
+  if (actors.some(({ name }) => samples.every(({ service }) => service !== name))) {
+    yield {
+      what: "register new actors",
+      given: [],
+      run: Effect.suspend(() => own.Register({ samples: local.sample() })),
+    }
+  }
+  yield { what: "announce its members", given: [self.version], run: trackMembers(duty, self) }
+  for (const other of directory.filter((other) => other !== self)) {
+    const [{ id, number }, range] = [other, rangeAt(directory, other.from)]
+    yield { what: `reach partition ${number}`, given: [id, self.version], run: greet(duty, other) }
+    for (const actor of actors) {
+      const what = `pass the messages of ${actor.name} to partition ${number}`
+      yield { what, given: [id, range.to], run: carry(duty, actor, other, range) }
+    }
+  }
+}
+
+/** Repeats a task until it succeeds. It logs each new reason once. */
+const persist = Effect.fnUntraced(function* ({ run, what }: Task) {
+  for (let logged: string | undefined;; yield* Effect.sleep("1 second")) {
+    const exit = yield* Effect.exit(run)
+    if (exit._tag === "Success") return yield* Effect.never
+    const problem = messageOf(Cause.squash(exit.cause))
+    if (problem !== logged) yield* Effect.logWarning(`this partition cannot ${what}, and keeps trying: ${problem}`)
+    logged = problem
+  }
+})
+
+const lead = Effect.fnUntraced(function* (duty: Leading) {
+  const running = yield* FiberMap.make<string>()
+  yield* Stream.runForEach(
+    duty.local.changes,
+    Effect.fnUntraced(function* (ownership) {
+      const tasks = new Map(tasksOf(duty, ownership).map((task) => [[task.what, ...task.given].join(), task]))
+      for (const [key] of [...running]) if (!tasks.has(key)) yield* FiberMap.remove(running, key)
+      for (const [key, task] of tasks) yield* FiberMap.run(running, key, persist(task), { onlyIfMissing: true })
+    }),
+  )
+}, Effect.scoped)
+
+/** Keeps the node's client informed, and does the leader's tasks whenever this node leads, until the scope closes. */
+export const run = Effect.fnUntraced(function* (services: Services) {
+  const { partition: local } = yield* Replica
+  if (local === undefined) return
+  const [members, { leaderChanges }, own] = [yield* Members, yield* ReplicatedLog, yield* Partitions.client]
+  const partitions = (yield* ReplicatedClient).partitions ?? violated("the client of a node knows no partitions")
+  const actors = services.filter(placementOf).map(({ name }) => contractOf(name))
+  const inform = ({ state: { directory, from } }: Ownership) => {
+    const isOwn = directory.length > 1 && ownerOf(directory, from).id === members.identity().id
+    if (isOwn) partitions.learn(directory, from)
+  }
+  yield* Effect.forkScoped(Stream.runForEach(local.changes, (ownership) => Effect.sync(() => inform(ownership))))
+  yield* leaderChanges.pipe(
+    Stream.map(Option.contains(members.self.id)),
+    Stream.changes,
+    Stream.switchMap((leads) =>
+      leads ? Stream.fromEffect(lead({ local, partitions, own, members, actors })) : Stream.empty
+    ),
+    Stream.runDrain,
+    Effect.forkScoped,
+  )
+})

@@ -1,0 +1,101 @@
+/**
+ * Drives a split, at the leader of its source: copy, freeze, catch up, cut, sweep. Each step is a call in a log, so any
+ * process may die between two of them.
+ *
+ * @module
+ */
+import { Effect, Schedule, Stream } from "effect"
+import { knobs } from "../../internal/knobs.ts"
+import { messageOf } from "../../internal/messageOf.ts"
+import { ownerOf } from "../../model/Partition.ts"
+import type { Transfer } from "../../replicated/machine/partitions/Transfer.ts"
+import { cut } from "../../replicated/machine/snapshot/json.ts"
+import type { Split } from "../../replicated/wire/partitions.ts"
+import { PartitionRefused, Partitions } from "../../services/partitions/contract.ts"
+import { clientAt, type Duty } from "./duty.ts"
+
+/** The first and the longest freeze. One that was too short ends by itself, and the next is twice as long. */
+const [firstFreezeMs, maxFreezeMs] = [750, 12_000]
+
+const nextPage = (transfer: Transfer) =>
+  Effect.try({ try: () => transfer.next(), catch: (error) => new PartitionRefused({ problem: messageOf(error) }) })
+
+/** Begins a transfer, and reports its progress until the scope closes. */
+const begin = Effect.fnUntraced(function* ({ local, own }: Duty, kind: "copy" | "remove", { target, to }: Split) {
+  const transfer = yield* local.transfer(kind, { from: target.from, to })
+  const note = Effect.suspend(() => own.Note({ progress: transfer.progress, problem: null }))
+  yield* Effect.forkScoped(Effect.schedule(note, Schedule.spaced("1 second")))
+  return transfer
+})
+
+/** Waits until this replica has installed a step. It may have lost its leadership, and be behind. */
+const installed = ({ local }: Duty, epoch: number) =>
+  Stream.runHead(Stream.filter(local.changes, ({ state }) => state.epoch >= epoch))
+
+/** Waits for the transactions that may hold locks in the frozen buckets. No others can take any. */
+const awaitTransactions = Effect.fnUntraced(function* ({ local }: Duty) {
+  const open = local.transactions
+  while (!open.isDisjointFrom(local.transactions) && local.ownership.state.split?.phase === "frozen") {
+    yield* Effect.sleep("10 millis")
+  }
+})
+
+/** Returns an effect that sends pages until the target has all that this replica has installed. */
+const makeCatchUp = Effect.fnUntraced(function* (duty: Duty, split: Split, epoch: number) {
+  const { Receive } = yield* clientAt(duty, split.target, Partitions.client)
+  const transfer = yield* begin(duty, "copy", split)
+  let number = 0
+  const sendPage = Effect.gen(function* () {
+    const [page, isDone] = yield* nextPage(transfer)
+    const pieces = Array.from(cut([JSON.stringify(page)], 2 * knobs.splitPageLength))
+    yield* Effect.forEach(
+      pieces,
+      (text, at) =>
+        Receive({ epoch, number: number++, text, isLast: at === pieces.length - 1, nowMs: duty.local.nowMs }),
+    )
+    return isDone
+  })
+  return Effect.repeat(sendPage, { until: (isDone) => isDone })
+})
+
+/** Copies the moving buckets, and cuts. It undoes the split if the target refuses to take part. */
+export const copyAndCut = Effect.fnUntraced(function* (duty: Duty, split: Split) {
+  const [{ local, own }, { target }] = [duty, split]
+  if (!local.fitsProgram) {
+    return yield* new PartitionRefused({ problem: "the leader's version has another partitionKey" })
+  }
+  let epoch = yield* own.Copy({ target: target.id, samples: local.sample() })
+  yield* installed(duty, epoch)
+  const { directory, from, samples } = local.ownership.state
+  const { Join } = yield* clientAt(duty, target, Partitions.client)
+  yield* Effect.tapErrorTag(
+    Join({ source: ownerOf(directory, from).id, target, epoch, samples }),
+    ["PartitionRefused", "Rejected"],
+    ({ problem }) => own.Undo({ target: target.id, problem }),
+  )
+  const catchUp = yield* makeCatchUp(duty, split, epoch)
+  for (let forMs = firstFreezeMs;; forMs = Math.min(2 * forMs, maxFreezeMs)) {
+    yield* catchUp
+    epoch = yield* own.Freeze({ epoch, forMs })
+    yield* installed(duty, epoch)
+    yield* awaitTransactions(duty)
+    yield* catchUp
+    if (yield* own.Cut({ epoch })) return
+    // The calls that have waited get their turn.
+    yield* Effect.sleep(forMs)
+  }
+}, Effect.scoped)
+
+/** Removes the rows that have moved, once their new owner serves. */
+export const sweep = Effect.fnUntraced(function* (duty: Duty, split: Split) {
+  const { local: { ownership: { state: { directory, epoch, split: current } } }, own } = duty
+  if (current?.target.from !== split.target.from) return
+  const { Learn } = yield* clientAt(duty, ownerOf(directory, split.target.from), Partitions.client)
+  yield* Learn({ directory })
+  const transfer = yield* begin(duty, "remove", split)
+  while (true) {
+    const [page, isDone] = yield* nextPage(transfer)
+    if (isDone && page.changes.length === 0) return yield* own.Finish({ epoch })
+    yield* own.Sweep({ epoch, text: JSON.stringify(page) })
+  }
+}, Effect.scoped)

@@ -1,0 +1,57 @@
+/**
+ * The procedures that change what a partition owns. Only the leaders of partitions and operators call them.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import { Directory, Partition } from "../../model/Partition.ts"
+import { NonTransactional, ReadOnly } from "../../replicated/machine/annotations.ts"
+import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
+import * as Wire from "../../replicated/wire/partitions.ts"
+
+/** A partition refuses a step, and nothing has changed. */
+export class PartitionRefused
+  extends Schema.TaggedError<PartitionRefused>()("PartitionRefused", { problem: Schema.String }) {
+  override get message(): string {
+    return this.problem
+  }
+}
+
+export const noPartitions =
+  "only a program with actors can have partitions, and only under a protocol with one leader, " +
+  "so not under PBFT or Mencius"
+
+const [error, epoch] = [PartitionRefused, Schema.Natural]
+
+export const Partitions = ReplicatedService.contract(Wire.service, {
+  rpcs: RpcGroup.make(
+    Rpc.make("Report", { success: Wire.Report }).annotate(ReadOnly, true),
+    // Exchanges directories. The target of a split begins to serve when it finds itself in one.
+    Rpc.make("Learn", { payload: { directory: Directory }, success: Directory }),
+    // Takes the samples of new types of actors.
+    Rpc.make("Register", { payload: { samples: Wire.Samples } }),
+    // An operator begins a split, or gives it up. Both are safe to repeat.
+    Rpc.make("Split", { payload: { source: Partition, target: Partition }, error }),
+    Rpc.make("Undo", { payload: { target: Schema.String, problem: Schema.String }, error }),
+    // The steps of a split at its source, in their order. Each names the epoch that the last one has returned.
+    Rpc.make("Copy", { payload: { target: Schema.String, samples: Wire.Samples }, success: epoch, error }),
+    Rpc.make("Freeze", { payload: { epoch, forMs: Schema.Natural }, success: epoch, error }),
+    Rpc.make("Cut", { payload: { epoch }, success: Schema.Boolean, error }),
+    Rpc.make("Sweep", { payload: { epoch, text: Schema.String }, error }),
+    Rpc.make("Finish", { payload: { epoch }, error }),
+    Rpc.make("Note", { payload: { progress: Schema.Finite, problem: Schema.NullOr(Schema.String) } }),
+    // The steps at its target. A page comes in pieces, and is applied with the last one.
+    Rpc.make("Join", { payload: { source: Schema.String, target: Partition, epoch, samples: Wire.Samples }, error }),
+    Rpc.make("Receive", {
+      payload: { epoch, number: Schema.Natural, text: Schema.String, isLast: Schema.Boolean, nowMs: Schema.Finite },
+      error,
+    }),
+    // For a backup. `Release` answers whether the hold has lasted until then.
+    Rpc.make("Hold", { payload: { forMs: Schema.Natural }, success: epoch, error }),
+    Rpc.make("Release", { payload: { epoch }, success: Schema.Boolean }),
+    // Lets a restored partition serve, once an operator has found all others.
+    Rpc.make("Resume", { payload: { directory: Directory }, error }),
+  ).annotateRpcs(NonTransactional, true),
+})

@@ -1,0 +1,44 @@
+/**
+ * Messages between partitions, and the procedures by which each type of actor sends and takes them.
+ *
+ * A channel leads from the bucket of a sender to that of a receiver, and numbers its letters from 1. Each of its ends is rows
+ * of its bucket. So a split moves channels like any other data, and no channel ever forks.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import { Bucket, Range } from "../../model/Partition.ts"
+import { Internal, ReadOnly } from "../../replicated/machine/annotations.ts"
+import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
+import { acceptLetters } from "../../replicated/wire/partitions.ts"
+
+export const Channel = Schema.Struct({ source: Bucket, target: Bucket })
+export type Channel = typeof Channel.Type
+
+/** How many letters a channel has sent, or received. */
+export const Counter = Schema.Struct({ ...Channel.fields, number: Schema.Natural })
+export type Counter = typeof Counter.Type
+
+/** A message as text, or a piece of a long one. */
+export const Letter = Schema.Struct({ ...Counter.fields, text: Schema.String, isLast: Schema.Boolean })
+export type Letter = typeof Letter.Type
+
+export const Procedures = RpcGroup.make(
+  // The first letters for a range of buckets, from the channels after the given one.
+  Rpc.make("~letters.Waiting", {
+    payload: { range: Range, after: Schema.NullOr(Channel), limit: Schema.Natural },
+    success: Schema.Array(Letter),
+  }).annotate(ReadOnly, true),
+  // Takes each letter that is the next of its channel, and returns the counters of the channels that end here.
+  Rpc.make(acceptLetters, { payload: { letters: Schema.Array(Letter) }, success: Schema.Array(Counter) }),
+  // Drops the letters that those counters cover, and returns how many they were.
+  Rpc.make("~letters.Drop", { payload: { received: Schema.Array(Counter) }, success: Schema.Natural }),
+).annotateRpcs(Internal, true)
+
+export type Procedures = RpcGroup.Rpcs<typeof Procedures>
+
+/** Reaches these procedures of any type of actor, by its name. */
+export const contractOf = (actor: string): ReplicatedService.Contract<Procedures> =>
+  ReplicatedService.contract(actor, { rpcs: Procedures })

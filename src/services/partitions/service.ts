@@ -1,0 +1,185 @@
+/**
+ * What a partition owns, as a service in its own log. README.md beside this file explains a split.
+ *
+ * @module
+ */
+import { Clock, Effect, Record } from "effect"
+import { merge, type Partition, rangeAt } from "../../model/Partition.ts"
+import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
+import { type Samples, type Split, State } from "../../replicated/wire/partitions.ts"
+import { PartitionRefused, Partitions } from "./contract.ts"
+
+type Call = ReplicatedService.Call
+
+const initial: State = {
+  number: null,
+  from: 0,
+  directory: [],
+  samples: [],
+  split: null,
+  problem: null,
+  epoch: 0,
+  isHeld: false,
+  untilMs: null,
+  incoming: null,
+  notBeforeMs: 0,
+  restoreIndex: 0,
+}
+
+const refuse = (problem: string) => new PartitionRefused({ problem })
+
+const overtaken = "another leader has taken the split over, or it was undone"
+
+/** The split under way, if nothing else has begun since this epoch. */
+const splitOf = (state: State, epoch: number, isCut: boolean): Effect.Effect<Split, PartitionRefused> =>
+  state.split !== null && state.epoch === epoch && (state.split.phase === "sweeping") === isCut
+    ? Effect.succeed(state.split)
+    : refuse(overtaken)
+
+/** Ends a freeze or a hold. */
+const released = ({ split, ...state }: State): State => ({
+  ...state,
+  isHeld: false,
+  untilMs: null,
+  split: split?.phase === "frozen" ? { ...split, phase: "copying" } : split,
+})
+
+const withNew = (known: Samples, samples: Samples): Samples => [
+  ...known,
+  ...samples.filter(({ service }) => known.every((one) => one.service !== service)),
+]
+
+/** Why a partition can begin neither a split nor a hold now. */
+const whyBusy = ({ isHeld, split }: State, { partition }: Call): string | undefined => {
+  if (partition?.mode === "spare") return "it has no actors yet: name a partition that synod partitions lists"
+  if (partition?.mode === "restored") return "it was restored from a backup: run synod partitions resume first"
+  if (split !== null) return `it is giving actors to partition ${split.target.number}: wait until that split has ended`
+  return isHeld ? "a backup is beginning: try again in a moment" : undefined
+}
+
+const problemWithTarget = ({ directory, from }: State, target: Partition): string | undefined => {
+  const { to } = rangeAt(directory, from)
+  if (to - from === 1) return "it has only one bucket, which cannot be split: its actors need more partition keys"
+  if (target.from <= from || target.from >= to) return `it can be split only at a bucket from ${from + 1} to ${to - 1}`
+  return target.number === 0 || directory.some(({ number }) => number === target.number)
+    ? `there is a partition ${target.number} already: start the new nodes with another number in --partition`
+    : undefined
+}
+
+/** The state machine applies the pages of `Receive` and `Sweep`, since they change other services. */
+export const PartitionsServer = ReplicatedService.implement(Partitions, {
+  state: State,
+  initial,
+  deadlines: { next: ({ untilMs }) => untilMs ?? undefined, onDue: (state) => Effect.succeed([released(state)]) },
+  // A split is the cure for a full node.
+  whenFull: Record.fromIterableWith(
+    Partitions.rpcs.requests.keys().filter((tag) => tag !== "Receive"),
+    (tag) => [tag, () => undefined],
+  ),
+  handlers: {
+    *Report(state, _, { partition }) {
+      const [{ directory, from, problem, split }, { mode = "serving", number = 0 }] = [state, { ...partition }]
+      return [state, { number, mode, from, directory, split, problem }]
+    },
+
+    *Learn(state, heard, { partition, restoreIndex = 0 }) {
+      const directory = merge(state.directory, heard.directory)
+      if (directory.some(({ id }) => id === state.incoming?.target)) {
+        return [{ ...state, directory, incoming: null, restoreIndex }, directory]
+      }
+      const isNews = partition?.mode === "serving" && directory !== state.directory
+      // Only its own cut can take buckets from it.
+      if (!isNews || rangeAt(directory, state.from).to !== partition.to) return [state, state.directory]
+      return [{ ...state, directory }, directory]
+    },
+
+    *Register(state, { samples }) {
+      return [{ ...state, samples: withNew(state.samples, samples) }, undefined]
+    },
+
+    *Split(state, { source, target }, call) {
+      if ([state.split?.target, ...state.directory].some((known) => known?.id === target.id)) return [state, undefined]
+      const problem = whyBusy(state, call) ?? problemWithTarget(state, target)
+      if (problem !== undefined) return yield* refuse(`partition ${source.number} cannot split, because ${problem}`)
+      const split: Split = { target, to: rangeAt(state.directory, state.from).to, phase: "copying", progress: 0 }
+      const { partition, restoreIndex = 0 } = call
+      const first = partition === undefined && { number: 0, directory: [source], restoreIndex }
+      return [{ ...state, ...first, split, problem: null, epoch: state.epoch + 1 }, undefined]
+    },
+
+    *Undo(state, { problem, target }) {
+      if (state.directory.some(({ id }) => id === target)) {
+        return yield* refuse("the new partition already owns its actors, so the split can only finish")
+      }
+      return [state.split?.target.id === target ? { ...released(state), split: null, problem } : state, undefined]
+    },
+
+    *Copy(state, { samples, target }, { partition }) {
+      if ((yield* splitOf(state, state.epoch, false)).target.id !== target) return yield* refuse(overtaken)
+      const epoch = state.epoch + 1
+      // Before the first split, a partition key may still change.
+      return [{ ...released(state), epoch, samples: partition ? withNew(samples, state.samples) : samples }, epoch]
+    },
+
+    *Freeze(state, { epoch, forMs }) {
+      const split: Split = { ...yield* splitOf(state, epoch, false), phase: "frozen" }
+      return [{ ...state, split, epoch: epoch + 1, untilMs: (yield* Clock.currentTimeMillis) + forMs }, epoch + 1]
+    },
+
+    *Cut(state, { epoch }) {
+      const { phase, target, to } = yield* splitOf(state, epoch, false)
+      if (phase !== "frozen") return [state, false]
+      const split: Split = { target, to, phase: "sweeping", progress: 0 }
+      return [{ ...state, split, directory: merge(state.directory, [target]), untilMs: null, problem: null }, true]
+    },
+
+    Sweep: (state, { epoch }) => Effect.as(splitOf(state, epoch, true), [state, undefined]),
+
+    Finish: (state, { epoch }) =>
+      Effect.as(splitOf(state, epoch, true), [{ ...state, split: null, problem: null }, undefined]),
+
+    *Note(state, { problem, progress }) {
+      return [state.split === null ? state : { ...state, problem, split: { ...state.split, progress } }, undefined]
+    },
+
+    *Join(state, { epoch, samples, source, target: { from, id, number } }, { partition }) {
+      const { incoming } = state
+      if (partition?.mode !== "spare" || partition.number !== number || (incoming?.source ?? source) !== source) {
+        return yield* refuse(`the new nodes are in use: start them on empty disks, with --partition ${number}`)
+      }
+      // The pieces of a former leader are refused.
+      if (incoming !== null && incoming.epoch >= epoch) return [state, undefined]
+      return [
+        { ...state, number, from, samples, incoming: { source, target: id, epoch, received: 0, pieces: [] } },
+        undefined,
+      ]
+    },
+
+    *Receive(state, { epoch, isLast, nowMs, number, text }) {
+      const { incoming } = state
+      if (incoming?.epoch !== epoch || incoming.received !== number) return yield* refuse(overtaken)
+      const pieces = isLast ? [] : [...incoming.pieces, text]
+      return [{ ...state, notBeforeMs: nowMs, incoming: { ...incoming, received: number + 1, pieces } }, undefined]
+    },
+
+    *Hold(state, { forMs }, call) {
+      const [problem, epoch] = [whyBusy(state, call), state.epoch + 1]
+      if (problem !== undefined) return yield* refuse(problem)
+      return [{ ...state, epoch, isHeld: true, untilMs: (yield* Clock.currentTimeMillis) + forMs }, epoch]
+    },
+
+    *Release(state, { epoch }) {
+      return state.isHeld && state.epoch === epoch ? [released(state), true] : [state, false]
+    },
+
+    *Resume(state, heard, { partition, restoreIndex = 0 }) {
+      const directory = merge(state.directory, heard.directory)
+      if (rangeAt(directory, state.from).to !== partition?.to) {
+        return yield* refuse("its backup is from before a split, so some actors would have two owners: use a later one")
+      }
+      if (partition.mode !== "restored") return [{ ...state, directory }, undefined]
+      const split = state.split?.phase === "sweeping" ? state.split : null
+      return [{ ...released(state), directory, restoreIndex, split }, undefined]
+    },
+  },
+})
