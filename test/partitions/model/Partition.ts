@@ -4,151 +4,100 @@
  * @module
  */
 import { Schema } from "effect"
-import { type Address, emit, reply, Role, send } from "@synod/synod/role"
-import * as M from "./messages.ts"
-import * as Store from "./Store.ts"
+import { Message, reply, Role } from "@synod/synod/role"
 
-/**
- * - The old partition: whole → copying → ready → cut → done, or undone from any phase before the cut.
- * - The new partition: following → active → done, or following → discarded.
- */
-const Phase = Schema.Literals([
-  "whole",
-  "copying",
-  "ready",
-  "cut",
-  "done",
-  "undone",
-  "following",
-  "active",
-  "discarded",
-])
-export type Phase = typeof Phase.Type
+const [count, list] = [Schema.Natural, Schema.Array(Schema.Natural)]
 
-/** The `handover` is the store at the cut. It stands for the log that the old partition may not compact yet. */
-const fields = { phase: Phase, store: Store.Store, handover: Schema.NullOr(Store.Store) }
+/** The rows of the sender's bucket. Its messages are 0, 1, and so on. The last of its letters has the number `sent`. */
+const Sender = Schema.Struct({ posted: count, lane: list, sent: count, letters: list })
+const Receiver = Schema.Struct({ received: count, handled: list })
+const Rows = Schema.Struct({ sender: Sender, receiver: Receiver })
+export type Rows = typeof Rows.Type
+
+export const empty: Rows = {
+  sender: { posted: 0, lane: [], sent: 0, letters: [] },
+  receiver: { received: 0, handled: [] },
+}
+
+export const Letter = Message.make("Letter", { number: count, message: count })
+export const Received = Message.make("Received", { number: count })
+export const Page = Message.make("Page", { epoch: count, rows: Rows })
+export const Copied = Message.make("Copied", { epoch: count })
+export const Directory = Message.make("Directory", { from: count, to: count })
+
+const fields = {
+  /** The buckets that it owns. A spare cluster has none. */
+  from: count,
+  to: count,
+  phase: Schema.Literals(["spare", "serving", "frozen", "cut", "undone"]),
+  epoch: count,
+  rows: Rows,
+}
 export type State = Role.StateOf<typeof fields>
 
-export const nameOf = ({ node }: Address.Address): Store.Name => Schema.decodeUnknownSync(Store.Name)(node)
+/** What a partition owns at first, and what it will give to another. */
+export interface Plan {
+  readonly owns?: readonly [from: number, to: number]
+  readonly gives?: { readonly from: number; readonly to: number; readonly target: string }
+}
 
-export const isServing = ({ phase }: State): boolean => phase !== "following" && phase !== "discarded"
-
-/** A partition's own state says which keys it serves. */
-export const serves = (state: State, self: Store.Name, key: Store.Key): boolean =>
-  isServing(state) && Store.ownerOf(state.store, key) === self
+export const owns = ({ from, to }: State, bucket: number) => from <= bucket && bucket < to
 
 /** The steps that planted bugs replace. */
 export const rules = {
-  fork: Store.fork,
-  accept: Store.accept,
-  /** The hint comes first, so the fork still has the letters that the old partition has skipped. */
-  acknowledge: (store: Store.Store, learn: (store: Store.Store) => Store.Store, target: Store.Name, counter: number) =>
-    Store.trim(learn(store), target, counter),
-  /** The new partition starts from the store at the cut. */
-  activate: (_earlier: Store.Store, handover: Store.Store): Store.Store => handover,
-  /** The old partition's log decides between the cut and an undo: the first one wins. */
-  undo: (state: State): State =>
-    state.phase === "cut" || state.phase === "done" ? state : { ...state, phase: "undone" },
-  /** A restart loses nothing. */
-  recover: (store: Store.Store): Store.Store => store,
+  mayWrite: (state: State, bucket: number, { gives }: Plan) =>
+    owns(state, bucket) && !(state.phase === "frozen" && gives !== undefined && bucket >= gives.from),
+  mayDeliver: ({ phase }: State): boolean => phase !== "frozen",
+  isNext: (number: number, received: number) => number === received + 1,
+  copy: (rows: Rows) => rows,
+  takesPage: (state: State, epoch: number) => state.phase === "spare" && epoch >= state.epoch,
+  mayCut: (state: State, epoch: number) => state.phase === "frozen" && state.epoch === epoch,
+  mayUndo: ({ phase }: State): boolean => phase === "frozen",
 }
 export type Rules = typeof rules
 
-/** Makes the role. A world that is not about the copy lets the old partition start as "ready". */
-export const make = ({ accept, acknowledge, activate, fork, recover, undo }: Rules, first: Phase) => {
-  const learn = (store: Store.Store, version: Store.Version) => version > store.version ? fork(store) : store
-  return Role.make("Partition", {
-    receives: [M.Deliver, M.Acknowledge, M.Begin, M.Cut, M.Undo, M.Copy, M.Discard, M.CaughtUp, M.Activated],
-    sends: [M.Deliver, M.Acknowledge, M.Ready, M.Copy, M.Discard, M.CaughtUp, M.Activated],
-    emits: [M.Handled],
+export const withSender = (state: State, change: Partial<Rows["sender"]>): State => ({
+  ...state,
+  rows: { ...state.rows, sender: { ...state.rows.sender, ...change } },
+})
+
+export const handle = (state: State, message: number, received = state.rows.receiver.received): State => ({
+  ...state,
+  rows: { ...state.rows, receiver: { received, handled: [...state.rows.receiver.handled, message] } },
+})
+
+export const make = ({ isNext, mayCut, mayDeliver, takesPage }: Rules, plan: Plan, receiver: number) =>
+  Role.make("Partition", {
+    receives: [Letter, Received, Page, Copied, Directory],
+    sends: [Letter, Received, Page, Copied, Directory],
     state: fields,
-    durable: ["phase", "store", "handover"],
-    initial: (): State => ({ phase: first, store: Store.empty, handover: null }),
-    *onStart(state) {
-      return { ...state, store: recover(state.store) }
+    durable: ["from", "to", "phase", "epoch", "rows"],
+    initial: (): State => {
+      const [from, to] = plan.owns ?? [0, 0]
+      return { from, to, phase: plan.owns ? "serving" : "spare", epoch: 0, rows: empty }
     },
     on: {
-      *Deliver(state, { letter, number, version }, { from, self }) {
-        if (!isServing(state)) return state
-        const source = nameOf(from)
-        let store = learn(state.store, version)
-        if (number === store.counters[source] + 1) {
-          const accepted = accept(store, letter, { source, target: nameOf(self) })
-          if (accepted.rows !== store.rows) yield* emit(M.Handled({ letter }))
-          store = Store.count(accepted, source)
-        }
-        yield* reply(M.Acknowledge({ version: store.version, counter: store.counters[source] }))
-        return { ...state, store }
+      *Letter(state, { message, number }) {
+        if (!owns(state, receiver) || !mayDeliver(state)) return state
+        const next = isNext(number, state.rows.receiver.received) ? handle(state, message, number) : state
+        yield* reply(Received({ number: next.rows.receiver.received }))
+        return next
       },
-      *Acknowledge(state, { counter, version }, { from }) {
-        if (!isServing(state)) return state
-        return { ...state, store: acknowledge(state.store, (store) => learn(store, version), nameOf(from), counter) }
+      *Received(state, { number }) {
+        const { letters, sent } = state.rows.sender
+        const left = letters.filter((_, at) => sent - letters.length + at >= number)
+        return mayDeliver(state) ? withSender(state, { letters: left }) : state
       },
-
-      // The old partition.
-      *Begin(state) {
-        if (state.phase === "ready") yield* reply(M.Ready({}))
-        return state.phase === "whole" ? { ...state, phase: "copying" } : state
+      *Page(state, { epoch, rows }) {
+        if (!takesPage(state, epoch)) return state
+        yield* reply(Copied({ epoch }))
+        return { ...state, epoch, rows }
       },
-      *CaughtUp(state) {
-        return state.phase === "copying" ? { ...state, phase: "ready" } : state
+      *Copied(state, { epoch }) {
+        return plan.gives && mayCut(state, epoch) ? { ...state, phase: "cut", to: plan.gives.from } : state
       },
-      *Cut(state) {
-        if (state.phase !== "ready") return state
-        const store = fork(state.store)
-        return { phase: "cut", store, handover: store }
-      },
-      *Activated(state) {
-        if (state.phase !== "cut") return state
-        return { phase: "done", store: Store.without(state.store, "moving"), handover: null }
-      },
-      *Undo(state) {
-        return undo(state)
-      },
-
-      // The new partition.
-      *Copy(state, { store }) {
-        if (state.phase === "discarded") return state
-        const isCut = store.version === 1
-        yield* reply(isCut ? M.Activated({}) : M.CaughtUp({}))
-        if (state.phase !== "following") return state
-        return isCut ? { ...state, phase: "active", store: activate(state.store, store) } : { ...state, store }
-      },
-      *Discard(state) {
-        return state.phase === "following" ? { ...state, phase: "discarded", store: Store.empty } : state
+      *Directory(state, { from, to }) {
+        return state.phase === "spare" ? { ...state, from, to, phase: "serving", epoch: 0 } : state
       },
     },
   })
-}
-
-/** Sends all that waits for a target, for the first time or again. */
-export function* transmit(state: State, target: Store.Name) {
-  const { outboxes: { [target]: { acknowledged, waiting } }, version } = state.store
-  for (const [index, letter] of waiting.entries()) {
-    yield* send(M.addressOf(target), M.Deliver({ version, number: acknowledged + index + 1, letter }))
-  }
-  return state
-}
-
-/** The old partition tells the new one how the split stands. It needs no command for that. */
-export function* drive(state: State) {
-  const to = M.addressOf("new")
-  if (state.phase === "copying") yield* send(to, M.Copy({ store: state.store }))
-  if (state.handover !== null) yield* send(to, M.Copy({ store: state.handover }))
-  if (state.phase === "undone") yield* send(to, M.Discard({}))
-  return state
-}
-
-/** The new partition announces itself, so that the third one learns of the cut even if the old one is down. */
-export function* announce(state: State) {
-  const { counters, version } = state.store
-  yield* send(M.addressOf("third"), M.Acknowledge({ version, counter: counters.third }))
-  return state
-}
-
-/** The new partition deletes the half that has stayed. */
-export const sweep = (state: State): State => ({
-  ...state,
-  phase: "done",
-  store: Store.without(state.store, "staying"),
-})

@@ -1,96 +1,155 @@
 /**
- * Small worlds around one split.
+ * Small worlds around splits, and what must hold in them.
  *
  * @module
  */
-import { Model, type Property } from "@synod/synod/testing"
-import { ask, Command, giveUp } from "./Command.ts"
-import { Activated, Cut } from "./messages.ts"
-import * as Partition from "./Partition.ts"
-import { type Effects, history, mayBeUndone, properties, type Script } from "./properties.ts"
-import { Key, Name, post } from "./Store.ts"
+import { Record } from "effect"
+import { Address, NodeId, send } from "@synod/synod/role"
+import { Model, Property } from "@synod/synod/testing"
+import {
+  Directory,
+  empty,
+  handle,
+  Letter,
+  make,
+  owns,
+  Page,
+  type Plan,
+  type Rules,
+  rules,
+  type State,
+  withSender,
+} from "./Partition.ts"
 
 export interface Options {
-  readonly script: Script
-  /** Without a command, the world starts when the new partition has caught up, and the cut comes at any moment. */
-  readonly commands?: ReadonlyArray<string>
-  /** By default the network loses, repeats and reorders without limit, and partitions restart without limit. */
-  readonly network?: Model.Network
+  readonly plans: { readonly [partition: string]: Plan }
+  /** The buckets of the two actors. */
+  readonly sender: number
+  readonly receiver: number
+  /** How many freezes end by themselves. Default: none. */
+  readonly thaws?: number
   readonly faults?: Model.Faults
 }
 
-export type World = Model.Model<Effects>
-type Role = ReturnType<typeof Partition.make>
-type IsDue = (view: Property.View, self: string, peer: string) => boolean
+export const oneOwner = "no bucket has two owners"
+export const inOrder = "messages take effect once, and in order"
+export const kept = "an owner has all that former owners have acknowledged"
+export const arrives = "every message between live partitions arrives"
 
-/** A "multiset" network stays finite if a node repeats itself only when nothing is under way between it and its peer. */
-const isQuiet: IsDue = ({ messages }, self, peer) =>
-  !messages.some(({ from, to }) => from.node === self && to.node === peer || from.node === peer && to.node === self)
+const [buckets, messages] = [[0, 1, 2], 2]
+const to = (node: string) => Address.make(NodeId.NodeId.make(node), "Partition")
 
-/** Each actor follows its script, at the partition that serves it. */
-const posts = (role: Role, script: Script) =>
-  Key.literals.map((sender) =>
-    Model.action(`${sender} sends`, role, function* (state) {
-      const receiver = script[sender]?.[state.store.rows[sender].sent]
-      return receiver === undefined ? state : { ...state, store: post(state.store, sender, receiver) }
-    }, { when: (state, { self }) => Partition.serves(state, Partition.nameOf(self), sender) })
-  )
+// A world finds a role by its name, so this one stands for all.
+const role = make(rules, {}, 0)
 
-/** What a partition does by its timers. */
-const chores = (role: Role, isDue: IsDue) => [
-  ...Name.literals.map((target) =>
-    Model.action(`transmit to ${target}`, role, (state) => Partition.transmit(state, target), {
-      when: (state, { self }, view) => Partition.isServing(state) && isDue(view, self.node, target),
+const actionsOf = ({ plans, receiver, sender, thaws = 0 }: Options, { copy, mayDeliver, mayUndo, mayWrite }: Rules) =>
+  Object.entries(plans).flatMap(([node, plan]) => {
+    const at = (when: (state: State) => boolean, optional = false) => ({
+      optional,
+      when: (state: State, { self }: { readonly self: Address.Address }) => self.node === node && when(state),
     })
-  ),
-  Model.action("drive", role, Partition.drive, { when: (_, { self }, view) => isDue(view, self.node, "new") }),
-  Model.action("sweep", role, function* (state) {
-    return state.phase === "active" ? Partition.sweep(state) : state
-  }),
-]
-
-const announcement = (role: Role, isDue: IsDue) =>
-  Model.action("announce", role, Partition.announce, {
-    when: (state, { self }, view) => self.node === "new" && Partition.isServing(state) && isDue(view, "new", "third"),
+    const step = (name: string, when: (state: State) => boolean, next: (state: State) => State, optional = false) =>
+      Model.action(`${node} ${name}`, role, function* (state) {
+        return next(state)
+      }, at(when, optional))
+    const messaging = [
+      step("sends", (state) => mayWrite(state, sender, plan) && state.rows.sender.posted < messages, (state) => {
+        const { lane, posted } = state.rows.sender
+        return withSender(state, { posted: posted + 1, lane: [...lane, posted] })
+      }),
+      step("delivers", (state) => owns(state, sender) && mayDeliver(state), (state) => {
+        const { lane: [first, ...lane], letters, sent } = state.rows.sender
+        if (first === undefined) return state
+        if (owns(state, receiver)) return handle(withSender(state, { lane }), first)
+        return withSender(state, { lane, sent: sent + 1, letters: [...letters, first] })
+      }),
+      Model.action(`${node} carries`, role, function* (state) {
+        const { letters, sent } = state.rows.sender
+        for (const other of Object.keys(plans).filter((other) => other !== node)) {
+          for (const [at, message] of letters.entries()) {
+            yield* send(to(other), Letter({ number: sent - letters.length + at + 1, message }))
+          }
+        }
+        return state
+      }, at(({ phase }) => phase !== "spare")),
+    ]
+    const { gives } = plan
+    if (gives === undefined) return messaging
+    const moving = ({ rows }: State) => ({
+      sender: sender >= gives.from ? rows.sender : empty.sender,
+      receiver: receiver >= gives.from ? rows.receiver : empty.receiver,
+    })
+    return [
+      ...messaging,
+      step(
+        "freezes",
+        ({ phase }) => phase === "serving",
+        (state) => ({ ...state, phase: "frozen", epoch: state.epoch + 1 }),
+      ),
+      step(
+        "thaws",
+        ({ epoch, phase }) => phase === "frozen" && epoch <= thaws,
+        (state) => ({ ...state, phase: "serving" }),
+        true,
+      ),
+      step("undoes", mayUndo, (state) => ({ ...state, phase: "undone", to: gives.to }), true),
+      Model.action(`${node} drives`, role, function* (state) {
+        if (state.phase === "cut") yield* send(to(gives.target), Directory({ from: gives.from, to: gives.to }))
+        else yield* send(to(gives.target), Page({ epoch: state.epoch, rows: copy(moving(state)) }))
+        return state
+      }, at(({ phase }) => phase === "frozen" || phase === "cut")),
+    ]
   })
 
-/** A command that has died is run again. */
-const operator = (isDue: IsDue) => [
-  Model.action("ask", Command, ask, { when: (_, { self }, view) => isDue(view, self.node, "old") }),
-  Model.action("give up", Command, giveUp, {
-    when: ({ wish }, { self }, view) => wish === "split" && isDue(view, self.node, "old"),
-    optional: true,
-  }),
-]
+const propertiesOf = ({ plans, receiver, sender }: Options) => {
+  type View = Property.View
+  const nodes = Object.keys(plans)
+  const ownersOf = (view: View, bucket: number) => view.states(role).filter((state) => owns(state, bucket))
+  const hasMost = (view: View, bucket: number, of: (state: State) => number) =>
+    ownersOf(view, bucket).every((owner) => view.states(role).every((other) => of(other) <= of(owner)))
+  // A real freeze ends by itself if its target is down.
+  const isServed = (view: View, bucket: number) =>
+    nodes.some((node) =>
+      !view.down(node) && owns(view.state(role, node), bucket) && view.state(role, node).phase !== "frozen"
+    )
+  const isHeldUp = (view: View, ...wanted: Array<number>) =>
+    nodes.some((node) => view.down(node)) && !wanted.every((bucket) => isServed(view, bucket))
+  const settles = (name: string, goal: (view: View) => boolean) => Property.leadsTo(name, (view) => !goal(view), goal)
+  return [
+    Property.always(oneOwner, (view) => buckets.every((bucket) => ownersOf(view, bucket).length <= 1)),
+    Property.always(
+      inOrder,
+      (view) => view.states(role).every(({ rows }) => rows.receiver.handled.every((one, at) => one === at)),
+    ),
+    Property.always(
+      kept,
+      (view) =>
+        hasMost(view, sender, ({ rows }) => rows.sender.posted) &&
+        hasMost(view, receiver, ({ rows }) => rows.receiver.handled.length),
+    ),
+    settles(
+      arrives,
+      (view) =>
+        isHeldUp(view, sender, receiver) ||
+        ownersOf(view, receiver).some(({ rows }) => rows.receiver.handled.length === messages),
+    ),
+    settles(
+      "every bucket is served again",
+      (view) => isHeldUp(view, ...buckets) || buckets.every((bucket) => isServed(view, bucket)),
+    ),
+    Property.sometimes("all splits finish", (view) => view.states(role).every(({ phase }) => phase !== "spare")),
+  ]
+}
 
-export const world = (options: Options, rules = Partition.rules): World => {
-  const { commands = [], faults = { restarts: Infinity }, network = "set", script } = options
-  const hasCommand = commands.length > 0
-  // The announcement matters only to a third partition that sends.
-  const isAnnounced = script.other !== undefined
-  const old = Partition.make(rules, hasCommand ? "whole" : "ready")
-  const isDue = network === "set" ? () => true : isQuiet
-  return Model.make<Effects>({
-    name: JSON.stringify(script),
-    nodes: {
-      old: [old],
-      new: [Partition.make(rules, "following")],
-      third: [Partition.make(rules, "whole")],
-      ...Model.everywhere(commands, Command),
-    },
-    network,
+export const world = (options: Options, planted: Partial<Rules> = {}) => {
+  const { faults = { restarts: Infinity }, plans, receiver, sender } = options
+  return Model.make({
+    name: `from bucket ${sender} to ${receiver}`,
+    nodes: Record.map(plans, (plan) => [make({ ...rules, ...planted }, plan, receiver)]),
+    network: "set",
     faults,
-    // A partition's channel to itself never leaves its log. Only the worlds with a command delay `Activated`.
-    urgent: ({ from, message, to }) => from.node === to.node || !hasCommand && message._tag === Activated.tag,
-    clients: hasCommand ? [] : [Model.client("cut", { node: "old", role: old, message: Cut({}) })],
-    actions: [
-      ...posts(old, script),
-      ...chores(old, isDue),
-      ...isAnnounced ? [announcement(old, isDue)] : [],
-      ...hasCommand ? operator(isDue) : [],
-    ],
-    fairness: { actions: "strong", messages: "strong", clients: "weak" },
-    history,
-    properties: [...properties(script), ...hasCommand ? [mayBeUndone] : []],
+    actions: actionsOf(options, { ...rules, ...planted }),
+    fairness: { actions: "strong", messages: "strong" },
+    properties: propertiesOf(options),
   })
 }
