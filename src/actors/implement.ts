@@ -121,6 +121,12 @@ const checkHandlers = (
 export const implement = (actor: Usable, definition: Definition): ReplicatedService.Any => {
   const contract = contractOf(actor, "the first argument of Actor.implement")
   const { name } = contract
+  if ("unique" in definition) {
+    throw new TypeError(
+      `the actor "${name}" has the option "unique", but such an index would cross partitions; make the value the key of ` +
+        "another actor, and change both in a transaction",
+    )
+  }
   checkOptions(`the actor "${name}"`, definition, forms, "all")
   const { handlers, migrations = [], onResult = {}, open = false, provided = {}, uses = [], version } = definition
   const jobs = uses.filter(isJob)

@@ -23,7 +23,7 @@ const quoted = (names: ReadonlyArray<string>): string => names.map((name) => `"$
  */
 export const reachOf = (root: Compiled, services: ReadonlyArray<Compiled>): ReadonlyArray<string> => {
   const finished = new Set<string>()
-  const visit = ({ name: caller, uses }: Compiled, path: ReadonlyArray<Compiled>): void => {
+  const visit = ({ name: caller, placement, uses }: Compiled, path: ReadonlyArray<Compiled>): void => {
     for (const [name, procedures] of uses) {
       const refuse = (problem: string) => new Error(`service "${caller}" uses "${name}", ${problem}`)
       const at = path.findIndex((service) => service.name === name)
@@ -33,6 +33,11 @@ export const reachOf = (root: Compiled, services: ReadonlyArray<Compiled>): Read
       }
       const callee = services.find((service) => service.name === name)
       if (callee === undefined) throw refuse(`which this node lacks; add it to the node's services`)
+      if (callee.placement !== undefined && placement === undefined) {
+        throw refuse(
+          "whose actors may live in other partitions; call both in a transaction, or make the service an actor",
+        )
+      }
       const missing = procedures.find((procedure) => !callee.procedures.has(procedure))
       if (missing !== undefined) {
         throw refuse(`whose version on this node has no procedure "${missing}"; give the node a version that has it`)

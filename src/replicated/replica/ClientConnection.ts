@@ -358,7 +358,7 @@ const problemWithLength = (length: number, maxLength: number): string | undefine
     ? `the payload is about ${length} characters of JSON; at most ${maxLength} are allowed, so split it`
     : undefined
 
-/** Refuses a call for which a full node has no room, unless its answer is known. */
+/** Refuses a call for which a full node has no room, unless its answer is known or it belongs to another partition. */
 const refusalWhenFull = (
   parts: ClientParts,
   call: messages.Call,
@@ -369,6 +369,8 @@ const refusalWhenFull = (
   const { nowMs, idempotencyCache, sessions } = parts.machine
   if (full === undefined || sessions.knows(call.session, call.request)) return undefined
   if (keys?.some((key) => idempotencyCache.knows(key, nowMs))) return undefined
+  const { procedure, service } = accepted.located
+  if (parts.machine.ownership?.obstacleTo(service.service, procedure, call)?.moved !== undefined) return undefined
   const refusal = refusalOfGrowth(accepted, full)
   return refusal && responseTo(call, refusal)
 }

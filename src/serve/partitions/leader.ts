@@ -95,11 +95,18 @@ const persist = Effect.fnUntraced(function* ({ run, what }: Task) {
   }
 })
 
+/** Tells the node's client of the other partitions. Until then, it takes itself for the first. */
+const inform = ({ local, members, partitions }: Leading): void => {
+  const { directory, from } = local.ownership.state
+  if (directory.length > 1 && ownerOf(directory, from).id === members.identity().id) partitions.learn(directory, from)
+}
+
 const lead = Effect.fnUntraced(function* (duty: Leading) {
   const running = yield* FiberMap.make<string>()
   yield* Stream.runForEach(
     duty.local.changes,
     Effect.fnUntraced(function* (ownership) {
+      inform(duty)
       const tasks = new Map(tasksOf(duty, ownership).map((task) => [[task.what, ...task.given].join(), task]))
       for (const [key] of [...running]) if (!tasks.has(key)) yield* FiberMap.remove(running, key)
       for (const [key, task] of tasks) yield* FiberMap.run(running, key, persist(task), { onlyIfMissing: true })
@@ -114,17 +121,12 @@ export const run = Effect.fnUntraced(function* (services: Services) {
   const [members, { leaderChanges }, own] = [yield* Members, yield* ReplicatedLog, yield* Partitions.client]
   const partitions = (yield* ReplicatedClient).partitions ?? violated("the client of a node knows no partitions")
   const actors = services.filter(placementOf).map(({ name }) => contractOf(name))
-  const inform = ({ state: { directory, from } }: Ownership) => {
-    const isOwn = directory.length > 1 && ownerOf(directory, from).id === members.identity().id
-    if (isOwn) partitions.learn(directory, from)
-  }
-  yield* Effect.forkScoped(Stream.runForEach(local.changes, (ownership) => Effect.sync(() => inform(ownership))))
+  const duty = { local, partitions, own, members, actors }
+  yield* Effect.forkScoped(Stream.runForEach(local.changes, () => Effect.sync(() => inform(duty))))
   yield* leaderChanges.pipe(
     Stream.map(Option.contains(members.self.id)),
     Stream.changes,
-    Stream.switchMap((leads) =>
-      leads ? Stream.fromEffect(lead({ local, partitions, own, members, actors })) : Stream.empty
-    ),
+    Stream.switchMap((leads) => leads ? Stream.fromEffect(lead(duty)) : Stream.empty),
     Stream.runDrain,
     Effect.forkScoped,
   )

@@ -34,6 +34,7 @@ const zipped = (procedures: ReadonlyArray<Procedure>, clients: ReadonlyArray<Cli
 interface Wanted {
   procedures: ReadonlyArray<Procedure>
   onChange: Follow | undefined
+  last: ReadonlyArray<Exit> | undefined
   /** How many hints have come since the last answer. */
   hints: number
 }
@@ -50,14 +51,18 @@ export class RoutedQueries {
 
   readonly all = (begin: (follow: Follow) => void): Answers =>
     Stream.suspend(() => {
-      const wanted: Wanted = { procedures: [], onChange: undefined, hints: 0 }
+      const wanted: Wanted = { procedures: [], onChange: undefined, last: undefined, hints: 0 }
       begin((procedures) => {
         wanted.procedures = procedures
+        wanted.last = undefined
         wanted.onChange?.(procedures)
       })
-      return Stream.mapArray(this.answersTo(wanted), (answers) => {
+      return Stream.filter(this.answersTo(wanted), (exits) => {
+        // A new owner begins with the present answers, which the reader may have already.
+        const isRepeated = wanted.hints > 0 && JSON.stringify(exits) === JSON.stringify(wanted.last)
         wanted.hints = 0
-        return answers
+        wanted.last = exits
+        return !isRepeated
       })
     })
 

@@ -18,6 +18,10 @@ export const reportOf = (client: Client): Effect.Effect<Wire.Report | undefined,
     Effect.catchIf((error) => error._tag === "Rejected" && saysNoService(error.problem), () => Effect.undefined),
   )
 
+/** A restored partition may be a copy for a test, so a client must not follow it to the partitions of its source. */
+const hasOthers = (report: Wire.Report | undefined): report is Wire.Report =>
+  report?.mode === "serving" && report.directory.length > 1
+
 /** The outcome at one partition. That is `undefined` if there are no others. */
 export interface Outcome<A, E> {
   readonly partition: Partition | undefined
@@ -44,8 +48,8 @@ export const tryEach: <A, E, R>(
     }
     const report = yield* Effect.result(reportOf(client))
     if (Result.isFailure(report)) return { partition, result: Result.andThen(result, Result.fail(report.failure)) }
-    const { directory = [], from } = { ...report.success }
-    if (directory.length > 1) partitions.learn(directory, partition === undefined ? from : undefined)
+    const { success: said } = report
+    if (hasOthers(said)) partitions.learn(said.directory, partition === undefined ? said.from : undefined)
     return { partition, result }
   })
   while (true) {
@@ -75,7 +79,7 @@ export const directory: Effect.Effect<ReadonlyArray<Partition>, QueryError, Repl
   function* () {
     const client = yield* ReplicatedClient
     const report = client.partitions && (yield* reportOf(client))
-    if (client.partitions === undefined || report === undefined || report.directory.length <= 1) return []
+    if (client.partitions === undefined || !hasOthers(report)) return []
     client.partitions.learn(report.directory, report.from)
     return client.partitions.directory
   },

@@ -1,0 +1,193 @@
+/** What goes along in a split, and what a split survives. */
+import { expect } from "@effect/vitest"
+import { Array as Arr, Clock, Effect, Fiber, Schedule, Schema, Stream } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Actor, Live, Migration, ReplicatedClient, Transaction } from "@synod/synod"
+import { TestCluster } from "@synod/synod/testing"
+import { TableInfo } from "../../src/replicated/wire/rows.ts"
+import { Partitions } from "../../src/services/partitions/contract.ts"
+import { beginSplit } from "../../src/services/partitions/operator.ts"
+import {
+  Account,
+  accounts,
+  at,
+  crashAll,
+  first,
+  fourth,
+  inCluster,
+  keysIn,
+  report,
+  restartAll,
+  rpcs,
+  split,
+  third,
+} from "./fixture.ts"
+
+const reaches = (phase: string) =>
+  Effect.repeat(report, { until: ({ split }) => split?.phase === phase, schedule: Schedule.spaced("20 millis") })
+
+/** The actors that a partition stores, whether it owns them or not. */
+const stored = Effect.gen(function* () {
+  const { query } = yield* ReplicatedClient
+  const { exit } = yield* query(
+    { service: "Account", procedure: "~rows.Tables", payload: null, isLocal: true },
+    "linearizable",
+  )
+  const tables = Schema.decodeUnknownSync(Schema.Struct({ value: Schema.Array(TableInfo) }))(exit).value
+  return tables.find(({ name }) => name === "Account.actors")?.rows
+})
+
+/** Begins a split, and keeps it frozen with an open transaction that adds 100. Returns an effect that waits for both. */
+const freeze = Effect.fnUntraced(function* (key: string) {
+  const account = yield* Account.client
+  const slow = Effect.andThen(account(key).Add({ amount: 100 }), Effect.sleep("4 seconds"))
+  const transaction = yield* Effect.forkChild(Transaction.run(slow, { timeout: "20 seconds", retryFor: "2 minutes" }))
+  const splitting = yield* Effect.forkChild(split)
+  yield* reaches("frozen")
+  return Effect.andThen(Fiber.join(transaction), Fiber.join(splitting))
+})
+
+const deployAll = (...services: Parameters<TestCluster["Service"]["deploy"]>[0]) =>
+  Effect.forEach([0, 1], (number) => at(number, Effect.flatMap(TestCluster, ({ deploy }) => deploy(services))))
+
+inCluster("rows, timers, jobs and idempotency keys go along, and the old partition drops them", function* () {
+  const [account, keys] = [yield* Account.client, [...keysIn(0, 128, 700), ...keysIn(128, 256, 900)]]
+  yield* Effect.forEach(keys, (key) => account(key).Add({ amount: 1 }), { concurrency: 256 })
+  const moving = account(fourth)
+  yield* Effect.all([
+    moving.Remind({ text: "timer", afterMs: 15_000 }),
+    moving.Work({ text: "job" }),
+    moving.AddOnce({ id: "x" }),
+  ])
+  yield* split
+  expect([yield* stored, yield* at(1, stored)]).toEqual([700, 900])
+  expect(yield* (yield* at(1, Account.client))(fourth).AddOnce({ id: "x" })).toBe(2)
+  yield* Effect.sleep("40 seconds")
+  expect([yield* moving.Heard(), yield* moving.Balance()]).toEqual([["timer", "JOB"], 2])
+})
+
+inCluster("calls and messages in all directions take effect once and in order across three splits", function* () {
+  const [account, keys] = [yield* Account.client, [first, third, fourth]]
+  const splitting = yield* Effect.forkChild(
+    Effect.andThen(split, Effect.all([split, at(1, split)], { concurrency: 2 })),
+  )
+  let rounds = 0
+  for (; splitting.pollUnsafe() === undefined; yield* Effect.sleep("50 millis")) {
+    rounds++
+    yield* Effect.forEach(
+      keys,
+      Effect.fnUntraced(function* (key) {
+        expect(yield* account(key).Add({ amount: 1 })).toBe(rounds)
+        for (const to of keys) yield* account(key).Tell({ to, text: `${key} ${rounds}` })
+      }),
+      { concurrency: 3 },
+    )
+  }
+  yield* Effect.andThen(Fiber.join(splitting), Effect.sleep("2 seconds"))
+  for (const [key, to] of Arr.cartesian(keys, keys)) {
+    const heard = (yield* account(to).Heard()).filter((text) => text.startsWith(`${key} `))
+    expect(heard).toEqual(Arr.range(1, rounds).map((round) => `${key} ${round}`))
+  }
+  for (const number of [0, 1, 2, 3]) {
+    expect((yield* at(number, report)).directory.map(({ from }) => from)).toEqual([0, 64, 128, 192])
+  }
+})
+
+inCluster("a live query follows its actor, and caughtUp waits for the new owner", function* () {
+  const seen: Array<number> = []
+  yield* Effect.forkChild(Stream.runForEach(Account.live(fourth).Balance(), (one) => Effect.sync(() => seen.push(one))))
+  yield* split
+  yield* Effect.andThen((yield* Account.client)(fourth).Add({ amount: 1 }), Live.caughtUp)
+  expect(seen).toEqual([0, 1])
+})
+
+inCluster("an open transaction ends before the cut, and only writes to the moving half wait for it", function* () {
+  const [account, done] = [yield* Account.client, yield* freeze(fourth)]
+  const startMs = yield* Clock.currentTimeMillis
+  const waiting = yield* Effect.forkChild(account(third).Add({ amount: 1 }), { startImmediately: true })
+  expect([yield* account(first).Add({ amount: 1 }), yield* account(third).Balance()]).toEqual([1, 0])
+  expect((yield* Clock.currentTimeMillis) - startMs).toBeLessThan(20)
+  expect(yield* Fiber.join(waiting)).toBe(1)
+  expect((yield* Clock.currentTimeMillis) - startMs).toBeLessThan(1000)
+  yield* done
+  expect([yield* account(fourth).Balance(), yield* account(third).Balance()]).toEqual([100, 1])
+})
+
+for (const [number, name] of ["source", "target"].entries()) {
+  inCluster(`a split finishes after all nodes of its ${name} have died in the freeze`, function* () {
+    const done = yield* freeze(fourth)
+    yield* at(number, Effect.all([crashAll, Effect.sleep("3 seconds"), restartAll]))
+    yield* done
+    expect([yield* (yield* Account.client)(fourth).Balance(), yield* stored]).toEqual([100, 0])
+  })
+}
+
+inCluster(
+  "the source serves while the target is down, and an undone split can begin again without old rows",
+  function* () {
+    const [account, { Undo }] = [yield* Account.client, yield* Partitions.client]
+    const done = yield* Effect.andThen(account(fourth).Add({ amount: 7 }), freeze(first))
+    yield* at(1, crashAll)
+    yield* account(fourth).Close()
+    const target = (yield* report).split!.target.id
+    yield* Undo({ target, problem: "enough" })
+    expect((yield* Effect.flip(done)).message).toContain("was undone, and nothing has moved: enough")
+    yield* at(1, restartAll)
+    expect((yield* Effect.flip((yield* at(1, Account.client))(fourth).Balance())).message).toContain(
+      "has no actors yet",
+    )
+    yield* beginSplit(yield* ReplicatedClient, yield* at(1, Effect.service(ReplicatedClient)))
+    yield* Effect.sleep("3 seconds")
+    expect([(yield* at(1, report)).mode, yield* at(1, stored)]).toEqual(["serving", 0])
+    expect((yield* Effect.flip(Undo({ target, problem: "" }))).message).toContain("can only finish")
+  },
+)
+
+inCluster("a cluster that is not spare gets no actors", function* () {
+  const other = yield* Effect.provide(Effect.service(ReplicatedClient), (yield* TestCluster).other("other"))
+  expect((yield* Effect.flip(beginSplit(yield* ReplicatedClient, other))).message).toContain("are not spare")
+}, { others: { other: { services: [accounts()] } } })
+
+inCluster("after a split, a version with another partition key is refused, and loses nothing", function* () {
+  const account = (yield* Account.client)(fourth)
+  yield* Effect.all([account.Add({ amount: 5 }), account.Remind({ text: "timer", afterMs: 1000 })])
+  yield* deployAll(
+    accounts(Actor.make("Account", { key: Schema.String, rpcs, partitionKey: (key) => key.toLowerCase() })),
+  )
+  yield* Effect.sleep("5 seconds")
+  expect((yield* Effect.flip(account.Balance())).message).toContain("another partitionKey")
+  yield* Effect.andThen(deployAll(accounts()), Effect.sleep("5 seconds"))
+  expect([yield* account.Balance(), yield* account.Heard()]).toEqual([5, ["timer"]])
+}, { partitions: 2 })
+
+inCluster("a type that is deployed after a split spreads over the partitions, and migrates in each", function* () {
+  const Note = Actor.make("Note", {
+    key: Schema.String,
+    rpcs: RpcGroup.make(Rpc.make("Bump", { success: Schema.Int })),
+  })
+  const state = Schema.Struct({ count: Schema.Int })
+  const notes = (...migrations: ReadonlyArray<Migration.Migration>) =>
+    Actor.implement(Note, {
+      state,
+      initial: { count: 0 },
+      migrations,
+      handlers: {
+        Bump: (_, self) => Effect.map(self.update(({ count }) => ({ count: count + 1 })), ({ count }) => count),
+      },
+    })
+  const note = yield* Note.client
+  yield* deployAll(accounts(), notes())
+  expect([yield* note(first).Bump(), yield* note(fourth).Bump()]).toEqual([1, 1])
+  const tenfold = Migration.rows("tenfold", {
+    table: "state.actors",
+    from: state,
+    to: state,
+    convert: ({ count }) => ({ count: 10 * count }),
+  })
+  yield* Effect.andThen(deployAll(accounts(), notes(tenfold)), at(1, split))
+  expect([yield* note(first).Bump(), yield* note(fourth).Bump()]).toEqual([11, 11])
+}, { partitions: 2 })
+
+inCluster("a version without actors does not take a later partition for the first", function* () {
+  expect((yield* Effect.flip(deployAll())).message).toContain("only a program with actors can have partitions")
+}, { partitions: 2 })
