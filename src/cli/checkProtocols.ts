@@ -176,7 +176,7 @@ export const problemWithProtocols: Effect.Effect<string | undefined> = Effect.ge
  * may want to see a tool find the violation. A deployed node refuses quorums that do not meet.
  */
 export const warningsAbout = (own: ReadonlyArray<AnyProtocol>, args: ReadonlyArray<string>): ReadonlyArray<string> => {
-  if (!isOneOf(args[0], "explore", "simulate", "compare")) return []
+  if (!isOneOf(args[0], "check", "explore", "simulate", "compare")) return []
   const words = args.flatMap((arg) => arg.split(/[=,]/))
   return own.filter(({ name }) => !words.includes("--protocol") || words.includes(name))
     .flatMap((protocol) => disjointQuorums(protocol) ?? miscountedQuorums(protocol) ?? [])

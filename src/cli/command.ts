@@ -19,10 +19,12 @@ import { devCommand, devNodeCommand, initCommand, keysCommand, serveCommand, sta
 import { rowsCommand, tablesCommand } from "./command/rows.ts"
 import {
   chaosCommand,
+  checkCommand,
   checkingCommand,
   compareCommand,
   depotCommand,
   exploreCommand,
+  jobsCommand,
   liarCommand,
   simulateCommand,
   traceCommand,
@@ -53,6 +55,7 @@ export const synod = Command.make("synod").pipe(
     {
       group: "Tests",
       commands: [
+        checkCommand,
         exploreCommand,
         simulateCommand,
         compareCommand,
@@ -61,6 +64,7 @@ export const synod = Command.make("synod").pipe(
         depotCommand,
         checkingCommand,
         workerCommand,
+        jobsCommand,
         traceCommand,
       ],
     },

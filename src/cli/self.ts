@@ -42,6 +42,9 @@ export const commit: Effect.Effect<string, never, Process.Spawner> = Effect.gen(
 /** The name of the command that simulates the days of a campaign. */
 export const workerName = "simulate-days"
 
+/** The name of the command that searches worlds for `check` and `explore`. */
+export const jobsName = "check-jobs"
+
 /** The name of the command that runs the node of `dev`. */
 export const devNodeName = "dev-node"
 

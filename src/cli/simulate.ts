@@ -9,6 +9,7 @@ import { counted } from "../internal/counted.ts"
 import { invariant } from "../internal/invariant.ts"
 import * as Claims from "../protocols/Claims.ts"
 import * as Application from "../serve/Application.ts"
+import { dayOf } from "../testing/campaign/Guide.ts"
 import {
   Campaign,
   Coverage,
@@ -20,6 +21,7 @@ import {
   withNodeCount,
   WorkerPool,
 } from "../testing/campaign/mod.ts"
+import { withoutStates } from "../testing/campaign/services/audit/Failure.ts"
 import type { Subject } from "../testing/campaign/Subject.ts"
 import { withReason } from "../testing/campaign/unjudged.ts"
 import { endOf, isIdle, Schedule } from "../testing/faults/Schedule.ts"
@@ -31,7 +33,7 @@ import * as Self from "./self.ts"
 import { isOwnService, named, type Names, problemWithInvariants, Subjects, withService } from "./subjects.ts"
 
 /** How long to search for the smallest schedule. A day may take many seconds, and the search tries some hundreds. */
-const searchMs = 180_000
+export const maxShrinkMs = 180_000
 
 /** What to simulate, and for how long. */
 export interface Options extends Names {
@@ -92,12 +94,16 @@ const skewed = (subject: Subject, { skewMs }: Options): Effect.Effect<Subject, C
     : new Contradiction({ problem: `cannot simulate ${subject.name}: ${problem}` })
 }
 
-const chosen = Effect.fnUntraced(function* (options: Options) {
+/** The subjects that the flags name, with the sizes that they fix. */
+export const chosen = Effect.fnUntraced(function* (options: Options, isMeant = (_: Subject): boolean => true) {
   const { liars, nodes, trace } = options
   const program = yield* Extensions
   const problem = problemWithInvariants(program) ?? Application.problemWith(program)
   if (problem !== undefined) return yield* new Contradiction({ problem })
-  const subjects = yield* Effect.forEach(yield* named(options), (one) => skewed(one, options))
+  const subjects = yield* Effect.forEach(
+    (yield* named(options)).filter((one) => isMeant(one)),
+    (one) => skewed(one, options),
+  )
   const scripted = subjects.find(({ scenarios }) => scenarios !== undefined)
   if (scripted !== undefined && options.durationMs !== Plan.usualDurationMs) {
     return yield* new Contradiction({
@@ -127,9 +133,7 @@ const seedsOf = Effect.fnUntraced(
 /** Simulates one day, and writes its trace if there is a file for it. */
 const simulateDay = Effect.fnUntraced(function* (plan: Plan.Plan, file?: string) {
   const { durationMs, schedule, seed, small = false, subject } = plan
-  const { liarCount: liars, name, nodeCount: nodes } = subject
-  const sizes = { ...nodes !== undefined && { nodes }, ...liars !== undefined && { liars } }
-  const task = { ...sizes, subject: name, seed, small, durationMs, schedule, traces: file !== undefined }
+  const task = { ...dayOf(subject, seed, durationMs), small, schedule, traces: file !== undefined }
   const pool = yield* withSandbox(WorkerPool.alone([subject]), [subject])
   const { trace, ...verdict } = yield* pool.live(task)
   if (file === undefined) return verdict
@@ -139,6 +143,17 @@ const simulateDay = Effect.fnUntraced(function* (plan: Plan.Plan, file?: string)
 
 /** The command that draws a trace. */
 const picture = (file: string) => Finding.shell([...Self.typed(), "trace", file])
+
+/** Writes the trace of a finding, and adds it to the report. The finding counts even if that fails. */
+export const traced = <R>(
+  { data, words }: { readonly words: string; readonly data: object },
+  file: string,
+  writeTrace: Effect.Effect<unknown, Error, R>,
+) =>
+  Effect.match(writeTrace, {
+    onSuccess: () => ({ words: `${words}\nPicture: ${picture(file)}`, data: { ...data, trace: file } }),
+    onFailure: ({ message }) => ({ words: `${words}\nNo trace: ${message}`, data }),
+  })
 
 const simulated = (ms: number): string => {
   const inUnits = ms < 120_000
@@ -169,17 +184,20 @@ const summaryOf = (failures: ReadonlyArray<Verdict.Verdict>): string =>
   }).join("; ") || "all passed"
 
 /** A campaign's options, with the subjects that they name. */
-type Chosen = Options & Pick<Campaign.Options, "subjects">
+export interface Chosen extends Options, Pick<Campaign.Options, "subjects"> {
+  /** Whether reports have whole states and settings. */
+  readonly showsStates: boolean
+}
 
 /** Names a failed day and the command that repeats it at once, because its full report may be minutes away. */
-const announce = Effect.fnUntraced(function* (failed: Verdict.Verdict, { durationMs, liars, subjects }: Chosen) {
+export const announce = Effect.fnUntraced(function* (failed: Verdict.Verdict, options: Chosen) {
+  const { durationMs, liars, showsStates, subjects } = options
   const subject = yield* WorkerPool.find(subjects, failed.subject)
   const isSeedEnough = !failed.varied && durationMs === Plan.usualDurationMs && Option.isNone(liars) &&
     subject.skewMs === undefined
   const again = Finding.command(Self.typed(), subject, isSeedEnough ? Struct.omit(failed, ["schedule"]) : failed)
-  yield* printNotice(
-    `${Verdict.nameOf(failed)}, ${outcomeOf(failed)}:\n${Finding.violations(failed)}\nAgain:   ${again}`,
-  )
+  const what = showsStates ? Finding.violations(failed) : Finding.violations(failed).split("\n", 1)[0]
+  yield* printNotice(`${Verdict.nameOf(failed)}, ${outcomeOf(failed)}:\n${what}\nAgain:   ${again}`)
 })
 
 const reportDay =
@@ -198,14 +216,16 @@ const needsNoFault = ({ violations }: Verdict.Verdict): boolean =>
 
 /** If calls alone cause the failure, it only tries the day without faults, which has a shorter command and a plainer trace. */
 const fewestFaults = Effect.fnUntraced(
-  function* (failed: Verdict.Verdict, durationMs: number, pool: WorkerPool.WorkerPool) {
+  function* (failed: Verdict.Verdict, durationMs: number, pool: WorkerPool.WorkerPool, withinMs: number) {
     if (needsNoFault(failed)) return yield* shrink(failed, durationMs, pool, { maxTrials: 1 })
     const name = Verdict.nameOf(failed)
     const reportProgress = yield* progressReporter
     const tell = (trials: number, strikes: number) =>
       reportProgress(`${name}, failed; after ${counted(trials, "more day")}, ${counted(strikes, "fault")} left`)
-    yield* printNotice(`${name}: looking for the fewest faults that fail it, for up to ${searchMs / 60_000} minutes`)
-    return yield* Effect.tap(shrink(failed, durationMs, pool, { told: tell, withinMs: searchMs }), showProgress(""))
+    yield* printNotice(
+      `${name}: looking for the fewest faults that fail it, for up to ${Math.round(withinMs / 1000)} s`,
+    )
+    return yield* Effect.tap(shrink(failed, durationMs, pool, { told: tell, withinMs }), showProgress(""))
   },
 )
 
@@ -226,43 +246,39 @@ const faultsInWords = (failed: Verdict.Verdict, verdict: Verdict.Verdict, trials
 }
 
 /** Shrinks the schedule of a failed day, writes its trace, and explains how to repeat it. */
-const report = Effect.fnUntraced(
-  function* (failed: Verdict.Verdict, { durationMs, subjects, trace }: Chosen, pool: WorkerPool.WorkerPool) {
+export const report = Effect.fnUntraced(
+  function* (failed: Verdict.Verdict, options: Chosen, pool: WorkerPool.WorkerPool, withinMs: number) {
+    const { durationMs, showsStates, subjects, trace } = options
     const name = Verdict.nameOf(failed)
-    const { trials, verdict } = yield* fewestFaults(failed, durationMs, pool)
+    const { trials, verdict } = yield* fewestFaults(failed, durationMs, pool, withinMs)
     const subject = yield* WorkerPool.find(subjects, failed.subject)
     const file = Option.getOrElse(trace, () => `${failed.subject}-${failed.seed}.trace.json`)
     const plan = yield* Plan.plan(subject, verdict.seed, Struct.pick(verdict, ["schedule", "small"]))
-    // Report the failure even if its trace cannot be written.
-    const traceProblem = yield* Effect.matchEffect(simulateDay(plan, file), {
-      onSuccess: () => Effect.undefined,
-      onFailure: ({ message }) => Effect.succeed(message),
-    })
+    const settings = showsStates ? [`settings: ${JSON.stringify(verdict.mix)}`] : []
     const commit = yield* Self.commit
     const again = Finding.command(Self.typed(), subject, verdict, file)
     const words = [
       `${name}, ${commit === "unknown" ? "" : `commit ${commit}, `}${outcomeOf(verdict)}:`,
-      Finding.violations(verdict),
-      ...needsNoFault(verdict)
-        ? []
-        : [...faultsInWords(failed, verdict, trials), `settings: ${JSON.stringify(verdict.mix)}`, ...claimsOf(plan)],
+      showsStates ? Finding.violations(verdict) : withoutStates(Finding.violations(verdict)),
+      ...needsNoFault(verdict) ? [] : [...faultsInWords(failed, verdict, trials), ...settings, ...claimsOf(plan)],
       `Again:   ${again}`,
-      traceProblem === undefined ? `Picture: ${picture(file)}` : `No trace: ${traceProblem}`,
-    ]
-    return {
-      words: words.join("\n"),
-      data: { commit, verdict, trials, again, ...traceProblem === undefined ? { trace: file } : {} },
-    }
+    ].join("\n")
+    return yield* traced({ words, data: { commit, verdict, trials, again } }, file, simulateDay(plan, file))
   },
 )
+
+/** A worker for each core. */
+export const poolFor = Effect.fnUntraced(function* (subjects: ReadonlyArray<Subject>) {
+  const all = yield* withSandbox(yield* workers(availableParallelism()), subjects)
+  const stdio = yield* Effect.context<Stdio.Stdio>()
+  return WorkerPool.withDeadline(all, (notice) => Effect.provideContext(printNotice(notice), stdio))
+})
 
 /** Simulates the days of a campaign on all cores, and returns whether all of them passed. */
 export const campaign = Effect.fnUntraced(function* (options: CampaignOptions) {
   const mayAddService = options.withinMs < Infinity && Option.isNone(options.seeds) && Option.isNone(options.trace)
   const subjects = yield* chosen({ ...options, ...mayAddService && (yield* withService(options)) })
-  const all = yield* withSandbox(yield* workers(availableParallelism()), subjects)
-  const stdio = yield* Effect.context<Stdio.Stdio>()
-  const pool = WorkerPool.withDeadline(all, (notice) => Effect.provideContext(printNotice(notice), stdio))
+  const [pool, ofReports] = [yield* poolFor(subjects), { ...options, subjects, showsStates: true }]
   const seeds = yield* seedsOf(options, subjects)
   const program = yield* Extensions
   const own = subjects.flatMap(({ name, tested }) => tested && isOwnService(tested.service.name, program) ? [name] : [])
@@ -277,18 +293,21 @@ export const campaign = Effect.fnUntraced(function* (options: CampaignOptions) {
       isGuided: seeds === Infinity,
     },
     pool,
-    reportDay({ ...options, subjects }, yield* progressReporter),
+    reportDay(ofReports, yield* progressReporter),
   )
   const { coverage, days, elapsedMs, failures, simulatedMs } = yield* Effect.ensuring(lived, showProgress(""))
   // Report one failure per subject, because most others have the same cause.
   const worstFirst = failures.toSorted((a, b) => Number(Verdict.isOnlyCostly(a)) - Number(Verdict.isOnlyCostly(b)))
   const firsts = [...new Map(worstFirst.toReversed().map((failed) => [failed.subject, failed])).values()]
-  const reports = yield* Effect.forEach(firsts, (failed) => report(failed, { ...options, subjects }, pool))
+  const reports = yield* Effect.forEach(firsts, (failed) => report(failed, ofReports, pool, maxShrinkMs))
   const unjudged = failures.length > 0 ? [] : [...new Set(coverage.flatMap(Coverage.unjudged))]
   yield* print(
     { days, simulatedMs, elapsedMs, coverage, failures, reports: reports.map(({ data }) => data) },
     [
       ...coverage.map((one) => own.includes(one.subject) ? Coverage.formatForService(one) : Coverage.format(one)),
+      ...failures.length > 0
+        ? []
+        : ["Simulated days can miss a bug. To run every search that applies, use synod check."],
       `${counted(days, "day")}, ${simulated(simulatedMs)}, in ${(elapsedMs / 1000).toFixed(1)} s: ` +
       summaryOf(failures),
       ...unjudged.length === 0 ? [] : ["That says nothing about the following, which no day has judged:"],

@@ -59,7 +59,7 @@ it.effect("a pass names the messages that were never sent, and points to the gui
     const { out } = yield* explore([mine], "--world", "timers", "--nodes", "2")
     expect(out).toMatch(/In these worlds, no role of mine has sent .*PreVote/)
     expect(out).not.toMatch(/has sent .*Append/)
-    expect(out).toContain("Run --search guided too.\nEvery property holds in 1 world.")
+    expect(out).toContain("use synod check.\nEvery property holds in 1 world.")
   }))
 
 it.effect("a violation shows the changed paths of long values, and ends with its explanation", () =>
@@ -170,7 +170,7 @@ it.each([
 
 it.each([
   [[], "choose a protocol with --protocol: paxos, multi-paxos"],
-  [["--service", "Shop"], "use synod simulate --service"],
+  [["--service", "Shop"], "use synod check --service"],
   [["--protocol", "zab"], 'this program has no protocol "zab"'],
   [["--protocol", "paxos", "--world", "takeover"], 'it has no world "takeover"; choose one of progress, duel'],
   [["--protocol", "raft", "--world", "elections"], 'its world "elections" has no end; add --search guided'],

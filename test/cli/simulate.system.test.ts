@@ -79,7 +79,7 @@ describe("synod simulate", () => {
     const { failures: [failed], reports: [report] } = Report(JSON.parse(found.out))
     expect(found.err).toContain(`multi-paxos, seed ${failed?.seed}, failed:\n  at `)
     expect(found.err).toMatch(
-      /^multi-paxos, seed \d+: looking for the fewest faults that fail it, for up to 3 minutes$/m,
+      /^multi-paxos, seed \d+: looking for the fewest faults that fail it, for up to 180 s$/m,
     )
     expect(report?.verdict.violations[0]?.kind).toBe("safety")
     expect(report?.verdict.mix).toMatchObject({ nodes: 3 })

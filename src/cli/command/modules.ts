@@ -20,6 +20,10 @@ export const chaosService = lazy<typeof import("../chaosService.ts")>(() =>
   import("../chaosService.ts" satisfies string)
 )
 export const chaosLiar = lazy<typeof import("../chaosLiar.ts")>(() => import("../chaosLiar.ts" satisfies string))
+export const check = Effect.andThen(
+  refuseInBundle("check"),
+  lazy<typeof import("../check/check.ts")>(() => import("../check/check.ts" satisfies string)),
+)
 export const compare = lazy<typeof import("../compare.ts")>(() => import("../compare.ts" satisfies string))
 export const dev = Effect.andThen(
   refuseInBundle("dev"),

@@ -1,5 +1,5 @@
 /**
- * `synod simulate`, `explore`, `compare`, `chaos` and `trace`: the tools that test protocols and services.
+ * `synod check`, `simulate`, `explore`, `compare`, `chaos` and `trace`: the tools that test protocols and services.
  *
  * @module
  */
@@ -7,7 +7,7 @@ import { Duration, Effect, Option } from "effect"
 import { Argument, CliError, Command, Flag } from "effect/cli"
 import { maxChaosNodes, maxChaosSeconds, maxFirstPort } from "../limits.ts"
 import { withOutput } from "../pipes.ts"
-import { workerName } from "../self.ts"
+import { jobsName, workerName } from "../self.ts"
 import { exitWith, flagError, runCommand, usageError } from "./ending.ts"
 import {
   anyDuration,
@@ -130,24 +130,62 @@ export const workerCommand = Command.make(
   () => runCommand(Effect.flatMap(Modules.simulate, ({ worker }) => worker)),
 ).pipe(Command.unlisted)
 
-const exitCodes = { holds: 0, violated: 1, "not exhausted": 2, "too small": 2 } as const
+const exitCodes = { holds: 0, passed: 0, violated: 1, "not exhausted": 2, "too small": 2, unfinished: 2 } as const
+
+const orUndefined = Flag.withDefault(undefined)
+
+export const checkCommand = Command.make(
+  "check",
+  {
+    protocol: text("protocol", "NAME", "The protocol, such as raft. With --service: also that service on it")
+      .pipe(Flag.optional),
+    service: text("service", "NAME", "The service or actor (default: all that this program passes to main)")
+      .pipe(Flag.optional),
+    withinMs: text("minutes", "MINUTES", withDefaultText("Search for this much real time, such as 0.5 or 10", 2)).pipe(
+      Flag.withDefault("2"),
+      Flag.filter((given) => /^\d*\.?\d+$/.test(given) && Number(given) > 0, () => "a number above 0, such as 0.5"),
+      Flag.map((given) => Number(given) * 60_000),
+    ),
+    only: Flag.Literals("only", ["exhaustive", "conformance", "guided", "days"])
+      .pipe(Flag.withMetavar("SEARCH"), Flag.withDescription("Run only this search"), orUndefined),
+    nodes: count("nodes", "COUNT", "How many nodes worlds and days have (default: as in explore and simulate)")
+      .pipe(Flag.optional),
+    from: integer("from", "SEED", withDefaultText("The first seed", 0)).pipe(Flag.withDefault(0)),
+    showsStates: boolean("states", "Print the whole states and settings of a finding"),
+    trace: text("trace", "FILE", "Where to write the trace of a finding (default: here, named after it)")
+      .pipe(Flag.optional),
+    json,
+  },
+  Effect.fnUntraced(function* ({ json: _, ...options }) {
+    const { check } = yield* runCommand(Modules.check)
+    exitWith(exitCodes[yield* runCommand(withOutput(options.trace, check(options)))])
+  }),
+).pipe(
+  withJson,
+  Command.withDescription(
+    "Runs every search that applies to a protocol or a service, on all cores. Exits with 1 on a violation, and with 2 if it is not finished",
+  ),
+)
+
+export const jobsCommand = Command.make(
+  jobsName,
+  {},
+  () => runCommand(Effect.flatMap(Modules.check, ({ worker }) => worker)),
+).pipe(Command.unlisted)
 
 export const exploreCommand = Command.make(
   "explore",
   {
     protocol: text("protocol", "NAME", "The protocol, such as raft (default: those that this program passes to main)")
-      .pipe(Flag.optional),
-    world: text("world", "NAME", "Only this world, such as progress (default: all of them)").pipe(Flag.optional),
+      .pipe(orUndefined),
+    world: text("world", "NAME", "Only this world, such as progress (default: all of them)").pipe(orUndefined),
     nodes: count(
       "nodes",
       "COUNT",
       "How many nodes there are (default: 3, or the nearest size that the protocol allows)",
-    )
-      .pipe(Flag.optional),
-    commands: count("commands", "COUNT", "How many commands, values or writes compete (default: 2)").pipe(
-      Flag.optional,
-    ),
-    crashes: integer("crashes", "COUNT", "How often a node may crash and restart (default: 1)").pipe(Flag.optional),
+    ).pipe(orUndefined),
+    commands: count("commands", "COUNT", "How many commands, values or writes compete (default: 2)").pipe(orUndefined),
+    crashes: integer("crashes", "COUNT", "How often a node may crash and restart (default: 1)").pipe(orUndefined),
     skewMs,
     search: Flag.Literals("search", ["exhaustive", "guided"]).pipe(
       Flag.withMetavar("KIND"),
@@ -156,13 +194,12 @@ export const exploreCommand = Command.make(
       ),
       Flag.withDefault("exhaustive"),
     ),
-    seed: integer("seed", "SEED", withDefaultText("With --search guided: the seed of its runs", 0)).pipe(Flag.optional),
+    seed: integer("seed", "SEED", withDefaultText("With --search guided: the seed of its runs", 0)).pipe(orUndefined),
     maxStates: count(
       "max-states",
       "COUNT",
       "Give up a world after this many states (default: 5000000, or 200000 if guided)",
-    )
-      .pipe(Flag.optional),
+    ).pipe(orUndefined),
     trace: text("trace", "FILE", "Where to write the steps to a violation, for synod trace").pipe(Flag.optional),
     serve: boolean("serve", "Serve a page on which you choose each step, instead of checking every behaviour"),
     port: integer("port", "PORT", "With --serve: the port on 127.0.0.1, or 0 for any free one (default: 7300)").pipe(
@@ -172,15 +209,15 @@ export const exploreCommand = Command.make(
     service: Flag.String("service").pipe(Flag.withHidden, Flag.optional),
     json,
   },
-  Effect.fnUntraced(function* ({ json: _, port, serve, service, ...options }) {
+  Effect.fnUntraced(function* ({ json: _, port, serve, service, trace, ...options }) {
     if (Option.isSome(service)) {
-      return yield* flagError("explore checks protocols. To test a service, use synod simulate --service NAME")
+      return yield* flagError("explore checks protocols. To test a service, use synod check --service NAME")
     }
     if (!serve && Option.isSome(port)) return yield* usageError("synod explore", "--port needs --serve")
-    if (serve && Option.isSome(options.trace)) {
+    if (serve && Option.isSome(trace)) {
       return yield* usageError("synod explore", "--serve writes no trace. Leave out --trace, and share the page's link")
     }
-    if (options.search !== "guided" && Option.isSome(options.seed)) {
+    if (options.search !== "guided" && options.seed !== undefined) {
       return yield* usageError("synod explore", "--seed needs --search guided")
     }
     if (options.search === "guided" && serve) {
@@ -188,7 +225,7 @@ export const exploreCommand = Command.make(
     }
     const Explore = yield* runCommand(Modules.explore)
     if (serve) return yield* runCommand(Explore.serve(options, port))
-    exitWith(exitCodes[yield* runCommand(withOutput(options.trace, Explore.explore(options)))])
+    exitWith(exitCodes[yield* runCommand(withOutput(trace, Explore.explore(options, trace)))])
   }),
 ).pipe(
   withJson,

@@ -8,11 +8,10 @@ import { checkOptions, type Forms } from "../../internal/options.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Dice } from "../faults/Dice.ts"
 import * as Coverage from "./Coverage.ts"
-import { type Choice, Guide } from "./Guide.ts"
-import { plan } from "./Plan.ts"
+import { type Choice, dayOf, Guide, simulate } from "./Guide.ts"
 import type { Subject } from "./Subject.ts"
 import { isOnlyCostly, isPassed, type Verdict } from "./Verdict.ts"
-import { type Failure, find, type Task, type WorkerPool } from "./WorkerPool.ts"
+import type { Failure, Task, WorkerPool } from "./WorkerPool.ts"
 
 /** What to simulate, and for how long. */
 export interface Options {
@@ -65,10 +64,7 @@ export type Standing = Progress
 
 function* tasks({ durationMs, from, seeds, subjects }: Options): Generator<Task, undefined> {
   for (let seed = from; seed < from + seeds; seed++) {
-    for (const { liarCount: liars, name: subject, nodeCount: nodes, skewMs } of subjects) {
-      const sizes = { ...nodes !== undefined && { nodes }, ...liars !== undefined && { liars } }
-      yield { subject, seed, durationMs, ...sizes, ...skewMs !== undefined && { skewMs } }
-    }
+    for (const subject of subjects) yield dayOf(subject, seed, durationMs)
   }
 }
 
@@ -82,20 +78,6 @@ const after = (progress: Progress, verdict: Verdict, elapsedMs: number, searched
     one.subject === verdict.subject ? { ...Coverage.add(one, verdict), ...searched && { searched } } : one
   ),
 })
-
-/** A schedule is varied here and not by the worker, so that it is known even if the day never ends. */
-const simulate = Effect.fnUntraced(
-  function* (
-    { variation, ...task }: Choice,
-    { subjects }: Options,
-    pool: WorkerPool,
-  ): Effect.fn.Return<Verdict, Failure> {
-    if (variation === undefined) return yield* pool.live(task)
-    const original = Struct.pick(task, ["durationMs", "schedule", "small"])
-    const { schedule } = yield* plan(yield* find(subjects, task.subject), task.seed, { ...original, variation })
-    return { ...yield* pool.live({ ...task, schedule }), varied: true }
-  },
-)
 
 /** Simulates the days, as many at once as the pool has workers. Calls `onProgress` after each day. */
 export const run: <E = never, R = never>(
@@ -120,7 +102,7 @@ export const run: <E = never, R = never>(
   }
   const worker = Effect.gen(function* () {
     for (let task = next(); task !== undefined; task = next()) {
-      const [beforeMs, observed] = [elapsedMs(), yield* simulate(task, options, pool)]
+      const [beforeMs, observed] = [elapsedMs(), yield* simulate(task, options.subjects, pool)]
       const verdict = Struct.omit(observed, ["states"])
       progress = after(progress, verdict, elapsedMs(), guide?.note(task, observed, elapsedMs() - beforeMs))
       yield* onProgress(progress, verdict)

@@ -4,17 +4,42 @@
  *
  * @module
  */
+import { Effect, Struct } from "effect"
 import { invariant } from "../../internal/invariant.ts"
 import type { Dice } from "../faults/Dice.ts"
 import { endOf, type Schedule } from "../faults/Schedule.ts"
 import { Corpus } from "../search/Corpus.ts"
+import { Shares } from "../search/Shares.ts"
 import type { Searched } from "./Coverage.ts"
-import type * as Plan from "./Plan.ts"
+import * as Plan from "./Plan.ts"
+import type { Subject } from "./Subject.ts"
 import type { Verdict } from "./Verdict.ts"
-import type { Task } from "./WorkerPool.ts"
+import { type Failure, find, type Task, type WorkerPool } from "./WorkerPool.ts"
 
 /** A day to simulate, once its schedule has been varied. */
 export type Choice = Task & Pick<Plan.Options, "variation">
+
+/** The day of a seed, with the sizes that are fixed for its subject. */
+export const dayOf = (
+  { liarCount: liars, name, nodeCount: nodes, skewMs }: Subject,
+  seed: number,
+  durationMs: number,
+): Task => {
+  const sizes = { ...nodes !== undefined && { nodes }, ...liars !== undefined && { liars } }
+  return { subject: name, seed, durationMs, ...sizes, ...skewMs !== undefined && { skewMs } }
+}
+
+/** A schedule is varied here and not by the worker, so that it is known even if the day never ends. */
+export const simulate = Effect.fnUntraced(function* (
+  { variation, ...task }: Choice,
+  subjects: ReadonlyArray<Subject>,
+  pool: WorkerPool,
+): Effect.fn.Return<Verdict, Failure> {
+  if (variation === undefined) return yield* pool.live(task)
+  const original = Struct.pick(task, ["durationMs", "schedule", "small"])
+  const { schedule } = yield* Plan.plan(yield* find(subjects, task.subject), task.seed, { ...original, variation })
+  return { ...yield* pool.live({ ...task, schedule }), varied: true }
+})
 
 /** A moment of a small day. */
 interface Start {
@@ -26,30 +51,6 @@ interface Start {
 /** A variation repeats its day up to the state, which costs time. So it starts only from states before this. */
 const maxStartMs = 12_000
 
-/** The part of the time that is shared equally. A bug may lie where signatures see nothing. */
-const equalShare = 1 / 2
-
-/** The half-life of a source's results, in the real time that its days take. */
-const halfLifeMs = 10_000
-
-/** One kind of day of one subject. */
-class Source {
-  days = 0
-  /** The source's real time so far, divided by its share. The source with the least goes next. */
-  pass = 0
-  #recent = { states: 0, ms: 1 }
-
-  /** New states per millisecond. */
-  get rate(): number {
-    return (this.#recent.states + 1) / this.#recent.ms
-  }
-
-  note(newStates: number, tookMs: number): void {
-    const [{ ms, states }, kept] = [this.#recent, 2 ** (-tookMs / halfLifeMs)]
-    this.#recent = { states: kept * states + newStates, ms: kept * ms + tookMs }
-  }
-}
-
 const kinds = ["small", "long", "varied"] as const
 
 type Kind = typeof kinds[number]
@@ -58,7 +59,7 @@ const kindOf = ({ small, variation }: Choice): Kind => variation !== undefined ?
 
 /** The search of one subject. */
 class Search {
-  readonly sources = { small: new Source(), long: new Source(), varied: new Source() }
+  readonly sources = { small: { days: 0 }, long: { days: 0 }, varied: { days: 0 } }
   readonly #first: Task
   readonly #corpus = new Corpus<Start>()
   readonly #seen = new Set<number>()
@@ -101,12 +102,10 @@ class Search {
   }
 }
 
-/** Shares the time by stride scheduling (Waldspurger and Weihl 1995). */
 export class Guide {
   readonly #searches: ReadonlyMap<string, Search>
   readonly #dice: Dice
-  /** The sources that have finished a day. */
-  readonly #measured = new Set<Source>()
+  readonly #shares = new Shares<Search["sources"][Kind]>()
 
   /** Takes the first day of each subject. */
   constructor(firsts: ReadonlyArray<Task>, dice: Dice) {
@@ -118,7 +117,7 @@ export class Guide {
     const [first] = [...this.#searches.values()]
       .flatMap((search) => search.kinds.map((kind) => ({ search, kind, source: search.sources[kind] })))
       .sort((one, other) =>
-        one.source.pass - other.source.pass || one.source.days - other.source.days ||
+        this.#shares.passOf(one.source) - this.#shares.passOf(other.source) || one.source.days - other.source.days ||
         kinds.indexOf(one.kind) - kinds.indexOf(other.kind)
       )
     return first?.search.next(first.kind, this.#dice)
@@ -128,11 +127,7 @@ export class Guide {
   note(task: Choice, verdict: Verdict, tookMs: number): Searched {
     const search = this.#searches.get(task.subject)
     invariant(search !== undefined, "the day is of another campaign")
-    const source = search.sources[kindOf(task)]
-    source.note(search.note(verdict), tookMs)
-    const all = [...this.#measured.add(source)]
-    const meanRate = all.reduce((sum, { rate }) => sum + rate, 0) / all.length
-    source.pass += tookMs / (equalShare + (1 - equalShare) * source.rate / meanRate)
+    this.#shares.note(search.sources[kindOf(task)], search.note(verdict), tookMs)
     return search.searched
   }
 }

@@ -54,8 +54,8 @@ export interface Options {
   /** Continues after a counterexample, to find one for each broken property. Not if guided. Default: false. */
   readonly keepGoing?: boolean
   /**
-   * Called with the progress at most once per `progressEvery`, and once at the end. Default: if standard error is a
-   * terminal, one line there shows the progress until the end.
+   * Called with the progress at most once per `progressEvery`, and also before shrinking and at the end. Default: if
+   * standard error is a terminal, one line there shows the progress until the end.
    */
   readonly onProgress?: (progress: Progress) => Effect.Effect<void>
   /** The shortest time between two calls of `onProgress`. Default: 1 second. */
@@ -125,6 +125,7 @@ export const check: <H>(model: Model<H>, options?: Options) => Effect.Effect<Rep
     const startMs = yield* Clock.currentTimeMillis
     let reportedMs = 0
     let yieldedMs = 0
+    let violated: string | undefined
     for (let pauses = 1;; pauses++) {
       const pause = yield* guarded(() => search.next())
       const progress = timed(pause.value, (yield* Clock.currentTimeMillis) - startMs)
@@ -137,9 +138,10 @@ export const check: <H>(model: Model<H>, options?: Options) => Effect.Effect<Rep
         yieldedMs = progress.elapsedMs
         yield* Effect.yieldNow
       }
-      if (progress.elapsedMs - reportedMs < everyMs) continue
+      if (progress.elapsedMs - reportedMs < everyMs && pause.value.violated === violated) continue
+      violated = pause.value.violated
       reportedMs = progress.elapsedMs
-      yield* onProgress?.(progress) ?? show(formatProgress(progress))
+      yield* onProgress?.({ ...pause.value, ...progress }) ?? show(formatProgress(progress))
     }
   },
   Effect.scoped,

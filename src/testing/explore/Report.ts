@@ -26,6 +26,10 @@ export interface Progress {
   readonly statesPerSecond: number
   /** The estimated size of the tables, in bytes. */
   readonly bytes: number
+  /** While a guided search runs: as in `Guided`. */
+  readonly abstractStates?: number
+  /** While a guided search shrinks a run: the property that it breaks. */
+  readonly violated?: string
 }
 
 /** A part of the states that has many values. */

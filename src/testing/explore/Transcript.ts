@@ -117,22 +117,19 @@ const allChanges = (before: Snapshot, after: Snapshot, actors: ReadonlySet<strin
 const actorsOf = ({ happenings }: Transition): ReadonlySet<string> =>
   new Set(happenings.flatMap((happening) => "role" in happening ? [`${happening.node} · ${happening.role}`] : []))
 
+const heading = (number: number, { happenings }: Transition): string => {
+  // After a crash every role starts.
+  const told = happenings.filter((happening, i) => i === 0 || !isStart(happening) || isTelling(happening))
+  return `${String(number).padStart(4)}  ${told.map(title).join("\n      ") || "nothing"}`
+}
+
 const transition = (number: number, it: Transition, before: Snapshot): string => {
-  const titles = it.happenings
-    // After a crash every role starts.
-    .filter((happening, i) => i === 0 || !isStart(happening) || isTelling(happening))
-    .map(title)
   const outputs = it.happenings.flatMap((happening) =>
     "role" in happening ? [...sends(happening.sent), ...happening.emitted.map((event) => `emits ${words(event)}`)] : []
   )
   const history = changeOf({ name: "history", is: it.state.history, was: before.history })
   const details = [...allChanges(before, it.state, actorsOf(it)), ...outputs, ...history]
-  const [first = "nothing", ...rest] = titles
-  return [
-    `${String(number).padStart(4)}  ${first}`,
-    ...rest.map((line) => `      ${line}`),
-    ...details.map((line) => `${detail}${line}`),
-  ].join("\n")
+  return [heading(number, it), ...details.map((line) => `${detail}${line}`)].join("\n")
 }
 
 const start = ({ happenings }: Transition): ReadonlyArray<string> => {
@@ -186,18 +183,28 @@ export const ending = ({ ending, property }: Counterexample): string => {
   }
 }
 
+const headline = ({ model, property, transitions }: Counterexample): string =>
+  `${model}: "${property}" is violated after ${counted(transitions.length, "step")}`
+
+/** Formats only who does what in each step, without any state. */
+export const outline = (counterexample: Counterexample): string =>
+  [
+    headline(counterexample),
+    ...counterexample.transitions.map((it, i) => heading(i + 1, it)),
+    `  ✗   ${ending(counterexample).replace(/:$/, ".")}`,
+  ].join("\n")
+
 /**
  * Formats the counterexample step by step: who does what, what changes and is sent, and the state that breaks the
  * property.
  */
 export const format = (counterexample: Counterexample): string => {
-  const { model, property, transitions } = counterexample
-  const steps = transitions.length === 1 ? "1 step" : `${transitions.length} steps`
+  const { transitions } = counterexample
   const states = [counterexample.start.state, ...transitions.map(({ state }) => state)]
   const [last = counterexample.start.state] = states.slice(-1)
   const loopBegins = counterexample.ending._tag === "Loops" ? counterexample.ending.from + 1 : undefined
   return [
-    `${model}: "${property}" is violated after ${steps}`,
+    headline(counterexample),
     ...start(counterexample.start),
     ...transitions.flatMap((it, i) => [
       ...(i === loopBegins ? ["  ↻   The loop begins here."] : []),

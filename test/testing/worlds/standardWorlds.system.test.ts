@@ -47,7 +47,7 @@ it.effect("a protocol has only the worlds that its claims and the size call for"
     expect(yield* namesOf(modest, { crashes: 0 })).toEqual(common)
     expect(yield* namesOf({ ...modest, bears: [] })).toEqual(common)
     expect(yield* namesOf(Raft.raft))
-      .toEqual([...common, "follower-crash", "leader-crash", "old-reads", "new-reads", "lost-disk"])
+      .toEqual([...common, "follower-crash", "leader-crash", "late-answers", "old-reads", "new-reads", "lost-disk"])
     const [world] = yield* standardWorlds({ ...Paxos.paxos, sizes: { least: 5, most: 7 } })
     expect(Object.keys(world?.nodes ?? {})).toHaveLength(5)
   }))

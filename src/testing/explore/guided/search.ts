@@ -140,14 +140,18 @@ class GuidedSearch<H> {
   *explore(seed: number): Generator<Counts, Counts & Findings> {
     let run = this.drawRun()
     while (run.failure === undefined && this.states < this.limits.maxStates && !this.hasReached) {
-      yield this.counts()
+      yield { ...this.counts(), abstractStates: this.signatures.size }
       this.checkMemory()
       run = this.drawRun()
     }
     const { memory: { runs }, unreached } = this
     const isViolated = run.failure !== undefined
     const beyond = this.beyond + runs.beyond
-    for (run of isViolated ? shrink(runs, run) : []) yield this.counts()
+    if (run.failure !== undefined) {
+      const shrinking = { ...this.counts(), violated: run.failure.property }
+      yield shrinking
+      for (run of shrink(runs, run)) yield shrinking
+    }
     return {
       ...this.counts(),
       verdict: isViolated ? "violated" : "not exhausted",

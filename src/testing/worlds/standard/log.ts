@@ -163,6 +163,15 @@ function* crashScenarios(config: WorldConfig): Generator<Scenario> {
     restarts: first,
     prompt: members.filter((node) => node !== second),
   }
+  yield {
+    name: "late-answers",
+    about: `The leader gets one command, and may crash and lead again. It and ${second} get their messages late.`,
+    commands: [],
+    requests: ["x"],
+    elections: { [first]: 1 + crashes },
+    restarts: first,
+    prompt: members.filter((node) => node !== first && node !== second),
+  }
 }
 
 function* readScenarios(config: WorldConfig): Generator<Scenario> {

@@ -128,6 +128,10 @@ export const failureInWords = (first: Failure, smallest: Failure | undefined): s
   ].join("\n")
 }
 
+/** A report without the lines in which `failureInWords` shows whole states. */
+export const withoutStates = (report: string): string =>
+  report.replace(/\n *(The|On the second machine, the) state of .+ is then .*/g, "")
+
 /** The steps of a failure as a trace shows them. The last one is the wrong one. */
 export const stepsAsOperations = ({ steps }: Failure): ClientOperations => ({
   operations: steps.map(({ batch: { nowMs }, ran, rows }, id) => ({

@@ -1,0 +1,40 @@
+/**
+ * The process that does jobs. It reads a job as a line of JSON, and after each pause waits for another line.
+ *
+ * @module
+ */
+import { Console, Effect, Queue, Result, Schema, Stdio, Stream } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
+import { Conformance, inMemory } from "../../testing/conformance/mod.ts"
+import { exploreWorld, select } from "../explore.ts"
+import { protocolNamed } from "../protocols.ts"
+import { undisturbed } from "../sandbox.ts"
+import { type Answer, Job, Paused, Tested } from "./Job.ts"
+
+type Pause = (progress: Omit<typeof Paused.Type, "_tag">) => Effect.Effect<void>
+
+const answer = (value: Answer) => Console.log(JSON.stringify(value))
+
+const conform = Effect.fnUntraced(function* (protocol: string, pause: Pause) {
+  const tests = Conformance.tests(yield* protocolNamed(protocol), [inMemory()])
+  for (const [states, { name, run }] of tests.entries()) {
+    yield* pause({ states })
+    const result = yield* Effect.result(Effect.tryPromise({ try: run, catch: messageOf }))
+    if (Result.isFailure(result)) return Tested.make({ states, failure: `${name}\n${result.failure}` })
+  }
+  return Tested.make({ states: tests.length })
+})
+
+const perform = Effect.fnUntraced(function* ({ search, ...job }: Job, pause: Pause) {
+  if (search === "conformance") return yield* answer(yield* conform(job.protocol, pause))
+  const options = { ...job, search }
+  for (const one of yield* select(options)) yield* answer(yield* exploreWorld(one, options, pause))
+})
+
+export const worker = Effect.gen(function* () {
+  const { stdin } = yield* Stdio.Stdio
+  const lines = yield* Stream.toQueue(Stream.splitLines(Stream.decodeText(stdin)), { capacity: 1 })
+  const next = Effect.catch(Queue.take(lines), () => Effect.interrupt)
+  const pause: Pause = (progress) => Effect.andThen(answer(Paused.make(progress)), Effect.asVoid(next))
+  for (;;) yield* perform(yield* Schema.decodeEffect(Schema.fromJsonString(Job))(yield* next), pause)
+}).pipe(Effect.scoped, undisturbed)

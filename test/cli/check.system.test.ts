@@ -1,0 +1,72 @@
+/** `synod check`, as a program with its workers. */
+import { readdirSync, readFileSync } from "node:fs"
+import { expect, it } from "@effect/vitest"
+import { execute, output, synod, temporaryDirectory } from "./program.ts"
+
+const slipped = new URL("slipped.ts", import.meta.url).pathname
+const boxOffice = new URL("../../examples/first-service/invariants.ts", import.meta.url).pathname
+
+/** Checks a program that has a bug. */
+const finding = async (program: string, ...flags: ReadonlyArray<string>) => {
+  const cwd = temporaryDirectory()
+  const { code, err, out } = await output(program, ["check", ...flags], cwd)
+  expect(code, err).toBe(1)
+  const again = () => execute("sh", ["-c", String(/^Again: +(.*)/m.exec(err)?.[1])], { cwd })
+  return { again, err, out, traces: readdirSync(cwd).map((file) => readFileSync(`${cwd}/${file}`, "utf8")) }
+}
+
+it("finds a vote that is written lazily, with its steps, a trace and a command that repeats it", async () => {
+  const { again, out, traces } = await finding(slipped, "--protocol", "lazy-vote")
+  const headline = `"each round has one leader" is violated after 7 steps`
+  expect(out).toContain(headline)
+  expect(out).toContain("5  c crashes and restarts\n")
+  expect(out).not.toContain("votedFor")
+  expect(traces).toEqual([expect.stringContaining("each round has one leader")])
+  expect(await again()).toMatchObject({ code: 1, out: expect.stringContaining(headline) })
+})
+
+it("finds a leader that counts an answer of an earlier term, and prints states on request", async () => {
+  const { out } = await finding(slipped, "--protocol", "stale-answers", "--states")
+  expect(out).toContain("stale-answers, late-answers: violated")
+  expect(out).toContain("votedFor")
+})
+
+it("names a guided finding and its command before it has been shrunk", async () => {
+  const { again, err, out } = await finding(slipped, "--protocol", "deaf", "--only", "guided", "--json")
+  expect(err).toMatch(/\(guided\), failed:\n {2}"no handler fails" is violated\nAgain: /)
+  expect((await again()).out).toContain(JSON.parse(out).finding.what)
+})
+
+it("names the conformance test that fails", async () => {
+  const { out } = await finding(slipped, "--protocol", "deaf", "--only", "conformance")
+  expect(out).toMatch(/deaf, conformance, failed:\n.*\(in memory, seed 1\)/)
+})
+
+it("checks a program's own services without a flag, and leaves their states out", async () => {
+  const { out, traces } = await finding(boxOffice)
+  expect(out).toMatch(/"a guest holds at most one seat" is broken\n.*\n.*BoxOffice\.Hold/)
+  expect(out).not.toContain("The state of")
+  expect(traces).toHaveLength(1)
+})
+
+const ofSmallRaft = ["--protocol", "raft", "--nodes", "2", "--json"]
+
+it("proves the worlds that explore proves, and says that it ran nothing else", async () => {
+  const { code, out } = await synod("check", "--only", "exhaustive", ...ofSmallRaft)
+  const explored = (await synod("explore", ...ofSmallRaft)).out.split("\n").slice(0, -1).map((line) => JSON.parse(line))
+  expect(JSON.parse(out)).toMatchObject({
+    verdict: "passed",
+    proven: [expect.stringContaining("agreement"), ...explored.map(({ model }) => expect.stringContaining(model))],
+    searched: [],
+    notJudged: expect.arrayContaining(["every search but --only exhaustive"]),
+  })
+  expect(code).toBe(0)
+})
+
+it("ends although a handler never does, shows progress in a pipe, and does not pass", async () => {
+  const { code, err, out } = await output(slipped, ["check", "--protocol", "looping", "--minutes", "0.05"])
+  expect(err).toMatch(/^0 of 3 s: 0 of \d+ worlds/)
+  expect(out).toContain("Not finished:\n  looping, progress: out of time")
+  expect(out).not.toContain("Proven")
+  expect(code).toBe(2)
+})
