@@ -48,7 +48,7 @@ it.effect("a violation ends the run with its steps, the worlds that are left, an
     const file = `${yield* files.makeTempDirectoryScoped()}/found.json`
     const { code, out } = yield* explore([careless], "--trace", file)
     expect(out).toContain("a · Raft: its timer Election fires")
-    expect(out).toContain("Violated in careless, takeover. That leaves 8 worlds unexplored.")
+    expect(out).toContain("Violated in careless, takeover. That leaves 9 worlds unexplored.")
     expect(out).toContain(`synod trace ${file}`)
     expect((yield* Trace.decode(yield* files.readFileString(file))).verdict?.title).toContain("durability")
     expect(code).toBe(1)

@@ -19,6 +19,7 @@ export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
   [/^deno run (-A )?examples\/plain-roles\.ts\b/, "test/manual/plain-roles.system.test.ts"],
   [/^deno run examples\//, "test/examples.system.test.ts"],
   [/^(synod explore|deno run -N) .* --serve$/, "test/cli/stepping.system.test.ts"],
+  [/^(synod|deno run -A \S+\.ts) check\b/, "test/cli/check.system.test.ts"],
   [/^(synod|deno run -A main\.ts) explore\b/, "test/cli/explore.test.ts"],
   [/^deno run -A examples\/actors\/counter\.ts start$/, "test/manual/readme.system.test.ts"],
   [/^deno run -A examples\/actors\/counter\.ts simulate /, "test/actors/simulate.system.test.ts"],
