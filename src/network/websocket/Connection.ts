@@ -85,15 +85,7 @@ const { TLSSocket } = builtin("node:tls")
  * - The connection limits unanswered pings itself. At its own limit of 60, ws drops the connection without a close
  *   frame.
  */
-export const socketOptions: {
-  readonly perMessageDeflate: false
-  readonly skipUTF8Validation: true
-  readonly maxPendingAutoPongs: 0
-} = {
-  perMessageDeflate: false,
-  skipUTF8Validation: true,
-  maxPendingAutoPongs: 0,
-}
+export const socketOptions = { perMessageDeflate: false, skipUTF8Validation: true, maxPendingAutoPongs: 0 } as const
 
 /**
  * Makes a mask of zeros, which ws does not apply. That saves more than half the time that a long frame takes both ends.

@@ -8,72 +8,47 @@ import type { Ballot } from "../../model/Ballot.ts"
 import type { Sets } from "../../model/Quorum.ts"
 import type { Slot } from "../../model/Slot.ts"
 import type { Program, Step, StepContext } from "../../role/Step.ts"
-import type {
-  Decided,
-  Following,
-  Leaderless,
-  Leading,
-  Served,
-  SnapshotRefused,
-  Snapshotted,
-  VoteLost,
-  VoteRegained,
-} from "./events.ts"
-import type {
-  CatchUp,
-  Compact,
-  Confirm,
-  Confirmed,
-  Handover,
-  Heartbeat,
-  Part,
-  PreVote,
-  PreVoted,
-  ProposalRefused,
-  ProposalsDecided,
-  ProposalsUnresolved,
-  Propose,
-  ReadAt,
-  ReadIndex,
-  ReadRefused,
-  Resign,
-  Suspect,
-  Withdraw,
-} from "./messages.ts"
+import type * as Events from "./events.ts"
+import type * as Messages from "./messages.ts"
 import type { ReplicaOptions, WithFiles } from "./settings.ts"
 import type { Follower, LogState, PreCandidate } from "./state.ts"
 
 /** The messages that every replica receives, whatever its protocol. */
 export type Common =
-  | Propose
-  | Withdraw
-  | Suspect
-  | Resign
-  | Handover
-  | PreVote
-  | PreVoted
-  | Heartbeat
-  | CatchUp
-  | Part
-  | Compact
-  | ReadIndex
-  | Confirm
-  | Confirmed
+  | Messages.Propose
+  | Messages.Withdraw
+  | Messages.Suspect
+  | Messages.Resign
+  | Messages.Handover
+  | Messages.PreVote
+  | Messages.PreVoted
+  | Messages.Heartbeat
+  | Messages.CatchUp
+  | Messages.Part
+  | Messages.Compact
+  | Messages.ReadIndex
+  | Messages.Confirm
+  | Messages.Confirmed
 
 /** The answers that clients get. */
-export type Answer = ProposalsDecided | ProposalsUnresolved | ProposalRefused | ReadAt | ReadRefused
+export type Answer =
+  | Messages.ProposalsDecided
+  | Messages.ProposalsUnresolved
+  | Messages.ProposalRefused
+  | Messages.ReadAt
+  | Messages.ReadRefused
 
 /** The events that a replica emits. */
 export type Event =
-  | Decided
-  | Leading
-  | Following
-  | Leaderless
-  | Snapshotted
-  | SnapshotRefused
-  | Served
-  | VoteLost
-  | VoteRegained
+  | Events.Decided
+  | Events.Leading
+  | Events.Following
+  | Events.Leaderless
+  | Events.Snapshotted
+  | Events.SnapshotRefused
+  | Events.Served
+  | Events.VoteLost
+  | Events.VoteRegained
 
 /** A shared action. `Own` are the messages that the protocol sends besides the common ones. */
 export type Action<State, Own = never> = Program<
@@ -84,7 +59,12 @@ export type Action<State, Own = never> = Program<
 >
 
 /** A shared action that only reports slots and snapshots, so that a log without a leader can use it. */
-export type Reporting<State> = Program<State, never, never, Decided | Snapshotted | SnapshotRefused | Served>
+export type Reporting<State> = Program<
+  State,
+  never,
+  never,
+  Events.Decided | Events.Snapshotted | Events.SnapshotRefused | Events.Served
+>
 
 /**
  * The settings of a replica, and the rules of its protocol. Every shared action gets them.
@@ -114,9 +94,9 @@ export interface LogRules<State extends LogState, Own = unknown> extends Replica
   /** Decides what the leader of `ballot` says is chosen, as far as this replica knows that it holds the same. */
   readonly learn: (state: State, ballot: Ballot, chosen: Slot) => Action<State, Own>
   /** Describes the log of this replica when it asks for pre-votes. */
-  readonly question: (state: State) => Pick<PreVote, "first" | "round">
+  readonly question: (state: State) => Pick<Messages.PreVote, "first" | "round">
   /** Whether this replica would vote for one with such a log. */
-  readonly wouldVote: (state: State, question: PreVote) => boolean
+  readonly wouldVote: (state: State, question: Messages.PreVote) => boolean
   /** Stands for election at once. */
   readonly stand: (state: State, context: StepContext) => Action<State, Own>
 }

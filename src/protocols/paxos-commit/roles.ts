@@ -177,23 +177,8 @@ export const makeAcceptor = (
 // The leader of Paxos Commit. It finds out which votes are chosen, and gets "aborted" chosen for those that are missing.
 // Any number of leaders may work on a transaction at once.
 
-/** The state of a leader, for one transaction. */
-export interface LeaderState {
+const LeaderState = Schema.Struct({
   /** The highest round that it has used or heard of. It is durable, so no ballot is used twice. */
-  readonly round: number
-  readonly participants: ReadonlyArray<NodeId>
-  readonly mode:
-    | { readonly _tag: "Idle" }
-    | {
-      readonly _tag: "Phase1"
-      readonly ballot: Ballot.Ballot
-      readonly promises: { readonly [acceptor: string]: Proposal }
-    }
-    | { readonly _tag: "Phase2"; readonly ballot: Ballot.Ballot; readonly missing: ReadonlyArray<NodeId> }
-    | { readonly _tag: "Done"; readonly outcome: Decided["outcome"] }
-}
-
-const leaderFields = {
   round: Schema.Natural,
   participants: Schema.Array(NodeId),
   mode: Schema.TaggedUnion({
@@ -202,7 +187,9 @@ const leaderFields = {
     Phase2: { ballot: Ballot.Ballot, missing: Schema.Array(NodeId) },
     Done: { outcome: Schema.Literals(["committed", "aborted"]) },
   }),
-}
+})
+/** The state of a leader, for one transaction. */
+export type LeaderState = typeof LeaderState.Type
 
 interface LeaderSettings {
   readonly coordinators: ReadonlyArray<NodeId>
@@ -289,7 +276,7 @@ export const makeLeader = (
     receives: [BeginCommit, Inquire, Aborted, Phase1b, Phase2b, Nack],
     sends: [Prepare, Voted, Phase1a, Phase2a, Commit, Abort],
     timers: ["NoAnswer"],
-    state: leaderFields,
+    state: LeaderState.fields,
     durable: ["round"],
     initial: (): LeaderState => ({ round: 0, participants: [], mode: { _tag: "Idle" } }),
     on: {

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Schema } from "effect"
+import { Schema, Struct } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import * as Log from "../../model/Log.ts"
 import { NodeId } from "../../model/NodeId.ts"
@@ -16,7 +16,6 @@ import {
   Accepted,
   Batch,
   Bundle,
-  type Certificate,
   certificateOf,
   Left,
   Manifest,
@@ -26,188 +25,132 @@ import {
   Reached,
 } from "./messages.ts"
 
-/** The latest pre-prepare that the replica has accepted for a slot. */
-export interface Vote {
-  readonly view: number
-  readonly digest: string
-  /** The latest proof that a quorum has accepted the same batch, in this view or an earlier one. */
-  readonly prepared: Certificate<Accepted> | null
-}
-
-/** What the replica knows of a decided slot besides its batch. */
-export interface Proof extends Pick<Reached, "history" | "weight"> {
-  readonly commits: Certificate<Prepared>
-  /** The greatest power of two that has a multiple between the log's weights before and after this slot. */
-  readonly spacing: number
-}
-
-/** A bundle that is on its way into the log. */
-export interface Sent {
-  /** This node, or the backup for which it has passed the bundle on. */
-  readonly node: NodeId
-  readonly bundle: Bundle
-  /** The requests of this node that the bundle serves. */
-  readonly proposals: ReadonlyArray<Propose>
-  readonly read: ReadIndex | null
-  /** In heartbeats. */
-  readonly age: number
-}
-
-/** What the replica knows of another member. */
-export interface Peer {
-  /** The highest view that it has wished for. */
-  readonly wish: number
-  /** Whether a status of it has come since the replica started. */
-  readonly isHeard: boolean
-  /** The heartbeats since its latest status, up to an election timeout. */
-  readonly silence: number
-  /** From its latest status. */
-  readonly suspects: number
-  readonly chosen: number
-  /** The length of the answers that it has got since the last heartbeat. */
-  readonly served: number
-  /** For how many more heartbeats it is ignored. */
-  readonly muted: number
-}
-
-/** The fields that are on the disk before anything that depends on them is sent. */
-export interface Durable {
-  /** The replica votes in no view before this one. */
-  readonly view: number
-  /** The view that it wants. Higher than `view` once f + 1 members have suspected that view's primary. */
-  readonly wish: number
-  /** How the latest view began. `null` for view 0. */
-  readonly newView: NewView | null
-  /** All slots below this one are decided. */
-  readonly chosen: Slot
-  /** The decided batches, and then those of `votes`. */
-  readonly log: Log.Log<Batch>
-  /** From the first slot of `log` up to `chosen`. */
-  readonly proofs: Log.Log<Proof>
-  /** From the stable checkpoint on. */
-  readonly votes: Log.Log<Vote | null>
-  /** The latest checkpoint that a quorum has signed. It is never beyond `chosen`. */
-  readonly stable: Certificate<Reached> | null
-  /** The latest snapshot that a quorum has signed. */
-  readonly snapshot: Certificate<Reached> | null
-  /** A later snapshot of this node, which waits for the signatures of others. */
-  readonly tentative: { readonly statement: Reached; readonly dropsAll: boolean } | null
-  /** The parts of `snapshot`, and then those of the next one. */
-  readonly parts: Log.Log<Text.Text>
-  /** The digest of each part. */
-  readonly digests: Log.Log<string>
-}
-
-/** The state of a replica. */
-export interface State extends Durable {
-  /** The proposals of this node that are in no bundle yet. */
-  readonly waiting: Log.Log<Propose>
-  /** Its latest read that is in no bundle yet. The answer holds for all earlier ones. */
-  readonly read: ReadIndex | null
-  readonly sent: ReadonlyArray<Sent>
-  /** At the primary: the bundles that wait for a slot. */
-  readonly queue: ReadonlyArray<{ readonly node: NodeId; readonly bundle: Bundle }>
-  /** Pre-prepares that the service has not approved. */
-  readonly unchecked: ReadonlyArray<PrePrepare>
-  /** For each open slot, the latest vote of each member. */
-  readonly prepares: ReadonlyArray<Signed.Signed<Accepted>>
-  readonly commits: ReadonlyArray<Signed.Signed<Prepared>>
-  /** The latest few checkpoints of each member that are not stable. */
-  readonly checkpoints: ReadonlyArray<Signed.Signed<Reached>>
-  /** At a new primary: the latest view change of each member, and the batches that it has fetched for them. */
-  readonly changes: ReadonlyArray<Signed.Signed<Left>>
-  readonly fetched: ReadonlyArray<{ readonly digest: string; readonly batch: Batch }>
-  /** The member from which the replica catches up, and for how many heartbeats it has. */
-  readonly source: { readonly node: NodeId; readonly age: number } | null
-  /** A snapshot that is arriving. */
-  readonly incoming: { readonly manifest: Manifest; readonly arrived: number } | null
-  /** In the order of the members. */
-  readonly peers: ReadonlyArray<Peer>
-  /** The end of the latest snapshot of this replica that a quorum has contradicted, unless they have agreed since. */
-  readonly outvotedAt: Slot | null
-  /** The heartbeats since the replica last made progress, and those among them at which a slot was open. */
-  readonly idle: number
-  readonly stalled: number
-  /** While it suspects its primary: the heartbeats before it may forgive. */
-  readonly suspicion: number | null
-  /** How many views it has left since it last decided a slot. */
-  readonly failures: number
-}
-
 const count = Schema.Natural
 const checkpoint = Schema.NullOr(certificateOf(Reached))
 
-/** The Schema of each field. */
-export const fields: { readonly [Field in keyof State]: Schema.Codec<State[Field], unknown> } = {
+const Vote = Schema.Struct({
   view: count,
-  wish: count,
-  newView: Schema.NullOr(NewView.schema),
-  chosen: Slot,
-  log: Log.schema(Batch),
-  proofs: Log.schema(
-    Schema.Struct({ commits: certificateOf(Prepared), history: Schema.String, weight: count, spacing: count }),
-  ),
-  votes: Log.schema(
-    Schema.NullOr(
-      Schema.Struct({ view: count, digest: Schema.String, prepared: Schema.NullOr(certificateOf(Accepted)) }),
-    ),
-  ),
-  stable: checkpoint,
-  snapshot: checkpoint,
-  tentative: Schema.NullOr(Schema.Struct({ statement: Reached.schema, dropsAll: Schema.Boolean })),
-  parts: Log.schema(Text.schema),
-  digests: Log.schema(Schema.String),
-  waiting: Log.schema(Propose.schema),
+  digest: Schema.String,
+  /** The latest proof that a quorum has accepted the same batch, in this view or an earlier one. */
+  prepared: Schema.NullOr(certificateOf(Accepted)),
+})
+/** The latest pre-prepare that the replica has accepted for a slot. */
+export type Vote = typeof Vote.Type
+
+const Proof = Schema.Struct({
+  commits: certificateOf(Prepared),
+  /** As in the checkpoint after this slot. */
+  history: Schema.String,
+  weight: count,
+  /** The greatest power of two that has a multiple between the log's weights before and after this slot. */
+  spacing: count,
+})
+/** What the replica knows of a decided slot besides its batch. */
+export type Proof = typeof Proof.Type
+
+const Sent = Schema.Struct({
+  /** This node, or the backup for which it has passed the bundle on. */
+  node: NodeId,
+  bundle: Bundle,
+  /** The requests of this node that the bundle serves. */
+  proposals: Schema.Array(Propose.schema),
   read: Schema.NullOr(ReadIndex.schema),
-  sent: Schema.Array(Schema.Struct({
-    node: NodeId,
-    bundle: Bundle,
-    proposals: Schema.Array(Propose.schema),
-    read: Schema.NullOr(ReadIndex.schema),
-    age: count,
-  })),
+  /** In heartbeats. */
+  age: count,
+})
+/** A bundle that is on its way into the log. */
+export type Sent = typeof Sent.Type
+
+const Peer = Schema.Struct({
+  /** The highest view that it has wished for. */
+  wish: count,
+  /** Whether a status of it has come since the replica started. */
+  isHeard: Schema.Boolean,
+  /** The heartbeats since its latest status, up to an election timeout. */
+  silence: count,
+  /** From its latest status. */
+  suspects: count,
+  chosen: count,
+  /** The length of the answers that it has got since the last heartbeat. */
+  served: count,
+  /** For how many more heartbeats it is ignored. */
+  muted: count,
+})
+/** What the replica knows of another member. */
+export type Peer = typeof Peer.Type
+
+const Durable = Schema.Struct({
+  /** The replica votes in no view before this one. */
+  view: count,
+  /** The view that it wants. Higher than `view` once f + 1 members have suspected that view's primary. */
+  wish: count,
+  /** How the latest view began. `null` for view 0. */
+  newView: Schema.NullOr(NewView.schema),
+  /** All slots below this one are decided. */
+  chosen: Slot,
+  /** The decided batches, and then those of `votes`. */
+  log: Log.schema(Batch),
+  /** From the first slot of `log` up to `chosen`. */
+  proofs: Log.schema(Proof),
+  /** From the stable checkpoint on. */
+  votes: Log.schema(Schema.NullOr(Vote)),
+  /** The latest checkpoint that a quorum has signed. It is never beyond `chosen`. */
+  stable: checkpoint,
+  /** The latest snapshot that a quorum has signed. */
+  snapshot: checkpoint,
+  /** A later snapshot of this node, which waits for the signatures of others. */
+  tentative: Schema.NullOr(Schema.Struct({ statement: Reached.schema, dropsAll: Schema.Boolean })),
+  /** The parts of `snapshot`, and then those of the next one. */
+  parts: Log.schema(Text.schema),
+  /** The digest of each part. */
+  digests: Log.schema(Schema.String),
+})
+/** The fields that are on the disk before anything that depends on them is sent. */
+export type Durable = typeof Durable.Type
+
+const State = Schema.Struct({
+  ...Durable.fields,
+  /** The proposals of this node that are in no bundle yet. */
+  waiting: Log.schema(Propose.schema),
+  /** Its latest read that is in no bundle yet. The answer holds for all earlier ones. */
+  read: Schema.NullOr(ReadIndex.schema),
+  sent: Schema.Array(Sent),
+  /** At the primary: the bundles that wait for a slot. */
   queue: Schema.Array(Schema.Struct({ node: NodeId, bundle: Bundle })),
+  /** Pre-prepares that the service has not approved. */
   unchecked: Schema.Array(PrePrepare.schema),
+  /** For each open slot, the latest vote of each member. */
   prepares: Schema.Array(Signed.schema(Accepted.schema)),
   commits: Schema.Array(Signed.schema(Prepared.schema)),
+  /** The latest few checkpoints of each member that are not stable. */
   checkpoints: Schema.Array(Signed.schema(Reached.schema)),
+  /** At a new primary: the latest view change of each member, and the batches that it has fetched for them. */
   changes: Schema.Array(Signed.schema(Left.schema)),
   fetched: Schema.Array(Schema.Struct({ digest: Schema.String, batch: Batch })),
+  /** The member from which the replica catches up, and for how many heartbeats it has. */
   source: Schema.NullOr(Schema.Struct({ node: NodeId, age: count })),
+  /** A snapshot that is arriving. */
   incoming: Schema.NullOr(Schema.Struct({ manifest: Manifest.schema, arrived: count })),
-  peers: Schema.Array(
-    Schema.Struct({
-      wish: count,
-      isHeard: Schema.Boolean,
-      silence: count,
-      suspects: count,
-      chosen: count,
-      served: count,
-      muted: count,
-    }),
-  ),
+  /** In the order of the members. */
+  peers: Schema.Array(Peer),
+  /** The end of the latest snapshot of this replica that a quorum has contradicted, unless they have agreed since. */
   outvotedAt: Schema.NullOr(Slot),
+  /** The heartbeats since the replica last made progress, and those among them at which a slot was open. */
   idle: count,
   stalled: count,
+  /** While it suspects its primary: the heartbeats before it may forgive. */
   suspicion: Schema.NullOr(count),
+  /** How many views it has left since it last decided a slot. */
   failures: count,
-}
+})
+/** The state of a replica. */
+export type State = typeof State.Type
+
+/** The Schema of each field. */
+export const fields: typeof State.fields = State.fields
 
 /** The names of the durable fields. */
-export const durable: ReadonlyArray<keyof Durable> = [
-  "view",
-  "wish",
-  "newView",
-  "chosen",
-  "log",
-  "proofs",
-  "votes",
-  "stable",
-  "snapshot",
-  "tentative",
-  "parts",
-  "digests",
-]
+export const durable: ReadonlyArray<keyof Durable> = Struct.keys(Durable.fields)
 
 /** A replica of a new cluster. View 0 has begun. */
 export const initial = ({ members }: Start): State => ({

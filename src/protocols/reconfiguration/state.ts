@@ -120,17 +120,18 @@ export const Standby = Message.make("Standby", {
 })
 export type Standby = typeof Standby.Type
 
-/** Decided slots on their way from another node. */
-export interface Copy {
+const Copy = Schema.Struct({
   /** The node that was asked; `null` once it has fallen silent. */
-  readonly source: NodeId | null
+  source: Schema.NullOr(NodeId),
   /** The slots that are not installed yet. They follow the complete incoming snapshot, or else the decided slots. */
-  readonly log: Log.Log<Entry>
+  log: Log.schema(Entry),
   /** The wait for an answer, in shortest election timeouts. Each timeout doubles it, and each answer shortens it. */
-  readonly backoff: number
+  backoff: Schema.Finite,
   /** Whether an answer has come twice. Then answers are slow rather than lost, and the wait stays long. */
-  readonly isSlow: boolean
-}
+  isSlow: Schema.Boolean,
+})
+/** Decided slots on their way from another node. */
+export type Copy = typeof Copy.Type
 
 /** The fields that a node keeps beside those of its replica. */
 export interface Own {
@@ -165,11 +166,6 @@ export const fieldsOf = (message: Schema.Codec<InView, unknown>): Fields => ({
   pastProtocols: Schema.Array(Schema.String),
   current: Schema.NullOr(View),
   disk: Schema.Natural,
-  copy: Schema.NullOr(Schema.Struct({
-    source: Schema.NullOr(NodeId),
-    log: Log.schema(Entry),
-    backoff: Schema.Finite,
-    isSlow: Schema.Boolean,
-  })),
+  copy: Schema.NullOr(Copy),
   early: Schema.Array(Schema.Struct({ from: Address, message })),
 })

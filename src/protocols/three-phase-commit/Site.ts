@@ -24,7 +24,7 @@ import {
   Prepared,
   Vote,
 } from "../commit/messages.ts"
-import { decide, fields, handlers, initial, isInitiator, type Receives, type State } from "../commit/participating.ts"
+import { decide, fields, handlers, initial, isInitiator, type Receives } from "../commit/participating.ts"
 
 /** A coordinator moves a site to the buffer state, "prepared to commit": all sites have voted yes. */
 export const PreCommit = Message.make("PreCommit", {})
@@ -46,16 +46,16 @@ export type Operational = typeof Operational.Type
 export const Recovered = Message.make("Recovered", {})
 export type Recovered = typeof Recovered.Type
 
-/** The state of a site. What it adds to a participant's state matters only while it is in doubt, and is not durable. */
-export interface SiteState extends State {
+const SiteState = Schema.Struct({
+  ...fields,
   /** `precommitted` is the buffer state. A site that has `recovered` from a crash may have missed any message. */
-  readonly phase: "waiting" | "precommitted" | "recovered"
-  readonly mode: { readonly _tag: "Following" } | { readonly _tag: "Voting" } | { readonly _tag: "Moving" } | {
-    readonly _tag: "Polling"
-  }
+  phase: Schema.Literals(["waiting", "precommitted", "recovered"]),
+  mode: Schema.TaggedUnion({ Following: {}, Voting: {}, Moving: {}, Polling: {} }),
   /** The sites whose answers it waits for. */
-  readonly missing: ReadonlyArray<NodeId>
-}
+  missing: Schema.Array(NodeId),
+})
+/** The state of a site. What it adds to a participant's state matters only while it is in doubt, and is not durable. */
+export type SiteState = typeof SiteState.Type
 
 /** The messages that a site handles. */
 export type SiteReceives = Receives | Prepared | Aborted | PreCommit | PreAbort | Ack | Poll | Operational | Recovered
@@ -159,12 +159,7 @@ export const makeSite = (timeout: Duration.Input): Role.Role<SiteState, SiteRece
     receives: messages,
     sends: [...messages, Decided],
     timers: ["InDoubt"],
-    state: {
-      ...fields,
-      phase: Schema.Literals(["waiting", "precommitted", "recovered"]),
-      mode: Schema.TaggedUnion({ Following: {}, Voting: {}, Moving: {}, Polling: {} }),
-      missing: Schema.Array(NodeId),
-    },
+    state: SiteState.fields,
     durable: ["status", "transaction"],
     initial: (): SiteState => ({ ...initial, ...following, phase: "waiting" }),
     onStart: (state) => onStart(state.status === "prepared" ? { ...state, phase: "recovered" } : state),

@@ -54,28 +54,21 @@ export const makeParticipant = (coordinator: NodeId, timeout: Duration.Input): R
 // ---------------------------------------------------------------------------------------------------------------------
 // The coordinator. A transaction commits when the decision reaches its disk.
 
-/** The state of a coordinator, for one transaction. */
-export interface CoordinatorState {
-  /** The coordinator's log on disk. It is empty before the decision, and again once all participants have committed. */
-  readonly decision: { readonly commit: ReadonlyArray<NodeId> } | "abort" | null
-  /** `missing` lists the participants whose answers it waits for. */
-  readonly mode:
-    | { readonly _tag: "Idle" }
-    | { readonly _tag: "Voting"; readonly participants: ReadonlyArray<NodeId>; readonly missing: ReadonlyArray<NodeId> }
-    | { readonly _tag: "Committing"; readonly missing: ReadonlyArray<NodeId> }
-    | { readonly _tag: "Aborting" }
-}
-
 const Nodes = Schema.Array(NodeId)
-const coordinatorFields = {
+
+const CoordinatorState = Schema.Struct({
+  /** The coordinator's log on disk. It is empty before the decision, and again once all participants have committed. */
   decision: Schema.Union([Schema.Struct({ commit: Nodes }), Schema.Literal("abort"), Schema.Null]),
+  /** `missing` lists the participants whose answers it waits for. */
   mode: Schema.TaggedUnion({
     Idle: {},
     Voting: { participants: Nodes, missing: Nodes },
     Committing: { missing: Nodes },
     Aborting: {},
   }),
-}
+})
+/** The state of a coordinator, for one transaction. */
+export type CoordinatorState = typeof CoordinatorState.Type
 
 type CoordinatorStep = Program<CoordinatorState, Commit | Abort, "NoAnswer">
 
@@ -123,7 +116,7 @@ export const makeCoordinator = (
     receives: [BeginCommit, Prepared, Aborted, Ack],
     sends: [Prepare, Commit, Abort],
     timers: ["NoAnswer"],
-    state: coordinatorFields,
+    state: CoordinatorState.fields,
     durable: ["decision"],
     initial: (): CoordinatorState => ({ decision: null, mode: { _tag: "Idle" } }),
     *onStart(state, { self }) {
