@@ -7,48 +7,48 @@ import type { Effect } from "effect"
 import type { Ballot } from "../../model/Ballot.ts"
 import type { Sets } from "../../model/Quorum.ts"
 import type { Slot } from "../../model/Slot.ts"
+import type { Of } from "../../role/Message.ts"
 import type { Program, Step, StepContext } from "../../role/Step.ts"
 import type * as Events from "./events.ts"
-import type * as Messages from "./messages.ts"
+import * as Messages from "./messages.ts"
 import type { ReplicaOptions, WithFiles } from "./settings.ts"
 import type { Follower, LogState, PreCandidate } from "./state.ts"
 
+/** The kinds of messages that every replica receives. */
+export const received = [
+  Messages.Propose,
+  Messages.Withdraw,
+  Messages.Suspect,
+  Messages.Resign,
+  Messages.Handover,
+  Messages.PreVote,
+  Messages.PreVoted,
+  Messages.Heartbeat,
+  Messages.CatchUp,
+  Messages.Part,
+  Messages.Compact,
+  Messages.ReadIndex,
+  Messages.Confirm,
+  Messages.Confirmed,
+] as const
+
 /** The messages that every replica receives, whatever its protocol. */
-export type Common =
-  | Messages.Propose
-  | Messages.Withdraw
-  | Messages.Suspect
-  | Messages.Resign
-  | Messages.Handover
-  | Messages.PreVote
-  | Messages.PreVoted
-  | Messages.Heartbeat
-  | Messages.CatchUp
-  | Messages.Part
-  | Messages.Compact
-  | Messages.ReadIndex
-  | Messages.Confirm
-  | Messages.Confirmed
+export type Common = Of<typeof received>
+
+/** The kinds of answers that clients get. */
+export const answers = [
+  Messages.ProposalsDecided,
+  Messages.ProposalsUnresolved,
+  Messages.ProposalRefused,
+  Messages.ReadAt,
+  Messages.ReadRefused,
+] as const
 
 /** The answers that clients get. */
-export type Answer =
-  | Messages.ProposalsDecided
-  | Messages.ProposalsUnresolved
-  | Messages.ProposalRefused
-  | Messages.ReadAt
-  | Messages.ReadRefused
+export type Answer = Of<typeof answers>
 
 /** The events that a replica emits. */
-export type Event =
-  | Events.Decided
-  | Events.Leading
-  | Events.Following
-  | Events.Leaderless
-  | Events.Snapshotted
-  | Events.SnapshotRefused
-  | Events.Served
-  | Events.VoteLost
-  | Events.VoteRegained
+export type Event = typeof Events[keyof typeof Events]["Type"]
 
 /** A shared action. `Own` are the messages that the protocol sends besides the common ones. */
 export type Action<State, Own = never> = Program<

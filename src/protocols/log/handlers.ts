@@ -10,39 +10,13 @@ import type { Action, Common, LogRules } from "./Action.ts"
 import { takePart } from "./catchUp.ts"
 import * as Event from "./events.ts"
 import { onHeartbeat } from "./heartbeat.ts"
-import * as Message from "./messages.ts"
 import * as PreVoting from "./prevote.ts"
 import { propose, withdraw } from "./proposals.ts"
 import * as Reading from "./reading.ts"
 import { compact, reportLog } from "./snapshots.ts"
 import type { Leads, LogState, PreCandidate } from "./state.ts"
 
-/** The kinds of messages that every replica receives. */
-export const received = [
-  Message.Propose,
-  Message.Withdraw,
-  Message.Suspect,
-  Message.Resign,
-  Message.Handover,
-  Message.PreVote,
-  Message.PreVoted,
-  Message.Heartbeat,
-  Message.CatchUp,
-  Message.Part,
-  Message.Compact,
-  Message.ReadIndex,
-  Message.Confirm,
-  Message.Confirmed,
-] as const
-
-/** The kinds of answers that clients get. */
-export const answers = [
-  Message.ProposalsDecided,
-  Message.ProposalsUnresolved,
-  Message.ProposalRefused,
-  Message.ReadAt,
-  Message.ReadRefused,
-] as const
+export { answers, received } from "./Action.ts"
 
 /** The kinds of events that every replica emits. */
 export const emitted: ReadonlyArray<typeof Event[keyof typeof Event]> = Object.values(Event)
