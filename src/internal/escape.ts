@@ -1,5 +1,5 @@
 /**
- * Makes the text of others safe to show on a terminal.
+ * Makes the text of others safe to show on a terminal or a page.
  *
  * @module
  */
@@ -25,3 +25,9 @@ export const escapeLines = (text: string): string =>
 /** Quotes a word for a shell, if necessary. */
 export const shellWord = (word: string): string =>
   /^[\w./:=-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
+
+const entities: Record<string, string> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;", "'": "&#39;" }
+
+/** A text as it can stand in HTML or SVG, between tags or in an attribute. */
+export const escapeHtml = (text: string): string =>
+  text.replace(/[&<>"']/g, (character) => entities[character] ?? character)

@@ -7,7 +7,7 @@
  *
  * @module
  */
-import { Schema } from "effect"
+import { Array, Schema } from "effect"
 import { maxStarts } from "./limits.ts"
 
 /** A start of a node, and a generation that its disk reached before the next start. */
@@ -22,24 +22,18 @@ export type Starts = typeof Starts.Type
 export const kept: typeof maxStarts = maxStarts
 
 /** The present mark. */
-export const latest = ([first, ...later]: Starts): Mark => later.at(-1) ?? first
+export const latest = (starts: Starts): Mark => Array.lastNonEmpty(starts)
 
 /** Adds a start with this random name. */
 export const begin = (starts: Starts | undefined, name: string): Starts => {
   if (starts === undefined) return [[name, 1]]
-  const [first, ...later] = starts
   const next: Mark = [name, latest(starts)[1] + 1]
-  const [second, ...rest] = later
-  return starts.length < kept || second === undefined ? [first, ...later, next] : [second, ...rest, next]
+  return Array.append(starts.length < kept ? starts : starts.slice(1), next)
 }
 
 /** Moves the present start to its next generation. */
-export const advance = (starts: Starts): Starts => {
-  const [name, generation] = latest(starts)
-  const next: Mark = [name, generation + 1]
-  const [first, ...later] = starts
-  return later.length === 0 ? [next] : [first, ...later.slice(0, -1), next]
-}
+export const advance = (starts: Starts): Starts =>
+  Array.modifyLastNonEmpty(starts, ([name, generation]): Mark => [name, generation + 1])
 
 /** Whether a disk with these starts has been at this mark. One that is too old to tell counts as reached. */
 export const hasReached = (starts: Starts, [name, generation]: Mark): boolean => {

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Context, Effect, Option, type Scope, Stream } from "effect"
+import { Context, Effect, type Scope, type Stream } from "effect"
 import type { NodeId } from "../model/NodeId.ts"
 import type * as Node from "../runtime/Node.ts"
 import type { NodeFailed } from "../runtime/Node.ts"
@@ -36,51 +36,20 @@ export interface FailureDetectorService {
 export class FailureDetector
   extends Context.Service<FailureDetector, FailureDetectorService>()("@synod/synod/protocols/FailureDetector") {}
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Collects the events of a failure detector on a node.
-
-type Suspects = ReadonlySet<NodeId>
-
-/** The suspected members, and streams of their changes. Slow readers skip changes. */
-class Suspicions<in out E> {
-  private current: Suspects = new Set()
-  private readonly changed = new Signal<E>()
-
-  get suspects(): Effect.Effect<Suspects> {
-    return Effect.sync(() => this.current)
-  }
-
-  /** The current suspects, and then each change. A slow reader gets only the latest. */
-  get changes(): Stream.Stream<Suspects, E> {
-    const unread: Suspects | undefined = undefined
-    return Stream.paginate<Suspects | undefined, Suspects, E>(
-      unread,
-      (last) =>
-        Effect.map(this.changed.until(() => this.current !== last), () => [[this.current], Option.some(this.current)]),
-    )
-  }
-
-  /** Replaces the set of suspects. */
-  become(suspects: ReadonlyArray<NodeId>): void {
-    if (suspects.length === this.current.size && suspects.every((node) => this.current.has(node))) return
-    this.current = new Set(suspects)
-    this.changed.notify()
-  }
-
-  /** Fails all streams, after they have delivered the current suspects. */
-  fail(error: E): void {
-    this.changed.fail(error)
-  }
-}
-
 /** The suspicions of a node that runs this detector among its roles. It listens until the scope closes. */
 export const observe: (
   node: Node.Node,
   detector: Detector,
 ) => Effect.Effect<FailureDetectorService, never, Scope.Scope> = Effect.fnUntraced(function* (node, { name }) {
-  const suspicions = new Suspicions<Node.NodeFailed>()
-  // A detector emits no other event.
-  yield* node.onEvent(name, (event) => suspicions.become((event as Suspecting).nodes))
-  yield* Effect.forkScoped(Effect.catch(node.failure, (error) => Effect.sync(() => suspicions.fail(error))))
-  return suspicions
+  let suspects: ReadonlySet<NodeId> = new Set()
+  const changed = new Signal<Node.NodeFailed>()
+  yield* node.onEvent(name, (event) => {
+    // A detector emits no other event.
+    const { nodes } = event as Suspecting
+    if (nodes.length === suspects.size && nodes.every((node) => suspects.has(node))) return
+    suspects = new Set(nodes)
+    changed.notify()
+  })
+  yield* Effect.forkScoped(Effect.catch(node.failure, (error) => Effect.sync(() => changed.fail(error))))
+  return { suspects: Effect.sync(() => suspects), changes: changed.changesOf(() => suspects) }
 })

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect } from "effect"
+import { Effect, Option, Stream } from "effect"
 
 /** Called when a condition may have become true, or with the reason why it never will. */
 export type Listener<E> = (failure?: Effect.Effect<never, E>) => void
@@ -36,6 +36,14 @@ export class Signal<in out E> {
     if (this.failure === undefined) this.waiting.add(listener)
     else listener(this.failure)
     return () => this.waiting.delete(listener)
+  }
+
+  /** The current value, and then each change. A slow reader gets only the latest. */
+  changesOf<A extends object>(current: () => A): Stream.Stream<A, E> {
+    return Stream.paginate<A | undefined, A, E>(
+      undefined,
+      (last) => Effect.map(this.until(() => current() !== last), () => [[current()], Option.some(current())]),
+    )
   }
 
   notify(): void {

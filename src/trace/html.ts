@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { escapeHtml as escape } from "../internal/escape.ts"
 import * as elements from "./page/elements.ts"
 import * as fields from "./page/fields.ts"
 import * as main from "./page/main.ts"
@@ -18,10 +19,6 @@ import { type Operation, sizeOf, type Trace } from "./Trace.ts"
 import * as words from "./words.ts"
 
 const parts: ReadonlyArray<object> = [words, picture, view, paint, elements, fields, outline, panels, main]
-
-const entities: Record<string, string> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;", "'": "&#39;" }
-
-const escape = (text: string): string => text.replace(/[&<>"']/g, (character) => entities[character] ?? character)
 
 /** JSON that cannot end the HTML element around it. */
 const inert = (trace: Trace): string => JSON.stringify(trace).replaceAll("<", "\\u003c")

@@ -4,6 +4,7 @@
  * @module
  */
 import { Cause, Effect, Exit, Schema } from "effect"
+import { memoize } from "effect/Function"
 import { Workflow } from "effect/workflow"
 import { compiled } from "../../internal/compiled.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
@@ -77,13 +78,7 @@ export interface OfWorkflow {
   readonly result: Json<Workflow.Result<unknown, unknown>>
 }
 
-const known = new WeakMap<Workflow.Any, OfWorkflow>()
-
-export const ofWorkflow = (workflow: Workflow.Any): OfWorkflow => {
-  const json: OfWorkflow = known.get(workflow) ?? {
-    payload: jsonOf(workflow.payloadSchema),
-    result: jsonOf(Workflow.Result({ success: workflow.successSchema, error: workflow.errorSchema })),
-  }
-  known.set(workflow, json)
-  return json
-}
+export const ofWorkflow: (workflow: Workflow.Any) => OfWorkflow = memoize((workflow: Workflow.Any) => ({
+  payload: jsonOf(workflow.payloadSchema),
+  result: jsonOf(Workflow.Result({ success: workflow.successSchema, error: workflow.errorSchema })),
+}))

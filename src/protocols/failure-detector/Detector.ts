@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { type Duration, Schema } from "effect"
+import { type Duration, Record, Schema } from "effect"
 import { checkOptions, type Forms } from "../../internal/options.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { broadcastToPeers, emit, reply, setTimer } from "../../role/Command.ts"
@@ -151,9 +151,7 @@ export const makeDetector = <Memory>(
       },
       *Tick(state, { members }) {
         yield* setTimer("Tick", tick)
-        const watches = Object.fromEntries(
-          Object.entries(state.watches).map(([node, peer]) => [node, afterTick(peer)]),
-        )
+        const watches = Record.map(state.watches, afterTick)
         const before = suspectsOf(state, members)
         const nodes = suspectsOf({ watches }, members)
         if (nodes.length > before.length) yield* emit(Suspecting({ nodes }))

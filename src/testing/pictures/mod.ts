@@ -12,6 +12,7 @@
  */
 import { mkdirSync, writeFileSync } from "node:fs"
 import { Console, Effect } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
 import { html, Trace } from "../../trace/mod.ts"
 import { draw, Report } from "../explore/mod.ts"
 
@@ -49,7 +50,7 @@ const write = (directory: string, trace: Trace.Trace): string => {
     drawn.add(path)
     return `Drawn in ${path}.html: open it in a browser`
   } catch (cause) {
-    return `Not drawn in ${directory}: ${cause instanceof Error ? cause.message : cause}`
+    return `Not drawn in ${directory}: ${messageOf(cause)}`
   }
 }
 

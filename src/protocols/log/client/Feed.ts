@@ -160,12 +160,7 @@ export class Feed<in out E> {
 
   /** The current leader, and then each change. A slow reader gets only the latest. */
   get leaderChanges(): Stream.Stream<Option.Option<NodeId>, E> {
-    const unread: Option.Option<NodeId> | undefined = undefined
-    return Stream.paginate<Option.Option<NodeId> | undefined, Option.Option<NodeId>, E>(
-      unread,
-      (last) =>
-        Effect.map(this.changed.until(() => this.current !== last), () => [[this.current], Option.some(this.current)]),
-    )
+    return this.changed.changesOf(() => this.current)
   }
 
   /** The latest snapshot. Waits until the node has reported for the first time. */

@@ -77,8 +77,7 @@ export class Requests<in out A, in out E> {
 
   /** The number of the oldest open request; `undefined` if none is open. */
   get oldest(): number | undefined {
-    for (const request of this.waiting.keys()) return request
-    return undefined
+    return this.waiting.keys().next().value
   }
 
   /** Issues a number that no request has. */

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { Record } from "effect"
 import type * as Ballot from "../../../model/Ballot.ts"
 import { type Decisions, oneProposalABallot } from "../../../protocols/log/invariants.ts"
 import { makeReplica } from "../../../protocols/multipaxos/Replica.ts"
@@ -41,9 +42,7 @@ const subject: Log.Subject<ReplicaState, Internal> = {
 const settle = ({ mayStand, ...world }: World): Log.World<ReplicaState, Internal> =>
   mayStand === undefined ? world : {
     ...world,
-    mayStand: Object.fromEntries(
-      Object.entries(mayStand).map(([node, may]) => [node, ({ promised }: ReplicaState) => may(promised)]),
-    ),
+    mayStand: Record.map(mayStand, (may) => ({ promised }: ReplicaState) => may(promised)),
   }
 
 /** Sets up the replicas, clients and faults of a world. */

@@ -5,6 +5,7 @@
  * @module
  */
 import { DateTime } from "effect"
+import { escapeHtml as escape } from "../../../internal/escape.ts"
 import { invariant } from "../../../internal/invariant.ts"
 import { marked, warningsOf } from "./marks.ts"
 import {
@@ -23,11 +24,6 @@ import {
   type SuiteResult,
   type Table,
 } from "./Report.ts"
-
-const entities: Record<string, string> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;", "'": "&#39;" }
-
-/** A text as it can stand in HTML or SVG, between tags or in an attribute. */
-const escape = (text: string): string => text.replace(/[&<>"']/g, (character) => entities[character] ?? character)
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The colours of series. They are CSS variables, so the theme of the page sets them.
