@@ -106,6 +106,3 @@ export const threeRegions: Topology = between(3)
 
 /** Washington DC, Frankfurt, Tokyo, Sydney and São Paulo. */
 export const fiveRegions: Topology = between(5)
-
-/** All topologies, from the shortest round trips to the longest. */
-export const topologies: ReadonlyArray<Topology> = [lan, threeRegions, fiveRegions]

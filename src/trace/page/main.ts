@@ -29,7 +29,6 @@ export const themeOf = (page: Document, window: Window): Theme => {
   const style = window.getComputedStyle(page.documentElement)
   const color = (name: string) => style.getPropertyValue(`--${name}`).trim()
   return {
-    paper: color("paper"),
     card: color("card"),
     ink: color("ink"),
     faint: color("faint"),

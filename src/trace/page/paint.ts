@@ -11,7 +11,6 @@ import { type Layout, lengthOf, rows, spanOf, type View, xOfStep, xOfTime } from
 
 /** The colours of the current theme. */
 export interface Theme {
-  readonly paper: string
   readonly card: string
   readonly ink: string
   readonly faint: string

@@ -37,7 +37,6 @@ export interface Layout {
   readonly lanes: ReadonlyArray<{ readonly node: string; readonly top: number; readonly height: number }>
   /** The vertical position of each place. */
   readonly y: ReadonlyMap<string, number>
-  readonly lanesTop: number
   readonly bottom: number
   readonly height: number
 }
@@ -76,7 +75,7 @@ export const layoutOf = (picture: Picture, width: number): Layout => {
     return lane
   })
   const gutter = width < 600 ? 84 : 132
-  return { gutter, faultRows, faultsTop, clients, clientsTop, lanes, y, lanesTop, bottom: top, height: top + rows.axis }
+  return { gutter, faultRows, faultsTop, clients, clientsTop, lanes, y, bottom: top, height: top + rows.axis }
 }
 
 /** The first step at or after a time. If there is none, the number of steps. */

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "@effect/vitest"
-import { fiveRegions, lan, published, threeRegions, topologies } from "../../../src/testing/compare/Topology.ts"
+import { fiveRegions, lan, published, threeRegions } from "../../../src/testing/compare/Topology.ts"
 
 // The published round trips are those of github.com/ibm-cloud-docs/vpc at 3fdff6f.
-describe.each(topologies)("regions: $name", ({ regions, roundTripMs, source }) => {
+describe.each([lan, threeRegions, fiveRegions])("regions: $name", ({ regions, roundTripMs, source }) => {
   it("is square, with one row and one column per region", () => {
     expect(roundTripMs.map((row) => row.length)).toEqual(regions.map(() => regions.length))
     expect(roundTripMs).toHaveLength(regions.length)
