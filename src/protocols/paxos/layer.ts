@@ -11,24 +11,15 @@ import { changeRules, override, type Overrides, type RuleChange, type TimerOverr
 import { type Claims, names } from "../Claims.ts"
 import * as ConsensusProtocol from "../consensus/ConsensusProtocol.ts"
 import type { Accept, Accepted, Ask, Decided, Learn, Nack, Prepare, Promise, Propose } from "./messages.ts"
-import {
-  type AcceptorState,
-  type LearnerState,
-  makeAcceptor,
-  makeLearner,
-  makeProposer,
-  makeRoles,
-  type PaxosRules,
-  type ProposerState,
-  rulesOf,
-} from "./roles.ts"
+import * as Roles from "./roles.ts"
+import type { AcceptorState, LearnerState, PaxosRules, ProposerState } from "./roles.ts"
 
 export type { Options, Refused } from "../Roles.ts"
 
 /** Paxos as a value. Every member is a proposer, an acceptor and a learner. */
 export const paxos: ConsensusProtocol.ConsensusProtocol = ConsensusProtocol.make({
   name: "paxos",
-  makeRoles: ({ patience, quorums }) => makeRoles(quorums, patience),
+  makeRoles: ({ patience, quorums }) => Roles.makeRoles(quorums, patience),
 })
 
 /** Starts a Paxos node and returns its `Consensus`. The node stops when the scope closes. */
@@ -86,7 +77,7 @@ const optionsOfVariant = ["name", "rules", "on", "onTimer", ...names]
 /** Paxos with these changes, as a protocol of its own. */
 export const variant = (changes: Changes): ConsensusProtocol.ConsensusProtocol => {
   const { on = {}, onTimer = {}, rules: change, ...claims } = changes
-  const changed = (quorums: Quorums): PaxosRules => changeRules(claims.name, rulesOf(quorums), change)
+  const changed = (quorums: Quorums): PaxosRules => changeRules(claims.name, Roles.rulesOf(quorums), change)
   return ConsensusProtocol.make({
     ...paxos,
     ...knownOptions(claims, optionsOfVariant),
@@ -97,9 +88,9 @@ export const variant = (changes: Changes): ConsensusProtocol.ConsensusProtocol =
       throwFirst(unknownNames(claims.name, "role with a timer", Object.keys(onTimer), ["Proposer", "Learner"]))
       const rules = changed(quorums)
       return [
-        override(makeAcceptor(rules), on.Acceptor ?? {}, rules),
-        override(makeProposer(quorums, patience, rules), on.Proposer ?? {}, rules, onTimer.Proposer),
-        override(makeLearner(quorums, patience.poll, rules), on.Learner ?? {}, rules, onTimer.Learner),
+        override(Roles.makeAcceptor(rules), on.Acceptor ?? {}, rules),
+        override(Roles.makeProposer(quorums, patience, rules), on.Proposer ?? {}, rules, onTimer.Proposer),
+        override(Roles.makeLearner(quorums, patience.poll, rules), on.Learner ?? {}, rules, onTimer.Learner),
       ]
     },
   })

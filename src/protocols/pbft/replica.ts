@@ -26,17 +26,7 @@ import * as M from "./messages.ts"
 import { onChecked, onCommit, onPrepare, onPrePrepare, order } from "./ordering.ts"
 import { broadcastStatus, bundle, join, onPropose, onRequest, suspect, withdrawn } from "./requests.ts"
 import { durable, fields, initial, isActive, type State } from "./state.ts"
-import {
-  announce,
-  brings,
-  changeView,
-  isSound,
-  onFetchBatch,
-  onFetchedBatch,
-  onNewView,
-  onViewChange,
-  plan,
-} from "./viewChange.ts"
+import * as ViewChange from "./viewChange.ts"
 
 /** The least number of members such that any two such sets share f + 1. Of 3f + 1 members, that is 2f + 1. */
 export const quorum = (members: number): number => Math.ceil((members + maxLiars(members) + 1) / 2)
@@ -51,9 +41,9 @@ export const rulesOf = ({ checks = false, ...options }: Settings): PbftRules => 
   joinAt: (members) => maxLiars(members) + 1,
   leaveAt: quorum,
   certifies,
-  brings,
-  isSound,
-  plan,
+  brings: ViewChange.brings,
+  isSound: ViewChange.isSound,
+  plan: ViewChange.plan,
 })
 
 const between = [
@@ -81,7 +71,7 @@ type Handler<M> = (state: State, message: M, context: Context) => Action
 
 /** Does what the latest messages have made possible. Requests that have arrived together share a slot. */
 function* onDrained(state: State, context: Context): Action {
-  const inView = yield* announce(yield* changeView(yield* join(state, context), context), context)
+  const inView = yield* ViewChange.announce(yield* ViewChange.changeView(yield* join(state, context), context), context)
   return yield* order(yield* bundle(inView, context), context)
 }
 
@@ -139,10 +129,10 @@ export const replicaOf = (rules: PbftRules): Role.Role<State, Between | Local> =
       Commit: fromPeer(onCommit),
       Checkpoint: fromPeer(onCheckpoint),
       Stable: fromPeer(onStable),
-      ViewChange: fromPeer(onViewChange),
-      NewView: fromPeer(onNewView),
-      FetchBatch: fromPeer(onFetchBatch),
-      FetchedBatch: fromPeer(onFetchedBatch),
+      ViewChange: fromPeer(ViewChange.onViewChange),
+      NewView: fromPeer(ViewChange.onNewView),
+      FetchBatch: fromPeer(ViewChange.onFetchBatch),
+      FetchedBatch: fromPeer(ViewChange.onFetchedBatch),
       Status: fromPeer(onStatus),
       Fetch: fromPeer(onFetch),
       Slots: fromPeer(onSlots),

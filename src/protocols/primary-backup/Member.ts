@@ -15,16 +15,8 @@ import { answers } from "../log/handlers.ts"
 import * as Decree from "./Decree.ts"
 import { NewView, type Ping } from "./messages.ts"
 import * as Roster from "./Roster.ts"
-import {
-  fields as serverFields,
-  idOf,
-  makeServer,
-  type Own,
-  pingOf,
-  received,
-  type ServerOptions,
-  type ServerState,
-} from "./Server.ts"
+import * as Server from "./Server.ts"
+import type { Own, ServerOptions, ServerState } from "./Server.ts"
 import { nextView, type Policy } from "./succession.ts"
 import { includes, isSame, serversOf, type View } from "./View.ts"
 
@@ -34,9 +26,9 @@ export interface MemberState extends ServerState {
   readonly decree: Decree.Decree
 }
 
-const fields = { ...serverFields, roster: Roster.Roster, decree: Decree.Decree }
-const receives = Message.union([...received, Decree.Paxos])
-const sends = Message.union([...received, ...answers, Decree.Paxos])
+const fields = { ...Server.fields, roster: Roster.Roster, decree: Decree.Decree }
+const receives = Message.union([...Server.received, Decree.Paxos])
+const sends = Message.union([...Server.received, ...answers, Decree.Paxos])
 
 type Action = AnyProgram<MemberState>
 
@@ -100,7 +92,7 @@ function* pinged(state: MemberState, ping: Ping, context: StepContext, parts: Pa
 /** Only the servers of the view take part. So a node that has lost its promises with its disk does not. */
 function* vote(state: MemberState, { instance, message }: Decree.Paxos, context: StepContext, parts: Parts): Action {
   const { view } = state
-  if (instance !== view.number + 1 || !includes(view, idOf(state, context))) return state
+  if (instance !== view.number + 1 || !includes(view, Server.idOf(state, context))) return state
   const decree = yield* Decree.handle(state.decree, view, message, context)
   const next = Decree.chosen(decree)
   return next === undefined ? { ...state, decree } : yield* enter(state, next, context, parts)
@@ -114,7 +106,7 @@ export const makeMember = (
   options: ServerOptions & Policy,
   firstView?: Parts["firstView"],
 ): Role<MemberState, Common | Own | Decree.Paxos> => {
-  const server = makeServer(options, "all members")
+  const server = Server.makeServer(options, "all members")
   const parts = { server, options, firstView }
   return {
     ...server,
@@ -154,7 +146,7 @@ export const withElectionTimeout = (member: Role<MemberState>): Role<MemberState
   function* timeOut(state: MemberState, context: StepContext): AnyProgram<MemberState> {
     const waiting = yield* member.handle(state, { _tag: "Timer", name: "Election" }, context) ?? ignore(state)
     const roster = waiting.roster.filter(({ ping }) => !isSame(ping.server, waiting.view.primary))
-    const ping = { _tag: "Message", message: pingOf(waiting, context) } as const
+    const ping = { _tag: "Message", message: Server.pingOf(waiting, context) } as const
     return yield* member.handle({ ...waiting, roster }, ping, context) ?? ignore(waiting)
   }
   return {

@@ -28,15 +28,7 @@ import * as Shared from "../log/handlers.ts"
 import { onHeartbeat } from "../log/heartbeat.ts"
 import { type Confirm, ProposalsDecided } from "../log/messages.ts"
 import * as Ordered from "../log/ordered/replica.ts"
-import {
-  answerCatchUp,
-  append,
-  appended,
-  broadcastHeartbeat,
-  fillSlots,
-  lead,
-  learn,
-} from "../log/ordered/replication.ts"
+import * as Replication from "../log/ordered/replication.ts"
 import {
   type Append,
   type Appended,
@@ -120,7 +112,7 @@ const rulesOf = (options: ReplicaOptions): PrimaryBackupRules => ({
     yield* reply(WrongView({ view: state.view }))
     return state
   },
-  learn: (state, _, chosen) => learn(state, chosen),
+  learn: (state, _, chosen) => Replication.learn(state, chosen),
   question: ({ chosen }) => ({ first: chosen }),
   wouldVote: () => false,
   stand: Role.ignore,
@@ -178,7 +170,7 @@ function* begin(state: ServerState, context: StepContext, rules: PrimaryBackupRu
   const [within] = withinView(state, context, rules)
   // With these quorums nothing leaves before the view is on disk, and nothing is decided without its clients.
   const held = { ...rules, quorums: { phase1: 1, phase2: Infinity } }
-  const begun = yield* lead<ServerState>({ ...state, inStep: view.number }, within, held)
+  const begun = yield* Replication.lead<ServerState>({ ...state, inStep: view.number }, within, held)
   if (begun.mode._tag !== "Leader") return begun
   const waiting = before._tag === "Leader" ? before.inFlight : begun.mode.inFlight
   const end = Slot.make(Log.endIndex(begun.log))
@@ -319,7 +311,7 @@ export const makeServer = (
     },
     on: {
       ...shared.on,
-      Append: fromPrimary(append, rules),
+      Append: fromPrimary(Replication.append, rules),
       Heartbeat: fromPrimary(onHeartbeat, rules),
       Confirm: fromPrimary(confirm, rules),
       Part: fromPrimary(takePart, rules),
@@ -342,16 +334,19 @@ export const makeServer = (
     modes: {
       Leader: {
         on: {
-          Appended: (state, message, context) => appended(state, message, ...withinView(state, context, rules)),
+          Appended: (state, message, context) =>
+            Replication.appended(state, message, ...withinView(state, context, rules)),
           Confirmed: (state, message, context) =>
             Reading.confirmed(state, message, ...withinView(state, context, rules)),
-          CatchUp: (state, message, context) => answerCatchUp(state, message, context, rules),
+          CatchUp: (state, message, context) => Replication.answerCatchUp(state, message, context, rules),
           Resign: (state, _, context) => resign(state, context, rules, options, pings),
         },
-        onTimer: { Heartbeat: (state, context) => broadcastHeartbeat(state, ...withinView(state, context, rules)) },
+        onTimer: {
+          Heartbeat: (state, context) => Replication.broadcastHeartbeat(state, ...withinView(state, context, rules)),
+        },
         *onDrained(state, context) {
           const within = withinView(state, context, rules)
-          const filled = yield* fillSlots(state, ...within)
+          const filled = yield* Replication.fillSlots(state, ...within)
           return yield* Reading.serveReads(options.ackEarly ? yield* acknowledgeEarly(filled) : filled, ...within)
         },
       },

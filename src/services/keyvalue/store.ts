@@ -9,18 +9,7 @@ import * as Table from "../../model/Table.ts"
 import type { Call } from "../../replicated/ReplicatedService.ts"
 import * as Leases from "../Leases.ts"
 import { exceeding, type LimitExceeded, unlessRefused } from "../LimitExceeded.ts"
-import {
-  entriesOfRange,
-  entryOverhead,
-  keyLength,
-  keysOfLease,
-  lengthOfStore,
-  lengthOfTransaction,
-  type Limit,
-  maxRangeLength,
-  partsOfTransaction,
-  valueLength,
-} from "../limits.ts"
+import * as Limits from "../limits.ts"
 import {
   type Change,
   type Condition,
@@ -39,14 +28,14 @@ type Keys = Table.Table<string, string>
 
 /** How much an entry adds to the length of the store, if there is one. Its key counts twice, in case a lease holds it too. */
 export const lengthOf = (entry: { readonly key: string; readonly value: string } | undefined): number =>
-  entry === undefined ? 0 : 2 * entry.key.length + entry.value.length + entryOverhead
+  entry === undefined ? 0 : 2 * entry.key.length + entry.value.length + Limits.entryOverhead
 
 /**
  * The approximate size of the store in a snapshot, in UTF-16 units, if no character needs escaping. Every put
  * changes it, so transactions must not lock it.
  */
 export const length = ({ entries, leases }: Store): number =>
-  Table.weight(Table.unlocked(entries)) + entryOverhead * Table.size(Table.unlocked(leases))
+  Table.weight(Table.unlocked(entries)) + Limits.entryOverhead * Table.size(Table.unlocked(leases))
 
 const Entries = Table.schema(Entry, { key: ({ key }) => key, weight: lengthOf, protected: true })
 const Keys = Table.schema(Schema.String, { key: (key) => key, protected: true })
@@ -142,13 +131,13 @@ export const holds = (store: Store, condition: Condition): boolean => {
 /** Reads a range. The result ends early at its limit, or when its values together are too long. */
 export const range = (
   { entries }: Store,
-  { from, limit = entriesOfRange.most, prefix, to }: RangeOf,
+  { from, limit = Limits.entriesOfRange.most, prefix, to }: RangeOf,
   revision: number,
 ): Range => {
   const found: Array<Entry> = []
   let length = 0
   for (const entry of Table.range(entries, { prefix, gte: from, lt: to })) {
-    if (found.length === limit || length > maxRangeLength) return { entries: found, next: entry.key, revision }
+    if (found.length === limit || length > Limits.maxRangeLength) return { entries: found, next: entry.key, revision }
     found.push(entry)
     length += entry.value.length
   }
@@ -162,9 +151,9 @@ export const range = (
  * The limit for the whole store. It is the same on every replica, whatever its memory. A node with less room refuses
  * writes earlier.
  */
-const roomOf = ({ quota }: Call): Limit =>
-  quota === undefined ? lengthOfStore : {
-    what: lengthOfStore.what,
+const roomOf = ({ quota }: Call): Limits.Limit =>
+  quota === undefined ? Limits.lengthOfStore : {
+    what: Limits.lengthOfStore.what,
     least: 0,
     most: quota,
     cure: `delete keys that are no longer needed, or raise the setting "quota"`,
@@ -182,7 +171,7 @@ const growthOf = (store: Store, put: Put): number => lengthOf(put) - lengthOf(en
  * be looked up.
  */
 const refusalOfRoom = (store: Store, put: Put, call: Call): LimitExceeded | undefined =>
-  length(store) + lengthOf(put) <= (call.quota ?? lengthOfStore.most)
+  length(store) + lengthOf(put) <= (call.quota ?? Limits.lengthOfStore.most)
     ? undefined
     : refusalOfGrowth(store, growthOf(store, put), call)
 
@@ -197,12 +186,15 @@ const refusalOfPut = (
   ahead: Ahead,
   { quota }: Call,
 ): LimitExceeded | LeaseNotFound | undefined => {
-  const outOfBounds = exceeding(keyLength, key.length) ??
-    (quota === undefined ? exceeding(valueLength, value.length) : undefined)
+  const outOfBounds = exceeding(Limits.keyLength, key.length) ??
+    (quota === undefined ? exceeding(Limits.valueLength, value.length) : undefined)
   if (outOfBounds !== undefined || id === undefined) return outOfBounds
   const lease = leaseOf(store, id)
   if (lease === undefined) return new LeaseNotFound({ lease: id })
-  return exceeding(keysOfLease, Table.size(lease.holds) + (ahead.get(id) ?? 0) + (Table.has(lease.holds, key) ? 0 : 1))
+  return exceeding(
+    Limits.keysOfLease,
+    Table.size(lease.holds) + (ahead.get(id) ?? 0) + (Table.has(lease.holds, key) ? 0 : 1),
+  )
 }
 
 const refusalOf = (store: Store, writes: ReadonlyArray<Write>, call: Call): WriteRefused | undefined => {
@@ -214,7 +206,7 @@ const refusalOf = (store: Store, writes: ReadonlyArray<Write>, call: Call): Writ
     if (keys.has(key)) return new KeyWrittenTwice({ key })
     keys.add(key)
     if (write._tag === "Delete") {
-      const outOfBounds = exceeding(keyLength, key.length)
+      const outOfBounds = exceeding(Limits.keyLength, key.length)
       if (outOfBounds !== undefined) return outOfBounds
       growth -= lengthOf(entryOf(store, key))
       continue
@@ -227,7 +219,7 @@ const refusalOf = (store: Store, writes: ReadonlyArray<Write>, call: Call): Writ
     if (lease === undefined || entryOf(store, key)?.lease === lease) continue
     ahead.set(lease, (ahead.get(lease) ?? 0) + 1)
   }
-  return exceeding(lengthOfTransaction, ofValues) ?? refusalOfGrowth(store, growth, call)
+  return exceeding(Limits.lengthOfTransaction, ofValues) ?? refusalOfGrowth(store, growth, call)
 }
 
 /** Fails unless this value can be written. */
@@ -236,7 +228,7 @@ export const checkPut = (store: Store, put: Put, call: Call): Effect.Effect<void
 
 /** Fails unless a lease can be granted. */
 export const checkGrant = (store: Store, call: Call): Effect.Effect<void, LimitExceeded> =>
-  unlessRefused(refusalOfGrowth(store, entryOverhead, call))
+  unlessRefused(refusalOfGrowth(store, Limits.entryOverhead, call))
 
 /** Fails unless a transaction can make these writes. */
 export const checkWrites = (
@@ -244,4 +236,4 @@ export const checkWrites = (
   writes: ReadonlyArray<Write>,
   call: Call,
 ): Effect.Effect<void, WriteRefused> =>
-  unlessRefused(exceeding(partsOfTransaction, writes.length) ?? refusalOf(store, writes, call))
+  unlessRefused(exceeding(Limits.partsOfTransaction, writes.length) ?? refusalOf(store, writes, call))

@@ -24,17 +24,8 @@ import type { StepContext } from "../../role/Step.ts"
 import type { Overridden } from "../../role/variants.ts"
 import * as Model from "../explore/Model.ts"
 import { always, type Property, sometimes } from "../explore/Property.ts"
-import {
-  agreement,
-  decisions,
-  linearizableReads,
-  ofSnapshots,
-  partOf,
-  type Readings,
-  readings,
-  someDecision,
-  validity,
-} from "./logProperties.ts"
+import * as Properties from "./logProperties.ts"
+import { decisions, partOf, type Readings, readings } from "./logProperties.ts"
 import { client } from "./standard/WorldConfig.ts"
 
 /**
@@ -298,14 +289,14 @@ const propertiesOf = <State extends Replaceable, Own extends Message.Any>(
   { proposed, quorums, role }: Stage<State, Own>,
   { reaches = {} }: World<State, Own>,
 ): ReadonlyArray<Property<Decisions>> => [
-  agreement,
-  validity(proposed),
+  Properties.agreement,
+  Properties.validity(proposed),
   ...Object.entries(invariants).map(([what, holds]) => always<Decisions>(what, (view) => holds(view.states(role)))),
   always("a decided command is held by a quorum, except for a node that lost its disk", (view) => {
     const replicas = view.states(role)
     return decidedIsHeld(replicas, quorums.phase2 - replicas.filter(({ whole }) => !whole).length)
   }),
-  someDecision,
+  Properties.someDecision,
   ...Object.entries(reaches).map(([what, reached]) =>
     sometimes<Decisions>(what, (view) => reached(view.states(role), view.history))
   ),
@@ -355,8 +346,8 @@ export const readsOn = <State extends object, Own extends Message.Any>(
     clients: asked,
     history: readings,
     properties: [
-      ...linearizableReads,
-      agreement,
+      ...Properties.linearizableReads,
+      Properties.agreement,
       ...Object.entries(reaches).map(([what, reached]) => sometimes<Readings>(what, ({ history }) => reached(history))),
     ],
   })
@@ -405,6 +396,6 @@ export const snapshots = <State extends Replaceable, Own extends Message.Any>(
     name,
     actions: [compaction(role, compacts)],
     history: decisions,
-    properties: [...propertiesOf(subject, staged, options), ...ofSnapshots(role)],
+    properties: [...propertiesOf(subject, staged, options), ...Properties.ofSnapshots(role)],
   })
 }

@@ -11,22 +11,8 @@ import * as Table from "../../../model/Table.ts"
 import { ReadOnly } from "../../../replicated/ReplicatedService.ts"
 import { fitting, keyOf, Millis, sweep } from "../rows.ts"
 import { Address, Entity, keyOfAddress, type Message } from "./Mail.ts"
-import {
-  claim,
-  claimedIn,
-  deliveryOf,
-  discard,
-  dueAt,
-  endedBefore,
-  isOpenTo,
-  ofMessages,
-  pendingRequestsOf,
-  readyFor,
-  reopen,
-  repliesOf,
-  requestsOf,
-  unclaim,
-} from "./messages.ts"
+import * as Messages from "./messages.ts"
+import { claimedIn, deliveryOf, ofMessages, pendingRequestsOf, unclaim } from "./messages.ts"
 import { asked, claiming, delivery, replying, saving, Strings } from "./procedures.ts"
 import type { Handlers } from "./State.ts"
 
@@ -53,19 +39,19 @@ export const handlers: Handlers<typeof Procedures> = {
   Save: (state, envelope, call) => ofMessages.Post(state, envelope, call),
   SaveReplies: (state, replies, call) => ofMessages.Answer(state, replies, call),
   *Reopen(state, asked) {
-    const [mail] = reopen(state.mail, asked, Infinity)
+    const [mail] = Messages.reopen(state.mail, asked, Infinity)
     return [{ ...state, mail }, undefined]
   },
   *Claim(state, asked) {
-    const [{ limit, nowMs }, isOpen] = [asked, isOpenTo(state, asked)]
+    const [{ limit, nowMs }, isOpen] = [asked, Messages.isOpenTo(state, asked)]
     const entities = asked.entities && new Set(asked.entities)
     const isWanted = (message: Message) =>
       isOpen(message.shard) && message.deliverAtMs <= nowMs && (entities?.has(keyOfAddress(message)) ?? true)
-    const oldest = [readyFor(state.mail, isOpen, null), dueAt(state.mail, nowMs)]
+    const oldest = [Messages.readyFor(state.mail, isOpen, null), Messages.dueAt(state.mail, nowMs)]
       .flatMap((messages) => Array.from(Iterable.take(Iterable.filter(messages, isWanted), limit)))
       .sort((a, b) => a.order - b.order)
     const claimed = fitting(oldest.slice(0, limit), ({ json }) => json.length)
-    const mail = claim(state.mail, claimed, nowMs)
+    const mail = Messages.claim(state.mail, claimed, nowMs)
     return [{ ...state, mail }, claimed.map((message) => deliveryOf(mail, message))]
   },
   *UnclaimShards(state, { shards }) {
@@ -76,11 +62,11 @@ export const handlers: Handlers<typeof Procedures> = {
   },
   *SweepEntity(state, { entityId, entityType }) {
     const requests = sweep(Table.range(state.mail.messages, { index: "entity", prefix: keyOf(entityType, entityId) }))
-    return [{ ...state, mail: discard(state.mail, requests) }, requests.length]
+    return [{ ...state, mail: Messages.discard(state.mail, requests) }, requests.length]
   },
   *SweepEnded(state, { beforeMs, entityType, limit }) {
-    const requests = sweep(Iterable.take(endedBefore(state.mail, entityType, beforeMs), limit))
-    return [{ ...state, mail: discard(state.mail, requests) }, requests.length]
+    const requests = sweep(Iterable.take(Messages.endedBefore(state.mail, entityType, beforeMs), limit))
+    return [{ ...state, mail: Messages.discard(state.mail, requests) }, requests.length]
   },
   *Pending(state, { nowMs, requestIds }) {
     return [state, pendingRequestsOf(state.mail, requestIds, nowMs).map((request) => deliveryOf(state.mail, request))]
@@ -91,8 +77,8 @@ export const handlers: Handlers<typeof Procedures> = {
   },
   *Replies(state, { requestIds, which }) {
     const replies = Iterable.flatMap(
-      requestsOf(state.mail, requestIds),
-      (request) => repliesOf(state.mail, request, which),
+      Messages.requestsOf(state.mail, requestIds),
+      (request) => Messages.repliesOf(state.mail, request, which),
     )
     return [state, Array.from(replies, ({ json }) => json)]
   },

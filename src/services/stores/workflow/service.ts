@@ -15,53 +15,26 @@ import * as Admin from "./admin.ts"
 import { type Execution, initial, keyOfStep, signal, State, withoutSetbacks } from "./Execution.ts"
 import * as Older from "./older.ts"
 import { Procedures } from "./procedures.ts"
-import {
-  andThen,
-  answering,
-  assignedLength,
-  assignmentOf,
-  clear,
-  complete,
-  countFailure,
-  end,
-  enqueue,
-  extended,
-  fence,
-  fire,
-  hasReady,
-  heldBy,
-  lapse,
-  type Moved,
-  newsOf,
-  noteLoss,
-  pageOf,
-  postpone,
-  resultOf,
-  resume,
-  retryChild,
-  start,
-  store,
-  take,
-  tidy,
-} from "./transitions.ts"
+import * as Transitions from "./transitions.ts"
+import { andThen, answering, extended, fence, heldBy, type Moved, newsOf, resultOf, store } from "./transitions.ts"
 
 /** Moves on an execution whose time has come. */
 const expire = Effect.fnUntraced(function* (state: State, execution: Execution): Effect.fn.Return<Moved> {
   const [{ stage }, nowMs] = [execution, yield* Clock.currentTimeMillis]
   switch (stage._tag) {
     case "Leased":
-      return yield* lapse(state, execution, stage, nowMs)
+      return yield* Transitions.lapse(state, execution, stage, nowMs)
     case "Running":
-      yield* noteLoss(execution)
-      return enqueue(state, execution, 0)
+      yield* Transitions.noteLoss(execution)
+      return Transitions.enqueue(state, execution, 0)
     case "Delayed":
-      return enqueue(state, execution, nowMs)
+      return Transitions.enqueue(state, execution, nowMs)
     case "Ended":
-      if (stage.tidyMs !== undefined) return [tidy(state, execution, stage, nowMs), []]
-      if (stage.hasFailed !== undefined) return clear(state, execution, false, nowMs)
+      if (stage.tidyMs !== undefined) return [Transitions.tidy(state, execution, stage, nowMs), []]
+      if (stage.hasFailed !== undefined) return Transitions.clear(state, execution, false, nowMs)
       return [{ ...state, executions: Table.remove(state.executions, execution.key) }, []]
     case "Clearing":
-      return clear(state, execution, stage.restarts, nowMs)
+      return Transitions.clear(state, execution, stage.restarts, nowMs)
     default:
       return violated(`an execution that is ${stage._tag} is never due`)
   }
@@ -84,8 +57,8 @@ export const Workflows = ReplicatedService.make("EffectWorkflows", {
       const above = parent === null ? undefined : find(state.executions, parent)
       const placed = above === undefined ? asked : { ...asked, depth: (above.depth ?? 0) + 1 }
       const [key, nowMs] = [keyOf(asked.workflow, asked.id), yield* Clock.currentTimeMillis]
-      const retried: Moved = above === undefined ? [state, []] : retryChild(state, key, above, nowMs)
-      const moved = andThen(retried, (next) => start(next, placed, parent, nowMs))
+      const retried: Moved = above === undefined ? [state, []] : Transitions.retryChild(state, key, above, nowMs)
+      const moved = andThen(retried, (next) => Transitions.start(next, placed, parent, nowMs))
       return answering(moved, resultOf(moved[0], key))
     },
     *ReadResult(state, { key }) {
@@ -94,11 +67,11 @@ export const Workflows = ReplicatedService.make("EffectWorkflows", {
     *Resume(state, { interruption, key }) {
       const known = find(state.executions, key)
       if (known === undefined) return [state, undefined]
-      return answering(resume(state, known, interruption, yield* Clock.currentTimeMillis), undefined)
+      return answering(Transitions.resume(state, known, interruption, yield* Clock.currentTimeMillis), undefined)
     },
     *Resolve(state, { ticket, ...step }) {
       if (ticket !== null) yield* fence(state, ticket)
-      return answering(complete(state, step, yield* Clock.currentTimeMillis), undefined)
+      return answering(Transitions.complete(state, step, yield* Clock.currentTimeMillis), undefined)
     },
     *ReadStep(state, step) {
       return [state, find(state.steps, keyOfStep(step))?.json ?? null]
@@ -115,13 +88,18 @@ export const Workflows = ReplicatedService.make("EffectWorkflows", {
     },
     *Take(state, wanted) {
       const nowMs = yield* Clock.currentTimeMillis
-      const [next, taken, own] = yield* take(state, wanted, (line) => fitting(line, assignedLength), nowMs)
-      const assignments = taken.map((held) => assignmentOf(state, held))
+      const [next, taken, own] = yield* Transitions.take(
+        state,
+        wanted,
+        (line) => fitting(line, Transitions.assignedLength),
+        nowMs,
+      )
+      const assignments = taken.map((held) => Transitions.assignmentOf(state, held))
       const kept = own.map(({ stage }) => stage.ticket)
-      return [next, { assignments, kept, hasMore: hasReady(next, wanted.workflow) }]
+      return [next, { assignments, kept, hasMore: Transitions.hasReady(next, wanted.workflow) }]
     },
     *ReadSteps(state, { after, execution }) {
-      return [state, pageOf(state, execution, after)]
+      return [state, Transitions.pageOf(state, execution, after)]
     },
     *Extend(state, { tickets }) {
       const [found, nowMs] = [tickets.map((ticket) => heldBy(state, ticket)), yield* Clock.currentTimeMillis]
@@ -140,27 +118,27 @@ export const Workflows = ReplicatedService.make("EffectWorkflows", {
     *Pause(state, { awaited, problem, result, seen, ticket }) {
       const [held, sinceMs] = [yield* fence(state, ticket), yield* Clock.currentTimeMillis]
       if (held.stage.events > seen) return [state, newsOf(held)]
-      if (problem !== null) yield* countFailure(held)
+      if (problem !== null) yield* Transitions.countFailure(held)
       const stage = { _tag: "Suspended", result, hasFailed: problem !== null, sinceMs, awaited } as const
       const suspended = { ...withoutSetbacks(held), ...problem !== null && { problem }, stage }
       return [store(state, suspended), null, [signal.result(held.key)]]
     },
     *Finish(state, { ticket, ...ending }) {
       const held = yield* fence(state, ticket)
-      if (ending.problem !== null && held.interruption === "none") yield* countFailure(held)
-      return answering(end(state, held, ending, yield* Clock.currentTimeMillis), undefined)
+      if (ending.problem !== null && held.interruption === "none") yield* Transitions.countFailure(held)
+      return answering(Transitions.end(state, held, ending, yield* Clock.currentTimeMillis), undefined)
     },
     *Release(state, { problem, ticket }) {
       const [held, nowMs] = [heldBy(state, ticket), yield* Clock.currentTimeMillis]
       if (held === undefined) return [state, undefined]
       // It keeps its place in line.
-      if (problem === null) return answering(enqueue(state, held, held.stage.sinceMs), undefined)
-      return answering(yield* postpone(state, held, problem, nowMs), undefined)
+      if (problem === null) return answering(Transitions.enqueue(state, held, held.stage.sinceMs), undefined)
+      return answering(yield* Transitions.postpone(state, held, problem, nowMs), undefined)
     },
   },
   onDue: {
     *timers(state, { step }) {
-      return fire(state, step, yield* Clock.currentTimeMillis)
+      return Transitions.fire(state, step, yield* Clock.currentTimeMillis)
     },
     executions: expire,
   },
@@ -173,7 +151,7 @@ export const Workflows = ReplicatedService.make("EffectWorkflows", {
     *onDue(state) {
       const nowMs = yield* Clock.currentTimeMillis
       const timer = Table.first(state.timers, { index: "due", lte: nowMs })
-      if (Option.isSome(timer)) return fire(state, timer.value.step, nowMs)
+      if (Option.isSome(timer)) return Transitions.fire(state, timer.value.step, nowMs)
       const execution = Option.getOrUndefined(Table.first(state.executions, { index: "due" }))
       return yield* expire(state, execution ?? violated("a deadline has come, but no timer or execution is due"))
     },

@@ -6,13 +6,7 @@
  */
 import { Array as Arr, Effect, Iterable, Metric, Option, Struct } from "effect"
 import * as Table from "../../../model/Table.ts"
-import {
-  defaultRetentionMs,
-  maxDeletedSteps,
-  maxRowsPerCall,
-  maxSetbacks,
-  maxSetbacksWhenInterrupted,
-} from "../../limits.ts"
+import * as Limits from "../../limits.ts"
 import { find, keyOf, without } from "../rows.ts"
 import {
   type Ended,
@@ -153,10 +147,10 @@ export const announceEnd = (state: State, { key, parents }: Execution, nowMs: nu
 /** Deletes a portion of the steps and timers of an execution. Says whether that was all. */
 const forget = ({ executions, steps, timers }: State, key: string): readonly [State, isDone: boolean] => {
   const own = { prefix: keyOf(key) }
-  const someSteps = Array.from(Iterable.take(Table.range(steps, own), maxDeletedSteps))
-  const someTimers = Array.from(Iterable.take(Table.range(timers, own), maxDeletedSteps))
+  const someSteps = Array.from(Iterable.take(Table.range(steps, own), Limits.maxDeletedSteps))
+  const someTimers = Array.from(Iterable.take(Table.range(timers, own), Limits.maxDeletedSteps))
   const next = { executions, steps: without(steps, someSteps), timers: without(timers, someTimers) }
-  return [next, someSteps.length < maxDeletedSteps && someTimers.length < maxDeletedSteps]
+  return [next, someSteps.length < Limits.maxDeletedSteps && someTimers.length < Limits.maxDeletedSteps]
 }
 
 /** When the next portion is due: at once, but at another time than the last one, as a due row must be. */
@@ -194,7 +188,7 @@ const interrupted = '{"_tag":"Complete","exit":{"_tag":"Failure","cause":[{"_tag
 /** Ends an execution as interrupted, without running its code. */
 export const abort = (state: State, execution: Execution, problem: string, nowMs: number): Moved => {
   const { stage } = execution
-  const ending = { result: interrupted, problem, keptMs: defaultRetentionMs }
+  const ending = { result: interrupted, problem, keptMs: Limits.defaultRetentionMs }
   return andThen(
     end(state, { ...execution, interruption: "unsafe" }, ending, nowMs),
     (next) => [next, "ticket" in stage ? [signal.news(stage.ticket)] : []],
@@ -279,7 +273,7 @@ const setBack = (execution: Execution, problem: string): Execution => ({
 
 /** Whether an execution has used up its attempts. */
 const isExhausted = ({ interruption, setbacks = 0 }: Execution): boolean =>
-  setbacks >= (interruption === "none" ? maxSetbacks : maxSetbacksWhenInterrupted)
+  setbacks >= (interruption === "none" ? Limits.maxSetbacks : Limits.maxSetbacksWhenInterrupted)
 
 /** The multiples of the golden ratio spread evenly over an interval, however few or many there are. */
 const golden = (Math.sqrt(5) - 1) / 2
@@ -394,7 +388,7 @@ interface Size {
 }
 
 /** Any one step fits into a page of this size. */
-const whole: Size = { rows: maxRowsPerCall, length: 8 * 2 ** 20 }
+const whole: Size = { rows: Limits.maxRowsPerCall, length: 8 * 2 ** 20 }
 
 /** The page that comes with an assignment. Most executions have no more. */
 const short: Size = { rows: 64, length: 2 ** 16 }

@@ -7,11 +7,7 @@ import { checkOptions, type Forms } from "../../../internal/options.ts"
 import { NodeId } from "../../../model/NodeId.ts"
 import { BeginCommit, Vote } from "../../../protocols/commit/messages.ts"
 import type { State } from "../../../protocols/commit/participating.ts"
-import {
-  makeAcceptor,
-  makeLeader,
-  makeParticipant as makePaxosParticipant,
-} from "../../../protocols/paxos-commit/roles.ts"
+import * as PaxosCommit from "../../../protocols/paxos-commit/roles.ts"
 import { makeSite } from "../../../protocols/three-phase-commit/Site.ts"
 import { makeCoordinator, makeParticipant } from "../../../protocols/two-phase-commit/roles.ts"
 import * as Role from "../../../role/Role.ts"
@@ -172,14 +168,14 @@ export const threePhase = (name: string, options: ThreePhaseWorld = {}): Model.M
 
 /** A world for Paxos Commit. A role that you give replaces the real one. */
 export interface PaxosWorld extends World {
-  readonly acceptor?: typeof makeAcceptor
+  readonly acceptor?: typeof PaxosCommit.makeAcceptor
 }
 
 /** Paxos Commit, with the coordinators `c1`, `c2` and `c3`. */
 export const paxos = (name: string, options: PaxosWorld = {}): Model.Model<Losses> => {
   checkOptions("CommitWorlds.paxos", options, { ...forms, acceptor: "function" }, "misspellings")
-  const { acceptor = makeAcceptor, ...world } = options
+  const { acceptor = PaxosCommit.makeAcceptor, ...world } = options
   const coordinators = names("c", 3)
-  const nodes = Model.everywhere(coordinators, makeLeader(coordinators, timeout), acceptor(coordinators))
-  return modelOf(name, world, makePaxosParticipant(coordinators, timeout), nodes)
+  const nodes = Model.everywhere(coordinators, PaxosCommit.makeLeader(coordinators, timeout), acceptor(coordinators))
+  return modelOf(name, world, PaxosCommit.makeParticipant(coordinators, timeout), nodes)
 }

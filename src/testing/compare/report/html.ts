@@ -8,22 +8,8 @@ import { DateTime } from "effect"
 import { escapeHtml as escape } from "../../../internal/escape.ts"
 import { invariant } from "../../../internal/invariant.ts"
 import { marked, warningsOf } from "./marks.ts"
-import {
-  type Axis,
-  type BenchReport,
-  formatCell,
-  formatColumn,
-  formatElapsed,
-  formatMachine,
-  formatNumber,
-  isNumeric,
-  type Plot,
-  type Section,
-  type Series,
-  type SuiteReport,
-  type SuiteResult,
-  type Table,
-} from "./Report.ts"
+import * as Report from "./Report.ts"
+import type { Axis, BenchReport, Plot, Section, Series, SuiteReport, SuiteResult, Table } from "./Report.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The colours of series. They are CSS variables, so the theme of the page sets them.
@@ -162,7 +148,7 @@ interface Frame {
 }
 
 const tooltip = ({ name }: Series, { x, y }: Series["points"][number]): string =>
-  `<title>${escape(`${name}, ${labelOf(x)}: ${formatNumber(y)}`)}</title>`
+  `<title>${escape(`${name}, ${labelOf(x)}: ${Report.formatNumber(y)}`)}</title>`
 
 /** The bars of a category stand side by side, without gaps for the series that lack it. */
 const bars = ({ series: all }: Plot, { band, x, y }: Frame, colorOf: Palette): ReadonlyArray<string> => {
@@ -173,7 +159,7 @@ const bars = ({ series: all }: Plot, { band, x, y }: Frame, colorOf: Palette): R
       const middle = x(point.x) + (group.indexOf(series) - (group.length - 1) / 2) * pitch
       const top = Math.min(y(point.y), y(0))
       const bar = { x: middle - 0.45 * pitch, y: top, width: 0.9 * pitch, height: Math.abs(y(0) - y(point.y)), rx: 2 }
-      const figure = formatNumber(point.y)
+      const figure = Report.formatNumber(point.y)
       return [
         svgElement("rect", { ...bar, fill: colorOf(series) }, tooltip(series, point)),
         ...figure.length * characterWidth <= pitch ? [text(middle, top - 5, figure)] : [],
@@ -293,12 +279,15 @@ export const withCode: Prose = (text) => escape(text).replace(/`([^`]+)`/g, "<co
 const element = (tag: string, ...children: ReadonlyArray<string>): string => `<${tag}>${children.join("\n")}</${tag}>`
 
 const tableHtml = (table: Table, prose: Prose): string => {
-  const numeric = isNumeric(table)
+  const numeric = Report.isNumeric(table)
   const cell = (tag: "td" | "th") => (text: string, index: number) =>
     `<${tag}${numeric[index] === true ? ' class="figure"' : ""}>${prose(text)}</${tag}>`
-  const head = table.columns.map(formatColumn).map(cell("th"))
+  const head = table.columns.map(Report.formatColumn).map(cell("th"))
   const rows = table.rows.map((row) =>
-    element("tr", ...table.columns.map((column, index) => formatCell(row[index] ?? null, column)).map(cell("td")))
+    element(
+      "tr",
+      ...table.columns.map((column, index) => Report.formatCell(row[index] ?? null, column)).map(cell("td")),
+    )
   )
   return `<div class="wide">${
     element("table", element("thead", element("tr", ...head)), element("tbody", ...rows))
@@ -344,7 +333,7 @@ const reportHtml = (prose: Prose, { notes, safety = [], sections }: SuiteReport)
 
 const suiteHtml = (prose: Prose) => (result: SuiteResult): string =>
   `<article id="${escape(result.name)}">
-<h2>${escape(result.title)} <small>${escape(result.name)}, ${formatElapsed(result.elapsedMs)}</small></h2>
+<h2>${escape(result.title)} <small>${escape(result.name)}, ${Report.formatElapsed(result.elapsedMs)}</small></h2>
 <p>${escape(result.description)}</p>
 ${result._tag === "Failed" ? `<pre class="failed">${escape(result.cause)}</pre>` : reportHtml(prose, result.report)}
 </article>`
@@ -365,7 +354,7 @@ export const html = (report: BenchReport, prose: Prose = escape): string =>
 <header>
 <h1>Synod bench</h1>
 <p class="measured">${DateTime.formatIso(report.startedAt)}${report.quick ? ", quick run" : ""}<br>
-${escape(formatMachine(report.machine))}</p>
+${escape(Report.formatMachine(report.machine))}</p>
 ${
     element(
       "nav",

@@ -7,26 +7,17 @@ import { DateTime } from "effect"
 import { markdownTable } from "markdown-table"
 import stringWidth from "string-width"
 import { marked, warningsOf } from "./marks.ts"
-import {
-  type BenchReport,
-  formatCell,
-  formatColumn,
-  formatElapsed,
-  formatMachine,
-  isNumeric,
-  type Section,
-  type SuiteResult,
-  type Table,
-} from "./Report.ts"
+import * as Report from "./Report.ts"
+import type { BenchReport, Section, SuiteResult, Table } from "./Report.ts"
 
 /** A table with its figures aligned right. */
 export const tableText = (table: Table): string =>
   markdownTable(
     [
-      table.columns.map(formatColumn),
-      ...table.rows.map((row) => table.columns.map((column, index) => formatCell(row[index] ?? null, column))),
+      table.columns.map(Report.formatColumn),
+      ...table.rows.map((row) => table.columns.map((column, index) => Report.formatCell(row[index] ?? null, column))),
     ].map((row) => row.map((text) => text.replaceAll("|", "\\|"))),
-    { align: isNumeric(table).map((numeric) => numeric ? "r" : "l"), stringLength: stringWidth },
+    { align: Report.isNumeric(table).map((numeric) => numeric ? "r" : "l"), stringLength: stringWidth },
   )
 
 /** Joins the parts that are not empty, with blank lines between them. */
@@ -53,7 +44,7 @@ export const sectionText = (section: Section): string =>
 /** The results of a suite, or the reason for its failure. */
 export const suiteText = (result: SuiteResult): string => {
   const head = paragraphs(
-    `## ${result.title} (${result.name}, ${formatElapsed(result.elapsedMs)})`,
+    `## ${result.title} (${result.name}, ${Report.formatElapsed(result.elapsedMs)})`,
     wrap(result.description),
   )
   if (result._tag === "Failed") return paragraphs(head, `Failed: ${result.cause}`)
@@ -66,5 +57,5 @@ export const suiteText = (result: SuiteResult): string => {
 export const headText = (report: BenchReport): string =>
   paragraphs(
     `# Synod bench, ${DateTime.formatIso(report.startedAt)}${report.quick ? " (quick)" : ""}`,
-    formatMachine(report.machine),
+    Report.formatMachine(report.machine),
   )
