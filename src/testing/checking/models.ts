@@ -30,21 +30,23 @@ const describeCall = (input: string, output: Schema.Json | undefined, nothing?: 
 /** Whole amounts of money, by account. */
 export type Balances = { readonly [account: string]: number }
 
+const account = Schema.String
+const amount = Schema.Natural
+const bound = Schema.optionalKey(Schema.String)
+
+const BankInput = Schema.Union([
+  Schema.TaggedStruct("Deposit", { account, amount }),
+  Schema.TaggedStruct("Withdraw", { account, amount }),
+  Schema.TaggedStruct("Balance", { account }),
+  Schema.TaggedStruct("Range", { from: bound, to: bound }),
+])
 /** The operations of a bank. A range includes `from` and excludes `to`; a missing bound does not limit it. */
-export type BankInput =
-  | { readonly _tag: "Deposit"; readonly account: string; readonly amount: number }
-  | { readonly _tag: "Withdraw"; readonly account: string; readonly amount: number }
-  | { readonly _tag: "Balance"; readonly account: string }
-  | { readonly _tag: "Range"; readonly from?: string; readonly to?: string }
+export type BankInput = typeof BankInput.Type
 
 /** The output of an operation. */
 export type BankOutput = Balances | number | boolean | null
 
 type Accounts = ReadonlyMap<string, number>
-
-const account = Schema.String
-const amount = Schema.Natural
-const bound = Schema.optionalKey(Schema.String)
 
 const sorted = (accounts: Accounts) => [...accounts].sort(([a], [b]) => a < b ? -1 : 1)
 
@@ -73,12 +75,7 @@ const bankStep = (accounts: Accounts, input: BankInput, output: BankOutput | und
  */
 export const bank = (initial: Balances): Model<ReadonlyMap<string, number>, BankInput, BankOutput> => ({
   name: "bank",
-  input: Schema.Union([
-    Schema.TaggedStruct("Deposit", { account, amount }),
-    Schema.TaggedStruct("Withdraw", { account, amount }),
-    Schema.TaggedStruct("Balance", { account }),
-    Schema.TaggedStruct("Range", { from: bound, to: bound }),
-  ]),
+  input: BankInput,
   output: Schema.Union([Schema.Record(Schema.String, Schema.Int), Schema.Int, Schema.Boolean, Schema.Null]),
   initial: new Map(Object.entries(initial)),
   step: bankStep,
@@ -102,20 +99,14 @@ export const bank = (initial: Balances): Model<ReadonlyMap<string, number>, Bank
 // ---------------------------------------------------------------------------------------------------------------------
 // Registers, with and without compare-and-swap.
 
+const RegisterInput = Schema.Union([Schema.TaggedStruct("Read", {}), Schema.TaggedStruct("Write", { value: Value })])
 /** The operations of a register. */
-export type RegisterInput =
-  | { readonly _tag: "Read" }
-  | { readonly _tag: "Write"; readonly value: Value }
-
-const registerInputs = [
-  Schema.TaggedStruct("Read", {}),
-  Schema.TaggedStruct("Write", { value: Value }),
-] as const
+export type RegisterInput = typeof RegisterInput.Type
 
 /** A read returns the last value written, or `null` at first. A write returns `null`. */
 export const register: Model<Value, RegisterInput, Value> = {
   name: "register",
-  input: Schema.Union(registerInputs),
+  input: RegisterInput,
   output: Value,
   initial: null,
   step: (state, input, output) =>
@@ -129,20 +120,19 @@ export const register: Model<Value, RegisterInput, Value> = {
   isRead: ({ _tag }) => _tag === "Read",
 }
 
+const CasRegisterInput = Schema.Union([
+  ...RegisterInput.members,
+  Schema.TaggedStruct("CompareAndSwap", { expected: Value, value: Value }),
+])
 /** The operations of a register with compare-and-swap. */
-export type CasRegisterInput =
-  | RegisterInput
-  | { readonly _tag: "CompareAndSwap"; readonly expected: Value; readonly value: Value }
+export type CasRegisterInput = typeof CasRegisterInput.Type
 
 /**
  * Reads and writes as `register` does. A swap writes only if it finds the expected value, and returns whether it did.
  */
 export const casRegister: Model<Value, CasRegisterInput, Value | boolean> = {
   name: "compare-and-swap register",
-  input: Schema.Union([
-    ...registerInputs,
-    Schema.TaggedStruct("CompareAndSwap", { expected: Value, value: Value }),
-  ]),
+  input: CasRegisterInput,
   output: Schema.Union([Value, Schema.Boolean]),
   initial: null,
   step: (state, input, output) => {
@@ -173,34 +163,25 @@ export const casRegister: Model<Value, CasRegisterInput, Value | boolean> = {
 // ---------------------------------------------------------------------------------------------------------------------
 // A key-value store of strings.
 
+const value = Schema.String
+const Found = Schema.NullOr(Schema.String)
+
+const KeyValueInput = Schema.Union([
+  Schema.TaggedStruct("Get", { name }),
+  Schema.TaggedStruct("Put", { name, value }),
+  Schema.TaggedStruct("Append", { name, value }),
+  Schema.TaggedStruct("Delete", { name }),
+  Schema.TaggedStruct("CompareAndSwap", { name, expected: Found, value }),
+])
 /** The operations of a key-value store, by key. */
-export type KeyValueInput =
-  | { readonly _tag: "Get"; readonly name: string }
-  | { readonly _tag: "Put"; readonly name: string; readonly value: string }
-  | { readonly _tag: "Append"; readonly name: string; readonly value: string }
-  | { readonly _tag: "Delete"; readonly name: string }
-  | {
-    readonly _tag: "CompareAndSwap"
-    readonly name: string
-    readonly expected: string | null
-    readonly value: string
-  }
+export type KeyValueInput = typeof KeyValueInput.Type
 
 /** The output of an operation. */
 export type KeyValueOutput = string | boolean | null
 
-const value = Schema.String
-const Found = Schema.NullOr(Schema.String)
-
 const entry: Model<string | null, KeyValueInput, KeyValueOutput> = {
   name: "key-value store",
-  input: Schema.Union([
-    Schema.TaggedStruct("Get", { name }),
-    Schema.TaggedStruct("Put", { name, value }),
-    Schema.TaggedStruct("Append", { name, value }),
-    Schema.TaggedStruct("Delete", { name }),
-    Schema.TaggedStruct("CompareAndSwap", { name, expected: Found, value }),
-  ]),
+  input: KeyValueInput,
   output: Schema.Union([Found, Schema.Boolean]),
   initial: null,
   step: (state, input, output) => {
@@ -245,22 +226,20 @@ export const keyValue: Model<ReadonlyMap<string, string | null>, KeyValueInput, 
 // ---------------------------------------------------------------------------------------------------------------------
 // Named lists of values. A list shows the order of all appends to it, which makes it a sharp test of isolation.
 
+const ListsInput = Schema.Union([
+  Schema.TaggedStruct("Read", { name }),
+  Schema.TaggedStruct("Write", { name, value: Value }),
+  Schema.TaggedStruct("Append", { name, value: Value }),
+])
 /** The operations on lists, by name. */
-export type ListsInput =
-  | { readonly _tag: "Read"; readonly name: string }
-  | { readonly _tag: "Write"; readonly name: string; readonly value: Value }
-  | { readonly _tag: "Append"; readonly name: string; readonly value: Value }
+export type ListsInput = typeof ListsInput.Type
 
 /** The output of an operation. */
 export type ListsOutput = ReadonlyArray<Value> | null
 
 const list: Model<ReadonlyArray<Value>, ListsInput, ListsOutput> = {
   name: "lists",
-  input: Schema.Union([
-    Schema.TaggedStruct("Read", { name }),
-    Schema.TaggedStruct("Write", { name, value: Value }),
-    Schema.TaggedStruct("Append", { name, value: Value }),
-  ]),
+  input: ListsInput,
   output: Schema.NullOr(Schema.Array(Value)),
   initial: [],
   step: (values, input, output) => {
@@ -289,10 +268,12 @@ export const lists: Model<ReadonlyMap<string, ReadonlyArray<Value>>, ListsInput,
 // ---------------------------------------------------------------------------------------------------------------------
 // Locks with fencing tokens.
 
+const LockInput = Schema.Union([
+  Schema.TaggedStruct("Acquire", { name, owner: Schema.String }),
+  Schema.TaggedStruct("Release", { name, owner: Schema.String }),
+])
 /** The operations of a lock server, by the name of a lock. An owner can hold a lock only once at a time. */
-export type LockInput =
-  | { readonly _tag: "Acquire"; readonly name: string; readonly owner: string }
-  | { readonly _tag: "Release"; readonly name: string; readonly owner: string }
+export type LockInput = typeof LockInput.Type
 
 /** The owner of the lock, and the last token that is known to have been given. */
 export interface LockState {
@@ -302,10 +283,7 @@ export interface LockState {
 
 const oneLock: Model<LockState, LockInput, number | boolean | null> = {
   name: "lock",
-  input: Schema.Union([
-    Schema.TaggedStruct("Acquire", { name, owner: Schema.String }),
-    Schema.TaggedStruct("Release", { name, owner: Schema.String }),
-  ]),
+  input: LockInput,
   output: Schema.Union([Schema.Finite, Schema.Boolean, Schema.Null]),
   initial: { owner: null, token: -Infinity },
   step: (state, { _tag, owner }, output) => {
@@ -339,18 +317,17 @@ export const lock: Model<ReadonlyMap<string, LockState>, LockInput, number | boo
 // ---------------------------------------------------------------------------------------------------------------------
 // A first-in, first-out queue.
 
+const QueueInput = Schema.Union([
+  Schema.TaggedStruct("Enqueue", { value: Schema.Union([Schema.String, Schema.Finite]) }),
+  Schema.TaggedStruct("Dequeue", {}),
+])
 /** The operations of a queue. */
-export type QueueInput =
-  | { readonly _tag: "Enqueue"; readonly value: string | number }
-  | { readonly _tag: "Dequeue" }
+export type QueueInput = typeof QueueInput.Type
 
 /** A dequeue removes and returns the oldest value, or returns `null` if the queue is empty. */
 export const queue: Model<ReadonlyArray<string | number>, QueueInput, Value> = {
   name: "queue",
-  input: Schema.Union([
-    Schema.TaggedStruct("Enqueue", { value: Schema.Union([Schema.String, Schema.Finite]) }),
-    Schema.TaggedStruct("Dequeue", {}),
-  ]),
+  input: QueueInput,
   output: Value,
   initial: [],
   step: (state, input, output) => {
@@ -370,12 +347,14 @@ export const queue: Model<ReadonlyArray<string | number>, QueueInput, Value> = {
 // ---------------------------------------------------------------------------------------------------------------------
 // A set of strings.
 
+const SetInput = Schema.Union([
+  Schema.TaggedStruct("Add", { value: Schema.String }),
+  Schema.TaggedStruct("Remove", { value: Schema.String }),
+  Schema.TaggedStruct("Has", { value: Schema.String }),
+  Schema.TaggedStruct("Elements", {}),
+])
 /** The operations of a set. */
-export type SetInput =
-  | { readonly _tag: "Add"; readonly value: string }
-  | { readonly _tag: "Remove"; readonly value: string }
-  | { readonly _tag: "Has"; readonly value: string }
-  | { readonly _tag: "Elements" }
+export type SetInput = typeof SetInput.Type
 
 /** The output of an operation. Elements are sorted by their UTF-16 code units. */
 export type SetOutput = boolean | ReadonlyArray<string>
@@ -385,12 +364,7 @@ export type SetOutput = boolean | ReadonlyArray<string>
  */
 export const set: Model<ReadonlyArray<string>, SetInput, SetOutput> = {
   name: "set",
-  input: Schema.Union([
-    Schema.TaggedStruct("Add", { value: Schema.String }),
-    Schema.TaggedStruct("Remove", { value: Schema.String }),
-    Schema.TaggedStruct("Has", { value: Schema.String }),
-    Schema.TaggedStruct("Elements", {}),
-  ]),
+  input: SetInput,
   output: Schema.Union([Schema.Boolean, Schema.Array(Schema.String)]),
   initial: [],
   step: (state, input, output) => {
