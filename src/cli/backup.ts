@@ -23,7 +23,7 @@ import {
   Stdio,
   Stream,
 } from "effect"
-import { counted, sizeOf } from "../internal/counted.ts"
+import { counted } from "../internal/counted.ts"
 import { NotWritten, notWritten } from "../internal/files.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import { monotonicMs } from "../internal/time/monotonicMs.ts"
@@ -146,6 +146,10 @@ export const answerOf = <A>(
     Effect.flatMap((text) => Schema.decodeEffect(Schema.fromJsonString(schema))(text)),
     Effect.catchTag("SchemaError", () => new NoBackup({ problem: "its answer is not that of a node" })),
   )
+
+/** A size for people. */
+export const sizeOf = (bytes: number): string =>
+  bytes < 2 ** 20 ? `${Math.ceil(bytes / 2 ** 10)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`
 
 const percent = (done: number, all: number): string => `${all === 0 ? 100 : Math.floor(100 * done / all)} %`
 

@@ -1,8 +1,3 @@
-/**
- * Measures how fast a running cluster takes writes.
- *
- * @module
- */
 import { Array as Arr, Clock, Effect } from "effect"
 import { build } from "hdr-histogram-js"
 import { monotonicMs } from "../internal/time/monotonicMs.ts"

@@ -1,8 +1,3 @@
-/**
- * Runs a node until it fails or is stopped.
- *
- * @module
- */
 import { Deferred, Effect, Layer, Logger, Predicate, Struct } from "effect"
 import { lazy } from "../internal/lazy.ts"
 import { loggers, withFormat } from "../internal/logging.ts"

@@ -1,8 +1,2 @@
-/**
- * Turns a thrown value into text.
- *
- * @module
- */
-
 /** The message of an `Error`. Any other value is converted to a string. */
 export const messageOf = (thrown: unknown): string => thrown instanceof Error ? thrown.message : String(thrown)

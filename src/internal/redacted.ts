@@ -1,8 +1,3 @@
-/**
- * Secrets in the options of clients, servers and networks.
- *
- * @module
- */
 import { Redacted } from "effect"
 
 /** Hides a secret that was given as text, so that no log shows it. */

@@ -1,8 +1,3 @@
-/**
- * Decides what happens to a program that mutates its state.
- *
- * @module
- */
 import { Context } from "effect"
 
 /**

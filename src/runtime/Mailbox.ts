@@ -1,13 +1,7 @@
-/**
- * The bounded mailbox of a role.
- *
- * @module
- */
 import { Effect, Exit, Fiber } from "effect"
 import type { Address } from "../model/Address.ts"
 import type * as Message from "../role/Message.ts"
 
-/** An item in a role's mailbox. */
 export type Item =
   | { readonly _tag: "Message"; readonly message: Message.Any; readonly from: Address; readonly instance: string }
   | { readonly _tag: "Timer"; readonly name: string; readonly id: number; readonly instance: string }

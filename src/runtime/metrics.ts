@@ -10,7 +10,6 @@ import { Metric } from "effect"
 const counter = (name: string, description: string, attributes: Metric.Metric.AttributeSet): Metric.Counter<number> =>
   Metric.counter(name, { description, incremental: true, attributes })
 
-/** Messages that a role has handled, by tag. */
 export const received = (role: string, tag: string): Metric.Counter<number> =>
   counter("synod_messages_received_total", "messages handled by a role", { role, tag })
 
@@ -18,7 +17,6 @@ export const received = (role: string, tag: string): Metric.Counter<number> =>
 export const sent = (role: string, tag: string): Metric.Counter<number> =>
   counter("synod_messages_sent_total", "messages sent by a role", { role, tag })
 
-/** Messages dropped because a role's mailbox was full. */
 export const overflowed = (role: string): Metric.Counter<number> =>
   counter("synod_mailbox_overflows_total", "messages dropped at a full mailbox", { role })
 
@@ -39,7 +37,6 @@ export const restarts = (role: string): Metric.Counter<number> =>
 export const mailboxDepth = (role: string): Metric.Gauge<number> =>
   Metric.gauge("synod_mailbox_depth", { description: "messages in the last batch", attributes: { role } })
 
-/** How long each storage sync takes. */
 export const syncSeconds: Metric.Histogram<number> = Metric.histogram("synod_sync_seconds", {
   description: "duration of a storage sync in seconds",
   boundaries: Metric.exponentialBoundaries({ start: 1e-5, factor: 2, count: 16 }),

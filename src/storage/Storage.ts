@@ -117,7 +117,6 @@ const change = (log: Log.Log<unknown>, write: ChangeLog): Log.Log<unknown> =>
     withBoundsOf(log, write),
   )
 
-/** The durable contents of a disk. */
 class DurableContents {
   private readonly cells = new Map<string, unknown>()
   private readonly logs = new Map<string, Log.Log<unknown>>()
@@ -153,10 +152,8 @@ export interface Settled {
   readonly told: Effect.Effect<void, StorageError>
 }
 
-/** A disk with a given behaviour. */
 export interface BehavingDisk {
   readonly storage: StorageService
-  /** The durable contents. */
   readonly contents: () => Contents
   /** Loses all unsynced writes, like a crash of the node. A sync that is under way never returns. */
   readonly crash: () => void

@@ -1,8 +1,3 @@
-/**
- * Turns the events of a `Recorder` into those of a trace.
- *
- * @module
- */
 import type { Schema } from "effect"
 import * as Address from "../model/Address.ts"
 import type { TraceEvent } from "../model/Trace.ts"

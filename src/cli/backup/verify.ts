@@ -4,7 +4,7 @@
  * @module
  */
 import { Array, Data, Effect, Result } from "effect"
-import { counted, sizeOf } from "../../internal/counted.ts"
+import { counted } from "../../internal/counted.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { rest } from "../../internal/time/rest.ts"
 import type { NodeId } from "../../model/NodeId.ts"
@@ -13,7 +13,7 @@ import { inSlices } from "../../replicated/replica/core.ts"
 import { compileAll } from "../../replicated/replica/options.ts"
 import { check } from "../../serve/backup/Reader.ts"
 import * as Services from "../../serve/services.ts"
-import { reportOf } from "../backup.ts"
+import { reportOf, sizeOf } from "../backup.ts"
 import { Extensions } from "../Extensions.ts"
 import { counting } from "../files/extract.ts"
 import { print } from "../output.ts"

@@ -42,5 +42,4 @@ export const faultAt = (line: number, error: unknown, ...outer: Path): Fault => 
   return { line, path: [...outer, ...error.path], reason: error.message }
 }
 
-/** The start of a text, in quotes. */
 export const quoted = (text: string): string => `"${startOf(text)}"`

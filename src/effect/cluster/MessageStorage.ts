@@ -41,7 +41,6 @@ const portionsOf = <A>(items: Iterable<A>, lengthOf: (item: A) => number): Reado
 
 const ofKeys = (keys: Iterable<string>) => portionsOf(new Set(keys), ({ length }) => length)
 
-/** Reads all pages. */
 const allPages = Effect.fnUntraced(function* <Row, Cursor, E>(
   read: (after: Cursor | null) => Effect.Effect<{ readonly rows: ReadonlyArray<Row>; readonly next: Cursor | null }, E>,
 ) {

@@ -84,7 +84,6 @@ export type Properties = { readonly [name: string]: unknown }
 
 const nothing: Properties = Object.freeze({})
 
-/** Whether a value is an object and not an array. */
 export const isObject = (value: unknown): value is Properties =>
   typeof value === "object" && value !== null && !Array.isArray(value)
 

@@ -144,7 +144,6 @@ export class Row {
   }
 }
 
-/** What holds for all rows. */
 export type Header = {
   /** The type of collection, such as "Table" or "HashMap". */
   readonly kind: string

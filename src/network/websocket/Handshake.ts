@@ -20,7 +20,6 @@ import { Closed, type Why } from "./Closed.ts"
 import type { Admission } from "./settings.ts"
 import type { Versions } from "./Wire.ts"
 
-/** What a node needs for a handshake. */
 export interface LocalNode {
   readonly self: NodeId
   readonly cluster: string
@@ -79,7 +78,6 @@ const Welcome = Schema.TaggedStruct("Welcome", {
   problem: Schema.optionalKey(Schema.String),
 })
 
-/** Which side of a connection this is. */
 export type Side = "connecting" | "accepting"
 
 /** The messages that both proofs cover. */

@@ -1,8 +1,3 @@
-/**
- * Detects that the other side of a connection has fallen silent.
- *
- * @module
- */
 import type { Timers } from "../../internal/time/Timers.ts"
 
 /** The other side counts as gone after this many heartbeats without a sign of life. */

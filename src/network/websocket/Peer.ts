@@ -25,7 +25,6 @@ interface Waiting {
   readonly bytes: number
 }
 
-/** A frame and its size. */
 interface Frame {
   readonly text: string
   readonly bytes: number

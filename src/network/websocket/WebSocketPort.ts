@@ -74,7 +74,6 @@ const serverOf = ({ http: options = {}, isMutual, tls }: Options): http.Server =
   return tls.optional === true ? allowPlaintext(server) : server
 }
 
-/** A port, and its open WebSockets. */
 export class WebSocketPort {
   readonly server: http.Server
   readonly webSockets: Ws.WebSocketServer

@@ -18,26 +18,20 @@ export type Drop = "NotConnected" | "Overflow" | "TooLarge"
 const counter = (name: string, description: string, attributes: Metric.Metric.AttributeSet): Metric.Counter<number> =>
   Metric.counter(name, { description, incremental: true, attributes })
 
-/** Frames of datagrams exchanged with a peer. */
 export const frames = (peer: NodeId, direction: Direction): Metric.Counter<number> =>
   counter("synod_network_frames_total", "frames exchanged with a peer", { peer, direction })
 
-/** The bytes of those frames. */
 export const bytes = (peer: NodeId, direction: Direction): Metric.Counter<number> =>
   counter("synod_network_bytes_total", "bytes of the frames exchanged with a peer", { peer, direction })
 
-/** Datagrams to a peer that were dropped before they left, by reason. */
 export const dropped = (peer: NodeId, why: Drop): Metric.Counter<number> =>
   counter("synod_network_dropped_total", "datagrams dropped before they left", { peer, why })
 
-/** Connections with a peer that have completed the handshake. */
 export const connections = (peer: NodeId, direction: Direction): Metric.Counter<number> =>
   counter("synod_network_connections_total", "connections that have completed the handshake", { peer, direction })
 
-/** Whether this node is connected to a peer: 1 or 0. */
 export const connected = (peer: NodeId): Metric.Gauge<number> =>
   Metric.gauge("synod_network_connected", { description: "1 while connected to a peer", attributes: { peer } })
 
-/** Connections that this node has closed because of a fault of the other side, by reason. */
 export const refused = (why: Refusal): Metric.Counter<number> =>
   counter("synod_network_refused_total", "connections closed because of a fault of the other side", { why })

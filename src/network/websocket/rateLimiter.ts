@@ -1,9 +1,3 @@
-/**
- * Detects events that are too frequent.
- *
- * @module
- */
-
 /** Makes a function to call at each event. It returns false if there were more than `maxPerSecond` within a second. */
 export const rateLimiter = (maxPerSecond: number, nowMs: () => number): () => boolean => {
   let count = 0

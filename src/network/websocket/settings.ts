@@ -218,7 +218,6 @@ export const resolveOptions: (options: Options) => Effect.Effect<Settings, Inval
  */
 export const check = (options: Options): Effect.Effect<void, InvalidNetwork> => Effect.asVoid(resolveOptions(options))
 
-/** Checks the URL of a peer. */
 export const checkUrl = (peer: NodeId, url: string, { tls }: Settings): Effect.Effect<void, InvalidNetwork> => {
   const problem = problemWithUrl(peer, url, tls)
   return problem === undefined ? Effect.void : Effect.fail(new InvalidNetwork({ problem }))

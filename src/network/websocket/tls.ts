@@ -204,7 +204,6 @@ const isUsable = ({ asymmetricKeyDetails, asymmetricKeyType }: KeyObject): boole
     (asymmetricKeyType === "rsa" && modulusLength >= minRsaBits)
 }
 
-/** The kind of a key, in words. */
 const kindOf = ({ asymmetricKeyDetails, asymmetricKeyType }: KeyObject): string => {
   const detail = asymmetricKeyDetails?.namedCurve ?? asymmetricKeyDetails?.modulusLength
   return detail === undefined ? `${asymmetricKeyType}` : `${asymmetricKeyType} ${detail}`

@@ -1,8 +1,3 @@
-/**
- * An event for the operator.
- *
- * @module
- */
 import { Schema } from "effect"
 import * as Message from "../../role/Message.ts"
 

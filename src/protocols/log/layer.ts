@@ -100,7 +100,6 @@ export interface Options extends Omit<Node.Options, "roles" | "onEvent" | "admit
   readonly timeout?: Duration.Input
 }
 
-/** The forms of `Options`. */
 export const logForms: Forms<Options> = {
   ...memberForms,
   quorums: { phase1: "number", phase2: "number" },

@@ -99,7 +99,6 @@ export interface Tuning {
   readonly keep?: number
 }
 
-/** The forms of `Tuning`. */
 export const tuningForms: Forms<Tuning> = {
   heartbeat: "duration",
   electionTimeout: "array",

@@ -187,7 +187,6 @@ export function* install<State extends Stored>(state: State, image: Image.Image)
 /** The field `beat` of a message. It is absent until the leader has sent its first numbered heartbeat. */
 export const numbered = (beat: number = 0): { readonly beat?: number } => beat === 0 ? {} : { beat }
 
-/** The number of the next heartbeat. */
 export const nextBeat = ({ beats }: Lead, { nonces }: ReplicaOptions): number => Math.min(beats + 1, nonces - 1)
 
 /** Whether the follower asks for something that the leader has sent, and that may still arrive. */

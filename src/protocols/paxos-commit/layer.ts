@@ -1,8 +1,3 @@
-/**
- * Runs Paxos Commit on a node, behind the `AtomicCommit` interface.
- *
- * @module
- */
 import { Effect, Layer } from "effect"
 import { checkOptions, type Forms } from "../../internal/options.ts"
 import { AtomicCommit } from "../AtomicCommit.ts"

@@ -183,7 +183,6 @@ const spacingOf = (before: number, after: number): number => {
   return spacing
 }
 
-/** Reports a decided slot. */
 export function* reportSlot({ log, proofs }: State, slot: Slot.Slot): Action<void> {
   const { spacing } = at(proofs, slot)
   if (spacing >= minSpacing) yield* emit(Milestone({ end: Slot.advance(slot), spacing }))

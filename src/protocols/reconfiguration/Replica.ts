@@ -63,7 +63,6 @@ function* refuse(state: State, message: Message.Any, { from }: StepContext): Act
   return state
 }
 
-/** Chooses the action for a message. */
 const receive = (state: State, message: Message.Any, context: StepContext, setup: Setup.Setup): Action | undefined => {
   const { omitsViewNumber, view } = setup.stageOf(state)
   if (isInView(message)) {

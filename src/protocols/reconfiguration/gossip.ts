@@ -13,7 +13,6 @@ import { shareArrived } from "../log/transfer.ts"
 import type { Setup } from "./Setup.ts"
 import { type Action, Announce, type Poll, Report, type State } from "./state.ts"
 
-/** Sends a message to another node. */
 export function* sendTo(node: NodeId, message: Message.Any, { self }: StepContext): Action<void> {
   if (node !== self.node) yield* send(Address.make(node, self.role, self.instance), message)
 }

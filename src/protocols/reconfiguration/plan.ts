@@ -43,7 +43,6 @@ export const protocolOf = ({ protocols }: Pick<Survey, "protocols">, name: strin
 /** A node that is in sync lacks at most this many slots. Under load, some are always on their way. */
 const maxLag = 128
 
-/** The health of a node, by its report. */
 export const healthOf = ({ decided, reports, view }: Survey, { address, node }: View.Contact): Health => {
   const report = reports.get(node)
   if (report === undefined) return { node, address, state: "away", votes: false, lag: null }

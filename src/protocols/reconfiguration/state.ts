@@ -29,11 +29,9 @@ export interface InView extends Message.Any {
   readonly message: Message.Any
 }
 
-/** The Schema of the messages of one protocol, in any view. */
 export const inView = (protocol: string, message: Schema.Codec<Message.Any, unknown>): Schema.Codec<InView, unknown> =>
   Schema.Struct({ _tag: Schema.String, inView: Schema.Natural, protocol: Schema.Literal(protocol), message })
 
-/** Whether a message names its view. */
 export const isInView = (message: Message.Any): message is InView => "inView" in message
 
 /** The sender is in this view, and holds all slots below `chosen`. */

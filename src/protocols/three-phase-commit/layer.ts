@@ -1,8 +1,3 @@
-/**
- * Runs three-phase commit on a node, behind the `AtomicCommit` interface.
- *
- * @module
- */
 import { Effect, Layer } from "effect"
 import { checkOptions } from "../../internal/options.ts"
 import { AtomicCommit } from "../AtomicCommit.ts"

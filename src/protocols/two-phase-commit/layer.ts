@@ -1,8 +1,3 @@
-/**
- * Runs two-phase commit on a node, behind the `AtomicCommit` interface.
- *
- * @module
- */
 import { Effect, Layer } from "effect"
 import { checkOptions, type Forms } from "../../internal/options.ts"
 import type { NodeId } from "../../model/NodeId.ts"

@@ -57,7 +57,6 @@ function* enterView(state: ViewstampedState, view: number, context: StepContext,
   return isPrimary ? yield* beginIfReported(changing, context, rules) : changing
 }
 
-/** Starts the change to the next view. */
 export function* startViewChange(state: ViewstampedState, context: StepContext, rules: ViewstampedRules): Action {
   return yield* enterView(state, state.view + 1, context, rules)
 }

@@ -75,7 +75,6 @@ export type KeepAlive = typeof KeepAlive.Type
 export const Close = Message.make("Close", { session: Schema.String })
 export type Close = typeof Close.Type
 
-/** Sets the limits. */
 export const Configure = Message.make("Configure", { limits: Limits })
 export type Configure = typeof Configure.Type
 

@@ -24,12 +24,10 @@ import type { Compiled, OnDefect } from "./Procedure.ts"
 /** An epoch, and the index of its first change. */
 type EpochStart = readonly [from: number, epoch: number]
 
-/** The epochs in a snapshot. */
 const EpochsImage: Schema.Codec<ReadonlyArray<EpochStart>, unknown> = Schema.Array(
   Schema.Tuple([Schema.Natural, Schema.Natural]),
 )
 
-/** The epochs of the changes of a service. */
 class Epochs {
   private begun: ReadonlyArray<EpochStart>
   /** The latest run. */

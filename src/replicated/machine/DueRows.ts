@@ -64,7 +64,6 @@ export const dueTablesOf = (
 const timeIn = (index: DueIndex, key: Key, timestamp: Timestamp): number =>
   index === "due" ? Number(key) : timeOf(Number(key), timestamp)
 
-/** The name of a table's index in `Skipped`. */
 const skippedName = ({ name }: DueTable, index: DueIndex): string => index === "due" ? name : `${index} of ${name}`
 
 const wholeSpans = { due: spanOf({ index: "due" }), dueDate: spanOf({ index: "dueDate" }) }

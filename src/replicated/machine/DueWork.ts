@@ -48,7 +48,6 @@ const time = Schema.NullOr(Schema.Finite)
 export const Due = Schema.Struct({ atMs: time, dateMs: time, deadlineMs: time, skipped: Schema.optionalKey(Skipped) })
 export type Due = typeof Due.Type
 
-/** Nothing is due. */
 export const nothingDue: Due = { atMs: null, dateMs: null, deadlineMs: null }
 
 const endlessProblem =

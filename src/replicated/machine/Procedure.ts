@@ -78,7 +78,6 @@ export interface Procedure {
   readonly schema: Schema.Codec<unknown, unknown>
 }
 
-/** A compiled service. */
 export interface Compiled {
   readonly name: string
   readonly procedures: ReadonlyMap<string, Procedure>

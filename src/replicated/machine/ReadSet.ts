@@ -45,7 +45,6 @@ export class TableReads implements Observer {
     this.notes?.scans.push(scan)
   }
 
-  /** Stops noting. */
   finish(): Notes {
     const { notes } = this
     invariant(notes !== undefined, "a run has ended twice")
@@ -168,7 +167,6 @@ export interface Version {
   readonly nextIndex: number
 }
 
-/** The present version of a service. */
 export const versionOf = (instance: ServiceInstance): Version => ({
   state: instance.state.obstacle === undefined && isTracked(instance) ? instance.state : undefined,
   nextIndex: instance.nextIndex,

@@ -106,7 +106,6 @@ export const SessionImage = Schema.Struct({
 })
 export type SessionImage = typeof SessionImage.Type
 
-/** The owner of the answer to a call. */
 export const ownerOf = ({ procedure, provided, service }: Call): string | undefined =>
   provided && JSON.stringify([service, procedure, provided])
 
@@ -116,7 +115,6 @@ const imageOf = (request: number, exit: Exit, owner: string | undefined): KeptIm
   return owner === undefined ? [request, stored] : [request, stored, owner]
 }
 
-/** Measures an answer. */
 export const measure = (request: number, exit: Exit, owner?: string): KeptAnswer => ({
   request,
   exit,
@@ -241,7 +239,6 @@ export class Sessions {
     this.grow(session, kept.length)
   }
 
-  /** Ends all sessions that have expired. */
   expire(nowMs: number, { sessionTimeToLiveMs }: Limits): void {
     for (const [id, { usedMs }] of this.open) {
       if (usedMs + sessionTimeToLiveMs > nowMs) return

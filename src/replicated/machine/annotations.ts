@@ -17,7 +17,6 @@ export const defectSchemaOf = (rpc: Rpc.Any): Schema.Codec<unknown, unknown> | u
   return defectSchema === Schema.Defect() ? undefined : defectSchema as Schema.Codec<unknown, unknown>
 }
 
-/** The annotation `Rpc.ParseOptions`. */
 export const parseOptionsOf = ({ annotations }: Rpc.Any): SchemaAST.ParseOptions | undefined =>
   Context.getOrUndefined(annotations, ParseOptions)
 

@@ -11,7 +11,6 @@ import { isObject, type Properties } from "../../model/storable/freeze.ts"
 /** From this length on, a call into the runtime is faster than a loop. */
 const longText = 40
 
-/** Hashes a text. */
 const ofText = (text: string): number => text.length < longText ? Hash.ofText(text) : Hash.mix(crc32(text, text.length))
 
 /** The weighted sum of the differences between the fields of two objects. */

@@ -42,5 +42,4 @@ const innerOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> => {
   }
 }
 
-/** The Schema of a part. */
 export const schemaOf = (ast: SchemaAST.AST): Schema.Codec<unknown, unknown> => compiled(Schema.make(ast))

@@ -45,7 +45,6 @@ import type { BlockedRequests } from "./transactions/BlockedRequests.ts"
 import type { Enlisted, TransactionRequests } from "./transactions/TransactionRequests.ts"
 import type { CommonRules } from "./versions.ts"
 
-/** The parts of the replica that serve clients. */
 export interface ClientParts
   extends Omit<MiddlewareParts, "feed">, FeedParts, OperatorParts, Pick<Core, "seed" | "meter"> {
   /** By service. */
@@ -76,7 +75,6 @@ type Invocation = Enlisted | messages.Query
 const responseOf = (outcome: Outcome, id: number): messages.Response =>
   outcome._tag === "Answered" ? { _tag: "Answered", id, exit: outcome.exit, ageMs: outcome.ageMs } : { ...outcome, id }
 
-/** The connection of one client. */
 export class ClientConnection implements Connection {
   private isClosed = false
   /** The nonce that all sessions of this connection share, so that they use one transaction quota. */

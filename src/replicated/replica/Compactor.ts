@@ -15,7 +15,6 @@ import { type Core, inSlices } from "./core.ts"
 import { type Mark, TextSize } from "./MemoryBudget.ts"
 import type { RowKeeper } from "./RowKeeper.ts"
 
-/** The parts that a compactor works with. */
 export interface CompactorParts extends Pick<Core, "log" | "machine" | "budget" | "onDefect" | "results" | "fork"> {
   /**
    * A snapshot is due after this many applied UTF-16 units, or after half the length of the last snapshot if that is more. A
@@ -89,7 +88,6 @@ export class Compactor {
     return this.dropsAll || this.sinceSnapshot === Infinity || this.with.budget.isUncertain
   }
 
-  /** Makes a snapshot due. */
   makeDue(): void {
     this.sinceSnapshot = Infinity
   }

@@ -36,7 +36,6 @@ export interface Engine extends Interpreter {
   warnings?(): ReadonlyArray<string>
 }
 
-/** What an engine tells its replica. */
 export interface EngineEvents {
   /** Called before the answers leave. `own` is the evaluation that made the write set, if this replica still has it. */
   readonly onInstalled: (writeSet: WriteSet, own: Evaluation | undefined) => void

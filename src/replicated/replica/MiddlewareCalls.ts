@@ -28,7 +28,6 @@ import type { Screen } from "./live/Feed.ts"
 import type { Accepted } from "./payloads.ts"
 import { type Requester, type Respond, type SubscriptionParts, Subscriptions } from "./Requester.ts"
 
-/** The parts of the replica that middleware needs. */
 export interface MiddlewareParts extends SubscriptionParts, Pick<Core, "self" | "onDefect" | "after" | "runFork"> {
   readonly leaders: Leaders
   /** Why the replica cannot serve clients now; `undefined` if it can. */

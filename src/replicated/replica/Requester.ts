@@ -15,7 +15,6 @@ import type { Reads } from "./Reads.ts"
 import type { Watcher } from "./Watches.ts"
 import { WatchGuard, type WatchGuardParts } from "./WatchGuard.ts"
 
-/** Takes the responses to requests. */
 export type Respond = (response: messages.Response) => void
 
 /** A client, or the middleware that stands between a client and one of its requests. */

@@ -41,7 +41,6 @@ export interface CallTimer {
   readonly stop: (response: Response) => void
 }
 
-/** The meter of one replica. */
 export class TrafficMeter {
   private measurement: Measurement | undefined
   private readonly origin: string

@@ -11,7 +11,6 @@ import type { Core } from "./core.ts"
 import type { Screen } from "./live/Feed.ts"
 import type { Queries, Query, Reading } from "./Queries.ts"
 
-/** The parts of the replica that a guard needs. */
 export interface WatchGuardParts extends Pick<Core, "soon"> {
   readonly queries: Queries
 }
@@ -31,7 +30,6 @@ const refusalOf = ({ id, service }: messages.Watch, { exit, obstacle }: Reading)
   return exit.value === true ? undefined : messages.Invalid({ id, problem })
 }
 
-/** The guard of one watch. */
 export class WatchGuard {
   /** Invariant: a check is under way exactly if it has any. */
   private readonly held: Array<messages.Response> = []

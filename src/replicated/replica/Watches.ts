@@ -151,7 +151,6 @@ export interface Watcher {
   readonly onEnd: () => void
 }
 
-/** A watch of some topics. */
 interface TopicWatch extends Watcher {
   readonly topics: Topics
 }

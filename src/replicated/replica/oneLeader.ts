@@ -50,7 +50,6 @@ const makeEngine = (parts: EngineParts): Engine => {
   }
 }
 
-/** Makes the parts of the replica. */
 export const withOneLeader = (base: Base): Effect.Effect<Parts, never, Scope.Scope> => {
   const { core, options } = base
   const wiring: Wiring = {

@@ -72,7 +72,6 @@ export interface Options {
   readonly warnings?: Effect.Effect<ReadonlyArray<string>>
 }
 
-/** The forms of `Options`. */
 export const replicaForms: Forms<Options> = {
   id: "string",
   services: "array",

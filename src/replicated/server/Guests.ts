@@ -58,7 +58,6 @@ const networkOf = (address: string): string => {
 export const nameOf = (address: string): string =>
   createHash("sha256").update(networkOf(address)).digest("hex").slice(0, 12)
 
-/** The guests of a node. */
 export class Guests {
   readonly requests: Allowance = new Allowance(assuredGuestRequests, sharedGuestRequests)
   readonly watches: Allowance = new Allowance(assuredGuestWatches, sharedGuestWatches)

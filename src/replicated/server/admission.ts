@@ -176,7 +176,6 @@ export interface Credentials {
   readonly authorization: string
 }
 
-/** The credentials of a request. */
 export const credentialsOf = (incoming: IncomingMessage, settings: Settings): Credentials => ({
   address: addressOf(incoming, settings),
   authorization: incoming.headers.authorization ?? headerIn(incoming.headers["sec-websocket-protocol"] ?? ""),

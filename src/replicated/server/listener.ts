@@ -39,7 +39,6 @@ import { answerByProblems, sendProblem, setHeaders } from "./web.ts"
 /** Decides whether a client may make a request of the operator. If it may not, calls `refuse`, now or later. */
 export type OperatorCheck = (isForRows: boolean, refuse: (problem: string) => void) => boolean
 
-/** Receives the events of the port. */
 export interface PortEvents extends Pick<Dependencies, "identity" | "refused" | "hasOpenService"> {
   readonly enter: (
     connection: Connection,

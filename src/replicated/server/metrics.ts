@@ -19,12 +19,10 @@ export const refusals: ReadonlyArray<Refusal> = [...Closed.refusals, "Crowd", "N
 const counter = (name: string, description: string, attributes: Metric.Metric.AttributeSet): Metric.Counter<number> =>
   Metric.counter(name, { description, incremental: true, attributes })
 
-/** The number of connected clients. */
 export const connected: Metric.Gauge<number> = Metric.gauge("synod_clients_connected", {
   description: "clients that are connected",
 })
 
-/** Counts frames exchanged with clients. */
 export const frames = (direction: Direction): Metric.Counter<number> =>
   counter("synod_client_frames_total", "frames exchanged with clients", { direction })
 

@@ -100,7 +100,6 @@ export const decodeWelcome = (text: string): typeof Welcome.Type | string => dec
 /** The JSON of an answer to live queries. It is made once, however many clients get it. */
 export const jsonOfExit: (exit: messages.Exit) => string = memoize((exit: messages.Exit) => JSON.stringify(exit))
 
-/** The JSON of a response. */
 export const encodeResponse = (response: messages.Response): string => {
   if (response._tag !== "Answered" || response.part === undefined) return JSON.stringify(response)
   const { part: { answers, isComplete }, ...rest } = response

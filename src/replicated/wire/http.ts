@@ -9,7 +9,6 @@ import type { Effect } from "effect"
 /** Headers by their names. */
 export type HeaderFields = Readonly<Record<string, string>>
 
-/** The header with the id of a cluster. */
 export const clusterHeader = "synod-cluster"
 
 /** A request that has arrived completely. The names of its headers are in lower case. */

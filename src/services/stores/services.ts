@@ -1,8 +1,3 @@
-/**
- * The replicated services behind the stores.
- *
- * @module
- */
 import type * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import { Circuits } from "./circuitBreaker.ts"
 import { Shards } from "./cluster/service.ts"

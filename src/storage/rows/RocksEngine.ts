@@ -43,7 +43,6 @@ interface ScratchFile {
   size: number
 }
 
-/** The scratch files in a directory. */
 class ScratchFiles {
   private readonly directory: string
   private readonly descriptors = new Set<number>()

@@ -21,7 +21,6 @@ import type { Interval, Pair } from "../../model/RowStore.ts"
 import { fileLimitIn, filesOfStore, limitsFile } from "../limits.ts"
 import { whyNotLoaded } from "./platform.ts"
 
-/** Loads the package. */
 export const loadBinding: () => typeof Rocks = once(() => {
   try {
     const rocks: typeof Rocks = createRequire(import.meta.url)("@harperfast/rocksdb-js")

@@ -281,7 +281,6 @@ const closingOnError = <R, A>(resource: R, close: (resource: R) => void, use: (r
   }
 }
 
-/** Makes the error that refuses the directory. */
 export type Refuse = (reason: Reason, problem: string) => DirectoryRefused
 
 /** Whether the creation of the directory was interrupted, for example by a crash or a full disk. */

@@ -40,7 +40,6 @@ export interface Files {
   readonly probe: string
 }
 
-/** The files of a directory. */
 export const filesOf = (directory: string): Files => ({
   directory,
   database: `${directory}/synod.db`,

@@ -1,9 +1,3 @@
-/**
- * Counts how often a day reaches the situations that its subject declares.
- *
- * @module
- */
-
 /** Counts situations. Those that were never reached count as 0. */
 export class Situations<in Name extends string = never> {
   readonly #counts: Map<string, number>

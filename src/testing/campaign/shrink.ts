@@ -1,8 +1,3 @@
-/**
- * Searches for the smallest schedule that makes a day fail.
- *
- * @module
- */
 import { Clock, Effect } from "effect"
 import { checkOptions } from "../../internal/options.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"

@@ -1,8 +1,3 @@
-/**
- * Records the operations of clients as they happen.
- *
- * @module
- */
 import type { Event, History } from "./History.ts"
 
 /** Records one history. The caller passes the time, in milliseconds of one clock that never goes back. */

@@ -1,8 +1,3 @@
-/**
- * Formats verdicts for a terminal.
- *
- * @module
- */
 import type { DescribedOperation, Refutation, Verdict } from "./Verdict.ts"
 
 /** The largest number of operations to draw, and the longest description. */

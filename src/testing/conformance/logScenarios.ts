@@ -98,7 +98,6 @@ export class Client {
   }
 }
 
-/** A test of any log. */
 interface LogScenario {
   readonly name: string
   /** The log runs on the nearest size that it claims. Default: 3. */

@@ -1,8 +1,3 @@
-/**
- * Random choices from a seeded source.
- *
- * @module
- */
 import type { Random } from "effect"
 
 /** Makes random choices from a source of random numbers. */

@@ -1,8 +1,3 @@
-/**
- * Effect's Clock in virtual time.
- *
- * @module
- */
 import { type Clock, Duration, Effect } from "effect"
 
 export interface Time {

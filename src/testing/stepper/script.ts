@@ -125,7 +125,6 @@ export const showModel = (page: Document, { models, position: { model }, world }
   page.title = `${model} · Synod`
 }
 
-/** Shows a notice, or removes it. */
 export const showNotice = (page: Document, notice: PageState["notice"]): void => {
   const place = byId(page, "notice")
   place.hidden = notice === undefined

@@ -4,7 +4,6 @@
  * @module
  */
 
-/** A user's input event. */
 export interface InputEvent {
   readonly key: string
   readonly clientX: number

@@ -38,7 +38,6 @@ export const checkSnapshot = (
   }
 }
 
-/** Ends a request with its outcome. */
 export type Resume<A, E> = (outcome: Exit.Exit<A, E>) => void
 
 /** Open requests, numbered. They all have the same time for their answer. */
@@ -70,7 +69,6 @@ export class Requests<in out A, in out E> {
     })
   }
 
-  /** The last number that was issued. */
   get last(): number {
     return this.lastIssued
   }

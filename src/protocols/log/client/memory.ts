@@ -1,8 +1,3 @@
-/**
- * A log of one node in memory, without any protocol.
- *
- * @module
- */
 import { Effect, Option } from "effect"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { Slot } from "../../../model/Slot.ts"

@@ -46,7 +46,6 @@ const byWebCrypto = <A>(problem: string, use: (subtle: typeof crypto.subtle) => 
 
 const unsupported = "this page cannot use Ed25519: serve it by HTTPS, to a current browser"
 
-/** Makes a client's keys with Web Crypto. */
 export const ofWeb: Make = ({ cluster, publicKeys }, { privateKey, publicKey }) =>
   byWebCrypto(unsupported, async (subtle) => {
     const own = await subtle.importKey("pkcs8", fromBase64(Redacted.value(privateKey)), "Ed25519", false, ["sign"])

@@ -54,7 +54,6 @@ interface Hashed<C> {
 
 const isEntry = (value: unknown): value is readonly [unknown, unknown] => Array.isArray(value)
 
-/** The key of an entry of a map. */
 export const keyOfEntry = (entry: unknown): unknown => expect(entry, isEntry)[0]
 
 export const hashMaps: Hashed<HashMap.HashMap<unknown, unknown>> = {

@@ -32,7 +32,6 @@ import {
   wouldLoseFields,
 } from "./Codec.ts"
 
-/** A field of a struct. */
 export interface Field {
   readonly name: string
   /** For its value; `undefined` if a transformation decides whether the field is there at all. */
@@ -58,7 +57,6 @@ const partOf = (last: Pair | undefined, name: string): Pair | undefined =>
 const takesNull = (codec: Codec, context: Context): boolean =>
   context.isCanonical !== true && loadAt("", codec, null, undefined, context) === null
 
-/** The codec of a struct. */
 export class Struct implements Codec {
   readonly isMutable: boolean
   private readonly fields: ReadonlyArray<Field>

@@ -64,7 +64,6 @@ const unpack = (runs: ReadonlyArray<Run>): ReadonlyArray<Call> => {
   return calls
 }
 
-/** The command of a batch. */
 export const toCommand = (batch: Batch): Schema.Json => {
   const { entries, rules = ClusterVersion.first } = batch
   const isPacked = rules >= ClusterVersion.packed && entries.length > 1 && entries.every(isPlainCall)

@@ -174,7 +174,6 @@ const inHeap = (rows: unknown): Rows & { readonly contents: InHeap<Row> } => {
   return violated("a table is not where it should be")
 }
 
-/** The tables in one store. */
 export class StoredTables {
   readonly store: RowStore
   readonly prefetcher: Prefetcher

@@ -127,7 +127,6 @@ const visitFields = (node: Node | undefined, a: unknown, b: unknown, path: strin
     )
 }
 
-/** The table at a place. */
 export const tableAt = (state: unknown, { name, path }: Place): TableValue => {
   const table = Storable.partAt(state, path)
   if (table instanceof TableValue) return table

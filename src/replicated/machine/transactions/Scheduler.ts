@@ -58,7 +58,6 @@ export const isWaiting = (answer: unknown): boolean => answer === waiting
  */
 const firstUpdatingAttempt = 3
 
-/** The scheduler of one evaluator. */
 export class Scheduler {
   readonly transactions: Transactions
   /** The late answers of the latest batch. */

@@ -94,7 +94,6 @@ export class SpeculativeRun implements Isolation<ServiceInstance> {
     return this.onCommit?.(this) ?? true
   }
 
-  /** Ends the run. */
   finish(): Grant {
     const lockSet = new LockSet()
     for (const [{ service: { name } }, access] of this.accesses) {

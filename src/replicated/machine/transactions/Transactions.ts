@@ -325,7 +325,6 @@ export class Waiter implements Claim {
 
 const ownersOfJob = (job: Job): ReadonlyArray<string> => job._tag === "Call" ? ownersOfSession(job.session) : []
 
-/** A queue of waiters. */
 class Waiters {
   private readonly queue: Array<Waiter> = []
   private readonly byName = new Map<string, Waiter>()

@@ -66,7 +66,6 @@ const refusalOf = ({ problems, requests }: Verified): ReadonlyArray<messages.Res
       : messages.Invalid({ id, problem, reason: "Refused" })
   })
 
-/** The requests of one connection. */
 export class SignedConnection implements Connection {
   readonly address: string | undefined
   private isClosed = false

@@ -17,7 +17,6 @@ import type { CommonRules, CommonServices } from "../versions.ts"
 import { CommonCalls } from "./CommonCalls.ts"
 import { runCommands, type RunnerParts } from "./runCommands.ts"
 
-/** The parts that the engine works with. */
 export interface CommandParts extends RunnerParts, Pick<Core, "nowMs" | "origin" | "submit">, EngineEvents {
   readonly queue: RequestQueue
   readonly rules: CommonRules

@@ -153,7 +153,6 @@ class OneOfMany extends Parts {
   }
 }
 
-/** Makes the parts of the replica. */
 export const withManyLeaders: (base: Base) => Effect.Effect<Parts, InvalidReplica, Scope.Scope> = Effect.fnUntraced(
   function* ({ core: plain, limits, options }) {
     const { host, id, others, services } = options

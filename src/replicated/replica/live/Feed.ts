@@ -32,7 +32,6 @@ export interface Subscription extends Reader {
   readonly end: (response: messages.Response) => void
 }
 
-/** The parts of the replica that a feed needs. */
 export interface FeedParts extends Pick<Core, "after" | "machine" | "nowMs"> {
   readonly blocked: BlockedRequests
   readonly liveQueries: LiveQueries

@@ -35,7 +35,6 @@ interface Dependencies extends Pick<Core, "machine" | "after" | "soon" | "nowMs"
 /** A reader that waits for its first answer. */
 type Starting = readonly [reader: Reader, then: (result: Result) => void]
 
-/** The live queries of a replica. */
 export class LiveQueries {
   readonly runs: Runs
   readonly metrics: LiveMetrics

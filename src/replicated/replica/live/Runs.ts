@@ -71,7 +71,6 @@ export interface Result extends Pick<Reading, "exit" | "hasToldTime" | "obstacle
   readonly length: number
 }
 
-/** The runs of one replica. */
 export class Runs {
   private readonly index = new ReadIndex<Run>()
   /** The oldest first. */

@@ -6,12 +6,10 @@
 import { type Context, Metric } from "effect"
 import { bindMetric, type Update } from "../../../internal/bindMetric.ts"
 
-/** Updates each of them. */
 export type LiveMetrics = Record<"queries" | "reruns" | "delaySeconds" | "mixedRounds", Update>
 
 const counter = (name: string, description: string) => Metric.counter(name, { description, incremental: true })
 
-/** Finds the metrics in a context. */
 export const liveMetrics = (context: Context.Context<never>): LiveMetrics => ({
   queries: bindMetric(Metric.gauge("synod_live_queries", { description: "live queries that are open" }), context),
   reruns: bindMetric(counter("synod_live_query_reruns_total", "runs of live queries after their first"), context),

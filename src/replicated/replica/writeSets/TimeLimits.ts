@@ -33,7 +33,6 @@ export interface Spoiled {
 
 const tryAgain: Spoiled = { refusal: undefined }
 
-/** The time limits of one leader. */
 export class TimeLimits {
   /** The time that the next batch needs, and whether the log has granted it. */
   hold: { readonly limitMs: number; readonly isGranted: boolean } | undefined

@@ -34,7 +34,6 @@ export const bankOf = (...all: ReadonlyArray<City>): typeof Bank => {
   return { ...Bank, initial: Table.setMany(Bank.initial, accounts.map(([account, balance]) => ({ account, balance }))) }
 }
 
-/** Rounds balances to whole coins. */
 export const inCoins = (balances: Balances): Balances => Record.map(balances, (cents) => Math.round(cents / coin))
 
 export const total: number = Object.values(inCoins(opening)).reduce((sum, coins) => sum + coins, 0)

@@ -20,7 +20,6 @@ import type { Calls } from "./Contenders.ts"
 import { type ClaimProcedures, Line } from "./Line.ts"
 import { drawKeptChanges, drawShaped, type Shape, someOf, withDice, withSmallDays } from "./shape.ts"
 
-/** The situations that the workload reports. */
 export const situations = [
   "a lease that passed to another holder",
   "a holder that lost its lease",

@@ -143,7 +143,6 @@ export const steadyShape = (prefix: string): KeyValueShape => ({
   procedures: ["read", "read", "read", "read", "Put", "Put", "Delete", "CompareAndSwap", "Transact"],
 })
 
-/** The situations that the workload reports. */
 export const situations = [
   "a swap that found the expected value",
   "a swap that found another value",

@@ -19,7 +19,6 @@ import type { MakeWorkload } from "./Workload.ts"
 const header = "synod-provided"
 const decode = Schema.decodeUnknownSync(Schema.fromJsonString(Values))
 
-/** The keys of a service's middleware. */
 const middlewareOf = ({ rpcs, watchMiddleware = [] }: ReplicatedService.Any): ReadonlyArray<string> => {
   const all = [...rpcs.requests.values().flatMap((rpc) => propsOf(rpc).middlewares), ...watchMiddleware]
   return [...new Set(all.map(({ key }) => key))]

@@ -83,7 +83,6 @@ const Safety = Schema.Struct({
 /** What is known about the safety of a protocol. */
 export type Safety = typeof Safety.Type
 
-/** The results of a suite. */
 export const SuiteReport = Schema.Struct({
   safety: Schema.optionalKey(Schema.Array(Safety)),
   sections: Schema.Array(Section),
@@ -164,7 +163,6 @@ export const formatNumber = (figure: number, digits: number = digitsFor(figure))
 export const formatCell = (cell: Cell, column: Column): string =>
   cell === null ? "–" : typeof cell === "string" ? cell : formatNumber(cell, column.digits)
 
-/** A column's title with its unit. */
 export const formatColumn = (column: Column): string =>
   column.unit === undefined ? column.title : `${column.title} (${column.unit})`
 
@@ -176,7 +174,6 @@ export const isNumeric = (table: Table): ReadonlyArray<boolean> =>
 export const formatElapsed = (elapsedMs: number): string =>
   elapsedMs < 1_000 ? `${formatNumber(elapsedMs)} ms` : `${formatNumber(elapsedMs / 1_000, 1)} s`
 
-/** The arithmetic mean. */
 export const mean = (figures: ReadonlyArray<number>): number =>
   figures.reduce((sum, figure) => sum + figure, 0) / figures.length
 

@@ -54,7 +54,6 @@ export interface Read {
 export const withLate = ({ answers, late }: Pick<Evaluated, "answers" | "late">): ReadonlyArray<Answer> =>
   late.length === 0 ? answers : [...answers, ...late.map(([, answer]) => answer)]
 
-/** Describes a defect of a service. */
 export const defectInWords = (where: string, defect: unknown): string =>
   withPlace(`a defect in ${where}: ${messageOf(defect)}${defect instanceof RealWorld ? `. ${harm}` : ""}`, defect)
 
@@ -134,7 +133,6 @@ export class Journal {
   }
 }
 
-/** A state machine that writes to a journal. */
 export const writingTo = (journal: Journal): typeof StateMachine =>
   class extends observed(StateMachine, {
     defect: (where, defect) => journal.defect(where, defect),
