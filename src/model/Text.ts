@@ -8,6 +8,9 @@ import { Equal, Hash, Schema, SchemaTransformation } from "effect"
 import { knobs } from "../internal/knobs.ts"
 import { unchecked } from "./storable/Storable.ts"
 
+/** Outside a simulation, a text that is shorter than this stays a string. */
+export const longLength = 16_384
+
 /** Reads a text from its place on a disk. Throws if the disk fails. */
 export type Source = () => string
 
