@@ -48,7 +48,16 @@ export const answers = [
 export type Answer = Of<typeof answers>
 
 /** The events that a replica emits. */
-export type Event = typeof Events[keyof typeof Events]["Type"]
+export type Event =
+  | Events.Decided
+  | Events.Leading
+  | Events.Following
+  | Events.Leaderless
+  | Events.Snapshotted
+  | Events.SnapshotRefused
+  | Events.Served
+  | Events.VoteLost
+  | Events.VoteRegained
 
 /** A shared action. `Own` are the messages that the protocol sends besides the common ones. */
 export type Action<State, Own = never> = Program<
