@@ -4,7 +4,7 @@
  * @module
  */
 import process from "node:process"
-import { Config, type Duration, Effect, type FileSystem, Layer, Option, type Redacted, Schema } from "effect"
+import { Config, Duration, Effect, type FileSystem, Layer, Option, type Redacted, Schema } from "effect"
 import { problemOf } from "../internal/files.ts"
 import { readText } from "../internal/text.ts"
 import { withoutSecrets } from "../replicated/client/inClear.ts"
@@ -45,6 +45,22 @@ export const token: Config.Config<Redacted.Redacted> = Config.Redacted("SYNOD_TO
 
 /** The file of the trusted authorities from the environment. */
 export const authority: Config.Config<string> = Config.NonEmptyString("SYNOD_AUTHORITY")
+
+/** How `synod start` reaches its own nodes, which take their settings from the same environment. */
+export const ofOwnNodes: Config.Config<ClusterAccess> = Config.map(
+  Config.all({
+    token: Config.option(Config.orElse(Config.Redacted("SYNOD_OPERATOR_TOKEN"), () => token)),
+    authority: Config.option(Config.orElse(Config.NonEmptyString("SYNOD_CLIENT_AUTHORITY"), () => authority)),
+    nodes,
+  }),
+  (given) => ({
+    ...given,
+    keys: Option.none(),
+    signingKey: Option.none(),
+    cluster: Option.none(),
+    timeout: Duration.seconds(10),
+  }),
+)
 
 /** The file of the trusted authorities cannot be read. */
 export class NoAuthority extends Schema.TaggedError<NoAuthority>()("NoAuthority", {

@@ -16,6 +16,7 @@ import { kvCommand } from "./command/kv.ts"
 import { membersCommand, protocolCommand } from "./command/members.ts"
 import { messagesCommand } from "./command/messages.ts"
 import { devCommand, devNodeCommand, initCommand, keysCommand, serveCommand, startCommand } from "./command/nodes.ts"
+import { partitionsCommand } from "./command/partitions.ts"
 import { rowsCommand, tablesCommand } from "./command/rows.ts"
 import {
   chaosCommand,
@@ -46,6 +47,7 @@ export const synod = Command.make("synod").pipe(
         keysCommand,
         membersCommand,
         protocolCommand,
+        partitionsCommand,
         backupCommand,
         restoreCommand,
         snapshotCommand,

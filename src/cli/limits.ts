@@ -10,6 +10,9 @@ export const maxValueBytes = 2 ** 20
 /** The most nodes of `synod start`, which names them by letters. */
 export const maxStartNodes = 25
 
+/** The most nodes in all its partitions. The ports of a local view service come after theirs. */
+export const maxStartProcesses = 50
+
 /** The most nodes in a cluster of `synod chaos`. */
 export const maxChaosNodes = 7
 

@@ -6,6 +6,7 @@
 import { randomBytes } from "node:crypto"
 import process from "node:process"
 import {
+  Array as Arr,
   Console,
   Effect,
   Fiber,
@@ -30,16 +31,22 @@ import { hasFixedMembers, maxLiars, toleratesByzantine } from "../protocols/Clai
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import * as ConsoleRoute from "../serve/console/route.ts"
 import { builtIn } from "../serve/protocols.ts"
+import { hasActors } from "../serve/services.ts"
 import { privateNameOf, publicName } from "../serve/settings/keyFiles.ts"
 import { variableOf } from "../serve/settings/load.ts"
 import type { Member } from "../serve/settings/Member.ts"
 import type { Settings } from "../serve/settings/settings.ts"
+import { noPartitions, PartitionRefused } from "../services/partitions/contract.ts"
 import { clusterIn } from "../storage/sqlite/backup.ts"
 import { filesOf } from "../storage/sqlite/files.ts"
+import { ofOwnNodes } from "./cluster.ts"
 import { Extensions } from "./Extensions.ts"
 import * as Keys from "./keys.ts"
+import { maxStartProcesses } from "./limits.ts"
 import { type ClusterFlags, clusterOf, Logs } from "./logs.ts"
 import { printWords } from "./output.ts"
+import * as Local from "./partitions/local.ts"
+import { found } from "./partitions/split.ts"
 import * as Self from "./self.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -69,13 +76,12 @@ const markFinished = Effect.fnUntraced(function* (directory: string, members: Re
   )
 })
 
-/** The name that the disks bear, as after a restore, unless the environment gives one. A node explains an unreadable disk. */
-const nameOnDisks = Effect.fnUntraced(function* (directory: string, members: ReadonlyArray<Member>) {
-  if (process.env[variableOf("cluster")]) return Option.none()
+/** The name that the disks bear, as after a restore. A node explains an unreadable disk. */
+const nameOnDisks = Effect.fnUntraced(function* (directory: string, members: ReadonlyArray<Member>, usual: string) {
   const { join } = yield* Path.Path
   let name: string | undefined
   for (const { id: node } of members) {
-    const found = clusterIn(join(directory, node), { cluster: name ?? "synod", node })
+    const found = clusterIn(join(directory, node), { cluster: name ?? usual, node })
     if (name !== undefined && found !== undefined && found !== name) return Option.none()
     name ??= found
   }
@@ -212,6 +218,7 @@ export interface Options extends ClusterFlags {
   /** The nodes' settings of these names. Default: the environment's, or else the name that the disks bear. */
   readonly cluster: Option.Option<string>
   readonly clusters: Option.Option<string>
+  readonly partitions: Option.Option<number>
 }
 
 /** Settings, by their variables. */
@@ -226,6 +233,9 @@ interface Cluster {
   readonly flags?: Flags
   /** Further settings of each node. */
   readonly env: Environment
+  /** For a further partition: the directory of the secret, and what its nodes' lines begin with. */
+  readonly root?: string
+  readonly prefix?: string
 }
 
 /** Every node has failed, and would fail again. The output of each says why. */
@@ -234,14 +244,6 @@ export class ClusterEnded extends Schema.TaggedError<ClusterEnded>()("ClusterEnd
     return `all nodes (${this.nodes.join(", ")}) have failed: see their output above`
   }
 }
-
-const membersOf = (nodes: number, port: number, firstName = "a"): ReadonlyArray<Member> =>
-  Array.from({ length: nodes }, (_, index) => ({
-    id: NodeId.make(String.fromCharCode(firstName.charCodeAt(0) + index)),
-    host: "127.0.0.1",
-    peerPort: port + index,
-    clientPort: port + 100 + index,
-  }))
 
 /** The cluster's secret. It is made at the first start, and kept beside the disks. */
 const secretIn = Effect.fnUntraced(function* (directory: string) {
@@ -268,7 +270,7 @@ const keysIn = Effect.fnUntraced(function* (directory: string, members: Readonly
 })
 
 /** Prints the output of a process line by line, with the name of its node in front. */
-const printOutput = <E>(node: NodeId, output: Stream.Stream<Uint8Array, E>): Effect.Effect<void, E, Stdio.Stdio> =>
+const printOutput = <E>(node: string, output: Stream.Stream<Uint8Array, E>): Effect.Effect<void, E, Stdio.Stdio> =>
   output.pipe(
     Stream.decodeText,
     Stream.splitLines,
@@ -292,28 +294,29 @@ const nextSignal = Effect.andThen(
 )
 
 /** Runs the process of a node, and prints its output. Returns its exit code, or `undefined` if it was killed. */
-const runNode = Effect.fnUntraced(function* (node: NodeId, directory: string, env: Environment) {
+const runNode = Effect.fnUntraced(function* (label: string, directory: string, env: Environment) {
   const { args, command } = Self.command()
   const child = yield* ChildProcess.make(command, [...args, "serve"], {
     extendEnv: true,
     stdin: "ignore",
-    env: { ...nodeVariables(), ...env, [variableOf("node")]: node, [variableOf("directory")]: directory },
+    env: { ...nodeVariables(), ...env, [variableOf("directory")]: directory },
   })
-  yield* Console.log(`${node} │ process ${child.pid}, disk ${directory}`)
+  yield* Console.log(`${label} │ process ${child.pid}, disk ${directory}`)
   // Print everything that a node says until it has stopped. A second signal kills a node that takes too long.
-  const said = yield* Effect.forkChild(printOutput(node, child.all), { uninterruptible: true })
+  const said = yield* Effect.forkChild(printOutput(label, child.all), { uninterruptible: true })
   const stop = Effect.raceFirst(child.kill(), Effect.andThen(nextSignal, child.kill({ killSignal: "SIGKILL" })))
   yield* Effect.onInterrupt(Fiber.join(said), () => Effect.andThen(Effect.ignore(stop), Fiber.await(said)))
   return Option.getOrUndefined(yield* Effect.option(child.exitCode))
 }, Effect.scoped)
 
 /** Restarts a node that is killed, but not one that fails: it would fail again. */
-const keepAlive = Effect.fnUntraced(function* (node: NodeId, root: string, first: Settings["disk"], env: Environment) {
+const keepAlive = Effect.fnUntraced(function* (node: NodeId, of: Cluster, first: Settings["disk"], env: Environment) {
+  const { directory: root, prefix = "" } = of
   const directory = (yield* Path.Path).join(root, node)
-  const say = (line: string) => Console.log(`${node} │ ${line}`)
+  const say = (line: string) => Console.log(`${prefix}${node} │ ${line}`)
   let disk = first
   yield* supervise({
-    run: Effect.suspend(() => runNode(node, directory, { ...env, [variableOf("disk")]: disk })),
+    run: Effect.suspend(() => runNode(prefix + node, directory, { ...env, [variableOf("disk")]: disk })),
     onExit: (code) => Effect.as(say(`failed with code ${code}, and is not restarted: see its output above`), "give up"),
     beforeRestart: Effect.gen(function* () {
       yield* say("was killed, and restarts in a second")
@@ -325,11 +328,11 @@ const keepAlive = Effect.fnUntraced(function* (node: NodeId, root: string, first
 
 /** Whether `start` or `dev` has made this entry of a directory. */
 export const isData = (name: string): boolean =>
-  ["secret", unfinishedName, "views", flagsName, publicName].includes(name) ||
-  /^([a-z](\.key)?|dev(-[\dT-]+)?)$/.test(name)
+  ["secret", unfinishedName, "views", flagsName, publicName, Local.planName].includes(name) ||
+  /^([a-z](\.key)?|dev(-[\dT-]+)?|partition-\d+|split-\d+-to-\d+)$/.test(name)
 
 /** Creates or checks the directory of a cluster. Returns how each node opens its disk, and how it proves who it is. */
-const openDirectory = Effect.fnUntraced(function* ({ directory, flags, members, protocol }: Cluster) {
+const openDirectory = Effect.fnUntraced(function* ({ directory, flags, members, protocol, root = directory }: Cluster) {
   yield* makeDataDirectory(directory, isData)
   const isThere = new Map<NodeId, boolean>()
   for (const { id } of members) isThere.set(id, yield* hasDisk(directory, id))
@@ -342,7 +345,7 @@ const openDirectory = Effect.fnUntraced(function* ({ directory, flags, members, 
   if (flags !== undefined) yield* keepOrCheck(directory, flags, [...isThere.values()])
   const credentialsOf = toleratesByzantine(protocol)
     ? yield* keysIn(directory, members, isNew)
-    : yield* Effect.catchTag(secretIn(directory), "PlatformError", notWritten(directory))
+    : yield* Effect.catchTag(secretIn(root), "PlatformError", notWritten(root))
   return { credentialsOf, disks }
 })
 
@@ -352,27 +355,77 @@ const prepare = Effect.fnUntraced(function* (cluster: Cluster) {
   const { credentialsOf, disks } = yield* openDirectory(cluster)
   const all = members.map(({ clientPort, host, id, peerPort }) => `${id}=${host}:${peerPort}:${clientPort}`).join(",")
   const env = { [variableOf("members")]: all, [variableOf("protocol")]: protocol.name, ...cluster.env }
+  const envOf = (id: NodeId) => ({ ...credentialsOf(id), ...env, [variableOf("node")]: id })
   return Effect.gen(function* () {
     yield* Effect.forkChild(markFinished(directory, members))
-    yield* Effect.forEach(disks, ([id, disk]) => keepAlive(id, directory, disk, { ...credentialsOf(id), ...env }), {
-      concurrency: "unbounded",
-    })
+    yield* Effect.forEach(disks, ([id, disk]) => keepAlive(id, cluster, disk, envOf(id)), { concurrency: "unbounded" })
     return yield* new ClusterEnded({ nodes: members.map(({ id }) => id) })
   })
 })
 
-/** The ports of a local view service begin this far above those of the cluster. */
-const viewPorts = 50
+// ---------------------------------------------------------------------------------------------------------------------
+// The partitions.
 
-/** Starts the cluster, and its view service if that is to be local. All nodes end with the scope. */
-export const start = Effect.fnUntraced(function* ({ cluster, clusters, directory, port, ...options }: Options) {
+/** Finds the partitions besides the first. It refuses a `--partitions` that does not fit. */
+const planPartitions = Effect.fnUntraced(function* ({ directory, members, protocol }: Cluster, options: Options) {
+  const [found, wanted] = [Local.numbersIn(directory), Option.getOrUndefined(options.partitions)]
+  const isNew = !(yield* Effect.forEach(members, ({ id }) => hasDisk(directory, id))).includes(true)
+  const recorded = Local.planIn(directory)?.founding ?? 1
+  const founding = isNew && found.length === 0 ? wanted ?? recorded : recorded
+  const numbers = Arr.union(Array.from({ length: founding - 1 }, (_, at) => at + 1), found)
+  const canSplit = hasActors((yield* Extensions).services) && !hasFixedMembers(protocol)
+  const refuse = (problem: string) => new PartitionRefused({ problem })
+  if (!canSplit && (wanted ?? numbers.length + 1) > 1) return yield* refuse(noPartitions)
+  if (wanted !== undefined && wanted !== numbers.length + 1) {
+    const cure = "leave out --partitions. To add one, run synod partitions split while it serves"
+    return yield* refuse(`"${directory}" holds ${counted(numbers.length + 1, "partition")}: ${cure}`)
+  }
+  if (isNew && founding === 1 && found.length > 0) {
+    return yield* refuse(`"${directory}" lacks the disks of partition 0: put them back, or restore a backup of all`)
+  }
+  yield* Local.checkRoom(members.length, Math.max(0, ...numbers) + 1)
+  return { canSplit, numbers, plan: { port: options.port, nodes: members.length, founding } }
+})
+
+/** As `prepare`, for another partition. It has the settings and the secret of the first. */
+const preparePartition = Effect.fnUntraced(function* (first: Cluster, plan: Local.Plan, number: number) {
+  const [directory, members] = [Local.directoryOf(first.directory, number), Local.membersOf(plan, number)]
+  const usual = `${first.env[variableOf("cluster")] ?? "synod"}-${number}`
+  const name = Option.getOrElse(yield* nameOnDisks(directory, members, usual), () => usual)
+  const env = { ...first.env, [variableOf("cluster")]: name, [variableOf("partition")]: `${number}` }
+  return yield* prepare({ ...first, directory, members, env, root: first.directory, prefix: `${number}/` })
+})
+
+/** Finishes the splits of the first start. Then it runs the nodes that later splits ask for. */
+const grow = Effect.fnUntraced(function* (first: Cluster, plan: Local.Plan, running: Set<number>) {
+  if (plan.founding > 1) {
+    yield* found(yield* ofOwnNodes, plan)
+    yield* Local.record(first.directory, { ...plan, founding: 1 })
+    yield* Console.log(`All ${plan.founding} partitions serve.`)
+  }
+  while (true) {
+    for (const { number } of Local.requestsIn(first.directory).filter(({ number }) => !running.has(number))) {
+      running.add(number)
+      const run = Effect.flatten(preparePartition(first, plan, number))
+      yield* Effect.forkChild(Effect.catch(run, ({ message }) => Console.error(`partition ${number}: ${message}`)))
+    }
+    yield* Effect.sleep("500 millis")
+  }
+})
+
+/** Starts the cluster, its partitions, and its view service if that is to be local. All nodes end with the scope. */
+export const start = Effect.fnUntraced(function* (options: Options) {
+  const { cluster, clusters, directory, port } = options
   const { join, resolve } = yield* Path.Path
   const { nodes, protocol } = yield* clusterOf(options)
-  const members = membersOf(nodes, port)
-  const servers = Option.contains(options.viewService, "local") ? membersOf(3, port + viewPorts, "x") : []
-  const local = servers.map(({ clientPort, host }) => `${host}:${clientPort}`).join()
+  const members = Local.membersOf({ nodes, port })
+  const servers = Option.contains(options.viewService, "local")
+    ? Local.membersOf({ nodes: 3, port: port + maxStartProcesses }, 0, "x")
+    : []
+  const local = Local.addressesOf(servers)
   const viewService = local || Option.getOrUndefined(options.viewService)
-  const name = Option.isSome(cluster) ? cluster : yield* nameOnDisks(directory, members)
+  const given = Option.orElse(cluster, () => Option.fromUndefinedOr(process.env[variableOf("cluster")] || undefined))
+  const name = Option.isSome(given) ? given : yield* nameOnDisks(directory, members, "synod")
   const env = {
     [variableOf("variants")]: "all",
     ...viewService !== undefined && { [variableOf("viewService")]: viewService },
@@ -381,11 +434,16 @@ export const start = Effect.fnUntraced(function* ({ cluster, clusters, directory
   }
   const ofViews = { [variableOf("serves")]: "views", [variableOf("cluster")]: "views" }
   const flags = { protocol: options.protocol, nodes, viewService: Option.getOrUndefined(options.viewService) }
+  const first = { directory, members, protocol, env, flags }
+  const { canSplit, numbers, plan } = yield* planPartitions(first, options)
   const runs = yield* Effect.forEach([
-    { directory, members, protocol, env, flags },
+    first,
     ...local ? [{ directory: join(directory, "views"), members: servers, protocol: builtIn[0], env: ofViews }] : [],
   ], prepare)
-  yield* Console.log(`Starting ${counted(members.length, "node")}. Press Ctrl-C to stop. Clients can connect to:`)
+  if (canSplit) yield* Local.record(directory, plan)
+  for (const number of numbers) runs.push(yield* preparePartition(first, plan, number))
+  const several = numbers.length === 0 ? "" : `${numbers.length + 1} partitions of `
+  yield* Console.log(`Starting ${several}${counted(nodes, "node")}. Press Ctrl-C to stop. Clients can connect to:`)
   for (const { clientPort, host, id } of members) yield* Console.log(`  ${id}  http://${host}:${clientPort}`)
   const { openRoutes, routes } = yield* Extensions
   const consolePath = (routes ?? openRoutes) === undefined ? ConsoleRoute.path : ConsoleRoute.reservedPath
@@ -398,5 +456,5 @@ export const start = Effect.fnUntraced(function* ({ cluster, clusters, directory
   if (local) {
     yield* Console.log(`The nodes ${servers.map(({ id }) => id).join(", ")} run the view service, at ${local}.`)
   }
-  return yield* Effect.raceAllFirst(runs)
+  return yield* Effect.raceAllFirst([...runs, ...canSplit ? [grow(first, plan, new Set(numbers))] : []])
 })

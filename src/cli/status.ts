@@ -191,7 +191,7 @@ export const status = Effect.gen(function* () {
   const decided = Math.max(0, ...nodes.map(({ status }) => Result.isSuccess(status) ? status.success.decided : 0))
   const data = nodes.map(({ address, status }) =>
     Result.isSuccess(status)
-      ? { address, ...Struct.omit(status.success, ["_tag", "id"]), lag: decided - status.success.applied }
+      ? { address, ...Struct.omit(status.success, ["_tag", "id", "traffic"]), lag: decided - status.success.applied }
       : { address, problem: status.failure.problem }
   )
   const answers = nodes.flatMap(({ status }) => Result.isSuccess(status) ? [status.success] : [])

@@ -43,6 +43,12 @@ export const lock = Effect.andThen(
 export const measure = lazy<typeof import("../measure.ts")>(() => import("../measure.ts" satisfies string))
 export const members = lazy<typeof import("../members.ts")>(() => import("../members.ts" satisfies string))
 export const messages = lazy<typeof import("../work/messages.ts")>(() => import("../work/messages.ts" satisfies string))
+export const partitions = lazy<typeof import("../partitions/list.ts")>(() =>
+  import("../partitions/list.ts" satisfies string)
+)
+export const split = lazy<typeof import("../partitions/split.ts")>(() =>
+  import("../partitions/split.ts" satisfies string)
+)
 export const queues = lazy<typeof import("../work/queues.ts")>(() => import("../work/queues.ts" satisfies string))
 export const restore = lazy<typeof import("../restore.ts")>(() => import("../restore.ts" satisfies string))
 export const rows = lazy<typeof import("../rows.ts")>(() => import("../rows.ts" satisfies string))

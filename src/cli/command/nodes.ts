@@ -8,7 +8,7 @@ import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { flagOf } from "../../serve/settings/load.ts"
 import { type Setting, settings } from "../../serve/settings/settings.ts"
-import { maxFirstPort, maxStartNodes } from "../limits.ts"
+import { maxFirstPort, maxStartNodes, maxStartProcesses } from "../limits.ts"
 import { devNodeName } from "../self.ts"
 import { runCommand } from "./ending.ts"
 import { boolean, count, countOr, protocol, text, withDefaultText } from "./flags.ts"
@@ -63,6 +63,9 @@ export const startCommand = Command.make(
       maxStartNodes,
     )
       .pipe(Flag.optional),
+    partitions: Flag.optional(
+      count("partitions", "COUNT", "How many clusters share the actors (default: as on disk, or 1)", maxStartProcesses),
+    ),
     protocol,
     viewService: text(
       "view-service",

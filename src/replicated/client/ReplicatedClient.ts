@@ -261,7 +261,7 @@ const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers[
           ? Stream.fail(clientClosed)
           : watch(options?.atLeader ? nearLeader() : any, { ...options, service, from }, streams)
       ),
-    status: nodes.status((link) => isClosed ? closed : probe(link, deadlines)),
+    status: nodes.status((link) => isClosed ? closed : probe(link, deadlines, { withTraffic: true })),
   }
   const disconnect = Effect.sync(() => {
     isClosed = true

@@ -10,6 +10,7 @@ import { NodeId } from "../../model/NodeId.ts"
 import { Mark } from "../../model/Starts.ts"
 import { View } from "../../model/View.ts"
 import * as Message from "../../role/Message.ts"
+import { Report } from "./partitions.ts"
 
 const ServiceVersion = Schema.Struct({
   name: Schema.String,
@@ -168,6 +169,8 @@ export const Status = Message.make("Status", {
   unserved: Schema.optional(Schema.Array(Schema.String)),
   /** The migrations that are under way and, at the leader, the indexes that are being built. */
   progress: Schema.optional(Schema.Array(Progress)),
+  /** Its partition, as far as it has applied the log. Absent if its cluster cannot have partitions. */
+  partition: Schema.optional(Schema.Struct({ ...Report.fields, actors: Count, outgoingMessages: Count })),
   /** On request: the quota that the log has set, if any, and the sizes of tables. */
   quota: Schema.optional(Count),
   tables: Schema.optional(Schema.Array(TableSize)),

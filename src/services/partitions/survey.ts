@@ -1,0 +1,89 @@
+/**
+ * Asks the nodes of all partitions for their status. It needs no leader.
+ *
+ * @module
+ */
+import { Array as Arr, Effect, Schema } from "effect"
+import { type Partition, Range, rangeAt } from "../../model/Partition.ts"
+import type { NodeStatus, ReplicatedClientService as Client } from "../../replicated/client/ReplicatedClientService.ts"
+import type { Split } from "../../replicated/wire/partitions.ts"
+import { type Status, Traffic } from "../../replicated/wire/Status.ts"
+
+/** A partition in short. Its figures are absent if none of its nodes answers. */
+export const Summary = Schema.Struct({
+  number: Schema.Natural,
+  ...Range.fields,
+  state: Schema.Literals(["serving", "no leader", "missing", "spare", "restored"]),
+  leader: Schema.NullOr(Schema.String),
+  members: Schema.Natural,
+  answering: Schema.Natural,
+  actors: Schema.optionalKey(Schema.Natural),
+  outgoingMessages: Schema.optionalKey(Schema.Natural),
+  diskBytes: Schema.optionalKey(Schema.Natural),
+  /** What an operator should know, such as the progress of a split. */
+  notes: Schema.Array(Schema.String),
+  traffic: Schema.Array(Traffic),
+})
+export type Summary = typeof Summary.Type
+
+/** The nodes of a partition. A cluster that knows no others has no entry in a directory. */
+export interface Surveyed {
+  readonly entry?: Partition & Range
+  readonly nodes: ReadonlyArray<NodeStatus>
+}
+
+/** The node that has applied most comes first. */
+export const answersOf = (nodes: ReadonlyArray<NodeStatus>): ReadonlyArray<Status> =>
+  Arr.getSuccesses(nodes.map(({ status }) => status)).sort((a, b) => b.applied - a.applied)
+
+/** Asks the nodes of the partitions that a client knows. `home` has the answers of its own. */
+export const survey = Effect.fnUntraced(function* ({ partitions }: Client, home: ReadonlyArray<NodeStatus>) {
+  const own = answersOf(home)[0]?.partition
+  // A restored partition still lists those of its source.
+  if (partitions === undefined || own?.mode !== "serving" || own.directory.length <= 1) {
+    return Arr.of<Surveyed>({ nodes: home })
+  }
+  partitions.learn(own.directory, own.from)
+  const ask = Effect.fnUntraced(function* (entry: Partition): Effect.fn.Return<Surveyed> {
+    const nodes = entry.from === own.from ? home : yield* (yield* partitions.at(entry)).status
+    return { entry: { ...entry, ...rangeAt(own.directory, entry.from) }, nodes }
+  })
+  return yield* Effect.forEach(own.directory, ask, { concurrency: "unbounded" })
+})
+
+export const describeSplit = ({ phase, progress, target, to }: Split): string =>
+  `giving the buckets ${target.from} to ${to - 1} to partition ${target.number}: ${phase}, ${
+    Math.floor(100 * progress)
+  } %`
+
+const cures = {
+  spare: "has no actors yet: give it some with synod partitions split",
+  restored: "was restored from a backup, and serves nobody: run synod partitions resume",
+  "no leader": "has no leader: synod status says why",
+}
+
+/** `undefined` if nothing shows that the cluster is a partition. */
+export const summaryOf = ({ entry, nodes }: Surveyed): Summary | undefined => {
+  const answers = answersOf(nodes)
+  const [latest] = answers
+  const common = {
+    leader: answers.find(({ leader, node }) => leader === node)?.node ?? latest?.leader ?? null,
+    members: (latest?.view ?? entry)?.members.length ?? nodes.length,
+    answering: new Set(answers.map(({ node }) => node)).size,
+    traffic: answers.flatMap(({ traffic }) => traffic ?? []),
+  }
+  if (latest?.partition === undefined) {
+    const [{ problem } = { problem: "no node answers for it" }] = Arr.getFailures(nodes.map(({ status }) => status))
+    const notes = [`is missing: ${problem}`]
+    return entry && { number: entry.number, from: entry.from, to: entry.to, state: "missing", ...common, notes }
+  }
+  const { diskBytes, partition: { actors, directory, from, mode, number, outgoingMessages, problem, split } } = latest
+  const state = mode === "serving" && common.leader === null ? "no leader" : mode
+  const notes = [
+    ...state === "serving" ? [] : [cures[state]],
+    ...split === null ? [] : [`is ${describeSplit(split)}`],
+    ...problem === null ? [] : [`${split === null ? "has undone its last split" : "is held up"}: ${problem}`],
+  ]
+  const range = mode === "spare" ? { from, to: from } : rangeAt(directory, from)
+  return { number, ...range, state, ...common, actors, outgoingMessages, diskBytes, notes }
+}
