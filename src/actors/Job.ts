@@ -40,7 +40,7 @@ export interface Options<Payload, Success, Error, E> {
   readonly retry?: Schedule.Schedule<unknown, NoInfer<E> | Cause.TimeoutError>
   /** An attempt that takes longer is interrupted, and fails. Default: one minute. */
   readonly timeout?: Duration.Input
-  /** The most attempts that run at once, in the whole cluster. Default: 16. */
+  /** The most attempts that run at once, in each partition. Default: 16. */
   readonly concurrency?: number
   readonly run: (
     payload: NoInfer<Payload>,

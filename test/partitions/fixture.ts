@@ -74,7 +74,7 @@ export const at = <A, E>(number: number, effect: Effect.Effect<A, E, TestCluster
     ({ other }) => Effect.provide(effect, other(number === 0 ? "synod" : `partition-${number}`)),
   )
 
-export const split = Effect.flatMap(TestCluster, ({ split }) => split)
+export const { split } = TestCluster
 export const crashAll = Effect.flatMap(TestCluster, ({ crash, nodes }) => Effect.forEach(nodes, crash))
 export const restartAll = Effect.flatMap(
   TestCluster,

@@ -187,7 +187,7 @@ export interface TestClusterOptions
    * Further clusters by their names, for transactions over several. All clusters list each other in their settings. The
    * first one is named "synod". Default: none.
    */
-  readonly others?: { readonly [name: string]: Omit<TestClusterOptions, "others" | "partitions" | "seed"> }
+  readonly others?: { readonly [name: string]: Omit<TestClusterOptions, "others" | "seed"> }
 }
 
 /** The name of a node of a test cluster. There is a node "d" only if the protocol is Byzantine. */
@@ -221,8 +221,8 @@ export interface TestClusterService {
   readonly heal: Effect.Effect<void>
   /** Asks one of your own routes at a node, as a caller with the nodes' token. Any other path gives 404. */
   readonly fetch: (node: TestNode, path: string, init?: RequestInit) => Effect.Effect<Response, Cluster.NodeDown>
-  /** Starts the nodes of the next partition, gives it half of this one's buckets, and waits until that is done. */
-  readonly split: Effect.Effect<void, Error>
+  /** See `TestCluster.split`. */
+  readonly split?: Effect.Effect<void, Error>
   /** The nodes and the client of another cluster, as in `Effect.provide(Bank.client, cluster.other("tokyo"))`. */
   readonly other: (name: string) => Context.Context<TestCluster | ReplicatedClient>
 }
@@ -420,6 +420,11 @@ const make = Effect.fnUntraced(function* (given: TestClusterOptions) {
 /** Three nodes in this process, or four if their protocol is Byzantine. */
 export class TestCluster
   extends Context.Service<TestCluster, TestClusterService>()("@synod/synod/testing/TestCluster") {
+  /** Starts the nodes of the next partition, gives it half of this one's buckets, and waits until that is done. */
+  static readonly split: Effect.Effect<void, Error, TestCluster> = Effect.suspend(() =>
+    TestCluster.use(({ split }) => split ?? refused("only a cluster of TestCluster.layer can split"))
+  )
+
   /**
    * Starts the nodes, and provides a client that follows their restarts. If a node fails by itself, or the replicas have
    * differed, the layer dies with that error when its scope closes.
