@@ -12,11 +12,7 @@ import type { InstalledState } from "../machine/InstalledState.ts"
 import type { WriteSet } from "../machine/WriteSet.ts"
 import type { Samples } from "../wire/partitions.ts"
 
-/**
- * Only a replica that runs the service of partitions has one.
- *
- * @internal
- */
+/** Only a replica that runs the service of partitions has one. */
 export class LocalPartition {
   private readonly machine: InstalledState
   private readonly transfers = new Set<Transfer>()

@@ -16,7 +16,6 @@ import { withManyLeaders } from "./commands/manyLeaders.ts"
 import { Machine, makeCore, supervise } from "./core.ts"
 import * as Gauges from "./gauges.ts"
 import * as Guards from "./Guards.ts"
-import type { LocalPartition } from "./LocalPartition.ts"
 import { withOneLeader } from "./oneLeader.ts"
 import { compileAll, InvalidReplica, type Options, replicaForms, settle } from "./options.ts"
 
@@ -26,8 +25,8 @@ export interface RunningReplica extends ReplicaService {
   readonly failure: Effect.Effect<never, Failure>
   /** Replaces the applied log with a snapshot, and returns the slot at which that ends. Fails with the reason if it cannot. */
   readonly snapshot?: Effect.Effect<number, string>
-  /** @internal */
-  readonly partition?: LocalPartition | undefined
+  /** For the node's own work on partitions. Its type is no part of the interface. */
+  readonly partition?: object | undefined
 }
 
 /** The replica of this node. */

@@ -12,6 +12,7 @@ import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { Ownership } from "../../replicated/machine/partitions/Ownership.ts"
 import { placementOf } from "../../replicated/machine/partitions/Placement.ts"
+import { LocalPartition } from "../../replicated/replica/LocalPartition.ts"
 import { Replica } from "../../replicated/replica/Replica.ts"
 import { contactsOf } from "../../services/partitions/operator.ts"
 import { Partitions } from "../../services/partitions/contract.ts"
@@ -117,7 +118,7 @@ const lead = Effect.fnUntraced(function* (duty: Leading) {
 /** Keeps the node's client informed, and does the leader's tasks whenever this node leads, until the scope closes. */
 export const run = Effect.fnUntraced(function* (services: Services) {
   const { partition: local } = yield* Replica
-  if (local === undefined) return
+  if (!(local instanceof LocalPartition)) return
   const [members, { leaderChanges }, own] = [yield* Members, yield* ReplicatedLog, yield* Partitions.client]
   const partitions = (yield* ReplicatedClient).partitions ?? violated("the client of a node knows no partitions")
   const actors = services.filter(placementOf).map(({ name }) => contractOf(name))
