@@ -17,6 +17,7 @@ import { IdempotencyCache } from "./IdempotencyCache.ts"
 import { LeaderEvaluator, type Policy } from "./LeaderEvaluator.ts"
 import * as LogDigest from "./LogDigest.ts"
 import { MachineState } from "./MachineState.ts"
+import type { Obstacle } from "./Obstacle.ts"
 import type { Compiled, OnDefect } from "./Procedure.ts"
 import type { StoredTables } from "./rows/StoredTables.ts"
 import type { OnChanges, OnSlowState, ServiceInstance } from "./ServiceInstance.ts"
@@ -69,6 +70,12 @@ export class InstalledState extends MachineState {
     const stateOf = (service: Compiled) => new StoredState(service, unused, readerOf(service, surroundings))
     super(services.map((service) => [service, stateOf(service)] as const), surroundings)
     this.onChanges = onChanges
+  }
+
+  /** Once the store has failed, no read counts: its handler may have caught the error of a row. */
+  override get obstacle(): Obstacle | undefined {
+    const failure = this.tables?.store.failure
+    return failure ? { why: `its disk has failed: ${failure.message}`, isLasting: false } : super.obstacle
   }
 
   /** When something is next due by the service's time, or a session, a key or a transaction expires. */

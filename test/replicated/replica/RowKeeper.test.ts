@@ -6,6 +6,7 @@ import { ReplicatedService, Table } from "@synod/synod"
 import { OnStore } from "../../../src/replicated/machine/rows/OnStore.ts"
 import { MemoryEngine } from "../../../src/storage/rows/Engine.ts"
 import { Stores } from "../../../src/storage/rows/Store.ts"
+import { FaultyRows, plantedFailure } from "../../../src/testing/simulation/FaultyRows.ts"
 import { scriptedOn, world } from "../fixture.ts"
 
 const Files = Table.schema(Schema.Struct({ id: Schema.Int, n: Schema.Int, text: Schema.String }), {
@@ -13,10 +14,19 @@ const Files = Table.schema(Schema.Struct({ id: Schema.Int, n: Schema.Int, text: 
 })
 const rows = Array.from({ length: 40 }, (_, id) => ({ id, n: 0, text: "x".repeat(200_000) }))
 const Archive = ReplicatedService.make("Archive", {
-  rpcs: RpcGroup.make(Rpc.make("Touch", { payload: { id: Schema.Int } })),
+  rpcs: RpcGroup.make(
+    Rpc.make("Touch", { payload: { id: Schema.Int } }),
+    Rpc.make("Has", { payload: { id: Schema.Int }, success: Schema.Boolean }).annotate(
+      ReplicatedService.ReadOnly,
+      true,
+    ),
+  ),
   state: Files,
   initial: Table.fromIterable(Files, rows),
   handlers: {
+    *Has(files, { id }) {
+      return [files, yield* Effect.orElseSucceed(Effect.try(() => Table.has(files, id)), () => false)]
+    },
     *Touch(files, { id }) {
       return [Table.modify(files, id, (file) => ({ ...file, n: file.n + 1 })), undefined]
     },
@@ -39,5 +49,22 @@ world(
         mostWaiting = Math.max(mostWaiting, (put.mock.contexts.at(-1) as OnStore).overlay.added.size)
       }
       expect(mostWaiting).toBeLessThan(10)
+    }),
+)
+
+world(
+  "a read whose row cannot be read goes to another node, even if its handler catches the error",
+  (log) =>
+    Effect.gen(function* () {
+      let isBroken = false
+      const rows = { stores: new Stores(new FaultyRows(Effect.void, () => isBroken)), heapLength: 10_000 }
+      const client = yield* scriptedOn(log, { services: [Archive], rows, compactAfterLength: 1e9 })
+      yield* client.call(yield* client.open, 0, "Archive.Touch", { id: 0 })
+      yield* Effect.sleep("1 second")
+      expect(yield* client.query("Archive.Has", { id: 7 })).toMatchObject({ exit: { value: true } })
+      isBroken = true
+      const answer = yield* client.query("Archive.Has", { id: 8 })
+      expect(answer).toMatchObject({ _tag: "Unavailable", why: expect.stringContaining(plantedFailure) })
+      expect(answer).not.toHaveProperty("isFinal")
     }),
 )
