@@ -31,6 +31,7 @@ import {
   views,
   WorkerPool,
 } from "../testing/campaign/mod.ts"
+import { onPartitions } from "../testing/campaign/partitions/subject.ts"
 import { ProgramUnderTest, suiteOf } from "../testing/campaign/services/Suite.ts"
 import { Extensions } from "./Extensions.ts"
 import { Protocols } from "./protocols.ts"
@@ -106,7 +107,8 @@ export const Choice: Effect.Effect<Choice> = Effect.gen(function* () {
   // A service that has its own subject may not pass with random requests.
   const lacksOwn = (subject: Subject) => !own.some(({ name }) => name === subject.name)
   const ofServices = services.map((service) => ofService(service)).filter(lacksOwn)
-  const readyMade = [keyValue(), lockServer(), election(), multicast(), bank(), deploys()].filter(lacksOwn)
+  const partitions = onPartitions([...own, ...ofServices])
+  const readyMade = [keyValue(), lockServer(), election(), multicast(), bank(), deploys(), partitions].filter(lacksOwn)
   const onUsual = (service: Subject) =>
     service.drawsProtocols ? [service] : [service, ...onEach(service, [...inEveryNode, ...ownProtocols], program)]
   const special = [...CommitProtocols.all.map((one) => ofCommit(one)), views(), primaryBackup(), primaryBackupPaxos()]

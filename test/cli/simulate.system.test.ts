@@ -38,12 +38,13 @@ describe("synod simulate", () => {
         "election-viewstamped",
         "multicast",
         "deploys",
+        "partitions",
       ]
     ) {
       expect(out).toMatch(new RegExp(`^${name}: 1 day$`, "m"))
     }
     expect(out).toMatch(/^ {2}a read index given: \d+ times, on 1 day$/m)
-    expect(out).toMatch(/^33 days, \d+ (s|min) of simulated time, in [\d.]+ s: all passed$/m)
+    expect(out).toMatch(/^34 days, \d+ (s|min) of simulated time, in [\d.]+ s: all passed$/m)
   })
 
   it("passes Deno's --config on to its workers", async () => {

@@ -4,6 +4,7 @@
  * @module
  */
 import { Context, Effect, Layer, PrimaryKey, Schema } from "effect"
+import { memoize } from "effect/Function"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import type { Procedure } from "../../../replicated/client/calls.ts"
 import type { Invariant } from "../../../replicated/Invariant.ts"
@@ -45,6 +46,11 @@ const bypassed = (service: ReplicatedService.Any): ReplicatedService.Any => {
     middleware: Layer.succeedContext(Context.makeUnsafe(new Map(keys.map((key) => [key, standIn])))),
   }
 }
+
+/** The workers of its jobs would act on the outside. They run only as part of the application. */
+const withoutWorkers = memoize((service: ReplicatedService.Any) =>
+  service.singletons ? { ...service, singletons: {} } : service
+)
 
 /** A call for which the stand-ins provide these values. */
 export const providing = (call: Procedure, values: Values | undefined): Procedure =>
@@ -123,6 +129,7 @@ export const suiteOf = (
   const application = isOwn ? program.application : {}
   const obstacle = workload === undefined ? program.obstacle : "a workload does not expect other callers"
   const deployed = [...services, ...including(program.services).filter(({ name }) => !byName.has(name))]
+    .map(withoutWorkers)
   const skipped = new Set(workload === undefined ? services.flatMap(middlewareOf) : [])
   return {
     services: workload === undefined ? services.map(bypassed) : services,

@@ -70,7 +70,7 @@ interface AuditedWorkload extends Pick<Workload, "act" | "look"> {
   readonly judges: Pick<Trial, "judged" | "told" | "verdict">
 }
 
-const workloadOf = (suite: Suite, stage: Stage): Effect.Effect<readonly [Workload, RandomCaller?, Samples?]> =>
+export const workloadOf = (suite: Suite, stage: Stage): Effect.Effect<readonly [Workload, RandomCaller?, Samples?]> =>
   suite.workload === undefined
     ? Effect.zipWith(
       Effect.map(drawSamples(suite.called), (samples) => new RandomCaller(samples, "all")),
@@ -132,7 +132,7 @@ const spaced = Schedule.spaced("20 millis")
 const askStatus = ReplicatedClient.use(({ status }) => status)
 
 /** The clients of a workload. `via` may replace the client of the caller with this index. Each caller runs `first`. */
-const loadOf = (
+export const loadOf = (
   workload: Pick<AuditedWorkload, "act" | "look" | "recording">,
   config: Pick<DeploymentConfig, "clients" | "rhythm" | "thinkMs">,
   route: () => Route,

@@ -22,7 +22,7 @@ import type { Judged } from "../../Verdict.ts"
 import { drawEnding, jobOf } from "../jobs.ts"
 import { type Leaf, leavesOf, mapLeaves, mayBeRefusal, RandomCaller, type Samples } from "../randomCalls.ts"
 import type { Suite } from "../Suite.ts"
-import { type Calls, type ClientCall, type HandlerAnswer, isSame, matchCalls, matchReads } from "./Calls.ts"
+import { type Calls, type ClientCall, type HandlerAnswer, isSame, keyOf, mismatchesOf } from "./Calls.ts"
 import {
   afterTheDay,
   callInWords,
@@ -31,7 +31,6 @@ import {
   failureInWords,
   harm,
   impure,
-  type Logged,
   partsOf,
   type Step,
   stepsAsOperations,
@@ -291,7 +290,7 @@ export class Audit {
       if (entry?._tag !== "Call" || exit === undefined) continue
       for (const theirs of answers) this.#compare(entry, exit, exitOf(theirs[index]), atMs)
       if (this.#entries.has(requestOf(entry))) continue
-      this.#entries.set(requestOf(entry), { key: this.#keyOf(entry), position, exit })
+      this.#entries.set(requestOf(entry), { key: keyOf(this.#replay, entry), position, exit })
     }
   }
 
@@ -301,15 +300,7 @@ export class Audit {
     const own = this.#replay.read(asked, withoutSession(read, provided && service.provided.encode(provided)))
     if (this.#replay.failure !== undefined) return void this.#explain(this.#replay.failure, atMs)
     this.#compare(read, own, exit, atMs)
-    this.#reads.push({ key: this.#keyOf(read), position, exit: own })
-  }
-
-  /** A replica has only the decoded payload of a read, which may encode to other JSON than the client sent. */
-  #keyOf({ payload, procedure, service, transaction }: Logged): string {
-    const codec = this.#replay.services.get(service)?.service.procedures.get(procedure)?.payload
-    const decoded = codec?.decode(payload)
-    const json = codec && decoded && Exit.isSuccess(decoded) ? codec.encode(decoded.value) : payload
-    return JSON.stringify([service, procedure, json, transaction?.id, transaction?.number])
+    this.#reads.push({ key: keyOf(this.#replay, read), position, exit: own })
   }
 
   #compare(call: Procedure, own: messages.Exit, theirs: messages.Exit | undefined, atMs: number): void {
@@ -322,17 +313,9 @@ export class Audit {
   #checkClients(): void {
     const { calls } = this.#evidence
     const guarded = this.#guarded
-    const mismatchesOf = (isRead: boolean, match: typeof matchCalls, given: Iterable<HandlerAnswer>) => {
-      const answers = Map.groupBy(given, ({ key }) => key)
-      const asked = calls.all.filter((call) => call.isRead === isRead && !guarded.has(nameOf(call.procedure)))
-      this.#heard += asked.filter(({ outcome }) => typeof outcome !== "string").length
-      return [...Map.groupBy(asked, ({ procedure }) => this.#keyOf(procedure))]
-        .flatMap(([key, equal]) => match(equal, answers.get(key) ?? []))
-    }
-    const [first] = [
-      ...mismatchesOf(false, matchCalls, this.#entries.values()),
-      ...mismatchesOf(true, matchReads, this.#reads),
-    ]
+    const judged = calls.all.filter(({ procedure }) => !guarded.has(nameOf(procedure)))
+    this.#heard += judged.filter(({ outcome }) => typeof outcome !== "string").length
+    const [first] = mismatchesOf(this.#replay, judged, this.#entries.values(), this.#reads)
       .filter(({ asked, isMissing }) => !(isMissing && this.#mayBeRefused(asked)))
       .sort((a, b) => endOf(a.asked) - endOf(b.asked))
     if (first === undefined) return

@@ -8,6 +8,7 @@ import { Effect, Exit, Option } from "effect"
 import type { Procedure } from "../../../../replicated/client/calls.ts"
 import { Rejected } from "../../../../replicated/client/errors.ts"
 import type { ReplicatedClientService } from "../../../../replicated/client/ReplicatedClientService.ts"
+import type { MachineState } from "../../../../replicated/machine/MachineState.ts"
 import type * as messages from "../../../../replicated/wire/messages.ts"
 import type { Trace } from "../../../../trace/mod.ts"
 import { mayBeDone } from "../Workload.ts"
@@ -39,9 +40,9 @@ const isOfPrimaryKey = (error: unknown): boolean =>
 /** The calls of a day, in the order in which they began. */
 export class Calls {
   readonly all: Array<ClientCall> = []
-  readonly #journal: Journal
+  readonly #journal: Pick<Journal, "nowMs" | "position">
 
-  constructor(journal: Journal) {
+  constructor(journal: Pick<Journal, "nowMs" | "position">) {
     this.#journal = journal
   }
 
@@ -182,3 +183,24 @@ export const matchCalls = (
   const missing = [...lost, ...waiting, ...calls.slice(begun)]
   return [...missing.flatMap((asked) => unexplained(asked, "the log got no such entry while it waited")), ...surplus]
 }
+
+/** A replica has only the decoded payload of a read, which may encode to other JSON than the client sent. */
+export const keyOf = ({ services }: MachineState, { payload, procedure, service, transaction }: Logged): string => {
+  const codec = services.get(service)?.service.procedures.get(procedure)?.payload
+  const decoded = codec?.decode(payload)
+  const json = codec && decoded && Exit.isSuccess(decoded) ? codec.encode(decoded.value) : payload
+  return JSON.stringify([service, procedure, json, transaction?.id, transaction?.number])
+}
+
+/** Matches all calls and reads with the answers of handlers, which must be sorted by their positions. */
+export const mismatchesOf = (
+  machine: MachineState,
+  asked: ReadonlyArray<ClientCall>,
+  toCalls: Iterable<HandlerAnswer>,
+  toReads: Iterable<HandlerAnswer>,
+): ReadonlyArray<Mismatch> =>
+  [false, true].flatMap((isRead) => {
+    const answers = Map.groupBy(isRead ? toReads : toCalls, ({ key }) => key)
+    const byKey = Map.groupBy(asked.filter((one) => one.isRead === isRead), (one) => keyOf(machine, one.procedure))
+    return [...byKey].flatMap(([key, equal]) => (isRead ? matchReads : matchCalls)(equal, answers.get(key) ?? []))
+  })

@@ -142,7 +142,7 @@ export const withoutSession = (call: Procedure, provided: Call["provided"], requ
 }
 
 /** A name that all entries of one call share. */
-export const requestOf = ({ request, session }: Call): string => `${session} ${request}`
+export const requestOf = ({ request, session }: Pick<Call, "request" | "session">): string => `${session} ${request}`
 
 /** Why an invariant does not hold; `undefined` if it does. */
 export const problemWith = ({ holds, name }: Invariant, states: ReadonlyArray<unknown>): string | undefined => {

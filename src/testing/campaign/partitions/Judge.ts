@@ -1,0 +1,210 @@
+/**
+ * Judges the logs of all partitions as one, in the order in which their batches were first installed. Nothing leaves a partition
+ * before it is installed, so each position of that order is a consistent state, unless a transaction is open.
+ *
+ * @module
+ */
+import { Array as Arr, type Clock } from "effect"
+import { violated } from "../../../internal/invariant.ts"
+import { buckets, contains, type Range } from "../../../model/Partition.ts"
+import type { Procedure } from "../../../replicated/client/calls.ts"
+import { keysOf, propsOf } from "../../../replicated/machine/annotations.ts"
+import type { Batch, Call } from "../../../replicated/machine/Batch.ts"
+import { idOf } from "../../../replicated/machine/Chain.ts"
+import { storedStateOf } from "../../../replicated/machine/deploy/Upkeep.ts"
+import { LeaderEvaluator, type Policy } from "../../../replicated/machine/LeaderEvaluator.ts"
+import type { MachineState } from "../../../replicated/machine/MachineState.ts"
+import { placementOf } from "../../../replicated/machine/partitions/Placement.ts"
+import type { ServiceResult } from "../../../replicated/machine/ServiceInstance.ts"
+import { StateMachine } from "../../../replicated/machine/StateMachine.ts"
+import type { WriteSet } from "../../../replicated/machine/WriteSet.ts"
+import * as Wire from "../../../replicated/wire/partitions.ts"
+import { Calls, type HandlerAnswer, keyOf, mismatchesOf } from "../services/audit/Calls.ts"
+import { defectInWords, type Read } from "../services/audit/Journal.ts"
+import { checkOf, problemWith, requestOf } from "../services/audit/Replay.ts"
+import type { Suite } from "../services/Suite.ts"
+import type { Stage } from "../Subject.ts"
+import { Whole, type Write, writesOf } from "./Whole.ts"
+
+/** What the handlers of a batch have written, each with the range that their partition owned then. */
+type Writes = Array<readonly [Write, Range]>
+
+const rangeOf = ({ ownership }: MachineState): Range => ownership?.own ?? { from: 0, to: buckets }
+
+/** A write set lacks a message that was sent and handled in one batch, and mixes the rows of handlers with those of a split. */
+const noting = (note: (batch: Batch, writes: Writes) => void): typeof LeaderEvaluator =>
+  class extends LeaderEvaluator {
+    readonly #writes: Writes = []
+    #isSplitting = false
+
+    override evaluate(...given: Parameters<LeaderEvaluator["evaluate"]>) {
+      const evaluation = super.evaluate(...given)
+      note(given[0], this.#writes.splice(0))
+      return evaluation
+    }
+
+    protected override execute(...given: Parameters<LeaderEvaluator["execute"]>) {
+      this.#isSplitting = given[0].service === Wire.service
+      const answer = super.execute(...given)
+      this.#isSplitting = false
+      return answer
+    }
+
+    protected override commit(results: ReadonlyArray<ServiceResult>): void {
+      const before = new Map(results.map(({ service }) => [service, storedStateOf(service).stored]))
+      super.commit(results)
+      for (const [instance, stored] of this.#isSplitting ? [] : before) {
+        const writes = writesOf(instance.service, storedStateOf(instance).stored, stored)
+        for (const write of writes) this.#writes.push([write, rangeOf(this)])
+      }
+    }
+  }
+
+/** A partition after its latest batch. */
+interface Latest {
+  readonly machine: MachineState
+  readonly own: Range
+  readonly split: Wire.Split | null | undefined
+  readonly hasTransactions: boolean
+}
+
+const answerOf = (actor: string): string => `that an answer of ${actor} is linearizable`
+const messageOf = (actor: string): string => `that a message of ${actor} to another partition arrives once and in order`
+
+export class Judge {
+  /** How many batches all partitions have installed. */
+  position = 0
+  readonly calls: Calls = new Calls(this)
+  readonly whole: Whole = new Whole()
+  readonly judged: Record<string, number> = {}
+  readonly #latest = new Map<number, Latest>()
+  readonly #answers = { toCalls: new Array<HandlerAnswer>(), toReads: new Array<HandlerAnswer>() }
+  readonly #suite: Suite
+  readonly #stage: Stage
+  readonly #clock: Clock.Clock
+
+  constructor(suite: Suite, stage: Stage, clock: Clock.Clock) {
+    this.#suite = suite
+    this.#stage = stage
+    this.#clock = clock
+    const ofActors = suite.services.filter(placementOf).flatMap(({ name }) => [answerOf(name), messageOf(name)])
+    for (const what of [...ofActors, ...suite.invariants.map(checkOf), ...suite.omitted]) this.judged[what] = 0
+  }
+
+  get nowMs(): number {
+    return this.#clock.currentTimeMillisUnsafe()
+  }
+
+  /** The numbers of the partitions that own buckets. */
+  get serving(): ReadonlyArray<number> {
+    return [...this.#latest].flatMap(([number, { own }]) => own.from < own.to ? [number] : [])
+  }
+
+  /** The state machine of a partition's nodes. `onStep` hears of each call about a split that has taken effect. */
+  machineOf(number: number, onStep: (procedure: string) => void): typeof StateMachine {
+    const [written, entries, positions] = [new Map<string, Writes>(), new Map<string, Call>(), new Array<number>()]
+    const Evaluator = noting((batch, writes) => {
+      written.set(idOf(batch), writes)
+      for (const entry of batch.entries) if (entry._tag === "Call") entries.set(requestOf(entry), entry)
+    })
+    const installed = (machine: StateMachine, writeSet: WriteSet) => {
+      if (machine.batches <= positions.length) return
+      positions.push(this.position++)
+      // A hold has no batch.
+      this.#take(number, machine, writeSet, written.get(idOf(writeSet.head)) ?? [])
+      for (const { exit, ...kept } of writeSet.clients.filter((write) => write._tag === "Kept")) {
+        const call = entries.get(requestOf(kept))
+        if (call === undefined || call.transaction !== undefined) continue
+        this.#answers.toCalls.push({ key: keyOf(machine, call), position: this.position, exit })
+        if (call.service === Wire.service && exit._tag === "Success") onStep(call.procedure)
+      }
+      if (writeSet.services.some(({ service }) => service === Wire.service)) this.#checkSplit(number, machine)
+    }
+    const answered = (machine: StateMachine, [located, procedure, decoded]: Read["asked"], exit: Read["exit"]) => {
+      const [service, payload] = [located.service.service.name, located.procedure.payload.encode(decoded)]
+      const bucket = located.procedure.bucketOf?.(payload)
+      if (bucket === undefined || !contains(rangeOf(machine), bucket)) return
+      // The state of a replica is current until its partition's next batch.
+      const position = positions[machine.batches] ?? this.position
+      this.#answers.toReads.push({ key: keyOf(machine, { service, procedure, payload }), position, exit })
+    }
+    const defect = (where: string, defect: unknown) => this.#stage.violated(defectInWords(where, defect), "defect")
+    return class extends StateMachine {
+      constructor(...[services, , ...rest]: ConstructorParameters<typeof StateMachine>) {
+        super(services, defect, ...rest)
+      }
+
+      override fork(policy: Policy): LeaderEvaluator {
+        return new Evaluator(this, this.isStored ? this.records : new Map(), policy)
+      }
+
+      override install(...given: Parameters<StateMachine["install"]>): void {
+        super.install(...given)
+        installed(this, given[0])
+      }
+
+      override query(...asked: Read["asked"]): Read["exit"] {
+        const exit = super.query(...asked)
+        answered(this, asked, exit)
+        return exit
+      }
+    }
+  }
+
+  /** Matches what the clients of actors have heard with the logs. Middleware that runs may change an answer. */
+  verdict(): ReadonlyArray<string> {
+    const { services, workload } = this.#suite
+    const isJudged = ({ procedure, service }: Procedure) => {
+      const rpc = services.filter(placementOf).find(({ name }) => name === service)?.rpcs.requests.get(procedure)
+      return rpc !== undefined && keysOf(rpc) !== undefined && (!workload || propsOf(rpc).middlewares.size === 0)
+    }
+    const asked = this.calls.all.filter(({ procedure }) => procedure.transaction === undefined && isJudged(procedure))
+    for (const { procedure } of asked.filter(({ outcome }) => typeof outcome !== "string")) {
+      this.#count(answerOf(procedure.service))
+    }
+    for (const sender of this.whole.crossings) this.#count(messageOf(sender))
+    const { machine } = this.#latest.get(0) ?? violated("the first partition has no batch")
+    const reads = this.#answers.toReads.sort((a, b) => a.position - b.position)
+    return mismatchesOf(machine, asked, this.#answers.toCalls, reads).map(({ what }) => what)
+  }
+
+  #take(number: number, machine: StateMachine, { services }: WriteSet, writes: Writes): void {
+    const [{ whole }, hasTransactions] = [this, machine.transactions.open.size > 0]
+    this.#latest.set(number, { machine, own: rangeOf(machine), split: machine.ownership?.state.split, hasTransactions })
+    for (const [write, own] of writes) this.#report(`partition ${number}`, whole.write(write, own, machine))
+    const compiled = (name: string) => machine.services.get(name)?.service ?? violated(`the nodes lack "${name}"`)
+    for (const { patch, service } of number === 0 ? services : []) {
+      if (patch !== undefined && !compiled(service).placement) whole.change(compiled(service), { service, patch })
+    }
+    if (this.#latest.values().some(({ hasTransactions }) => hasTransactions)) return
+    for (const invariant of this.#suite.invariants) {
+      const states = invariant.services.map(({ name }) => whole.stateOf(compiled(name)).value)
+      this.#report("over all partitions,", problemWith(invariant, states))
+      this.#count(checkOf(invariant))
+    }
+  }
+
+  /** Buckets may lack an owner only from a cut until its source has told the target. */
+  #checkSplit(number: number, machine: StateMachine): void {
+    const all = [...this.#latest.values()]
+    const moving = all.flatMap(({ split }) => split?.phase === "sweeping" ? [{ ...split, ...split.target }] : [])
+    for (const bucket of Arr.range(0, buckets - 1)) {
+      const owners = all.filter(({ own }) => contains(own, bucket)).length
+      if (owners === 1 || (owners === 0 && moving.some((range) => contains(range, bucket)))) continue
+      return this.#stage.violated(`bucket ${bucket} has ${owners} owners`)
+    }
+    const { isSweeping = false, mode } = { ...machine.ownership?.own }
+    if (mode === "spare") return
+    const rows = machine.services.values().flatMap((one) => writesOf(one.service, storedStateOf(one).stored))
+    this.#report(`partition ${number}`, this.whole.compare([...rows], rangeOf(machine), isSweeping))
+    this.#count("that each bucket has one owner, and that a split loses and changes no row")
+  }
+
+  #report(subject: string, problem: string | undefined): void {
+    if (problem !== undefined) this.#stage.violated(`${subject} ${problem}`)
+  }
+
+  #count(what: string): void {
+    this.judged[what] = (this.judged[what] ?? 0) + 1
+  }
+}

@@ -1,0 +1,175 @@
+/**
+ * Actors that run beside a program's own, and use all that a split must take along. Each keeps a list of unique lines, so their
+ * clients can judge them without a look into any node.
+ *
+ * @module
+ */
+import { Array as Arr, Clock, Effect, Equal, Schema, Stream } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import * as Actor from "../../../actors/Actor.ts"
+import * as Job from "../../../actors/Job.ts"
+import * as Table from "../../../model/Table.ts"
+import * as Transaction from "../../../replicated/client/transactions/Transaction.ts"
+import { ReadOnly } from "../../../replicated/machine/annotations.ts"
+import type { Dice } from "../../faults/Dice.ts"
+import type { Suite } from "../services/Suite.ts"
+
+/** How a line is added. By the last four ways it gets an echo, which is a second line at the actor `to`. */
+const Way = Schema.Literals(["call", "call with a key", "transaction", "message", "timer", "job"])
+const Order = Schema.Struct({ text: Schema.String, way: Way, to: Schema.String, afterMs: Schema.Natural })
+type Order = typeof Order.Type
+const Line = Schema.Struct({ number: Schema.Natural, text: Schema.String, atMs: Schema.Finite })
+
+const echoOf = (order: Order): Order => ({ ...order, text: `echo of ${order.text}`, way: "call" })
+
+const Canary = Actor.make("SynodCanary", {
+  key: Schema.String,
+  rpcs: RpcGroup.make(
+    Rpc.make("Add", { payload: Order, success: Schema.Natural }),
+    Rpc.make("AddOnce", { payload: Order.fields, primaryKey: ({ text }) => text }),
+    Rpc.make("Count", { success: Schema.Natural }).annotate(ReadOnly, true),
+    Rpc.make("Lines", { success: Schema.Array(Line) }).annotate(ReadOnly, true),
+  ),
+})
+
+const Wait = Job.make("SynodCanaryWait", { payload: Order, run: ({ afterMs }) => Effect.sleep(afterMs) })
+
+export const CanaryServer = Actor.implement(Canary, {
+  // A copy must also follow a field that goes away, and a key in an index.
+  state: Schema.Struct({ count: Schema.Natural, odd: Schema.optionalKey(Schema.Array(Way)) }),
+  initial: { count: 0 },
+  indexes: { count: ({ count }) => count },
+  tables: { lines: Table.schema(Line, { key: ({ number }) => number }) },
+  uses: [Wait],
+  handlers: {
+    *Add(order, self) {
+      const [{ afterMs, text, to, way }, count] = [order, (yield* self.state).count + 1]
+      yield* self.set(count % 2 === 0 ? { count } : { count, odd: [way] })
+      yield* self.lines.set({ number: count, text, atMs: yield* Clock.currentTimeMillis })
+      if (way === "message") yield* Canary.send(to).Add(echoOf(order))
+      if (way === "timer") yield* self.timer(text, { after: afterMs }).Add(echoOf(order))
+      if (way === "job") yield* Wait.enqueue(order)
+      return count
+    },
+    AddOnce: (order, self) => Canary.send(self.key).Add({ ...order }),
+    Count: (_, self) => Effect.map(self.state, ({ count }) => count),
+    Lines: (_, self) => self.lines.range(),
+  },
+  onResult: { SynodCanaryWait: ({ payload }) => Canary.send(payload.to).Add(echoOf(payload)) },
+})
+
+/** Adds the canaries to a suite. */
+export const withCanaries = ({ deployed, omitted, services, ...suite }: Suite): Suite => ({
+  ...suite,
+  services: [...services, CanaryServer],
+  deployed: [...deployed, CanaryServer],
+  omitted: [...omitted, "backups, deploys and changes of members, on several partitions"],
+})
+
+/** What the canaries show, as a report names it. */
+export const ofCanaries =
+  "calls, keys, transactions, messages, timers, jobs, lists and live queries of Synod's own actors"
+
+/** What the clients know of one canary. */
+interface Known {
+  readonly key: string
+  readonly orders: Array<Order>
+  /** The numbers that its lines have got in answers. */
+  readonly heard: Array<readonly [text: string, number: number]>
+  /** The highest count in any answer, and the latest of its live query. */
+  count: number
+  shown: number
+}
+
+/** The clients of the canaries. Each run has its own keys, and its own mix of operations. */
+export class Canaries {
+  readonly all: Arr.NonEmptyReadonlyArray<Known>
+  readonly #ways: ReadonlyArray<Order["way"] | "read" | "list">
+  readonly #dice: Dice
+  readonly #violated: (violation: string) => void
+
+  constructor(dice: Dice, violated: (violation: string) => void) {
+    const first = dice.below(10_000)
+    const known = (at: number) => ({ key: `k${first + at}`, orders: [], heard: [], count: 0, shown: 0 })
+    this.all = Arr.makeBy(dice.oneOf(3, 4, 8), known)
+    this.#ways = ([...Way.literals, "message", "message", "read", "list"] as const).filter(() => dice.isDrawn(1 / 2))
+    this.#dice = dice
+    this.#violated = violated
+  }
+
+  /** One operation of a client. */
+  readonly act = Effect.gen({ self: this }, function* () {
+    const [dice, canary] = [this.#dice, yield* Canary.client]
+    const [known, way] = [dice.oneOf(...this.all), dice.oneOf("message", ...this.#ways)]
+    const { count, heard, key, orders } = known
+    if (way === "list") return yield* this.#list
+    if (way === "read") return this.#hear(known, count, yield* canary(key).Count())
+    const to = way === "timer" ? key : dice.oneOf(...this.all).key
+    const order = { text: `${way} ${orders.length} of ${key}`, way, to, afterMs: dice.spread(1, 3000) }
+    const alike = orders.filter((earlier) => earlier.way === way)
+    orders.push(order)
+    if (way === "call with a key") return yield* canary(key).AddOnce(dice.oneOf(order, ...alike.slice(-3)))
+    const add = canary(key).Add(order)
+    const echo = Effect.delay(canary(to).Add(echoOf(order)), order.afterMs / 3)
+    const number = yield* way === "transaction" ? Transaction.run(Effect.tap(add, echo), { retryFor: 2000 }) : add
+    heard.push([order.text, number])
+    this.#hear(known, count + 1, number)
+  })
+
+  /** Follows the count of each canary, until it is interrupted. */
+  readonly follow = Effect.gen({ self: this }, function* () {
+    const show = (known: Known) => (count: number) =>
+      Effect.sync(() => this.#hear(known, known.shown, known.shown = count))
+    const all = this.all.map((known) => Stream.runForEach(Canary.live(known.key).Count(), show(known)))
+    this.#violated(`a live query has ended: ${yield* Effect.result(Effect.raceAllFirst(all))}`)
+  })
+
+  /** Reads and judges all lines. Returns what has yet to happen. */
+  readonly lacking = Effect.gen({ self: this }, function* () {
+    const [canary, numbers] = [yield* Canary.client, new Map<string, number>()]
+    for (const known of this.all) {
+      const lines = yield* canary(known.key).Lines()
+      this.#hear(known, 0, lines.length)
+      for (const [at, { atMs, number, text }] of lines.entries()) {
+        if (numbers.has(text)) this.#violated(`the ${text} took effect twice`)
+        if (atMs < (lines[at - 1]?.atMs ?? atMs)) this.#violated(`the time went back before the ${text}`)
+        numbers.set(text, number)
+      }
+    }
+    return this.all.flatMap((known) => [...this.judge(known, numbers)])
+  }).pipe(Effect.catch(({ message }) => Effect.succeed([`a read fails: ${message}`])))
+
+  private *judge({ count, heard, key, orders, shown }: Known, numbers: ReadonlyMap<string, number>): Generator<string> {
+    for (const [text, number] of heard) {
+      if (numbers.get(text) !== number) {
+        this.#violated(`the ${text} was acknowledged as line ${number}, which it is not`)
+      }
+    }
+    const pairs = orders.filter(({ way }) => !way.startsWith("call"))
+      .map((order) => ({ ...order, line: numbers.get(order.text) ?? 0, echo: numbers.get(echoOf(order).text) ?? 0 }))
+    const lastEchoes = new Map<string, number>()
+    for (const { echo, line, text, to, way } of pairs.sort((a, b) => a.line - b.line)) {
+      if (line > 0 !== echo > 0) yield `only half of the ${text} has taken effect`
+      else if (way === "message") {
+        if (echo < (lastEchoes.get(to) ?? 0)) this.#violated(`the ${text} overtook an earlier one to ${to}`)
+        lastEchoes.set(to, echo)
+      }
+    }
+    if (shown < count) yield `the live query of ${key} shows ${shown} of ${count} lines`
+  }
+
+  #hear(known: Known, least: number, count: number): void {
+    if (count < least) this.#violated(`${known.key} answered with the count ${count}, where at least ${least} was due`)
+    known.count = Math.max(known.count, count)
+  }
+
+  readonly #list = Effect.gen({ self: this }, function* () {
+    const existing = this.all.filter(({ count }) => count > 0).map(({ key }) => key)
+    const pageAfter = (after: Table.Cursor | undefined) =>
+      Effect.map(Canary.list({ after, limit: 3 }), ({ next, rows }) => [rows, next] as const)
+    const listed = yield* Stream.runCollect(Stream.paginate(undefined, pageAfter))
+    if (!Equal.equals(listed, Arr.union(listed, existing).sort())) {
+      this.#violated(`a list of actors was [${listed}], while [${existing}] existed`)
+    }
+  })
+}

@@ -1,0 +1,44 @@
+/**
+ * An operator who gives buckets to spare clusters, several at once, and now and then thinks better of it.
+ *
+ * @module
+ */
+import { Effect, Schedule } from "effect"
+import { bucketOf, rangeAt } from "../../../model/Partition.ts"
+import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
+import type { ReplicatedClientService as Client } from "../../../replicated/client/ReplicatedClientService.ts"
+import { Partitions } from "../../../services/partitions/contract.ts"
+import { awaitSplit, beginSplit, reportOf } from "../../../services/partitions/operator.ts"
+import { between, oneOf, pick, sleepAbout } from "../chance.ts"
+import type { Canaries } from "./canaries.ts"
+
+const insist = Effect.retry(Schedule.spaced("200 millis"))
+
+/** One attempt. Most cut right at the bucket of a canary, or right behind it. */
+const split = Effect.fnUntraced(function* (source: Client, spare: Client, number: number, { all }: Canaries) {
+  const { directory, from, split } = yield* reportOf(source)
+  const { to } = rangeAt(directory, from)
+  const begun = [split?.target, ...directory].find((partition) => partition?.number === number)
+  if (begun !== undefined) return yield* awaitSplit(source, begun.id)
+  if (to - from === 1) return
+  const edges = all.map(({ key }) => bucketOf(JSON.stringify(key))).flatMap((bucket) => [bucket, bucket + 1])
+  const at = yield* oneOf(yield* between(from + 1, to - 1), ...edges.filter((at) => from < at && at < to))
+  const target = yield* beginSplit(source, spare, at)
+  if (yield* oneOf(true, false, false)) {
+    const { Undo } = yield* Effect.provideService(Partitions.client, ReplicatedClient, source)
+    yield* Effect.andThen(sleepAbout(yield* oneOf(30, 300)), Undo({ target, problem: "its operator gave it up" }))
+  }
+  yield* awaitSplit(source, target)
+})
+
+/** Takes a client of each cluster, by its number. Begins each split within this time, and returns when all have ended. */
+export const splitAll = (clients: ReadonlyArray<Client>, canaries: Canaries, withinMs: number): Effect.Effect<void> => {
+  const serves = (client: Client) => Effect.filterOrFail(reportOf(client), ({ mode }) => mode === "serving")
+  const fill = Effect.fnUntraced(function* (spare: Client, at: number) {
+    // After an early split, later ones meet messages between partitions.
+    yield* sleepAbout(at === 0 && clients.length > 2 ? 0 : withinMs / 2)
+    const source = yield* insist(Effect.tap(pick(clients), serves))
+    yield* insist(split(source, spare, at + 1, canaries))
+  })
+  return Effect.orDie(Effect.forEach(clients.slice(1), fill, { concurrency: "unbounded", discard: true }))
+}

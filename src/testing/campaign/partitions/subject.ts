@@ -1,0 +1,201 @@
+/**
+ * A program's actors on partitions that split while faults strike, as the subject of a campaign.
+ *
+ * @module
+ */
+import { Array as Arr, Clock, Context, Effect, Fiber, FiberSet, Latch, Random, Schedule } from "effect"
+import { NodeId } from "../../../model/NodeId.ts"
+import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
+import { atClientPort } from "../../../replicated/client/Discovery.ts"
+import { make } from "../../../replicated/client/ReplicatedClient.ts"
+import { placementOf } from "../../../replicated/machine/partitions/Placement.ts"
+import { Machine } from "../../../replicated/replica/core.ts"
+import { HeapShare } from "../../../serve/limits.ts"
+import { builtIn } from "../../../serve/protocols.ts"
+import { builtIn as builtInServices } from "../../../serve/services.ts"
+import * as Site from "../../cluster/Site.ts"
+import { Dice } from "../../faults/Dice.ts"
+import { bySize, calm, drawDutyCycle, oneOf, pick } from "../chance.ts"
+import { ignoringUndeclared } from "../claims.ts"
+import { drawResignEveryMs, startHandovers } from "../log/cluster.ts"
+import { FaultyTransport } from "../node/transports.ts"
+import { answerMs, ChosenProtocol, loadOf, workloadOf } from "../services/subject.ts"
+import { ProgramUnderTest, type Suite, suiteOf } from "../services/Suite.ts"
+import { Clients } from "../services/Workload.ts"
+import { drawNodeCountWithin } from "../sizes.ts"
+import type { Setup, Stage, Subject, Trial } from "../Subject.ts"
+import { combineTargets, names } from "../watchedCluster.ts"
+import { Canaries, CanaryServer, ofCanaries, withCanaries } from "./canaries.ts"
+import { Judge } from "./Judge.ts"
+import { splitAll } from "./splits.ts"
+
+const drawConfig = (protocol: LogProtocol) =>
+  Effect.all({
+    partitions: oneOf(2, 3, 3, 4),
+    nodes: drawNodeCountWithin(protocol, [1, 1, 1, 3]),
+    splitsWithinMs: bySize(oneOf(5000, 50_000), oneOf(2000, 5000)),
+    /** How likely a step of a split is to restart a node at once. */
+    frailty: oneOf(0, 0.05, 0.2),
+    clients: oneOf(2, 4, 6),
+    thinkMs: bySize(oneOf(300, 1000), oneOf(20, 100)),
+    rhythm: drawDutyCycle,
+    syncMs: oneOf(1, 10),
+    latencyMs: oneOf(5, 30, 100),
+    linkFaultEveryMs: oneOf(2000, 10_000, 100_000),
+    linkFaultScale: oneOf(1 / 8, 1 / 4, 1),
+    resignEveryMs: drawResignEveryMs,
+    snapshotBytes: oneOf(20_000, 1_000_000),
+  })
+
+type Config = Effect.Success<ReturnType<typeof drawConfig>>
+
+const nodesOf = ({ nodes }: Config, number: number) => names(nodes).map((name) => NodeId.make(`p${number}-${name}`))
+
+const situations = ["a split", "a split of a new partition", "an undone split", "a restart in a split"] as const
+
+/** How long splits, messages, timers and jobs may outlast the load. */
+const drainMs = 240_000
+
+/** Starts a cluster for each partition. Faults of links and aimed restarts go on until `faultsEnded`. */
+const deploy = Effect.fnUntraced(
+  function* (config: Config, protocol: LogProtocol, { deployed }: Suite, judge: Judge, stage: Stage) {
+    const [dice, faultsEnded] = [new Dice(yield* Random.Random), yield* Latch.make()]
+    const [fork, sites] = [yield* FiberSet.makeRuntime<never>(), new Array<Site.Site>()]
+    const reachFrom = Effect.fnUntraced(function* (from: string) {
+      const links = yield* Effect.all(
+        Arr.makeBy(config.partitions, (to) => FaultyTransport.make(from, `partition ${to}`, config.latencyMs)),
+      )
+      for (const { injectFaults } of links) {
+        fork(Effect.raceFirst(injectFaults(config.linkFaultEveryMs, config.linkFaultScale), faultsEnded.await))
+      }
+      return (address: string) => {
+        const to = sites.findIndex(({ nodes }) => nodes.map(Site.clientPortOf).includes(address))
+        return Arr.getUnsafe(links, to).carrying(Arr.getUnsafe(sites, to).reach(address))
+      }
+    })
+    const restartOne = Effect.gen(function* () {
+      const { restart, up } = combineTargets(sites)
+      const [node] = dice.shuffled(yield* Effect.delay(up, dice.spread(1, 50) - 1))
+      if (node === undefined || faultsEnded.isOpen()) return
+      stage.situations.reached("a restart in a split")
+      // A fault may crash it again while it starts.
+      yield* Effect.ignore(restart(node))
+    })
+    for (let partition = 0; partition < config.partitions; partition++) {
+      const [nodes, { snapshotBytes }] = [nodesOf(config, partition), config]
+      const machine = judge.machineOf(partition, (step) => {
+        if (step === "Finish") stage.situations.reached(partition === 0 ? situations[0] : situations[1])
+        if (step === "Undo") stage.situations.reached("an undone split")
+        if (step !== "Note" && dice.isDrawn(config.frailty)) fork(restartOne)
+      })
+      const [cluster, members] = [`partition-${partition}`, Site.membersOf(nodes)]
+      const program = {
+        services: deployed.filter((service) => !builtInServices.includes(service)),
+        protocols: builtIn.includes(protocol) ? [] : [protocol],
+        settings: { cluster, members, partition, protocol: protocol.name, snapshotBytes },
+        references: Context.add(Context.make(Machine, machine), HeapShare, 0.05),
+      }
+      const site = yield* Site.make({
+        nodes,
+        links: calm,
+        syncTime: config.syncMs,
+        programOf: (node) => ({ ...program, node }),
+        elsewhere: yield* reachFrom(`partition ${partition}`),
+        onFailure: (node, { error, hasDiskFailed }) =>
+          Effect.sync(() => hasDiskFailed ? undefined : stage.violated(`${node} stopped: ${error.message}`)),
+      })
+      sites.push(site)
+    }
+    for (const { nodes, until } of sites) yield* until(() => nodes, Site.isFounded)
+    return { sites, faultsEnded, reach: yield* reachFrom("the clients") }
+  },
+)
+
+const start = Effect.fnUntraced(function* (config: Config, protocol: LogProtocol, suite: Suite, stage: Stage) {
+  const [dice, judge] = [new Dice(yield* Random.Random), new Judge(suite, stage, yield* Clock.Clock)]
+  const [[workload], canaries] = [yield* workloadOf(suite, stage), new Canaries(dice, stage.violated)]
+  const { faultsEnded, reach, sites } = yield* deploy(config, protocol, suite, judge, stage)
+  const portsOf = ({ nodes }: Site.Site) => nodes.map(Site.clientPortOf)
+  const route = () => ({
+    transports: portsOf(Arr.getUnsafe(sites, dice.oneOf(0, ...judge.serving))).map(reach),
+    transportTo: atClientPort(reach),
+  })
+  const burst = () => Effect.replicateEffect(canaries.act, dice.oneOf(1, 1, 3), { concurrency: 3 })
+  const act = (client: string) => suite.called.length > 0 && dice.isDrawn(1 / 2) ? workload.act(client) : burst()
+  const look = suite.called.length > 0 ? workload.look : act
+  const recording = judge.calls.recording.bind(judge.calls)
+  const [load, clients] = [
+    loadOf({ act, look, recording }, config, route, stage, (own) => own),
+    new Clients(route, stage),
+  ]
+  const working = [
+    ...yield* Effect.forEach(load.callers, (caller) => Effect.forkScoped(caller)),
+    ...(yield* Effect.forEach(sites, (site) => startHandovers(site, config.resignEveryMs))).flat(),
+  ]
+  yield* Effect.forkScoped(clients.as(canaries.follow))
+  const operators = yield* Effect.forEach(sites, (site) => make(portsOf(site).map(site.reach)))
+  const splitting = yield* Effect.forkScoped(splitAll(operators, canaries, config.splitsWithinMs))
+  const drain = Effect.gen(function* () {
+    // Actors may send messages for ever.
+    const [sent, { waiting }] = [[...judge.whole.waiting], judge.whole]
+    const lacking = Effect.suspend(() => {
+      const late = sent.find((one) => waiting.has(one))
+      if (splitting.pollUnsafe() === undefined) return Effect.succeed(["a split has not ended"])
+      return late === undefined ? canaries.lacking : Effect.succeed([`${late.message} ${late.pair} has not arrived`])
+    })
+    const endMs = judge.nowMs + drainMs
+    const [left] = yield* Effect.repeat(lacking, {
+      while: ({ length }) => length > 0 && judge.nowMs < endMs,
+      schedule: Schedule.exponential(200, 1.2),
+    })
+    if (left !== undefined) stage.violated(`${drainMs} ms after the last call, ${left}`, "liveness")
+  })
+  // Faults may have held the splits up, and those should meet some load.
+  const insist = yield* Effect.cached(Effect.andThen(Effect.timeoutOption(Fiber.await(splitting), 4000), load.insist))
+  return {
+    cluster: combineTargets(sites),
+    faultsEnded: () => void faultsEnded.openUnsafe(),
+    insist: () => insist,
+    rest: Effect.andThen(Fiber.interruptAll(working), clients.as(drain)),
+    settle: Effect.andThen(load.look, clients.as(drain)),
+    verdict: Effect.sync(() => [...judge.verdict(), ...workload.verdict()]),
+    judged: () => ({ ...workload.judged?.(), ...judge.judged, [ofCanaries]: 1 }),
+    told: () => ({ operations: judge.calls.operations, wrong: [] }),
+  } satisfies Trial
+})
+
+/** Runs the actors among these subjects with their clients, and the canaries. */
+export const onPartitions = (subjects: ReadonlyArray<Subject>): Subject => {
+  const actors = subjects.flatMap(({ tested }) => tested && placementOf(tested.service) ? [tested] : [])
+  const drawSuite = Effect.gen(function* () {
+    const program = { ...yield* ProgramUnderTest, obstacle: "only days of one cluster run such code" }
+    if (actors.length === 0) {
+      return { ...suiteOf(CanaryServer, undefined, program), services: [], called: [], deployed: [] }
+    }
+    const { invariants, service, workload } = yield* pick(actors)
+    return suiteOf(service, workload, { ...program, invariants: [...program.invariants, ...invariants] })
+  })
+  return {
+    name: "partitions",
+    kind: "service",
+    bears: ["crash", "omission", "timing"],
+    situations,
+    takesProtocol: true,
+    drawsProtocols: true,
+    needsWriteSets: true,
+    ...actors[0] && { tested: actors[0] },
+    draw: Effect.gen(function* (): Effect.fn.Return<Setup> {
+      const protocol = (yield* ChosenProtocol) ?? (yield* pick(builtIn))
+      const [config, suite] = [yield* drawConfig(protocol), withCanaries(yield* drawSuite)]
+      return {
+        mix: { ...config, protocol: protocol.name, called: suite.called.map(({ name }) => name) },
+        nodes: Arr.makeBy(config.partitions, (number) => nodesOf(config, number)).flat(),
+        limits: { canLose: 0, canLoseDisks: false, maxDown: config.nodes, maxDrift: 0.1 },
+        minority: "recovers too",
+        boundMs: drainMs,
+        restoreMs: drainMs + answerMs,
+        start: (stage) => start(config, protocol, suite, ignoringUndeclared(stage)),
+      }
+    }),
+  }
+}

@@ -1,0 +1,109 @@
+/** Simulated days of partitions pass, and each of their checks can fail. */
+import { afterEach, expect, it, vi } from "@effect/vitest"
+import { Effect, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Actor, Internal, Invariant, KeyValue } from "@synod/synod"
+import { services } from "../../examples/chat/main.ts"
+import { IdempotencyCache } from "../../src/replicated/machine/IdempotencyCache.ts"
+import { Evaluator } from "../../src/replicated/machine/Evaluator.ts"
+import { Router } from "../../src/replicated/client/partitions/Router.ts"
+import { Day, ofService, Plan, type Subject, type Verdict, withNodeCount } from "../../src/testing/campaign/mod.ts"
+import { onPartitions } from "../../src/testing/campaign/partitions/subject.ts"
+import { ProgramUnderTest } from "../../src/testing/campaign/services/Suite.ts"
+
+afterEach(() => void vi.restoreAllMocks())
+
+const live = (subject: Subject, seed: number) =>
+  withNodeCount(subject, 1).pipe(
+    Effect.flatMap((single) => Plan.plan(single, seed, { small: true })),
+    Effect.flatMap((plan) => Day.live(plan, { endsAtViolation: true })),
+    Effect.map(({ verdict }) => verdict),
+  )
+
+/** The first day that fails, or that is as wanted. */
+const search = Effect.fnUntraced(function* (subject: Subject, isWanted = (_: Verdict.Verdict) => false) {
+  for (let seed = 0; seed < 40; seed++) {
+    const verdict = yield* live(subject, seed)
+    if (verdict.violations.length > 0 || isWanted(verdict)) return verdict
+  }
+  return yield* Effect.die("there was no such day")
+})
+
+const hasJudged = (what: string) => ({ judged }: Verdict.Verdict) => Number(judged?.[what]) > 0
+
+it.live("the chat passes, a day repeats, and it says what it has left out", () =>
+  Effect.gen(function* () {
+    const chat = onPartitions(services.map((service) => ofService(service)))
+    const verdict = yield* search(chat, hasJudged("that an answer of Room is linearizable"))
+    expect(verdict.violations).toEqual([])
+    expect(verdict.judged).toMatchObject({ "backups, deploys and changes of members, on several partitions": 0 })
+    expect(yield* live(chat, verdict.seed)).toEqual(verdict)
+  }).pipe(Effect.provideService(ProgramUnderTest, { services, invariants: [], application: {} })))
+
+const Purse = Actor.make("Purse", {
+  key: Schema.String,
+  rpcs: RpcGroup.make(Rpc.make("Pay", { payload: { to: Schema.String } }), Rpc.make("Take").annotate(Internal, true)),
+})
+const purses = Actor.implement(Purse, {
+  state: Schema.Struct({ coins: Schema.Int }),
+  initial: { coins: 0 },
+  handlers: {
+    Pay: ({ to }, self) => Effect.andThen(self.update(({ coins }) => ({ coins: coins - 1 })), Purse.send(to).Take()),
+    Take: (_, self) => Effect.asVoid(self.update(({ coins }) => ({ coins: coins + 1 }))),
+  },
+})
+
+const withTotal = (holds: (total: number) => boolean) => {
+  const total = Invariant.make(
+    "total",
+    [purses, KeyValue],
+    ({ actors }) => holds([...actors].reduce((sum, { coins }) => sum + coins, 0)),
+  )
+  return onPartitions([ofService(purses, { invariants: [total] })])
+}
+
+it.live("an invariant sees all partitions in one state, in which no coin arrives before it has left", () =>
+  Effect.gen(function* () {
+    const crossed = hasJudged("that a message of Purse to another partition arrives once and in order")
+    const verdict = yield* search(withTotal((total) => total <= 0), crossed)
+    expect(verdict.violations).toEqual([])
+    expect(verdict).toSatisfy(hasJudged('the invariant "total"'))
+    const { violations } = yield* search(withTotal((total) => total === 0))
+    expect(violations[0]?.what).toBe('over all partitions, the invariant "total" is broken')
+  }))
+
+const [{ evaluate }, { send }] = [Evaluator.prototype, Router.prototype]
+
+/** Changes the text of a procedure's calls, as a leader evaluates them. */
+const garbling = (procedure: string, from: RegExp, to: string) => () =>
+  vi.spyOn(Evaluator.prototype, "evaluate").mockImplementation(function (this: Evaluator, batch, ...rest) {
+    const entries = batch.entries.map((entry) =>
+      entry._tag === "Call" && entry.procedure === procedure
+        ? JSON.parse(JSON.stringify(entry).replace(from, to))
+        : entry
+    )
+    return evaluate.call(this, { ...batch, entries }, ...rest)
+  })
+
+const breakages: ReadonlyArray<readonly [what: string, finding: RegExp, plant: () => void]> = [
+  ["a row that a split has changed", /has SynodCanary.* as /, garbling("Receive", / of k/, " of K")],
+  ["two owners", /bucket 0 has 2 owners/, garbling("Join", /"from":\d+/, '"from":0')],
+  ["a message that nobody sent", /handled .* was next/, garbling("~letters.Accept", /echo/, "ECHO")],
+  ["forgotten keys", /took effect twice/, () => vi.spyOn(IdempotencyCache.prototype, "keep").mockReturnValue()],
+]
+
+for (const [what, finding, plant] of breakages) {
+  it.live(`a day finds ${what}`, () => {
+    plant()
+    return Effect.map(search(onPartitions([])), ({ violations }) => expect(violations[0]?.what).toMatch(finding))
+  })
+}
+
+it.live("a day finds a call of a user's actor that took effect twice", () => {
+  vi.spyOn(Router.prototype, "send").mockImplementation(function (this: Router, request, ask, hints) {
+    const once = Effect.suspend(() => send.call(this, request, ask, hints))
+    return request.service === "Purse" && hints === undefined ? Effect.andThen(once, once) : once
+  })
+  const found = search(onPartitions([ofService(purses)]))
+  return Effect.map(found, ({ violations }) => expect(violations[0]?.what).toContain("not linearizable"))
+})
