@@ -6,6 +6,7 @@
 import type { Timers } from "../../internal/time/Timers.ts"
 import * as Identity from "../../model/Identity.ts"
 import { AskStatus } from "../wire/messages.ts"
+import { cureOfBalancer } from "../wire/wording.ts"
 import type { TokenRefused } from "./errors.ts"
 import type { Transport } from "./Transport.ts"
 
@@ -133,7 +134,9 @@ export class ClusterGuard {
         cluster === undefined ? "a cluster without an id" : Identity.describe(cluster)
       }, not to "${wanted}": correct the option "cluster" (synod: --cluster), or the address`
     }
-    return chosen && Identity.mismatch(chosen, cluster)
+    const problem = chosen && Identity.mismatch(chosen, cluster)
+    const mayBeBalanced = this.addresses().length === 1 && cluster !== undefined && cluster.name !== chosen?.name
+    return problem && mayBeBalanced ? `${problem}. ${cureOfBalancer}` : problem
   }
 
   /** Chooses a cluster, unless the clusters that were seen at the other addresses speak against it. */

@@ -15,6 +15,7 @@ import { clusterHeader, type HeaderFields } from "../wire/http.ts"
 import { root as tablesPath } from "../wire/rows.ts"
 import { headerIn, isShownBy } from "../wire/token.ts"
 import { withoutNode, withoutQuery } from "../wire/urls.ts"
+import { cureOfBalancer } from "../wire/wording.ts"
 import { addressOf } from "./forwarding.ts"
 import { maxAddresses, maxDelayedGuesses, maxPromptGuesses } from "./limits.ts"
 import type { Refusal } from "./metrics.ts"
@@ -308,7 +309,7 @@ const onCluster = ({ headers }: IncomingMessage, own: Identity.Identity | undefi
     return { why: "Name", status: 503, problem: "this node does not know the id of its cluster yet: ask another node" }
   }
   const problem = `this node belongs to ${Identity.describe(own)}, not to "${printable(`${wanted}`)}" of the header ` +
-    "Synod-Cluster: check the address. After a restore, send the new id"
+    `Synod-Cluster: check the address. After a restore, send the new id. ${cureOfBalancer}`
   return { why: "Name", status: 421, problem }
 }
 

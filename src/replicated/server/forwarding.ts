@@ -16,7 +16,7 @@ import { violated } from "../../internal/invariant.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import * as Port from "../../network/websocket/port.ts"
 import { isPlain, secured } from "../../network/websocket/tls.ts"
-import type { HeaderFields } from "../wire/http.ts"
+import { clusterHeader, type HeaderFields } from "../wire/http.ts"
 import { nodeIn, withoutNode, withoutQuery } from "../wire/urls.ts"
 import { forwardTimeoutMs, maxForwardedProbes } from "./limits.ts"
 import type { Settings } from "./settings.ts"
@@ -95,9 +95,11 @@ const send = (incoming: http.IncomingMessage, settings: Settings, more: HeaderFi
     on.failed(421, `node "${self}" forwards to no node "${node}": check the name, or use that node's own address`)
     return () => {}
   }
+  const cluster = peers.clusterOf?.(node)
   const headers = {
     ...Object.fromEntries(Object.entries(headersOf(incoming)).filter(isPassedOn)),
     ...more,
+    ...cluster !== undefined && { [clusterHeader]: cluster },
     ...isOfPage(incoming) && { [pageHeader]: "true" },
     ...peers.secret && { [addressHeader]: signed(addressOf(incoming, settings), peers.secret) },
   }

@@ -26,3 +26,6 @@ export const lackOf = (
   isDisk
     ? { what: "disk space", cure: `${deleting}, or give the node a larger disk` }
     : { what: "memory", cure: `${deleting}, or give the node more memory (--max-old-space-size)` }
+
+/** For an address at which several clusters answer. */
+export const cureOfBalancer = "A balancer must lead to the nodes of only one partition, which reach the others"

@@ -169,9 +169,12 @@ const forwardingOf = Effect.fnUntraced(function* (settings: Settings, book: Addr
   const shared = Option.isNone(privateKey) && { secret }
   const { partitions } = yield* ReplicatedClient
   const random = yield* Random.Random
+  const partitionOf = (name: string) =>
+    partitions?.directory.find(({ from }) => name.startsWith(forwardingName(from, "")))
   const ofPartition = (name: string) => {
-    const named = partitions?.directory.flatMap(({ from, members }) =>
-      members.filter(({ node }) => name === forwardingName(from, node) || name === forwardingName(from, ""))
+    const partition = partitionOf(name)
+    const named = partition?.members.filter(({ node }) =>
+      [node, ""].some((one) => name === forwardingName(partition.from, one))
     )
     const chosen = named?.[Math.floor(random.nextDoubleUnsafe() * named.length)]
     return chosen && Location.parse(chosen.address)
@@ -180,7 +183,8 @@ const forwardingOf = Effect.fnUntraced(function* (settings: Settings, book: Addr
     const member = book.listed.find(({ id }) => id === node) ?? ofPartition(node)
     return member && `${member.host}:${member.clientPort}`
   }
-  return { peers: { addressOf, ...shared, ...Option.getOrUndefined(yield* Certificates.trusted(settings)) } }
+  const trusted = Option.getOrUndefined(yield* Certificates.trusted(settings))
+  return { peers: { addressOf, clusterOf: (node: string) => partitionOf(node)?.id, ...shared, ...trusted } }
 })
 
 const makeRoutes = Effect.fnUntraced(function* ({ node, token }: Settings, reach: Reach) {

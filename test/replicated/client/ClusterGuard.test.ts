@@ -82,6 +82,14 @@ describe("A new client", () => {
     for (const index of [0, 1]) expect(connect(index)).toEqual(refused("give the addresses of one cluster"))
   })
 
+  it("says what to do if its only address leads to several partitions", () => {
+    const answers = [live]
+    const { connect } = guarding(answers)
+    expect(connect(0)).toEqual(opened)
+    answers[0] = { ...other, name: "synod-1" }
+    expect(connect(0)).toEqual(refused("A balancer must lead to the nodes of only one partition"))
+  })
+
   it("asks for an id if two clusters have one name, and for a name otherwise", () => {
     expect(guarding([live, other], "synod").connect(0)).toEqual(refused("--cluster live or --cluster other"))
     expect(guarding([live, { ...other, name: "test" }]).connect(0)).toEqual(refused('name it (option "cluster"'))

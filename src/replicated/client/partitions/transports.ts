@@ -32,15 +32,20 @@ export const transportsTo = (
   })
   const canForward = through("").length > 0
   return Arr.makeBy(members.length, (at): Transport => {
+    const forwarded = () => through(latest().members[at]?.node ?? "")
     const direct = () => {
       const member = latest().members[at]
       return member && transportTo?.(member)
     }
     const connect: Transport["connect"] = (listener) => {
       const own = Arr.fromNullishOr(direct()).map((transport) => checked(transport, id))
-      return first([...own, ...through("").map(({ connect }) => connect)], listener)
+      return first([...own, ...forwarded().map(({ connect }) => connect)], listener)
     }
-    return { address: (direct() ?? forwardedTo("")).address, connect, ...canForward && { forwardedTo } }
+    return {
+      address: (direct() ?? forwardedTo(members[at]?.node ?? "")).address,
+      connect,
+      ...canForward && { forwardedTo },
+    }
   })
 }
 
