@@ -201,6 +201,17 @@ groups:
         annotations:
           summary: Messages, timers or jobs of {{ $labels.actor }} are stuck, or have failed.
           description: Run synod messages list to see why.
+      - alert: SynodActorMessagesWaiting
+        # A busy partition always has some under way, but their number also falls.
+        expr: |
+          min by (job, actor) (min_over_time(synod_actor_outgoing_messages[5m])) > 1000
+          or min by (job, actor) (synod_actor_outgoing_messages) > 0
+          and max by (job, actor) (resets(synod_actor_outgoing_messages[5m])) == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Messages of {{ $labels.actor }} wait for another partition.
+          description: Run synod partitions to see which one is missing. The log of this partition's leader says why.
       - alert: SynodWorkflowFailures
         expr: |
           increase(synod_workflow_failures_total[5m]) > 0

@@ -130,6 +130,7 @@ spec:
             - name: SYNOD_OPERATOR_TOKEN
               valueFrom: { secretKeyRef: { name: synod, key: operator-token } }
             - { name: SYNOD_CLUSTER, value: payments }
+            - { name: SYNOD_PARTITION, value: "0" }
             - { name: SYNOD_DIRECTORY, value: /data/synod }
             - { name: SYNOD_LISTEN, value: 0.0.0.0 }
             - { name: SYNOD_LOG, value: json }

@@ -54,8 +54,8 @@ export class Machine {
   /** Replaces the addresses and paths of pods with those of this machine. */
   #local(pod: string, text: string): string {
     return text
-      .replaceAll(/synod-(\d)\.synod(:7100)?:7200/g, (_, ordinal, peers) => {
-        const port = this.#port + Number(ordinal)
+      .replaceAll(/synod(-p1)?-(\d)\.synod\1(:7100)?:7200/g, (_, partition, ordinal, peers) => {
+        const port = this.#port + Number(ordinal) + (partition === undefined ? 0 : 5)
         return peers === undefined ? `127.0.0.1:${port + 100}` : `127.0.0.1:${port}:${port + 100}`
       })
       .replace("0.0.0.0", "127.0.0.1")
@@ -82,7 +82,9 @@ export class Machine {
 
   /** The status with which a pod answers a probe; 0 if it does not listen. */
   async probe(pod: string, { httpGet: { path } }: typeof Probe.Type): Promise<number> {
-    const response = await fetch(`http://${this.#local(pod, `${pod}.synod:7200`)}${path}`).catch(() => undefined)
+    const response = await fetch(`http://${this.#local(pod, `${pod}.${pod.slice(0, -2)}:7200`)}${path}`).catch(() =>
+      undefined
+    )
     await response?.body?.cancel()
     return response?.status ?? 0
   }

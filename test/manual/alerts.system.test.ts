@@ -34,6 +34,9 @@ it.each([
   [["ServiceDefects"], [noDefects, at("a", "synod_service_defects_total", "_x8 1 1 1", 'where="Shop.Buy"')]],
   [["QueueFailures"], [at("a", "synod_queue_failures_total", "_x8 1 1 1", 'queue="mails"')]],
   [["ActorMessagesFaulty"], [at("a", "synod_actor_faulty_messages", "0x8 1 1", 'actor="Room"')]],
+  [["ActorMessagesWaiting"], [at("a", "synod_actor_outgoing_messages", "0 0 1x8", 'actor="Room"')]],
+  [["ActorMessagesWaiting"], [at("a", "synod_actor_outgoing_messages", "9000-1x10", 'actor="Room"')]],
+  [[], [at("a", "synod_actor_outgoing_messages", "4 9 2 7 3 8 1 6 2 9 5", 'actor="Room"')]],
   // After a restore, members refuse each other until all have started.
   [[], [at("a", "synod_network_refused_total", "0x6 4 9 9 9", 'why="WrongMembers"')]],
   [["MembersRefused"], [at("a", "synod_network_refused_total", "0+9x10", 'why="WrongMembers"')]],

@@ -35,7 +35,7 @@ export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
   [/^(deno task certificates|cat new\/authority\.pem) /, "test/cli/tls.system.test.ts"],
   [/^synod compare\b/, "test/cli/compare.test.ts"],
   [/^OTEL_\w+=/, "test/serve/observability/openTelemetry.test.ts"],
-  [/^kubectl /, "test/kubernetes/operating.kubernetes.test.ts"],
+  [/^kubectl |^sed .* kubernetes\.yaml /, "test/kubernetes/operating.kubernetes.test.ts"],
   [/^npm i -g /, "changes the machine"],
   [/^(npx -y deno@[\d.]+|deno) task (test|ok)\b/, "is this very run"],
   [/^npx -y deno@[\d.]+ task bench$/, "test/bench/default.system.test.ts"],
