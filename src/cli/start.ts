@@ -368,6 +368,7 @@ const prepare = Effect.fnUntraced(function* (cluster: Cluster) {
 
 /** Finds the partitions besides the first. It refuses a `--partitions` that does not fit. */
 const planPartitions = Effect.fnUntraced(function* ({ directory, members, protocol }: Cluster, options: Options) {
+  yield* makeDataDirectory(directory, isData)
   const [found, wanted] = [Local.numbersIn(directory), Option.getOrUndefined(options.partitions)]
   const isNew = !(yield* Effect.forEach(members, ({ id }) => hasDisk(directory, id))).includes(true)
   const recorded = Local.planIn(directory)?.founding ?? 1

@@ -1,5 +1,5 @@
 /**
- * Shows the status of every node of a cluster, with warnings about clocks, versions and members without a vote.
+ * Shows the status of every node and partition, with warnings about clocks, versions and members without a vote.
  *
  * @module
  */
@@ -12,7 +12,10 @@ import { withCommands } from "../replicated/machine/ClusterVersion.ts"
 import { maxAheadMs } from "../replicated/wire/limits.ts"
 import type { Status } from "../replicated/wire/messages.ts"
 import { lackOf } from "../replicated/wire/wording.ts"
-import { print, printError } from "./output.ts"
+import { cellsOf, columns, notesOf, withLoad } from "../serve/console/page/partitions.ts"
+import { reportOf } from "../services/partitions/operator.ts"
+import { summaryOf, survey, type Surveyed } from "../services/partitions/survey.ts"
+import { print, printAll, printError } from "./output.ts"
 import { tableOf } from "./table.ts"
 
 /** Warns if two clocks are too far apart for a cluster whose nodes may lie. A slow answer causes none. */
@@ -29,7 +32,7 @@ export const warningOfClocks = (nodes: ReadonlyArray<NodeStatus>): string | unde
 
 /** The table of which nodes run which version, with its head. Nodes too old to say share the last row. */
 export const rowsOfVersions = (
-  nodes: ReadonlyArray<Pick<Status, "node" | "services" | "unserved">>,
+  nodes: ReadonlyArray<Pick<Status, "services" | "unserved"> & { readonly node: string }>,
 ): ReadonlyArray<ReadonlyArray<string>> => {
   const names = Array.dedupe(nodes.flatMap(({ services = [] }) => services.map(({ name }) => name))).sort()
   const rows = names.flatMap((service) => {
@@ -184,22 +187,39 @@ const rowOf = ({ address, isRefused, status }: NodeStatus, decided: number): Rea
 /** The exit code if replicas differ. It is not 1, which scripts take to mean that the cluster is down. */
 const replicasDiffer = 2
 
-/** Prints the status of every node, and returns the exit code. Fails at the end if none of them answered. */
+/** What to print about one cluster. If there are several, the name of a node begins with its partition. */
+const partOf = (surveyed: Surveyed) => {
+  const { entry, nodes } = surveyed
+  const [prefix, heading] = entry === undefined ? ["", ""] : [`${entry.number}/`, `Partition ${entry.number}: `]
+  const answers = Array.getSuccesses(nodes.map(({ status }) => status))
+  const decided = Math.max(0, ...answers.map(({ decided }) => decided))
+  const advice = [warningOfClocks(nodes), warningOfMajority(answers), adviceOnVotes(answers)]
+  return {
+    answers: answers.map((status) => ({ ...status, node: prefix + status.node })),
+    rows: nodes.map((node) => rowOf(node, decided)).map(([name, ...cells]) => [prefix + name, ...cells]),
+    progress: rowsOfProgress(answers).map((row, at) => at === 0 ? row : row.with(0, prefix + row[0])),
+    data: nodes.map(({ address, status }) =>
+      Result.isSuccess(status)
+        ? { address, ...Struct.omit(status.success, ["_tag", "id", "traffic"]), lag: decided - status.success.applied }
+        : { address, problem: status.failure.problem, ...entry && { partition: { number: entry.number } } }
+    ),
+    advice: [
+      ...advice.flatMap((words) => words === undefined ? [] : [heading + words]),
+      ...Array.fromNullishOr(summaryOf(surveyed)).flatMap(notesOf),
+    ],
+  }
+}
+
+/** Prints the status of every node of every partition, and returns the exit code. Fails at the end if none answered. */
 export const status = Effect.gen(function* () {
-  const client = yield* ReplicatedClient
-  const nodes = yield* client.status
-  const decided = Math.max(0, ...nodes.map(({ status }) => Result.isSuccess(status) ? status.success.decided : 0))
-  const data = nodes.map(({ address, status }) =>
-    Result.isSuccess(status)
-      ? { address, ...Struct.omit(status.success, ["_tag", "id", "traffic"]), lag: decided - status.success.applied }
-      : { address, problem: status.failure.problem }
-  )
-  const answers = nodes.flatMap(({ status }) => Result.isSuccess(status) ? [status.success] : [])
+  const all = yield* survey(yield* ReplicatedClient)
+  const [nodes, parts] = [all.flatMap(({ nodes }) => nodes), all.map(partOf)]
+  const answers = parts.flatMap(({ answers }) => answers)
   const versions = rowsOfVersions(answers)
-  const tables = [[head, ...nodes.map((node) => rowOf(node, decided))], versions, rowsOfProgress(answers)]
+  const tables = [[head, ...parts.flatMap(({ rows }) => rows)], versions, ...parts.map(({ progress }) => progress)]
   const problems = nodes.flatMap(({ status }) => Result.isFailure(status) ? [status.failure.problem] : [])
   yield* print(
-    data,
+    parts.flatMap(({ data }) => data),
     ({ part }) =>
       tables.flatMap((rows) => rows.length === 0 ? [] : [tableOf(rows, part)])
         .toSpliced(1, 0, ...problems.map(part)).join("\n\n"),
@@ -211,12 +231,23 @@ export const status = Effect.gen(function* () {
   }
   const allPropose = answers.some(({ allPropose }) => allPropose)
   for (const warning of warningsOfVersions(versions, allPropose)) yield* printError(warning)
-  for (const advice of [warningOfClocks(nodes), warningOfMajority(answers), adviceOnVotes(answers)]) {
-    if (advice !== undefined) yield* printError(advice)
-  }
+  for (const { advice } of parts) yield* Effect.forEach(advice, printError)
   if (nodes.every(({ status }) => Result.isFailure(status))) {
     return yield* new NoNodeAnswers({ nodes: nodes.length, refused: nodes.filter(({ isRefused }) => isRefused).length })
   }
   const differ = nodes.some(({ status }) => Result.isSuccess(status) && status.success.divergences?.[0] !== undefined)
-  return differ ? replicasDiffer : 0
+  return differ ? replicasDiffer : parts.some(({ answers }) => answers.length === 0) ? 1 : 0
+})
+
+/** Prints the partitions with their load during one second. Returns the exit code, which is 1 unless all serve. */
+export const partitions = Effect.gen(function* () {
+  const client = yield* ReplicatedClient
+  const read = Effect.map(survey(client), (all) => all.flatMap((one) => summaryOf(one) ?? []))
+  const before = yield* read
+  // This fails with the reason.
+  if (before.length === 0) yield* reportOf(client)
+  const all = withLoad(before, yield* Effect.delay(read, "1 second"))
+  yield* printAll(all, tableOf([columns().map((name) => name.toLowerCase()), ...all.map(cellsOf)]))
+  yield* Effect.forEach(all.flatMap(notesOf), printError)
+  return all.length > 0 && all.every(({ state }) => state === "serving") ? 0 : 1
 })

@@ -7,6 +7,7 @@ import { Effect, Layer, Runtime, Stdio } from "effect"
 import { TestConsole } from "effect/testing"
 import { stripVTControlCharacters } from "node:util"
 import { run } from "../../src/cli/command.ts"
+import { Extensions } from "../../src/cli/Extensions.ts"
 import type { Output } from "./program.ts"
 
 /** What the command line needs. Its output goes to Effect's test console. */
@@ -19,10 +20,10 @@ export const platform = Layer.mergeAll(
 
 const textOf = (lines: ReadonlyArray<unknown>): string => stripVTControlCharacters(lines.join("\n"))
 
-/** Runs a command to its end. */
-export const command = (...args: ReadonlyArray<string>): Promise<Output> =>
+/** Runs a command of a program with these services to its end. */
+export const commandWith = (services: Extensions["services"]) => (...args: ReadonlyArray<string>): Promise<Output> =>
   Effect.gen(function* () {
-    const exit = yield* Effect.exit(run(args))
+    const exit = yield* Effect.exit(Effect.provideService(run(args), Extensions, { services, subjects: [] }))
     const code = yield* Effect.callback<number>((resume) =>
       Runtime.defaultTeardown(exit, (code) => resume(Effect.succeed(code)))
     )
@@ -32,3 +33,6 @@ export const command = (...args: ReadonlyArray<string>): Promise<Output> =>
       err: textOf(yield* TestConsole.errorLines).trim(),
     }
   }).pipe(Effect.provide(platform), Effect.runPromise)
+
+/** Runs a command to its end. */
+export const command = commandWith([])

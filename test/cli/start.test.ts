@@ -1,10 +1,11 @@
 /** `synod start` on a directory that lacks disks. It refuses before it starts a node. */
-import { existsSync, mkdirSync, writeFileSync } from "node:fs"
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs"
 import { expect, it } from "vitest"
-import { command } from "./inProcess.ts"
+import { accounts } from "../partitions/fixture.ts"
+import { command, commandWith } from "./inProcess.ts"
 import { temporaryDirectory } from "./program.ts"
 
-const directoryOf = (nodes: string) => {
+const directoryOf = (nodes: Iterable<string>) => {
   const directory = temporaryDirectory()
   for (const node of nodes) {
     mkdirSync(`${directory}/${node}`)
@@ -31,6 +32,27 @@ it.each([
   const { code, err } = await command("start", "--directory", directory)
   expect([code, err]).toEqual([1, expect.stringContaining(words)])
   expect(existsSync(`${directory}/c`)).toBe(nodes.includes("c"))
+})
+
+it("synod start refuses partitions for a program without actors, and makes no disk", async () => {
+  const directory = `${temporaryDirectory()}/data`
+  const { code, err } = await command("start", "--partitions", "2", "--directory", directory)
+  expect([code, err]).toEqual([1, expect.stringContaining("only a program with actors")])
+  expect(readdirSync(directory)).toEqual([".gitignore"])
+})
+
+it.each([
+  [[], "--partitions 2 --protocol pbft", "not under PBFT or Mencius"],
+  [[], "--partitions 2 --protocol mencius", "not under PBFT or Mencius"],
+  [[], "--partitions 17", "17 partitions need 51 nodes"],
+  [["a"], "--partitions 2 --nodes 1", "holds 1 partition: leave out --partitions"],
+  [["a", "partition-1"], "--partitions 1 --nodes 1", "holds 2 partitions"],
+  [["partition-1"], "--nodes 1", "lacks the disks of partition 0"],
+])("synod start on %j refuses %s, and makes no disk", async (names, flags, words) => {
+  const directory = directoryOf(names)
+  const { code, err } = await commandWith([accounts()])("start", "--directory", directory, ...flags.split(" "))
+  expect([code, err]).toEqual([1, expect.stringContaining(words)])
+  expect(readdirSync(directory).sort()).toEqual([".gitignore", ...names])
 })
 
 it("synod start does not take lost disks for a smaller cluster", async () => {

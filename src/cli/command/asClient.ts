@@ -10,11 +10,14 @@ import { messageOf } from "../../internal/messageOf.ts"
 import * as Location from "../../model/Location.ts"
 import { TokenRefused } from "../../replicated/client/errors.ts"
 import { withoutSecrets } from "../../replicated/client/inClear.ts"
-import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import { reportOf } from "../../replicated/client/partitions/each.ts"
+import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { variableOf } from "../../serve/settings/load.ts"
+import { clientOf } from "../../services/partitions/operator.ts"
 import * as Cluster from "../cluster.ts"
+import { printError } from "../output.ts"
 import { runCommand } from "./ending.ts"
-import { duration, json, text } from "./flags.ts"
+import { duration, integer, json, text } from "./flags.ts"
 
 /** The flags of every command that is a client of the cluster. */
 export const client = {
@@ -118,3 +121,28 @@ export const asClient = <A, E, R>(
       ),
     )
   })
+
+/** The flags of a command that concerns only one partition. */
+export const partitionClient = {
+  ...client,
+  partition: Flag.optional(integer("partition", "NUMBER", "The partition to ask (default: that of --nodes)")),
+}
+
+/** The values of those flags. */
+export type PartitionClient = Client & { readonly partition: Option.Option<number> }
+
+/** Needs no leader. If no node answers, the command itself says why. */
+const sayWhich = Effect.gen(function* () {
+  const report = yield* Effect.timeout(reportOf(yield* ReplicatedClient, "stale"), "2 seconds")
+  if (report === undefined || report.directory.length <= 1) return
+  yield* printError(`This concerns only partition ${report.number}. For another, pass --partition.`)
+}).pipe(Effect.ignore)
+
+/** Runs a command as a client of one partition. If it has named none of several, it says which one it means. */
+export const atPartition = <A, E, R>(given: PartitionClient, effect: Effect.Effect<A, E, R | ReplicatedClient>) => {
+  const home = Effect.map(ReplicatedClient, (whole) => whole.partitions?.home ?? whole)
+  const chosen = Option.isSome(given.partition) ? clientOf(given.partition.value) : home
+  const run = Effect.provideServiceEffect(effect, ReplicatedClient, chosen)
+  const steps = Option.isSome(given.partition) ? [run] : [sayWhich, run]
+  return asClient(given, Effect.all(steps, { concurrency: 2, discard: true }))
+}

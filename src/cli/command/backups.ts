@@ -8,7 +8,7 @@ import { Argument, Command, Flag } from "effect/cli"
 import { isOneTypoApart } from "../../internal/options.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { withOutput } from "../pipes.ts"
-import { accessOf, asClient, type Client, client } from "./asClient.ts"
+import { accessOf, asClient, atPartition, type Client, client, partitionClient } from "./asClient.ts"
 import { exitWith, runCommand, usageError } from "./ending.ts"
 import { anyDuration, boolean, hasSameHandlers, json, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
@@ -87,8 +87,8 @@ export const backupCommand = Command.make(
   ]),
 )
 
-export const snapshotCommand = Command.make("snapshot", client, (at) =>
-  asClient(
+export const snapshotCommand = Command.make("snapshot", partitionClient, (at) =>
+  atPartition(
     at,
     Effect.gen(function* () {
       const { snapshot } = yield* Modules.backup

@@ -7,7 +7,7 @@ import { Duration, Effect, Option, Schema } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { exceeding } from "../../services/LimitExceeded.ts"
 import { timeToLive } from "../../services/limits.ts"
-import { asClient, client, clientToken } from "./asClient.ts"
+import { asClient, atPartition, client, clientToken, partitionClient } from "./asClient.ts"
 import { exitWith } from "./ending.ts"
 import { boolean, countOr, duration, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
@@ -70,7 +70,7 @@ export const statusCommand = Command.make(
 ).pipe(
   withJson,
   Command.withDescription(
-    "Shows the status of every node: its leader, its log and its version. Exits with 1 if no node answers, and with 2 if replicas differ",
+    "Shows the status of every node: its leader, its log and its version. Exits with 1 if no node of a partition answers, and with 2 if replicas differ",
   ),
 )
 
@@ -148,13 +148,13 @@ export const callCommand = Command.make(
 const end = Command.make(
   "end",
   {
-    ...client,
+    ...partitionClient,
     name: Argument.String("name").pipe(Argument.withDescription("The transaction, as synod transactions lists it")),
     outcome: Argument.Literals("outcome", ["committed", "aborted"]).pipe(
       Argument.withDescription("committed or aborted: the same in every cluster that takes part"),
     ),
   },
-  ({ name, outcome, ...at }) => asClient(at, Effect.flatMap(Modules.transactions, ({ end }) => end(name, outcome))),
+  ({ name, outcome, ...at }) => atPartition(at, Effect.flatMap(Modules.transactions, ({ end }) => end(name, outcome))),
 ).pipe(
   withJson,
   Command.withDescription(
@@ -165,8 +165,8 @@ const end = Command.make(
 
 export const transactionsCommand = Command.make(
   "transactions",
-  client,
-  (at) => asClient(at, Effect.flatMap(Modules.transactions, ({ list }) => list)),
+  partitionClient,
+  (at) => atPartition(at, Effect.flatMap(Modules.transactions, ({ list }) => list)),
 ).pipe(
   withJson,
   Command.withDescription("Lists the open transactions with their locks and what they wait for, or ends one"),

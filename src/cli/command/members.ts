@@ -9,7 +9,7 @@ import * as Location from "../../model/Location.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import type { Change } from "../../model/Reconfiguration.ts"
 import { contactOf, Members } from "../../serve/settings/Member.ts"
-import { asClient, client } from "./asClient.ts"
+import { atPartition, partitionClient as client } from "./asClient.ts"
 import { runCommand } from "./ending.ts"
 import { boolean, json, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
@@ -35,7 +35,7 @@ const newNode = Argument.String("node").pipe(
 const add = Command.make(
   "add",
   { ...client, newNode },
-  ({ newNode, ...at }) => asClient(at, change({ _tag: "Add", ...newNode })),
+  ({ newNode, ...at }) => atPartition(at, change({ _tag: "Add", ...newNode })),
 ).pipe(
   withJson,
   Command.withDescription("Adds a node, and waits until it has caught up and votes. Start it with synod serve --join"),
@@ -44,13 +44,13 @@ const add = Command.make(
 const remove = Command.make(
   "remove",
   { ...client, node: name("The member or learner to remove") },
-  ({ node, ...at }) => asClient(at, change({ _tag: "Remove", node })),
+  ({ node, ...at }) => atPartition(at, change({ _tag: "Remove", node })),
 ).pipe(withJson, Command.withDescription("Removes a node. Keep it running until the command is done"))
 
 const replace = Command.make(
   "replace",
   { ...client, old: name("The member that leaves. It may be dead"), newNode },
-  ({ newNode, old, ...at }) => asClient(at, change({ _tag: "Replace", old, ...newNode })),
+  ({ newNode, old, ...at }) => atPartition(at, change({ _tag: "Replace", old, ...newNode })),
 ).pipe(withJson, Command.withDescription("Adds a node, and removes another once the new one has caught up"))
 
 const move = Command.make(
@@ -60,7 +60,7 @@ const move = Command.make(
     node: name("The member that moves"),
     address: Argument.String("address").pipe(Argument.withDescription("Its new address: HOST:PEER-PORT:CLIENT-PORT")),
   },
-  ({ address, node, ...at }) => asClient(at, change({ _tag: "Move", node, address })),
+  ({ address, node, ...at }) => atPartition(at, change({ _tag: "Move", node, address })),
 ).pipe(withJson, Command.withDescription("Gives a member another address, and waits until it runs there"))
 
 const recoverCommand = Command.make(
@@ -87,7 +87,7 @@ const recoverCommand = Command.make(
   ),
 )
 
-export const membersCommand = Command.make("members", client, (at) => asClient(at, list)).pipe(
+export const membersCommand = Command.make("members", client, (at) => atPartition(at, list)).pipe(
   withJson,
   Command.withDescription("Lists the members with their state, or changes them while the cluster serves"),
   Command.withSubcommands([add, remove, replace, move, recoverCommand]),
@@ -100,5 +100,5 @@ export const protocolCommand = Command.make(
     protocol: Argument.String("name").pipe(Argument.withDescription("A protocol that all nodes know, such as raft")),
   },
   ({ protocol, ...at }) =>
-    asClient(at, Effect.flatMap(Modules.members, ({ changeProtocol }) => changeProtocol(protocol))),
+    atPartition(at, Effect.flatMap(Modules.members, ({ changeProtocol }) => changeProtocol(protocol))),
 ).pipe(withJson, Command.withDescription("Changes the protocol of the cluster while it serves"))

@@ -43,9 +43,6 @@ export const lock = Effect.andThen(
 export const measure = lazy<typeof import("../measure.ts")>(() => import("../measure.ts" satisfies string))
 export const members = lazy<typeof import("../members.ts")>(() => import("../members.ts" satisfies string))
 export const messages = lazy<typeof import("../work/messages.ts")>(() => import("../work/messages.ts" satisfies string))
-export const partitions = lazy<typeof import("../partitions/list.ts")>(() =>
-  import("../partitions/list.ts" satisfies string)
-)
 export const split = lazy<typeof import("../partitions/split.ts")>(() =>
   import("../partitions/split.ts" satisfies string)
 )

@@ -29,7 +29,7 @@ const split = Command.make(
 export const partitionsCommand = Command.make(
   "partitions",
   client,
-  (at) => asClient(at, Effect.flatMap(Modules.partitions, ({ list }) => Effect.map(list, exitWith))),
+  (at) => asClient(at, Effect.flatMap(Modules.status, ({ partitions }) => Effect.map(partitions, exitWith))),
 ).pipe(
   withJson,
   Command.withDescription(

@@ -11,26 +11,30 @@ import * as Jobs from "../../services/stores/queue/operators.ts"
 import { toMs } from "../../services/stores/rows.ts"
 import * as Executions from "../../services/stores/workflow/operators.ts"
 import type { Kind, Store, StoreCall } from "../work/Store.ts"
-import { asClient, type Client, client } from "./asClient.ts"
+import { asClient, atPartition, type Client, client, type PartitionClient, partitionClient } from "./asClient.ts"
 import { usageError } from "./ending.ts"
 import { anyDuration, boolean, countOr, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
 
 /** Runs a command as a client. A node that lacks the service or the procedure is of an older version. */
-const ask = (at: Client, command: StoreCall<void>) =>
-  asClient(
-    at,
-    Effect.mapError(command, (error) =>
+const ask = (at: Client | PartitionClient, command: StoreCall<void>) => {
+  const explained = Effect.mapError(
+    command,
+    (error) =>
       error instanceof Rejected && (saysNoService(error.problem) || saysNoProcedure(error.problem))
         ? new Error("a node is too old for this command: upgrade every node first (see synod status)")
-        : error),
+        : error,
   )
+  return "partition" in at ? atPartition(at, explained) : asClient(at, explained)
+}
 
 const isAgreed = boolean("yes", "Delete it. Without this flag, the command only says what it would delete")
 
 /** The parts that both commands have. */
 const partsOf = <State extends string>(kind: Kind<State>, load: Effect.Effect<{ readonly store: Store<State> }>) => {
   const { endings, group, piece, underWay } = kind
+  // Each partition queues the jobs of its own actors. Workflows are all in the first.
+  const flags: typeof client = group === "queue" ? partitionClient : client
   const run = (at: Client, use: (store: Store<State>, work: Effect.Success<typeof Modules.work>) => StoreCall<void>) =>
     ask(at, Effect.flatMap(Effect.zip(load, Modules.work), ([{ store }, work]) => use(store, work)))
   const states = [...underWay, ...endings]
@@ -40,7 +44,7 @@ const partsOf = <State extends string>(kind: Kind<State>, load: Effect.Effect<{ 
     Flag.withDescription(`Only the ${piece}s in this state`),
   )
   const one = {
-    ...client,
+    ...flags,
     name: Argument.String(group).pipe(Argument.withDescription(`The name of the ${group}`)),
     id: Argument.String("id").pipe(Argument.withDescription(`The id of the ${piece}, as list shows it`)),
   }
@@ -48,7 +52,7 @@ const partsOf = <State extends string>(kind: Kind<State>, load: Effect.Effect<{ 
   const list = Command.make(
     "list",
     {
-      ...client,
+      ...flags,
       name,
       state: Flag.optional(state),
       limit: countOr(100, "limit", "COUNT", "How many to print, at most"),
@@ -62,7 +66,7 @@ const partsOf = <State extends string>(kind: Kind<State>, load: Effect.Effect<{ 
   const purge = Command.make(
     "purge",
     {
-      ...client,
+      ...flags,
       name,
       state,
       olderThan: Flag.optional(anyDuration("older-than", `Only the ${piece}s of at least this age, such as "7 days"`)),
@@ -88,7 +92,7 @@ const partsOf = <State extends string>(kind: Kind<State>, load: Effect.Effect<{ 
       Command.withDescription(description),
     )
 
-  const overview = Command.make(`${group}s`, client, (at) => run(at, (store, work) => work.printOverview(kind, store)))
+  const overview = Command.make(`${group}s`, flags, (at) => run(at, (store, work) => work.printOverview(kind, store)))
     .pipe(
       withJson,
       Command.withDescription(`Counts the ${piece}s of Effect's ${group}s by state, or shows and mends them`),

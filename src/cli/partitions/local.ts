@@ -36,7 +36,7 @@ export const directoryOf = (root: string, number: number): string =>
 
 /** The partitions besides the first. */
 export const numbersIn = (root: string): ReadonlyArray<number> =>
-  (existsSync(root) ? readdirSync(root) : []).flatMap((name) => /^partition-([1-9]\d*)$/.exec(name)?.[1] ?? [])
+  readdirSync(root).flatMap((name) => /^partition-([1-9]\d*)$/.exec(name)?.[1] ?? [])
     .map(Number).sort((a, b) => a - b)
 
 /** The ports of a partition follow those of the one before. */

@@ -44,7 +44,9 @@ export const found = Effect.fnUntraced(function* (access: Cluster.ClusterAccess,
   const at = (number: number) => connect(access, Local.addressesOf(Local.membersOf(plan, number)))
   for (let number = 1; number < plan.founding; number++) {
     const [source, spare] = [yield* at(number - 1), yield* at(number)]
-    yield* watch(source, yield* Effect.retry(beginSplit(source, spare, evenStart(number, plan.founding)), whileSilent))
+    const begun = beginSplit(source, spare, evenStart(number, plan.founding))
+    const wait = ({ problem }: Unavailable) => printNotice(`Still waiting for the nodes: ${problem}`)
+    yield* watch(source, yield* begun.pipe(Effect.tapErrorTag("Unavailable", wait), Effect.retry(whileSilent)))
   }
 }, Effect.scoped)
 
@@ -64,16 +66,11 @@ const begin = Effect.fnUntraced(function* (access: Cluster.ClusterAccess, option
     ? yield* Local.request(directory, plan, number, [0, ...others.map(({ number }) => number)])
     : Option.getOrUndefined(to)
   if (nodes === undefined) {
-    return yield* refuse(
-      `synod start does not run this cluster in "${directory}": name its --directory, or new nodes by --to`,
-    )
+    return yield* refuse(`"${directory}" is not of this cluster's synod start: name its --directory, or pass --to`)
   }
   const spare = yield* connect(access, nodes)
   const report = yield* Effect.retry(reportOf(spare), { ...whileSilent, times: plan ? 5 : 0 }).pipe(
-    Effect.catchTag(
-      "Unavailable",
-      ({ problem }) => refuse(`the new nodes do not answer, so see their output: ${problem}`),
-    ),
+    Effect.catchTag("Unavailable", ({ problem }) => refuse(`the new nodes do not answer; start them: ${problem}`)),
   )
   const { id } = yield* identify(spare)
   if (others.some((other) => other.number === report.number && other.id !== id)) {

@@ -87,7 +87,8 @@ function* tasksOf(duty: Leading, { own: owned, restoreIndex, state }: Ownership)
 
 /** Repeats a task until it succeeds. It logs each new reason once. */
 const persist = Effect.fnUntraced(function* ({ run, what }: Task) {
-  for (let logged: string | undefined;; yield* Effect.sleep("1 second")) {
+  let logged: string | undefined
+  for (;; yield* Effect.sleep("1 second")) {
     const exit = yield* Effect.exit(run)
     if (exit._tag === "Success") return yield* Effect.never
     const problem = messageOf(Cause.squash(exit.cause))

@@ -6,7 +6,7 @@
 import { Array as Arr, Effect, Schema } from "effect"
 import { type Partition, Range, rangeAt } from "../../model/Partition.ts"
 import type { NodeStatus, ReplicatedClientService as Client } from "../../replicated/client/ReplicatedClientService.ts"
-import type { Split } from "../../replicated/wire/partitions.ts"
+import { Split } from "../../replicated/wire/partitions.ts"
 import { type Status, Traffic } from "../../replicated/wire/Status.ts"
 
 /** A partition in short. Its figures are absent if none of its nodes answers. */
@@ -20,6 +20,7 @@ export const Summary = Schema.Struct({
   actors: Schema.optionalKey(Schema.Natural),
   outgoingMessages: Schema.optionalKey(Schema.Natural),
   diskBytes: Schema.optionalKey(Schema.Natural),
+  split: Schema.optionalKey(Schema.NullOr(Split)),
   /** What an operator should know, such as the progress of a split. */
   notes: Schema.Array(Schema.String),
   traffic: Schema.Array(Traffic),
@@ -36,8 +37,9 @@ export interface Surveyed {
 export const answersOf = (nodes: ReadonlyArray<NodeStatus>): ReadonlyArray<Status> =>
   Arr.getSuccesses(nodes.map(({ status }) => status)).sort((a, b) => b.applied - a.applied)
 
-/** Asks the nodes of the partitions that a client knows. `home` has the answers of its own. */
-export const survey = Effect.fnUntraced(function* ({ partitions }: Client, home: ReadonlyArray<NodeStatus>) {
+/** Asks the nodes of a client's own cluster, and then those of the partitions that they name. */
+export const survey = Effect.fnUntraced(function* ({ partitions, status }: Client) {
+  const home = yield* status
   const own = answersOf(home)[0]?.partition
   // A restored partition still lists those of its source.
   if (partitions === undefined || own?.mode !== "serving" || own.directory.length <= 1) {
@@ -59,7 +61,6 @@ export const describeSplit = ({ phase, progress, target, to }: Split): string =>
 const cures = {
   spare: "has no actors yet: give it some with synod partitions split",
   restored: "was restored from a backup, and serves nobody: run synod partitions resume",
-  "no leader": "has no leader: synod status says why",
 }
 
 /** `undefined` if nothing shows that the cluster is a partition. */
@@ -70,7 +71,10 @@ export const summaryOf = ({ entry, nodes }: Surveyed): Summary | undefined => {
     leader: answers.find(({ leader, node }) => leader === node)?.node ?? latest?.leader ?? null,
     members: (latest?.view ?? entry)?.members.length ?? nodes.length,
     answering: new Set(answers.map(({ node }) => node)).size,
-    traffic: answers.flatMap(({ traffic }) => traffic ?? []),
+    // Nodes of two partitions may give their measurements the same name.
+    traffic: answers.flatMap(({ cluster, traffic }) =>
+      traffic ? [{ ...traffic, measurement: `${cluster?.id}.${traffic.measurement}` }] : []
+    ),
   }
   if (latest?.partition === undefined) {
     const [{ problem } = { problem: "no node answers for it" }] = Arr.getFailures(nodes.map(({ status }) => status))
@@ -80,10 +84,10 @@ export const summaryOf = ({ entry, nodes }: Surveyed): Summary | undefined => {
   const { diskBytes, partition: { actors, directory, from, mode, number, outgoingMessages, problem, split } } = latest
   const state = mode === "serving" && common.leader === null ? "no leader" : mode
   const notes = [
-    ...state === "serving" ? [] : [cures[state]],
+    ...mode === "serving" ? [] : [cures[mode]],
     ...split === null ? [] : [`is ${describeSplit(split)}`],
-    ...problem === null ? [] : [`${split === null ? "has undone its last split" : "is held up"}: ${problem}`],
+    ...split === null || problem === null ? [] : [`cannot go on with its split: ${problem}`],
   ]
   const range = mode === "spare" ? { from, to: from } : rangeAt(directory, from)
-  return { number, ...range, state, ...common, actors, outgoingMessages, diskBytes, notes }
+  return { number, ...range, state, ...common, actors, outgoingMessages, diskBytes, split, notes }
 }

@@ -1,49 +1,20 @@
 /** Clusters behind a real nginx, with the configuration from the manual. */
 import { expect, it } from "@effect/vitest"
 import { Effect, Exit, Layer, References, Schema, Scope, Stream } from "effect"
-import { spawn } from "node:child_process"
-import { readFileSync, writeFileSync } from "node:fs"
-import process from "node:process"
 import { KeyValue, LockServer, ProcessGroup, Transaction, WebSocketClient } from "../../../src/mod.ts"
 import type { Server } from "../../../src/serve/mod.ts"
-import { follow, freePorts, synod, temporaryDirectory } from "../../cli/program.ts"
+import { freePorts, synod, temporaryDirectory } from "../../cli/program.ts"
 import { bundle } from "../../support/bundle.ts"
-import { pathOf } from "../../support/programs.ts"
 import { useBrowser } from "../../trace/browser.ts"
 import { deployed } from "../fixture.ts"
 import { Everybody, Guestbook } from "./guestbook.ts"
+import { eventually, nginx, urlAt } from "./nginx.ts"
 
 const open = useBrowser()
 const token = "correct horse battery staple"
 const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" }
 const names = ["a", "b", "c"]
 const timeout = "60 seconds"
-
-const eventually = <A>(look: () => Promise<A>, expected: unknown) =>
-  Effect.promise(() => expect.poll(look, { timeout: 60_000 }).toEqual(expected))
-
-const urlAt = (port: number) => `http://127.0.0.1:${port}/synod/`
-
-/** Runs nginx in front of three ports. Outside `/synod/`, it serves the files of the directory that it returns. */
-const nginx = Effect.fnUntraced(function* (port: number, nodes: ReadonlyArray<number>, without = /^$/) {
-  const directory = temporaryDirectory()
-  const block = (/```nginx\n(.*?)```/s.exec(readFileSync("docs/proxies.md", "utf8"))?.[1] ?? "")
-    .replace(/10\.0\.0\.(\d):7200/g, (_, number) => `127.0.0.1:${nodes[number % nodes.length]}`)
-    .replace("8080", `127.0.0.1:${port}`)
-    .replace(without, "")
-  const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((kind) => `${kind}_temp_path ${kind};`)
-  writeFileSync(`${directory}/index.html`, "<!doctype html>")
-  writeFileSync(
-    `${directory}/nginx.conf`,
-    `daemon off; master_process off; pid pid; error_log stderr; events {}
-    http { access_log off; root .; types { text/html html; text/javascript js; } ${paths.join(" ")}\n${block} }`,
-  )
-  // On Debian, only root has this directory on its PATH.
-  const program = pathOf("nginx", { PATH: `${process.env.PATH}:/usr/sbin` })
-  follow(spawn(program, ["-e", "stderr", "-p", directory, "-c", "nginx.conf"]))
-  yield* eventually(async () => (await fetch(`${urlAt(port)}health`)).text(), "running\n")
-  return directory
-})
 
 /** Runs three nodes in this process. */
 const cluster = Effect.fnUntraced(function* (port: number, more: Server.Settings) {

@@ -7,13 +7,17 @@ import { Effect, Result, Schema } from "effect"
 import type { Partition } from "../../../model/Partition.ts"
 import * as Wire from "../../wire/partitions.ts"
 import { saysNoService } from "../../wire/wording.ts"
+import type { Consistency } from "../calls.ts"
 import { type QueryError, Unavailable } from "../errors.ts"
 import { ReplicatedClient } from "../ReplicatedClient.ts"
 import type { ReplicatedClientService as Client } from "../ReplicatedClientService.ts"
 
 /** What the partition of a client says about itself; `undefined` if its cluster cannot have partitions. */
-export const reportOf = (client: Client): Effect.Effect<Wire.Report | undefined, QueryError> =>
-  client.query({ service: Wire.service, procedure: "Report", payload: null }, "linearizable").pipe(
+export const reportOf = (
+  client: Client,
+  consistency: Consistency = "linearizable",
+): Effect.Effect<Wire.Report | undefined, QueryError> =>
+  client.query({ service: Wire.service, procedure: "Report", payload: null }, consistency).pipe(
     Effect.map(({ exit }) => Schema.decodeUnknownSync(Wire.Report)(exit._tag === "Success" ? exit.value : exit)),
     Effect.catchIf((error) => error._tag === "Rejected" && saysNoService(error.problem), () => Effect.undefined),
   )
