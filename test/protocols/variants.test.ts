@@ -164,6 +164,22 @@ describe("A variant that replaces the handler of a timer", () => {
       }
     }))
 
+  it.effect("is explored too if the handler stands in the definition of an ordered log, or in one of its modes", () =>
+    Effect.gen(function* () {
+      const onTimer = {
+        Election: () => {
+          throw new Error("its own handler")
+        },
+      }
+      for (const handlers of [{ onTimer }, { modes: { Follower: { onTimer } } }]) {
+        const own = OrderedLog.make({ name: "own", stand: Role.ignore, ...handlers })
+        for (const protocol of [own, own.variant({ name: "heir" })]) {
+          const [report] = yield* exploreTakeover(protocol)
+          expect(report?.counterexamples).toMatchObject([{ ending: { message: expect.stringContaining("its own") } }])
+        }
+      }
+    }))
+
   it("may be one of Paxos, of PBFT, or of a log with a timer of its own", () => {
     const self = Address.make(id("a"), "Replica")
     const fire = (role: Role.Role, name: string) => {
