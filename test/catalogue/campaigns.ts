@@ -177,7 +177,7 @@ export const campaigns: ReadonlyArray<Bug> = [
     source: "Ongaro 2014, 6.3",
     seeds: 30,
     script: Services.repeatAtNextLeader,
-    violation: /a replica answered Counter.+ run alone on the same log/,
+    violation: /a replica answered Counter.+ run alone on the same log.+ The cause is not known/,
   }),
   ofCounter("a client that repeats a call as a new one", { workload: impatient }, {
     source: "Ongaro 2014, 6.3",

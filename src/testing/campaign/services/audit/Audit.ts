@@ -30,10 +30,10 @@ import {
   type Failure,
   failureInWords,
   harm,
-  impure,
   partsOf,
   type Step,
   stepsAsOperations,
+  unexplained,
 } from "./Failure.ts"
 import { type Applied, type Journal, type Read, withLate } from "./Journal.ts"
 import { checkOf, commits, dueWorkOf, type Program, Replay, requestOf, successOf, withoutSession } from "./Replay.ts"
@@ -307,7 +307,7 @@ export class Audit {
     if (theirs !== undefined && isSame(own, theirs)) return
     const answer = theirs === undefined ? "nothing" : `"${exitInWords(theirs)}"`
     const alone = `run alone on the same log, the handlers answer "${exitInWords(own)}"`
-    this.#fail(`a replica answered ${callInWords(call)} with ${answer}; ${alone}. ${impure}`, "safety", atMs)
+    this.#fail(`a replica answered ${callInWords(call)} with ${answer}; ${alone}. ${unexplained}`, "safety", atMs)
   }
 
   #checkClients(): void {

@@ -69,6 +69,10 @@ export const harm = "Such code spoils the seeds of a simulation, and would split
 /** What to look for if two machines differ. */
 export const impure = `Does a handler depend on anything but its state, its payload, Clock and Random? ${harm}`
 
+/** If only a replica differs, nothing shows that a handler is at fault. */
+export const unexplained =
+  "The cause is not known: it may lie in the protocol, in Synod, or in state outside the service."
+
 /** Explains the times of steps that no client has taken. */
 export const afterTheDay =
   "The simulator took these steps directly on the handlers, and skipped the waits between them."
