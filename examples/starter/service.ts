@@ -36,7 +36,7 @@ export const StockServer = Actor.implement(Stock, {
   },
 })
 
-/** `simulate` checks these after every call. */
+/** `check` tests these after every call. */
 export const invariants = [
   Invariant.make("no count is negative", [StockServer], ({ actors }) => [...actors].every(({ left }) => left >= 0)),
 ]

@@ -39,13 +39,8 @@ const tasks = [
   ["start", "node main.ts start", "deno run -A main.ts start", "a cluster of three nodes on this machine"],
   ["client", "node client.ts", "deno run -A client.ts", "calls it, from another terminal"],
   ["test", "node --test", "deno test -A", "the tests"],
-  ["check", "tsc", "deno check", "the types"],
-  [
-    "simulate",
-    "node main.ts simulate --service stock",
-    "deno run -A main.ts simulate --service stock",
-    "days of simulated faults",
-  ],
+  ["types", "tsc", "deno check", "the types"],
+  ["check", "node main.ts check", "deno run -A main.ts check", "two minutes of simulated faults"],
   ["dev", "node main.ts dev", "deno run -A main.ts dev", "in place of start: one node that restarts after each edit"],
 ] as const
 

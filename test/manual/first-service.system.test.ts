@@ -90,9 +90,10 @@ it("a watch of the key-value store sees a put and a compare-and-swap", async () 
 })
 
 it("the service is simulated without a word of its author's", async () => {
-  const command = commandsOf("docs/testing.md").find((line) => line.includes("simulate")) ?? ""
-  const [, program = "", ...args] = /^deno run -A (\S+) (.*) --seeds 20$/.exec(command) ?? []
-  const few = [...args.join(" ").split(" "), "--seeds", "3", "--duration", "10 seconds"]
+  const command = commandsOf("docs/testing.md").find((line) => line.includes(" check ")) ?? ""
+  const [, program = "", ...args] = /^deno run -A (\S+) check (.*) --minutes 1$/.exec(command) ?? []
+  // A number of days does not depend on the machine's speed, as a number of minutes would.
+  const few = ["simulate", ...args.join(" ").split(" "), "--seeds", "3", "--duration", "10 seconds"]
   expect(await output(`${project()}/${program}`, few)).toMatchObject({
     code: 0,
     out: expect.stringMatching(/^3 days, .*: all passed$/m),

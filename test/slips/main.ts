@@ -1,4 +1,4 @@
-/** Plants each slip in a copy of the project, and prints how soon `simulate` finds it. README.md has the flags. */
+/** Plants each slip in a copy of the project, and prints how soon `check` finds it. README.md has the flags. */
 import { execFileSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
@@ -36,7 +36,7 @@ const harmsIn = (cwd: string, ...some: ReadonlyArray<string>): ReadonlyArray<str
 
 /** Prints a row. Its details would give a held-out slip away. */
 const printRow = (name: string, result: string, details?: string | null) =>
-  console.log(`${name.padEnd(64)} ${result.padStart(13)}  ${flags["held-out"] ? "" : details?.slice(0, 200) ?? ""}`)
+  console.log(`${name.padEnd(64)} ${result.padStart(16)}  ${flags["held-out"] ? "" : details?.slice(0, 200) ?? ""}`)
 
 /** Why a slip cannot be planted in today's code, or `undefined` if it can. */
 const misfitOf = async (name: string): Promise<string | undefined> => {

@@ -1,4 +1,4 @@
-/** Runs `simulate` until its first finding. It counts processor time, so other work on the machine changes little. */
+/** Runs `check` until its first finding. It counts processor time, so other work on the machine changes little. */
 import { spawn } from "node:child_process"
 import { existsSync, readdirSync, readFileSync } from "node:fs"
 import process from "node:process"
@@ -25,9 +25,9 @@ const familyOf = (parent: number): ReadonlyArray<{ readonly pid: number; readonl
 
 export interface Finding {
   readonly seconds: number
-  /** The kind of day: long, small or varied. */
+  /** The search, or the kind of day: long, small or varied. */
   readonly kind: string
-  /** The day, and its first violation. */
+  /** The world or the day, and its first violation. */
   readonly what: string
 }
 
@@ -42,7 +42,7 @@ export const denoRun = ["run", "-qA", "--node-modules-dir=manual"]
 export const search = (cwd: string, hint: Slip["hint"], options: Options): Promise<Finding | undefined> => {
   const { program = "src/cli/main.ts", ...names } = hint
   const flags = Object.entries({ ...names, from: options.from, minutes: 1000 }).map(([flag, own]) => `--${flag}=${own}`)
-  const child = spawn(process.execPath, [...denoRun, program, "simulate", ...flags], { cwd })
+  const child = spawn(process.execPath, [...denoRun, program, "check", ...flags], { cwd })
   const family = () => familyOf(Number(child.pid))
   const { promise, reject, resolve } = Promise.withResolvers<Finding | undefined>()
   const spent = () => family().reduce((sum, { ticks }) => sum + ticks, 0) / ticksPerSecond / cores
@@ -52,10 +52,10 @@ export const search = (cwd: string, hint: Slip["hint"], options: Options): Promi
   child.stderr.on("data", (text) => {
     const failed = /^(.*), failed:\n +(.*)\n/m.exec(output += text)
     if (failed === null) return
-    const kind = /(small|varied)\), failed:/.exec(failed[0])?.[1] ?? "long"
+    const kind = /(small|varied|exhaustive|guided|conformance)\)?, failed:/.exec(failed[0])?.[1] ?? "long"
     resolve({ seconds: spent(), kind, what: `${failed[1]}, ${failed[2]}` })
   })
-  child.on("close", () => reject(new Error(`simulate ended without a finding:\n${output}`)))
+  child.on("close", () => reject(new Error(`check ended without a finding:\n${output}`)))
   process.once("SIGINT", interrupt).once("SIGTERM", interrupt)
   return promise.finally(() => {
     clearInterval(timer)
