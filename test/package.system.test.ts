@@ -126,13 +126,13 @@ describe("the project of synod init", () => {
 
   it.each(["Node", "Deno"])("starts, passes its tests and checks its types on %s", async (runtime) => {
     const [, onDeno = ""] = blocksOf(`${cwd}/README.md`, "sh")
-    const [start, client, test, check]: ReadonlyArray<string> = runtime === "Node"
+    const [start, client, test, types]: ReadonlyArray<string> = runtime === "Node"
       ? Object.values(manifest().scripts)
       : onDeno.split("\n").map((line) => line.replace(/ +#.*/, "").replace("deno", process.execPath))
     const port = freePorts()
     const line = `exec ${start} --port ${port} --directory .synod/${runtime}`
     const cluster = follow(spawn("sh", ["-c", line], { cwd, env, stdio: ["ignore", "pipe", "pipe"] }))
-    expect(await sh(`${check}`)).toMatchObject({ code: 0 })
+    expect(await sh(`${types}`)).toMatchObject({ code: 0 })
     expect(await sh(`${test}`)).toMatchObject({ code: 0, out: expect.stringMatching(/pass 2|2 passed/) })
     await cluster.printed(/leads, /)
     expect(await sh(`${client}`, { SYNOD_NODES: addressesAt(port) })).toMatchObject({ out: "2 chairs are left" })

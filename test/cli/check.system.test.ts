@@ -1,6 +1,7 @@
 /** `synod check`, as a program with its workers. */
 import { readdirSync, readFileSync } from "node:fs"
 import { expect, it } from "@effect/vitest"
+import { command } from "./inProcess.ts"
 import { execute, output, synod, temporaryDirectory } from "./program.ts"
 
 const slipped = new URL("slipped.ts", import.meta.url).pathname
@@ -61,6 +62,14 @@ it("proves the worlds that explore proves, and says that it ran nothing else", a
     notJudged: expect.arrayContaining(["every search but --only exhaustive"]),
   })
   expect(code).toBe(0)
+})
+
+it("explore counts the same with its workers as in one process", async () => {
+  const flags = ["explore", "--protocol", "raft", "--json"]
+  const [shared, alone] = (await Promise.all([synod(...flags), command(...flags)]))
+    .map(({ out }) => out.replace(/"(elapsedMs|statesPerSecond)":\d+/g, ""))
+  expect(shared).toContain('"verdict":"holds","worlds":11')
+  expect(shared).toBe(alone)
 })
 
 it("ends although a handler never does, shows progress in a pipe, and does not pass", async () => {

@@ -42,6 +42,13 @@ it.effect.each([[10, 20], [110, 120]] as const)(
   }),
 )
 
+it.effect("a large search does not keep a small one behind it from its end", () =>
+  Effect.gen(function* () {
+    const small = searchOf(() => 0, 3)
+    yield* shareFor(30, [searchOf(() => 0), small], [searchOf(() => 0)])
+    expect(small.turns).toBe(3)
+  }))
+
 it.effect("time moves to the search that still grows, however few its states are", () =>
   Effect.gen(function* () {
     const [growing, spent] = [searchOf((turns) => turns), searchOf(() => 1_000_000)]

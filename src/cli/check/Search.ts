@@ -34,7 +34,7 @@ const stuckMs = 30_000
 
 /**
  * Keeps the cores busy until the time or the work is over, and reports work that seems stuck. The searches that have an
- * end go first. After their head start they get half of the time, so that one large world cannot hold up the others.
+ * end go first. After their head start they get half of the time, in reverse order, so that a large one holds up nobody.
  */
 export const share = Effect.fnUntraced(function* (
   finite: ReadonlyArray<Search>,
@@ -43,10 +43,12 @@ export const share = Effect.fnUntraced(function* (
 ) {
   const [clock, shares, running] = [yield* Clock.Clock, new Shares<Search>(), new Set<{ readonly sinceMs: number }>()]
   const reached = new Map<Search, number>()
+  const lateMs = monotonicMs(clock) + headStartMs
   let creditMs = cores * headStartMs
   const takeTurn = Effect.gen(function* () {
     const byPass = endless.toSorted((one, other) => shares.passOf(one) - shares.passOf(other))
-    for (const search of creditMs > 0 ? [...finite, ...byPass] : [...byPass, ...finite]) {
+    const ending = monotonicMs(clock) < lateMs ? finite : finite.toReversed()
+    for (const search of creditMs > 0 ? [...ending, ...byPass] : [...byPass, ...ending]) {
       const [work, turn] = [search.next(), { sinceMs: monotonicMs(clock) }]
       if (work === undefined) continue
       running.add(turn)

@@ -40,10 +40,8 @@ const subjectsOf = Effect.fnUntraced(function* (options: Options) {
     Option.isSome(options.protocol) || Option.isSome(options.service) ||
     [...protocols, ...listed].some((own) => own.name === name) ||
     (tested !== undefined && isOwnService(tested.service.name, program))
-  const subjects = yield* chosen(
-    { ...options, ...ofDays, ...yield* withService(options), trace: Option.none() },
-    isMeant,
-  )
+  const names = yield* withService(options)
+  const subjects = yield* chosen({ ...options, ...ofDays, ...names, trace: Option.none() }, isMeant)
   if (subjects.length === 0) {
     return yield* new Contradiction({ problem: "say what to check, as in --protocol raft or --service key-value" })
   }
@@ -57,9 +55,8 @@ const subjectsOf = Effect.fnUntraced(function* (options: Options) {
 const searchesOf = Effect.fnUntraced(function* (options: Options) {
   const [{ from, only }, nodes] = [options, Option.getOrUndefined(options.nodes)]
   const subjects = yield* subjectsOf(options)
-  const protocols = (yield* Protocols).filter(({ name }) =>
-    subjects.some((it) => it.kind === "protocol" && it.name === name)
-  )
+  const names = subjects.filter(({ kind }) => kind === "protocol").map(({ name }) => name)
+  const protocols = (yield* Protocols).filter(({ name }) => names.includes(name))
   const gaps: Array<Line> = only === undefined ? [] : [["notJudged", `every search but --only ${only}`]]
   const runs = (search: Options["only"]) => only === undefined || only === search
   const ofJobs = { ...options, nodes, workers: yield* workers }
@@ -93,10 +90,8 @@ const headings: Record<Line[0], string> = {
 }
 
 const printVerdict = (lines: ReadonlyArray<Line>, elapsedMs: number) => {
-  const sections = Record.map(
-    headings,
-    (_, name) => [...new Set(lines.flatMap(([of, text]) => of === name ? [text] : []))],
-  )
+  const textsIn = (section: Line[0]) => lines.flatMap(([own, text]) => own === section ? [text] : [])
+  const sections = Record.map(headings, (_, section) => [...new Set(textsIn(section))])
   const verdict: "passed" | "unfinished" = sections.unfinished.length > 0 ? "unfinished" : "passed"
   const words = Record.toEntries(sections)
     .flatMap(([name, texts]) => texts.length === 0 ? [] : [headings[name], ...texts.map((text) => `  ${text}`)])
@@ -122,22 +117,17 @@ export const check = Effect.fnUntraced(function* (options: Options) {
   if (all.length === 0 && gaps.every(([section]) => section !== "unfinished")) {
     return yield* new Contradiction({ problem: `--only ${only} does not apply to this subject: leave it out` })
   }
-  const headStartMs = Math.min(maxHeadStartMs, withinMs / 4)
-  const [took, violation] = yield* share(finite, endless, { cores: availableParallelism(), headStartMs, withinMs })
-    .pipe(
-      Effect.map((stuck) => void gaps.push(...stuck)),
-      Effect.raceFirst(Effect.as(showingProgress(all, withinMs), undefined)),
-      Effect.catchIf((error) => error instanceof Found, Effect.succeed),
-      Effect.timed,
-    )
+  const limits = { cores: availableParallelism(), headStartMs: Math.min(maxHeadStartMs, withinMs / 4), withinMs }
+  const [took, violation] = yield* share(finite, endless, limits).pipe(
+    Effect.map((stuck) => void gaps.push(...stuck)),
+    Effect.raceFirst(Effect.as(showingProgress(all, withinMs), undefined)),
+    Effect.catchIf((error) => error instanceof Found, Effect.succeed),
+    Effect.timed,
+  )
   const [elapsedMs, found] = [Math.round(Duration.toMillis(took)), violation ?? all.find(({ minor }) => minor)?.minor]
   if (found === undefined) return yield* printVerdict([...all.flatMap((it) => [...it.verdict()]), ...gaps], elapsedMs)
   const { data, words } = yield* found.report(Math.min(maxShrinkMs, Math.max(minShrinkMs, withinMs - elapsedMs)))
-  const last = `Found after ${Math.round(elapsedMs / 1000)} s.${
-    options.showsStates ? "" : " For more detail, add --states."
-  }`
-  return yield* Effect.as(
-    print({ verdict: "violated", elapsedMs, finding: data }, `\n${words}\n${last}`),
-    "violated" as const,
-  )
+  const hint = options.showsStates ? "" : "\nFor whole states, add --states."
+  yield* print({ verdict: "violated", elapsedMs, finding: data }, `\n${words}${hint}`)
+  return "violated"
 }, Effect.scoped)

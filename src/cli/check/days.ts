@@ -12,16 +12,20 @@ import { Dice } from "../../testing/faults/Dice.ts"
 import { announce, type Chosen, poolFor, report } from "../simulate.ts"
 import { Found, type Line, type Search } from "./Search.ts"
 
-function* linesOf(coverage: Coverage.Coverage): Generator<Line> {
-  const [{ days, searched, subject }, missed] = [coverage, Coverage.missed(coverage)]
-  if (searched === undefined) return yield ["unfinished", `${subject}: no simulated day has ended`]
-  const states = `${counted(searched.states, "abstract state")}, ${
-    searched.lateStates > 0 ? "still" : "no longer"
-  } growing`
-  yield ["searched", `${subject}: ${counted(days, "simulated day")} with faults (${states})`]
-  for (const what of Coverage.unjudged(coverage)) yield ["notJudged", `${subject}: ${withReason(what)}`]
-  const unreached = `${counted(missed.length, "situation")} that no day reached, such as ${missed[0]}`
-  if (missed.length > 0) yield ["notJudged", `${subject}: ${unreached}`]
+function* linesOf(all: ReadonlyArray<Coverage.Coverage>): Generator<Line> {
+  for (const coverage of all) {
+    const [{ days, searched, subject }, { length }] = [coverage, Coverage.missed(coverage)]
+    // The late states are those of the last tenth of the days.
+    const growth = `${searched?.lateStates === 0 && days >= 10 ? "no longer" : "still"} reaching new states`
+    const missed = length === 0 ? "" : `; ${counted(length, "situation")} not reached, which simulate lists`
+    yield days === 0
+      ? ["unfinished", `${subject}: no simulated day has ended`]
+      : ["searched", `${subject}: ${counted(days, "simulated day")}, ${growth}${missed}`]
+  }
+  for (const what of all.flatMap(Coverage.unjudged)) {
+    const subjects = all.filter((one) => Coverage.unjudged(one).includes(what)).map(({ subject }) => subject)
+    yield ["notJudged", `${withReason(what)}${subjects.length < all.length ? ` (${subjects.join(", ")})` : ""}`]
+  }
 }
 
 export const days = Effect.fnUntraced(function* (options: Chosen, from: number) {
@@ -47,7 +51,7 @@ export const days = Effect.fnUntraced(function* (options: Chosen, from: number) 
       return task && live(task)
     },
     progress: () => counted(Number.sumAll(coverage.map(({ days }) => days)), "day"),
-    verdict: () => coverage.flatMap((one) => [...linesOf(one)]),
+    verdict: () => linesOf(coverage),
   }
   return search
 })

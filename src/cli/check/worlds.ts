@@ -128,7 +128,9 @@ export const exhaustive = (worlds: ReadonlyArray<Selected>, options: Options): S
         if (names.size > 0) yield ["proven", `${protocol}, wherever they apply: ${[...names].join("; ")}`]
         for (const one of own) yield* linesOfWorld(one, answersOn(one))
         const unsent = unsentIn(jobs.answers(protocol).filter((answer) => answer._tag === "Explored"))
-        if (unsent.length > 0) yield ["notJudged", `${protocol}: no proof covers the messages ${unsent.join(", ")}`]
+        if (unsent.length > 0) {
+          yield ["notJudged", `${protocol}: in the small worlds, no role sent ${unsent.join(", ")}`]
+        }
       }
     },
   }

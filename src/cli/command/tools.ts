@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Duration, Effect, Option } from "effect"
+import { Duration, Effect, flow, Option } from "effect"
 import { Argument, CliError, Command, Flag } from "effect/cli"
 import { maxChaosNodes, maxChaosSeconds, maxFirstPort } from "../limits.ts"
 import { withOutput } from "../pipes.ts"
@@ -25,6 +25,11 @@ import {
 } from "./flags.ts"
 import * as Modules from "./modules.ts"
 
+const optionalText = flow(text, Flag.optional)
+const optionalCount = flow(count, Flag.optional)
+const optionalInteger = flow(integer, Flag.optional)
+const orUndefined = Flag.withDefault(undefined)
+
 const parseSchedule = (value: string) =>
   Effect.mapError(
     Effect.flatMap(Modules.simulate, ({ decodeSchedule }) => decodeSchedule(value)),
@@ -41,45 +46,43 @@ const skewMs = anyDuration("skew", "How far the nodes' clocks may differ (defaul
   .pipe(
     Flag.map(Duration.toMillis),
     Flag.filter((ms) => Number.isSafeInteger(ms), () => "a whole number of milliseconds, such as 200ms"),
-    Flag.withDefault(undefined),
+    orUndefined,
   )
 
 export const simulateCommand = Command.make(
   "simulate",
   {
-    protocol: text(
+    protocol: optionalText(
       "protocol",
       "NAME",
       "Only this protocol, such as raft. With --service: also that service on it. NAME-twins runs all scenarios of Twins on a log",
-    )
-      .pipe(Flag.optional),
-    service: text(
+    ),
+    service: optionalText(
       "service",
       "NAME",
       "Only this service, such as key-value or KeyValue (default: every protocol and service)",
-    ).pipe(Flag.optional),
-    nodes: count("nodes", "COUNT", "How many nodes each day has (default: the seed draws 1 to 5)").pipe(Flag.optional),
-    liars: integer(
+    ),
+    nodes: optionalCount("nodes", "COUNT", "How many nodes each day has (default: the seed draws 1 to 5)"),
+    liars: optionalInteger(
       "liars",
       "COUNT",
       "How many nodes lie on each day, of 3 × COUNT + 1 without --nodes (default: up to as many as the protocol tolerates)",
-    ).pipe(Flag.optional),
+    ),
     skewMs,
-    seeds: count(
+    seeds: optionalCount(
       "seeds",
       "COUNT",
       "How many days to simulate of each (default: 100, or no limit with --minutes)",
-    )
-      .pipe(Flag.optional),
+    ),
     from: integer("from", "SEED", withDefaultText("The first seed", 0)).pipe(Flag.withDefault(0)),
-    minutes: count(
+    minutes: optionalCount(
       "minutes",
       "COUNT",
       "Search for this much real time. Without --seeds, it adds small days, and goes where new states turn up",
-    ).pipe(Flag.optional),
+    ),
     duration: duration("duration", "How long faults strike on each day, in simulated time", "60 seconds"),
     keepsGoing: boolean("keep-going", "Continue after a failed day"),
-    seed: integer("seed", "SEED", "Repeat only the day of this seed").pipe(Flag.optional),
+    seed: optionalInteger("seed", "SEED", "Repeat only the day of this seed"),
     small: boolean("small", "With --seed: its small day, which has a few seconds of many conflicts"),
     schedule: text(
       "schedule",
@@ -89,11 +92,11 @@ export const simulateCommand = Command.make(
       Flag.mapEffect(parseSchedule),
       Flag.optional,
     ),
-    trace: text(
+    trace: optionalText(
       "trace",
       "FILE",
       "Where to write the trace of the day, for synod trace. Without --seed: of a failed day (default: NAME-SEED.trace.json)",
-    ).pipe(Flag.optional),
+    ),
     json,
   },
   Effect.fnUntraced(function* ({ duration, json: _, minutes, protocol, schedule, seed, seeds, service, ...rest }) {
@@ -132,15 +135,11 @@ export const workerCommand = Command.make(
 
 const exitCodes = { holds: 0, passed: 0, violated: 1, "not exhausted": 2, "too small": 2, unfinished: 2 } as const
 
-const orUndefined = Flag.withDefault(undefined)
-
 export const checkCommand = Command.make(
   "check",
   {
-    protocol: text("protocol", "NAME", "The protocol, such as raft. With --service: also that service on it")
-      .pipe(Flag.optional),
-    service: text("service", "NAME", "The service or actor (default: all that this program passes to main)")
-      .pipe(Flag.optional),
+    protocol: optionalText("protocol", "NAME", "The protocol, such as raft. With --service: also that service on it"),
+    service: optionalText("service", "NAME", "The service or actor (default: all that this program passes to main)"),
     withinMs: text("minutes", "MINUTES", withDefaultText("Search for this much real time, such as 0.5 or 10", 2)).pipe(
       Flag.withDefault("2"),
       Flag.filter((given) => /^\d*\.?\d+$/.test(given) && Number(given) > 0, () => "a number above 0, such as 0.5"),
@@ -148,12 +147,10 @@ export const checkCommand = Command.make(
     ),
     only: Flag.Literals("only", ["exhaustive", "conformance", "guided", "days"])
       .pipe(Flag.withMetavar("SEARCH"), Flag.withDescription("Run only this search"), orUndefined),
-    nodes: count("nodes", "COUNT", "How many nodes worlds and days have (default: as in explore and simulate)")
-      .pipe(Flag.optional),
+    nodes: optionalCount("nodes", "COUNT", "How many nodes worlds and days have (default: as in explore and simulate)"),
     from: integer("from", "SEED", withDefaultText("The first seed", 0)).pipe(Flag.withDefault(0)),
     showsStates: boolean("states", "Print the whole states and settings of a finding"),
-    trace: text("trace", "FILE", "Where to write the trace of a finding (default: here, named after it)")
-      .pipe(Flag.optional),
+    trace: optionalText("trace", "FILE", "Where to write the trace of a finding (default: here, named after it)"),
     json,
   },
   Effect.fnUntraced(function* ({ json: _, ...options }) {
@@ -200,11 +197,9 @@ export const exploreCommand = Command.make(
       "COUNT",
       "Give up a world after this many states (default: 5000000, or 200000 if guided)",
     ).pipe(orUndefined),
-    trace: text("trace", "FILE", "Where to write the steps to a violation, for synod trace").pipe(Flag.optional),
+    trace: optionalText("trace", "FILE", "Where to write the steps to a violation, for synod trace"),
     serve: boolean("serve", "Serve a page on which you choose each step, instead of checking every behaviour"),
-    port: integer("port", "PORT", "With --serve: the port on 127.0.0.1, or 0 for any free one (default: 7300)").pipe(
-      Flag.optional,
-    ),
+    port: optionalInteger("port", "PORT", "With --serve: the port on 127.0.0.1, or 0 for any free one (default: 7300)"),
     // Without it, `effect/cli` would suggest --serve.
     service: Flag.String("service").pipe(Flag.withHidden, Flag.optional),
     json,
@@ -240,7 +235,7 @@ const figure = (name: string, metavar: string, what: string, otherwise: number):
     text(name, metavar, withDefaultText(`Under load: ${what}`, otherwise)),
     (given) => /^-?\d*\.?\d+$/.test(given) ? Option.some(Number(given)) : Option.none(),
     () => `a number without a unit, such as ${otherwise}`,
-  ).pipe(Flag.withDefault(undefined))
+  ).pipe(orUndefined)
 
 const load = {
   rates: text(
@@ -263,10 +258,8 @@ const load = {
   duration: anyDuration(
     "duration",
     "Under load: the virtual time to measure each rate (default: 8 round trips, and 500 commands)",
-  ).pipe(Flag.withDefault(undefined)),
-  crash: text("crash", "REGION", "Under load: the node that crashes (default: the leader's)").pipe(
-    Flag.withDefault(undefined),
-  ),
+  ).pipe(orUndefined),
+  crash: text("crash", "REGION", "Under load: the node that crashes (default: the leader's)").pipe(orUndefined),
   seed: figure("seed", "SEED", "decides when commands arrive, and which conflict", 1),
 }
 
@@ -278,21 +271,24 @@ export const compareCommand = Command.make(
       "NAME",
       "A protocol to show beside Paxos and Multi-Paxos. Repeat it for more (default: the program's own, or else all)",
     ).pipe(Flag.atLeast(0)),
-    regions: text(
+    regions: optionalText(
       "regions",
       "FILE",
       "A table or list of round trips in ms: CSV, Markdown, .dat, or a directory of pings (default: three and five regions of the world)",
-    ).pipe(Flag.optional),
+    ),
     pick: text("pick", "REGIONS", "The regions of that table to use, with commas between them (default: all)").pipe(
       Flag.atLeast(0),
     ),
-    leader: text("leader", "REGION", "Where the leader is (default: the first region, and for conflicts the best one)")
-      .pipe(Flag.optional),
+    leader: optionalText(
+      "leader",
+      "REGION",
+      "Where the leader is (default: the first region, and for conflicts the best one)",
+    ),
     nodes: count(
       "nodes",
       "COUNT",
       "How many nodes count round trips and run live (default: 3), or run under load (default: one per region)",
-    ).pipe(Flag.withDefault(undefined)),
+    ).pipe(orUndefined),
     isUnderLoad: boolean(
       "load",
       "Simulate load and a crash in place of single commits, beside Multi-Paxos only. Each flag for load implies it",
@@ -320,16 +316,13 @@ export const chaosCommand = Command.make(
   {
     options: {
       seconds: countOr(60, "seconds", "SECONDS", "How long faults strike", maxChaosSeconds),
-      nodes: count(
+      nodes: optionalCount(
         "nodes",
         "COUNT",
         withDefaultText("How many nodes a cluster has", "3, or the fewest that work"),
         maxChaosNodes,
-      )
-        .pipe(Flag.optional),
-      seed: integer("seed", "SEED", "Draw the same faults again. Their effects still depend on timing").pipe(
-        Flag.optional,
       ),
+      seed: optionalInteger("seed", "SEED", "Draw the same faults again. Their effects still depend on timing"),
       service: text(
         "service",
         "NAME",
@@ -343,24 +336,26 @@ export const chaosCommand = Command.make(
         Flag.filter((value) => value >= 0, () => "a whole number, 0 or more"),
         Flag.optional,
       ),
-      port: count(
+      port: optionalCount(
         "port",
         "PORT",
         withDefaultText("The first port for nodes and proxies", "any free ones"),
         maxFirstPort,
-      )
-        .pipe(Flag.optional),
-      viewService: text(
+      ),
+      viewService: optionalText(
         "view-service",
         "ADDRESSES",
         "Where a view service for primary-backup runs. No fault strikes it",
-      ).pipe(Flag.optional),
+      ),
       changeEvery: wholeSeconds(
         "change-every",
         "Also change the protocol this often, or with five nodes the members",
       ).pipe(Flag.optional),
-      keepData: text("keep-data", "PATH", "Keep disks, logs and histories in this directory, even if the run passes")
-        .pipe(Flag.optional),
+      keepData: optionalText(
+        "keep-data",
+        "PATH",
+        "Keep disks, logs and histories in this directory, even if the run passes",
+      ),
     },
     json,
   },

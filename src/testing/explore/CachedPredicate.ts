@@ -9,7 +9,7 @@ import type { Reversals } from "./Canonical.ts"
 import { carries, type Envelope } from "./Event.ts"
 import { type Actor, InvalidModel } from "./Layout.ts"
 import { Pairs } from "./Parts.ts"
-import type { View } from "./Property.ts"
+import type { Property, View } from "./Property.ts"
 import type { Tables } from "./Tables.ts"
 
 /** One view serves all states; `show` moves it to another state. */
@@ -190,3 +190,9 @@ export class CachedPredicate<H> {
     }
   }
 }
+
+/** The predicates of the properties of one kind. */
+export const predicatesOf = <H>(tables: Tables<H>, properties: ReadonlyArray<Property<H>>, tag: Property["_tag"]) =>
+  properties
+    .filter(({ _tag }) => _tag === tag)
+    .map(({ holds, name }) => ({ name, predicate: new CachedPredicate(tables, `property "${name}"`, holds) }))

@@ -3,10 +3,9 @@
  *
  * @module
  */
-import { CachedPredicate } from "./CachedPredicate.ts"
+import { CachedPredicate, predicatesOf } from "./CachedPredicate.ts"
 import { InvalidModel } from "./Layout.ts"
 import type { Model } from "./Model.ts"
-import type { Property } from "./Property.ts"
 import type { Report } from "./Report.ts"
 import { Successors, type Visitor } from "./Successors.ts"
 import { type Permutation, Symmetry } from "./Symmetry.ts"
@@ -213,7 +212,7 @@ export interface Violation {
 export const noDefect = "no handler fails"
 
 /** A property that is not decided yet. */
-interface Open<H> {
+export interface Open<H> {
   readonly name: string
   readonly predicate: CachedPredicate<H>
 }
@@ -270,12 +269,8 @@ export class Search<H> implements Visitor {
     this.symmetry = symmetry && new Symmetry(tables, symmetry)
     this.asymmetry = this.symmetry && new Asymmetry(tables, this.symmetry, this.successors)
     this.constraint = constraint && new CachedPredicate(tables, "constraint", constraint)
-    const open = (tag: Property["_tag"]) =>
-      properties
-        .filter(({ _tag }) => _tag === tag)
-        .map(({ holds, name }) => ({ name, predicate: new CachedPredicate(tables, `property "${name}"`, holds) }))
-    this.always = open("Always")
-    this.sometimes = open("Sometimes")
+    this.always = predicatesOf(tables, properties, "Always")
+    this.sometimes = predicatesOf(tables, properties, "Sometimes")
     this.unreached = new Set(this.sometimes.map(({ name }) => name))
     this.starts(this)
     this.asymmetry?.checkTransitions(undefined)

@@ -3,14 +3,13 @@
  *
  * @module
  */
-import { CachedPredicate } from "../CachedPredicate.ts"
+import { CachedPredicate, predicatesOf } from "../CachedPredicate.ts"
 import { Orders } from "../Canonical.ts"
 import type { Counterexample, Ending } from "../Counterexample.ts"
 import { InvalidModel, type Layout } from "../Layout.ts"
 import type { Model } from "../Model.ts"
 import type { Choice } from "../Moves.ts"
-import type { Property } from "../Property.ts"
-import { noDefect } from "../Search.ts"
+import { noDefect, type Open } from "../Search.ts"
 import { Successors, type Visitor } from "../Successors.ts"
 import * as Tables from "../Tables.ts"
 import { counterexampleOf, transitionOf } from "../Tracer.ts"
@@ -50,19 +49,15 @@ export class Runs<H> {
   beyond = 0
   private readonly successors: Successors<H>
   private readonly constraint: CachedPredicate<H> | undefined
-  private readonly invariants: ReadonlyArray<readonly [string, CachedPredicate<H>]>
-  private readonly goals: ReadonlyMap<string, CachedPredicate<H>>
+  private readonly invariants: ReadonlyArray<Open<H>>
+  private readonly goals: ReadonlyArray<Open<H>>
 
   constructor({ constraint, distinctOrders = true, history, name, properties }: Model<H>, layout: Layout) {
     const tables = this.tables = Tables.make(layout, history, new Orders(distinctOrders))
-    const predicates = (tag: Property["_tag"]) =>
-      properties
-        .filter(({ _tag }) => _tag === tag)
-        .map(({ holds, name }) => [name, new CachedPredicate(tables, `property "${name}"`, holds)] as const)
     this.successors = new Successors(tables)
     this.constraint = constraint && new CachedPredicate(tables, "constraint", constraint)
-    this.invariants = predicates("Always")
-    this.goals = new Map(predicates("Sometimes"))
+    this.invariants = predicatesOf(tables, properties, "Always")
+    this.goals = predicatesOf(tables, properties, "Sometimes")
     this.starts = this.gather(undefined, (visitor) => this.successors.starts(visitor))
     if (this.starts.length === 0) {
       throw new InvalidModel({ model: name, problem: "its constraint is false at the start; make it weaker" })
@@ -80,7 +75,7 @@ export class Runs<H> {
 
   /** Whether the `sometimes` property of this name holds at the end of a run. */
   reaches({ row }: Run, goal: string): boolean {
-    return this.goals.get(goal)?.holds(row) === true
+    return this.goals.some(({ name, predicate }) => name === goal && predicate.holds(row))
   }
 
   counterexamplesIn(run: Run): ReadonlyArray<Counterexample> {
@@ -99,8 +94,8 @@ export class Runs<H> {
     visit({
       transition: (next, events) => {
         if (this.constraint?.holds(next) === false) return void this.beyond++
-        const broken = this.invariants.find(([, invariant]) => !invariant.holds(next))
-        add(next.slice(), [...events], broken && { property: broken[0], ending: { _tag: "False" } })
+        const broken = this.invariants.find(({ predicate }) => !predicate.holds(next))
+        add(next.slice(), [...events], broken && { property: broken.name, ending: { _tag: "False" } })
       },
       defect: (message) =>
         add(from?.after.row ?? this.successors.unstarted(), [], {
