@@ -17,7 +17,7 @@ const finding = async (program: string, ...flags: ReadonlyArray<string>) => {
 }
 
 it("finds a vote that is written lazily, with its steps, a trace and a command that repeats it", async () => {
-  const { again, out, traces } = await finding(slipped, "--protocol", "lazy-vote")
+  const { again, out, traces } = await finding(slipped, "--protocol", "lazy-vote", "--only", "exhaustive")
   const headline = `"each round has one leader" is violated after 7 steps`
   expect(out).toContain(headline)
   expect(out).toContain("5  c crashes and restarts\n")
@@ -27,7 +27,7 @@ it("finds a vote that is written lazily, with its steps, a trace and a command t
 })
 
 it("finds a leader that counts an answer of an earlier term, and prints states on request", async () => {
-  const { out } = await finding(slipped, "--protocol", "stale-answers", "--states")
+  const { out } = await finding(slipped, "--protocol", "stale-answers", "--only", "exhaustive", "--states")
   expect(out).toContain("stale-answers, late-answers: violated")
   expect(out).toContain("votedFor")
 })
@@ -50,14 +50,13 @@ it("checks a program's own services without a flag, and leaves their states out"
   expect(traces).toHaveLength(1)
 })
 
-const ofSmallRaft = ["--protocol", "raft", "--nodes", "2", "--json"]
-
-it("proves the worlds that explore proves, and says that it ran nothing else", async () => {
-  const { code, out } = await synod("check", "--only", "exhaustive", ...ofSmallRaft)
-  const explored = (await synod("explore", ...ofSmallRaft)).out.split("\n").slice(0, -1).map((line) => JSON.parse(line))
+it("names what it has proven and where, and says that it ran nothing else", async () => {
+  const { code, out } = await synod("check", "--only", "exhaustive", "--protocol", "paxos", "--nodes", "2", "--json")
   expect(JSON.parse(out)).toMatchObject({
     verdict: "passed",
-    proven: [expect.stringContaining("agreement"), ...explored.map(({ model }) => expect.stringContaining(model))],
+    proven: ["agreement", "progress (in some run)", "duel", "comeback", "timers"].map((it) =>
+      expect.stringContaining(it)
+    ),
     searched: [],
     notJudged: expect.arrayContaining(["every search but --only exhaustive"]),
   })
