@@ -11,7 +11,7 @@ import { knobs } from "../internal/knobs.ts"
 import { contains, type Range } from "../model/Partition.ts"
 import * as Table from "../model/Table.ts"
 import { cut } from "../replicated/machine/snapshot/json.ts"
-import { type Channel, Counter, Letter } from "../services/partitions/letters.ts"
+import { type Channel, type Correction, Counter, Letter, type Sent } from "../services/partitions/letters.ts"
 import * as limits from "./limits.ts"
 import * as Outbox from "./Outbox.ts"
 
@@ -124,4 +124,30 @@ export const drop = (channels: Channels, received: ReadonlyArray<Counter>): Chan
     ...channels,
     letters: Table.removeMany(channels.letters, [...Iterable.take(keys, knobs.lettersPerCall)]),
   }
+}
+
+/** Only the first piece of a message begins like this, since an entry is flat, and its texts have their quotes escaped. */
+const isFirst = ({ text }: Letter): boolean => /^\{"\w/.test(text)
+
+const sentOn = ({ letters }: Channels, counter: Counter): Sent => {
+  const range = { prefix: keyOf(counter) }
+  const broken = Iterable.size(Iterable.takeWhile(Table.range(letters, range), (letter) => !isFirst(letter)))
+  return { ...counter, dropped: counter.number - Table.count(letters, range), broken }
+}
+
+/** A partition's own ends of the channels that lead to a range of buckets. */
+export const counters = (channels: Channels, { from, to }: Range, own: Range) => {
+  const range = { gte: [from], lt: [to] } as const
+  const [sent, received] = [[...Table.range(channels.sent, range)], [...Table.range(channels.received, range)]]
+  return {
+    sent: sent.filter(({ source }) => contains(own, source)).map((counter) => sentOn(channels, counter)),
+    received: received.filter(({ target }) => contains(own, target)).map(({ partial: _, ...counter }) => counter),
+  }
+}
+
+/** Each new counter is at the end of a message, so the pieces of an unfinished one go. */
+export const realign = (channels: Channels, corrections: ReadonlyArray<Correction>): Channels => {
+  const due = corrections.filter((one) => receivedOn(channels, one).number === one.was)
+  const rows = due.map(({ was: _, ...counter }) => ({ ...counter, partial: "" }))
+  return { ...channels, received: Table.setMany(channels.received, rows) }
 }

@@ -172,6 +172,7 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
       _discard: letIn,
       _finish: letIn,
       "~letters.Drop": letIn,
+      "~letters.Realign": letIn,
     },
     mayWatch: () => Effect.succeed(false),
     gauges: gaugesOf(name),

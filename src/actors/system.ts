@@ -71,6 +71,12 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
       const [channels, received] = Channels.accept(state.system, letters, call.partition, (yield* nowOf(call)).nowMs)
       return [withSystem(state, channels), received]
     },
+    *"~letters.Counters"(state, range, { partition }) {
+      return [state, Channels.counters(state.system, range, partition ?? range)]
+    },
+    *"~letters.Realign"(state, { counters }) {
+      return [withSystem(state, Channels.realign(state.system, counters)), undefined]
+    },
     *"~letters.Drop"(state, { received }) {
       const { letters } = Channels.drop(state.system, received)
       return [

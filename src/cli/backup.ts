@@ -28,6 +28,7 @@ import { NotWritten, notWritten } from "../internal/files.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import { monotonicMs } from "../internal/time/monotonicMs.ts"
 import * as Identity from "../model/Identity.ts"
+import type { Partition } from "../model/Partition.ts"
 import * as View from "../model/View.ts"
 import { secured } from "../network/websocket/tls.ts"
 import { withoutSecrets } from "../replicated/client/inClear.ts"
@@ -35,19 +36,25 @@ import { maxBalancerRetries } from "../replicated/client/limits.ts"
 import * as Members from "../replicated/client/Members.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import type { Status } from "../replicated/wire/messages.ts"
+import { forwardingName } from "../replicated/wire/partitions.ts"
 import * as Token from "../replicated/wire/token.ts"
 import { forwardedTo, routeAt, withoutQuery } from "../replicated/wire/urls.ts"
 import { magic, path, snapshotPath } from "../serve/backup/format.ts"
 import { Reader, startsLikeBackup, type Summary } from "../serve/backup/Reader.ts"
 import { type ClusterAccess, readAuthority } from "./cluster.ts"
+import { atPartition } from "./deployment.ts"
 import { print, printError, showProgress } from "./output.ts"
-import { isStandardOutput, openPipe, type Pipe } from "./pipes.ts"
+import type { Pipe } from "./pipes.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Asks one node for a backup, or to take a snapshot.
 
 /** A node gave no backup. `status` is that of its answer, if it refused. */
-export class NoBackup extends Data.TaggedError("NoBackup")<{ readonly problem: string; readonly status?: number }> {}
+export class NoBackup extends Data.TaggedError("NoBackup")<{ readonly problem: string; readonly status?: number }> {
+  override get message(): string {
+    return this.problem
+  }
+}
 
 /** How to ask a node. */
 export interface DownloadOptions {
@@ -56,6 +63,8 @@ export interface DownloadOptions {
   readonly authority: Option.Option<string>
   /** How long the node may be silent. */
   readonly timeout: Duration.Duration
+  /** Runs when the node begins its answer. By then, the contents of a backup are fixed. */
+  readonly onBegun?: Effect.Effect<unknown, NoBackup> | undefined
 }
 
 const broken = (cause: unknown) => new NoBackup({ problem: `the connection failed (${messageOf(cause)})` })
@@ -127,7 +136,7 @@ export const download = (
     const { statusCode = 0 } = response
     const body = NodeStream.fromReadable({ evaluate: () => response, onError: broken })
     return statusCode === 200
-      ? body
+      ? Stream.onFirst(body, () => options.onBegun ?? Effect.void)
       : Stream.fromEffect(Effect.flatMap(refusalOf(statusCode, address, route, body), Effect.fail))
   })).pipe(
     Stream.timeoutOrElse({
@@ -177,7 +186,7 @@ const progressOf = Effect.fnUntraced(function* (reader: Reader) {
 // Puts a new backup in the place of a file, completely or not at all.
 
 /** The path to replace: that of the file, or of the file that it links to. Refuses anything but an earlier backup. */
-const targetOf = Effect.fnUntraced(
+export const targetOf = Effect.fnUntraced(
   function* (file: string) {
     const files = yield* FileSystem.FileSystem
     const { dirname } = yield* Path.Path
@@ -289,7 +298,7 @@ const isRemoved = ({ node, view }: Status): boolean => view !== undefined && !Vi
  * The nodes that answer, best first. Their status also shows that it is safe to send them the token: the client never
  * sends it in clear to a node that talks TLS.
  */
-export const sourcesOf = Effect.fnUntraced(function* ({ nodes }: ClusterAccess) {
+const ownSources = Effect.fnUntraced(function* ({ nodes }: ClusterAccess) {
   const client = yield* ReplicatedClient
   const answering = Effect.map(
     client.status,
@@ -305,6 +314,22 @@ export const sourcesOf = Effect.fnUntraced(function* ({ nodes }: ClusterAccess) 
   const sources = atOnce.length > 0 ? atOnce : yield* Effect.andThen(Members.list, answering)
   const latest = Math.max(0, ...sources.map(({ status }) => status.decided))
   return Array.sortWith(sources, ({ status }) => status, bestFirst(latest))
+})
+
+/** The cluster at the given addresses, or another partition of its deployment. */
+export interface Access extends ClusterAccess {
+  readonly partition?: Partition | undefined
+}
+
+/** The nodes that may give a backup, best first. The given ones forward to another partition, which may be out of reach. */
+export const sourcesOf = Effect.fnUntraced(function* ({ partition, ...access }: Access) {
+  const near = yield* ownSources(access)
+  if (partition === undefined || near.some(({ status }) => status.cluster?.id === partition.id)) return near
+  const far = yield* atPartition(partition, ownSources(access))
+  return far.flatMap(({ status }, at) => {
+    const by = near[at % near.length]
+    return by ? [{ status, url: forwardedTo(by.url, forwardingName(partition.from, status.node)) }] : []
+  })
 })
 
 /** The URL of a node, with any password that was given for a proxy. It names the node, since a balancer may choose another. */
@@ -333,7 +358,7 @@ const copy = Effect.fnUntraced(
 )
 
 /** Copies the backup of one node to the path of a file, or to a pipe. No other node can continue what a pipe has taken. */
-const copyTo = Effect.fnUntraced(function* (target: string | Pipe, source: Source, options: DownloadOptions) {
+export const copyTo = Effect.fnUntraced(function* (target: string | Pipe, source: Source, options: DownloadOptions) {
   const { cluster, node } = source.status
   if (typeof target === "string") {
     if (cluster !== undefined) yield* checkSameCluster(target, cluster)
@@ -353,11 +378,11 @@ const warnOfDifferences = (status: Status) =>
     `node ${status.node} differs from another replica, and the backup holds its snapshot: see docs/monitoring.md#replicas-differ`,
   )
 
-const cure = "Try again when synod status shows a leader. If it never does, copy a stopped node (docs/backup.md)"
+export const cure = "Try again when synod status shows a leader. If it never does, copy a stopped node (docs/backup.md)"
 
 /** Asks one node after the other, and all of them again while the timeout lasts. */
 export const copyFromAny = Effect.fnUntraced(
-  function* (target: string | Pipe, access: ClusterAccess, options: DownloadOptions) {
+  function* (target: string | Pipe, access: Access, options: DownloadOptions) {
     const file = typeof target === "string" ? target : undefined
     const clock = yield* Clock.Clock
     const deadlineMs = monotonicMs(clock) + Duration.toMillis(access.timeout)
@@ -398,15 +423,6 @@ export const reportOf = (file: string, { bytes, header, sha256 }: Summary, subje
     line: `${subject} holds cluster ${cluster} as of ${time}: ${size}, from node ${node}`,
   }
 }
-
-/** Writes a backup, and prints what is in it. */
-export const backup = Effect.fnUntraced(function* (file: string, access: ClusterAccess) {
-  const target = (yield* openPipe(file)) ?? (yield* targetOf(file))
-  const authority = yield* readAuthority(access.authority)
-  const summary = yield* copyFromAny(target, access, { ...access, authority })
-  const { facts, line } = reportOf(file, summary, isStandardOutput(file) ? "The output" : file)
-  yield* print(facts, ({ part }) => part(line))
-}, Effect.scoped)
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Has every node replace its log with a snapshot.

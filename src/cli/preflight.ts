@@ -7,7 +7,6 @@ import { Data, Effect, Result } from "effect"
 import { counted } from "../internal/counted.ts"
 import { rest } from "../internal/time/rest.ts"
 import * as Log from "../model/Log.ts"
-import type { NodeId } from "../model/NodeId.ts"
 import { Slot } from "../model/Slot.ts"
 import { allPropose } from "../protocols/Claims.ts"
 import type { Decided } from "../protocols/log/Engine.ts"
@@ -15,17 +14,16 @@ import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { type Finding, type Preflight, preflight } from "../replicated/machine/deploy/preflight.ts"
 import type { Room } from "../replicated/machine/deploy/room.ts"
 import { inSlices } from "../replicated/replica/core.ts"
-import { compileAll } from "../replicated/replica/options.ts"
 import type { Status } from "../replicated/wire/messages.ts"
 import { MaxMemoryBytes } from "../serve/limits.ts"
-import * as Services from "../serve/services.ts"
+import type { Access } from "./backup.ts"
 import { fetchBackup } from "./backup/fetch.ts"
-import { type Backup, decidedOf, open, temporaryStores } from "./backup/open.ts"
+import { type Backup, decidedOf, open, ownProgram, partitionsIn, temporaryStores } from "./backup/open.ts"
 import type { Until } from "./backup/Until.ts"
 import type { ClusterAccess } from "./cluster.ts"
-import { Extensions } from "./Extensions.ts"
+import { allClusters, atPartition, hasSplit, isPartial, onlyOne } from "./deployment.ts"
 import { Logs } from "./logs.ts"
-import { print } from "./output.ts"
+import { print, printAll, printError } from "./output.ts"
 
 /** There was no data to look at, or the program is invalid. */
 export class NotChecked extends Data.TaggedError("NotChecked")<{ readonly problem: string }> {
@@ -38,16 +36,13 @@ export class NotChecked extends Data.TaggedError("NotChecked")<{ readonly proble
 export const lineOf = ({ fails, service, text }: Finding): string =>
   `${fails ? "FAILS" : "note "}  ${service === null ? "" : `${service}: `}${text}`
 
-const linesOf = ({ findings, services }: Preflight, source: string): ReadonlyArray<string> => {
+const linesOf = ({ findings, partition, services }: Preflight, source: string): ReadonlyArray<string> => {
   const checked = services.map(({ name, rows }) => rows === 0 ? name : `${name} (${counted(rows, "row")})`)
   const isUnreadable = findings.some(({ kind }) => kind === "unreadable")
   const none = isUnreadable ? "this program cannot read its data" : "no data of this program's services"
   return [
-    `Checked ${source}: ${checked.join(", ") || none}`,
+    `Checked ${partition ? `partition ${partition.number}, ` : ""}${source}: ${checked.join(", ") || none}`,
     ...findings.map(lineOf),
-    findings.some(({ fails }) => fails)
-      ? "This deploy has not passed the check."
-      : "This program can read all of that data.",
   ]
 }
 
@@ -70,22 +65,18 @@ const roomOf = (nodes: ReadonlyArray<Status>): Effect.Effect<Room> =>
   }))
 
 /** Holds this program's services against the data. */
-const inspect = Effect.fnUntraced(function* (node: NodeId, { slots, snapshot: { end, parts } }: Decided, room: Room) {
-  const services = Services.including((yield* Extensions).services)
-  const program = yield* Effect.mapError(
-    Effect.fromResult(compileAll({ id: node, services })),
-    ({ problem }) => new NotChecked({ problem }),
-  )
+const inspect = Effect.fnUntraced(function* ({ slots, snapshot: { end, parts } }: Decided, room: Room) {
+  const program = yield* Effect.mapError(ownProgram, ({ problem }) => new NotChecked({ problem }))
   const snapshot = end === 0 ? undefined : { parts, stores: yield* Effect.orDie(temporaryStores()) }
   // A signal is heard only between slices.
   return yield* Effect.orDie(inSlices(preflight(program, snapshot, slots.flat(), room), rest))
 })
 
-/** Prints the findings, and returns the exit code. */
+/** Prints the findings in one cluster, and returns them. */
 const check = Effect.fnUntraced(
-  function* ({ cluster, node, protocol, time }: Omit<Backup, "kept">, decided: Decided, room: Room) {
+  function* ({ cluster, protocol, time }: Omit<Backup, "kept">, decided: Decided, room: Room) {
     const { slots, snapshot: { end } } = decided
-    const inData = yield* inspect(node, decided, room)
+    const inData = yield* inspect(decided, room)
     const runsCalls = (yield* Logs).some((log) => log.name === protocol && allPropose(log))
     const found = runsCalls ? { ...inData, findings: [...inData.findings, ofManyLeaders] } : inData
     yield* print(
@@ -93,10 +84,16 @@ const check = Effect.fnUntraced(
       ({ part }) =>
         linesOf(found, `cluster ${cluster} as of ${time ?? `slot ${end + slots.length}`}`).map(part).join("\n"),
     )
-    return found.findings.some(({ fails }) => fails) ? 1 : 0
+    return found
   },
   Effect.scoped,
 )
+
+/** Prints the verdict, and returns the exit code. */
+const conclude = (all: ReadonlyArray<Preflight>) =>
+  all.some(({ findings }) => findings.some(({ fails }) => fails))
+    ? Effect.as(printAll([], "This deploy has not passed the check."), 1)
+    : Effect.as(printAll([], "This program can read all of that data."), 0)
 
 const explainedAt = (from: string) =>
   Effect.mapError((problem: string) => new NotChecked({ problem: `"${from}": ${problem}` }))
@@ -104,9 +101,14 @@ const explainedAt = (from: string) =>
 /** Checks against a backup of any kind. */
 export const ofBackup = Effect.fnUntraced(function* (from: string, until: Until | undefined) {
   const explained = explainedAt(from)
-  const backup = yield* explained(open(from, until))
-  return yield* check(backup, yield* explained(decidedOf(backup)), yield* roomOf([]))
-}, Effect.scoped)
+  const checkOne = Effect.fnUntraced(function* (partition: number | undefined) {
+    const backup = yield* explained(open(from, until, partition))
+    return yield* check(backup, yield* explained(decidedOf(backup)), yield* roomOf([]))
+  }, Effect.scoped)
+  const all = yield* Effect.forEach(yield* explained(partitionsIn(from)), checkOne)
+  if (isPartial(all.map(({ partition }) => partition))) yield* printError(onlyOne)
+  return yield* conclude(all)
+})
 
 /** The findings on the disk of a cluster's only node, which has stopped. All that it has accepted counts as decided. */
 export const ofSoleNode = Effect.fnUntraced(function* (directory: string) {
@@ -114,18 +116,24 @@ export const ofSoleNode = Effect.fnUntraced(function* (directory: string) {
   const { kept: { state, ...kept }, ...backup } = yield* explained(open(directory))
   const chosen = Slot.make(Log.endIndex(state.log))
   const decided = yield* explained(decidedOf({ ...backup, kept: { ...kept, state: { ...state, chosen } } }))
-  return (yield* inspect(backup.node, decided, yield* roomOf([]))).findings
+  return (yield* inspect(decided, yield* roomOf([]))).findings
 }, Effect.scoped)
 
-/** Checks against the running cluster. */
-export const ofCluster = Effect.fnUntraced(function* (access: ClusterAccess) {
+const ofRunning = Effect.fnUntraced(function* (access: Access) {
   const { decided, header } = yield* Effect.catchTag(
     fetchBackup(access),
     "NotFetched",
     ({ message }) => new NotChecked({ problem: message }),
   )
-  const nodes = (yield* (yield* ReplicatedClient).status).flatMap(({ status }) =>
-    Result.isSuccess(status) ? [status.success] : []
-  )
+  const nodes = (yield* atPartition(access.partition, ReplicatedClient.use(({ status }) => status))).flatMap((
+    { status },
+  ) => Result.isSuccess(status) ? [status.success] : [])
   return yield* check({ ...header, cluster: header.cluster.name }, decided, yield* roomOf(nodes))
+})
+
+/** Checks against the running cluster, one partition after the other. */
+export const ofCluster = Effect.fnUntraced(function* (access: ClusterAccess) {
+  const all = yield* Effect.forEach(yield* allClusters, (partition) => ofRunning({ ...access, partition }))
+  if (isPartial(all.map(({ partition }) => partition))) return yield* Effect.fail(new Error(hasSplit))
+  return yield* conclude(all)
 })

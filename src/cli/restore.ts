@@ -33,6 +33,8 @@ export interface Options {
   readonly from: string
   /** The moment of an archive. Default: its latest. */
   readonly until?: Until | undefined
+  /** The partition to take from a backup of several. */
+  readonly partition?: number | undefined
   /** The name of the new cluster. No cluster may have had it before. */
   readonly cluster: string
   readonly node: NodeId
@@ -181,7 +183,7 @@ export const prepare = Effect.fnUntraced(function* (options: Omit<Options, "node
     )
   }
   yield* Effect.mapError(checkLocal({ directory, disk: "new" }), ({ problem }) => notRestored(problem))
-  const backup = yield* Effect.mapError(open(from, options.until), notRestored)
+  const backup = yield* Effect.mapError(open(from, options.until, options.partition), notRestored)
   if (backup.cluster === cluster) {
     return yield* notRestored(
       `it belongs to cluster "${cluster}" itself, and other nodes of that cluster may still exist; choose another name`,
@@ -254,6 +256,8 @@ export const restore = Effect.fnUntraced(function* ({ acceptsLoss = false, ...op
     return yield* new NotRestored({ from: options.from, problem })
   }
   yield* create(options, prepared)
+  if (options.partition === undefined) return
+  yield* printNotice("Start the nodes of all partitions, and then run synod partitions resume with their addresses.")
 })
 
 // ---------------------------------------------------------------------------------------------------------------------

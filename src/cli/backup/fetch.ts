@@ -5,8 +5,8 @@
  */
 import { Data, Effect, Result, Schedule } from "effect"
 import { read } from "../../serve/backup/Reader.ts"
-import { download, sourcesOf } from "../backup.ts"
-import { type ClusterAccess, readAuthority } from "../cluster.ts"
+import { type Access, download, sourcesOf } from "../backup.ts"
+import { readAuthority } from "../cluster.ts"
 
 /** No node gave a backup. */
 class NotFetched
@@ -17,7 +17,7 @@ class NotFetched
 }
 
 /** Asks one node after the other. During an election none can give one, so it asks again while the timeout lasts. */
-export const fetchBackup = Effect.fnUntraced(function* (access: ClusterAccess) {
+export const fetchBackup = Effect.fnUntraced(function* (access: Access) {
   const options = { ...access, authority: yield* readAuthority(access.authority) }
   const problems = new Set<string>()
   let mayPass = false

@@ -4,10 +4,12 @@
  * @module
  */
 import { Duration, Effect, type FileSystem, Option, type Path, type Stdio } from "effect"
+import { type Range, rangeAt } from "../../model/Partition.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { logPath, Noted, Page } from "../../serve/backup/pages.ts"
 import { answerOf, copyFromAny, type DownloadOptions, type Source, sourcesOf } from "../backup.ts"
 import { type ClusterAccess, readAuthority } from "../cluster.ts"
+import { allPartitions, partitionNumbered } from "../deployment.ts"
 import { printError } from "../output.ts"
 import { Archive } from "./Archive.ts"
 import * as Follower from "./Follower.ts"
@@ -35,9 +37,33 @@ const warnIfAlone = ([only, other]: ReadonlyArray<Source>) =>
     ? printError(`Warning: only node ${only.status.node} answers. To go on if it fails, give --nodes all addresses`)
     : Effect.void
 
+/** The partition to follow. A follower may start during an outage, and `warnOfSplits` then makes up for this check. */
+const choose = Effect.fnUntraced(function* (number: number | undefined) {
+  if (number !== undefined) return { partition: yield* partitionNumbered(number), known: yield* allPartitions }
+  const known = yield* Effect.catchTag(allPartitions, "Unavailable", () => Effect.succeed([]))
+  if (known.length === 0) return { partition: undefined, known }
+  const problem = `it has ${known.length} partitions: run one follower for each, with --partition and its own directory`
+  return yield* new Follower.NotFollowed({ problem })
+})
+
+/** Names the partitions that have taken buckets from this range, once per minute. The follower reports outages itself. */
+const warnOfSplits = Effect.fnUntraced(function* (range: Range) {
+  const all = yield* Effect.orElseSucceed(allPartitions, () => [])
+  const heirs = all.filter(({ from }) => range.from < from && from < range.to)
+  for (const { number } of heirs) {
+    yield* printError(
+      `Warning: the cluster has split, and this archive NO LONGER COVERS the actors of partition ${number}. ` +
+        `Start another follower with --partition ${number}, and restart this one with its own --partition`,
+    )
+  }
+  yield* Effect.sleep(heirs.length === 0 ? "1 second" : "1 minute")
+}, (effect) => Effect.forever(effect))
+
 /** Follows the cluster until it is interrupted. */
 export const follow = Effect.fnUntraced(
-  function* (directory: string, keep: Option.Option<Duration.Duration>, access: ClusterAccess) {
+  function* (directory: string, keep: Option.Option<Duration.Duration>, given: ClusterAccess, number?: number) {
+    const { known, partition } = yield* choose(number)
+    const access = { ...given, partition }
     const options = { ...access, authority: yield* readAuthority(access.authority) }
     let sources = yield* sourcesOf(access)
     const identity = sources.find(({ status }) => status.cluster !== undefined)?.status.cluster
@@ -48,6 +74,7 @@ export const follow = Effect.fnUntraced(
     }
     const archive = yield* Archive.open(directory, identity, Option.getOrUndefined(Option.map(keep, Duration.toMillis)))
     yield* warnIfAlone(sources)
+    yield* Effect.forkScoped(warnOfSplits(rangeAt(known, partition?.from ?? 0)))
     // While no node gives its status, the follower keeps asking the last ones, and reports what they say.
     const refresh = Effect.map(sourcesOf(access), (found) => sources = found.length > 0 ? found : sources)
     yield* refresh.pipe(Effect.ignore, Effect.delay("1 second"), Effect.forever, Effect.forkScoped)

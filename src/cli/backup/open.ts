@@ -1,5 +1,5 @@
 /**
- * Opens whatever `--from` names: a backup in a file or a pipe, the copy of a node's directory, or an archive.
+ * Opens whatever `--from` names: a backup in a file or a pipe, the copy of a node's directory, an archive, or a set.
  *
  * @module
  */
@@ -10,23 +10,28 @@ import { Effect, type FileSystem, type Scope, type Stdio } from "effect"
 import { problemOf } from "../../internal/files.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import * as Log from "../../model/Log.ts"
-import type { NodeId } from "../../model/NodeId.ts"
+import { NodeId } from "../../model/NodeId.ts"
 import type { Attachment } from "../../model/RowStore.ts"
 import * as Text from "../../model/Text.ts"
 import { type Decided, keeping, type Kept, restore } from "../../protocols/log/Engine.ts"
 import * as ViewsDisk from "../../protocols/reconfiguration/diskLayer.ts"
 import * as Seal from "../../protocols/reconfiguration/seal.ts"
+import { compileAll } from "../../replicated/replica/options.ts"
 import { isOfManyLeaders } from "../../serve/backup/format.ts"
 import { read } from "../../serve/backup/Reader.ts"
 import * as Protocols from "../../serve/protocols.ts"
+import * as Services from "../../serve/services.ts"
+import { PartitionsServer } from "../../services/partitions/service.ts"
 import { RocksEngine } from "../../storage/rows/RocksEngine.ts"
 import { Stores } from "../../storage/rows/Store.ts"
 import { readBackup, wasKilled } from "../../storage/sqlite/backup.ts"
 import * as Failures from "../../storage/sqlite/failures.ts"
 import { copyInto, filesOf, rowsIn } from "../../storage/sqlite/files.ts"
+import { Extensions } from "../Extensions.ts"
 import { Logs } from "../logs.ts"
 import { printError } from "../output.ts"
 import { bytesOf, typeOf } from "../pipes.ts"
+import * as BackupSet from "./BackupSet.ts"
 import { isArchive } from "./Manifest.ts"
 import { rewind } from "./rewind.ts"
 import type { Until } from "./Until.ts"
@@ -57,6 +62,27 @@ const backupOf = (
 /** Reads a backup in a file or a pipe. Fails with the problem. */
 export const readFile = (file: string) =>
   Effect.mapError(read(bytesOf(file)), (error) => error._tag === "InvalidBackup" ? error.message : problemOf(error))
+
+/** Reads the backup of one partition in a set. Fails with the problem. */
+export const readMember = (directory: string, member: BackupSet.Member) =>
+  readFile(join(directory, BackupSet.nameOf(member))).pipe(
+    Effect.filterOrFail(({ sha256 }) => sha256 === member.sha256, () => "it belongs to another backup"),
+    Effect.mapError((problem) => `${BackupSet.nameOf(member)}: ${problem}`),
+  )
+
+const readPartition = Effect.fnUntraced(function* (directory: string, number: number | undefined) {
+  const members = yield* BackupSet.membersOf(directory)
+  const member = members.find(({ partition }) => partition === number)
+  if (member !== undefined) return yield* readMember(directory, member)
+  const numbers = members.map(({ partition }) => partition).join(", ")
+  return yield* Effect.fail(`it holds the partitions ${numbers}; name one of them with --partition`)
+})
+
+/** What to pass to `open` for each cluster in a backup. */
+export const partitionsIn = (from: string): Effect.Effect<ReadonlyArray<number | undefined>, string> =>
+  BackupSet.isSet(from)
+    ? Effect.map(BackupSet.membersOf(from), (members) => members.map(({ partition }) => partition))
+    : Effect.succeed([undefined])
 
 /** Reads the copy of a node's directory. Fails with the problem if it is not safe to restore. */
 const readCopy: (directory: string, known: Protocols.Protocols) => Effect.Effect<Backup, string> = Effect.fnUntraced(
@@ -96,27 +122,47 @@ const readCopy: (directory: string, known: Protocols.Protocols) => Effect.Effect
 )
 
 /** What a path holds. Fails with the problem. */
-export const kindOf: (from: string) => Effect.Effect<"file" | "disk" | "archive", string, FileSystem.FileSystem> =
-  Effect
-    .fnUntraced(function* (from) {
-      const explain = (error: unknown) => `${problemOf(error)}; check the path, or use another backup`
-      if ((yield* Effect.mapError(typeOf(from), explain)) !== "Directory") return "file"
-      return (yield* isArchive(from)) ? "archive" : "disk"
-    })
+export const kindOf: (
+  from: string,
+) => Effect.Effect<"file" | "disk" | "archive" | "set", string, FileSystem.FileSystem> = Effect.fnUntraced(
+  function* (from) {
+    const explain = (error: unknown) => `${problemOf(error)}; check the path, or use another backup`
+    if ((yield* Effect.mapError(typeOf(from), explain)) !== "Directory") return "file"
+    return (yield* isArchive(from)) ? "archive" : BackupSet.isSet(from) ? "set" : "disk"
+  },
+)
 
 /** Reads a backup of any kind, and changes nothing. Fails with the problem. */
-export const open: (from: string, until?: Until) => Effect.Effect<Backup, string, FileSystem.FileSystem | Stdio.Stdio> =
-  Effect.fnUntraced(function* (from, until) {
+export const open: (
+  from: string,
+  until?: Until,
+  partition?: number,
+) => Effect.Effect<Backup, string, FileSystem.FileSystem | Stdio.Stdio> = Effect.fnUntraced(
+  function* (from, until, partition) {
     const kind = yield* kindOf(from)
+    if (kind !== "set" && partition !== undefined) {
+      return yield* Effect.fail("it holds only one cluster; leave out --partition")
+    }
     if (kind === "archive") return yield* Effect.map(rewind(from, until), (found) => backupOf(found, found.time))
     if (until !== undefined) {
       return yield* Effect.fail(
         "it holds only one moment; leave out --until and --until-slot, or give a directory of synod backup --follow",
       )
     }
-    if (kind === "file") return yield* Effect.map(readFile(from), (found) => backupOf(found, found.header.time))
-    return yield* readCopy(from, yield* Effect.mapError(Protocols.including(yield* Logs), messageOf))
-  })
+    if (kind === "disk") {
+      return yield* readCopy(from, yield* Effect.mapError(Protocols.including(yield* Logs), messageOf))
+    }
+    const found = yield* kind === "set" ? readPartition(from, partition) : readFile(from)
+    return backupOf(found, found.header.time)
+  },
+)
+
+/** The services with which this program reads a backup. That may be of a partition even if the program has no actors. */
+export const ownProgram = Extensions.use(({ services }) =>
+  Effect.fromResult(
+    compileAll({ id: NodeId.make("offline"), services: [...Services.including(services), PartitionsServer] }),
+  )
+)
 
 /** A store of rows that ends with the scope, with the checkpoint of a copied directory. Its own is made when it is used. */
 export const temporaryStores: (rows?: Backup["rows"]) => Effect.Effect<Stores, string, Scope.Scope> = Effect.fnUntraced(

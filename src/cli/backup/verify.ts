@@ -3,22 +3,20 @@
  *
  * @module
  */
+import { join } from "node:path"
 import { Array, Data, Effect, Result } from "effect"
 import { counted } from "../../internal/counted.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { rest } from "../../internal/time/rest.ts"
-import type { NodeId } from "../../model/NodeId.ts"
 import type { Decided } from "../../protocols/log/Engine.ts"
 import { inSlices } from "../../replicated/replica/core.ts"
-import { compileAll } from "../../replicated/replica/options.ts"
 import { check } from "../../serve/backup/Reader.ts"
-import * as Services from "../../serve/services.ts"
 import { reportOf, sizeOf } from "../backup.ts"
-import { Extensions } from "../Extensions.ts"
 import { counting } from "../files/extract.ts"
 import { print } from "../output.ts"
+import * as BackupSet from "./BackupSet.ts"
 import * as Manifest from "./Manifest.ts"
-import { decidedOf, kindOf, open, readFile, temporaryStores } from "./open.ts"
+import { decidedOf, kindOf, open, ownProgram, readFile, readMember, temporaryStores } from "./open.ts"
 import { readBase, rewind } from "./rewind.ts"
 import * as Segment from "./Segment.ts"
 import { contentsOf, whyUnused } from "./unlisted.ts"
@@ -31,10 +29,8 @@ class NotIntact extends Data.TaggedError("NotIntact")<{ readonly path: string; r
 }
 
 const tablesOf = Effect.fnUntraced(
-  function* (decided: Decided, id: NodeId) {
-    const services = Services.including((yield* Extensions).services)
-    const program = yield* Effect.fromResult(compileAll({ id, services }))
-    return yield* inSlices(counting(program, decided, yield* temporaryStores()), rest)
+  function* (decided: Decided) {
+    return yield* inSlices(counting(yield* ownProgram, decided, yield* temporaryStores()), rest)
   },
   Effect.scoped,
   Effect.mapError(messageOf),
@@ -47,9 +43,15 @@ const printWithTables = Effect.fnUntraced(function* <R>(
   count: Effect.Effect<Effect.Success<ReturnType<typeof tablesOf>>, string, R>,
 ) {
   const { more, ...found } = yield* Effect.match(count, {
-    onSuccess: (tables) => ({
+    onSuccess: ({ partition, tables }) => ({
       tables,
-      more: tables.map(({ name, rows }) => `  table   ${name}: ${counted(rows, "row")}`),
+      partition: partition?.number,
+      more: [
+        ...partition
+          ? [`  only    partition ${partition.number}: buckets ${partition.from} to ${partition.to - 1}`]
+          : [],
+        ...tables.map(({ name, rows }) => `  table   ${name}: ${counted(rows, "row")}`),
+      ],
     }),
     onFailure: (why) => ({ tables: null, notCounted: why, more: [`  Its rows were not counted, because ${why}`] }),
   })
@@ -105,8 +107,8 @@ const toJson = ({ fromMs, untilMs, ...slots }: Manifest.Span) => ({
 
 const tablesAtEnd = Effect.fnUntraced(function* (directory: string, span: Manifest.Span | undefined) {
   if (span === undefined) return yield* Effect.fail("it covers no moment")
-  const { decided, header } = yield* rewind(directory, { slot: span.untilSlot })
-  return yield* tablesOf(decided, header.node)
+  const { decided } = yield* rewind(directory, { slot: span.untilSlot })
+  return yield* tablesOf(decided)
 })
 
 const ofArchive = Effect.fnUntraced(function* (directory: string) {
@@ -146,10 +148,16 @@ const ofArchive = Effect.fnUntraced(function* (directory: string) {
   if (problems.length > 0) return yield* Effect.fail(`${problems.join(", and ")}; only what it covers can be restored`)
 })
 
-const ofFile = Effect.fnUntraced(function* (file: string) {
-  const found = yield* readFile(file)
+const ofFile = Effect.fnUntraced(function* (file: string, read: ReturnType<typeof readFile> = readFile(file)) {
+  const found = yield* read
   const { facts, line } = reportOf(file, found, file === "-" ? "The input" : file)
-  yield* printWithTables(facts, [line], tablesOf(found.decided, found.header.node))
+  yield* printWithTables(facts, [line], tablesOf(found.decided))
+})
+
+const ofSet = Effect.fnUntraced(function* (directory: string) {
+  for (const member of yield* BackupSet.membersOf(directory)) {
+    yield* ofFile(join(directory, BackupSet.nameOf(member)), readMember(directory, member))
+  }
 })
 
 const ofDisk = Effect.fnUntraced(function* (directory: string) {
@@ -161,14 +169,14 @@ const ofDisk = Effect.fnUntraced(function* (directory: string) {
   yield* printWithTables(
     { directory, cluster, node, protocol, snapshotEnd: end, logEnd },
     [`${directory} is the disk of node ${node} of cluster ${cluster}, with ${counted(logEnd, "slot")}`],
-    tablesOf(decided, node),
+    tablesOf(decided),
   )
 }, Effect.scoped)
 
 /** Prints what a backup holds. Fails unless all of it is intact, without a gap. */
 export const verify = Effect.fnUntraced(
   function* (path: string) {
-    yield* ({ archive: ofArchive, disk: ofDisk, file: ofFile })[yield* kindOf(path)](path)
+    yield* ({ archive: ofArchive, disk: ofDisk, file: ofFile, set: ofSet })[yield* kindOf(path)](path)
   },
   (effect, path) => Effect.mapError(effect, (problem) => new NotIntact({ path, problem })),
 )

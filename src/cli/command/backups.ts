@@ -10,7 +10,7 @@ import { NodeId } from "../../model/NodeId.ts"
 import { withOutput } from "../pipes.ts"
 import { accessOf, asClient, atPartition, type Client, client, partitionClient } from "./asClient.ts"
 import { exitWith, runCommand, usageError } from "./ending.ts"
-import { anyDuration, boolean, hasSameHandlers, json, text, withJson } from "./flags.ts"
+import { anyDuration, boolean, hasSameHandlers, integer, json, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
 import { until, untilOf } from "./until.ts"
 
@@ -20,6 +20,12 @@ const path = (name: string, what: string) =>
     Argument.filter((file) => file !== "", () => "the path of a file"),
     Argument.optional,
   )
+
+const partition = (what: string) => Flag.map(Flag.optional(integer("partition", "NUMBER", what)), Option.getOrUndefined)
+
+interface Chosen extends Client {
+  readonly partition: number | undefined
+}
 
 const commands = [
   ["verify", "synod backup verify PATH"],
@@ -34,16 +40,16 @@ const hintAt = (word: string): string | undefined => {
   return meant && `Did you mean "${meant[1]}"?`
 }
 
-const backUp = Effect.fnUntraced(function* (file: string, at: Client) {
+const backUp = Effect.fnUntraced(function* (file: string, at: Chosen) {
   const hint = hintAt(file)
   if (hint !== undefined) yield* Console.error(`Warning: this writes a new backup to a file named "${file}". ${hint}`)
-  const { backup } = yield* Modules.backup
-  yield* withOutput(Option.some(file), backup(file, yield* accessOf(at)))
+  const { backup } = yield* Modules.backupOnce
+  yield* withOutput(Option.some(file), backup(file, yield* accessOf(at), at.partition))
 })
 
-const followInto = Effect.fnUntraced(function* (directory: string, keep: Option.Option<Duration.Duration>, at: Client) {
+const followInto = Effect.fnUntraced(function* (directory: string, keep: Option.Option<Duration.Duration>, at: Chosen) {
   const { follow } = yield* Modules.follow
-  return yield* follow(directory, keep, yield* accessOf(at))
+  return yield* follow(directory, keep, yield* accessOf(at), at.partition)
 })
 
 /** `verify` is no subcommand, since a backup may have that name. */
@@ -59,9 +65,10 @@ export const backupCommand = Command.make(
       Flag.filter(Duration.isFinite, () => "a finite duration, such as 30d"),
       Flag.optional,
     ),
+    partition: partition("Back up only this partition. If there are several, --follow needs it"),
     file: path(
       "file",
-      "The file to write, or - for standard output. An earlier backup is replaced once the new one is complete",
+      "The file to write, or - for standard output. Several partitions get a directory. An earlier backup is replaced once the new one is complete",
     ),
     checked: path("path", "After the word verify: the file or directory to check, or - for standard input"),
   },
@@ -74,7 +81,7 @@ export const backupCommand = Command.make(
     }
     if (Option.isNone(file) || Option.isSome(keep)) return yield* usage
     if (Option.isNone(checked)) return yield* asClient(at, backUp(file.value, at))
-    if (file.value !== "verify") return yield* usage
+    if (file.value !== "verify" || at.partition !== undefined) return yield* usage
     yield* runCommand(Effect.flatMap(Modules.verify, ({ verify }) => verify(checked.value)))
   }),
 ).pipe(
@@ -145,6 +152,7 @@ export const restoreCommand = Command.make(
       protocol: text("protocol", "NAME", "The protocol of the new cluster (default: that of the backup)").pipe(
         Flag.optional,
       ),
+      partition: partition("The partition to restore, from a backup of several"),
       acceptsLoss: boolean("accept-loss", "Restore the copy of a killed node, although its last writes may be lost"),
       hasSameHandlers,
     },

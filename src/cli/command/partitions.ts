@@ -9,6 +9,7 @@ import { accessOf, asClient, client } from "./asClient.ts"
 import { exitWith, usageError } from "./ending.ts"
 import { boolean, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
+import { resumeCommand } from "./resume.ts"
 
 const split = Command.make(
   "split",
@@ -35,5 +36,5 @@ export const partitionsCommand = Command.make(
   Command.withDescription(
     "Lists the partitions with their sizes and load, or splits one. Exits with 1 unless all serve",
   ),
-  Command.withSubcommands([split]),
+  Command.withSubcommands([split, resumeCommand]),
 )

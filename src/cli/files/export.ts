@@ -10,18 +10,14 @@ import { escapeLines } from "../../internal/escape.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { rest } from "../../internal/time/rest.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
-import type { NodeId } from "../../model/NodeId.ts"
 import type { Decided } from "../../protocols/log/Engine.ts"
 import * as Rows from "../../replicated/client/Rows.ts"
 import { inSlices } from "../../replicated/replica/core.ts"
-import { compileAll } from "../../replicated/replica/options.ts"
 import { maxRows } from "../../replicated/wire/rows.ts"
-import * as Services from "../../serve/services.ts"
 import { fetchBackup } from "../backup/fetch.ts"
-import { decidedOf, holdsCalls, open, temporaryStores } from "../backup/open.ts"
+import { decidedOf, holdsCalls, open, ownProgram, temporaryStores } from "../backup/open.ts"
 import type { Until } from "../backup/Until.ts"
 import type { ClusterAccess } from "../cluster.ts"
-import { Extensions } from "../Extensions.ts"
 import { printError, printNotice, showProgress } from "../output.ts"
 import { standardOutput } from "../pipes.ts"
 import { Columns } from "./csv.ts"
@@ -72,12 +68,9 @@ const write = Effect.fnUntraced(function* (extract: Extract, { format }: Options
 }, Effect.scoped)
 
 const extract = Effect.fnUntraced(
-  function* (decided: Decided, id: NodeId, table: string, form: Form) {
-    const program = yield* Effect.fromResult(
-      compileAll({ id, services: Services.including((yield* Extensions).services) }),
-    )
+  function* (decided: Decided, table: string, form: Form) {
     yield* showProgress("opening the backup")
-    const work = inSlices(extracting(program, decided, yield* temporaryStores(), table, form), rest)
+    const work = inSlices(extracting(yield* ownProgram, decided, yield* temporaryStores(), table, form), rest)
     const found = yield* Effect.ensuring(work, showProgress(""))
     if (found.calls > 0) {
       const calls = counted(found.calls, "logged call")
@@ -105,7 +98,7 @@ export const ofBackup = Effect.fnUntraced(function* (options: Options, from: str
         "of the services that answered those calls, and pass --same-handlers (docs/many-leaders.md#backups)",
     )
   }
-  const found = yield* extract(yield* explained(decidedOf(backup)), backup.node, options.table, "present")
+  const found = yield* extract(yield* explained(decidedOf(backup)), options.table, "present")
   if (found.storedAfter !== undefined) yield* printError(noticeOf(found.storedAfter))
   yield* write(found, options, [])
 }, Effect.scoped)
@@ -121,6 +114,6 @@ export const ofCluster = Effect.fnUntraced(function* (options: Options, access: 
   ) {
     return yield* write({ size: page.rows.length, rows: page.rows.map(({ row }) => row) }, options, names)
   }
-  const { decided, header } = yield* Effect.mapError(fetchBackup(access), failed)
-  yield* write(yield* extract(decided, header.node, options.table, "stored"), options, names)
+  const { decided } = yield* Effect.mapError(fetchBackup(access), failed)
+  yield* write(yield* extract(decided, options.table, "stored"), options, names)
 }, Effect.scoped)

@@ -15,6 +15,7 @@ import { storedStateOf } from "../../replicated/machine/deploy/Upkeep.ts"
 import { tablesOf } from "../../replicated/machine/operator/NamedTable.ts"
 import type { Compiled } from "../../replicated/machine/Procedure.ts"
 import { StoredTables, tablesIn, tooLarge } from "../../replicated/machine/rows/StoredTables.ts"
+import type { OwnPartition } from "../../replicated/machine/Service.ts"
 import { advance, costOfRow, type Work } from "../../replicated/machine/snapshot/Work.ts"
 import { StateMachine } from "../../replicated/machine/StateMachine.ts"
 import { isRows, toJson, untransformed } from "../../replicated/machine/stored/Stored.ts"
@@ -148,9 +149,15 @@ export function* counting(
   program: ReadonlyArray<Compiled>,
   decided: Decided,
   stores: RowStores,
-): Work<ReadonlyArray<{ readonly name: string; readonly rows: number }>> {
+): Work<
+  {
+    readonly tables: ReadonlyArray<{ readonly name: string; readonly rows: number }>
+    readonly partition: OwnPartition | undefined
+  }
+> {
   const { machine } = yield* opening(program, decided, stores, "Use the program that has the service")
-  return Array.from(storedIn(machine), ([name, { rows }]) => ({ name, rows: rows.size }))
+  const tables = Array.from(storedIn(machine), ([name, { rows }]) => ({ name, rows: rows.size }))
+  return { tables, partition: machine.ownership?.own }
 }
 
 /** Throws an error that says why it cannot. `calls` counts the commands, of an older Synod or of Mencius, that it has run. */
@@ -162,5 +169,6 @@ export function* extracting(
   form: Form,
 ): Work<Extract & { readonly calls: number }> {
   const { calls, machine } = yield* opening(program, decided, stores, ownProgram)
+  if (machine.ownership?.own !== undefined) throw new Error("it would cover only one of several partitions")
   return { ...tableIn(machine, table, form), calls }
 }

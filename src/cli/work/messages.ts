@@ -8,16 +8,25 @@ import { createHash } from "node:crypto"
 import { contractOf } from "../../actors/admin.ts"
 import { type Entry, keyOf } from "../../actors/Outbox.ts"
 import { counted } from "../../internal/counted.ts"
+import type { Partition } from "../../model/Partition.ts"
 import type { Cursor } from "../../model/Table.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { saysNoProcedure } from "../../replicated/wire/wording.ts"
+import { allClusters, atPartition } from "../deployment.ts"
 import { fieldsOf, print, printAll, printError, startOf } from "../output.ts"
 import { tableOf } from "../table.ts"
 import type { StoreCall } from "./Store.ts"
 
-/** An entry, and the type of actor that keeps it. */
-interface Found {
+/** A type of actor in one partition. */
+interface Keeper {
   readonly type: string
+  readonly partition: Partition | undefined
+}
+
+const clientOf = ({ partition, type }: Keeper) => atPartition(partition, contractOf(type).client)
+
+/** An entry, and where it is kept. */
+interface Found extends Keeper {
   readonly entry: Entry
 }
 
@@ -34,7 +43,7 @@ const isActor = (service: string): StoreCall<boolean> =>
   )
 
 /** The one type of actor that the operator has named, or else all that answer. `lack` names those that do not. */
-const typesOf = Effect.fnUntraced(function* (only: string | undefined) {
+const ownTypes = Effect.fnUntraced(function* (only: string | undefined) {
   const nodes = (yield* (yield* ReplicatedClient).status).map(({ status }) => status)
   const services = nodes.filter(Result.isSuccess).map(({ success }) => success.services ?? [])
   if (services.length === 0) yield* Effect.forEach(nodes, Effect.fromResult)
@@ -53,12 +62,24 @@ const typesOf = Effect.fnUntraced(function* (only: string | undefined) {
   return yield* Effect.fail(lack ?? new Error(`there is no type of actor "${only}": ${cure}`))
 })
 
-const entriesOf = (types: ReadonlyArray<string>, onlyFaulty: boolean): Stream.Stream<Found, Error, ReplicatedClient> =>
-  Stream.flatMap(Stream.fromArray(types), (type) => {
-    const { client } = contractOf(type)
+/** The types of actors in every partition. One that does not answer is a `lack` too. */
+const typesOf = Effect.fnUntraced(function* (only: string | undefined) {
+  const at = Effect.fnUntraced(function* (partition: Partition | undefined) {
+    const found = yield* Effect.result(atPartition(partition, ownTypes(only)))
+    const { lack, types } = Result.getOrElse(found, (lack) => ({ types: [], lack }))
+    const named = lack && partition ? new Error(`partition ${partition.number}: ${lack.message}`) : lack
+    return { types: types.map((type): Keeper => ({ type, partition })), lack: named }
+  })
+  const all = yield* Effect.forEach(yield* allClusters, at, { concurrency })
+  return { types: all.flatMap(({ types }) => types), lack: all.find(({ lack }) => lack !== undefined)?.lack }
+})
+
+const entriesOf = (types: ReadonlyArray<Keeper>, onlyFaulty: boolean): Stream.Stream<Found, Error, ReplicatedClient> =>
+  Stream.flatMap(Stream.fromArray(types), (keeper) => {
+    const client = clientOf(keeper)
     const pageAfter = Effect.fnUntraced(function* (after: Cursor | null) {
       const { next, rows } = yield* (yield* client)._messages({ limit: pageSize, onlyFaulty, ...after && { after } })
-      return [rows.map((entry) => ({ type, entry })), next] as const
+      return [rows.map((entry) => ({ ...keeper, entry })), next] as const
     })
     return Stream.paginate(null, pageAfter)
   })
@@ -133,28 +154,32 @@ export const show = Effect.fnUntraced(function* (type: string | undefined, id: s
 
 /** Tries an entry again at once. */
 export const retry = Effect.fnUntraced(function* (only: string | undefined, id: string) {
-  const { entry, type } = yield* find(only, id)
-  if (yield* (yield* contractOf(type).client)._retry({ entry: keyOf(entry) })) {
+  const { entry, ...keeper } = yield* find(only, id)
+  if (yield* (yield* clientOf(keeper))._retry({ entry: keyOf(entry) })) {
     return yield* print({ retried: 1 }, `the ${kindOf(entry)} is tried again`)
   }
   if (entry.fault !== undefined) return yield* gone(id)
   return yield* Effect.fail(new Error(`the ${kindOf(entry)} only waits for its turn or its date: it needs no retry`))
 })
 
+const retryAt = Effect.fnUntraced(function* (keeper: Keeper) {
+  const keys = yield* Stream.runCollect(Stream.map(entriesOf([keeper], true), ({ entry }) => keyOf(entry)))
+  const { _retry } = yield* clientOf(keeper)
+  const lanes = Map.groupBy(keys, ([actor, , lane]) => JSON.stringify([actor, lane])).values()
+  return yield* Effect.forEach(lanes, Effect.forEach((entry) => _retry({ entry })), { concurrency })
+})
+
 /** Tries all stuck and failed entries of a type again, each once, and those of a lane in their order. */
 export const retryAll = Effect.fnUntraced(function* (type: string) {
-  const { types } = yield* typesOf(type)
-  const keys = yield* Stream.runCollect(Stream.map(entriesOf(types, true), ({ entry }) => keyOf(entry)))
-  const { _retry } = yield* contractOf(type).client
-  const lanes = Map.groupBy(keys, ([actor, , lane]) => JSON.stringify([actor, lane])).values()
-  const done = yield* Effect.forEach(lanes, Effect.forEach((entry) => _retry({ entry })), { concurrency })
-  const retried = done.flat().filter(Boolean).length
-  yield* print({ retried }, `${counted(retried, "message")} tried again`)
+  const { lack, types } = yield* typesOf(type)
+  const retried = (yield* Effect.forEach(types, retryAt)).flat(2).filter(Boolean).length
+  if (types.length > 0) yield* print({ retried }, `${counted(retried, "message")} tried again`)
+  if (lack !== undefined) return yield* Effect.fail(lack)
 })
 
 /** Deletes an entry for good. */
 export const discard = Effect.fnUntraced(function* (only: string | undefined, id: string) {
-  const { entry, type } = yield* find(only, id)
-  if (!(yield* (yield* contractOf(type).client)._discard({ entry: keyOf(entry) }))) return yield* gone(id)
+  const { entry, ...keeper } = yield* find(only, id)
+  if (!(yield* (yield* clientOf(keeper))._discard({ entry: keyOf(entry) }))) return yield* gone(id)
   yield* print({ discarded: 1 }, `the ${kindOf(entry)} is discarded`)
 })

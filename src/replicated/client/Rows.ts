@@ -55,7 +55,8 @@ const query = <Payload extends Schema.Json, A>(
 ): Read<A> =>
   answerOf(success, Effect.map(client.query({ service, procedure, payload }, "linearizable"), ({ exit }) => exit))
 
-const directory: Read<Wire.Directory, ReplicatedClient> = Effect.flatMap(
+/** The leader's services, and their tables. */
+export const directory: Read<Wire.Directory, ReplicatedClient> = Effect.flatMap(
   ReplicatedClient,
   (client) => query(client, Wire.directoryService, procedures.directory, null),
 )
@@ -81,7 +82,7 @@ export const tables: Read<Wire.Tables, ReplicatedClient> = Effect.gen(function* 
   const found = yield* Effect.forEach(readable, ({ name }) => query(client, name, procedures.tables, null), {
     concurrency: 4,
   })
-  return { tables: found.flat(), services: services.map(({ tables: _, ...service }) => service) }
+  return { tables: found.flat(), services: services.map(({ home: _home, tables: _, ...service }) => service) }
 })
 
 /** Fails unless an operator can read this service. */

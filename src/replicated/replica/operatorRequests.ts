@@ -25,10 +25,11 @@ export interface OperatorParts extends Pick<Core, "machine" | "fork" | "nowMs"> 
   readonly rules: CommonRules
 }
 
-const directoryOf = ({ services }: StateMachine): Directory =>
+const directoryOf = ({ ownership, services }: StateMachine): Directory =>
   Array.from(services, ([name, { service, state: { obstacle } }]) => ({
     name,
     tables: tablesOf(service).map(({ codec, name }) => ({ name, isProtected: codec.definition.isProtected })),
+    ...ownership?.own && { home: service.placement === undefined ? "first" : "all" },
     ...obstacle && { problem: obstacle.why },
   }))
 

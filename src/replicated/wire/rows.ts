@@ -175,6 +175,8 @@ export const Directory = Schema.Array(
     name: Schema.String,
     tables: Schema.Array(Schema.Struct({ name: Schema.String, isProtected: Schema.Boolean })),
     problem: text,
+    /** The partitions that have its data, if there are several. */
+    home: Schema.optionalKey(Schema.Literals(["first", "all"])),
   }),
 )
 export type Directory = typeof Directory.Type

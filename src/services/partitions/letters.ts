@@ -25,6 +25,14 @@ export type Counter = typeof Counter.Type
 export const Letter = Schema.Struct({ ...Counter.fields, text: Schema.String, isLast: Schema.Boolean })
 export type Letter = typeof Letter.Type
 
+/** The sender's end of a channel. `broken` counts the waiting pieces of a message whose first piece it has dropped. */
+export const Sent = Schema.Struct({ ...Counter.fields, dropped: Schema.Natural, broken: Schema.Natural })
+export type Sent = typeof Sent.Type
+
+/** A new counter for a receiver. It counts only if the old one is still as it `was`. */
+export const Correction = Schema.Struct({ ...Counter.fields, was: Schema.Natural })
+export type Correction = typeof Correction.Type
+
 export const Procedures = RpcGroup.make(
   // The first letters for a range of buckets, from the channels after the given one.
   Rpc.make("~letters.Waiting", {
@@ -35,6 +43,12 @@ export const Procedures = RpcGroup.make(
   Rpc.make(acceptLetters, { payload: { letters: Schema.Array(Letter) }, success: Schema.Array(Counter) }),
   // Drops the letters that those counters cover, and returns how many they were.
   Rpc.make("~letters.Drop", { payload: { received: Schema.Array(Counter) }, success: Schema.Natural }),
+  // After a restore: this partition's ends of the channels that lead to a range of buckets, and their repair.
+  Rpc.make("~letters.Counters", {
+    payload: Range,
+    success: Schema.Struct({ sent: Schema.Array(Sent), received: Schema.Array(Counter) }),
+  }).annotate(ReadOnly, true),
+  Rpc.make("~letters.Realign", { payload: { counters: Schema.Array(Correction) } }),
 ).annotateRpcs(Internal, true)
 
 export type Procedures = RpcGroup.Rpcs<typeof Procedures>

@@ -272,6 +272,9 @@ export class FakeCluster {
         this.sessions.delete(request.session)
         return messages.Answered({ id, exit: success(null), ageMs: 0 })
       case "Query":
+        if (request.service === "~partitions") {
+          return messages.Invalid({ id, problem: 'there is no service "~partitions"' })
+        }
         return messages.Answered({ id, exit: success(this.total), ageMs: isStale ? 7 : 0 })
       case "Call":
         return this.call(request)

@@ -89,13 +89,14 @@ export class Ownership {
     own: OwnPartition,
     service: Compiled,
     bucket: number | undefined,
-    { isLocal = false }: Asked,
+    { isLocal = false, procedure = "" }: Asked,
   ): Obstacle | undefined {
     const { mode, number } = own
     if (mode === "spare") {
       return pause(`partition ${number} has no actors yet: give it some with synod partitions split`)
     }
-    if (mode === "restored" && !(isLocal && service.placement !== undefined && bucket === undefined)) {
+    if (mode === "restored") {
+      if (Wire.isOfPartitions({ service: service.name, procedure })) return undefined
       return { why: `partition ${number} was restored from a backup: run synod partitions resume`, isLasting: true }
     }
     const misfit = this.misfitOf(service)

@@ -1,0 +1,131 @@
+/**
+ * Lets restored partitions serve. All counters are mended before any partition goes on, so it is safe to kill and repeat.
+ *
+ * @module
+ */
+import { Array as Arr, Clock, Effect, Result } from "effect"
+import { counted } from "../../internal/counted.ts"
+import { buckets, contains, ownerOf, rangeAt } from "../../model/Partition.ts"
+import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import type { ReplicatedClientService as Client } from "../../replicated/client/ReplicatedClientService.ts"
+import * as Rows from "../../replicated/client/Rows.ts"
+import { PartitionRefused, Partitions } from "./contract.ts"
+import { type Channel, contractOf, type Counter, type Sent } from "./letters.ts"
+import { identify, reportOf } from "./operator.ts"
+
+const refuse = (problem: string) => new PartitionRefused({ problem: `nothing was resumed, because ${problem}` })
+
+const meet = Effect.fnUntraced(function* (client: Client) {
+  const [cluster, report] = [yield* identify(client), yield* reportOf(client)]
+  if (report.directory.length <= 1) {
+    return yield* refuse(
+      `cluster ${cluster.name} is not one of several partitions, or its backup is from before a split`,
+    )
+  }
+  const ancestors = (yield* client.status).flatMap(({ status }) =>
+    Result.getOrUndefined(status)?.cluster?.ancestors ?? []
+  )
+  const relatives = new Set([...ancestors, ...report.directory.map(({ id }) => id)])
+  const ask = Effect.provideService(ReplicatedClient, client.partitions?.home ?? client)
+  const actors = (yield* ask(Rows.directory)).filter(({ home }) => home === "all").map(({ name }) => name)
+  return { ...report, ...rangeAt(report.directory, report.from), actors, cluster, relatives, client, ask }
+})
+
+type Met = Effect.Success<ReturnType<typeof meet>>
+
+const checkRanges = Effect.fnUntraced(function* (all: ReadonlyArray<Met>) {
+  for (const [end, start] of Arr.zip([0, ...all.map(({ to }) => to)], [...all.map(({ from }) => from), buckets])) {
+    if (end < start) return yield* refuse(`the buckets ${end} to ${start - 1} have no owner: name every partition`)
+    if (end > start) {
+      return yield* refuse(
+        `bucket ${start} has two owners: name each partition once, and use no backup from before a split`,
+      )
+    }
+  }
+  for (const [one, next] of Arr.zip(all, all.slice(1))) {
+    if (!one.relatives.isDisjointFrom(next.relatives)) continue
+    return yield* refuse(`the clusters ${one.cluster.name} and ${next.cluster.name} belong to different deployments`)
+  }
+})
+
+/** Whether a partition that serves still counts on the cluster that this one replaces. That must have stopped. */
+const isAlone = Effect.fnUntraced(function* ({ cluster, from, number }: Met, all: ReadonlyArray<Met>) {
+  const peer = all.find(({ directory, mode }) => mode === "serving" && ownerOf(directory, from).id !== cluster.id)
+  if (peer?.client.partitions === undefined) return false
+  peer.client.partitions.learn(peer.directory, peer.from)
+  const former = ownerOf(peer.directory, from)
+  const answer = Effect.timeout(Effect.flatMap(peer.client.partitions.at(former), reportOf), "2 seconds")
+  if (yield* Effect.isFailure(answer)) return true
+  return yield* refuse(`cluster ${former.name} still serves as partition ${number}: stop its nodes for good`)
+})
+
+/** The channels whose receiver is not between what their sender has dropped and what it has sent, with their new counters. */
+export const faultsOf = (sent: ReadonlyArray<Sent>, received: ReadonlyArray<Counter>) => {
+  const byChannel = <A extends Channel>(all: ReadonlyArray<A>) =>
+    new Map(all.map((one) => [one.source * buckets + one.target, one]))
+  const [senders, receivers] = [byChannel(sent), byChannel(received)]
+  return [...byChannel([...sent, ...received])].flatMap(([key, { source, target }]) => {
+    const [{ broken = 0, dropped = 0, number = 0 }, was] = [{ ...senders.get(key) }, receivers.get(key)?.number ?? 0]
+    if (was < dropped) return [{ source, target, was, number: dropped + broken, lost: dropped - was, repeated: 0 }]
+    return was > number ? [{ source, target, was, number, lost: 0, repeated: was - number }] : []
+  })
+}
+
+/** How many buckets of receivers one query covers. */
+const bucketsAtOnce = 4
+
+/** The faults of one type of actor. Between two partitions that serve, the counters move and need no check. */
+const compare = Effect.fnUntraced(function* (actor: string, all: ReadonlyArray<Met>) {
+  const ranges = Arr.makeBy(
+    buckets / bucketsAtOnce,
+    (at) => ({ from: at * bucketsAtOnce, to: (at + 1) * bucketsAtOnce }),
+  )
+  const pages = yield* Effect.forEach(
+    Arr.cartesian(ranges, all.filter(({ actors }) => actors.includes(actor))),
+    ([range, { ask }]) => Effect.flatMap(ask(contractOf(actor).client), (client) => client["~letters.Counters"](range)),
+    { concurrency: 16 },
+  )
+  const isRestored = (bucket: number) => all.some((one) => one.mode === "restored" && contains(one, bucket))
+  return faultsOf(pages.flatMap(({ sent }) => sent), pages.flatMap(({ received }) => received))
+    .filter(({ source, target }) => isRestored(source) || isRestored(target))
+    .map((fault) => ({ ...fault, actor }))
+})
+
+const realign = Effect.fnUntraced(function* (receiver: Met, faults: Effect.Success<ReturnType<typeof compare>>) {
+  for (
+    const [actor, own] of Map.groupBy(faults.filter(({ target }) => contains(receiver, target)), (one) => one.actor)
+  ) {
+    const client = yield* receiver.ask(contractOf(actor).client)
+    for (const counters of Arr.chunksOf(own, buckets)) yield* client["~letters.Realign"]({ counters })
+  }
+})
+
+/** Each piece of a long message counts as one. */
+export const lossInWords = ({ lost, repeated }: { readonly lost: number; readonly repeated: number }): string =>
+  `${counted(lost, "message")} between partitions may be lost, and ${repeated} may repeat`
+
+/** Takes a client of each partition, restored or not. */
+export const resume = Effect.fnUntraced(function* (clients: ReadonlyArray<Client>, acceptsLoss: boolean) {
+  const all = (yield* Effect.forEach(clients, meet, { concurrency: "unbounded" })).sort((a, b) => a.from - b.from)
+  yield* checkRanges(all)
+  const restored = all.filter(({ mode }) => mode === "restored")
+  const [alone] = yield* Effect.filter(restored, (one) => isAlone(one, all))
+  const actors = new Set(all.flatMap(({ actors }) => actors))
+  const faults = (yield* Effect.forEach(actors, (actor) => compare(actor, all))).flat()
+  const sumOf = (kind: "lost" | "repeated") => faults.reduce((sum, fault) => sum + fault[kind], 0)
+  const loss = { lost: sumOf("lost"), repeated: sumOf("repeated") }
+  if (!acceptsLoss && (alone !== undefined || faults.length > 0)) {
+    const why = alone ? `partition ${alone.number} was restored alone` : "the backups are of different moments"
+    return yield* refuse(
+      `${why}: ${lossInWords(loss)}. A transaction over several may have lost a part. ` +
+        "Restore all partitions from one backup, or pass --accept-loss",
+    )
+  }
+  yield* Effect.forEach(all, (one) => realign(one, faults))
+  // Clients may know later versions than any backup does.
+  const known = all.map(({ directory }) => Math.max(...directory.map(({ version }) => version + 1)))
+  const version = Math.max(Math.floor(yield* Clock.currentTimeMillis), ...known)
+  const directory = all.map(({ cluster, from, number }) => ({ ...cluster, number, from, version }))
+  for (const { ask } of all) yield* (yield* ask(Partitions.client)).Resume({ directory })
+  return { partitions: all.length, resumed: restored.map(({ number }) => number), ...loss }
+})

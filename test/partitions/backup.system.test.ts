@@ -1,0 +1,143 @@
+/** Backups of several partitions, and the commands that read them. */
+import { copyFileSync, readdirSync } from "node:fs"
+import process from "node:process"
+import { Effect, Fiber } from "effect"
+import { expect } from "vitest"
+import { Transaction } from "@synod/synod"
+import { each } from "../../src/replicated/client/partitions/each.ts"
+import * as Rows from "../../src/replicated/client/Rows.ts"
+import { temporaryDirectory } from "../cli/program.ts"
+import {
+  contractWith,
+  launch,
+  type Node,
+  purses,
+  restore,
+  resume,
+  scenario,
+  splitOff,
+  start,
+  startTwo,
+  succeed,
+  synod,
+  until,
+} from "./deployment.ts"
+import { first, fourth, keysIn, second, third } from "./fixture.ts"
+
+const newPath = () => `${temporaryDirectory()}/backup`
+const filesIn = (set: string) => readdirSync(set).sort().map((name) => `${set}/${name}`)
+
+/** Waits until no message is under way. The partitions are not read at one moment, so it looks twice. */
+const settle = ({ context }: Node) =>
+  until(
+    Effect.replicateEffect(Effect.provide(each(() => Rows.tables), context), 2),
+    (looks) =>
+      looks.flat().flatMap(({ tables }) => tables).every(({ name, rows }) =>
+        !/letters|outbox/.test(name) || rows === 0
+      ),
+  )
+
+scenario("money that is under way in messages and transactions adds up after a restore", function* () {
+  const [[zero, one], set, keys] = [yield* startTwo, newPath(), [first, second, third, fourth]]
+  const { purse } = zero
+  const move = Effect.andThen(purse(second).Add({ amount: -7 }), purse(third).Add({ amount: 7 }))
+  const flows: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
+    purse(first).Pay({ to: fourth, amount: 1000 }),
+    purse(fourth).Pay({ to: first, amount: 1 }),
+    Effect.provide(Transaction.run(move), zero.context),
+  ]
+  yield* Effect.all(flows)
+  const load = Effect.forEach(flows, (flow) => Effect.forever(flow), { concurrency: "unbounded" })
+  yield* Effect.raceFirst(load, Effect.forEach([zero, one], ({ flags }) => succeed("backup", set, ...flags)))
+  expect(filesIn(set)).toHaveLength(3)
+  const copies = [yield* restore(set, 0), yield* restore(set, 1)] as const
+  expect((yield* resume([copies[0]])).err).toContain("the buckets 128 to 255 have no owner")
+  expect((yield* resume([...copies, one])).err).toContain("bucket 128 has two owners")
+  // The partitions that a copy still lists are those of its source.
+  const row = JSON.stringify({ actor: fourth, balance: 1 })
+  for (const args of [["backup", newPath()], ["rows", "put", "Purse.actors", row], ["messages", "list"], ["tables"]]) {
+    expect((yield* synod(...args, ...copies[0].flags)).err).toContain("run synod partitions resume")
+  }
+  for (const _ of ["once", "again"]) {
+    expect(yield* resume(copies)).toEqual({ code: 0, out: "All 2 partitions serve", err: "" })
+  }
+  yield* settle(copies[0])
+  const balances = yield* Effect.forEach(keys, (key) => copies[1].purse(key).Balance())
+  expect(balances).not.toContain(0)
+  expect(balances.reduce((a, b) => a + b)).toBe(0)
+})
+
+scenario("a restore that does not fit is noticed, and later messages arrive once the loss is accepted", function* () {
+  const [[zero, one], early, late] = [yield* startTwo, newPath(), newPath()]
+  const pay = (from: string, to: string, amount: number) =>
+    Effect.andThen(zero.purse(from).Pay({ to, amount }), settle(zero))
+  yield* pay(first, third, 1)
+  yield* succeed("backup", early, ...zero.flags)
+  yield* Effect.all([pay(first, third, 1), pay(first, third, 1), pay(fourth, second, 1)])
+  yield* succeed("backup", late, ...zero.flags)
+  const alone = yield* restore(early, 1)
+  const loss = "2 messages between partitions may be lost, and 1 may repeat"
+  // This program has gained a type of actor since the backup.
+  const newer = yield* restore(late, 0, [purses(), purses(contractWith(undefined, "Till"))])
+  expect((yield* resume([newer, alone])).err).toContain(`the backups are of different moments: ${loss}`)
+  expect((yield* resume([zero, alone], "--accept-loss")).err).toContain("cluster one still serves as partition 1")
+  yield* one.stop
+  expect(yield* resume([zero, alone])).toMatchObject({
+    code: 1,
+    err: expect.stringContaining(`restored alone: ${loss}`),
+  })
+  expect((yield* Effect.flip(alone.purse(third).Balance())).message).toContain("run synod partitions resume")
+  expect((yield* resume([zero, alone], "--accept-loss")).out).toBe(`All 2 partitions serve. ${loss}`)
+  yield* alone.purse(first).Pay({ to: third, amount: 10 })
+  yield* alone.purse(fourth).Pay({ to: second, amount: 20 })
+  yield* settle(alone)
+  expect([yield* alone.purse(third).Balance(), yield* alone.purse(second).Balance()]).toEqual([11, 21])
+
+  const [own = "", other = ""] = [early, late].map((set) => filesIn(set).at(-1))
+  expect(yield* succeed("backup", "verify", early)).toContain("partition 1: buckets 128 to 255")
+  copyFileSync(other, own)
+  expect((yield* synod("backup", "verify", early)).err).toContain("it belongs to another backup")
+  const target = ["--cluster", "next", "--node", "a", "--directory", newPath()]
+  expect((yield* synod("restore", "--from", late, ...target)).err).toContain("name one of them with --partition")
+  expect((yield* synod("backup", late, ...zero.flags)).err).toContain("a backup of other clusters")
+})
+
+const preflight = Effect.fnUntraced(function* (moved: ReadonlyArray<string>, ...flags: ReadonlyArray<string>) {
+  const { fiber, said } = yield* launch(
+    [purses(contractWith((key) => moved.includes(key) ? first : key))],
+    "preflight",
+    ...flags,
+  )
+  yield* Fiber.join(fiber)
+  const code = process.exitCode
+  process.exitCode = 0
+  return `${yield* said}\nexit ${code}`
+})
+
+scenario("followers and preflight cover all partitions, or say that they do not", function* () {
+  const [zero, set, file, keys] = [yield* start("zero"), newPath(), newPath(), keysIn(0, 256, 20)]
+  const follow = (...flags: ReadonlyArray<string>) => ["backup", "--follow", newPath(), ...zero.flags, ...flags]
+  const follower = yield* launch([], ...follow())
+  yield* until(follower.said, (text) => text.includes("Copied a base"))
+  yield* splitOff(zero)
+  yield* until(follower.said, (text) => text.includes("NO LONGER COVERS the actors of partition 1"))
+  expect((yield* synod(...follow())).err).toContain("run one follower for each, with --partition")
+  yield* until(
+    (yield* launch([], ...follow("--partition", "1"))).said,
+    (text) => /cluster one.*Copied a base/s.test(text),
+  )
+
+  yield* Effect.forEach(keys, (key) => zero.purse(key).Add({ amount: 1 }))
+  yield* succeed("snapshot", "--partition", "1", ...zero.flags)
+  yield* succeed("backup", set, ...zero.flags)
+  yield* succeed("backup", file, "--partition", "1", ...zero.flags)
+  expect(yield* preflight([], "--from", file)).toContain("only one partition")
+  for (const source of [zero.flags, ["--from", set]]) {
+    expect(yield* preflight([], ...source)).toMatch(/^Checked partition 0, .*\nChecked partition 1, .*\n.*\nexit 0$/)
+    // No sample has this key, since it is younger than the split.
+    expect(yield* preflight([fourth], ...source)).toMatch(
+      new RegExp(`FAILS.*"${fourth}" of actors in another.*exit 1`, "s"),
+    )
+  }
+  expect(yield* preflight(["Ann"], "--from", set)).toMatch(/FAILS.*another partitionKey/)
+})
