@@ -10,6 +10,7 @@ import { hasFixedMembers, maxLiars, toleratesByzantine } from "../protocols/Clai
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { builtIn } from "../serve/protocols.ts"
 import { publicName, readPublic } from "../serve/settings/keyFiles.ts"
+import { noPartitions } from "../services/partitions/contract.ts"
 import { namesOf } from "../testing/chaos/Addresses.ts"
 import { format, type Options as Chaos, run, serviceNames } from "../testing/chaos/Chaos.ts"
 import { scenarioNamed } from "./chaosService.ts"
@@ -22,7 +23,7 @@ import * as Self from "./self.ts"
 import { isOwnService } from "./subjects.ts"
 
 /** What to run, and for how long. */
-export interface Options extends Pick<Chaos, "seconds">, ClusterFlags {
+export interface Options extends Pick<Chaos, "partitions" | "seconds">, ClusterFlags {
   /** The name of a ready-made scenario, or of one of the program's services. */
   readonly service: string
   /** The seconds between two changes of the members or the protocol. Default: no changes. */
@@ -87,7 +88,7 @@ const sized = Effect.fnUntraced(function* ({ liars, nodes, protocol, viewService
 
 /** Why these flags do not fit together, or do not fit the protocol. */
 const problemWith = (
-  { changeEvery }: Options,
+  { changeEvery, partitions = 1 }: Options,
   service: Chaos["service"],
   protocol: LogProtocol,
   nodes: number,
@@ -96,6 +97,13 @@ const problemWith = (
   const { bears, name } = protocol
   if (!bears.includes("crash")) {
     return `${name} does not claim to tolerate crashes, and chaos kills nodes: simulate it instead`
+  }
+  if (partitions > 1) {
+    if (hasFixedMembers(protocol)) return `--partitions: ${noPartitions}`
+    if (partitions * nodes > 26) return "--partitions: a run has at most 26 nodes in all; choose fewer"
+    if (liars > 0 || Option.isSome(changeEvery) || service === "bank" || service === "deploys") {
+      return "--partitions does not go with --liars, --change-every, bank or deploys; remove one of them"
+    }
   }
   if (liars >= nodes) return `--liars: no correct node is left among ${nodes}; choose fewer liars`
   if (service === "bank" && toleratesByzantine(protocol)) {
@@ -139,7 +147,7 @@ const keysIn = Effect.fnUntraced(function* (directory: string, nodes: number) {
 
 /** Runs the cluster, and fails if there were violations. */
 export const chaos = Effect.fnUntraced(function* (options: Options) {
-  const { keepData, seconds, seed: given } = options
+  const { keepData, partitions = 1, seconds, seed: given } = options
   const { nodes, protocol: claims } = yield* clusterOf(yield* sized(options))
   const protocol = claims.name
   const liars = Option.getOrElse(options.liars, () => toleratesByzantine(claims) ? maxLiars(nodes) : 0)
@@ -154,7 +162,7 @@ export const chaos = Effect.fnUntraced(function* (options: Options) {
   const say = (line: string) => json ? undefined : console.log(escapeLines(line))
   say(
     `seed ${seed}: ${nodes} nodes of ${protocol}${
-      service === "bank" ? " in each of two clusters" : ""
+      service === "bank" ? " in each of two clusters" : partitions > 1 ? ` in each of ${partitions} partitions` : ""
     }, ${seconds} s; disks and logs are in ${directory}. Ctrl-C ends it`,
   )
   // The built-in protocols tolerate every fault that is drawn for another.
@@ -168,6 +176,7 @@ export const chaos = Effect.fnUntraced(function* (options: Options) {
   const report = yield* run({
     changes,
     nodes,
+    partitions,
     seconds,
     seed,
     service,

@@ -6,9 +6,10 @@
 import process from "node:process"
 import { Console, Effect, Struct } from "effect"
 import { Machine } from "../replicated/replica/core.ts"
-import { builtIn } from "../serve/services.ts"
+import { builtIn, type Services } from "../serve/services.ts"
 import { cities } from "../testing/builtin/bank/config.ts"
 import { bankOf } from "../testing/builtin/bank/Ledger.ts"
+import { CanaryServer, withCanaries } from "../testing/campaign/partitions/canaries.ts"
 import { ofService } from "../testing/campaign/services/subject.ts"
 import { suiteOf } from "../testing/campaign/services/Suite.ts"
 import { serviceNames } from "../testing/chaos/Chaos.ts"
@@ -50,20 +51,24 @@ const find = Effect.fnUntraced(function* (name: string) {
 export const scenarioNamed = (name: string) =>
   Effect.map(find(name), ({ subject, suite }) => scenarioOf(subject, suite))
 
-/** The bank takes the place of the program's services, one of which may have its name. */
-const serveBank = Effect.updateService(
-  Effect.suspend(() => serve({ flags: {}, environment: process.env })),
-  Extensions,
-  (program) => ({ ...Struct.pick(program, ["protocols", "subjects"]), services: [bankOf(...cities)] }),
-)
+/** The bank or the canaries take the place of the program's services, one of which may have their name. */
+const serveOnly = (service: Services[number]) =>
+  Effect.updateService(
+    serve({ flags: {}, environment: process.env }),
+    Extensions,
+    (program) => ({ ...Struct.pick(program, ["protocols", "subjects"]), services: [service] }),
+  )
 
 /** Runs the node that the environment describes, without singletons and routes. */
 export const serveChecking = Effect.fnUntraced(function* (name: string) {
-  if (name === bankName) return yield* serveBank
+  if (name === bankName) return yield* serveOnly(bankOf(...cities))
+  if (name === CanaryServer.name) return yield* serveOnly(CanaryServer)
   const [{ suite }, program, console] = [yield* find(name), yield* Extensions, yield* Console.Console]
-  const services = suite.deployed.filter((service) => !builtIn.includes(service))
+  // An invariant may be about all actors, and a partition has only some.
+  const { deployed, invariants } = process.env.SYNOD_PARTITION ? { ...withCanaries(suite), invariants: [] } : suite
+  const services = deployed.filter((service) => !builtIn.includes(service))
   return yield* serve({ flags: {}, environment: process.env }).pipe(
     Effect.provideService(Extensions, { ...Struct.omit(program, ["singletons", "routes", "openRoutes"]), services }),
-    Effect.provideService(Machine, checking(suite.invariants, (line) => console.log(line))),
+    Effect.provideService(Machine, checking(invariants, (line) => console.log(line))),
   )
 })

@@ -316,6 +316,7 @@ export const chaosCommand = Command.make(
   {
     options: {
       seconds: countOr(60, "seconds", "SECONDS", "How long faults strike", maxChaosSeconds),
+      partitions: countOr(1, "partitions", "COUNT", "Split into this many clusters meanwhile", maxChaosNodes),
       nodes: optionalCount(
         "nodes",
         "COUNT",

@@ -17,6 +17,8 @@ export const hostname = "127.0.0.1"
 export interface Cluster {
   readonly name: string
   readonly nodes: ReadonlyArray<NodeId>
+  /** Its number, if it is a partition. Partitions learn each other's true addresses, so no proxy is between them. */
+  readonly partition?: number
 }
 
 /** One of the two ports of a node. */
@@ -34,8 +36,12 @@ export const namesOf = (count: number, first = 0): ReadonlyArray<NodeId> =>
   Array.from({ length: count }, (_, index) => NodeId.make(String.fromCharCode("a".charCodeAt(0) + first + index)))
 
 /** Clusters of these names, with `size` nodes each. */
-export const clustersOf = (names: ReadonlyArray<string>, size: number): ReadonlyArray<Cluster> =>
-  names.map((name, number) => ({ name, nodes: namesOf(size, number * size) }))
+export const clustersOf = (names: ReadonlyArray<string>, size: number, arePartitions = false): ReadonlyArray<Cluster> =>
+  names.map((name, number) => ({
+    name,
+    nodes: namesOf(size, number * size),
+    ...arePartitions && { partition: number },
+  }))
 
 const nameOf = ({ from, side, to }: Route): string => `${from} to the ${side} of ${to}`
 
@@ -94,14 +100,15 @@ export class Addresses {
       this.#sidesBetween(copy, to).includes(side)
         ? this.ofProxy({ from: copy, to, side })
         : this.of(to === self ? copy : to, side)
-    const others = this.#clusters.filter((cluster) => cluster !== own).map(({ name, nodes }) =>
-      `${name}=${nodes.map((node) => `${hostname}:${port(node, "clients")}`).join(",")}`
-    )
+    const others = this.#clusters.filter((cluster) => cluster !== own && own.partition === undefined).map((
+      { name, nodes },
+    ) => `${name}=${nodes.map((node) => `${hostname}:${port(node, "clients")}`).join(",")}`)
     return {
       SYNOD_NODE: self,
       SYNOD_CLUSTER: own.name,
       SYNOD_MEMBERS: own.nodes.map((node) => `${node}=${hostname}:${port(node, "peers")}:${port(node, "clients")}`)
         .join(),
+      ...own.partition !== undefined && { SYNOD_PARTITION: `${own.partition}` },
       ...others.length === 0 ? {} : { SYNOD_CLUSTERS: others.join(";") },
     }
   }
@@ -109,7 +116,7 @@ export class Addresses {
   /** The ports that a copy reaches through proxies. Peers also pass requests to a liar, and its twin must get its share. */
   #sidesBetween(from: NodeId, to: NodeId): ReadonlyArray<Side> {
     if (withoutTwin(from) === to) return []
-    if (this.#clusterOf(from) !== this.#clusterOf(to)) return ["clients"]
+    if (this.#clusterOf(from) !== this.#clusterOf(to)) return "partition" in this.#clusterOf(to) ? [] : ["clients"]
     return this.#liars.includes(to) ? ["peers", "clients"] : ["peers"]
   }
 

@@ -41,6 +41,7 @@ import {
   waitUntil,
 } from "./Load.ts"
 import * as Operator from "./operator.ts"
+import { onPartitions } from "./partitions.ts"
 import { bankName, startBank, startKeyValue, startLocks } from "./workloads.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -177,6 +178,8 @@ export const startNodes: (
 export interface Options extends NodeOptions {
   /** How many nodes a cluster has. */
   readonly nodes: number
+  /** Into how many partitions a single cluster splits during the run. Default: 1. */
+  readonly partitions?: number
   /** How long faults strike. */
   readonly seconds: number
   /** Decides which faults and requests are drawn. Their effects still depend on timing. */
@@ -375,8 +378,10 @@ type NotStarted = NotLive | PortTaken | WebSocketClient.InvalidUrls
 /** Runs a schedule against new clusters and checks the result. Everything that it starts has ended when it returns. */
 export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effect.fnUntraced(function* (options) {
   const { claims = ofBuiltIn, connect = byWebSocket(options), directory, nodes, seconds, seed, service } = options
-  const scenario: Scenario = typeof service === "string" ? { ...services[service], name: service } : service
-  const clusters = clustersOf(scenario.clusters, nodes)
+  const { partitions = 1 } = options
+  const given: Scenario = typeof service === "string" ? { ...services[service], name: service } : service
+  const scenario = partitions > 1 ? onPartitions(given, partitions, 500 * seconds) : given
+  const clusters = clustersOf(scenario.clusters, nodes, partitions > 1)
   const clock = yield* Clock.Clock
   const { elections, reporter, violations } = reporterOf(options.print, () => monotonicMs(clock))
   const schedule = options.schedule ?? (yield* drawFor(options, clusters))

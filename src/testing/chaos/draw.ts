@@ -109,7 +109,7 @@ const inPart = (fault: Fault.Fault): Fault.Fault => {
 const kindsFor = ({ bears, disksThatMayBeLost }: Claimed, nodes: number): ReadonlyArray<Kind> =>
   kinds.filter(({ tag, takes }) =>
     !isNeverLive(tag) && (takes === "disk" ? disksThatMayBeLost(nodes) > 0 : bears.includes(classOf(tag)))
-  )
+  ).filter(({ isLocal }) => isLocal || nodes > 1)
 
 /** Chooses the kinds of faults of a storm: about two thirds of them, so that storms differ. */
 const drawKinds = (dice: Dice, possible: ReadonlyArray<Kind>): ReadonlyArray<Kind> => {
@@ -297,7 +297,8 @@ export const drawAcross: (
       })),
   )
   const dice = new Dice(yield* Random.Random)
-  const between = storms(dice, kindsBetween(sidesOf), { nodes: all, faulty: [] }, durationMs, apartMs)
+  const hasProxies = clusters.every(({ partition }) => partition === undefined)
+  const between = hasProxies ? storms(dice, kindsBetween(sidesOf), { nodes: all, faulty: [] }, durationMs, apartMs) : []
   return {
     faulty: within.flatMap(({ faulty }) => faulty),
     strikes: [...within.flatMap(({ strikes }) => strikes), ...between].sort((one, other) => one.atMs - other.atMs),

@@ -30,6 +30,11 @@ describe("The faults of a live cluster", () => {
       expect([...tags].sort()).toEqual(wanted)
     }))
 
+  it.effect("name no link if there is only one node", () =>
+    Effect.map(Random.withSeed(draw([a], 600_000), 1), ({ strikes }) => {
+      expect(strikes.filter(({ fault }) => "from" in fault)).toEqual([])
+    }))
+
   it.effect("are only those that the protocol claims to bear", () =>
     Effect.gen(function* () {
       const claims = { bears: ["crash"], disksThatMayBeLost: () => 0 } as const

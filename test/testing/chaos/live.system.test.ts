@@ -20,8 +20,8 @@ vi.setConfig({ testTimeout: 1_200_000 })
 
 const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]
 
-/** Breaks a cluster of three nodes, and returns the report. */
-const broken = (options: Pick<Options, "seconds" | "schedule" | "connect" | "service">) => {
+/** Breaks a cluster of real nodes, and returns the report. */
+const broken = (options: Pick<Options, "seconds" | "schedule" | "connect" | "service" | "partitions">, nodes = 3) => {
   const directory = mkdtempSync(join(tmpdir(), "synod-"))
   const lines: Array<string> = []
   onTestFinished(() => rmSync(directory, { recursive: true }))
@@ -29,7 +29,7 @@ const broken = (options: Pick<Options, "seconds" | "schedule" | "connect" | "ser
   const program = new URL("../../../src/cli/main.ts", import.meta.url).pathname
   return Effect.runPromise(run({
     ...options,
-    nodes: 3,
+    nodes,
     seed: 1,
     program,
     directory,
@@ -89,6 +89,18 @@ describe("A live cluster", () => {
     expect(report.holds).toHaveLength(2)
     expect(Object.keys({ ...report.deploys })).not.toEqual([])
     expect(report.operations.answered).toBeGreaterThan(0)
+  })
+
+  it("splits under load, although both partitions are killed", async () => {
+    const kill = (node: NodeId, atMs: number): Schedule.Strike => ({
+      atMs,
+      forMs: 200,
+      fault: { _tag: "Crash", node, disk: "kept" },
+    })
+    const schedule = { faulty: [], strikes: [kill(b, 1000), kill(a, 2000)] }
+    const report = await broken({ service: "key-value", partitions: 2, seconds: 3, schedule }, 1)
+    expect(report.violations).toEqual([])
+    expect(report.holds).toContain("every split has ended")
   })
 
   it("refuses an impossible schedule before any fault begins", async () => {
