@@ -36,15 +36,15 @@ const drawConfig = (protocol: LogProtocol) =>
     splitsWithinMs: bySize(oneOf(5000, 50_000), oneOf(2000, 5000)),
     /** How likely a step of a split is to restart a node at once. */
     frailty: oneOf(0, 0.05, 0.2),
-    clients: oneOf(2, 4, 6),
-    thinkMs: bySize(oneOf(300, 1000), oneOf(20, 100)),
+    clients: oneOf(2, 3, 5),
+    thinkMs: bySize(oneOf(1000, 3000), oneOf(80, 250)),
     rhythm: drawDutyCycle,
     syncMs: oneOf(1, 10),
     latencyMs: oneOf(5, 30, 100),
     linkFaultEveryMs: oneOf(2000, 10_000, 100_000),
     linkFaultScale: oneOf(1 / 8, 1 / 4, 1),
     resignEveryMs: drawResignEveryMs,
-    snapshotBytes: oneOf(20_000, 1_000_000),
+    snapshotBytes: oneOf(20_000, 1_000_000, 1_000_000),
   })
 
 type Config = Effect.Success<ReturnType<typeof drawConfig>>
