@@ -1,14 +1,15 @@
 /**
- * Finds a program's own service for `chaos`, and runs the nodes that check it, or those of the bank.
+ * Finds a program's own service for `chaos`, and runs the nodes that check it, or those of a ready-made scenario.
  *
  * @module
  */
 import process from "node:process"
 import { Console, Effect, Struct } from "effect"
 import { Machine } from "../replicated/replica/core.ts"
-import { builtIn, type Services } from "../serve/services.ts"
+import { builtIn } from "../serve/services.ts"
 import { cities } from "../testing/builtin/bank/config.ts"
 import { bankOf } from "../testing/builtin/bank/Ledger.ts"
+import { depot } from "../testing/builtin/deploys/Depot.ts"
 import { CanaryServer, withCanaries } from "../testing/campaign/partitions/canaries.ts"
 import { ofService } from "../testing/campaign/services/subject.ts"
 import { suiteOf } from "../testing/campaign/services/Suite.ts"
@@ -51,24 +52,22 @@ const find = Effect.fnUntraced(function* (name: string) {
 export const scenarioNamed = (name: string) =>
   Effect.map(find(name), ({ subject, suite }) => scenarioOf(subject, suite))
 
-/** The bank or the canaries take the place of the program's services, one of which may have their name. */
-const serveOnly = (service: Services[number]) =>
-  Effect.updateService(
-    serve({ flags: {}, environment: process.env }),
-    Extensions,
-    (program) => ({ ...Struct.pick(program, ["protocols", "subjects"]), services: [service] }),
-  )
+/** Runs the node that the environment describes, with another program. */
+const serveAs = (program: Extensions) =>
+  Effect.provideService(serve({ flags: {}, environment: process.env }), Extensions, program)
 
-/** Runs the node that the environment describes, without singletons and routes. */
+/** Runs a node for a scenario. Only beside the depot does it run the program's singletons and routes. */
 export const serveChecking = Effect.fnUntraced(function* (name: string) {
-  if (name === bankName) return yield* serveOnly(bankOf(...cities))
-  if (name === CanaryServer.name) return yield* serveOnly(CanaryServer)
-  const [{ suite }, program, console] = [yield* find(name), yield* Extensions, yield* Console.Console]
+  const [program, version] = [yield* Extensions, /^chaos\/depot\/(\d+)$/.exec(name)?.[1]]
+  if (version) return yield* serveAs({ ...program, services: [...program.services, depot(Number(version))] })
+  // These take the place of the program's services, one of which may have their name.
+  const only = name === bankName ? bankOf(...cities) : name === CanaryServer.name ? CanaryServer : undefined
+  if (only) return yield* serveAs({ ...Struct.pick(program, ["protocols", "subjects"]), services: [only] })
+  const [{ suite }, console] = [yield* find(name), yield* Console.Console]
   // An invariant may be about all actors, and a partition has only some.
   const { deployed, invariants } = process.env.SYNOD_PARTITION ? { ...withCanaries(suite), invariants: [] } : suite
   const services = deployed.filter((service) => !builtIn.includes(service))
-  return yield* serve({ flags: {}, environment: process.env }).pipe(
-    Effect.provideService(Extensions, { ...Struct.omit(program, ["singletons", "routes", "openRoutes"]), services }),
+  return yield* serveAs({ ...Struct.omit(program, ["singletons", "routes", "openRoutes"]), services }).pipe(
     Effect.provideService(Machine, checking(invariants, (line) => console.log(line))),
   )
 })

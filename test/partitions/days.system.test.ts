@@ -7,9 +7,10 @@ import { services } from "../../examples/chat/main.ts"
 import { IdempotencyCache } from "../../src/replicated/machine/IdempotencyCache.ts"
 import { Evaluator } from "../../src/replicated/machine/Evaluator.ts"
 import { Router } from "../../src/replicated/client/partitions/Router.ts"
+import { singletonsOf } from "../../src/serve/services.ts"
 import { Day, ofService, Plan, type Subject, type Verdict, withNodeCount } from "../../src/testing/campaign/mod.ts"
 import { onPartitions } from "../../src/testing/campaign/partitions/subject.ts"
-import { ProgramUnderTest } from "../../src/testing/campaign/services/Suite.ts"
+import { ProgramUnderTest, suiteOf } from "../../src/testing/campaign/services/Suite.ts"
 
 afterEach(() => void vi.restoreAllMocks())
 
@@ -36,9 +37,15 @@ it.live("the chat passes, a day repeats, and it says what it has left out", () =
     const chat = onPartitions(services.map((service) => ofService(service)))
     const verdict = yield* search(chat, hasJudged("that an answer of Room is linearizable"))
     expect(verdict.violations).toEqual([])
-    expect(verdict.judged).toMatchObject({ "backups, deploys and changes of members, on several partitions": 0 })
+    expect(Object.entries({ ...verdict.judged })).toContainEqual([expect.stringContaining("backups, deploys"), 0])
     expect(yield* live(chat, verdict.seed)).toEqual(verdict)
   }).pipe(Effect.provideService(ProgramUnderTest, { services, invariants: [], application: {} })))
+
+it("the nodes of a test run no workers of the program's jobs", () => {
+  const { deployed } = suiteOf(KeyValue, undefined, { services, invariants: [], application: {} })
+  expect(singletonsOf(services, undefined)).toHaveProperty(["job/Deliver"])
+  expect(singletonsOf(deployed, undefined)).toBeUndefined()
+})
 
 const Purse = Actor.make("Purse", {
   key: Schema.String,

@@ -19,7 +19,6 @@ export const follow = lazy<typeof import("../backup/follow.ts")>(() => import(".
 export const verify = lazy<typeof import("../backup/verify.ts")>(() => import("../backup/verify.ts" satisfies string))
 export const call = lazy<typeof import("../call.ts")>(() => import("../call.ts" satisfies string))
 export const chaos = lazy<typeof import("../chaos.ts")>(() => import("../chaos.ts" satisfies string))
-export const chaosDepot = lazy<typeof import("../chaosDepot.ts")>(() => import("../chaosDepot.ts" satisfies string))
 export const chaosService = lazy<typeof import("../chaosService.ts")>(() =>
   import("../chaosService.ts" satisfies string)
 )

@@ -368,14 +368,7 @@ export const chaosCommand = Command.make(
   ),
 )
 
-/** A node with one version of the service that `chaos --service deploys` uses. Only `chaos` starts it. */
-export const depotCommand = Command.make(
-  "chaos-depot",
-  { number: Argument.Int("number") },
-  ({ number }) => runCommand(Effect.flatMap(Modules.chaosDepot, ({ serveDepot }) => serveDepot(number))),
-).pipe(Command.unlisted)
-
-/** A node that checks one of the program's own services. Only `chaos` starts it. */
+/** A node with a service under test. Only `chaos` starts it. */
 export const checkingCommand = Command.make(
   "chaos-service",
   { name: Argument.String("name") },

@@ -37,11 +37,7 @@ export const namesOf = (count: number, first = 0): ReadonlyArray<NodeId> =>
 
 /** Clusters of these names, with `size` nodes each. */
 export const clustersOf = (names: ReadonlyArray<string>, size: number, arePartitions = false): ReadonlyArray<Cluster> =>
-  names.map((name, number) => ({
-    name,
-    nodes: namesOf(size, number * size),
-    ...arePartitions && { partition: number },
-  }))
+  names.map((name, at) => ({ name, nodes: namesOf(size, at * size), ...arePartitions && { partition: at } }))
 
 const nameOf = ({ from, side, to }: Route): string => `${from} to the ${side} of ${to}`
 
@@ -100,9 +96,8 @@ export class Addresses {
       this.#sidesBetween(copy, to).includes(side)
         ? this.ofProxy({ from: copy, to, side })
         : this.of(to === self ? copy : to, side)
-    const others = this.#clusters.filter((cluster) => cluster !== own && own.partition === undefined).map((
-      { name, nodes },
-    ) => `${name}=${nodes.map((node) => `${hostname}:${port(node, "clients")}`).join(",")}`)
+    const others = this.#clusters.filter((cluster) => cluster !== own && own.partition === undefined)
+      .map(({ name, nodes }) => `${name}=${nodes.map((node) => `${hostname}:${port(node, "clients")}`).join(",")}`)
     return {
       SYNOD_NODE: self,
       SYNOD_CLUSTER: own.name,

@@ -41,8 +41,7 @@ import {
   waitUntil,
 } from "./Load.ts"
 import * as Operator from "./operator.ts"
-import { onPartitions } from "./partitions.ts"
-import { bankName, startBank, startKeyValue, startLocks } from "./workloads.ts"
+import { bankName, onPartitions, startBank, startKeyValue, startLocks } from "./workloads.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Checks whether a cluster is healthy, by the status of its nodes and the progress of its clients.

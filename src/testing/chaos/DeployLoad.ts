@@ -45,7 +45,7 @@ export const everyMs = 8000
 export const holdMs = 33_000
 
 /** The command of a node that runs a version. */
-export const commandOf = (version: number): ReadonlyArray<string> => ["chaos-depot", `${version}`]
+export const commandOf = (version: number): ReadonlyArray<string> => ["chaos-service", `chaos/depot/${version}`]
 
 export interface Deployer {
   /** How often each kind of deploy has begun. */

@@ -13,7 +13,6 @@ import { defectInWords } from "../campaign/services/audit/Journal.ts"
 import { checkOf, problemWith } from "../campaign/services/audit/Replay.ts"
 import { drawSamples, RandomCaller, randomCalls } from "../campaign/services/randomCalls.ts"
 import type { Suite } from "../campaign/services/Suite.ts"
-import { Situations } from "../campaign/Situations.ts"
 import type { Subject, Workload } from "../campaign/Subject.ts"
 import {
   combineVerdicts,
@@ -26,6 +25,7 @@ import {
   undecided,
   type Verdict,
 } from "./Load.ts"
+import { stageOf } from "./workloads.ts"
 
 /** A line in which a node says that it has made a check, and what is wrong. */
 const Checked = Schema.fromJsonString(Schema.Struct({ check: Schema.String, problem: Schema.NullOr(Schema.String) }))
@@ -78,11 +78,7 @@ const outcomeOf = (error: unknown) => Predicate.isTagged(error, "Unavailable") ?
 const startClients = ({ situations: declared }: Subject, suite: Suite, ofNodes: () => Verdict): Start =>
   Effect.fnUntraced(function* (options) {
     const { all: urls, alone, correct } = options.urlsOf(onlyCluster)
-    const violations = new Set<string>()
-    const stage = {
-      situations: new Situations<string>(declared),
-      violated: (what: string) => void violations.add(what),
-    }
+    const stage = stageOf(declared)
     const workload = suite.workload?.(stage) ?? randomCalls(new RandomCaller(yield* drawSamples(suite.called), "all"))
     const attempt = (act: Workload["act"], client: string) =>
       Effect.catchDefect(
@@ -116,9 +112,10 @@ const startClients = ({ situations: declared }: Subject, suite: Suite, ofNodes: 
         if (!(yield* Effect.provide(hasLooked, options.connect(urls, timeout)))) {
           stage.violated("the reads after the restart of all nodes did not succeed")
         }
+        const violations = [...new Set(stage.violations), ...workload.verdict()]
         return combineVerdicts([
           ofNodes(),
-          holdsUnless([...violations, ...workload.verdict()], ...suite.workload ? ["the workload's own checks"] : []),
+          holdsUnless(violations, ...suite.workload ? ["the workload's own checks"] : []),
           holdsUnless(yield* Effect.provide(divergences, options.connect(correct, timeout))),
           undecided("whether each answer matches the log, which only simulate checks"),
           ...suite.omitted.map(undecided),

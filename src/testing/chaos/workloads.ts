@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Clock, Context, Effect, Layer, Random, Schedule } from "effect"
+import { Array as Arr, Clock, Context, Effect, Layer, Random, Record, Schedule } from "effect"
 import { counted } from "../../internal/counted.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
@@ -18,6 +18,8 @@ import { Ledger, total } from "../builtin/bank/Ledger.ts"
 import type { Calls } from "../builtin/workloads/Contenders.ts"
 import * as Locks from "../builtin/workloads/holders.ts"
 import * as Keys from "../builtin/workloads/keyValue.ts"
+import { Canaries, CanaryServer, ofCanaries } from "../campaign/partitions/canaries.ts"
+import { startSplits } from "../campaign/partitions/splits.ts"
 import { Situations } from "../campaign/Situations.ts"
 import type { Stage } from "../campaign/Subject.ts"
 import { Serializability } from "../checking/mod.ts"
@@ -29,6 +31,7 @@ import {
   type Options,
   outcomeOf,
   repeatOperations,
+  type Scenario,
   type Start,
   startWorkers,
   timeout,
@@ -41,7 +44,7 @@ import {
 const prefix = "chaos/"
 
 /** A stage that keeps its violations for the verdict. */
-const stageOf = (declared: ReadonlyArray<string>): Stage & { readonly violations: ReadonlyArray<string> } => {
+export const stageOf = (declared: ReadonlyArray<string>): Stage & { readonly violations: ReadonlyArray<string> } => {
   const violations: Array<string> = []
   return { violations, situations: new Situations<string>(declared), violated: (what) => void violations.push(what) }
 }
@@ -258,3 +261,38 @@ export const startBank: Start = Effect.fnUntraced(function* (options) {
   })
   return { ...yield* repeatOperations(options.clients, 1, begin), judge, seen: () => ledger.seen }
 })
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Partitions.
+
+/** Runs a scenario beside the canaries, on a cluster that splits. All splits begin within this time. */
+export const onPartitions = (scenario: Scenario, count: number, withinMs: number): Scenario => {
+  const clusters = Arr.makeBy(count, (number) => number === 0 ? onlyCluster : `partition-${number}`)
+  const start: Start = Effect.fnUntraced(function* (options) {
+    const [{ connect, limits, urlsOf }, { violated, violations }] = [options, stageOf([])]
+    const [load, canaries] = [yield* scenario.start(options), new Canaries(new Dice(yield* Random.Random), violated)]
+    const operators = yield* Effect.forEach(clusters, (name) => Layer.build(connect(urlsOf(name).all, "10 seconds")))
+    const { lacking } = yield* startSplits(operators.map(Context.get(ReplicatedClient)), canaries, withinMs)
+    yield* Effect.forkScoped(Effect.provide(canaries.follow, operators[0]))
+    const workers = yield* startWorkers(options, urlsOf(onlyCluster).all, [], () => attempt(options, canaries.act))
+    return {
+      counts: () => Record.map(load.counts(), (count, outcome) => count + workers.counts()[outcome]),
+      progress: () => [...load.progress(), ...workers.progress()],
+      stop: Effect.all([load.stop, workers.stop], { concurrency: 2, discard: true }),
+      seen: () => ({ load: load.seen(), canaries: canaries.all }),
+      judge: Effect.zipWith(
+        waitUntil(Effect.provide(lacking, operators[0]), limits),
+        load.judge,
+        (left, verdict) =>
+          combineVerdicts([
+            verdict,
+            holdsUnless([...new Set(violations), ...left], "every split has ended", ofCanaries),
+            undecided(
+              "owners, the rows and messages of your actors, and faulty links between partitions: run simulate",
+            ),
+          ]),
+      ),
+    }
+  })
+  return { command: ["chaos-service", CanaryServer.name], ...scenario, clusters, start }
+}

@@ -4,23 +4,20 @@
  *
  * @module
  */
-import { Array as Arr, type Clock } from "effect"
+import type { Clock } from "effect"
 import { violated } from "../../../internal/invariant.ts"
 import { buckets, contains, type Range } from "../../../model/Partition.ts"
-import type { Procedure } from "../../../replicated/client/calls.ts"
 import { keysOf, propsOf } from "../../../replicated/machine/annotations.ts"
 import type { Batch, Call } from "../../../replicated/machine/Batch.ts"
 import { idOf } from "../../../replicated/machine/Chain.ts"
 import { storedStateOf } from "../../../replicated/machine/deploy/Upkeep.ts"
 import { LeaderEvaluator, type Policy } from "../../../replicated/machine/LeaderEvaluator.ts"
-import type { MachineState } from "../../../replicated/machine/MachineState.ts"
 import { placementOf } from "../../../replicated/machine/partitions/Placement.ts"
-import type { ServiceResult } from "../../../replicated/machine/ServiceInstance.ts"
 import { StateMachine } from "../../../replicated/machine/StateMachine.ts"
 import type { WriteSet } from "../../../replicated/machine/WriteSet.ts"
 import * as Wire from "../../../replicated/wire/partitions.ts"
 import { Calls, type HandlerAnswer, keyOf, mismatchesOf } from "../services/audit/Calls.ts"
-import { defectInWords, type Read } from "../services/audit/Journal.ts"
+import { Journal, type Read } from "../services/audit/Journal.ts"
 import { checkOf, problemWith, requestOf } from "../services/audit/Replay.ts"
 import type { Suite } from "../services/Suite.ts"
 import type { Stage } from "../Subject.ts"
@@ -29,7 +26,7 @@ import { Whole, type Write, writesOf } from "./Whole.ts"
 /** What the handlers of a batch have written, each with the range that their partition owned then. */
 type Writes = Array<readonly [Write, Range]>
 
-const rangeOf = ({ ownership }: MachineState): Range => ownership?.own ?? { from: 0, to: buckets }
+const rangeOf = ({ ownership }: StateMachine | LeaderEvaluator): Range => ownership?.own ?? { from: 0, to: buckets }
 
 /** A write set lacks a message that was sent and handled in one batch, and mixes the rows of handlers with those of a split. */
 const noting = (note: (batch: Batch, writes: Writes) => void): typeof LeaderEvaluator =>
@@ -50,7 +47,7 @@ const noting = (note: (batch: Batch, writes: Writes) => void): typeof LeaderEval
       return answer
     }
 
-    protected override commit(results: ReadonlyArray<ServiceResult>): void {
+    protected override commit(...[results]: Parameters<LeaderEvaluator["commit"]>): void {
       const before = new Map(results.map(({ service }) => [service, storedStateOf(service).stored]))
       super.commit(results)
       for (const [instance, stored] of this.#isSplitting ? [] : before) {
@@ -60,62 +57,52 @@ const noting = (note: (batch: Batch, writes: Writes) => void): typeof LeaderEval
     }
   }
 
-/** A partition after its latest batch. */
-interface Latest {
-  readonly machine: MachineState
-  readonly own: Range
-  readonly split: Wire.Split | null | undefined
-  readonly hasTransactions: boolean
-}
-
 const answerOf = (actor: string): string => `that an answer of ${actor} is linearizable`
 const messageOf = (actor: string): string => `that a message of ${actor} to another partition arrives once and in order`
 
 export class Judge {
-  /** How many batches all partitions have installed. */
-  position = 0
-  readonly calls: Calls = new Calls(this)
+  readonly calls: Calls
   readonly whole: Whole = new Whole()
   readonly judged: Record<string, number> = {}
-  readonly #latest = new Map<number, Latest>()
+  /** For each partition, a machine that has installed its latest batch. */
+  readonly #latest = new Map<number, StateMachine>()
   readonly #answers = { toCalls: new Array<HandlerAnswer>(), toReads: new Array<HandlerAnswer>() }
   readonly #suite: Suite
   readonly #stage: Stage
-  readonly #clock: Clock.Clock
+  readonly #journal: Journal
 
   constructor(suite: Suite, stage: Stage, clock: Clock.Clock) {
     this.#suite = suite
     this.#stage = stage
-    this.#clock = clock
+    this.#journal = new Journal(stage, clock, () => false)
+    this.calls = new Calls(this.#journal)
     const ofActors = suite.services.filter(placementOf).flatMap(({ name }) => [answerOf(name), messageOf(name)])
     for (const what of [...ofActors, ...suite.invariants.map(checkOf), ...suite.omitted]) this.judged[what] = 0
   }
 
-  get nowMs(): number {
-    return this.#clock.currentTimeMillisUnsafe()
-  }
-
   /** The numbers of the partitions that own buckets. */
   get serving(): ReadonlyArray<number> {
-    return [...this.#latest].flatMap(([number, { own }]) => own.from < own.to ? [number] : [])
+    return [...this.#latest].flatMap(([number, { ownership }]) => ownership?.own?.mode === "spare" ? [] : [number])
   }
 
   /** The state machine of a partition's nodes. `onStep` hears of each call about a split that has taken effect. */
   machineOf(number: number, onStep: (procedure: string) => void): typeof StateMachine {
     const [written, entries, positions] = [new Map<string, Writes>(), new Map<string, Call>(), new Array<number>()]
+    const journal = this.#journal
     const Evaluator = noting((batch, writes) => {
       written.set(idOf(batch), writes)
       for (const entry of batch.entries) if (entry._tag === "Call") entries.set(requestOf(entry), entry)
     })
     const installed = (machine: StateMachine, writeSet: WriteSet) => {
       if (machine.batches <= positions.length) return
-      positions.push(this.position++)
+      positions.push(journal.position)
+      journal.applied(journal.position + 1, { ...writeSet.head, entries: [] }, [])
       // A hold has no batch.
       this.#take(number, machine, writeSet, written.get(idOf(writeSet.head)) ?? [])
       for (const { exit, ...kept } of writeSet.clients.filter((write) => write._tag === "Kept")) {
         const call = entries.get(requestOf(kept))
         if (call === undefined || call.transaction !== undefined) continue
-        this.#answers.toCalls.push({ key: keyOf(machine, call), position: this.position, exit })
+        this.#answers.toCalls.push({ key: keyOf(machine, call), position: journal.position, exit })
         if (call.service === Wire.service && exit._tag === "Success") onStep(call.procedure)
       }
       if (writeSet.services.some(({ service }) => service === Wire.service)) this.#checkSplit(number, machine)
@@ -125,13 +112,12 @@ export class Judge {
       const bucket = located.procedure.bucketOf?.(payload)
       if (bucket === undefined || !contains(rangeOf(machine), bucket)) return
       // The state of a replica is current until its partition's next batch.
-      const position = positions[machine.batches] ?? this.position
+      const position = positions[machine.batches] ?? journal.position
       this.#answers.toReads.push({ key: keyOf(machine, { service, procedure, payload }), position, exit })
     }
-    const defect = (where: string, defect: unknown) => this.#stage.violated(defectInWords(where, defect), "defect")
     return class extends StateMachine {
       constructor(...[services, , ...rest]: ConstructorParameters<typeof StateMachine>) {
-        super(services, defect, ...rest)
+        super(services, (where, defect) => journal.defect(where, defect), ...rest)
       }
 
       override fork(policy: Policy): LeaderEvaluator {
@@ -154,29 +140,28 @@ export class Judge {
   /** Matches what the clients of actors have heard with the logs. Middleware that runs may change an answer. */
   verdict(): ReadonlyArray<string> {
     const { services, workload } = this.#suite
-    const isJudged = ({ procedure, service }: Procedure) => {
+    const asked = this.calls.all.filter(({ procedure: { procedure, service, transaction } }) => {
       const rpc = services.filter(placementOf).find(({ name }) => name === service)?.rpcs.requests.get(procedure)
-      return rpc !== undefined && keysOf(rpc) !== undefined && (!workload || propsOf(rpc).middlewares.size === 0)
-    }
-    const asked = this.calls.all.filter(({ procedure }) => procedure.transaction === undefined && isJudged(procedure))
+      return !transaction && rpc && keysOf(rpc) && (!workload || propsOf(rpc).middlewares.size === 0)
+    })
     for (const { procedure } of asked.filter(({ outcome }) => typeof outcome !== "string")) {
       this.#count(answerOf(procedure.service))
     }
     for (const sender of this.whole.crossings) this.#count(messageOf(sender))
-    const { machine } = this.#latest.get(0) ?? violated("the first partition has no batch")
+    const machine = this.#latest.get(0) ?? violated("the first partition has no batch")
     const reads = this.#answers.toReads.sort((a, b) => a.position - b.position)
     return mismatchesOf(machine, asked, this.#answers.toCalls, reads).map(({ what }) => what)
   }
 
   #take(number: number, machine: StateMachine, { services }: WriteSet, writes: Writes): void {
-    const [{ whole }, hasTransactions] = [this, machine.transactions.open.size > 0]
-    this.#latest.set(number, { machine, own: rangeOf(machine), split: machine.ownership?.state.split, hasTransactions })
+    const { whole } = this
+    this.#latest.set(number, machine)
     for (const [write, own] of writes) this.#report(`partition ${number}`, whole.write(write, own, machine))
     const compiled = (name: string) => machine.services.get(name)?.service ?? violated(`the nodes lack "${name}"`)
     for (const { patch, service } of number === 0 ? services : []) {
       if (patch !== undefined && !compiled(service).placement) whole.change(compiled(service), { service, patch })
     }
-    if (this.#latest.values().some(({ hasTransactions }) => hasTransactions)) return
+    if (this.#latest.values().some(({ transactions }) => transactions.open.size > 0)) return
     for (const invariant of this.#suite.invariants) {
       const states = invariant.services.map(({ name }) => whole.stateOf(compiled(name)).value)
       this.#report("over all partitions,", problemWith(invariant, states))
@@ -187,10 +172,14 @@ export class Judge {
   /** Buckets may lack an owner only from a cut until its source has told the target. */
   #checkSplit(number: number, machine: StateMachine): void {
     const all = [...this.#latest.values()]
-    const moving = all.flatMap(({ split }) => split?.phase === "sweeping" ? [{ ...split, ...split.target }] : [])
-    for (const bucket of Arr.range(0, buckets - 1)) {
-      const owners = all.filter(({ own }) => contains(own, bucket)).length
-      if (owners === 1 || (owners === 0 && moving.some((range) => contains(range, bucket)))) continue
+    const cuts = all.flatMap(({ ownership }) => ownership?.state.split ?? []).filter(({ phase }) =>
+      phase === "sweeping"
+    )
+    for (let bucket = 0; bucket < buckets; bucket++) {
+      const owners = all.filter((one) => contains(rangeOf(one), bucket)).length
+      if (owners === 1 || (owners === 0 && cuts.some(({ target, to }) => target.from <= bucket && bucket < to))) {
+        continue
+      }
       return this.#stage.violated(`bucket ${bucket} has ${owners} owners`)
     }
     const { isSweeping = false, mode } = { ...machine.ownership?.own }

@@ -63,7 +63,7 @@ export const withCanaries = ({ deployed, omitted, services, ...suite }: Suite): 
   ...suite,
   services: [...services, CanaryServer],
   deployed: [...deployed, CanaryServer],
-  omitted: [...omitted, "backups, deploys and changes of members, on several partitions"],
+  omitted: [...omitted, "backups, deploys, lost disks, new members and your own transactions, on several partitions"],
 })
 
 /** What the canaries show, as a report names it. */
@@ -141,15 +141,13 @@ export class Canaries {
 
   private *judge({ count, heard, key, orders, shown }: Known, numbers: ReadonlyMap<string, number>): Generator<string> {
     for (const [text, number] of heard) {
-      if (numbers.get(text) !== number) {
-        this.#violated(`the ${text} was acknowledged as line ${number}, which it is not`)
-      }
+      if (numbers.get(text) !== number) this.#violated(`the ${text} is no longer line ${number}`)
     }
     const pairs = orders.filter(({ way }) => !way.startsWith("call"))
       .map((order) => ({ ...order, line: numbers.get(order.text) ?? 0, echo: numbers.get(echoOf(order).text) ?? 0 }))
     const lastEchoes = new Map<string, number>()
     for (const { echo, line, text, to, way } of pairs.sort((a, b) => a.line - b.line)) {
-      if (line > 0 !== echo > 0) yield `only half of the ${text} has taken effect`
+      if (Math.sign(line) !== Math.sign(echo)) yield `only half of the ${text} has taken effect`
       else if (way === "message") {
         if (echo < (lastEchoes.get(to) ?? 0)) this.#violated(`the ${text} overtook an earlier one to ${to}`)
         lastEchoes.set(to, echo)

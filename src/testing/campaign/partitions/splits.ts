@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Schedule } from "effect"
+import { Effect, Fiber, Schedule } from "effect"
 import { bucketOf, rangeAt } from "../../../model/Partition.ts"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService as Client } from "../../../replicated/client/ReplicatedClientService.ts"
@@ -31,14 +31,20 @@ const split = Effect.fnUntraced(function* (source: Client, spare: Client, number
   yield* awaitSplit(source, target)
 })
 
-/** Takes a client of each cluster, by its number. Begins each split within this time, and returns when all have ended. */
-export const splitAll = (clients: ReadonlyArray<Client>, canaries: Canaries, withinMs: number): Effect.Effect<void> => {
-  const serves = (client: Client) => Effect.filterOrFail(reportOf(client), ({ mode }) => mode === "serving")
-  const fill = Effect.fnUntraced(function* (spare: Client, at: number) {
-    // After an early split, later ones meet messages between partitions.
-    yield* sleepAbout(at === 0 && clients.length > 2 ? 0 : withinMs / 2)
-    const source = yield* insist(Effect.tap(pick(clients), serves))
-    yield* insist(split(source, spare, at + 1, canaries))
-  })
-  return Effect.orDie(Effect.forEach(clients.slice(1), fill, { concurrency: "unbounded", discard: true }))
-}
+/** Takes a client of each cluster, by its number, and begins each split within this time. `lacking` says what has yet to end. */
+export const startSplits = Effect.fnUntraced(
+  function* (clients: ReadonlyArray<Client>, canaries: Canaries, withinMs: number) {
+    const serves = (client: Client) => Effect.filterOrFail(reportOf(client), ({ mode }) => mode === "serving")
+    const fill = Effect.fnUntraced(function* (spare: Client, at: number) {
+      // After an early split, later ones meet messages between partitions.
+      yield* sleepAbout(at === 0 && clients.length > 2 ? 0 : withinMs / 2)
+      const source = yield* insist(Effect.tap(pick(clients), serves))
+      yield* insist(split(source, spare, at + 1, canaries))
+    })
+    const fiber = yield* Effect.forkScoped(Effect.forEach(clients.slice(1), fill, { concurrency: "unbounded" }))
+    const ended = Effect.orDie(Fiber.join(fiber))
+    const lacking = () =>
+      fiber.pollUnsafe() ? Effect.andThen(ended, canaries.lacking) : Effect.succeed(["a split goes on"])
+    return { ended, lacking: Effect.suspend(lacking) }
+  },
+)

@@ -19,7 +19,7 @@ import { bySize, calm, drawDutyCycle, oneOf, pick } from "../chance.ts"
 import { ignoringUndeclared } from "../claims.ts"
 import { drawResignEveryMs, startHandovers } from "../log/cluster.ts"
 import { FaultyTransport } from "../node/transports.ts"
-import { answerMs, ChosenProtocol, loadOf, workloadOf } from "../services/subject.ts"
+import { ChosenProtocol, loadOf, workloadOf } from "../services/subject.ts"
 import { ProgramUnderTest, type Suite, suiteOf } from "../services/Suite.ts"
 import { Clients } from "../services/Workload.ts"
 import { drawNodeCountWithin } from "../sizes.ts"
@@ -27,7 +27,7 @@ import type { Setup, Stage, Subject, Trial } from "../Subject.ts"
 import { combineTargets, names } from "../watchedCluster.ts"
 import { Canaries, CanaryServer, ofCanaries, withCanaries } from "./canaries.ts"
 import { Judge } from "./Judge.ts"
-import { splitAll } from "./splits.ts"
+import { startSplits } from "./splits.ts"
 
 const drawConfig = (protocol: LogProtocol) =>
   Effect.all({
@@ -40,7 +40,7 @@ const drawConfig = (protocol: LogProtocol) =>
     thinkMs: bySize(oneOf(1000, 3000), oneOf(80, 250)),
     rhythm: drawDutyCycle,
     syncMs: oneOf(1, 10),
-    latencyMs: oneOf(5, 30, 100),
+    latencyMs: bySize(oneOf(2, 10), oneOf(5, 30)),
     linkFaultEveryMs: oneOf(2000, 10_000, 100_000),
     linkFaultScale: oneOf(1 / 8, 1 / 4, 1),
     resignEveryMs: drawResignEveryMs,
@@ -48,6 +48,7 @@ const drawConfig = (protocol: LogProtocol) =>
   })
 
 type Config = Effect.Success<ReturnType<typeof drawConfig>>
+type Day = { readonly config: Config; readonly protocol: LogProtocol; readonly suite: Suite }
 
 const nodesOf = ({ nodes }: Config, number: number) => names(nodes).map((name) => NodeId.make(`p${number}-${name}`))
 
@@ -57,64 +58,62 @@ const situations = ["a split", "a split of a new partition", "an undone split", 
 const drainMs = 240_000
 
 /** Starts a cluster for each partition. Faults of links and aimed restarts go on until `faultsEnded`. */
-const deploy = Effect.fnUntraced(
-  function* (config: Config, protocol: LogProtocol, { deployed }: Suite, judge: Judge, stage: Stage) {
-    const [dice, faultsEnded] = [new Dice(yield* Random.Random), yield* Latch.make()]
-    const [fork, sites] = [yield* FiberSet.makeRuntime<never>(), new Array<Site.Site>()]
-    const reachFrom = Effect.fnUntraced(function* (from: string) {
-      const links = yield* Effect.all(
-        Arr.makeBy(config.partitions, (to) => FaultyTransport.make(from, `partition ${to}`, config.latencyMs)),
-      )
-      for (const { injectFaults } of links) {
-        fork(Effect.raceFirst(injectFaults(config.linkFaultEveryMs, config.linkFaultScale), faultsEnded.await))
-      }
-      return (address: string) => {
-        const to = sites.findIndex(({ nodes }) => nodes.map(Site.clientPortOf).includes(address))
-        return Arr.getUnsafe(links, to).carrying(Arr.getUnsafe(sites, to).reach(address))
-      }
-    })
-    const restartOne = Effect.gen(function* () {
-      const { restart, up } = combineTargets(sites)
-      const [node] = dice.shuffled(yield* Effect.delay(up, dice.spread(1, 50) - 1))
-      if (node === undefined || faultsEnded.isOpen()) return
-      stage.situations.reached("a restart in a split")
-      // A fault may crash it again while it starts.
-      yield* Effect.ignore(restart(node))
-    })
-    for (let partition = 0; partition < config.partitions; partition++) {
-      const [nodes, { snapshotBytes }] = [nodesOf(config, partition), config]
-      const machine = judge.machineOf(partition, (step) => {
-        if (step === "Finish") stage.situations.reached(partition === 0 ? situations[0] : situations[1])
-        if (step === "Undo") stage.situations.reached("an undone split")
-        if (step !== "Note" && dice.isDrawn(config.frailty)) fork(restartOne)
-      })
-      const [cluster, members] = [`partition-${partition}`, Site.membersOf(nodes)]
-      const program = {
-        services: deployed.filter((service) => !builtInServices.includes(service)),
-        protocols: builtIn.includes(protocol) ? [] : [protocol],
-        settings: { cluster, members, partition, protocol: protocol.name, snapshotBytes },
-        references: Context.add(Context.make(Machine, machine), HeapShare, 0.05),
-      }
-      const site = yield* Site.make({
-        nodes,
-        links: calm,
-        syncTime: config.syncMs,
-        programOf: (node) => ({ ...program, node }),
-        elsewhere: yield* reachFrom(`partition ${partition}`),
-        onFailure: (node, { error, hasDiskFailed }) =>
-          Effect.sync(() => hasDiskFailed ? undefined : stage.violated(`${node} stopped: ${error.message}`)),
-      })
-      sites.push(site)
+const deploy = Effect.fnUntraced(function* ({ config, protocol, suite }: Day, judge: Judge, stage: Stage) {
+  const [dice, faultsEnded] = [new Dice(yield* Random.Random), yield* Latch.make()]
+  const [fork, sites] = [yield* FiberSet.makeRuntime<never>(), new Array<Site.Site>()]
+  const reachFrom = Effect.fnUntraced(function* (from: string) {
+    const links = yield* Effect.all(
+      Arr.makeBy(config.partitions, (to) => FaultyTransport.make(from, `partition ${to}`, config.latencyMs)),
+    )
+    for (const { injectFaults } of links) {
+      fork(Effect.raceFirst(injectFaults(config.linkFaultEveryMs, config.linkFaultScale), faultsEnded.await))
     }
-    for (const { nodes, until } of sites) yield* until(() => nodes, Site.isFounded)
-    return { sites, faultsEnded, reach: yield* reachFrom("the clients") }
-  },
-)
+    return (address: string) => {
+      const to = sites.findIndex(({ nodes }) => nodes.map(Site.clientPortOf).includes(address))
+      return Arr.getUnsafe(links, to).carrying(Arr.getUnsafe(sites, to).reach(address))
+    }
+  })
+  const restartOne = Effect.gen(function* () {
+    const { restart, up } = combineTargets(sites)
+    const [node] = dice.shuffled(yield* Effect.delay(up, dice.spread(1, 50) - 1))
+    if (node === undefined || faultsEnded.isOpen()) return
+    stage.situations.reached("a restart in a split")
+    // A fault may crash it again while it starts.
+    yield* Effect.ignore(restart(node))
+  })
+  for (let partition = 0; partition < config.partitions; partition++) {
+    const [nodes, { snapshotBytes }] = [nodesOf(config, partition), config]
+    const machine = judge.machineOf(partition, (step) => {
+      if (step === "Finish") stage.situations.reached(partition === 0 ? situations[0] : situations[1])
+      if (step === "Undo") stage.situations.reached("an undone split")
+      if (step !== "Note" && dice.isDrawn(config.frailty)) fork(restartOne)
+    })
+    const [cluster, members] = [`partition-${partition}`, Site.membersOf(nodes)]
+    const program = {
+      services: suite.deployed.filter((service) => !builtInServices.includes(service)),
+      protocols: builtIn.includes(protocol) ? [] : [protocol],
+      settings: { cluster, members, partition, protocol: protocol.name, snapshotBytes },
+      references: Context.add(Context.make(Machine, machine), HeapShare, 0.05),
+    }
+    const site = yield* Site.make({
+      nodes,
+      links: calm,
+      syncTime: config.syncMs,
+      programOf: (node) => ({ ...program, node }),
+      elsewhere: yield* reachFrom(`partition ${partition}`),
+      onFailure: (node, { error, hasDiskFailed }) =>
+        Effect.sync(() => hasDiskFailed ? undefined : stage.violated(`${node} stopped: ${error.message}`)),
+    })
+    sites.push(site)
+  }
+  for (const { nodes, until } of sites) yield* until(() => nodes, Site.isFounded)
+  return { sites, faultsEnded, reach: yield* reachFrom("the clients") }
+})
 
-const start = Effect.fnUntraced(function* (config: Config, protocol: LogProtocol, suite: Suite, stage: Stage) {
+const start = Effect.fnUntraced(function* ({ config, protocol, suite }: Day, stage: Stage) {
   const [dice, judge] = [new Dice(yield* Random.Random), new Judge(suite, stage, yield* Clock.Clock)]
   const [[workload], canaries] = [yield* workloadOf(suite, stage), new Canaries(dice, stage.violated)]
-  const { faultsEnded, reach, sites } = yield* deploy(config, protocol, suite, judge, stage)
+  const { faultsEnded, reach, sites } = yield* deploy({ config, protocol, suite }, judge, stage)
   const portsOf = ({ nodes }: Site.Site) => nodes.map(Site.clientPortOf)
   const route = () => ({
     transports: portsOf(Arr.getUnsafe(sites, dice.oneOf(0, ...judge.serving))).map(reach),
@@ -124,34 +123,27 @@ const start = Effect.fnUntraced(function* (config: Config, protocol: LogProtocol
   const act = (client: string) => suite.called.length > 0 && dice.isDrawn(1 / 2) ? workload.act(client) : burst()
   const look = suite.called.length > 0 ? workload.look : act
   const recording = judge.calls.recording.bind(judge.calls)
-  const [load, clients] = [
-    loadOf({ act, look, recording }, config, route, stage, (own) => own),
-    new Clients(route, stage),
-  ]
+  const load = loadOf({ act, look, recording }, config, route, stage, (own) => own)
+  const clients = new Clients(route, stage)
   const working = [
     ...yield* Effect.forEach(load.callers, (caller) => Effect.forkScoped(caller)),
     ...(yield* Effect.forEach(sites, (site) => startHandovers(site, config.resignEveryMs))).flat(),
   ]
   yield* Effect.forkScoped(clients.as(canaries.follow))
   const operators = yield* Effect.forEach(sites, (site) => make(portsOf(site).map(site.reach)))
-  const splitting = yield* Effect.forkScoped(splitAll(operators, canaries, config.splitsWithinMs))
+  const splits = yield* startSplits(operators, canaries, config.splitsWithinMs)
   const drain = Effect.gen(function* () {
     // Actors may send messages for ever.
-    const [sent, { waiting }] = [[...judge.whole.waiting], judge.whole]
-    const lacking = Effect.suspend(() => {
-      const late = sent.find((one) => waiting.has(one))
-      if (splitting.pollUnsafe() === undefined) return Effect.succeed(["a split has not ended"])
-      return late === undefined ? canaries.lacking : Effect.succeed([`${late.message} ${late.pair} has not arrived`])
-    })
-    const endMs = judge.nowMs + drainMs
-    const [left] = yield* Effect.repeat(lacking, {
-      while: ({ length }) => length > 0 && judge.nowMs < endMs,
-      schedule: Schedule.exponential(200, 1.2),
+    const sent = new Set(judge.whole.waiting)
+    const late = () => Array.from(sent.intersection(judge.whole.waiting), (one) => `${one.message} ${one.pair} waits`)
+    const [left] = yield* Effect.repeat(Effect.map(splits.lacking, (lacking) => [...lacking, ...late()]), {
+      while: ({ length }) => length > 0,
+      schedule: Schedule.upTo(Schedule.exponential(200, 1.2), { duration: drainMs }),
     })
     if (left !== undefined) stage.violated(`${drainMs} ms after the last call, ${left}`, "liveness")
   })
   // Faults may have held the splits up, and those should meet some load.
-  const insist = yield* Effect.cached(Effect.andThen(Effect.timeoutOption(Fiber.await(splitting), 4000), load.insist))
+  const insist = yield* Effect.cached(Effect.andThen(Effect.timeoutOption(splits.ended, 4000), load.insist))
   return {
     cluster: combineTargets(sites),
     faultsEnded: () => void faultsEnded.openUnsafe(),
@@ -193,8 +185,8 @@ export const onPartitions = (subjects: ReadonlyArray<Subject>): Subject => {
         limits: { canLose: 0, canLoseDisks: false, maxDown: config.nodes, maxDrift: 0.1 },
         minority: "recovers too",
         boundMs: drainMs,
-        restoreMs: drainMs + answerMs,
-        start: (stage) => start(config, protocol, suite, ignoringUndeclared(stage)),
+        restoreMs: drainMs,
+        start: (stage) => start({ config, protocol, suite }, ignoringUndeclared(stage)),
       }
     }),
   }

@@ -40,9 +40,9 @@ const isOfPrimaryKey = (error: unknown): boolean =>
 /** The calls of a day, in the order in which they began. */
 export class Calls {
   readonly all: Array<ClientCall> = []
-  readonly #journal: Pick<Journal, "nowMs" | "position">
+  readonly #journal: Journal
 
-  constructor(journal: Pick<Journal, "nowMs" | "position">) {
+  constructor(journal: Journal) {
     this.#journal = journal
   }
 
