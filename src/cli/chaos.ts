@@ -98,13 +98,11 @@ const problemWith = (
   if (!bears.includes("crash")) {
     return `${name} does not claim to tolerate crashes, and chaos kills nodes: simulate it instead`
   }
-  if (partitions > 1) {
-    if (hasFixedMembers(protocol)) return `--partitions: ${noPartitions}`
-    if (partitions * nodes > 26) return "--partitions: a run has at most 26 nodes in all; choose fewer"
-    if (liars > 0 || Option.isSome(changeEvery) || service === "bank" || service === "deploys") {
-      return "--partitions does not go with --liars, --change-every, bank or deploys; remove one of them"
-    }
+  if (partitions > 1 && hasFixedMembers(protocol)) return `--partitions: ${noPartitions}`
+  if (partitions > 1 && (liars > 0 || Option.isSome(changeEvery) || service === "bank" || service === "deploys")) {
+    return "--partitions does not go with --liars, --change-every, bank or deploys; remove one of them"
   }
+  if (partitions * nodes > 26) return "--partitions: a run has at most 26 nodes in all; choose fewer"
   if (liars >= nodes) return `--liars: no correct node is left among ${nodes}; choose fewer liars`
   if (service === "bank" && toleratesByzantine(protocol)) {
     return `--service bank needs transactions, which ${name} does not offer; choose another service or protocol`

@@ -50,34 +50,28 @@ import { bankName, onPartitions, startBank, startKeyValue, startLocks } from "./
 type Check = Effect.Effect<ReadonlyArray<string>>
 
 /** What is wrong with the cluster. Empty if all nodes answer, vote, follow the same leader and keep up. */
-const problemsOf: (monitor: ReplicatedClientService) => Check = Effect.fnUntraced(
-  function* ({ status }) {
-    const nodes = yield* status
-    const well = nodes.flatMap(({ status }) => Result.isSuccess(status) ? [status.success] : [])
-    const decided = Math.max(0, ...well.map(({ decided }) => decided))
-    const leaders = new Set(well.flatMap(({ allPropose, leader }) => allPropose ? [] : [leader]))
-    const silent = nodes.filter(({ status }) => Result.isFailure(status)).map(({ address }) =>
-      `${address} does not answer`
-    )
-    const behind = well.flatMap(({ applied, leader, node, votes }) => {
-      if (leader === null) return [`${node} knows no leader`]
-      if (!votes) return [`${node} has no vote`]
-      return decided - applied > maxLag ? [`${node} is ${decided - applied} slots behind`] : []
-    })
-    return [...silent, ...behind, ...leaders.size > 1 ? ["the nodes follow different leaders"] : []]
-  },
-)
+const problemsOf = Effect.fnUntraced(function* ({ status }: ReplicatedClientService) {
+  const nodes = yield* status
+  const well = nodes.flatMap(({ status }) => Result.isSuccess(status) ? [status.success] : [])
+  const decided = Math.max(0, ...well.map(({ decided }) => decided))
+  const leaders = new Set(well.flatMap(({ allPropose, leader }) => allPropose ? [] : [leader]))
+  const silent = nodes.filter(({ status }) => Result.isFailure(status)).map(({ address }) =>
+    `${address} does not answer`
+  )
+  const behind = well.flatMap(({ applied, leader, node, votes }) => {
+    if (leader === null) return [`${node} knows no leader`]
+    if (!votes) return [`${node} has no vote`]
+    return decided - applied > maxLag ? [`${node} is ${decided - applied} slots behind`] : []
+  })
+  return [...silent, ...behind, ...leaders.size > 1 ? ["the nodes follow different leaders"] : []]
+})
 
 /** Connects to these nodes of each cluster. Returns a check that says what is wrong with them. */
-const monitor: (
-  clusters: ReadonlyArray<ReadonlyArray<string>>,
-) => Effect.Effect<Check, WebSocketClient.InvalidUrls, Scope.Scope> = Effect.fnUntraced(
-  function* (clusters) {
-    const clients = yield* Effect.forEach(clusters, (urls) => Layer.build(WebSocketClient.layer({ urls, timeout })))
-    const each = Effect.forEach(clients, (client) => problemsOf(Context.get(client, ReplicatedClient)))
-    return Effect.map(each, (all) => all.flat())
-  },
-)
+const monitor = Effect.fnUntraced(function* (clusters: ReadonlyArray<ReadonlyArray<string>>) {
+  const clients = yield* Effect.forEach(clusters, (urls) => Layer.build(WebSocketClient.layer({ urls, timeout })))
+  const each = Effect.forEach(clients, (client) => problemsOf(Context.get(client, ReplicatedClient)))
+  return Effect.map(each, (all) => all.flat())
+})
 
 /** Returns a check that names the clients that have received no answer since this call. */
 const unanswered = (progress: () => ReadonlyArray<number>): Check => {
@@ -392,7 +386,7 @@ export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effe
   const live = yield* startNodes({ ...options, ...scenario }, clusters, liars, reporter)
   const nemesis = yield* LiveNemesis.make(live)
   const health = yield* awaitStart(live, clusters)
-  reporter.happened(`${live.nodes.size} nodes are running; starting ${clients} clients and the faults`)
+  reporter.happened(`${live.nodes.size} nodes are running; starting the clients and the faults`)
   const { urlsOf } = live
   const load = yield* scenario.start({ clients, connect, urlsOf, limits, violated: reporter.violated })
   const endMs = monotonicMs(clock) + seconds * 1000
@@ -431,9 +425,6 @@ export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effe
 // ---------------------------------------------------------------------------------------------------------------------
 // The report in words.
 
-const list = (title: string, lines: ReadonlyArray<string>): ReadonlyArray<string> =>
-  lines.map((line) => `${title}${line}`)
-
 /** The total of some counts, and then each of them. */
 const tally = (noun: string, byTag: Report["faults"]): string => {
   const counts = Object.entries(byTag).sort(([a], [b]) => a < b ? -1 : 1)
@@ -463,8 +454,8 @@ export const format = (report: Report): string => {
       counted(operations.answered, "operation")
     } answered, ${operations.refused} refused, ${operations.unknown} unknown`,
     recoveredMs === null ? "did not recover in time" : `recovered ${recoveredMs} ms after the last fault`,
-    ...list("holds: ", holds),
-    ...list("undecided: ", undecided),
-    ...list("WRONG: ", violations),
+    ...holds.map((line) => `holds: ${line}`),
+    ...undecided.map((line) => `undecided: ${line}`),
+    ...violations.map((line) => `WRONG: ${line}`),
   ].join("\n")
 }

@@ -16,7 +16,6 @@ import type { Transport } from "../../replicated/client/Transport.ts"
 import type { Batch } from "../../replicated/machine/Batch.ts"
 import { ofJson } from "../../replicated/machine/differences.ts"
 import type { Evaluation } from "../../replicated/machine/Evaluator.ts"
-import type { Compiled } from "../../replicated/machine/Procedure.ts"
 import { StateMachine } from "../../replicated/machine/StateMachine.ts"
 import { Machine } from "../../replicated/replica/core.ts"
 import { Server } from "../../serve/mod.ts"
@@ -67,11 +66,12 @@ class Agreement {
   difference: Error | undefined
   readonly machine: typeof StateMachine = reportingTo((replica, batch, own) => this.#compare(replica, batch, own))
   readonly #outcomes: Array<Outcome> = []
+  readonly #Reference = reportingTo((_machine, _batch, outcome) => this.#outcomes.push(outcome))
   #reference: StateMachine | undefined
 
   #compare({ batches, services }: StateMachine, batch: Batch, own: Outcome): void {
     if (this.difference !== undefined) return
-    this.#reference ??= this.#makeReference(Array.from(services.values(), ({ service }) => service))
+    this.#reference ??= new this.#Reference(Array.from(services.values(), (one) => one.service), () => {}, () => {})
     if (batches > this.#reference.batches) this.#reference.apply(batch)
     const expected = this.#outcomes[batches - 1]
     if (expected === undefined) throw new Error(`a replica has applied batch ${batches} before the earlier ones`)
@@ -83,11 +83,6 @@ class Agreement {
       `the replicas of the test cluster differ in ${part}, after ${causeOf(batch)}. A handler may depend only on its ` +
         "state, its payload, Clock and Random: look for Date.now, Math.random, or a variable outside the state",
     )
-  }
-
-  #makeReference(services: ReadonlyArray<Compiled>): StateMachine {
-    const Reference = reportingTo((_machine, _batch, outcome) => this.#outcomes.push(outcome))
-    return new Reference(services, () => {}, () => {})
   }
 }
 
@@ -360,11 +355,8 @@ const startAll = Effect.fnUntraced(
       }
       const [name, number] = [`partition-${count}`, count++]
       started.set(name, yield* startCluster(name, program, links, { other, split }, number))
-      const [source, spare] = [
-        Context.get(other(cluster), ReplicatedClient),
-        Context.get(other(name), ReplicatedClient),
-      ]
-      const target = yield* beginSplit(source, spare, at)
+      const source = Context.get(other(cluster), ReplicatedClient)
+      const target = yield* beginSplit(source, Context.get(other(name), ReplicatedClient), at)
       yield* Effect.retry(awaitSplit(source, target), {
         while: (error) => error._tag === "Unavailable" && !error.isClosed,
       })
