@@ -70,6 +70,8 @@ export const make: (
       call: sortingKeys(all),
       query: (procedure, consistency) => (consistency === "stale" ? one : all).query(procedure, consistency),
       status: guard.marked(each.status),
+      // Such a cluster has none, and the client of one would lack the overrides above.
+      partitions: undefined,
     }
   },
 )
