@@ -19,6 +19,7 @@ import { Partitions } from "../../services/partitions/contract.ts"
 import { contractOf } from "../../services/partitions/letters.ts"
 import { Members, type MembersService } from "../membership/Members.ts"
 import type { Services } from "../services.ts"
+import { makeHandOver, preferredLeaders } from "./balance.ts"
 import { carry } from "./courier.ts"
 import { clientAt, type Duty } from "./duty.ts"
 import { copyAndCut, sweep } from "./split.ts"
@@ -26,6 +27,7 @@ import { copyAndCut, sweep } from "./split.ts"
 interface Leading extends Duty {
   readonly members: MembersService
   readonly actors: ReadonlyArray<ReturnType<typeof contractOf>>
+  readonly handOver: ReturnType<typeof makeHandOver>
 }
 
 interface Task {
@@ -75,6 +77,11 @@ function* tasksOf(duty: Leading, { own: owned, restoreIndex, state }: Ownership)
     }
   }
   yield { what: "announce its members", given: [self.version], run: trackMembers(duty, self) }
+  const preferred = preferredLeaders(directory).get(self.number)
+  // A new leader would begin a split's copy again.
+  if (preferred !== undefined && split === null) {
+    yield { what: "hand over", given: [preferred.node], run: duty.handOver(preferred.node) }
+  }
   for (const other of directory.filter((other) => other !== self)) {
     const [{ id, number }, range] = [other, rangeAt(directory, other.from)]
     yield { what: `reach partition ${number}`, given: [id, self.version], run: greet(duty, other) }
@@ -120,12 +127,13 @@ const lead = Effect.fnUntraced(function* (duty: Leading) {
 export const run = Effect.fnUntraced(function* (services: Services) {
   const { partition: local } = yield* Replica
   if (!(local instanceof LocalPartition)) return
-  const [members, { leaderChanges }, own] = [yield* Members, yield* ReplicatedLog, yield* Partitions.client]
+  const [members, log, own] = [yield* Members, yield* ReplicatedLog, yield* Partitions.client]
   const partitions = (yield* ReplicatedClient).partitions ?? violated("the client of a node knows no partitions")
   const actors = services.filter(placementOf).map(({ name }) => contractOf(name))
-  const duty = { local, partitions, own, members, actors }
+  const handOver = makeHandOver(members.self.id, partitions.home, log)
+  const duty = { local, partitions, own, members, actors, handOver }
   yield* Effect.forkScoped(Stream.runForEach(local.changes, () => Effect.sync(() => inform(duty))))
-  yield* leaderChanges.pipe(
+  yield* log.leaderChanges.pipe(
     Stream.map(Option.contains(members.self.id)),
     Stream.changes,
     Stream.switchMap((leads) => leads ? Stream.fromEffect(lead(duty)) : Stream.empty),
