@@ -6,10 +6,12 @@ import process from "node:process"
 import { ReplicatedClient, WebSocketClient } from "../../src/mod.ts"
 import { first, fourth, second, third } from "../partitions/fixture.ts"
 import { eventually, nginx, urlAt } from "../serve/network/nginx.ts"
+import { useBrowser } from "../trace/browser.ts"
 import { Account } from "./bank.ts"
 import { command } from "./inProcess.ts"
 import { freePorts, run, temporaryDirectory } from "./program.ts"
 
+const open = useBrowser()
 const bank = new URL("bank.ts", import.meta.url).pathname
 const [token, operatorToken] = ["correct horse battery staple", "the operator's battery staple"]
 const env = { SYNOD_TOKEN: token, SYNOD_OPERATOR_TOKEN: operatorToken }
@@ -148,4 +150,10 @@ it("an interrupted start or split goes on, and a missing partition shows", async
     expect(process.exitCode).toBe(1)
     process.exitCode = 0
   }
+  const { page } = await open(new URL(`http://${addressOf(2)}/console`))
+  await page.getByLabel("Token").fill(operatorToken)
+  await page.keyboard.press("Enter")
+  await page.getByText("Members of partition 2").waitFor()
+  await expect.poll(() => page.locator("#partitions .badge").allTextContents(), { timeout: 60_000 })
+    .toEqual(["serving", "missing", "serving"])
 })

@@ -13,12 +13,13 @@ import * as editor from "./page/Editor.ts"
 import * as grid from "./page/grid.ts"
 import * as main from "./page/main.ts"
 import * as members from "./page/members.ts"
+import * as partitions from "./page/partitions.ts"
 import * as plots from "./page/Plots.ts"
 import * as text from "./page/text.ts"
 import { style } from "./style.ts"
 
 const script = scriptOf(
-  [dom, text, api, members, plots, grid, editor, browser, main],
+  [dom, text, api, members, plots, partitions, grid, editor, browser, main],
   "new ConsolePage(document.body.dataset.root, window).start()",
 )
 
@@ -48,9 +49,15 @@ ${Object.keys(figures).map((name) => `<path id="${name}-line"/>`).join("")}</svg
 </div>
 </figure>`
 
-const overview = `<div id="overview" class="stack">
+const overview = `<div id="notes" class="stack"></div>
+<section id="deployment" class="card" hidden><h2 class="bar">Partitions</h2>
+<div class="scroll" tabindex="0"><table aria-label="Partitions">
+<thead><tr><th>${partitions.columns().join("<th>")}</thead><tbody id="partitions"></tbody>
+</table></div>
+</section>
+<div id="overview" class="stack">
 <section class="card">
-<h2 class="bar">Members</h2>
+<h2 id="members-title" class="bar">Members</h2>
 <div class="scroll"><table aria-label="Members">
 <thead><tr><th>Node<th>Role<th class="number" title="Decided slots that the node has yet to apply">Lag<th class="number wide">Applied<th class="number wide">Disk<th>Version</thead>
 <tbody id="members"></tbody>

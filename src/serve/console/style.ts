@@ -50,6 +50,8 @@ caption { padding: 3rem; border-top: 1px solid var(--rule); color: var(--faint) 
 .number { text-align: right }
 
 #sign-in { width: min(26rem, 100%); margin: 2rem auto; padding: 1.5rem; gap: 0.75rem }
+#deployment table { white-space: nowrap }
+#deployment :is(th, td):nth-child(n + 6) { text-align: right }
 #overview { grid-template-columns: 3fr 2fr }
 #overview details, #page .bar, #state { border-top: 1px solid var(--rule) }
 #members small { display: block }

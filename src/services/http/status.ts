@@ -6,6 +6,7 @@
 import { Context, Effect, Result, Schema, Struct } from "effect"
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
 import { Progress, type Status, Traffic } from "../../replicated/wire/Status.ts"
+import { Summary } from "../partitions/survey.ts"
 
 const NodeStatus = Schema.Struct({
   leader: Schema.NullOr(Schema.String),
@@ -26,6 +27,9 @@ export const ClusterStatus = Schema.Struct({
   cluster: Schema.optionalKey(Schema.String),
   protocol: Schema.optionalKey(Schema.String),
   answeredBy: Schema.optionalKey(Schema.String),
+  /** Absent if the cluster is the only partition, and has no split to report. `nodes` are those of `partition`. */
+  partitions: Schema.optionalKey(Schema.Array(Summary)),
+  partition: Schema.optionalKey(Schema.Natural),
   nodes: Schema.Array(
     Schema.Struct({ node: Schema.String, address: Schema.String, status: Schema.NullOr(NodeStatus) }),
   ),
@@ -33,7 +37,7 @@ export const ClusterStatus = Schema.Struct({
 export type ClusterStatus = typeof ClusterStatus.Type
 
 /** The nodes of a cluster, with the answers that they have just given. */
-export interface Survey {
+export interface Survey extends Pick<ClusterStatus, "partition" | "partitions"> {
   readonly cluster?: string
   readonly protocol?: string
   /** The node that has asked them. */

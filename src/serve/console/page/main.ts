@@ -8,11 +8,12 @@ import { type Answer, Api, needsToken } from "./Api.ts"
 import { Browser } from "./Browser.ts"
 import { byId, on, show, type Window } from "./dom.ts"
 import { badge, showMembers } from "./members.ts"
+import { showPartitions, withLoad } from "./partitions.ts"
 import { Plots } from "./Plots.ts"
 import { plain, timeOfDay } from "./text.ts"
 
 export class ConsolePage {
-  private latest: { readonly nodes: ClusterStatus["nodes"]; readonly time: string } | undefined
+  private latest: Required<Pick<ClusterStatus, "nodes" | "partitions">> & { readonly time: string } | undefined
   /** Resolves when the next token is entered. */
   private entered = Promise.withResolvers<void>()
   private readonly plots = new Plots()
@@ -74,15 +75,18 @@ export class ConsolePage {
     return answer
   }
 
-  private showStatus({ answeredBy, cluster, nodes, protocol }: ClusterStatus): void {
-    this.latest = { nodes, time: timeOfDay() }
+  private showStatus({ answeredBy, cluster, nodes, partition, partitions = [], protocol }: ClusterStatus): void {
+    showPartitions(withLoad(this.latest?.partitions ?? partitions, partitions))
+    show("members-title", partition === undefined ? "Members" : `Members of partition ${partition}`)
+    this.latest = { nodes, partitions, time: timeOfDay() }
     show("cluster", plain(`cluster ${cluster} · ${protocol} · seen from ${answeredBy}`))
     show("pulse", badge("good", `as of ${this.latest.time}`))
     show("outage")
     showMembers(nodes, true)
     // The leader answers nearly all calls. Without its figures, a busy cluster would look idle.
     const isLeaderRead = nodes.some(({ node, status }) => status?.leader === node && status.traffic !== null)
-    this.plots.add(isLeaderRead ? nodes.flatMap(({ status }) => status?.traffic ? [status.traffic] : []) : [])
+    const own = isLeaderRead ? nodes.flatMap(({ status }) => status?.traffic ? [status.traffic] : []) : []
+    this.plots.add(partitions.length > 1 ? partitions.flatMap(({ traffic }) => traffic) : own)
   }
 
   private showOutage(detail: string): void {
@@ -90,6 +94,7 @@ export class ConsolePage {
     show("pulse", badge("bad", "no contact"))
     show("outage", plain(`No status${since}: ${detail}. This page keeps trying. Every other node has a console too.`))
     if (this.latest !== undefined) showMembers(this.latest.nodes, false)
+    showPartitions([])
     this.plots.add([])
     this.browser.expire()
   }

@@ -4,15 +4,16 @@
  * @module
  */
 import type { Summary } from "../../../services/partitions/survey.ts"
+import { byId, make, show } from "./dom.ts"
+import { badge } from "./members.ts"
 import { sampleBetween } from "./Plots.ts"
-import { sizeInWords, whole } from "./text.ts"
+import { plain, sizeInWords, whole } from "./text.ts"
 
 type Loaded = Omit<Summary, "traffic"> & { readonly callsPerSecond: number | undefined }
 
 export const withLoad = (before: ReadonlyArray<Summary>, after: ReadonlyArray<Summary>): ReadonlyArray<Loaded> =>
   after.map(({ traffic, ...rest }) => {
-    const earlier = before.flatMap((old) => old.number === rest.number ? old.traffic : [])
-    const { perSecond } = sampleBetween(earlier, traffic)
+    const { perSecond } = sampleBetween(before.flatMap((old) => old.traffic), traffic)
     return { ...rest, callsPerSecond: perSecond && Math.round(perSecond) }
   })
 
@@ -31,3 +32,13 @@ export const cellsOf = (one: Loaded): ReadonlyArray<string> => [
 
 export const notesOf = ({ notes, number }: Pick<Summary, "notes" | "number">): ReadonlyArray<string> =>
   notes.map((note) => `Partition ${number} ${note}`)
+
+export const showPartitions = (all: ReadonlyArray<Loaded>): void => {
+  byId("deployment").hidden = all.length === 0
+  const rows = all.map((one) => {
+    const tone = one.state !== "serving" ? "bad" : one.answering < one.members ? "wary" : "good"
+    return make("tr", {}, ...cellsOf(one).map((cell, at) => make("td", {}, at === 1 ? badge(tone, cell) : plain(cell))))
+  })
+  show("partitions", ...rows)
+  show("notes", ...all.flatMap(notesOf).map((note) => make("p", { class: "note wary" }, plain(note))))
+}
