@@ -18,7 +18,7 @@ import { type Costs, simulate } from "../partitions/simulated.ts"
 /** Calls are per partition and load. */
 const efforts = {
   full: { calls: 20_000, most: 64, simulatedCalls: 1000, rows: 1_000_000, calmMs: 15_000 },
-  quick: { calls: 3000, most: 64, simulatedCalls: 100, rows: 50_000, calmMs: 2000 },
+  quick: { calls: 3000, most: 16, simulatedCalls: 1000, rows: 50_000, calmMs: 2000 },
 } as const satisfies Record<Effort, unknown>
 
 type Rates = ReadonlyArray<ReadonlyArray<number>>
