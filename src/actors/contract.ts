@@ -31,6 +31,7 @@ export interface Contract {
   readonly messages: <A>(key: ActorKey, use: (message: Message) => A) => Record<string, (payload: unknown) => A>
   readonly addressOf: (key: ActorKey) => Address
   readonly bucketOf: (key: ActorKey) => number
+  readonly partitionKey: ((key: ActorKey) => unknown) | undefined
 }
 
 const contracts = new WeakMap<object, Contract>()
@@ -83,7 +84,7 @@ const erased = (name: string, options: Options<ActorKey, Rpc.Any>): Contract => 
   }
   const messages: Contract["messages"] = (key, use) =>
     Record.map(procedures, (rpc) => (payload) => use({ to: addressOf(key), rpc, key, payload }))
-  return { name, keys, rpcs, messages, addressOf, bucketOf }
+  return { name, keys, rpcs, messages, addressOf, bucketOf, partitionKey }
 }
 
 /** Makes a contract. */

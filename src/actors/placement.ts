@@ -22,7 +22,7 @@ const madeUp: { readonly [Type in Field["type"]]: ReadonlyArray<Part> } = {
 
 const partsOf = (key: Key): ReadonlyArray<Part> => typeof key === "object" ? key : [key]
 
-export const placementOf = ({ bucketOf, keys }: Contract): Placement => {
+export const placementOf = ({ bucketOf, keys, partitionKey }: Contract): Placement => {
   const bucketOfKey = (json: string) => bucketOf(JSON.parse(json))
   const ofSystem = (table: string | undefined, [first, second]: ReadonlyArray<Part>, row: unknown): number => {
     switch (table) {
@@ -40,6 +40,7 @@ export const placementOf = ({ bucketOf, keys }: Contract): Placement => {
   }
   return {
     bucketOfKey,
+    source: partitionKey?.toString(),
     bucketOfRow: ([table, inner], key, row) =>
       table === "system" ? ofSystem(inner, partsOf(key), row) : bucketOf(keys.fromParts(partsOf(key))),
     sampleKeys: (state) => {

@@ -18,8 +18,9 @@ const rpcs = RpcGroup.make(
   Rpc.make("Balance", { success: Schema.Int }).annotate(ReadOnly, true),
 )
 
-export const contractWith = (partitionKey = (key: string) => key, name = "Purse") =>
-  Actor.make(name, { key: Schema.String, rpcs, partitionKey })
+/** A change within a helper does not show in the source of the partition key. */
+export const contractWith = (homeOf = (key: string) => key, name = "Purse") =>
+  Actor.make(name, { key: Schema.String, rpcs, partitionKey: (key) => homeOf(key) })
 
 export const Purse = contractWith()
 

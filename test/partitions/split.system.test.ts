@@ -148,17 +148,24 @@ inCluster("a cluster that is not spare gets no actors", function* () {
   expect((yield* Effect.flip(beginSplit(yield* ReplicatedClient, other))).message).toContain("are not spare")
 }, { others: { other: { services: [accounts()] } } })
 
-inCluster("after a split, a version with another partition key is refused, and loses nothing", function* () {
-  const account = (yield* Account.client)(fourth)
-  yield* Effect.all([account.Add({ amount: 5 }), account.Remind({ text: "timer", afterMs: 1000 })])
-  yield* deployAll(
-    accounts(Actor.make("Account", { key: Schema.String, rpcs, partitionKey: (key) => key.toLowerCase() })),
-  )
-  yield* Effect.sleep("5 seconds")
-  expect((yield* Effect.flip(account.Balance())).message).toContain("another partitionKey")
-  yield* Effect.andThen(deployAll(accounts()), Effect.sleep("5 seconds"))
-  expect([yield* account.Balance(), yield* account.Heard()]).toEqual([5, ["timer"]])
-}, { partitions: 2 })
+const changes = {
+  "moves all actors": (key: string) => key.length,
+  "moves one actor that is no sample": (key: string) => key === fourth ? first : key,
+}
+
+for (const [change, partitionKey] of Object.entries(changes)) {
+  inCluster(`after a split, a version that ${change} is refused, and loses nothing`, function* () {
+    const account = (yield* Account.client)(fourth)
+    yield* Effect.all([account.Add({ amount: 5 }), account.Remind({ text: "timer", afterMs: 1000 })])
+    yield* deployAll(
+      accounts(Actor.make("Account", { key: Schema.String, rpcs, partitionKey })),
+    )
+    yield* Effect.sleep("5 seconds")
+    expect((yield* Effect.flip(account.Balance())).message).toContain("another partitionKey")
+    yield* Effect.andThen(deployAll(accounts()), Effect.sleep("5 seconds"))
+    expect([yield* account.Balance(), yield* account.Heard()]).toEqual([5, ["timer"]])
+  }, { partitions: 2 })
+}
 
 inCluster("a type that is deployed after a split spreads over the partitions, and migrates in each", function* () {
   const Note = Actor.make("Note", {

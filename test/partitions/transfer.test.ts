@@ -6,6 +6,7 @@ import { RpcGroup } from "effect/rpc"
 import { knobs } from "../../src/internal/knobs.ts"
 import { bucketOf } from "../../src/model/Partition.ts"
 import { reachOf } from "../../src/replicated/machine/InnerCalls.ts"
+import { outlineOf } from "../../src/replicated/machine/partitions/Ownership.ts"
 import { Transfer } from "../../src/replicated/machine/partitions/Transfer.ts"
 import { compile } from "../../src/replicated/machine/Procedure.ts"
 import { tablesWithin } from "../../src/replicated/machine/stored/moves.ts"
@@ -173,4 +174,17 @@ it("what would cross partitions is refused with one partition too", () => {
   )
   expect(() => reachOf(plain, [plain, compile(server), compile(Queues)])).toThrow("may live in other partitions")
   expect(() => Actor.implement(Account, { unique: {} } as never)).toThrow("would cross partitions")
+})
+
+it("a partition key may be renamed and formatted, but gain no special case", () => {
+  const same = [
+    '({ team }) => team + "x"',
+    "(key)=>key.team+'x'",
+    'partitionKey(k) { // it\'s 1\n return (k.team + "x"); }',
+  ]
+  const others = ['(k) => k.team + "y"', '(k) => homeOf(k.team) + "x"', '(k) => (homes[k.team] ?? k.team) + "x"']
+  expect([same, [...same, ...others]].map((all) => new Set(all.map((source) => outlineOf(source))).size)).toEqual([
+    1,
+    4,
+  ])
 })

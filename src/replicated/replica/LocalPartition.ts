@@ -57,7 +57,11 @@ export class LocalPartition {
     return this.machine.services.values().flatMap(({ service: { name, placement } }) => {
       if (placement === undefined) return []
       const keys = placement.sampleKeys(this.machine.records.get(name)?.data.stored)
-      return [{ service: name, keys: keys.map((key) => [key, placement.bucketOfKey(key)] as const) }]
+      return [{
+        service: name,
+        source: placement.source,
+        keys: keys.map((key) => [key, placement.bucketOfKey(key)] as const),
+      }]
     }).toArray()
   }
 

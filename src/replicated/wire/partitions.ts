@@ -31,7 +31,12 @@ export type Moved = typeof Moved.Type
 
 /** For each type of actor, some keys as JSON, with their buckets. They show if a deploy has changed a partition key. */
 export const Samples = Schema.Array(
-  Schema.Struct({ service: Schema.String, keys: Schema.Array(Schema.Tuple([Schema.String, Bucket])) }),
+  Schema.Struct({
+    service: Schema.String,
+    keys: Schema.Array(Schema.Tuple([Schema.String, Bucket])),
+    /** The source of its `partitionKey`, if it has one. */
+    source: Schema.optional(Schema.String),
+  }),
 )
 export type Samples = typeof Samples.Type
 

@@ -24,13 +24,25 @@ const frozen = pause("its actor is moving to another partition")
 const held = pause("the partitions are taking a backup")
 const unsampled = pause("this partition is registering a new type of actor")
 
+/**
+ * The literals, operators and calls of a function. Samples would miss a special case for one key, but it shows here. Names,
+ * comments and layout do not count.
+ */
+export const outlineOf = (source = ""): string => {
+  const tokens =
+    /\/\/.*|\/\*[^]*?\*\/|=>|^[\w\s]*\(|\breturn\s*|(["'])((?:\\.|.)*?)\1|(\b\d+|[-+*/%<>!?&|^[]|==|(?<=\w)\()/g
+  return Array.from(source.matchAll(tokens), ([, , text, other]) => text ?? other ?? []).flat().join(" ")
+}
+
 /** Why this version of a service would look for its actors in other partitions than theirs; `undefined` if it would not. */
 export const misplacementOf = ({ name, placement }: Compiled, samples: Wire.Samples): string | undefined => {
   const sampled = samples.find(({ service }) => service === name)
-  const lost = sampled?.keys.find(([key, bucket]) => placement?.bucketOfKey(key) !== bucket)
-  return lost &&
-    `this version gives "${name}" another partitionKey, so it would not find its actors. That cannot change after a ` +
-      "split. The data is kept: go back to the earlier partitionKey"
+  if (sampled === undefined) return undefined
+  const isSame = outlineOf(sampled.source) === outlineOf(placement?.source) &&
+    sampled.keys.every(([key, bucket]) => placement?.bucketOfKey(key) === bucket)
+  if (isSame) return undefined
+  return `this version gives "${name}" another partitionKey, so it might not find its actors. That cannot change after a ` +
+    `split. The data is kept: go back to the earlier partitionKey, which was ${sampled.source ?? "left out"}`
 }
 
 /** What a partition owns, in one state of its log. */

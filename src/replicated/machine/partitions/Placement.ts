@@ -25,6 +25,8 @@ export interface Placement {
   readonly bucketOfRow: (path: ReadonlyArray<string>, key: Key, row: Stored) => number
   /** The key is that of an actor, as JSON. */
   readonly bucketOfKey: (key: string) => number
+  /** The source of the function that gives partition keys, if there is one. */
+  readonly source: string | undefined
   /** Some keys of this state, and some made-up ones. */
   readonly sampleKeys: (state: Stored | undefined) => ReadonlyArray<string>
 }
