@@ -14,10 +14,14 @@ import type { Decided } from "../../protocols/log/Engine.ts"
 import * as Rows from "../../replicated/client/Rows.ts"
 import { inSlices } from "../../replicated/replica/core.ts"
 import { maxRows } from "../../replicated/wire/rows.ts"
+import { read } from "../../serve/backup/Reader.ts"
+import { download } from "../backup.ts"
+import { atOneCut } from "../backup/cut.ts"
 import { fetchBackup } from "../backup/fetch.ts"
-import { decidedOf, holdsCalls, open, ownProgram, temporaryStores } from "../backup/open.ts"
+import { decidedOf, holdsCalls, open, ownProgram, partitionsIn, temporaryStores } from "../backup/open.ts"
 import type { Until } from "../backup/Until.ts"
 import type { ClusterAccess } from "../cluster.ts"
+import { allPartitions, hasSplit, isPartial, onlyOne } from "../deployment.ts"
 import { printError, printNotice, showProgress } from "../output.ts"
 import { standardOutput } from "../pipes.ts"
 import { Columns } from "./csv.ts"
@@ -68,9 +72,10 @@ const write = Effect.fnUntraced(function* (extract: Extract, { format }: Options
 }, Effect.scoped)
 
 const extract = Effect.fnUntraced(
-  function* (decided: Decided, table: string, form: Form) {
+  function* (all: ReadonlyArray<Decided>, table: string, form: Form) {
+    const backups = yield* Effect.forEach(all, (decided) => Effect.zip(Effect.succeed(decided), temporaryStores()))
     yield* showProgress("opening the backup")
-    const work = inSlices(extracting(yield* ownProgram, decided, yield* temporaryStores(), table, form), rest)
+    const work = inSlices(extracting(yield* ownProgram, backups, table, form), rest)
     const found = yield* Effect.ensuring(work, showProgress(""))
     if (found.calls > 0) {
       const calls = counted(found.calls, "logged call")
@@ -91,29 +96,35 @@ const noticeOf = (migrations: ReadonlyArray<string>): string => {
 /** Exports from a backup of any kind. */
 export const ofBackup = Effect.fnUntraced(function* (options: Options, from: string, until: Until | undefined) {
   const explained = Effect.mapError((problem: string) => failed(`"${from}": ${problem}`))
-  const backup = yield* explained(open(from, until))
-  if (!options.hasSameHandlers && holdsCalls(backup)) {
+  const backups = yield* explained(Effect.flatMap(partitionsIn(from), Effect.forEach((one) => open(from, until, one))))
+  if (!options.hasSameHandlers && backups.some(holdsCalls)) {
     return yield* failed(
       `"${from}" holds calls that this program will run again, so other handlers would give wrong rows. Use the version ` +
         "of the services that answered those calls, and pass --same-handlers (docs/many-leaders.md#backups)",
     )
   }
-  const found = yield* extract(yield* explained(decidedOf(backup)), options.table, "present")
+  const found = yield* extract(yield* explained(Effect.forEach(backups, decidedOf)), options.table, "present")
+  if (isPartial(found.partitions)) yield* printError(onlyOne)
   if (found.storedAfter !== undefined) yield* printError(noticeOf(found.storedAfter))
   yield* write(found, options, [])
 }, Effect.scoped)
 
-/** Exports from the running cluster. Two pages may show two states, so a larger table comes from a fresh backup. */
+/** Exports from the running cluster. Two pages may show two states, so all but a small table of one cluster come from a backup. */
 export const ofCluster = Effect.fnUntraced(function* (options: Options, access: ClusterAccess) {
   const table = yield* Rows.open(options.table)
   const { rows: size, schema } = yield* table.describe
   const { names } = Shape.of(schema)
-  const page = size <= maxRows ? yield* table.list({ limit: maxRows }) : undefined
+  const isWhole = (yield* allPartitions).length === 0
+  const page = isWhole && size <= maxRows ? yield* table.list({ limit: maxRows }) : undefined
   if (
     page !== undefined && page.next === undefined && page.rows.every((one) => !("problem" in one || "stored" in one))
   ) {
     return yield* write({ size: page.rows.length, rows: page.rows.map(({ row }) => row) }, options, names)
   }
-  const { decided } = yield* Effect.mapError(fetchBackup(access), failed)
-  yield* write(yield* extract(decided, options.table, "stored"), options, names)
+  const backups = isWhole
+    ? [yield* Effect.mapError(fetchBackup(access), failed)]
+    : yield* Effect.mapError(atOneCut(access, ({ url }, how) => read(download(url, how))), failed)
+  const found = yield* extract(backups.map(({ decided }) => decided), options.table, "stored")
+  if (isPartial(found.partitions)) return yield* failed(hasSplit)
+  yield* write(found, options, names)
 }, Effect.scoped)

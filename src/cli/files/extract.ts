@@ -6,13 +6,15 @@
 import { Iterable, Result, type Schema } from "effect"
 import { knobs } from "../../internal/knobs.ts"
 import { messageOf } from "../../internal/messageOf.ts"
+import { contains } from "../../model/Partition.ts"
 import type { RowStores } from "../../model/RowStore.ts"
 import { partAt } from "../../model/storable/Storable.ts"
+import { compare, type Key } from "../../model/table/Key.ts"
 import { Rows, type Stored } from "../../model/table/Rows.ts"
 import type { Decided } from "../../protocols/log/Engine.ts"
 import { replay } from "../../replicated/machine/deploy/preflight.ts"
 import { storedStateOf } from "../../replicated/machine/deploy/Upkeep.ts"
-import { tablesOf } from "../../replicated/machine/operator/NamedTable.ts"
+import { type NamedTable, tablesOf } from "../../replicated/machine/operator/NamedTable.ts"
 import type { Compiled } from "../../replicated/machine/Procedure.ts"
 import { StoredTables, tablesIn, tooLarge } from "../../replicated/machine/rows/StoredTables.ts"
 import type { OwnPartition } from "../../replicated/machine/Service.ts"
@@ -97,34 +99,86 @@ const storedIn = ({ records }: StateMachine) =>
     ) => [[service, ...path.filter((name) => name !== untransformed)].join("."), { rows, service }]),
   )
 
-const tableIn = (machine: StateMachine, table: string, form: Form): Extract => {
+/** What one partition has of a table. */
+interface Share extends Omit<Extract, "rows"> {
+  readonly entries: Iterable<readonly [Key, Schema.Json]>
+}
+
+/** Leaves out the rows that a split has moved, and not swept yet. */
+const ownedIn = ({ ownership, services }: StateMachine, rows: Rows, named: NamedTable | undefined) => {
+  const entries = { [Symbol.iterator]: () => Iterator.from(rows.entries()) }
+  const own = ownership?.own
+  if (!own?.isSweeping) return { entries, size: rows.size }
+  if (named === undefined) throw new Error(`the backup was made during a split. ${ownProgram}`)
+  const placement = services.get(named.service)?.service.placement
+  const owned = Iterable.filter(
+    entries,
+    ([key, row]) => !placement || contains(own, placement.bucketOfRow(named.storedPath, key, row.stored)),
+  )
+  return { entries: owned, size: Iterable.size(owned) }
+}
+
+/** Services without keys live in the first partition. */
+const mayHold = ({ ownership }: StateMachine, table: string): boolean =>
+  !ownership?.own?.from || ownership.state.samples.some(({ service }) => table.startsWith(`${service}.`))
+
+const shareIn = (machine: StateMachine, table: string, form: Form): Share | undefined => {
   const [{ records }, stored] = [machine, storedIn(machine)]
   const own = ownTable(machine, table, form)
   const found = own?.isMigrated ? undefined : stored.get(table)
   const rows = found?.rows ?? (own && partAt(own.state.inUse.stored, own.named.storedPath))
-  if (!isRows(rows, "Table")) {
-    throw new Error(
-      `the backup has no table "${table}". It has ${[...stored.keys()].join(", ") || "none"}. ` +
-        "A table that was never written is known only to the program that has its service",
-    )
-  }
-  const { header, outdated, size } = rows
+  if (!isRows(rows, "Table") || !mayHold(machine, table)) return undefined
+  const [{ header, outdated }, { entries, size }] = [rows, ownedIn(machine, rows, own?.named)]
   if (own === undefined && outdated > 0) {
     throw new Error(`the migration "${header.migrations.at(-1)}" has not reached all rows. ${ownProgram}`)
   }
   return {
     size,
     storedAfter: own?.isPresent ? undefined : found && records.get(found.service)?.data.migrations,
-    rows: Iterable.map({ [Symbol.iterator]: () => Iterator.from(rows.entries()) }, ([key, row]) => {
-      if (row.version === header.migrations.length && !needsSchema(row.stored)) return toJson(row.stored)
+    entries: Iterable.map(entries, ([key, row]) => {
+      if (row.version === header.migrations.length && !needsSchema(row.stored)) return [key, toJson(row.stored)]
       if (own === undefined) throw new Error(`the Schema transforms a collection within its rows. ${ownProgram}`)
       const { named, named: { codec }, state: { reader } } = own
       const pair = Result.getOrThrowWith(
         codec.decode(key, row, header, reader),
         (fault) => new Error(codec.describe(fault)),
       )
-      return needsSchema(pair.stored) ? named.encode(pair.value) : toJson(pair.stored)
+      return [key, needsSchema(pair.stored) ? named.encode(pair.value) : toJson(pair.stored)]
     }),
+  }
+}
+
+/** The rows of all partitions, in the order of their keys. */
+function* interleaved(shares: ReadonlyArray<Share>): Generator<Schema.Json> {
+  const heads = new Map<Iterator<readonly [Key, Schema.Json]>, readonly [Key, Schema.Json]>()
+  const pull = (rest: Iterator<readonly [Key, Schema.Json]>) => {
+    const step = rest.next()
+    return step.done ? heads.delete(rest) : heads.set(rest, step.value)
+  }
+  for (const { entries } of shares) pull(Iterator.from(entries))
+  while (heads.size > 0) {
+    const [rest, [, row]] = heads.entries().reduce((a, b) => compare(a[1][0], b[1][0]) <= 0 ? a : b)
+    yield row
+    pull(rest)
+  }
+}
+
+const tableIn = (machines: ReadonlyArray<StateMachine>, table: string, form: Form): Extract => {
+  const shares = machines.flatMap((machine) => shareIn(machine, table, form) ?? [])
+  if (shares.length === 0) {
+    const names = new Set(machines.flatMap((machine) => [...storedIn(machine).keys()]))
+    throw new Error(
+      `the backup has no table "${table}". It has ${[...names].join(", ") || "none"}. ` +
+        "A table that was never written is known only to the program that has its service",
+    )
+  }
+  if (new Set(shares.map(({ storedAfter }) => JSON.stringify(storedAfter))).size > 1) {
+    throw new Error("the partitions have had different migrations. Export when all of them run the same version")
+  }
+  return {
+    size: shares.reduce((sum, { size }) => sum + size, 0),
+    storedAfter: shares[0]?.storedAfter,
+    rows: { [Symbol.iterator]: () => interleaved(shares) },
   }
 }
 
@@ -163,12 +217,12 @@ export function* counting(
 /** Throws an error that says why it cannot. `calls` counts the commands, of an older Synod or of Mencius, that it has run. */
 export function* extracting(
   program: ReadonlyArray<Compiled>,
-  decided: Decided,
-  stores: RowStores,
+  backups: ReadonlyArray<readonly [Decided, RowStores]>,
   table: string,
   form: Form,
-): Work<Extract & { readonly calls: number }> {
-  const { calls, machine } = yield* opening(program, decided, stores, ownProgram)
-  if (machine.ownership?.own !== undefined) throw new Error("it would cover only one of several partitions")
-  return { ...tableIn(machine, table, form), calls }
+): Work<Extract & { readonly calls: number; readonly partitions: ReadonlyArray<OwnPartition | undefined> }> {
+  const opened = []
+  for (const [decided, stores] of backups) opened.push(yield* opening(program, decided, stores, ownProgram))
+  const [machines, calls] = [opened.map(({ machine }) => machine), opened.reduce((sum, { calls }) => sum + calls, 0)]
+  return { ...tableIn(machines, table, form), calls, partitions: machines.map(({ ownership }) => ownership?.own) }
 }

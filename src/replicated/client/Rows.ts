@@ -3,57 +3,15 @@
  *
  * @module
  */
-import { Effect, Schema } from "effect"
-import type { Exit } from "../wire/messages.ts"
+import { Effect } from "effect"
 import * as Wire from "../wire/rows.ts"
 import { procedures, RowsRefused } from "../wire/rows.ts"
-import { saysNoProcedure, saysNoService } from "../wire/wording.ts"
-import type { CallError, QueryError } from "./errors.ts"
+import { each } from "./partitions/each.ts"
+import { spread, sum } from "./partitions/tables.ts"
+import { query, type Read, type RemoteTable, tableAt } from "./RemoteTable.ts"
 import { ReplicatedClient } from "./ReplicatedClient.ts"
 
-type Read<A, R = never> = Effect.Effect<A, RowsRefused | QueryError, R>
-type Change<A> = Effect.Effect<A, RowsRefused | CallError>
-
-/** One table of a running cluster. Reads are linearizable, and a change takes effect once. */
-export interface RemoteTable {
-  readonly describe: Read<Wire.Description>
-  readonly list: (selection: Wire.Selection) => Read<Wire.Page>
-  readonly get: (asked: { readonly key: string }) => Read<Wire.Found>
-  readonly check: (batch: Wire.Batch) => Read<Wire.Checked>
-  readonly put: (put: Wire.Put) => Change<Wire.Changed>
-  readonly delete: (asked: Wire.Delete) => Change<Wire.Changed>
-  readonly write: (batch: Wire.Batch) => Change<Wire.Written>
-}
-
-const tooOld = "the leader is too old to show or change rows: upgrade every node first (see synod status)"
-
-const explained = <E extends CallError>(error: E): E | RowsRefused => {
-  if (error._tag !== "Rejected" || error.reason === "KeyReused") return error
-  const { problem } = error
-  if ([Wire.noOperator, Wire.noWriteSets].includes(problem)) return new RowsRefused({ reason: "Unsupported", problem })
-  const isOld = saysNoProcedure(problem) || (saysNoService(problem) && problem.includes(Wire.directoryService))
-  return new RowsRefused(isOld ? { reason: "Unsupported", problem: tooOld } : { reason: "Invalid", problem })
-}
-
-const answerOf = <A, E extends CallError>(
-  success: Schema.Codec<A, unknown>,
-  asked: Effect.Effect<Exit, E>,
-): Effect.Effect<A, E | RowsRefused> =>
-  Effect.flatMap(Effect.mapError(asked, explained), (exit) => {
-    if (exit._tag === "Success") return Effect.succeed(Schema.decodeUnknownSync(success)(exit.value))
-    if (exit._tag === "Failure") return Effect.fail(Schema.decodeUnknownSync(RowsRefused)(exit.error))
-    return Effect.fail(
-      new RowsRefused({ reason: "Conflict", problem: `the code of the service has failed: ${exit.defect}` }),
-    )
-  })
-
-const query = <Payload extends Schema.Json, A>(
-  client: ReplicatedClient["Service"],
-  service: string,
-  { name: procedure, success }: Wire.Procedure<Payload, A>,
-  payload: Payload,
-): Read<A> =>
-  answerOf(success, Effect.map(client.query({ service, procedure, payload }, "linearizable"), ({ exit }) => exit))
+export type { RemoteTable }
 
 /** The leader's services, and their tables. */
 export const directory: Read<Wire.Directory, ReplicatedClient> = Effect.flatMap(
@@ -75,42 +33,42 @@ const missingTable = (table: string, services: Wire.Directory): RowsRefused => {
   return missing("table", table, all.map(({ name }) => name), unprotected.length > 0 ? unprotected : undefined)
 }
 
+const tablesOf = ({ home, name }: Wire.Directory[number]): Read<ReadonlyArray<Wire.TableInfo>, ReplicatedClient> => {
+  const own = ReplicatedClient.use((client) => query(client, name, procedures.tables, null))
+  return home !== "all" ? own : Effect.map(
+    each(() => own),
+    (all) => Array.from(Map.groupBy(all.flat(), ({ name }) => name).values(), (parts) => parts.reduce(sum)),
+  )
+}
+
 /** All tables and services. */
 export const tables: Read<Wire.Tables, ReplicatedClient> = Effect.gen(function* () {
-  const [client, services] = [yield* ReplicatedClient, yield* directory]
+  const services = yield* directory
   const readable = services.filter(({ problem, tables }) => problem === undefined && tables.length > 0)
-  const found = yield* Effect.forEach(readable, ({ name }) => query(client, name, procedures.tables, null), {
-    concurrency: 4,
-  })
+  const found = yield* Effect.forEach(readable, tablesOf, { concurrency: 4 })
   return { tables: found.flat(), services: services.map(({ home: _home, tables: _, ...service }) => service) }
 })
 
 /** Fails unless an operator can read this service. */
-export const checkService: (service: string) => Read<void, ReplicatedClient> = Effect.fnUntraced(function* (service) {
-  const names = (yield* directory).map(({ name }) => name)
-  if (!names.includes(service)) return yield* missing("service", service, names)
-})
+export const checkService: (service: string) => Read<Wire.Directory[number], ReplicatedClient> = Effect.fnUntraced(
+  function* (service) {
+    const services = yield* directory
+    return services.find(({ name }) => name === service) ??
+      (yield* missing("service", service, services.map(({ name }) => name)))
+  },
+)
 
 /** The state of a service outside its tables. */
 export const state: (service: string) => Read<Wire.Rest, ReplicatedClient> = Effect.fnUntraced(function* (service) {
-  yield* checkService(service)
-  return yield* query(yield* ReplicatedClient, service, procedures.state, null)
+  // Actors have all their data in tables, so any partition will do.
+  const routing = (yield* checkService(service)).home === "all" ? { isLocal: true } : {}
+  return yield* query(yield* ReplicatedClient, service, procedures.state, null, routing)
 })
 
 /** Finds a table by its name. */
 export const open: (table: string) => Read<RemoteTable, ReplicatedClient> = Effect.fnUntraced(function* (table) {
   const [client, services] = [yield* ReplicatedClient, yield* directory]
-  const service = services.find(({ tables }) => tables.some(({ name }) => name === table))?.name
+  const service = services.find(({ tables }) => tables.some(({ name }) => name === table))
   if (service === undefined) return yield* missingTable(table, services)
-  const call = <Payload extends Schema.Json, A>({ name, success }: Wire.Procedure<Payload, A>, payload: Payload) =>
-    answerOf(success, client.call({ service, procedure: name, payload }))
-  return {
-    describe: query(client, service, procedures.describe, { table }),
-    list: (selection) => query(client, service, procedures.list, { ...selection, table }),
-    get: (asked) => query(client, service, procedures.get, { ...asked, table }),
-    check: (batch) => query(client, service, procedures.check, { ...batch, table }),
-    put: (put) => call(procedures.put, { ...put, table }),
-    delete: (asked) => call(procedures.delete, { ...asked, table }),
-    write: (batch) => call(procedures.write, { ...batch, table }),
-  } satisfies RemoteTable
+  return service.home === "all" ? yield* spread(client, service.name, table) : tableAt(client, service.name, table)
 })

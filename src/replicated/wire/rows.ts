@@ -4,7 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
-import { Key } from "../../model/table/Key.ts"
+import { Cursor, Key } from "../../model/table/Key.ts"
 
 /** Where the routes begin. */
 export const root = "/v1/tables"
@@ -181,6 +181,10 @@ export const Directory = Schema.Array(
 )
 export type Directory = typeof Directory.Type
 
+/** A page. A partition adds the positions of the rows of actors, by which a client merges it with the others. */
+export const Listed = Schema.Struct({ ...Page.fields, positions: Schema.optionalKey(Schema.Array(Cursor)) })
+export type Listed = typeof Listed.Type
+
 /** One of the procedures. */
 export interface Procedure<Payload, Success> {
   readonly name: string
@@ -207,13 +211,17 @@ export const procedures = {
   tables: query("Tables", Schema.Null, Schema.Array(TableInfo)),
   state: query("State", Schema.Null, Rest),
   describe: query("Describe", ofTable({}), Description),
-  list: query("List", ofTable(Selection.fields), Page),
+  list: query("List", ofTable(Selection.fields), Listed),
   get: query("Get", ofTable({ key: Schema.String }), Found),
+  locate: query("Locate", ofTable({ rows: Batch.fields.rows }), Schema.Array(Schema.Natural)),
   check: query("Check", ofTable(Batch.fields), Checked),
   put: call("Put", ofTable(Put.fields), Changed),
   delete: call("Delete", ofTable(Delete.fields), Changed),
   write: call("Write", ofTable(Batch.fields), Written),
 }
+
+/** The refusal of a partition to judge or change the row of another. */
+export const notOwned = "the row belongs to another partition, which may have just taken it over: try again"
 
 /** The refusal of replicas that all propose. */
 export const noWriteSets =

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Layer, Option, Schema, Stream } from "effect"
+import { Clock, Effect, Layer, Option, Schema, Stream } from "effect"
 import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder"
 import type { HttpServerResponse } from "effect/http/HttpServerResponse"
 import { compiled } from "../../internal/compiled.ts"
@@ -145,6 +145,12 @@ const members = HttpApiBuilder.group(
 
 const noReplica = "this server has no replica whose data it could watch: ask a node"
 
+/** A node does not see the changes in other partitions, so there the version grows every second. */
+const nextTick = (after: number) =>
+  Effect.delay(Clock.currentTimeMillis, after < 0 ? 0 : "1 second").pipe(
+    Effect.map((nowMs) => ({ version: Math.max(Math.floor(nowMs), after + 1) })),
+  )
+
 const tables = ({ dataVersion }: Pick<ReplicaService, "dataVersion">) =>
   HttpApiBuilder.group(
     api,
@@ -157,7 +163,7 @@ const tables = ({ dataVersion }: Pick<ReplicaService, "dataVersion">) =>
         all: () => asClient(Rows.tables),
         state: ({ params }) => asClient(Rows.state(params.service)),
         version: Effect.fnUntraced(function* ({ params: { service }, query: { after = -1 } }) {
-          yield* asClient(Rows.checkService(service))
+          if ((yield* asClient(Rows.checkService(service))).home !== undefined) return yield* nextTick(after)
           if (dataVersion === undefined) return yield* new RowsRefused({ reason: "Unsupported", problem: noReplica })
           return { version: yield* dataVersion(service, after) }
         }),

@@ -12,7 +12,7 @@ import { Deployed } from "../../replicated/Deployed.ts"
 const extractOf = <S>({ bench }: Deployed<S>, by: "synod" | "its program", form: Form = "present") => {
   const program = by === "synod" ? [] : Array.from(bench.machine.services.values(), ({ service }) => service)
   const decided = { snapshot: { end: Slot.make(1), parts: bench.image }, slots: [] }
-  return finish(extracting(program, decided, new Stores(new MemoryEngine(Effect.void)), "S", form))
+  return finish(extracting(program, [[decided, new Stores(new MemoryEngine(Effect.void))]], "S", form))
 }
 
 const rowsOf = <S>(...args: Parameters<typeof extractOf<S>>) => [...extractOf(...args).rows]
@@ -57,7 +57,9 @@ it("moves a table out of the heap while it replays a long log", () => {
   })
   const engine = new MemoryEngine(Effect.void)
   const opened = vi.spyOn(engine, "open")
-  expect([...finish(extracting([], { snapshot, slots }, new Stores(engine), "S", "stored")).rows]).toEqual(service.json)
+  expect([...finish(extracting([], [[{ snapshot, slots }, new Stores(engine)]], "S", "stored")).rows]).toEqual(
+    service.json,
+  )
   expect(opened).toHaveBeenCalledOnce()
 })
 

@@ -12,10 +12,10 @@ import { compare, isSame, type Key } from "../../../model/table/Key.ts"
 import type { Row } from "../../../model/table/Rows.ts"
 import type { TableValue } from "../../../model/table/value.ts"
 import type { Batch, Changed, Checked, Delete, Problem, Put, Verdict, Written } from "../../wire/rows.ts"
-import { RowsRefused } from "../../wire/rows.ts"
+import { notOwned, RowsRefused } from "../../wire/rows.ts"
 import { diff } from "../stored/Patch.ts"
 import { keyIn } from "./keys.ts"
-import { contentOf, find, noRow, type Opened, rowAt } from "./reading.ts"
+import { bucketOf, contentOf, find, isOwned, noRow, type Opened, rowAt } from "./reading.ts"
 
 /** A row that matches its Schema, and the one that has its key now. */
 interface Candidate {
@@ -31,6 +31,10 @@ type Problems = ReadonlyArray<Problem>
 const isEqual = (a: Schema.Json, b: Schema.Json): boolean =>
   diff(a, b) === undefined || sortedTextOf(a) === sortedTextOf(b)
 
+const requireOwned = (opened: Opened, key: Key): void => {
+  if (!isOwned(opened, key)) throw new RowsRefused({ reason: "Conflict", problem: notOwned })
+}
+
 const candidateOf = (opened: Opened, json: Schema.Json): Result.Result<Candidate, Problems> => {
   const { named, table, table: { definition, rows: { header } } } = opened
   const keyed = Result.flatMap(named.decode(json), (value) =>
@@ -39,6 +43,7 @@ const candidateOf = (opened: Opened, json: Schema.Json): Result.Result<Candidate
       catch: (error): Problems => [{ path: [], message: messageOf(error) }],
     }))
   return Result.map(keyed, ({ key, row }) => {
+    requireOwned(opened, key)
     const old = rowAt(table, key)
     if (old === undefined) return { key, row, old, status: "new", hasUnknownFields: false }
     const { problem, row: before, stored } = contentOf(opened, key, old)
@@ -61,6 +66,7 @@ const mergedOf = (
   const key = Result.isSuccess(whole)
     ? whole.success.key
     : Result.getOrUndefined(Result.try(() => table.definition.keyOf(named.decodePart(json))))
+  if (key !== undefined) requireOwned(opened, key)
   const old = key === undefined ? undefined : rowAt(table, key)
   if (key === undefined || old === undefined) {
     const why = key === undefined ? "its fields give no key" : `no row has the key ${JSON.stringify(key)}`
@@ -161,6 +167,16 @@ const requireVersion = (opened: Opened, key: Key, expected: Put["ifVersion"]): v
   throw new RowsRefused({ reason: "Changed", problem })
 }
 
+/** The bucket of each row, or part of one. A row without a key gets the first, whose owner then says what is wrong. */
+export const locate = (opened: Opened, { rows }: Pick<Batch, "rows">): ReadonlyArray<number> => {
+  const { named, table: { definition } } = opened
+  requireUnprotected(opened)
+  return rows.map((json) => {
+    const value = Result.getOrElse(named.decode(json), () => isStruct(json) ? named.decodePart(json) : json)
+    return Result.getOrElse(Result.try(() => bucketOf(opened, definition.keyOf(value))), () => 0)
+  })
+}
+
 /** Judges each row against the stored table. */
 export const check = (opened: Opened, batch: Batch): Checked => {
   const { mode, rows } = batch
@@ -222,6 +238,7 @@ export const remove = (opened: Opened, { ifVersion, key: text }: Delete): Change
   requireUnprotected(opened)
   const { table } = opened
   const key = keyIn(text, table)
+  if (table.has(key)) requireOwned(opened, key)
   requireVersion(opened, key, ifVersion)
   if (!table.has(key)) throw noRow(opened, key)
   return [table.changed(key, undefined), { key, outcome: "deleted" }]

@@ -50,7 +50,8 @@ const Bookmark = Schema.StringFromBase64Url.pipe(
 export const bookmarkOf = ({ index, reverse = false }: Selection, last: Cursor): string =>
   Schema.encodeSync(Bookmark)([index ?? null, reverse, last])
 
-const cursorIn = (text: string, { index, reverse = false }: Selection): Cursor => {
+/** The position in a bookmark. Throws if that is not of such a selection. */
+export const cursorIn = (text: string, { index, reverse = false }: Selection): Cursor => {
   const found = Option.filter(
     Schema.decodeOption(Bookmark)(text),
     ([own, isReversed, last]) =>

@@ -12,9 +12,10 @@ import * as Wire from "../../wire/rows.ts"
 import { defaultTimeLimitMs } from "../annotations.ts"
 import { faultOf } from "../codec/Codec.ts"
 import type { Procedure } from "../Procedure.ts"
+import type { Call } from "../Service.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import { StoredState } from "../StoredState.ts"
-import { type Change, check, put, remove, write } from "./changing.ts"
+import { type Change, check, locate, put, remove, write } from "./changing.ts"
 import { tablesOf } from "./NamedTable.ts"
 import { get, infoOf, list, type Opened, restOf, Stopwatch } from "./reading.ts"
 
@@ -23,6 +24,7 @@ type Handle<Payload, Success> = (
   instance: ServiceInstance,
   state: unknown,
   payload: Payload,
+  call: Call,
   nowMs: () => number,
 ) => readonly [unknown, Success]
 
@@ -35,14 +37,15 @@ const storedIn = ({ state }: ServiceInstance): StoredState => {
   return state
 }
 
-const tablesIn = (instance: ServiceInstance, state: unknown): ReadonlyArray<Opened> =>
+const tablesIn = (instance: ServiceInstance, state: unknown, { partition: own }: Call): ReadonlyArray<Opened> =>
   tablesOf(instance.service).flatMap((named) => {
-    const table = named.in(state)
-    return table === undefined ? [] : [{ named, table, reader: storedIn(instance).reader }]
+    const [table, { placement }] = [named.in(state), instance.service]
+    const share = own && placement && { own, placement }
+    return table === undefined ? [] : [{ named, table, share, reader: storedIn(instance).reader }]
   })
 
-const open = (instance: ServiceInstance, state: unknown, { table }: OfTable): Opened => {
-  const opened = tablesIn(instance, state).find(({ named }) => named.name === table)
+const open = (instance: ServiceInstance, state: unknown, { table }: OfTable, call: Call): Opened => {
+  const opened = tablesIn(instance, state, call).find(({ named }) => named.name === table)
   if (opened !== undefined) return opened
   const problem = `the state of ${instance.service.name} has no table "${table}" now: see synod tables`
   throw new Wire.RowsRefused({ reason: "NotFound", problem })
@@ -51,14 +54,14 @@ const open = (instance: ServiceInstance, state: unknown, { table }: OfTable): Op
 const reading = <Payload, Success>(
   read: (opened: Opened, payload: Payload, nowMs: () => number) => Success,
 ): Handle<Payload & OfTable, Success> =>
-(instance, state, payload, nowMs) => [state, read(open(instance, state, payload), payload, nowMs)]
+(instance, state, payload, call, nowMs) => [state, read(open(instance, state, payload, call), payload, nowMs)]
 
 /** The Schema of the state may have checks of its own. If one fails, that is no defect of the service. */
 const changing = <Payload, Success>(
   change: (opened: Opened, payload: Payload) => Change<Success>,
 ): Handle<Payload & OfTable, Success> =>
-(instance, state, payload) => {
-  const opened = open(instance, state, payload)
+(instance, state, payload, call) => {
+  const opened = open(instance, state, payload, call)
   const [table, answer] = change(opened, payload)
   if (table === opened.table) return [state, answer]
   const { name, validateAndFreeze } = instance.service
@@ -85,10 +88,10 @@ const implement = <Payload, Success>(
   defect: () => undefined,
   // A full node must let an operator make room.
   whenFull: name === Wire.procedures.delete.name ? () => undefined : undefined,
-  *handle(state, decoded) {
+  *handle(state, decoded, call) {
     try {
       // The codec above has decoded it.
-      return handle(instance, state, decoded as Payload, yield* Stopwatch)
+      return handle(instance, state, decoded as Payload, call, yield* Stopwatch)
     } catch (error) {
       if (error instanceof Wire.RowsRefused) return yield* error
       throw error
@@ -97,7 +100,7 @@ const implement = <Payload, Success>(
 })]
 
 const all = new Map([
-  implement(Wire.procedures.tables, (instance, state) => [state, tablesIn(instance, state).map(infoOf)]),
+  implement(Wire.procedures.tables, (instance, state, _, call) => [state, tablesIn(instance, state, call).map(infoOf)]),
   implement(
     Wire.procedures.state,
     (instance, state) => [state, restOf(storedIn(instance), tablesOf(instance.service))],
@@ -105,6 +108,7 @@ const all = new Map([
   implement(Wire.procedures.describe, reading((opened) => ({ ...infoOf(opened), schema: opened.named.schema }))),
   implement(Wire.procedures.list, reading(list)),
   implement(Wire.procedures.get, reading(get)),
+  implement(Wire.procedures.locate, reading(locate)),
   implement(Wire.procedures.check, reading(check)),
   implement(Wire.procedures.put, changing(put)),
   implement(Wire.procedures.delete, changing(remove)),

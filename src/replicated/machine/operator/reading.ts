@@ -7,14 +7,16 @@ import { Context as Services, Record, Result, type Schema } from "effect"
 import { invariant } from "../../../internal/invariant.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
 import { sortedTextOf } from "../../../model/Json.ts"
+import { contains, type Range } from "../../../model/Partition.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import type { Cursor, Key } from "../../../model/table/Key.ts"
 import { type Row, Rows, type Stored } from "../../../model/table/Rows.ts"
 import type { TableValue } from "../../../model/table/value.ts"
-import { type Found, type Page, type Rest, RowsRefused, type Selection, type TableInfo } from "../../wire/rows.ts"
+import { type Found, type Listed, type Rest, RowsRefused, type Selection, type TableInfo } from "../../wire/rows.ts"
 import type { Context } from "../codec/Codec.ts"
 import { digestOf } from "../IdempotencyCache.ts"
 import { maxPageRowsOnDisk, maxShownEntries, maxShownLength, pageLength, pageMs } from "../limits.ts"
+import type { Placement } from "../partitions/Placement.ts"
 import { OnStore } from "../rows/OnStore.ts"
 import { diff } from "../stored/Patch.ts"
 import { digestOfRow, fieldOf, isList, rowsWithin, untransformed, withPart } from "../stored/Stored.ts"
@@ -27,7 +29,17 @@ export interface Opened {
   readonly named: NamedTable
   readonly table: TableValue
   readonly reader: Context
+  /** For a table of actors in one of several partitions. */
+  readonly share: { readonly own: Range; readonly placement: Placement } | undefined
 }
+
+/** The bucket of a row. Only in a protected table does it depend on more than the key. */
+export const bucketOf = ({ named, share }: Opened, key: Key, row?: Row): number =>
+  share === undefined ? 0 : share.placement.bucketOfRow(named.storedPath, key, row?.data ?? null)
+
+/** After a split, the rows of the other half stay until they are swept. */
+export const isOwned = (opened: Opened, key: Key, row?: Row): boolean =>
+  opened.share === undefined || contains(opened.share.own, bucketOf(opened, key, row))
 
 /** The JSON of a stored value. Once the room is used up, a collection ends with `{ "~omitted": count }`. */
 const abridged = (stored: Stored, room = { entries: maxShownEntries, length: maxShownLength }): Schema.Json => {
@@ -80,7 +92,7 @@ export const rowAt = ({ observer, rows }: TableValue, key: Key): Row | undefined
 /** The row of a key, if there is one. */
 export const find = (opened: Opened, key: Key): Found | undefined => {
   const row = rowAt(opened.table, key)
-  return row && foundOf(opened, key, row)
+  return row && isOwned(opened, key, row) ? foundOf(opened, key, row) : undefined
 }
 
 /** The refusal for a key without a row. */
@@ -104,24 +116,28 @@ export const Stopwatch: Services.Reference<() => number> = Services.Reference("@
 })
 
 /** The first rows of a selection. */
-export const list = (opened: Opened, selection: Selection, nowMs: () => number): Page => {
+export const list = (opened: Opened, selection: Selection, nowMs: () => number): Listed => {
   const untilMs = nowMs() + pageMs
   const [{ table }, { limit: wanted = 100 }] = [opened, selection]
   const limit = table.rows.contents instanceof OnStore ? Math.min(wanted, maxPageRowsOnDisk) : wanted
   const rows: Array<Found> = []
+  const positions: Array<Cursor> = []
+  const page = { rows, ...opened.share && { positions } }
   let length = 0
   let last: Cursor | undefined
   for (const [position, row] of table.scan(rangeOf(selection, table))) {
     if (last !== undefined && (rows.length === limit || length >= pageLength || nowMs() >= untilMs)) {
-      return { rows, next: bookmarkOf(selection, last) }
+      return { ...page, next: bookmarkOf(selection, last) }
     }
     invariant(row !== undefined, "an index names a row that its table lacks")
+    last = position
+    if (!isOwned(opened, position[1], row)) continue
+    positions.push(position)
     const found = foundOf(opened, position[1], row)
     rows.push(found)
     length += JsonLength.of(found)
-    last = position
   }
-  return { rows }
+  return page
 }
 
 /** How many rows show the size of a table. */
