@@ -102,6 +102,15 @@ scenario("a restore that does not fit is noticed, and later messages arrive once
   expect((yield* synod("backup", late, ...zero.flags)).err).toContain("a backup of other clusters")
 })
 
+scenario("two backups with a transaction between them are noticed, although no message shows it", function* () {
+  const [[{ context, flags, purse }], early, late] = [yield* startTwo, newPath(), newPath()]
+  const move = Effect.andThen(purse(second).Add({ amount: -7 }), purse(third).Add({ amount: 7 }))
+  yield* succeed("backup", early, ...flags)
+  yield* Effect.provide(Transaction.run(move), context)
+  yield* succeed("backup", late, ...flags)
+  expect((yield* resume([yield* restore(late, 0), yield* restore(early, 1)])).err).toContain("of different moments")
+})
+
 const preflight = Effect.fnUntraced(function* (moved: ReadonlyArray<string>, ...flags: ReadonlyArray<string>) {
   const { fiber, said } = yield* launch(
     [purses(contractWith((key) => moved.includes(key) ? first : key))],

@@ -13,7 +13,7 @@ import { tablesWithin } from "../../src/replicated/machine/stored/moves.ts"
 import { toJson } from "../../src/replicated/machine/stored/Stored.ts"
 import { PartitionsServer } from "../../src/services/partitions/service.ts"
 import { Queues } from "../../src/services/stores/queue/service.ts"
-import { Bench, exitOf, success } from "../replicated/Bench.ts"
+import { batch, Bench, exitOf, success } from "../replicated/Bench.ts"
 import { Account, accounts, first, fourth, keysIn } from "./fixture.ts"
 
 const server = accounts()
@@ -187,4 +187,18 @@ it("a partition key may be renamed and formatted, but gain no special case", () 
     1,
     4,
   ])
+})
+
+it("a hold ends by itself, but a restored partition remembers which backup it is from", () => {
+  const holdAfter = (restoration: object) => {
+    const { source: { bench, step } } = splitting()
+    step("Freeze", { epoch: 2, forMs: 1000 })
+    for (const name of ["Cut", "Finish"]) step(name, { epoch: 3 })
+    step("Hold", { backup: "monday", forMs: 1000 })
+    bench.driver.apply({ ...batch(5000, []), rules: 3, ...restoration })
+    return bench.query("~partitions.HeldFor")
+  }
+  expect([{}, { restoration: { source: "file", index: 9 } }].map(holdAfter)).toMatchObject([{ value: null }, {
+    value: "monday",
+  }])
 })

@@ -26,10 +26,10 @@ const naming = ({ number }: Partition) =>
   Effect.mapError(({ message }: Error) => new NoBackup({ problem: `partition ${number}: ${message}` }))
 
 /** Holds a partition, at most until the scope closes. Returns its release, which fails if the hold has lapsed. */
-const hold = Effect.fnUntraced(function* (partition: Partition, forMs: number) {
+const hold = Effect.fnUntraced(function* (partition: Partition, backup: string, forMs: number) {
   const { Hold, Release } = yield* atPartition(partition, Partitions.client)
   // A hold that cannot be released ends by itself.
-  const epoch = yield* Effect.acquireRelease(Hold({ forMs }), (epoch) => Effect.ignore(Release({ epoch })))
+  const epoch = yield* Effect.acquireRelease(Hold({ backup, forMs }), (epoch) => Effect.ignore(Release({ epoch })))
   const lapsed = () => new Error(`the downloads did not all begin within ${forMs} ms`)
   return naming(partition)(Effect.filterOrFail(Release({ epoch }), (hasLasted) => hasLasted, lapsed))
 }, (effect, partition) => naming(partition)(effect))
@@ -58,9 +58,9 @@ const attempt = Effect.fnUntraced(function* <A, R>(access: ClusterAccess, downlo
     const begun = yield* Latch.make()
     return { begun, run: naming(partition)(download(source, { ...access, authority, onBegun: begun.open }, partition)) }
   }, (effect, partition) => naming(partition)(effect))
-  const partitions = yield* allPartitions
+  const [partitions, backup] = [yield* allPartitions, crypto.randomUUID()]
   const downloads = yield* Effect.forEach(partitions, prepare, together)
-  const releases = yield* Effect.forEach(partitions, (partition) => hold(partition, forMs), together)
+  const releases = yield* Effect.forEach(partitions, (partition) => hold(partition, backup, forMs), together)
   const { length } = yield* each(() => awaitTransactions(forMs))
   if (length !== partitions.length) return yield* new NoBackup({ problem: "a partition has just split" })
   // One that went on early could take a letter, which its sender would then drop before its own backup.

@@ -79,8 +79,8 @@ export const State = Schema.Struct({
   samples: Samples,
   /** Rises with each copy, freeze and hold, so a former leader cannot go on with its own. */
   epoch: Schema.Natural,
-  /** Whether messages and transactions wait, so that the backups of all partitions fit together. */
-  isHeld: Schema.Boolean,
+  /** The id of a backup of all partitions, while messages and transactions wait for it to begin. */
+  heldFor: Schema.NullOr(Schema.String),
   /** When a freeze or a hold ends by itself. */
   untilMs: Schema.NullOr(Schema.Finite),
   incoming: Schema.NullOr(Incoming),

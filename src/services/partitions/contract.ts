@@ -49,8 +49,9 @@ export const Partitions = ReplicatedService.contract(Wire.service, {
       error,
     }),
     // For a backup. `Release` answers whether the hold has lasted until then.
-    Rpc.make("Hold", { payload: { forMs: Schema.Natural }, success: epoch, error }),
+    Rpc.make("Hold", { payload: { backup: Schema.String, forMs: Schema.Natural }, success: epoch, error }),
     Rpc.make("Release", { payload: { epoch }, success: Schema.Boolean }),
+    Rpc.make("HeldFor", { success: Schema.NullOr(Schema.String) }).annotate(ReadOnly, true),
     // Lets a restored partition serve, once an operator has found all others.
     Rpc.make("Resume", { payload: { directory: Directory }, error }),
   ).annotateRpcs(NonTransactional, true),

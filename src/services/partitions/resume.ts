@@ -28,7 +28,8 @@ const meet = Effect.fnUntraced(function* (client: Client) {
   const relatives = new Set([...ancestors, ...report.directory.map(({ id }) => id)])
   const ask = Effect.provideService(ReplicatedClient, client.partitions?.home ?? client)
   const actors = (yield* ask(Rows.directory)).filter(({ home }) => home === "all").map(({ name }) => name)
-  return { ...report, ...rangeAt(report.directory, report.from), actors, cluster, relatives, client, ask }
+  const backup = yield* (yield* ask(Partitions.client)).HeldFor()
+  return { ...report, backup, ...rangeAt(report.directory, report.from), actors, cluster, relatives, client, ask }
 })
 
 type Met = Effect.Success<ReturnType<typeof meet>>
@@ -114,7 +115,8 @@ export const resume = Effect.fnUntraced(function* (clients: ReadonlyArray<Client
   const faults = (yield* Effect.forEach(actors, (actor) => compare(actor, all))).flat()
   const sumOf = (kind: "lost" | "repeated") => faults.reduce((sum, fault) => sum + fault[kind], 0)
   const loss = { lost: sumOf("lost"), repeated: sumOf("repeated") }
-  if (!acceptsLoss && (alone !== undefined || faults.length > 0)) {
+  const areMixed = restored.some(({ backup }) => backup === null || backup !== restored[0]?.backup)
+  if (!acceptsLoss && (alone !== undefined || areMixed || faults.length > 0)) {
     const why = alone ? `partition ${alone.number} was restored alone` : "the backups are of different moments"
     return yield* refuse(
       `${why}: ${lossInWords(loss)}. A transaction over several may have lost a part. ` +

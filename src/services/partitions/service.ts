@@ -19,7 +19,7 @@ const initial: State = {
   split: null,
   problem: null,
   epoch: 0,
-  isHeld: false,
+  heldFor: null,
   untilMs: null,
   incoming: null,
   notBeforeMs: 0,
@@ -39,7 +39,7 @@ const splitOf = (state: State, epoch: number, isCut: boolean): Effect.Effect<Spl
 /** Ends a freeze or a hold. */
 const released = ({ split, ...state }: State): State => ({
   ...state,
-  isHeld: false,
+  heldFor: null,
   untilMs: null,
   split: split?.phase === "frozen" ? { ...split, phase: "copying" } : split,
 })
@@ -50,11 +50,11 @@ const withNew = (known: Samples, samples: Samples): Samples => [
 ]
 
 /** Why a partition can begin neither a split nor a hold now. */
-const whyBusy = ({ isHeld, split }: State, { partition }: Call): string | undefined => {
+const whyBusy = ({ heldFor, split }: State, { partition }: Call): string | undefined => {
   if (partition?.mode === "spare") return "it has no actors yet: name a partition that synod partitions lists"
   if (partition?.mode === "restored") return "it was restored from a backup: run synod partitions resume first"
   if (split !== null) return `it is giving actors to partition ${split.target.number}: wait until that split has ended`
-  return isHeld ? "a backup is beginning: try again in a moment" : undefined
+  return heldFor !== null ? "a backup is beginning: try again in a moment" : undefined
 }
 
 const problemWithTarget = ({ directory, from }: State, target: Partition): string | undefined => {
@@ -70,7 +70,12 @@ const problemWithTarget = ({ directory, from }: State, target: Partition): strin
 export const PartitionsServer = ReplicatedService.implement(Partitions, {
   state: State,
   initial,
-  deadlines: { next: ({ untilMs }) => untilMs ?? undefined, onDue: (state) => Effect.succeed([released(state)]) },
+  deadlines: {
+    next: ({ untilMs }) => untilMs ?? undefined,
+    // A restored partition keeps its hold, which says which backup it is from.
+    onDue: (state, { partition }) =>
+      Effect.succeed([partition?.mode === "restored" ? { ...state, untilMs: null } : released(state)]),
+  },
   // A split is the cure for a full node.
   whenFull: Record.fromIterableWith(
     Partitions.rpcs.requests.keys().filter((tag) => tag !== "Receive"),
@@ -162,15 +167,17 @@ export const PartitionsServer = ReplicatedService.implement(Partitions, {
       return [{ ...state, notBeforeMs: nowMs, incoming: { ...incoming, received: number + 1, pieces } }, undefined]
     },
 
-    *Hold(state, { forMs }, call) {
+    *Hold(state, { backup, forMs }, call) {
       const [problem, epoch] = [whyBusy(state, call), state.epoch + 1]
       if (problem !== undefined) return yield* refuse(problem)
-      return [{ ...state, epoch, isHeld: true, untilMs: (yield* Clock.currentTimeMillis) + forMs }, epoch]
+      return [{ ...state, epoch, heldFor: backup, untilMs: (yield* Clock.currentTimeMillis) + forMs }, epoch]
     },
 
     *Release(state, { epoch }) {
-      return state.isHeld && state.epoch === epoch ? [released(state), true] : [state, false]
+      return state.heldFor !== null && state.epoch === epoch ? [released(state), true] : [state, false]
     },
+
+    HeldFor: (state) => Effect.succeed([state, state.heldFor]),
 
     *Resume(state, heard, { partition, restoreIndex = 0 }) {
       const directory = merge(state.directory, heard.directory)

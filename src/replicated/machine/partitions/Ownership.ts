@@ -73,13 +73,13 @@ export class Ownership {
 
   /** Why a request cannot run here now; `undefined` if it can. A watch has no procedure. */
   obstacleTo(service: Compiled, procedure: Procedure | undefined, asked: Asked): Obstacle | undefined {
-    const { own, state: { isHeld, split } } = this
+    const { own, state: { heldFor, split } } = this
     if ((own === undefined && split?.phase !== "frozen") || service.name === Wire.service) return undefined
     const bucket = asked.payload === undefined ? undefined : procedure?.bucketOf?.(asked.payload)
     const refusal = own && this.refusalOf(own, service, bucket, asked)
     if (refusal !== undefined) return refusal
     const takesLocks = asked.transaction !== undefined
-    if (isHeld && (takesLocks || asked.procedure === Wire.acceptLetters)) return held
+    if (heldFor !== null && (takesLocks || asked.procedure === Wire.acceptLetters)) return held
     // Until the cut, nobody else writes to the frozen buckets. So plain reads go on.
     if (split?.phase !== "frozen" || service.placement === undefined) return undefined
     if (procedure?.isReadOnly !== false && !takesLocks) return undefined
