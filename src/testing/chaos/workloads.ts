@@ -18,7 +18,7 @@ import { Ledger, total } from "../builtin/bank/Ledger.ts"
 import type { Calls } from "../builtin/workloads/Contenders.ts"
 import * as Locks from "../builtin/workloads/holders.ts"
 import * as Keys from "../builtin/workloads/keyValue.ts"
-import { Canaries, CanaryServer, ofCanaries } from "../campaign/partitions/canaries.ts"
+import { Canaries, CanaryServer } from "../campaign/partitions/canaries.ts"
 import { startSplits } from "../campaign/partitions/splits.ts"
 import { Situations } from "../campaign/Situations.ts"
 import type { Stage } from "../campaign/Subject.ts"
@@ -286,7 +286,7 @@ export const onPartitions = (scenario: Scenario, count: number, withinMs: number
         (left, verdict) =>
           combineVerdicts([
             verdict,
-            holdsUnless([...new Set(violations), ...left], "every split has ended", ofCanaries),
+            holdsUnless([...new Set(violations), ...left], "every split has ended", ...canaries.judged),
             undecided(
               "owners, the rows and messages of your actors, and faulty links between partitions: run simulate",
             ),

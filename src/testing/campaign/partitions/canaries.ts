@@ -18,6 +18,7 @@ import type { Suite } from "../services/Suite.ts"
 const Way = Schema.Literals(["call", "call with a key", "transaction", "message", "timer", "job"])
 const Order = Schema.Struct({ text: Schema.String, way: Way, to: Schema.String, afterMs: Schema.Natural })
 type Order = typeof Order.Type
+type Operation = Order["way"] | "read" | "list"
 const Line = Schema.Struct({ number: Schema.Natural, text: Schema.String, atMs: Schema.Finite })
 
 const echoOf = (order: Order): Order => ({ ...order, text: `echo of ${order.text}`, way: "call" })
@@ -66,10 +67,6 @@ export const withCanaries = ({ deployed, omitted, services, ...suite }: Suite): 
   omitted: [...omitted, "backups, deploys, lost disks, new members and your own transactions, on several partitions"],
 })
 
-/** What the canaries show, as a report names it. */
-export const ofCanaries =
-  "calls, keys, transactions, messages, timers, jobs, lists and live queries of Synod's own actors"
-
 /** What the clients know of one canary. */
 interface Known {
   readonly key: string
@@ -84,7 +81,9 @@ interface Known {
 /** The clients of the canaries. Each run has its own keys, and its own mix of operations. */
 export class Canaries {
   readonly all: Arr.NonEmptyReadonlyArray<Known>
-  readonly #ways: ReadonlyArray<Order["way"] | "read" | "list">
+  /** The kinds of operations that have had an answer, as a report names them. */
+  readonly judged = new Set<string>()
+  readonly #ways: ReadonlyArray<Operation>
   readonly #dice: Dice
   readonly #violated: (violation: string) => void
 
@@ -97,10 +96,11 @@ export class Canaries {
     this.#violated = violated
   }
 
-  /** One operation of a client. */
-  readonly act = Effect.gen({ self: this }, function* () {
+  readonly act = Effect.suspend(() => this.#perform(this.#dice.oneOf("message", ...this.#ways)))
+
+  readonly #perform = Effect.fnUntraced({ self: this }, function* (way: Operation) {
     const [dice, canary] = [this.#dice, yield* Canary.client]
-    const [known, way] = [dice.oneOf(...this.all), dice.oneOf("message", ...this.#ways)]
+    const known = dice.oneOf(...this.all)
     const { count, heard, key, orders } = known
     if (way === "list") return yield* this.#list
     if (way === "read") return this.#hear(known, count, yield* canary(key).Count())
@@ -114,7 +114,7 @@ export class Canaries {
     const number = yield* way === "transaction" ? Transaction.run(Effect.tap(add, echo), { retryFor: 2000 }) : add
     heard.push([order.text, number])
     this.#hear(known, count + 1, number)
-  })
+  }, (done, way) => Effect.map(done, () => void this.judged.add(`the outcome of each ${way} of Synod's own actors`)))
 
   /** Follows the count of each canary, until it is interrupted. */
   readonly follow = Effect.gen({ self: this }, function* () {

@@ -25,7 +25,7 @@ import { Clients } from "../services/Workload.ts"
 import { drawNodeCountWithin } from "../sizes.ts"
 import type { Setup, Stage, Subject, Trial } from "../Subject.ts"
 import { combineTargets, names } from "../watchedCluster.ts"
-import { Canaries, CanaryServer, ofCanaries, withCanaries } from "./canaries.ts"
+import { Canaries, CanaryServer, withCanaries } from "./canaries.ts"
 import { Judge } from "./Judge.ts"
 import { startSplits } from "./splits.ts"
 
@@ -144,6 +144,7 @@ const start = Effect.fnUntraced(function* ({ config, protocol, suite }: Day, sta
   })
   // Faults may have held the splits up, and those should meet some load.
   const insist = yield* Effect.cached(Effect.andThen(Effect.timeoutOption(splits.ended, 4000), load.insist))
+  const ofCanaries = () => Object.fromEntries(canaries.judged.values().map((what) => [what, 1]))
   return {
     cluster: combineTargets(sites),
     faultsEnded: () => void faultsEnded.openUnsafe(),
@@ -151,7 +152,7 @@ const start = Effect.fnUntraced(function* ({ config, protocol, suite }: Day, sta
     rest: Effect.andThen(Fiber.interruptAll(working), clients.as(drain)),
     settle: Effect.andThen(load.look, clients.as(drain)),
     verdict: Effect.sync(() => [...judge.verdict(), ...workload.verdict()]),
-    judged: () => ({ ...workload.judged?.(), ...judge.judged, [ofCanaries]: 1 }),
+    judged: () => ({ ...workload.judged?.(), ...judge.judged, ...ofCanaries() }),
     told: () => ({ operations: judge.calls.operations, wrong: [] }),
   } satisfies Trial
 })
