@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Result, Schedule } from "effect"
+import { Array as Arr, Effect, Result, Schedule } from "effect"
 import { type Partition, rangeAt } from "../../model/Partition.ts"
 import type { Contact, View } from "../../model/View.ts"
 import { Unavailable } from "../../replicated/client/errors.ts"
@@ -38,7 +38,9 @@ export const identify = (client: Client): Effect.Effect<Pick<Partition, "id" | "
       if (latest !== undefined) {
         return Effect.succeed({ name: latest.name, id: latest.id, members: contactsOf(latest.view) })
       }
-      return new Unavailable({ problem: `${nodes[0]?.address}: its cluster has no id yet; start all of its nodes` })
+      const [failure] = Arr.getFailures(nodes.map(({ status }) => status))
+      return failure ??
+        new Unavailable({ problem: `${nodes[0]?.address}: its cluster has no id yet; start all of its nodes` })
     }),
     Effect.retry({ schedule: Schedule.spaced("250 millis"), times: 20 }),
   )

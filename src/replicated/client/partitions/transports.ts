@@ -22,7 +22,11 @@ export const transportsTo = (
   const { from, id, members, number } = latest()
   const through = (node: string) => given.flatMap(({ forwardedTo }) => forwardedTo?.(forwardingName(from, node)) ?? [])
   const first = (ways: ReadonlyArray<Transport["connect"]>, listener: Listener) => {
-    if (ways.length > 0) return race(ways, [], after)(listener)
+    const lost: Listener["lost"] = (problem) =>
+      listener.lost(
+        typeof problem === "string" ? `no way leads to partition ${number}; on the last one, ${problem}` : problem,
+      )
+    if (ways.length > 0) return race(ways, [], after)({ ...listener, lost })
     listener.lost(`this client has no way to partition ${number}: give it the option "transportTo"`)
     return () => {}
   }
