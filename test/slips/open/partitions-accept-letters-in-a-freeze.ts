@@ -7,7 +7,7 @@ import { SplitScript } from "../support/SplitScript.ts"
 
 export const slip: Slip = {
   mistake: "A freeze holds up only the writes that name a bucket, so letters still arrive after the last page.",
-  hint: { service: "partitions", program: "test/actors/days.ts" },
+  hint: { service: "partitions" },
   edits: [{
     file: "src/replicated/machine/partitions/Ownership.ts",
     from: "bucket === undefined || bucket >=",

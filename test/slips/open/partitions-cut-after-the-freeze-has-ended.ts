@@ -5,7 +5,7 @@ import { SplitScript } from "../support/SplitScript.ts"
 
 export const slip: Slip = {
   mistake: "A cut checks its epoch, but not whether the freeze has run out.",
-  hint: { service: "partitions", program: "test/actors/days.ts" },
+  hint: { service: "partitions" },
   edits: [{
     file: "src/services/partitions/service.ts",
     from: 'if (phase !== "frozen") return',

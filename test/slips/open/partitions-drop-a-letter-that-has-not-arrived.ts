@@ -5,7 +5,7 @@ import { onAccounts } from "../support/accounts.ts"
 
 export const slip: Slip = {
   mistake: "A sender takes the receiver's counter for one that starts at 0, and drops one letter too many.",
-  hint: { service: "partitions", program: "test/actors/days.ts" },
+  hint: { service: "partitions" },
   edits: [{
     file: "src/actors/Channels.ts",
     from: "lte: [target, source, number]",

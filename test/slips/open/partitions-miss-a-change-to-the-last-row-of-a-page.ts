@@ -5,7 +5,7 @@ import { SplitScript } from "../support/SplitScript.ts"
 
 export const slip: Slip = {
   mistake: "A copy takes the last row that it has sent for one that is still ahead.",
-  hint: { service: "partitions", program: "test/actors/days.ts" },
+  hint: { service: "partitions" },
   edits: [{
     file: "src/replicated/machine/partitions/Transfer.ts",
     from: "compare(key, this.last) <= 0",

@@ -6,7 +6,7 @@ import { onAccounts } from "../support/accounts.ts"
 
 export const slip: Slip = {
   mistake: "A client routes a call again when its partition stays silent, in case the actor has moved.",
-  hint: { service: "partitions", program: "test/actors/days.ts" },
+  hint: { service: "partitions" },
   edits: [{
     file: "src/replicated/client/partitions/Router.ts",
     from: 'if (error._tag !== "Unavailable") return false',

@@ -5,7 +5,7 @@ import { SplitScript } from "../support/SplitScript.ts"
 
 export const slip: Slip = {
   mistake: "A sweep follows changed rows as a copy does, and so removes some that stay.",
-  hint: { service: "partitions", program: "test/actors/days.ts" },
+  hint: { service: "partitions" },
   edits: [{
     file: "src/replicated/machine/partitions/Transfer.ts",
     from: 'this.kind === "copy" ? scan.note(key) : undefined',
