@@ -177,7 +177,7 @@ it("on the oldest Node and Effect that it allows, a program of one's own serves 
   const packages = [...globSync(`${project}/*.tgz`), `node@${node}`, `effect@${effect}`]
   const installed = await execute("npm", ["install", "--no-audit", "--prefer-offline", ...packages], { cwd })
   expect(installed, installed.err).toMatchObject({ code: 0 })
-  cpSync("examples/effect/group.ts", `${cwd}/group.ts`)
+  cpSync("test/package/group.ts", `${cwd}/group.ts`)
   cpSync("test/package/shop.ts", `${cwd}/shop.ts`)
   const oldest = `${cwd}/node_modules/.bin/node`
   expect(await execute(oldest, ["--version"])).toMatchObject({ out: `v${node}` })

@@ -12,6 +12,7 @@ import type { Invariant } from "../replicated/Invariant.ts"
 import { problemWithProgram } from "../serve/byzantine/node.ts"
 import { builtIn as inEveryNode } from "../serve/protocols.ts"
 import { builtIn, singletonsOf } from "../serve/services.ts"
+import { subjects as stores } from "../testing/builtin/stores/subjects.ts"
 import {
   bank,
   CommitProtocols,
@@ -112,6 +113,8 @@ export const Choice: Effect.Effect<Choice> = Effect.gen(function* () {
   const onUsual = (service: Subject) =>
     service.drawsProtocols ? [service] : [service, ...onEach(service, [...inEveryNode, ...ownProtocols], program)]
   const special = [...CommitProtocols.all.map((one) => ofCommit(one)), views(), primaryBackup(), primaryBackupPaxos()]
+  const store = [...own, ...ofServices].find(({ name }) => name === keyValue().name) ?? keyValue()
+  const ofFixedMembers = protocols.filter((one) => one.kind === "log" && hasFixedMembers(one))
   const usual = [
     ...own,
     ...ofServices.flatMap(onUsual),
@@ -121,6 +124,9 @@ export const Choice: Effect.Effect<Choice> = Effect.gen(function* () {
     ),
     ...special,
     ...readyMade.flatMap(onUsual),
+    // On these logs a service has another replica, which no other subject runs.
+    ...onEach(store, ofFixedMembers, program),
+    ...stores,
   ]
   const others = [
     ...[...own, ...ofServices, ...readyMade].flatMap((service) => onEach(service, protocols, program)),

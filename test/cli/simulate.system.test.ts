@@ -39,12 +39,16 @@ describe("synod simulate", () => {
         "multicast",
         "deploys",
         "partitions",
+        "key-value-pbft",
+        "key-value-mencius",
+        "effect-shards",
+        "effect-workflows",
       ]
     ) {
       expect(out).toMatch(new RegExp(`^${name}: 1 day$`, "m"))
     }
     expect(out).toMatch(/^ {2}a read index given: \d+ times, on 1 day$/m)
-    expect(out).toMatch(/^34 days, \d+ (s|min) of simulated time, in [\d.]+ s: all passed$/m)
+    expect(out).toMatch(/^38 days, \d+ (s|min) of simulated time, in [\d.]+ s: all passed$/m)
   })
 
   it("passes Deno's --config on to its workers", async () => {
@@ -137,7 +141,7 @@ describe("synod simulate", () => {
       return [code, err.replace(/\s+/g, " ")]
     }))
     const one =
-      "--trace writes a single file, but there are 33 protocols and services: choose one with --protocol or --service"
+      "--trace writes a single file, but there are 38 protocols and services: choose one with --protocol or --service"
     expect(told).toEqual([
       [1, expect.stringContaining(one)],
       [1, expect.stringContaining(one)],

@@ -12,7 +12,7 @@ import { ofShards, ofWorkflows } from "./situations.ts"
 const Shards = lazy<typeof import("./shards.ts")>(() => import("./shards.ts" satisfies string))
 const Workflows = lazy<typeof import("./workflows.ts")>(() => import("./workflows.ts" satisfies string))
 
-/** `effect-shards` and `effect-workflows`, for the command `simulate`. Pass them to `main`. */
+/** `effect-shards` and `effect-workflows`. Every program simulates them, so `main` does not need them. */
 export const subjects: ReadonlyArray<Subject> = [
   {
     name: "effect-shards",

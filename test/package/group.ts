@@ -1,4 +1,4 @@
-/** `synod`, with the simulated days of Effect's workflows and shards as further subjects of `simulate`. */
+/** `synod`, in a program that still passes the subjects of the stores. */
 import { main } from "@synod/synod/cli"
 import { subjects } from "@synod/synod/effect"
 
