@@ -4,8 +4,9 @@
  *
  * @module
  */
-import { Effect } from "effect"
+import { Effect, Predicate, Schema } from "effect"
 import type { NodeId } from "../../../model/NodeId.ts"
+import { Offer } from "../../../model/RowStore.ts"
 import * as Signed from "../../../model/Signed.ts"
 import type { TraceEvent } from "../../../model/Trace.ts"
 import type { NetworkService } from "../../../network/Network.ts"
@@ -21,6 +22,16 @@ const envelopeBytes = 256
 
 /** Signed statements are votes, however many of them a message passes on. They do not count as data. */
 const withoutProofs = (_field: string, value: unknown): unknown => Signed.is(value) ? null : value
+
+const isOffer = Schema.is(Offer)
+
+/** The size of the checkpoint that a message offers, within any envelopes. */
+const offeredIn = (message: unknown): number | undefined =>
+  !Predicate.isObject(message)
+    ? undefined
+    : "offer" in message && isOffer(message.offer)
+    ? message.offer.bytes
+    : offeredIn(message.message)
 
 /** How often data may be sent. An election reports and proposes entries again, and a new snapshot restarts a transfer. */
 const maxRepeats = 4
@@ -41,6 +52,8 @@ export class Traffic implements Watcher {
   readonly #ends = new Map<NodeId, number>()
   /** The nodes that have heard from no other since their start. What they report comes from their disks. */
   readonly #starting = new Set<NodeId>()
+  /** The size of the checkpoint that each node was last offered. It learns those rows along with a snapshot's parts. */
+  readonly #offered = new Map<NodeId, number>()
 
   /** Begins to count, from zero. */
   begin(): void {
@@ -65,10 +78,14 @@ export class Traffic implements Watcher {
     if (traced._tag === "Started") this.#restart(traced.node)
     if (traced._tag === "Restarted") this.#restart(traced.self.node)
     if (traced._tag === "Received" && traced.from.node !== traced.to.node) this.#starting.delete(traced.to.node)
+    if (traced._tag === "Sent") {
+      const bytes = offeredIn(traced.message)
+      if (bytes !== undefined) this.#offered.set(traced.to.node, bytes)
+    }
     if (traced._tag !== "Emitted") return
     const { event, self: { node } } = traced
     if (is(Decided, event)) this.#learn(node, event.slot + 1, event.commands)
-    else if (is(Snapshotted, event)) this.#learn(node, event.end, event.parts)
+    else if (is(Snapshotted, event)) this.#learn(node, event.end, event.parts, this.#offered.get(node))
   }
 
   loaded(node: NodeId, found: Contents): void {
@@ -99,10 +116,12 @@ export class Traffic implements Watcher {
     this.#starting.add(node)
   }
 
-  #learn(node: NodeId, end: number, data: unknown): void {
+  #learn(node: NodeId, end: number, data: unknown, rowBytes = 0): void {
     if (end <= (this.#ends.get(node) ?? 0)) return
     this.#ends.set(node, end)
-    if (this.#count !== undefined && !this.#starting.has(node)) this.#count.learned += JSON.stringify(data).length
+    if (this.#count !== undefined && !this.#starting.has(node)) {
+      this.#count.learned += JSON.stringify(data).length + rowBytes
+    }
   }
 }
 
