@@ -97,10 +97,6 @@ export class MemoryEngine implements Engine {
     return this
   }
 
-  clone(): MemoryEngine {
-    return new MemoryEngine(this.wait).copyFrom(this)
-  }
-
   get checkpoints(): ReadonlyArray<string> {
     return [...this.kept.keys()]
   }

@@ -152,8 +152,6 @@ const fromService: Effect.Effect<Views, unknown, Scope.Scope> = Effect.gen(funct
       const both = combineTargets([servers, service])
       return {
         ...both,
-        // `both.up` takes another number of steps, which would change the day of each seed.
-        up: Effect.zipWith(servers.up, service.up, (some, others) => [...some, ...others]),
         hinder: (fault) => {
           faults.add(fault)
           const ends = [both.hinder(fault), () => faults.delete(fault)]

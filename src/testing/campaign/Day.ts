@@ -11,10 +11,13 @@ import { majority } from "../../model/Quorum.ts"
 import { isClockRead } from "../../model/Trace.ts"
 import { withoutTwin } from "../../model/twin.ts"
 import { allPropose, skewOf } from "../../protocols/Claims.ts"
+import { Dice } from "../faults/Dice.ts"
 import { Fault, Schedule } from "../faults/mod.ts"
 import { SkewMeter } from "../faults/skew.ts"
 import { Events } from "../simulation/Events.ts"
+import { Knobs } from "../simulation/Knobs.ts"
 import { Nemesis, Simulation } from "../simulation/mod.ts"
+import { drawKnobs, outgrows, scaled } from "./knobs.ts"
 import { graceMs, maxMessagesPerSecond, maxViolations } from "./limits.ts"
 import type { Plan } from "./Plan.ts"
 import { Situations } from "./Situations.ts"
@@ -42,6 +45,8 @@ class Day implements Stage {
   readonly states: States | undefined
   /** The readings of roles, up to the first violation. */
   readonly clocks = new SkewMeter()
+  /** Whether it was given up before any violation, because its data was too large for its knobs. */
+  isOutgrown = false
   recoveryMs = 0
   restartMs = 0
   told: Trial["told"]
@@ -50,12 +55,14 @@ class Day implements Stage {
   readonly #liars: ReadonlyArray<NodeId>
   readonly #clock: Clock.Clock
   readonly #endsAtViolation: boolean | RegExp
+  readonly #outgrows: (event: unknown) => boolean
   readonly #cutShort = Deferred.makeUnsafe<void>()
   #crashAll: Effect.Effect<unknown> = Effect.void
 
-  constructor(plan: Plan, clock: Clock.Clock, { endsAtViolation = false, observes }: Options) {
-    this.states = observes ? new States() : undefined
-    this.#endsAtViolation = endsAtViolation
+  constructor(plan: Plan, clock: Clock.Clock, options: Options, outgrows: (event: unknown) => boolean) {
+    this.#outgrows = outgrows
+    this.states = options.observes ? new States() : undefined
+    this.#endsAtViolation = options.endsAtViolation ?? false
     this.#plan = plan
     this.#liars = Schedule.liarsOf(plan.schedule)
     this.#clock = clock
@@ -98,8 +105,10 @@ class Day implements Stage {
       if (event._tag === "Stopped" && event.violation !== undefined && this.#isCorrect(event.node)) {
         this.violated(event.violation)
       }
-      if (event._tag === "Emitted" && this.violations.length === 0 && isClockRead(event.event)) {
-        this.clocks.read(event.event.nowMs)
+      if (event._tag === "Emitted" && this.violations.length === 0) {
+        if (isClockRead(event.event)) this.clocks.read(event.event.nowMs)
+        this.isOutgrown ||= this.#outgrows(event.event)
+        if (this.isOutgrown) Deferred.doneUnsafe(this.#cutShort, Exit.void)
       }
       if (event._tag !== "Sent") return
       const isToItself = event.from.node === event.to.node
@@ -236,6 +245,24 @@ export interface Options {
   readonly observes?: boolean
 }
 
+const simulate = (plan: Plan, options: Options, drawn: Knobs, scale: number) => {
+  const { durationMs, schedule, seed, subject } = plan
+  const knobs = scaled(drawn, scale)
+  const mayOutgrow = subject.kind === "service" && Object.keys(knobs).length > 0
+  let day: Day | undefined
+  const program = Effect.flatMap(Clock.Clock, (clock) => {
+    day = new Day(plan, clock, options, (event) => mayOutgrow && outgrows(event, scale))
+    return day.program
+  })
+  // Nodes log the crashes of their roles, which happen on every day.
+  const quietly = Effect.provideService(program, References.MinimumLogLevel, "None")
+  return Simulation.runExit(quietly, {
+    seed,
+    record: options.record ?? false,
+    duration: Math.max(durationMs, Schedule.moments(schedule).at(-1)?.atMs ?? 0) + graceMs,
+  }).pipe(Effect.provideService(Knobs, knobs), Effect.map((report) => ({ ...report, day, knobs })))
+}
+
 /**
  * Simulates a day in a world of its own. The same plan always gives the same day, down to the last event.
  *
@@ -255,20 +282,13 @@ export const live: (
   options?: Options,
 ) => Effect.Effect<Lived, Simulation.InvalidOptions> = Effect.fnUntraced(function* (plan, options = {}) {
   checkOptions("Day.live", options, { record: "boolean", endsAtViolation: "any", observes: "boolean" })
-  const { record = false } = options
-  const { durationMs, schedule, seed, setup, subject } = plan
-  let day: Day | undefined
-  const program = Effect.flatMap(Clock.Clock, (clock) => {
-    day = new Day(plan, clock, options)
-    return day.program
-  })
-  // Nodes log the crashes of their roles, which happen on every day.
-  const quietly = Effect.provideService(program, References.MinimumLogLevel, "None")
-  const { digest, elapsedMs, exit, trace } = yield* Simulation.runExit(quietly, {
-    seed,
-    record,
-    duration: Math.max(durationMs, Schedule.moments(schedule).at(-1)?.atMs ?? 0) + graceMs,
-  })
+  const { schedule, seed, setup, subject } = plan
+  const random = Random.withSeed(Random.Random, `knobs of ${subject.name} ${seed} ${plan.small === true}`)
+  const drawn = (yield* Knobs) ?? drawKnobs(new Dice(yield* random))
+  // Large data in tiny parts would miss the claimed times, through no fault of the subject.
+  let run = yield* simulate(plan, options, drawn, 1)
+  for (const scale of [32, Infinity]) if (run.day?.isOutgrown) run = yield* simulate(plan, options, drawn, scale)
+  const { day, digest, elapsedMs, exit, knobs, trace } = run
   const violations = [...day?.violations ?? []]
   const defect = (what: string) => violations.push({ kind: "defect", what, atMs: elapsedMs })
   if (Exit.isFailure(exit)) {
@@ -282,7 +302,7 @@ export const live: (
     seed,
     ...plan.small && { small: true },
     ...subject.nodeCount === undefined ? {} : { nodes: subject.nodeCount },
-    mix: JSON.parse(JSON.stringify(setup.mix)),
+    mix: JSON.parse(JSON.stringify({ ...setup.mix, knobs })),
     schedule,
     violations,
     ...skewMs > claimedMs && { beyondClaim: { skewMs, claimedMs } },
@@ -294,5 +314,5 @@ export const live: (
     digest,
     ...day?.states && { states: [...day.states.reached] },
   }
-  return { verdict, trace, told: (record ? day?.told?.() : undefined) ?? { operations: [], wrong: [] } }
+  return { verdict, trace, told: (options.record ? day?.told?.() : undefined) ?? { operations: [], wrong: [] } }
 })

@@ -4,7 +4,6 @@
  * @module
  */
 import { Duration, Effect, Number, type Random } from "effect"
-import { MemoryEngine } from "../../storage/rows/Engine.ts"
 import { Stores } from "../../storage/rows/Store.ts"
 import {
   type BehavingDisk,
@@ -16,6 +15,7 @@ import {
   type Write,
 } from "../../storage/Storage.ts"
 import { ActiveSet } from "./ActiveSet.ts"
+import { FaultyRows, type RowFaults } from "./FaultyRows.ts"
 
 /** Where a record is stored. */
 type Place =
@@ -107,12 +107,14 @@ const writesOf = ({ cells, logs }: Contents): ReadonlyArray<Write> => [
 ]
 
 /** The checkpoints that belong to each copy of a disk. */
-const copiedRows = new WeakMap<Contents, MemoryEngine>()
+const copiedRows = new WeakMap<Contents, FaultyRows>()
 
 /**
  * A disk that outlives its node, with its current faults. A method that begins a fault returns a function that ends it.
  */
 export class Disk {
+  /** Lets the store of rows fail. Default: it never does. */
+  rowFaults: RowFaults = () => false
   readonly #random: Random.Random
   readonly #wait: Effect.Effect<void>
   readonly #slow = new ActiveSet<number>((amounts) => this.#slowMs = Number.sumAll(amounts))
@@ -128,7 +130,7 @@ export class Disk {
   #hasFailed = false
   #isReplaced = false
   #medium: BehavingDisk
-  #rows = new MemoryEngine(Effect.suspend(() => this.#wait))
+  #rows = this.#makeRows()
   #damage = new Damage()
 
   constructor(syncTime: Duration.Input, random: Random.Random) {
@@ -169,7 +171,7 @@ export class Disk {
   crash(): void {
     this.#hasFailed = false
     this.#medium.crash()
-    this.#rows = this.#rows.clone()
+    this.#rows = this.#makeRows(this.#rows)
     this.storage = { ...this.storage, rows: new Stores(this.#rows) }
   }
 
@@ -184,7 +186,7 @@ export class Disk {
   /** Copies everything that is synced, as a snapshot of the volume does. The node may be running. */
   copy(): Contents {
     const contents = this.#medium.contents()
-    copiedRows.set(contents, this.#rows.clone())
+    copiedRows.set(contents, this.#makeRows(this.#rows))
     return contents
   }
 
@@ -246,6 +248,10 @@ export class Disk {
     if (initial.length > 0) Effect.runSync(medium.storage.sync)
     isInstalled = true
     return medium
+  }
+
+  #makeRows(from?: FaultyRows): FaultyRows {
+    return new FaultyRows(Effect.suspend(() => this.#wait), (access) => this.rowFaults(access)).copyFrom(from)
   }
 
   #settle(writes: ReadonlyArray<Write>): Settled {

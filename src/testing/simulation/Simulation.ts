@@ -5,6 +5,7 @@
  */
 import { Effect, type Scope } from "effect"
 import { checkOptions, type Forms } from "../../internal/options.ts"
+import { Knobs, withKnobs } from "./Knobs.ts"
 import { type Report, type Result, Run } from "./Run.ts"
 import type { InvalidOptions, SimulationError } from "./SimulationError.ts"
 import { settle, type SimulationOptions } from "./World.ts"
@@ -41,8 +42,9 @@ export const runExit: <A, E>(
 ) => Effect.Effect<Report<A, E>, InvalidOptions> = Effect.fnUntraced(function* (program, options) {
   checkOptions("Simulation.run", options, forms, ["seed", "preemptEvery"])
   const run = new Run(program, yield* settle(options))
+  const knobs = yield* Knobs
   while (true) {
-    const report = run.advance(stepsAtOnce)
+    const report = withKnobs(knobs, () => run.advance(stepsAtOnce))
     if (report !== undefined) return report
     yield* Effect.yieldNow
   }

@@ -11,6 +11,7 @@ import { Day, type Plan, type Setup, type Stage, type Subject, type Trial } from
 import type { SetupWith } from "../../../src/testing/campaign/Subject.ts"
 import type { Schedule } from "../../../src/testing/faults/mod.ts"
 import { Events } from "../../../src/testing/simulation/Events.ts"
+import { Knobs } from "../../../src/testing/simulation/Knobs.ts"
 
 export const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]
 export const [d, e, f] = [NodeId.make("d"), NodeId.make("e"), NodeId.make("f")]
@@ -42,9 +43,10 @@ export const planOf = (subject: Subject, witness: Witness, seed = 0): Plan.Plan 
   ...witness(),
 })
 
-/** Runs that day, and returns its verdict. */
+/** Runs that day, and returns its verdict. A script counts on the usual sizes, so the day draws none. */
 export const testify = (subject: Subject, witness: Witness, options: Day.Options = {}, seed = 0) =>
   Effect.suspend(() => Day.live(planOf(subject, witness, seed), options)).pipe(
+    Effect.updateService(Knobs, (chosen) => chosen ?? {}),
     Effect.map(({ verdict }) => verdict),
     Effect.orDie,
   )

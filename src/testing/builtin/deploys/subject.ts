@@ -4,6 +4,7 @@
  * @module
  */
 import { Deferred, Effect, Fiber, Option, Random } from "effect"
+import { knobs } from "../../../internal/knobs.ts"
 import { checkOptions } from "../../../internal/options.ts"
 import type { Timers } from "../../../internal/time/Timers.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
@@ -135,7 +136,7 @@ const counting = (
       const after = rowsOf(this)
       if (before === undefined || after === undefined) return
       if (generationIn(this) > generation) reached("a migration", last)
-      if (after.size <= 512) return
+      if (after.size <= knobs.backfillRows) return
       if (before.outdated > 0 && after.outdated === 0) reached("a migration in several slices", last)
       if (!("shelf" in before.header.built) && "shelf" in after.header.built) {
         reached("an index that was rebuilt in several slices", last)
@@ -223,10 +224,7 @@ const noting =
     violated(`migration ${generation} has begun, although ${lacking} has never had it`)
   }
 
-/** Whether a single member that fits the data is enough, because all are healed and the others hand over to it.
- *
- * Each day also plays a few histories of drawn services, and holds them to their plain twin.
- */
+/** Whether a single member that fits the data is enough, because all are healed and the others hand over to it. */
 const isOneEnough = (
   { canLose, changeEveryMs, minority }: RolloutConfig,
   { failOver, handOver }: LogProtocol,

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Fiber, Queue, Random } from "effect"
+import { Effect, Fiber, Queue, Random, Struct } from "effect"
 import { checkOptions } from "../../../internal/options.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { majority } from "../../../model/Quorum.ts"
@@ -30,18 +30,13 @@ const protocols = [multiPaxos, raft, viewstamped] as const
 const drawConfig = Effect.gen(function* () {
   // Some nodes must be left to join, so views need more of them than a log does.
   const nodes = yield* drawNodeCount([1, 2, 3, 4, 4, 5, 5, 5, 5, 5])
-  const { defects, leaseMs, maxDrift, pace, rhythm, syncMs, thinkMs } = yield* drawLogConfig(multiPaxos)
+  const { pace, ...ofLog } = yield* drawLogConfig(multiPaxos)
   // Only a cluster of three or more survives the loss of a member.
   const canLoseDisks = (yield* Random.nextBoolean) && nodes >= 3
   const leastMembers = canLoseDisks ? 3 : 1
   return {
     nodes,
-    defects,
-    leaseMs,
-    maxDrift,
-    rhythm,
-    syncMs,
-    thinkMs,
+    ...Struct.pick(ofLog, ["defects", "leaseMs", "maxDrift", "rhythm", "syncMs", "thinkMs"]),
     canLoseDisks,
     leastMembers,
     pace: { ...pace, maxMessageLength: yield* oneOf(2000, 2 ** 21) },
@@ -125,12 +120,7 @@ export const views = (tampering?: Tampering): Subject => {
     draw: Effect.map(drawConfig, (config) => ({
       mix: config,
       nodes: names(config.nodes),
-      limits: {
-        canLose: config.canLoseDisks ? 1 : 0,
-        canLoseDisks: config.canLoseDisks,
-        maxDown: config.maxDown,
-        maxDrift: config.maxDrift,
-      },
+      limits: { canLose: config.canLoseDisks ? 1 : 0, ...Struct.pick(config, ["canLoseDisks", "maxDown", "maxDrift"]) },
       // A majority of the nodes need not be a majority of the members.
       minority: "recovers too",
       boundMs,

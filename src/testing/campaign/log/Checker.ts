@@ -22,6 +22,7 @@ import { finish } from "../../../replicated/machine/snapshot/Work.ts"
 import { restoring } from "../../../replicated/machine/stored/image.ts"
 import { difference } from "../../../replicated/machine/stored/Stored.ts"
 import type { Contents } from "../../../storage/Storage.ts"
+import { plantedFailure } from "../../simulation/FaultyRows.ts"
 import type { Stage } from "../Subject.ts"
 import { isEmpty, unplannedCrash, valueIn } from "../watchedCluster.ts"
 import { type KnownMessage, ofStored, ReplicaWatcher, votes } from "./replicaChecks.ts"
@@ -220,6 +221,7 @@ export class LogChecker extends ReplicaWatcher {
       case "Snapshotted":
         return this.#snapshotted(node, event)
       case "SnapshotRefused":
+        if (event.ofFiles === plantedFailure) return
         return this.#violated(`${node} received parts of different snapshots`)
       case "VoteRegained":
         return this.stage.situations.reached("a vote lost with a disk and regained")

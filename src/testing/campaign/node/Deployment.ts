@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Context, Deferred, Effect, FiberSet, Layer, Predicate, Schema, type Scope } from "effect"
+import { Context, Deferred, Effect, FiberSet, Layer, Option, Predicate, Schema, type Scope } from "effect"
 import { memoize } from "effect/Function"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Timers } from "../../../internal/time/Timers.ts"
@@ -31,6 +31,7 @@ import { builtIn, including, type Protocols } from "../../../serve/protocols.ts"
 import { readyMade, type Services } from "../../../serve/services.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import * as Site from "../../cluster/Site.ts"
+import { plantedFailure } from "../../simulation/FaultyRows.ts"
 import { calm } from "../chance.ts"
 import { LogChecker } from "../log/Checker.ts"
 import { lease } from "../log/config.ts"
@@ -204,8 +205,17 @@ const announcing = (software: Software): (own: Admission) => Admission => {
   return (own) => ({ ...own, introduce: (peer) => Effect.map(own.introduce(peer), (told) => ({ ...told, catalog })) })
 }
 
+/** Only with timers like a real host's does a replica queue its reads, and run handlers under time limits. */
 const timersOf = ({ within }: Software): Layer.Layer<never> =>
-  within === undefined ? Layer.empty : Layer.effect(Timers, Effect.map(Timers, (timers) => ({ ...timers, within })))
+  Layer.effect(
+    Timers,
+    Effect.map(Timers, ({ after }): Timers =>
+      within ? { after, within } : {
+        after,
+        within: (_, run) => Option.some(run()),
+        soon: (task) => after(0, task),
+      }),
+  )
 
 const partsOf = (software: Software, { keptChanges, pace, sessionTimeToLiveMs }: DeploymentConfig): ServeParts => ({
   protocols: () => pace === "tight" ? allTightened(protocolsOf(software)) : protocolsOf(software),
@@ -323,7 +333,7 @@ export const deploy = Effect.fnUntraced(function* (
       const expectation = expected.get(machine)
       if (expectation !== undefined && message.includes(expectation.words)) {
         Deferred.doneUnsafe(expectation.stopped, Effect.void)
-      } else if (message.includes(plantedDefect)) fork(restart(machine))
+      } else if (message.includes(plantedDefect) || message.includes(plantedFailure)) fork(restart(machine))
       // The nemesis restarts a node whose disk has failed.
       else if (!hasDiskFailed && !strangers.includes(machine)) stage.violated(`${machine} stopped: ${message}`)
     })

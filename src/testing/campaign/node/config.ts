@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Context, Effect, Random } from "effect"
+import { Context, Effect, Random, Struct } from "effect"
 import { NodeId } from "../../../model/NodeId.ts"
 import { majority } from "../../../model/Quorum.ts"
 import { hasFixedMembers } from "../../../protocols/Claims.ts"
@@ -75,6 +75,8 @@ export interface DeploymentConfig extends Pick<LogConfig, OfLog | "canLoseDisks"
   readonly accident: Accident | null
   /** The likelihood that the log refuses, loses, repeats or delays a write set while faults strike. Default: 0. */
   readonly mishaps?: number
+  /** The likelihood that a use of the store of rows fails while faults strike. Such stores also refuse copied files. */
+  readonly rowFailures?: number
   /** Whether faults and calls begin once the cluster has all its members, or as soon as its machines start. */
   readonly founding: "calm" | "under faults"
 }
@@ -180,10 +182,7 @@ const drawRareWork = Effect.flatMap(Random.next, (drawn) => drawn < 1 / 5 ? draw
 export const drawDeploymentConfig: (protocol: LogProtocol) => Effect.Effect<DeploymentConfig> = Effect.fnUntraced(
   function* (protocol) {
     const isFixed = hasFixedMembers(protocol)
-    const { defects, leaseMs, maxDown, maxDrift, minority, nodes, rhythm, syncMs, thinkMs } = yield* drawLogConfig(
-      protocol,
-      isFixed ? [1, 2, 3, 3, 3] : smallNodeCounts,
-    )
+    const { minority, nodes, ...ofLog } = yield* drawLogConfig(protocol, isFixed ? [1, 2, 3, 3, 3] : smallNodeCounts)
     const drawn = yield* bySize(drawWork, drawRareWork)
     const work = isFixed && drawn === "changes" ? "none" : drawn
     const clients = yield* bySize(oneOf(1, 3, 5), oneOf(1, 2, 2, 3))
@@ -196,13 +195,7 @@ export const drawDeploymentConfig: (protocol: LogProtocol) => Effect.Effect<Depl
     const canLoseDisks = spare > 0 && protocol.disksThatMayBeLost(nodes) > 0 && (yield* Random.nextBoolean)
     const config: DeploymentConfig = {
       nodes,
-      syncMs,
-      defects,
-      thinkMs,
-      rhythm,
-      maxDown,
-      maxDrift,
-      leaseMs,
+      ...Struct.pick(ofLog, ["syncMs", "defects", "thinkMs", "rhythm", "maxDown", "maxDrift", "leaseMs"]),
       clients,
       canLoseDisks,
       ...nodes % 2 === 0 && problemWithFounders(protocol, nodes) === undefined && { isFoundedWhole: true },
@@ -222,7 +215,8 @@ export const drawDeploymentConfig: (protocol: LogProtocol) => Effect.Effect<Depl
       ...(yield* IsSmallDay) && (yield* drawSmallLimits),
     }
     const isEarly = bySize(oneOf(true, false, false), Effect.map(Random.next, (drawn) => drawn < 1 / 10))
-    return work !== "accident" && (yield* isEarly) ? { ...config, ...foundedUnderFaults } : config
+    if (work === "accident") return config
+    return { ...config, ...(yield* isEarly) && foundedUnderFaults, rowFailures: yield* oneOf(0, 0, 0, 0.001, 0.01) }
   },
 )
 

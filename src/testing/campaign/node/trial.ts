@@ -14,8 +14,10 @@ import {
 import { make } from "../../../replicated/client/ReplicatedClient.ts"
 import { toPart } from "../../../replicated/machine/Chain.ts"
 import { isFounded } from "../../cluster/Site.ts"
+import { Dice } from "../../faults/Dice.ts"
 import { oneOf, pick } from "../chance.ts"
 import { logFaultSituations } from "../claims.ts"
+import { areKnobsLowered } from "../knobs.ts"
 import { startHandovers } from "../log/cluster.ts"
 import type { Situations } from "../Situations.ts"
 import type { Stage, Trial } from "../Subject.ts"
@@ -150,6 +152,15 @@ const work = (operator: Operator, software: Software, knowsCluster = () => true)
   })
 }
 
+/** A node whose store has failed must stop, and tell no client anything wrong. Without files, rows travel in parts. */
+const failRows = ({ config: { rowFailures = 0 }, deployment: { site }, faultsEnded }: Operator, dice: Dice): void => {
+  if (rowFailures === 0) return
+  for (const node of site.nodes) {
+    site.hardware(node).disk.rowFaults = (access) =>
+      access === "stage" ? dice.isDrawn(0.5) : !Deferred.isDoneUnsafe(faultsEnded) && dice.isDrawn(rowFailures)
+  }
+}
+
 const linkFaultEveryMs = 2000
 
 /** The deployment as clients see it. Each new one takes the next of some faulty links, until faults end. */
@@ -195,11 +206,13 @@ export const start = Effect.fnUntraced(function* (
   const founding = yield* Effect.forkScoped(found(operator))
   const setUp = yield* Effect.cached(Effect.andThen(Fiber.join(founding), grow(operator, initial)))
   if (config.founding === "calm") yield* setUp
+  failRows(operator, new Dice(yield* Random.Random))
   const { callers, insist, knowsCluster, look } = loadOf(
     config.clientLinks ? yield* overLinks(operator, config.clientLinks) : deployment,
   )
   const calling = yield* Effect.forEach(callers, (caller) => Effect.forkScoped(caller))
-  const stopLoad = Fiber.interruptAll([...calling, ...yield* startHandovers(site, config.resignEveryMs)])
+  const handovers = yield* startHandovers(site, config.resignEveryMs)
+  const stopLoad = Fiber.interruptAll([...calling, ...handovers])
   const working = yield* Effect.forkScoped(
     Effect.catchDefect(
       Effect.andThen(setUp, work(operator, software, knowsCluster)),
@@ -211,6 +224,8 @@ export const start = Effect.fnUntraced(function* (
     faultLikelihood = 0
     const isQuiet = config.rhythm.quietMs > 0
     if (isQuiet) yield* stopLoad
+    // A new leader sends its own snapshot from the start. In tiny parts, none would arrive between two handovers.
+    else if (areKnobsLowered()) yield* Fiber.interruptAll(handovers)
     const regained = deployment.checker.regained
     yield* Effect.delay(recovery.begin(working), 1)
     if (isQuiet && deployment.checker.regained > regained) {

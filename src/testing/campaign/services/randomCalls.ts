@@ -17,6 +17,7 @@ import type * as messages from "../../../replicated/wire/messages.ts"
 import type { Services } from "../../../serve/services.ts"
 import { isArray } from "../../../trace/words.ts"
 import { Dice } from "../../faults/Dice.ts"
+import { straddling } from "../knobs.ts"
 import { jobOf } from "./jobs.ts"
 import { providing } from "./Suite.ts"
 import type { Workload } from "./Workload.ts"
@@ -177,8 +178,8 @@ export class RandomCaller {
   readonly #mix: ReadonlyArray<ReadonlyArray<Input>>
   /** How many values a field has. */
   readonly #width: number
-  /** How likely a value is new, a call follows up on an earlier one, and a field takes the string of another. */
-  readonly #likelihoods: { readonly fresh: number; readonly followUp: number; readonly shared: number }
+  /** How likely a value is new, a call follows up on an earlier one, and a field takes the string of another or a long one. */
+  readonly #likelihoods: Readonly<Record<"fresh" | "followUp" | "shared" | "long", number>>
   readonly #values: Array<Leaves[number]> = []
   #exchanges: ReadonlyArray<Exchange> = []
   /** The last two writes that returned something, which is often the id of a new row. */
@@ -198,6 +199,7 @@ export class RandomCaller {
       fresh: procedures === "all" ? dice.oneOf(0.1, 0.3) : dice.oneOf(0, 0, 0.1, 0.5),
       followUp: dice.oneOf(0.3, 0.5, 0.8),
       shared: dice.oneOf(0.2, 0.9),
+      long: procedures === "all" ? dice.oneOf(0, 0.1) : 0,
     }
   }
 
@@ -210,7 +212,8 @@ export class RandomCaller {
     let { payload } = call
     for (const [place, [drawn, field]] of leavesOf(payload).entries()) {
       for (let tries = dice.isDrawn(this.#likelihoods.fresh) ? 0 : maxTries; tries > 0; tries--) {
-        const value = (earlier && this.#takenFrom(earlier, drawn, field)) ?? this.#usual(drawn, field)
+        const value = (earlier && this.#takenFrom(earlier, drawn, field)) ?? this.#long(drawn) ??
+          this.#usual(drawn, field)
         let index = 0
         const changed = mapLeaves(payload, (leaf) => index++ === place ? value : leaf)
         if (Exit.isFailure(procedure.payload.decode(changed))) continue
@@ -253,6 +256,11 @@ export class RandomCaller {
         : [],
     )
     return typeof value === "number" && dice.isDrawn(0.15) ? value + dice.oneOf(-1, 1) : value
+  }
+
+  #long(drawn: Leaf): Leaf | undefined {
+    const { dice } = this.samples
+    return typeof drawn === "string" && dice.isDrawn(this.#likelihoods.long) ? straddling(drawn, dice) : undefined
   }
 
   /** One of the few values of a field, or a candidate while it has too few. */

@@ -11,6 +11,7 @@ import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
 import { StateMachine } from "../../../../replicated/machine/StateMachine.ts"
 import type { Exit } from "../../../../replicated/wire/messages.ts"
 import { type Evaluated, observed } from "../../../cluster/observed.ts"
+import { plantedFailure } from "../../../simulation/FaultyRows.ts"
 import { RealWorld } from "../../../simulation/SimulationError.ts"
 import type { Stage } from "../../Subject.ts"
 import { harm } from "./Failure.ts"
@@ -92,7 +93,7 @@ export class Journal {
 
   /** Fails the day, once for each place. */
   defect(where: string, defect: unknown): void {
-    if (this.#faulty.has(where)) return
+    if (this.#faulty.has(where) || messageOf(defect).includes(plantedFailure)) return
     if (this.#pending !== undefined) return void this.#pending.push([where, defect])
     this.#faulty.add(where)
     if (!this.#explain(where)) this.#stage.violated(defectInWords(where, defect), "defect")
@@ -151,6 +152,8 @@ export const writingTo = (journal: Journal): typeof StateMachine =>
     override query(...asked: Read["asked"]): Exit {
       return journal.writing(() => {
         const exit = super.query(...asked)
+        // Such an answer reaches no client.
+        if (this.obstacle?.why.includes(plantedFailure)) return exit
         journal.answered(this.batches, asked, exit)
         return exit
       })
