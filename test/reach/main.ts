@@ -11,7 +11,7 @@ const isMeasured = (file: string): boolean => /^src\/(replicated|storage|protoco
 
 const branches: Array<Branch> = []
 
-/** The same measured sources get the same copy, so their runs add up. */
+/** Each version of the measured sources has one copy, so its runs add up. */
 const identity = filesIn(root, "src").filter(isMeasured).map((file) => readFileSync(join(root, file), "utf8")).join()
 const copy = copyProject(
   identity,

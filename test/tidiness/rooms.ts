@@ -147,6 +147,7 @@ export const rooms: ReadonlyArray<Room> = [
     "network",
   ]),
   room("cli", [
+    "testing/builtin/stores",
     ...tools(
       "chaos",
       "compare",
