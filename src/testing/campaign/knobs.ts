@@ -17,7 +17,14 @@ const names = Struct.keys(knobs)
 const isLength = (name: keyof Knobs): boolean => /length/i.test(name)
 
 /** Each part takes a message or a slot. With shorter ones, no cluster could keep up with its clients. */
-const floors: Knobs = { maxChunkLength: 256, writeSetPartLength: 128, imagePartLength: 64, checkpointPartLength: 32 }
+const floors: Knobs = {
+  maxChunkLength: 256,
+  writeSetPartLength: 128,
+  imagePartLength: 64,
+  checkpointPartLength: 32,
+  splitPageLength: 128,
+  maxLetterLength: 64,
+}
 
 const maxLength = 1024
 
