@@ -7,13 +7,15 @@ import { Effect } from "effect"
 import { buckets, type Partition, type Range } from "../model/Partition.ts"
 import * as Each from "../replicated/client/partitions/each.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
+import { whyIdle } from "../replicated/wire/partitions.ts"
 import { PartitionRefused } from "../services/partitions/contract.ts"
 
 /** Empty if there is only one. A restored partition still lists those of its source, which must be left alone. */
 export const allPartitions = Effect.gen(function* () {
   const report = yield* ReplicatedClient.use(Each.reportOf)
-  if (report?.mode !== "restored") return report === undefined ? [] : yield* Each.directory
-  const problem = `partition ${report.number} was restored from a backup: run synod partitions resume`
+  if (report === undefined) return []
+  if (report.mode === "serving" || report.mode === "spare") return yield* Each.directory
+  const problem = `partition ${report.number} ${whyIdle[report.mode]}`
   return yield* new PartitionRefused({ problem })
 })
 

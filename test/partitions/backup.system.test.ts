@@ -111,6 +111,37 @@ scenario("two backups with a transaction between them are noticed, although no m
   expect((yield* resume([yield* restore(late, 0), yield* restore(early, 1)])).err).toContain("of different moments")
 })
 
+/** Waits until `synod partitions` shows a state, which must make it exit with 1. */
+const notesInState = Effect.fnUntraced(function* (state: string, { flags }: Node) {
+  const { err } = yield* until(synod("partitions", ...flags), ({ out }) => out.includes(state))
+  expect(process.exitCode).toBe(1)
+  process.exitCode = 0
+  return err
+})
+
+scenario("a partition that a restore has replaced stops serving when its nodes come back", function* () {
+  const [[zero, one], set] = [yield* startTwo, newPath()]
+  yield* Effect.andThen(succeed("backup", set, ...zero.flags), one.stop)
+  const next = yield* restore(set, 1)
+  expect((yield* resume([zero, next], "--accept-loss")).code).toBe(0)
+  const old = yield* one.startAgain([purses()])
+  expect(yield* notesInState("replaced", one)).toContain("stop its nodes for good")
+  const row = JSON.stringify({ actor: fourth, balance: 1 })
+  expect((yield* Effect.flip(old(fourth).Add({ amount: 1 }))).message).toContain("stop its nodes for good")
+  expect((yield* synod("rows", "put", "Purse.actors", row, ...one.flags)).err).toContain("stop its nodes for good")
+  expect((yield* resume([zero, one], "--accept-loss")).err).toContain("stop its nodes for good")
+  yield* zero.purse(fourth).Add({ amount: 5 })
+  expect(yield* next.purse(fourth).Balance()).toBe(5)
+})
+
+scenario("status and partitions say that a version does not fit the actors", function* () {
+  const [zero, one] = yield* startTwo
+  yield* Effect.andThen(zero.purse(fourth).Add({ amount: 5 }), one.stop)
+  yield* one.startAgain([purses(contractWith(() => first))])
+  expect(yield* notesInState("wrong program", zero)).toContain("another partitionKey")
+  expect(JSON.stringify(yield* synod("status", ...one.flags))).toContain("another partitionKey")
+})
+
 const preflight = Effect.fnUntraced(function* (moved: ReadonlyArray<string>, ...flags: ReadonlyArray<string>) {
   const { fiber, said } = yield* launch(
     [purses(contractWith((key) => moved.includes(key) ? first : key))],

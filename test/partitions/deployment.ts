@@ -60,10 +60,8 @@ export const start = Effect.fnUntraced(function* (cluster: string, more: object 
   const [port, scope] = [freePorts(), yield* Scope.fork(yield* Effect.scope)]
   const [address, members] = [`127.0.0.1:${port + 100}`, `a=127.0.0.1:${port}:${port + 100}`]
   const own = { cluster, node: "a", members, directory: temporaryDirectory(), disk: "new" }
-  yield* Layer.buildWithScope(
-    deployed({ ...own, secret: "x".repeat(32), token, operatorToken, ...more }, { services }),
-    scope,
-  )
+  const settings = { ...own, secret: "x".repeat(32), token, operatorToken, ...more }
+  yield* Layer.buildWithScope(deployed(settings, { services }), scope)
   const layer = WebSocketClient.layer({ urls: [`http://${address}`], token: Redacted.make(operatorToken) })
   const context = yield* Layer.buildWithScope(layer, scope)
   const [client, purse] = [Context.get(context, ReplicatedClient), yield* Effect.provide(Purse.client, context)]
@@ -74,6 +72,11 @@ export const start = Effect.fnUntraced(function* (cluster: string, more: object 
     purse,
     flags: ["--nodes", address, ...asOperator],
     stop: Scope.close(scope, Exit.void),
+    startAgain: (services: Services) =>
+      Layer.build(deployed({ ...settings, disk: "existing" }, { services })).pipe(
+        Effect.andThen(Layer.build(Layer.fresh(layer))),
+        Effect.flatMap((context) => Effect.provide(Purse.client, context)),
+      ),
   }
 })
 

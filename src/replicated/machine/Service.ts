@@ -63,7 +63,7 @@ export interface OwnPartition {
   readonly number: number
   readonly from: number
   readonly to: number
-  readonly mode: "serving" | "spare" | "restored"
+  readonly mode: "serving" | "spare" | "restored" | "replaced"
   /** Whether it still has rows of the buckets that it has given away. */
   readonly isSweeping: boolean
 }

@@ -33,12 +33,18 @@ const tableSizesOf = ({ services }: StateMachine): ReadonlyArray<TableSize> =>
     })
   )
 
+/** Why this program cannot serve some of a partition's actors. */
+const misfitIn = ({ ownership, services }: StateMachine): string | undefined =>
+  services.values().filter(({ service }) => service.placement !== undefined)
+    .map(({ service, state }) => ownership?.own && (ownership.misfitOf(service) ?? state.obstacle))
+    .find((obstacle) => obstacle?.isLasting)?.why
+
 const partitionOf = (machine: StateMachine, { own, state }: Ownership): Status["partition"] => {
   const [{ directory, from, problem, split }, { mode = "serving", number = 0 }] = [state, { ...own }]
   const sizes = tableSizesOf(machine).filter(({ service }) => machine.services.get(service)?.service.placement)
   const rowsIn = (name: string) => sizes.reduce((sum, { rows, table }) => table === name ? sum + rows : sum, 0)
   const figures = { actors: rowsIn("state.actors"), outgoingMessages: rowsIn("state.system.letters") }
-  return { number, mode, from, directory, split, problem, ...figures }
+  return { number, mode, from, directory, split, problem, ...figures, misfit: misfitIn(machine) }
 }
 
 /** The parts that have something to report. A replica whose peers may lie lacks the optional ones. */

@@ -170,7 +170,9 @@ export const Status = Message.make("Status", {
   /** The migrations that are under way and, at the leader, the indexes that are being built. */
   progress: Schema.optional(Schema.Array(Progress)),
   /** Its partition, as far as it has applied the log. Absent if its cluster cannot have partitions. */
-  partition: Schema.optional(Schema.Struct({ ...Report.fields, actors: Count, outgoingMessages: Count })),
+  partition: Schema.optional(
+    Schema.Struct({ ...Report.fields, actors: Count, outgoingMessages: Count, misfit: Schema.optional(Schema.String) }),
+  ),
   /** On request: the quota that the log has set, if any, and the sizes of tables. */
   quota: Schema.optional(Count),
   tables: Schema.optional(Schema.Array(TableSize)),

@@ -88,12 +88,21 @@ export const State = Schema.Struct({
   notBeforeMs: Schema.Finite,
   /** `Call.restoreIndex` when it last agreed with the other partitions; 0 if it was never restored. */
   restoreIndex: Schema.Natural,
+  /** Whether it has heard that a restored cluster has taken its place. */
+  isReplaced: Schema.Boolean,
 })
 export type State = typeof State.Type
 
 /** A spare cluster waits for a split. A restored one waits until an operator has checked it against the others. */
-export const Mode = Schema.Literals(["serving", "spare", "restored"])
+export const Mode = Schema.Literals(["serving", "spare", "restored", "replaced"])
 export type Mode = typeof Mode.Type
+
+/** Completes "partition 1 …". */
+export const whyIdle: Record<Exclude<Mode, "serving">, string> = {
+  spare: "has no actors yet: give it some with synod partitions split",
+  restored: "was restored from a backup: run synod partitions resume",
+  replaced: "was replaced by a restored cluster: stop its nodes for good, and use the new ones",
+}
 
 /** What a partition says about itself. */
 export const Report = Schema.Struct({ ...shown, number: Schema.Natural, mode: Mode })

@@ -46,6 +46,16 @@ const greet = Effect.fnUntraced(function* (duty: Duty, other: Partition) {
   if (merge(known, directory) !== known) yield* duty.own.Learn({ directory })
 })
 
+/** Asks for news about once a second in all. A partition that was cut off may have been replaced meanwhile. */
+const stayInformed = Effect.fnUntraced(function* (duty: Duty, other: Partition) {
+  const { Report } = yield* clientAt(duty, other, Partitions.client)
+  const known = () => duty.local.ownership.state.directory
+  const news = Effect.repeat(Effect.delay(Report(), 1000 * known().length), {
+    until: ({ directory }) => merge(known(), directory) !== known(),
+  })
+  return yield* Effect.forever(Effect.andThen(greet(duty, other), news))
+})
+
 /** Waits until the cluster has other members than the directory says, and corrects that. */
 const trackMembers = Effect.fnUntraced(function* ({ members: { book }, own }: Leading, self: Partition) {
   while (Equal.equals(contactsOf(book.view), self.members)) yield* Effect.sleep("1 second")
@@ -54,7 +64,7 @@ const trackMembers = Effect.fnUntraced(function* ({ members: { book }, own }: Le
 
 function* tasksOf(duty: Leading, { own: owned, restoreIndex, state }: Ownership): Generator<Task> {
   const [{ actors, local, members, own }, { directory, from, samples, split }] = [duty, state]
-  if (directory.length === 0) return
+  if (directory.length === 0 || state.isReplaced) return
   const self = ownerOf(directory, from)
   // A restored cluster may be a copy for a test, and must leave the partitions of its source alone.
   if (self.id !== members.identity().id) {
@@ -84,10 +94,11 @@ function* tasksOf(duty: Leading, { own: owned, restoreIndex, state }: Ownership)
   }
   for (const other of directory.filter((other) => other !== self)) {
     const [{ id, number }, range] = [other, rangeAt(directory, other.from)]
-    yield { what: `reach partition ${number}`, given: [id, self.version], run: greet(duty, other) }
+    yield { what: `reach partition ${number}`, given: [id, self.version], run: stayInformed(duty, other) }
     for (const actor of actors) {
       const what = `pass the messages of ${actor.name} to partition ${number}`
-      yield { what, given: [id, range.to], run: carry(duty, actor, other, range) }
+      // The letters of a replaced partition would take the numbers of its successor's.
+      yield { what, given: [id, range.to], run: Effect.andThen(greet(duty, other), carry(duty, actor, other, range)) }
     }
   }
 }

@@ -9,6 +9,7 @@ import { buckets, contains, ownerOf, rangeAt } from "../../model/Partition.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService as Client } from "../../replicated/client/ReplicatedClientService.ts"
 import * as Rows from "../../replicated/client/Rows.ts"
+import { whyIdle } from "../../replicated/wire/partitions.ts"
 import { PartitionRefused, Partitions } from "./contract.ts"
 import { type Channel, contractOf, type Counter, type Sent } from "./letters.ts"
 import { identify, reportOf } from "./operator.ts"
@@ -17,6 +18,7 @@ const refuse = (problem: string) => new PartitionRefused({ problem: `nothing was
 
 const meet = Effect.fnUntraced(function* (client: Client) {
   const [cluster, report] = [yield* identify(client), yield* reportOf(client)]
+  if (report.mode === "replaced") return yield* refuse(`cluster ${cluster.name} ${whyIdle.replaced}`)
   if (report.directory.length <= 1) {
     return yield* refuse(
       `cluster ${cluster.name} is not one of several partitions, or its backup is from before a split`,

@@ -4,9 +4,9 @@
  * @module
  */
 import { Clock, Effect, Record } from "effect"
-import { merge, type Partition, rangeAt } from "../../model/Partition.ts"
+import { merge, ownerOf, type Partition, rangeAt } from "../../model/Partition.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
-import { type Samples, type Split, State } from "../../replicated/wire/partitions.ts"
+import { type Samples, type Split, State, whyIdle } from "../../replicated/wire/partitions.ts"
 import { PartitionRefused, Partitions } from "./contract.ts"
 
 type Call = ReplicatedService.Call
@@ -24,6 +24,7 @@ const initial: State = {
   incoming: null,
   notBeforeMs: 0,
   restoreIndex: 0,
+  isReplaced: false,
 }
 
 const refuse = (problem: string) => new PartitionRefused({ problem })
@@ -52,7 +53,7 @@ const withNew = (known: Samples, samples: Samples): Samples => [
 /** Why a partition can begin neither a split nor a hold now. */
 const whyBusy = ({ heldFor, split }: State, { partition }: Call): string | undefined => {
   if (partition?.mode === "spare") return "it has no actors yet: name a partition that synod partitions lists"
-  if (partition?.mode === "restored") return "it was restored from a backup: run synod partitions resume first"
+  if (partition !== undefined && partition.mode !== "serving") return `it ${whyIdle[partition.mode]}`
   if (split !== null) return `it is giving actors to partition ${split.target.number}: wait until that split has ended`
   return heldFor !== null ? "a backup is beginning: try again in a moment" : undefined
 }
@@ -93,6 +94,9 @@ export const PartitionsServer = ReplicatedService.implement(Partitions, {
         return [{ ...state, directory, incoming: null, restoreIndex }, directory]
       }
       const isNews = partition?.mode === "serving" && directory !== state.directory
+      if (isNews && ownerOf(directory, state.from).id !== ownerOf(state.directory, state.from).id) {
+        return [{ ...state, isReplaced: true }, state.directory]
+      }
       // Only its own cut can take buckets from it.
       if (!isNews || rangeAt(directory, state.from).to !== partition.to) return [state, state.directory]
       return [{ ...state, directory }, directory]
@@ -186,7 +190,7 @@ export const PartitionsServer = ReplicatedService.implement(Partitions, {
       }
       if (partition.mode !== "restored") return [{ ...state, directory }, undefined]
       const split = state.split?.phase === "sweeping" ? state.split : null
-      return [{ ...released(state), directory, restoreIndex, split }, undefined]
+      return [{ ...released(state), directory, restoreIndex, split, isReplaced: false }, undefined]
     },
   },
 })

@@ -6,14 +6,14 @@
 import { Array as Arr, Effect, Schema } from "effect"
 import { type Partition, Range, rangeAt } from "../../model/Partition.ts"
 import type { NodeStatus, ReplicatedClientService as Client } from "../../replicated/client/ReplicatedClientService.ts"
-import { Split } from "../../replicated/wire/partitions.ts"
+import { Split, whyIdle } from "../../replicated/wire/partitions.ts"
 import { type Status, Traffic } from "../../replicated/wire/Status.ts"
 
 /** A partition in short. Its figures are absent if none of its nodes answers. */
 export const Summary = Schema.Struct({
   number: Schema.Natural,
   ...Range.fields,
-  state: Schema.Literals(["serving", "no leader", "missing", "spare", "restored"]),
+  state: Schema.Literals(["serving", "no leader", "missing", "wrong program", "spare", "restored", "replaced"]),
   leader: Schema.NullOr(Schema.String),
   members: Schema.Natural,
   answering: Schema.Natural,
@@ -58,11 +58,6 @@ export const describeSplit = ({ phase, progress, target, to }: Split): string =>
     Math.floor(100 * progress)
   } %`
 
-const cures = {
-  spare: "has no actors yet: give it some with synod partitions split",
-  restored: "was restored from a backup, and serves nobody: run synod partitions resume",
-}
-
 /** `undefined` if nothing shows that the cluster is a partition. */
 export const summaryOf = ({ entry, nodes }: Surveyed): Summary | undefined => {
   const answers = answersOf(nodes)
@@ -82,9 +77,11 @@ export const summaryOf = ({ entry, nodes }: Surveyed): Summary | undefined => {
     return entry && { number: entry.number, from: entry.from, to: entry.to, state: "missing", ...common, notes }
   }
   const { diskBytes, partition: { actors, directory, from, mode, number, outgoingMessages, problem, split } } = latest
-  const state = mode === "serving" && common.leader === null ? "no leader" : mode
+  const misfit = answers.find(({ node }) => node === common.leader)?.partition?.misfit
+  const state = mode !== "serving" ? mode : common.leader === null ? "no leader" : misfit ? "wrong program" : mode
   const notes = [
-    ...mode === "serving" ? [] : [cures[mode]],
+    ...mode === "serving" ? [] : [whyIdle[mode]],
+    ...misfit === undefined ? [] : [`cannot serve all its actors: ${misfit}`],
     ...split === null ? [] : [`is ${describeSplit(split)}`],
     ...split === null || problem === null ? [] : [`cannot go on with its split: ${problem}`],
   ]

@@ -59,7 +59,8 @@ export class Ownership {
     this.restoreIndex = restoreIndex
     const number = state.number ?? setting
     if (number === 0 && directory.length <= 1) return
-    const mode = directory.length === 0 ? "spare" : restoreIndex === state.restoreIndex ? "serving" : "restored"
+    const present = state.isReplaced ? "replaced" : "serving"
+    const mode = directory.length === 0 ? "spare" : restoreIndex === state.restoreIndex ? present : "restored"
     const range = mode === "spare" ? { from, to: from } : rangeAt(directory, from)
     this.own = { number, ...range, mode, isSweeping: split?.phase === "sweeping" }
   }
@@ -97,6 +98,11 @@ export class Ownership {
     return misfit
   }
 
+  warningsOf(services: ReadonlyArray<Compiled>): ReadonlyArray<string> {
+    if (this.own?.mode === "replaced") return [`this partition ${Wire.whyIdle.replaced}`]
+    return services.map((service) => this.misfitOf(service)).flatMap((misfit) => misfit?.isLasting ? [misfit.why] : [])
+  }
+
   private refusalOf(
     own: OwnPartition,
     service: Compiled,
@@ -104,12 +110,10 @@ export class Ownership {
     { isLocal = false, procedure = "" }: Asked,
   ): Obstacle | undefined {
     const { mode, number } = own
-    if (mode === "spare") {
-      return pause(`partition ${number} has no actors yet: give it some with synod partitions split`)
-    }
-    if (mode === "restored") {
-      if (Wire.isOfPartitions({ service: service.name, procedure })) return undefined
-      return { why: `partition ${number} was restored from a backup: run synod partitions resume`, isLasting: true }
+    if (mode === "spare") return pause(`partition ${number} ${Wire.whyIdle.spare}`)
+    if (mode !== "serving") {
+      if (mode === "restored" && Wire.isOfPartitions({ service: service.name, procedure })) return undefined
+      return { why: `partition ${number} ${Wire.whyIdle[mode]}`, isLasting: true }
     }
     const misfit = this.misfitOf(service)
     if (misfit !== undefined) return misfit
