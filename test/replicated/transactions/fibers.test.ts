@@ -54,7 +54,9 @@ describe("a fork that nobody joins", () => {
   })
 
   test("does no harm if it ends, or runs outside", function* ({ logged, paid, pay }) {
-    const forks = Effect.forEach([Effect.sleep(10), Transaction.outside(Effect.never)], (one) => Effect.forkChild(one))
+    const outside = Transaction.outside(Effect.never)
+    const preempted = Effect.andThen(Effect.replicateEffect(Effect.yieldNow, 20), outside)
+    const forks = Effect.forEach([Effect.sleep(10), outside, preempted], (one) => Effect.forkChild(one))
     yield* Effect.timeout(Transaction.run(Effect.andThen(pay("ada"), forks)), "100 millis")
     expect([yield* paid, logged]).toEqual([["ada"], []])
   })

@@ -90,8 +90,9 @@ export class Fibers implements Watcher {
       if (this.forks.size === 0) return Effect.void
       const ended = Effect.suspend(() => Fiber.awaitAll([...this.forks].filter((fork) => this.isWithin(fork))))
       const orElse = () => Effect.sync(() => this.warnings.add(leftBehind))
-      // A fork must start before it can leave the transaction.
-      return Effect.asVoid(Effect.andThen(Effect.yieldNow, Effect.timeoutOrElse(ended, { duration: ms, orElse })))
+      // A fork must start before it can leave the transaction, and it may be preempted on its way out.
+      const settled = Effect.timeoutOrElse(ended, { duration: 1, orElse: () => ended })
+      return Effect.asVoid(Effect.andThen(Effect.yieldNow, Effect.timeoutOrElse(settled, { duration: ms, orElse })))
     })
   }
 
