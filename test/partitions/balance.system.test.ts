@@ -59,7 +59,7 @@ for (const protocol of ["raft", "viewstamped", "primary-backup"]) {
 
 inCluster("a leader stays while the preferred one is down", function* () {
   const { crash } = yield* TestCluster
-  yield* crash(NodeId.make("a"))
+  yield* crash("a")
   const before = yield* Effect.delay(reign, "5 seconds")
   expect(yield* Effect.delay(reign, "60 seconds")).toBe(before)
 }, { partitions: 2 })
