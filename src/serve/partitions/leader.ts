@@ -46,7 +46,7 @@ const greet = Effect.fnUntraced(function* (duty: Duty, other: Partition) {
   if (merge(known, directory) !== known) yield* duty.own.Learn({ directory })
 })
 
-/** Asks for news about once a second in all. A partition that was cut off may have been replaced meanwhile. */
+/** Polls for news, since this partition may be replaced while it is cut off. All polls together come to about one per second. */
 const stayInformed = Effect.fnUntraced(function* (duty: Duty, other: Partition) {
   const { Report } = yield* clientAt(duty, other, Partitions.client)
   const known = () => duty.local.ownership.state.directory
@@ -97,7 +97,7 @@ function* tasksOf(duty: Leading, { own: owned, restoreIndex, state }: Ownership)
     yield { what: `reach partition ${number}`, given: [id, self.version], run: stayInformed(duty, other) }
     for (const actor of actors) {
       const what = `pass the messages of ${actor.name} to partition ${number}`
-      // The letters of a replaced partition would take the numbers of its successor's.
+      // It greets first: a replaced partition must send nothing, because its successor uses the same letter numbers.
       yield { what, given: [id, range.to], run: Effect.andThen(greet(duty, other), carry(duty, actor, other, range)) }
     }
   }
