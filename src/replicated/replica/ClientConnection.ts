@@ -10,7 +10,7 @@
  * @module
  */
 import { Effect } from "effect"
-import { invariant } from "../../internal/invariant.ts"
+import { invariant, violated } from "../../internal/invariant.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { type Call, Close, decoded, type Entry, KeepAlive, Open } from "../machine/Batch.ts"
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
@@ -28,7 +28,7 @@ import * as messages from "../wire/messages.ts"
 import { isOfOperator } from "../wire/rows.ts"
 import * as Transactions from "../wire/transactions.ts"
 import { isLive } from "../wire/watches.ts"
-import type { Identification, LeaderWaiter, ViewRequests, ViewWaiter } from "./cluster.ts"
+import type { Identification, ViewRequests } from "./cluster.ts"
 import type { Core } from "./core.ts"
 import type { Refusal } from "./Engine.ts"
 import type { Guard, Guards } from "./Guards.ts"
@@ -44,6 +44,7 @@ import { type CallTimer, isTraffic } from "./TrafficMeter.ts"
 import type { BlockedRequests } from "./transactions/BlockedRequests.ts"
 import type { Enlisted, TransactionRequests } from "./transactions/TransactionRequests.ts"
 import type { CommonRules } from "./versions.ts"
+import type { Waiters } from "./Waiters.ts"
 
 export interface ClientParts
   extends Omit<MiddlewareParts, "feed">, FeedParts, OperatorParts, Pick<Core, "seed" | "meter"> {
@@ -79,8 +80,8 @@ export class ClientConnection implements Connection {
   private isClosed = false
   /** The nonce that all sessions of this connection share, so that they use one transaction quota. */
   private nonce: string | undefined
-  private readonly leaderWaiters = new Set<LeaderWaiter>()
-  private readonly viewWaiters = new Set<ViewWaiter>()
+  /** Each of these ends a wait for another leader, or for a later view. */
+  private readonly waits = new Set<() => void>()
   private stopAwaitingId: (() => void) | undefined
   private readonly with: ClientParts
   private readonly respond: Respond
@@ -140,8 +141,7 @@ export class ClientConnection implements Connection {
     this.isClosed = true
     this.client.subscriptions.close()
     this.middleware.close()
-    for (const waiter of this.leaderWaiters) this.with.leaders.forget(waiter)
-    for (const waiter of this.viewWaiters) this.with.viewRequests.forget(waiter)
+    for (const end of this.waits) end()
     this.stopAwaitingId?.()
   }
 
@@ -272,36 +272,34 @@ export class ClientConnection implements Connection {
   }
 
   private awaitLeader({ id, other }: messages.AwaitLeader): void {
-    const waiter: LeaderWaiter = {
-      id,
-      other,
-      respond: (response) => {
-        this.leaderWaiters.delete(waiter)
-        this.respond(response)
-      },
+    const { leaders, stopped } = this.with
+    const responseNow = () => {
+      const [why, { leader }] = [stopped(), leaders]
+      if (why !== undefined) return messages.Unavailable({ id, why })
+      return leader === null || leader === other ? undefined : messages.Leads({ id, leader })
     }
-    this.leaderWaiters.add(waiter)
-    this.with.leaders.await(waiter)
+    const answer = () => this.respond(responseNow() ?? violated("a wait for a leader has ended too soon"))
+    this.wait(leaders.waiters, () => responseNow() !== undefined, answer)
   }
 
   private askStatus(request: messages.AskStatus): void {
     const { afterView = 0, id, onceIdentified = false } = request
-    if (onceIdentified) {
-      if (this.stopAwaitingId !== undefined) {
-        return this.refuse(id, "a connection may wait for the cluster's id only once")
-      }
-      this.stopAwaitingId = this.with.identification.await(() => this.with.askStatus(request, this.respond))
-      return
-    }
-    const waiter: ViewWaiter = {
-      after: afterView,
-      wake: () => {
-        this.viewWaiters.delete(waiter)
-        this.with.askStatus(request, this.respond)
-      },
-    }
-    this.viewWaiters.add(waiter)
-    this.with.viewRequests.await(waiter)
+    const { askStatus, identification, viewRequests } = this.with
+    const answer = () => askStatus(request, this.respond)
+    const isLater = () => viewRequests.view === undefined || viewRequests.view.number > afterView
+    if (!onceIdentified) this.wait(viewRequests.waiters, isLater, answer)
+    else if (this.stopAwaitingId === undefined) this.stopAwaitingId = identification.await(answer)
+    else this.refuse(id, "a connection may wait for the cluster's id only once")
+  }
+
+  /** Answers once a condition holds, unless the connection closes first. */
+  private wait(waiters: Waiters, isReady: () => boolean, answer: () => void): void {
+    if (isReady()) return answer()
+    const end = waiters.when(isReady, () => {
+      this.waits.delete(end)
+      answer()
+    })
+    this.waits.add(end)
   }
 
   private refuse(id: number, problem: string): void {

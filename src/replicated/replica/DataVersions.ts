@@ -7,11 +7,12 @@ import { Effect } from "effect"
 import type { InstalledState } from "../machine/InstalledState.ts"
 import { type Data, unused } from "../machine/StoredState.ts"
 import { maxVersionWaitMs } from "./limits.ts"
+import { Waiters } from "./Waiters.ts"
 
 /** A version is the number of batches when the data was first looked at. So no node gives one that precedes the last change. */
 export class DataVersions {
   private readonly versions = new WeakMap<Data, number>()
-  private readonly waiters = new Set<() => void>()
+  private readonly waiters = new Waiters()
   private readonly machine: InstalledState
 
   constructor(machine: InstalledState) {
@@ -20,22 +21,15 @@ export class DataVersions {
 
   /** The version of a service's data, once it is above `after`, or when the wait is over. */
   await(service: string, after: number): Effect.Effect<number> {
-    const changed = Effect.callback<void>((resume) => {
-      const look = () => {
-        if (this.of(service) <= after) return
-        this.waiters.delete(look)
-        resume(Effect.void)
-      }
-      this.waiters.add(look)
-      look()
-      return Effect.sync(() => this.waiters.delete(look))
-    })
+    const changed = Effect.callback<void>((resume) =>
+      Effect.sync(this.waiters.when(() => this.of(service) > after, () => resume(Effect.void)))
+    )
     return Effect.map(Effect.timeoutOption(changed, maxVersionWaitMs), () => this.of(service))
   }
 
   /** Call it after each slot. */
   advanced(): void {
-    for (const look of this.waiters) look()
+    this.waiters.check()
   }
 
   private of(service: string): number {

@@ -410,7 +410,7 @@ export class Parts {
   stop(why: string): void {
     this.stopped ??= why
     this.stopServing(this.stopped)
-    this.leaders.stop(this.stopped)
+    this.leaders.waiters.check()
   }
 
   /** Says what to do about a replica that differs from a majority. */

@@ -16,52 +16,18 @@ import * as Members from "../wire/members.ts"
 import * as messages from "../wire/messages.ts"
 import { indexesPerMs } from "./limits.ts"
 import type { Subscribers } from "./Reads.ts"
-
-/** A client that waits for a leader other than `other`. */
-export interface LeaderWaiter {
-  readonly id: number
-  readonly other: NodeId | null
-  readonly respond: (response: messages.Response) => void
-}
+import { Waiters } from "./Waiters.ts"
 
 /** The leader, as far as this replica knows, and the clients that wait for another one. */
 export class Leaders {
   leader: NodeId | null = null
-  private waiters = new Set<LeaderWaiter>()
-
-  /** Answers now if another leader is known, or else as soon as one is. */
-  await(waiter: LeaderWaiter): void {
-    if (this.leader === null || this.leader === waiter.other) this.waiters.add(waiter)
-    else waiter.respond(messages.Leads({ id: waiter.id, leader: this.leader }))
-  }
-
-  forget(waiter: LeaderWaiter): void {
-    this.waiters.delete(waiter)
-  }
+  readonly waiters: Waiters = new Waiters()
 
   /** Notes the leader; `null` if none is known. */
   changed(leader: NodeId | null): void {
     this.leader = leader
-    if (leader === null) return
-    for (const waiter of this.waiters) {
-      if (waiter.other === leader) continue
-      this.waiters.delete(waiter)
-      waiter.respond(messages.Leads({ id: waiter.id, leader }))
-    }
+    this.waiters.check()
   }
-
-  /** Ends all waiting requests. */
-  stop(why: string): void {
-    const { waiters } = this
-    this.waiters = new Set()
-    for (const { id, respond } of waiters) respond(messages.Unavailable({ id, why }))
-  }
-}
-
-/** A client that waits for a view after this one. */
-export interface ViewWaiter {
-  readonly after: number
-  readonly wake: () => void
 }
 
 const withoutViews = "the members of this cluster are fixed: run its log with views"
@@ -76,7 +42,7 @@ export class ViewRequests {
   view: View.View | undefined
   /** Why this node serves no clients; `undefined` while it is a member. */
   absence: string | undefined
-  private readonly waiters = new Set<ViewWaiter>()
+  readonly waiters: Waiters = new Waiters()
   private readonly self: NodeId
   private readonly views: ViewsService | undefined
 
@@ -89,17 +55,7 @@ export class ViewRequests {
   enter(view: View.View): void {
     this.view = view
     this.absence = View.find(view.members, this.self) === undefined ? "it is not a member of the cluster" : undefined
-    for (const waiter of this.waiters) if (waiter.after < view.number && this.waiters.delete(waiter)) waiter.wake()
-  }
-
-  /** Wakes the waiter as soon as the node is in a later view, or at once if the log has no views. */
-  await(waiter: ViewWaiter): void {
-    if (this.view === undefined || this.view.number > waiter.after) waiter.wake()
-    else this.waiters.add(waiter)
-  }
-
-  forget(waiter: ViewWaiter): void {
-    this.waiters.delete(waiter)
+    this.waiters.check()
   }
 
   /** Answers one of the queries in `wire/members.ts`. */
@@ -177,7 +133,7 @@ export interface Host {
 
 /** Passes the id between the log and the node, and tells the clients that wait for it. */
 export class Identification {
-  private readonly waiters = new Set<() => void>()
+  private readonly waiters = new Waiters()
   private readonly host: Host | undefined
   private readonly machine: StateMachine
 
@@ -211,14 +167,11 @@ export class Identification {
     const { host, machine: { logDigest } } = this
     if (host === undefined || logDigest === undefined || logDigest.source !== host.source()) return
     if (host.identity().id === null) host.identified({ id: logDigest.id, ancestors: logDigest.ancestors })
-    for (const wake of this.waiters) wake()
-    this.waiters.clear()
+    this.waiters.check()
   }
 
   /** Wakes a client as soon as the node knows the id. Returns a function that ends the wait. */
   await(wake: () => void): () => void {
-    if (this.host?.identity().id === null) this.waiters.add(wake)
-    else wake()
-    return () => this.waiters.delete(wake)
+    return this.waiters.when(() => this.host?.identity().id !== null, wake)
   }
 }
