@@ -7,6 +7,7 @@ import { Duration } from "effect"
 import type { Call } from "../machine/Batch.ts"
 import type { Run } from "../machine/Evaluator.ts"
 import { maxOverruns } from "./limits.ts"
+import { Recent } from "./Recent.ts"
 
 /** How long all due rows of a handler wait after one has spoiled an evaluation. Each could stop the cluster for its time limit. */
 const restMs = 60_000
@@ -30,34 +31,9 @@ export const overrun = (limitMs: number): Error => {
   return defect
 }
 
-/** Defects, by the names of their runs. */
-export class Overruns {
-  private readonly defects = new Map<string, Error>()
-
-  get isEmpty(): boolean {
-    return this.defects.size === 0
-  }
-
-  get(name: string): Error | undefined {
-    return this.defects.get(name)
-  }
-
-  add(name: string, defect: Error): Error {
-    this.defects.set(name, defect)
-    for (const oldest of this.defects.keys().take(Math.max(this.defects.size - maxOverruns, 0))) {
-      this.defects.delete(oldest)
-    }
-    return defect
-  }
-
-  clear(): void {
-    this.defects.clear()
-  }
-}
-
 /** The runs of handlers that a leader does not try again. They fail at once, with the defect of their first try. */
 export class Quarantine {
-  private readonly runs = new Overruns()
+  private readonly runs = new Recent<Error>(maxOverruns)
   private readonly restingUntilMs = new Map<string, number>()
   private readonly nowMs: () => number
 
@@ -74,7 +50,7 @@ export class Quarantine {
   }
 
   add(run: Named, defect: Error): void {
-    this.runs.add(nameOf(run), defect)
+    this.runs.set(nameOf(run), defect)
     if (!isCall(run.cause)) this.restingUntilMs.set(run.where, this.nowMs() + restMs)
   }
 }

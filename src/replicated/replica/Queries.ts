@@ -12,8 +12,10 @@ import type { Lock } from "../machine/transactions/locks.ts"
 import { SpeculativeRun } from "../machine/transactions/SpeculativeRun.ts"
 import type * as messages from "../wire/messages.ts"
 import type { Core } from "./core.ts"
-import { overrun, Overruns } from "./Overruns.ts"
+import { maxOverruns } from "./limits.ts"
+import { overrun } from "./Overruns.ts"
 import type { Accepted } from "./payloads.ts"
+import { Recent } from "./Recent.ts"
 
 /** A query that has passed its checks. */
 export interface Query {
@@ -74,7 +76,7 @@ const limitOf = ({ accepted }: Query): number => accepted.located.procedure.time
  */
 export class Queries {
   private readonly queued: Array<Queued> = []
-  private readonly overruns = new Overruns()
+  private overruns = new Recent<Error>(maxOverruns)
   private forgetAtMs = 0
   private readonly with: Dependencies
 
@@ -169,12 +171,13 @@ export class Queries {
   }
 
   private overrunOf(query: Query): Error | undefined {
-    if (this.with.nowMs() >= this.forgetAtMs) this.overruns.clear()
+    if (this.with.nowMs() >= this.forgetAtMs) this.overruns = new Recent(maxOverruns)
     return this.overruns.get(nameOf(query))
   }
 
   private stopped(query: Query): Reading {
-    const defect = this.overruns.add(nameOf(query), overrun(limitOf(query)))
+    const defect = overrun(limitOf(query))
+    this.overruns.set(nameOf(query), defect)
     this.forgetAtMs = this.with.nowMs() + rememberedMs
     this.with.machine.surroundings.onDefect(query.accepted.located.procedure.fullName, defect)
     return died(defect.message)

@@ -10,6 +10,7 @@ import { memoizeLast } from "../../internal/memoize.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import * as Identity from "../../model/Identity.ts"
 import { printable } from "../../network/websocket/throttledWarnings.ts"
+import { Recent } from "../replica/Recent.ts"
 import { path } from "../wire/frames.ts"
 import { clusterHeader, type HeaderFields } from "../wire/http.ts"
 import { root as tablesPath } from "../wire/rows.ts"
@@ -241,7 +242,7 @@ interface Guesser {
 export class Guesses {
   private readonly nowMs: () => number
   private readonly after: Timers["after"]
-  private readonly guessers = new Map<string, Guesser>()
+  private readonly guessers = new Recent<Guesser>(maxAddresses)
   private readonly trusted = { token: new Set<string>(), operatorToken: new Set<string>() }
 
   constructor(nowMs: () => number, after: Timers["after"]) {
@@ -283,13 +284,7 @@ export class Guesses {
     const isRecent = known !== undefined && nowMs - known.latestMs < memoryMs
     const guesser = isRecent ? known : { wrong: 0, waiting: known?.waiting ?? 0, latestMs: nowMs }
     guesser.latestMs = nowMs
-    // Moves the address to the end, so that the first one is always the oldest.
-    this.guessers.delete(address)
     this.guessers.set(address, guesser)
-    for (const oldest of this.guessers.keys()) {
-      if (this.guessers.size <= maxAddresses) break
-      this.guessers.delete(oldest)
-    }
     return guesser
   }
 }

@@ -24,6 +24,7 @@ import { type Bundle, fits, publicKeyIn, statements } from "../../wire/signed.ts
 import * as Transactions from "../../wire/transactions.ts"
 import { maxPoolLength } from "../limits.ts"
 import { checkPayload, keysOf } from "../payloads.ts"
+import { Recent } from "../Recent.ts"
 import { type Owner, SharedRoom } from "../SharedRoom.ts"
 
 /** The keys with which a replica checks clients and other nodes, and signs its answers. */
@@ -70,9 +71,12 @@ export const isSame = (one: unknown, other: unknown): boolean => {
   return keys.length === Object.keys(other).length && keys.every((key) => isSame(one[key], other[key]))
 }
 
+/** What a cached value takes besides its text. */
+export const lengthPerValue = 512
+
 /** Reads and checks bundles. */
 export class Bundles {
-  private readonly recent = new Recent<Verified>(knobs.maxVerifiedLength)
+  private readonly recent = new Recent<Verified>(knobs.maxVerifiedLength, lengthPerValue)
   private readonly keys: NodeKeys
   private readonly machine: StateMachine
 
@@ -135,39 +139,6 @@ export class Bundles {
         "Send it as the Schema encodes it, with all defaults, as a typed client does"
     }
     return keysOf(call, checked, undefined)
-  }
-}
-
-/** What a value takes besides its text. */
-const lengthPerValue = 512
-
-/** A cache that is bounded by the length of its values. It keeps the latest, and at least one. */
-export class Recent<A> {
-  private readonly kept = new Map<string, { readonly value: A; readonly length: number }>()
-  private length = 0
-  private readonly capacity: number
-
-  constructor(capacity: number) {
-    this.capacity = capacity
-  }
-
-  get(key: string): A | undefined {
-    return this.kept.get(key)?.value
-  }
-
-  set(key: string, value: A, length: number): void {
-    this.delete(key)
-    for (const oldest of this.kept.keys()) {
-      if (this.length + length <= this.capacity) break
-      this.delete(oldest)
-    }
-    this.kept.set(key, { value, length: length + lengthPerValue })
-    this.length += length + lengthPerValue
-  }
-
-  private delete(key: string): void {
-    this.length -= this.kept.get(key)?.length ?? 0
-    this.kept.delete(key)
   }
 }
 

@@ -12,15 +12,16 @@ import { Attested, noResponses, type Relay, safeLength, statements, type Submit 
 import { isLast } from "../../wire/watches.ts"
 import type { Core } from "../core.ts"
 import { maxRepliesLength, maxWatches, maxWatchesLength } from "../limits.ts"
+import { Recent } from "../Recent.ts"
 import type { SharedRoom } from "../SharedRoom.ts"
 import type { CallTimer } from "../TrafficMeter.ts"
 import type { Watcher, Watches } from "../Watches.ts"
 import {
   type Bundles,
+  lengthPerValue,
   type NodeKeys,
   type ParsedBundle,
   type Pool,
-  Recent,
   refusedServices,
   type Signers,
   type Verified,
@@ -216,7 +217,10 @@ interface Waiter extends Pick<ParsedBundle, "key" | "number" | "signer"> {
 
 /** The responses of one replica. */
 export class Replies {
-  private readonly recent = new Recent<{ readonly number: number; readonly text: string }>(maxRepliesLength)
+  private readonly recent = new Recent<{ readonly number: number; readonly text: string }>(
+    maxRepliesLength,
+    lengthPerValue,
+  )
   private readonly waiters = new Map<string, Set<Waiter>>()
   private readonly keys: NodeKeys
   private readonly signers: Signers

@@ -13,6 +13,7 @@ import type { StateMachine } from "../../machine/StateMachine.ts"
 import { jsonOfExit } from "../../wire/frames.ts"
 import type { Exit } from "../../wire/messages.ts"
 import type { Query, Reading } from "../Queries.ts"
+import { Recent } from "../Recent.ts"
 import { ReadIndex } from "./ReadIndex.ts"
 
 /** Answers that depend on the time are renewed when the log's time has moved this far. */
@@ -76,9 +77,8 @@ export class Runs {
   /** The oldest first. */
   private readonly byProcedure = new Map<Procedure, Set<Run>>()
   private readonly timed = new Set<Run>()
-  /** The latest answers, by the keys of their runs. Invariant: `keptLength <= maxKeptAnswersLength`, or there is one. */
-  private readonly kept = new Map<string, Result>()
-  private keptLength = 0
+  /** The latest answers, by the keys of their runs. */
+  private readonly kept = new Recent<Result>(knobs.maxKeptAnswersLength)
   /** The procedures whose answers have changed by themselves. */
   private readonly unpredictable = new Set<Procedure>()
   /** The number of batches at the last look, and what every handler was told then. */
@@ -108,7 +108,9 @@ export class Runs {
     run.leaveIndex = this.index.add(run, reads)
     this.byProcedure.set(procedure, (this.byProcedure.get(procedure) ?? new Set()).add(run))
     if (hasTime || this.unpredictable.has(procedure)) this.timed.add(run)
-    return this.keep({ run, exit, hasToldTime, obstacle, length: text.length })
+    const result = { run, exit, hasToldTime, obstacle, length: text.length }
+    this.kept.set(key, result, result.length)
+    return result
   }
 
   join(reader: Reader, run: Run): void {
@@ -173,30 +175,12 @@ export class Runs {
     if (runs?.delete(run) !== true) return
     if (runs.size === 0) this.byProcedure.delete(run.procedure)
     this.timed.delete(run)
-    if (this.kept.get(run.key)?.run === run) this.drop(run.key)
+    if (this.kept.get(run.key)?.run === run) this.kept.delete(run.key)
     run.leaveIndex()
     for (const reader of run.readers) {
       reader.run = undefined
       reader.onStale()
     }
     run.readers.clear()
-  }
-
-  private keep(result: Result): Result {
-    this.drop(result.run.key)
-    this.keptLength += result.length
-    for (const key of this.kept.keys()) {
-      if (this.keptLength <= knobs.maxKeptAnswersLength) break
-      this.drop(key)
-    }
-    this.kept.set(result.run.key, result)
-    return result
-  }
-
-  private drop(key: string): void {
-    const result = this.kept.get(key)
-    if (result === undefined) return
-    this.kept.delete(key)
-    this.keptLength -= result.length
   }
 }
