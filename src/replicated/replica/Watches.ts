@@ -24,14 +24,15 @@ export class Watches {
   private readonly services = new Map<string, Watched>()
   /** The position that each watch of some topics knows. */
   private readonly known = new Map<Watcher, number>()
-  private readonly progress: Rounds<Watcher>
+  private cancelRound: (() => void) | undefined
+  private readonly after: Timers["after"]
 
   constructor(after: Timers["after"]) {
-    this.progress = new Rounds(after, progressMs, (watch) => this.informIfBehind(watch))
+    this.after = after
   }
 
   get isEmpty(): boolean {
-    return Array.from(this.services.values()).every(({ watchers }) => watchers.isEmpty)
+    return Array.from(this.services.values()).every(({ watchers }) => watchers.all.size === 0)
   }
 
   /**
@@ -57,7 +58,6 @@ export class Watches {
   end(watch: Watcher): void {
     this.services.get(watch.service)?.watchers.delete(watch)
     this.known.delete(watch)
-    this.progress.delete(watch)
   }
 
   /** Sends the changes of a call to the watches that they concern. */
@@ -78,7 +78,7 @@ export class Watches {
     if (watched === undefined) return
     const { index } = watched.history.end
     watched.history = history
-    for (const watch of Array.from(watched.watchers)) {
+    for (const watch of Array.from(watched.watchers.all)) {
       const kept = history.since(watch.topics, index + 1)
       if (kept === undefined) this.refuse(watch, lacking)
       else this.send(watch, kept.length === 0 ? history.end : history.at(index), kept)
@@ -88,12 +88,12 @@ export class Watches {
   /** Ends all watches, so that the clients continue at another replica. */
   stop(why: string): void {
     this.dismiss(why)
-    this.progress.stop()
+    this.cancelRound?.()
   }
 
   /** Ends all watches, so that their clients continue at another node. */
   dismiss(why: string): void {
-    for (const { watchers } of this.services.values()) for (const watch of watchers) this.refuse(watch, why)
+    for (const { watchers } of this.services.values()) for (const watch of watchers.all) this.refuse(watch, why)
   }
 
   private refuse(watch: Watcher, why: string): void {
@@ -122,18 +122,32 @@ export class Watches {
 
   /** A client in this process may end its watch while it gets a response. */
   private isOpen(watch: Watcher): boolean {
-    return this.services.get(watch.service)?.watchers.has(watch) === true
+    return this.services.get(watch.service)?.watchers.all.has(watch) === true
   }
 
   private note(watch: Watcher, index: number): void {
     if (watch.topics === undefined || !this.isOpen(watch)) return
     this.known.set(watch, index)
-    this.progress.add(watch)
+    this.cancelRound ??= this.scheduleRound()
   }
 
-  private informIfBehind(watch: Watcher): void {
-    const end = this.services.get(watch.service)?.history.end
-    if (end !== undefined && end.index > (this.known.get(watch) ?? 0)) this.inform(watch, end)
+  private scheduleRound(): () => void {
+    return this.after(progressMs, () => this.informAll(this.known.entries()))
+  }
+
+  /** Informs the watches that are behind. It visits a few at a time, so that the node never blocks for long. */
+  private informAll(left: Iterator<readonly [Watcher, number]>): void {
+    for (let visited = 0; visited < knobs.visitsPerTurn; visited++) {
+      const next = left.next()
+      if (next.done === true) {
+        this.cancelRound = this.known.size === 0 ? undefined : this.scheduleRound()
+        return
+      }
+      const [watch, index] = next.value
+      const end = this.services.get(watch.service)?.history.end
+      if (end !== undefined && end.index > index) this.inform(watch, end)
+    }
+    this.cancelRound = this.after(0, () => this.informAll(left))
   }
 }
 
@@ -159,39 +173,27 @@ const isOfTopics = (watch: Watcher): watch is TopicWatch => watch.topics !== und
 
 /** The watches of a service. */
 class WatcherGroup {
-  private readonly watches = new Set<Watcher>()
-  private readonly ofAll = new Set<Watcher>()
-  private readonly ofTopics = new TopicIndex<TopicWatch>()
-
-  get isEmpty(): boolean {
-    return this.watches.size === 0
-  }
+  readonly all = new Set<Watcher>()
+  private readonly ofAnyTopic = new Set<Watcher>()
+  private readonly ofTopics = new TopicIndex()
 
   add(watch: Watcher): void {
-    this.watches.add(watch)
+    this.all.add(watch)
     if (isOfTopics(watch)) this.ofTopics.add(watch)
-    else this.ofAll.add(watch)
+    else this.ofAnyTopic.add(watch)
   }
 
   delete(watch: Watcher): void {
-    this.watches.delete(watch)
+    this.all.delete(watch)
     if (isOfTopics(watch)) this.ofTopics.delete(watch)
-    else this.ofAll.delete(watch)
-  }
-
-  has(watch: Watcher): boolean {
-    return this.watches.has(watch)
-  }
-
-  [Symbol.iterator](): Iterator<Watcher> {
-    return this.watches.values()
+    else this.ofAnyTopic.delete(watch)
   }
 
   /** Pairs each watch with the changes of a call that concern it. Changes whose topics are unknown concern every watch. */
   *concernedBy(changes: Changes, topics: ReadonlyArray<TopicLink> | undefined): Generator<readonly [Watcher, Changes]> {
-    const watches = topics === undefined ? this.watches : this.ofAll
+    const watches = topics === undefined ? this.all : this.ofAnyTopic
     for (const watch of watches) yield [watch, changes]
-    if (topics === undefined || this.watches.size === this.ofAll.size) return
+    if (topics === undefined || this.all.size === this.ofAnyTopic.size) return
     const places = new Map<Watcher, Set<number>>()
     for (const { place, topic } of topics) {
       for (const watch of this.ofTopics.askingFor(topic)) {
@@ -207,101 +209,51 @@ class WatcherGroup {
 // ---------------------------------------------------------------------------------------------------------------------
 // Finds the watches that ask for a topic. A lookup costs as much as it finds, however many watches there are.
 
-/** Something that asks for topics. */
-interface Interested {
-  readonly topics: Topics
-}
+type Groups = Map<string, Set<TopicWatch>>
 
-type Groups<A> = Map<string, Set<A>>
-
-const addTo = <A>(groups: Groups<A>, name: string, value: A): void => {
+const addTo = (groups: Groups, name: string, watch: TopicWatch): void => {
   const known = groups.get(name)
-  if (known === undefined) groups.set(name, new Set([value]))
-  else known.add(value)
+  if (known === undefined) groups.set(name, new Set([watch]))
+  else known.add(watch)
 }
 
 /** A group that becomes empty is dropped. */
-const removeFrom = <A>(groups: Groups<A>, name: string, value: A): void => {
+const removeFrom = (groups: Groups, name: string, watch: TopicWatch): void => {
   const known = groups.get(name)
-  if (known?.delete(value) === true && known.size === 0) groups.delete(name)
+  if (known?.delete(watch) === true && known.size === 0) groups.delete(name)
 }
 
-/** An index of values by the topics that they ask for. */
-class TopicIndex<A extends Interested> {
-  private readonly single: Groups<A> = new Map()
+/** An index of watches by the topics that they ask for. */
+class TopicIndex {
+  private readonly single: Groups = new Map()
   /** Ranges by the length of their prefix, then by the prefix itself. A lookup takes one step per length in use. */
-  private readonly ranges = new Map<number, Groups<A>>()
+  private readonly ranges = new Map<number, Groups>()
 
-  add(value: A): void {
-    const { topics } = value
-    if (typeof topics === "string") return addTo(this.single, topics, value)
+  add(watch: TopicWatch): void {
+    const { topics } = watch
+    if (typeof topics === "string") return addTo(this.single, topics, watch)
     const { prefix = "" } = topics
     const known = this.ranges.get(prefix.length) ?? new Map()
-    addTo(known, prefix, value)
+    addTo(known, prefix, watch)
     this.ranges.set(prefix.length, known)
   }
 
-  delete(value: A): void {
-    const { topics } = value
-    if (typeof topics === "string") return removeFrom(this.single, topics, value)
+  delete(watch: TopicWatch): void {
+    const { topics } = watch
+    if (typeof topics === "string") return removeFrom(this.single, topics, watch)
     const { prefix = "" } = topics
     const known = this.ranges.get(prefix.length)
     if (known === undefined) return
-    removeFrom(known, prefix, value)
+    removeFrom(known, prefix, watch)
     if (known.size === 0) this.ranges.delete(prefix.length)
   }
 
-  /** Each value that asks for this topic, once. */
-  *askingFor(topic: string): Generator<A> {
+  /** Each watch that asks for this topic, once. */
+  *askingFor(topic: string): Generator<TopicWatch> {
     yield* this.single.get(topic) ?? []
     for (const [length, byPrefix] of this.ranges) {
       if (length > topic.length) continue
-      for (const value of byPrefix.get(topic.slice(0, length)) ?? []) if (include(value.topics, topic)) yield value
+      for (const watch of byPrefix.get(topic.slice(0, length)) ?? []) if (include(watch.topics, topic)) yield watch
     }
-  }
-}
-
-/** Visits its members in rounds, with a pause after each. It visits a few at a time, so that the node never blocks for long. */
-class Rounds<A> {
-  private readonly members = new Set<A>()
-  private readonly after: Timers["after"]
-  private readonly pauseMs: number
-  private readonly visit: (member: A) => void
-  private cancel: (() => void) | undefined
-
-  constructor(after: Timers["after"], pauseMs: number, visit: (member: A) => void) {
-    this.after = after
-    this.pauseMs = pauseMs
-    this.visit = visit
-  }
-
-  add(member: A): void {
-    this.members.add(member)
-    this.cancel ??= this.pause()
-  }
-
-  delete(member: A): void {
-    this.members.delete(member)
-  }
-
-  stop(): void {
-    this.members.clear()
-    this.cancel?.()
-  }
-
-  private pause(): () => void {
-    return this.after(this.pauseMs, () => this.go(this.members.values()))
-  }
-
-  private go(left: Iterator<A>): void {
-    for (let visited = 0; visited < knobs.visitsPerTurn; visited++) {
-      const { done, value } = left.next()
-      if (done === true) {
-        this.cancel = this.members.size === 0 ? undefined : this.pause()
-        return
-      }
-      this.visit(value)
-    }
-    this.cancel = this.after(0, () => this.go(left))
   }
 }
