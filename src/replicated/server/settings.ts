@@ -156,26 +156,18 @@ const guarding = [
 
 const noHostname = '"listen" has no "hostname"; give one, such as "127.0.0.1", or "0.0.0.0" for all'
 
+type Unconverted = "node" | "listen" | "operatorPaths" | "nodePaths" | "routes" | "directRoutes" | "isOpen"
+
 /** Options with every default filled in. */
-export interface Settings extends Pick<Options, "node" | "listen"> {
+export interface Settings extends Required<Pick<Options, Unconverted>>, Required<Omit<Limits, "handshake">> {
   readonly token: Redacted.Redacted<string> | undefined
   readonly operatorToken: Redacted.Redacted<string> | undefined
-  readonly operatorPaths: ReadonlyArray<string>
   readonly names: ReadonlySet<string>
   readonly origins: ReadonlySet<string>
   readonly proxies: BlockList | undefined
   readonly peers: Peers | undefined
-  readonly nodePaths: ReadonlyArray<string>
   readonly tls: Tls & { readonly key: Redacted.Redacted<string> } | undefined
-  readonly routes: (request: Request, guest?: string, address?: string) => Promise<Response>
-  readonly directRoutes: DirectRoutes
-  readonly isOpen: (method: string, url: URL) => boolean
-  readonly connections: number
-  readonly frameBytes: number
   readonly bodyBytes: number
-  readonly framesPerSecond: number
-  readonly inFlight: number
-  readonly unsentBytes: number
   readonly handshakeMs: number
 }
 

@@ -134,12 +134,11 @@ const drained = (outgoing: ServerResponse): Promise<void> =>
     outgoing.on("drain", done).on("close", done)
   })
 
+/** Hears how much of a response its client has yet to read. */
+type OnUnread = (bytes: number) => void
+
 /** Sends a complete body, after its head. */
-const sendWhole = async (
-  body: Uint8Array,
-  outgoing: ServerResponse,
-  onUnread: (bytes: number) => void,
-): Promise<void> => {
+const sendWhole = async (body: Uint8Array, outgoing: ServerResponse, onUnread: OnUnread): Promise<void> => {
   let at = 0
   for (; at + partBytes < body.length; at += partBytes) {
     onUnread(body.length - at)
@@ -150,11 +149,7 @@ const sendWhole = async (
   outgoing.end(body.subarray(at))
 }
 
-const sendStream = async (
-  body: ReadableStream<Uint8Array>,
-  outgoing: ServerResponse,
-  onUnread: (bytes: number) => void,
-) => {
+const sendStream = async (body: ReadableStream<Uint8Array>, outgoing: ServerResponse, onUnread: OnUnread) => {
   // The first part may take long, and clients wait for the headers before they listen.
   outgoing.flushHeaders()
   const reader = body.getReader()
@@ -174,7 +169,7 @@ export const send = async (
   { headers, status }: Response,
   body: Body,
   outgoing: ServerResponse,
-  onUnread: (bytes: number) => void,
+  onUnread: OnUnread,
 ): Promise<void> => {
   // The only header whose values cannot be joined.
   const cookies = headers.has("set-cookie") ? { "set-cookie": headers.getSetCookie() } : {}
@@ -262,7 +257,7 @@ export const readDirect = (
 export const sendDirect = (
   { headers, status, text }: DirectResponse,
   outgoing: ServerResponse,
-  onUnread: (bytes: number) => void,
+  onUnread: OnUnread,
 ): void => {
   outgoing.writeHead(status, headers)
   if (text.length > partBytes) return void sendWhole(Buffer.from(text), outgoing, onUnread)

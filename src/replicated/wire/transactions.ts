@@ -54,14 +54,15 @@ export const Ticket = Schema.Struct({
 })
 export type Ticket = typeof Ticket.Type
 
+const Call = Schema.Struct({
+  to: Name,
+  ticket: Ticket,
+  service: Schema.String,
+  procedure: Schema.String,
+  payload: CheckedJson,
+})
 /** A call of a procedure within a transaction. It is answered like the procedure. `to` is the id of the cluster. */
-export interface Call {
-  readonly to: string
-  readonly ticket: Ticket
-  readonly service: string
-  readonly procedure: string
-  readonly payload: Schema.Json
-}
+export type Call = typeof Call.Type
 
 const Names = Schema.Array(Name)
 
@@ -91,11 +92,9 @@ const Order = Schema.Union([Commit, Ask, Finish, Forget])
 /** A step of two-phase commit. Each is an entry of the log. */
 export type Order = typeof Order.Type
 
+const Addressed = Schema.Struct({ to: Name, order: Order })
 /** An order, and the id of the cluster that it is meant for. */
-export interface Addressed {
-  readonly to: string
-  readonly order: Order
-}
+export type Addressed = typeof Addressed.Type
 
 /** What has become of an attempt, as its home knows it. */
 export type Fate = "open" | "committed" | "aborted"
@@ -106,13 +105,14 @@ export interface Receipt {
   readonly nowMs: number
 }
 
-/** Answers `Identify`. */
-export interface Identified {
-  readonly cluster: Cluster
-  readonly nowMs: number
+const Identified = Schema.Struct({
+  cluster: Cluster,
+  nowMs: Schema.Natural,
   /** Begins the ids of the client's transactions. No other answer has it, and nobody can guess it. */
-  readonly prefix: string
-}
+  prefix: Name,
+})
+/** Answers `Identify`. */
+export type Identified = typeof Identified.Type
 
 const Listed = Schema.Struct({
   /** Identifies the transaction in all clusters. */
@@ -136,27 +136,19 @@ const Listed = Schema.Struct({
 /** A transaction of which a cluster keeps a record. */
 export type Listed = typeof Listed.Type
 
+const End = Schema.Struct({ name: Name, outcome: Schema.Literals(["committed", "aborted"]) })
 /** The outcome that an operator gives a transaction. */
-export interface End {
-  readonly name: string
-  readonly outcome: "committed" | "aborted"
-}
+export type End = typeof End.Type
 
-const codec = <A>(schema: () => Schema.Codec<A, unknown>): () => SchemaCodec.JsonCodec<A> =>
-  once(() => SchemaCodec.make(schema()))
+const codec = <A>(schema: Schema.Codec<A, unknown>): () => SchemaCodec.JsonCodec<A> =>
+  once(() => SchemaCodec.make(schema))
 
-export const call: () => SchemaCodec.JsonCodec<Call> = codec(() =>
-  Schema.Struct({ to: Name, ticket: Ticket, service: Schema.String, procedure: Schema.String, payload: CheckedJson })
+export const call: () => SchemaCodec.JsonCodec<Call> = codec(Call)
+export const order: () => SchemaCodec.JsonCodec<Order> = codec(Order)
+export const addressed: () => SchemaCodec.JsonCodec<Addressed> = codec(Addressed)
+export const receipt: () => SchemaCodec.JsonCodec<Receipt> = codec(
+  Schema.Struct({ found: Schema.Array(Schema.Literals(["open", "committed", "aborted"])), nowMs: Schema.Natural }),
 )
-export const order: () => SchemaCodec.JsonCodec<Order> = codec(() => Order)
-export const addressed: () => SchemaCodec.JsonCodec<Addressed> = codec(() => Schema.Struct({ to: Name, order: Order }))
-export const receipt: () => SchemaCodec.JsonCodec<Receipt> = codec(() =>
-  Schema.Struct({ found: Schema.Array(Schema.Literals(["open", "committed", "aborted"])), nowMs: Schema.Natural })
-)
-export const identified: () => SchemaCodec.JsonCodec<Identified> = codec(() =>
-  Schema.Struct({ cluster: Cluster, nowMs: Schema.Natural, prefix: Name })
-)
-export const list: () => SchemaCodec.JsonCodec<ReadonlyArray<Listed>> = codec(() => Schema.Array(Listed))
-export const end: () => SchemaCodec.JsonCodec<End> = codec(() =>
-  Schema.Struct({ name: Name, outcome: Schema.Literals(["committed", "aborted"]) })
-)
+export const identified: () => SchemaCodec.JsonCodec<Identified> = codec(Identified)
+export const list: () => SchemaCodec.JsonCodec<ReadonlyArray<Listed>> = codec(Schema.Array(Listed))
+export const end: () => SchemaCodec.JsonCodec<End> = codec(End)

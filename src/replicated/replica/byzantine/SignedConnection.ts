@@ -15,7 +15,7 @@ import { maxRepliesLength, maxWatches, maxWatchesLength } from "../limits.ts"
 import { Recent } from "../Recent.ts"
 import type { SharedRoom } from "../SharedRoom.ts"
 import type { CallTimer } from "../TrafficMeter.ts"
-import type { Watcher, Watches } from "../Watches.ts"
+import type { Watcher } from "../Watches.ts"
 import {
   type Bundles,
   lengthPerValue,
@@ -30,7 +30,8 @@ import type { Executor } from "./Executor.ts"
 import { fitting } from "./Proposal.ts"
 
 /** The parts of the replica that serve clients. */
-export interface Dependencies extends SignedWatchDependencies, Pick<Core, "machine" | "meter" | "nowMs" | "seed"> {
+export interface Dependencies extends Pick<Core, "machine" | "meter" | "nowMs" | "seed" | "soon" | "watches"> {
+  readonly keys: NodeKeys
   readonly bundles: Bundles
   readonly pool: Pool
   readonly replies: Replies
@@ -276,13 +277,6 @@ export class Replies {
 // ---------------------------------------------------------------------------------------------------------------------
 // A client's watch at one replica. The replica signs the changes of each turn together.
 
-interface SignedWatchDependencies {
-  readonly keys: NodeKeys
-  readonly watches: Watches
-  /** Runs a task at the end of this turn of the event loop. */
-  readonly soon: (task: () => void) => void
-}
-
 /** A watch from a position on which the nodes have agreed. */
 class SignedWatch {
   /** The length of the request, which it keeps. */
@@ -294,9 +288,9 @@ class SignedWatch {
   private readonly request: messages.Watch
   private readonly watch: Watcher
   private readonly respond: (response: Attested) => void
-  private readonly with: SignedWatchDependencies
+  private readonly with: Dependencies
 
-  constructor(request: messages.Watch, respond: (response: Attested) => void, dependencies: SignedWatchDependencies) {
+  constructor(request: messages.Watch, respond: (response: Attested) => void, dependencies: Dependencies) {
     const { id, service, topics } = request
     this.request = request
     this.requestLength = JSON.stringify(request).length
