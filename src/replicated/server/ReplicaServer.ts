@@ -11,7 +11,6 @@ import { Timers } from "../../internal/time/Timers.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { ChangeRefused } from "../../model/Reconfiguration.ts"
 import { Closed, isRefusal } from "../../network/websocket/Closed.ts"
-import type { Connection } from "../../network/websocket/Connection.ts"
 import * as Heartbeat from "../../network/websocket/Heartbeat.ts"
 import type { ListenFailed } from "../../network/websocket/port.ts"
 import { rateLimiter } from "../../network/websocket/rateLimiter.ts"
@@ -28,11 +27,11 @@ import { riskOf } from "../wire/token.ts"
 import { isOfOperator } from "../wire/rows.ts"
 import * as Transactions from "../wire/transactions.ts"
 import { isLast, isLive } from "../wire/watches.ts"
-import { forGuest, type GuestConnection } from "./Guests.ts"
+import { forGuest } from "./Guests.ts"
 import { maxFullSockets } from "./limits.ts"
-import { listen, type OperatorCheck } from "./listener.ts"
+import { listen, type SocketClient } from "./listener.ts"
 import * as metrics from "./metrics.ts"
-import { type Flow, type Job, Scheduler } from "./Scheduler.ts"
+import { type Job, Scheduler } from "./Scheduler.ts"
 import { type InvalidServer, type Options, type Settings, settle } from "./settings.ts"
 
 /** A running server. */
@@ -74,19 +73,17 @@ export const make: (
       metrics.refused(why).updateUnsafe(1, context)
       warn(why, `refused a client at ${from}: ${problem}`)
     }
-    const enter = Effect.fnUntraced(
-      function* (connection: Connection, flow: Flow, isOperator: OperatorCheck, guest?: GuestConnection) {
-        metrics.connected.modifyUnsafe(1, context)
-        const socket = new ClientSocket(connection, flow, isOperator, guest, dependencies)
-        const { end, problem } = yield* Effect.flip(socket.serve)
-        metrics.connected.modifyUnsafe(-1, context)
-        if (isRefusal(end)) refused(end, problem, flow.source.address)
-      },
-    )
+    const enter = Effect.fnUntraced(function* (client: SocketClient) {
+      metrics.connected.modifyUnsafe(1, context)
+      const socket = new ClientSocket(client, dependencies)
+      const { end, problem } = yield* Effect.flip(socket.serve)
+      metrics.connected.modifyUnsafe(-1, context)
+      if (isRefusal(end)) refused(end, problem, socket.address)
+    })
     const fork = yield* FiberSet.makeRuntime()
     const hasOpenService = dependencies.replica.isOpen === true
     const url = yield* listen(settings, scheduler, {
-      enter: (...client) => fork(enter(...client)),
+      enter: (client) => fork(enter(client)),
       hasOpenService,
       obstacle: () => hasOpenService ? dependencies.replica.obstacle?.() : undefined,
       identity: () => dependencies.replica.identity?.(),
@@ -141,24 +138,12 @@ class ClientSocket {
   private releaseUnread: (() => void) | undefined
   private readonly outbox: Outbox
   private readonly replica: ReturnType<ReplicaService["connect"]>
-  private readonly connection: Connection
-  private readonly flow: Flow
-  private readonly isOperator: OperatorCheck
-  private readonly guest: GuestConnection | undefined
+  private readonly client: SocketClient
   private readonly with: Dependencies
 
-  constructor(
-    connection: Connection,
-    flow: Flow,
-    isOperator: OperatorCheck,
-    guest: GuestConnection | undefined,
-    dependencies: Dependencies,
-  ) {
-    this.connection = connection
-    this.flow = flow
-    this.address = flow.source.address
-    this.isOperator = isOperator
-    this.guest = guest
+  constructor(client: SocketClient, dependencies: Dependencies) {
+    this.client = client
+    this.address = client.flow.source.address
     this.with = dependencies
     this.outbox = new Outbox(this.sendFrame)
     this.replica = dependencies.replica.connect(this.onResponse, this.onParked, this.address)
@@ -169,7 +154,8 @@ class ClientSocket {
    * much, or read too slowly.
    */
   readonly serve: Effect.Effect<never, Closed> = Effect.suspend(() => {
-    const { connection, with: { clock, replica, settings: { frameBytes, framesPerSecond, node }, timers } } = this
+    const { connection, guest } = this.client
+    const { clock, replica, settings: { frameBytes, framesPerSecond, node }, timers } = this.with
     const isWithinRate = rateLimiter(framesPerSecond, () => monotonicMs(clock))
     const heartbeat = Heartbeat.start(timers, heartbeatMs, {
       beat: () => connection.ping(),
@@ -187,13 +173,13 @@ class ClientSocket {
       heartbeat.stop()
       this.releaseUnread?.()
       this.replica.close()
-      this.guest?.end()
+      guest?.end()
     })
     return Effect.ensuring(connection.ended, release)
   })
 
   private readonly onFrame = (text: string, bytes: number): void => {
-    const { flow, guest, with: { count } } = this
+    const { client: { flow, guest }, with: { count } } = this
     count.framesIn(1)
     count.bytesIn(bytes)
     const requests = decodeRequests(text)
@@ -204,7 +190,7 @@ class ClientSocket {
   }
 
   private admit(request: Request): void {
-    const { guest, open, watches } = this
+    const { client: { guest }, open, watches } = this
     const { _tag, id } = request
     if (_tag !== "Unwatch" && (open.has(id) || watches.has(id))) {
       return this.close("Malformed", `request ${id} still waits for its answer: use a new number for each request`)
@@ -217,7 +203,7 @@ class ClientSocket {
   }
 
   private dispatch(request: Request): void {
-    const { guest, open, watches, with: { settings: { inFlight } } } = this
+    const { client: { guest }, open, watches, with: { settings: { inFlight } } } = this
     const { _tag, id } = request
     if (_tag === "Unwatch") {
       watches.delete(id)
@@ -239,7 +225,7 @@ class ClientSocket {
     const length = payloadLength(request) + (headers === undefined ? 0 : JsonLength.of(headers))
     const job: Job = { kind: procedure, length, start: () => this.start(request) }
     this.open.set(id, job)
-    if (this.with.scheduler.submit(this.flow, job)) return
+    if (this.with.scheduler.submit(this.client.flow, job)) return
     this.open.delete(id)
     this.respond(Unavailable({ id, why: "this client's requests and unread responses fill its share of the memory" }))
   }
@@ -248,14 +234,14 @@ class ClientSocket {
   private start(request: Call | Query): void {
     if (isReserved(request)) {
       const refuse = (problem: string) => this.onResponse(refusalOf(request, problem))
-      if (!this.isOperator(isOfOperator(request), refuse)) return
+      if (!this.client.isOperator(isOfOperator(request), refuse)) return
     }
     this.replica.request(request)
   }
 
   private readonly onParked = (id: number): void => {
     const job = this.open.get(id)
-    if (job !== undefined) this.with.scheduler.park(this.flow, job)
+    if (job !== undefined) this.with.scheduler.park(this.client.flow, job)
   }
 
   private readonly onResponse = (response: Response): void => {
@@ -267,23 +253,23 @@ class ClientSocket {
     if (!wasOpen && !watches.has(id)) return
     if (isLive(response)) watches.add(id)
     else if (!wasOpen && isLast(response)) watches.delete(id)
-    const length = this.respond(this.guest === undefined ? response : forGuest(response))
-    if (job !== undefined) this.with.scheduler.finish(this.flow, job, length)
+    const length = this.respond(this.client.guest === undefined ? response : forGuest(response))
+    if (job !== undefined) this.with.scheduler.finish(this.client.flow, job, length)
   }
 
   /** Returns the length of the response in UTF-16 units. */
   private respond(response: Response): number {
-    this.guest?.answered(response)
+    this.client.guest?.answered(response)
     const text = encodeResponse(response)
     this.outbox.push(text)
     return text.length
   }
 
   private readonly sendFrame = (frame: string): void => {
-    const { connection, with: { count, settings: { unsentBytes } } } = this
+    const { client: { connection, guest }, with: { count, settings: { unsentBytes } } } = this
     count.framesOut(1)
     count.bytesOut(frame.length)
-    const isCounted = frame.length + connection.unsentBytes >= longFrameLength || this.guest !== undefined
+    const isCounted = frame.length + connection.unsentBytes >= longFrameLength || guest !== undefined
     connection.send(frame, isCounted ? this.noteUnread : undefined)
     if (isCounted) this.noteUnread()
     if (connection.unsentBytes > unsentBytes) {
@@ -292,11 +278,11 @@ class ClientSocket {
   }
 
   private readonly noteUnread = (): void => {
-    const { connection: { unsentBytes }, flow, with: { scheduler, unread } } = this
+    const { client: { connection: { unsentBytes }, flow, guest }, with: { scheduler, unread } } = this
     this.releaseUnread?.()
     this.releaseUnread = unsentBytes > 0 && flow.isOpen ? unread.take(this, unsentBytes, this.onEvicted) : undefined
     scheduler.setUnread(flow, unsentBytes)
-    this.guest?.keeps(flow.kept)
+    guest?.keeps(flow.kept)
   }
 
   private readonly onEvicted = (): void =>
@@ -306,7 +292,7 @@ class ClientSocket {
     )
 
   private close(end: "Malformed" | "TooFast" | "Backlog" | "Silent", problem: string): void {
-    this.connection.close(new Closed({ end, problem }))
+    this.client.connection.close(new Closed({ end, problem }))
   }
 }
 

@@ -37,15 +37,18 @@ import type { Settings } from "./settings.ts"
 import { answerByProblems, sendProblem, setHeaders } from "./web.ts"
 
 /** Decides whether a client may make a request of the operator. If it may not, calls `refuse`, now or later. */
-export type OperatorCheck = (isForRows: boolean, refuse: (problem: string) => void) => boolean
+type OperatorCheck = (isForRows: boolean, refuse: (problem: string) => void) => boolean
+
+/** A client whose WebSocket is open. */
+export interface SocketClient {
+  readonly connection: Connection
+  readonly flow: Flow
+  readonly isOperator: OperatorCheck
+  readonly guest: GuestConnection | undefined
+}
 
 export interface PortEvents extends Pick<Dependencies, "identity" | "refused" | "hasOpenService"> {
-  readonly enter: (
-    connection: Connection,
-    flow: Flow,
-    isOperator: OperatorCheck,
-    guest: GuestConnection | undefined,
-  ) => void
+  readonly enter: (client: SocketClient) => void
   /** Why the open services cannot serve guests yet; `undefined` if they can. */
   readonly obstacle: () => string | undefined
   /** The port itself has failed, or a route threw. */
@@ -247,7 +250,7 @@ class Connections {
     const flow = scheduler.connect(client.address)
     webSocket.on("close", () => scheduler.disconnect(flow))
     const credentials = credentialsOf(request, this.with.settings)
-    enter(connection, flow, operatorCheckOf(credentials, isOfPage(request), this.with), guest)
+    enter({ connection, flow, guest, isOperator: operatorCheckOf(credentials, isOfPage(request), this.with) })
   }
 
   destroyAll(): void {
