@@ -21,6 +21,11 @@ import { Subscription } from "./Subscription.ts"
 
 const name = "the cluster"
 
+interface Dependencies extends QuorumDependencies {
+  /** Numbers bundles and watches. The client's key outlives its connections, and so must these numbers. */
+  readonly nextNumber: () => number
+}
+
 /** One connection. It is open while more nodes can be reached than may lie. */
 class Quorum implements LinksObserver {
   private state: "opening" | "open" | "closed" = "opening"
@@ -30,21 +35,14 @@ class Quorum implements LinksObserver {
   private endRefusal = () => {}
   private readonly replicas: ReplicaLinks
   private readonly bundler: Bundler
-  private readonly with: QuorumDependencies
-  private readonly count: () => number
+  private readonly with: Dependencies
   private readonly listener: Listener
 
-  constructor(
-    transports: ReadonlyArray<Transport>,
-    dependencies: QuorumDependencies,
-    count: () => number,
-    listener: Listener,
-  ) {
+  constructor(transports: ReadonlyArray<Transport>, dependencies: Dependencies, listener: Listener) {
     this.with = dependencies
-    this.count = count
     this.listener = listener
     this.replicas = new ReplicaLinks(transports, dependencies, this)
-    this.bundler = new Bundler(this.replicas, dependencies, count, (response) => this.answered(response))
+    this.bundler = new Bundler(this.replicas, dependencies, (response) => this.answered(response))
   }
 
   open(): void {
@@ -115,11 +113,11 @@ class Quorum implements LinksObserver {
     const watch = this.beginning.get(response.id)
     this.respond(response)
     if (watch === undefined || response._tag !== "Watching" || !this.beginning.delete(watch.id)) return
-    const { keys, signatories } = this.with
+    const { keys, nextNumber, signatories } = this.with
     const subscription = new Subscription(watch, response.next, {
       replicas: this.replicas,
       signatories,
-      nonce: () => `${keys.publicKey} ${this.count()}`,
+      nonce: () => `${keys.publicKey} ${nextNumber()}`,
       respond: (response) => this.respond(response),
     })
     this.watches.set(watch.id, subscription)
@@ -134,12 +132,11 @@ class Quorum implements LinksObserver {
 
 /** The transport to the nodes behind these transports. It passes on only responses that a correct node has signed. */
 export const make = (transports: ReadonlyArray<Transport>, dependencies: QuorumDependencies): Transport => {
-  // The client's key outlives its connections, and so must the numbers of its bundles.
   let last = 0
   return {
     address: name,
     connect: (listener) => {
-      const quorum = new Quorum(transports, dependencies, () => ++last, listener)
+      const quorum = new Quorum(transports, { ...dependencies, nextNumber: () => ++last }, listener)
       quorum.open()
       return () => quorum.close()
     },
@@ -177,19 +174,12 @@ class Bundler {
   private round: Round | undefined
   private isScheduled = false
   private readonly replicas: ReplicaLinks
-  private readonly with: QuorumDependencies
-  private readonly nextNumber: () => number
+  private readonly with: Dependencies
   private readonly respond: (response: Response) => void
 
-  constructor(
-    replicas: ReplicaLinks,
-    dependencies: QuorumDependencies,
-    nextNumber: () => number,
-    respond: (response: Response) => void,
-  ) {
+  constructor(replicas: ReplicaLinks, dependencies: Dependencies, respond: (response: Response) => void) {
     this.replicas = replicas
     this.with = dependencies
-    this.nextNumber = nextNumber
     this.respond = respond
   }
 
@@ -230,14 +220,14 @@ class Bundler {
   }
 
   private begin(): void {
-    const { after, fork, keys, signatories } = this.with
+    const { after, fork, keys, nextNumber, signatories } = this.with
     let length = 0
     const surplus = this.waiting.findIndex(({ text }, index) =>
       index === maxBundleRequests || ((length += text.length + 1) > safeLength - 256 && index > 0)
     )
     const requests = this.waiting.splice(0, surplus === -1 ? Infinity : surplus)
     const votes = new Votes(signatories)
-    const round: Round = { number: this.nextNumber(), requests, bundle: undefined, votes, ends: [] }
+    const round: Round = { number: nextNumber(), requests, bundle: undefined, votes, ends: [] }
     this.round = round
     round.ends.push(after(bundleTimeoutMs, () => {
       this.finish(round, [], votes.problem)
