@@ -100,7 +100,7 @@ export class Discovery implements LinkUser {
 
   opened(link: Link): void {
     this.failed.clear()
-    link.ask(new InternalRequest((id) => AskStatus({ id, afterView: this.view }), () => {}), this)
+    link.ask(new InternalRequest((id) => AskStatus({ id, afterView: this.view })), this)
   }
 
   take(link: Link, _pending: PendingRequest, response: Response): void {
@@ -154,7 +154,7 @@ export const askOnce = (
   request: (id: number) => Request,
 ): Effect.Effect<Response, Unavailable> =>
   Effect.callback((resume) => {
-    const pending = new InternalRequest(request, () => {})
+    const pending = new InternalRequest(request)
     const stop = () => {
       pending.end()
       deadlines.stop(expiring)

@@ -58,7 +58,7 @@ export class InternalRequest extends PendingRequest {
   readonly request: (id: number) => Request
   readonly answer: (answer: Answer) => void
 
-  constructor(request: (id: number) => Request, answer: (answer: Answer) => void) {
+  constructor(request: (id: number) => Request, answer: (answer: Answer) => void = () => {}) {
     super()
     this.request = request
     this.answer = answer

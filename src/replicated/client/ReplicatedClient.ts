@@ -34,7 +34,7 @@ import * as Transactions from "../wire/transactions.ts"
 import { type Lane, Lanes, PendingCall, PendingQuery, type Procedure, Sessions } from "./calls.ts"
 import { ClusterGuard } from "./ClusterGuard.ts"
 import { Discovery, probe, probeAll, type Prober, type TransportTo } from "./Discovery.ts"
-import { clientClosed, type TokenRefused } from "./errors.ts"
+import { clientClosed } from "./errors.ts"
 import { balanced, indirect } from "./indirect.ts"
 import { Subscriptions } from "./live/Subscriptions.ts"
 import { answersTo, type Follow } from "./live/View.ts"
@@ -314,7 +314,8 @@ const nodesOf = (
   const linkThrough = (by: Link, node: NodeId) => new Link(indirect(node, by, unlisted, after), after)
   const [leader, any] = [new Route(fork, links, first, "leader", linkThrough), new Route(fork, links, first, "any")]
   const routes = [leader, any]
-  const outage = new Outage(links, onOutage)
+  const outage = outageReporter(links, onOutage)
+  for (const link of links) link.addUser(outage)
   const discovery = transportTo && new Discovery(links, routes, transportTo, (transport) => {
     const link = new Link(guard.guarded(transport), after)
     for (const route of routes) route.listen(link)
@@ -338,41 +339,29 @@ const nodesOf = (
 
 /**
  * Reports when the client can reach no node. Calls with a deadline fail with the reason, but a watch may wait for ever,
- * and only this explains why.
+ * and only this explains why. `tell` receives the reason, and `undefined` when a node can be reached again.
  */
-class Outage implements LinkUser {
+const outageReporter = (links: ReadonlyArray<Link>, tell: (problem: string | undefined) => void): LinkUser => {
   /** The reason why each unreachable node is unreachable, since the client last reached one. */
-  private readonly problems = new Map<Link, string>()
-  private told: string | undefined
-  private readonly links: ReadonlyArray<Link>
-  private readonly tell: (problem: string | undefined) => void
-
-  /** `tell` receives the reason when no node can be reached, and `undefined` when one can be reached again. */
-  constructor(links: ReadonlyArray<Link>, tell: (problem: string | undefined) => void) {
-    this.links = links
-    this.tell = tell
-    for (const link of links) link.addUser(this)
+  const problems = new Map<Link, string>()
+  let told: string | undefined
+  const say = (problem: string | undefined) => {
+    if (problem === told) return
+    told = problem
+    tell(problem)
   }
-
-  opened(): void {
-    this.problems.clear()
-    this.say(undefined)
-  }
-
-  lost(link: Link, problem: string | TokenRefused): void {
-    // A node that refuses the client can be reached.
-    if (typeof problem !== "string") return void this.problems.delete(link)
-    this.problems.set(link, problem)
-    if (!this.links.every((link) => this.problems.has(link))) return
-    this.say(this.links.map((link) => `${link.address}: ${this.problems.get(link)}`).join("; "))
-  }
-
-  take(): void {}
-
-  private say(problem: string | undefined): void {
-    if (problem === this.told) return
-    this.told = problem
-    this.tell(problem)
+  return {
+    opened: () => {
+      problems.clear()
+      say(undefined)
+    },
+    lost: (link, problem) => {
+      // A node that refuses the client can be reached.
+      if (typeof problem !== "string") return void problems.delete(link)
+      problems.set(link, problem)
+      if (!links.every((link) => problems.has(link))) return
+      say(links.map((link) => `${link.address}: ${problems.get(link)}`).join("; "))
+    },
   }
 }
 

@@ -471,7 +471,7 @@ class LeaderSearch implements LinkUser {
     if (this.posted.has(link)) return
     this.posted.add(link)
     const other = this.named.get(link) ?? (link === this.left ? null : this.left?.node ?? null)
-    link.ask(new InternalRequest((id) => AwaitLeader({ id, other }), () => {}), this)
+    link.ask(new InternalRequest((id) => AwaitLeader({ id, other })), this)
   }
 }
 
@@ -486,15 +486,15 @@ const slowMs = 250
 
 /** Sends requests over links, and hears what becomes of both. */
 export interface LinkUser {
-  readonly opened: (link: Link) => void
+  readonly opened?: (link: Link) => void
   /** The link takes long to open, and may still open. Called once. */
   readonly slow?: (link: Link) => void
   /** The link is open, but the node sends nothing. It may still be well. Called again while that lasts. */
   readonly silent?: (link: Link) => void
   /** The link is lost. Requests on it get no answer. */
-  readonly lost: (link: Link, problem: string | TokenRefused) => void
+  readonly lost?: (link: Link, problem: string | TokenRefused) => void
   /** A response to a request has come. */
-  readonly take: (link: Link, pending: PendingRequest, response: Response) => void
+  readonly take?: (link: Link, pending: PendingRequest, response: Response) => void
   /** A request was on a link that is lost. */
   readonly retry?: (pending: PendingRequest) => void
 }
@@ -572,7 +572,7 @@ export class Link {
         this.send = send
         this.hasFailed = false
         this.settle()
-        for (const user of this.users) user.opened(this)
+        for (const user of this.users) user.opened?.(this)
       },
       responded: (response) => {
         if (isCurrent) this.take(response)
@@ -667,7 +667,7 @@ export class Link {
       this.asked.delete(response.id)
       pending.at = undefined
     }
-    user.take(this, pending, response)
+    user.take?.(this, pending, response)
   }
 
   private lose(problem: string | TokenRefused): void {
@@ -678,7 +678,7 @@ export class Link {
     this.lastProblem = this.isSlow && typeof problem === "string" ? problem : undefined
     this.settle()
     this.disconnect = undefined
-    for (const user of this.users) user.lost(this, problem)
+    for (const user of this.users) user.lost?.(this, problem)
     retryAll(asked.values())
   }
 }

@@ -28,7 +28,7 @@ type Connect = (listener: Listener) => () => void
 
 /** Asks for the node's own address, and connects to it. In the client's network, anybody may have that address. */
 const lookedUp = (node: NodeId, by: Link, transportTo: TransportTo): Connect => (listener) => {
-  const pending = new InternalRequest((id) => AskStatus({ id }), () => {})
+  const pending = new InternalRequest((id) => AskStatus({ id }))
   let close = () => pending.end()
   const connect = (response: Response) => {
     const { cluster, view } = response._tag === "Status" ? response : {}
@@ -39,7 +39,7 @@ const lookedUp = (node: NodeId, by: Link, transportTo: TransportTo): Connect => 
       found === node && cluster?.id === id ? listener.opened(node, send) : listener.lost("it is another node")
     close = transport.connect({ ...listener, opened }, id)
   }
-  by.ask(pending, { opened: () => {}, lost: () => {}, take: (_link, _pending, response) => connect(response) })
+  by.ask(pending, { take: (_link, _pending, response) => connect(response) })
   return () => close()
 }
 

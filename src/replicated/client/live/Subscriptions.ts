@@ -15,7 +15,7 @@ import { type Answered, type Exit, type Request, type Response, Unwatch } from "
 import { type Procedure, queryErrorOf } from "../calls.ts"
 import type { QueryError } from "../errors.ts"
 import { type Answer, InternalRequest, PendingRequest } from "../PendingRequest.ts"
-import { Link, type LinkUser, type Route } from "../Route.ts"
+import { Link, type Route } from "../Route.ts"
 
 /** How many parts of rounds a node may send ahead. */
 const partsAhead = 3
@@ -257,9 +257,8 @@ export class Subscriptions {
   /** Asks the feed of this very connection. If that is lost, there is no response. */
   private askNode(link: Link, procedure: Feed.Procedure, then: (response?: Response) => void): PendingRequest {
     const query = { _tag: "Query", service: Feed.service, procedure, payload: null, consistency: "stale" } as const
-    const request = new InternalRequest((id) => ({ ...query, id }), () => {})
-    const user: LinkUser = { opened: () => {}, lost: () => {}, retry: () => then(), take: (...[, , one]) => then(one) }
-    link.ask(request, user)
+    const request = new InternalRequest((id) => ({ ...query, id }))
+    link.ask(request, { retry: () => then(), take: (_link, _pending, response) => then(response) })
     return request
   }
 

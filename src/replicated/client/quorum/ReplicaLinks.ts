@@ -65,7 +65,7 @@ class PendingPoll extends InternalRequest {
   private readonly with: QuorumDependencies
 
   constructor(poll: Poll, node: NodeId, dependencies: QuorumDependencies) {
-    super(poll.request, () => {})
+    super(poll.request)
     this.poll = poll
     this.node = node
     this.with = dependencies
