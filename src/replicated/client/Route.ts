@@ -50,9 +50,10 @@ export class Route implements LinkUser {
   private referral: { readonly by: Link; readonly leader: NodeId } | undefined
   private readonly links: ReadonlyArray<Link>
   private current: Link | undefined
-  private waiting: Array<PendingRequest> = []
+  private readonly waiting: Array<PendingRequest> = []
   private pausing: Fiber.Fiber<void> | undefined
-  private readonly pauses = new Pauses()
+  /** Sleeps for the next of the growing pauses. Without it, they start again with the shortest. */
+  private nextPause: ((input: unknown) => Pull.Pull<Duration.Duration, never, Duration.Duration>) | undefined
   /**
    * Moves without a pause since the last answer. They are limited, because two nodes that name each other would send
    * the client back and forth.
@@ -210,7 +211,7 @@ export class Route implements LinkUser {
   /** An answer came after a problem, so the search for a node is over. */
   private recover(): void {
     this.latestProblem = unexplained
-    this.pauses.reset()
+    this.nextPause = undefined
     this.leaderSearch?.end()
     this.reportedLeader = undefined
     this.silentLink = undefined
@@ -277,12 +278,10 @@ export class Route implements LinkUser {
 
   /** Fails all waiting requests. Later requests try all nodes again. */
   private refuse(refusal: TokenRefused): void {
-    const { waiting } = this
-    this.waiting = []
     this.unusable.clear()
     this.refusal = undefined
-    this.pauses.reset()
-    for (const pending of waiting) if (!pending.isOver) pending.answer(refusal)
+    this.nextPause = undefined
+    for (const pending of this.waiting.splice(0)) if (!pending.isOver) pending.answer(refusal)
   }
 
   /** Moves to the next node after a pause, or at once to another leader if one is known. A busy node may still lead. */
@@ -293,7 +292,11 @@ export class Route implements LinkUser {
     const { reportedLeader } = this
     this.reportedLeader = undefined
     if (reportedLeader !== undefined) return this.moveTo(reportedLeader)
-    this.pausing = this.fork(Effect.andThen(this.pauses.next, Effect.sync(() => this.move(this.next))))
+    this.pausing = this.fork(Effect.gen({ self: this }, function* () {
+      this.nextPause ??= yield* Schedule.toStepWithSleep(pauseSchedule)
+      yield* Effect.ignore(this.nextPause(undefined))
+      this.move(this.next)
+    }))
     if (state === "leaderless") this.leaderSearch?.start(link)
     if (link.canForward || (this.at === -1 && this.helper !== undefined)) {
       this.redialing ??= this.fork(Effect.delay(Effect.sync(() => this.redial()), redialAfter))
@@ -373,18 +376,12 @@ export class Route implements LinkUser {
     for (const candidate of this.candidatesFor(leader)) candidate.open()
   }
 
+  /** Moves, and sends all waiting requests. */
   private move(to: Link | undefined): void {
     this.current = to
     this.pausing = undefined
     this.silentLink = undefined
-    this.resume()
-  }
-
-  /** Sends all waiting requests. */
-  private resume(): void {
-    const { waiting } = this
-    this.waiting = []
-    for (const pending of waiting) this.ask(pending)
+    for (const pending of this.waiting.splice(0)) this.ask(pending)
   }
 }
 
@@ -395,25 +392,6 @@ export class Route implements LinkUser {
 const pauseSchedule = Schedule.jittered(
   Schedule.min([Schedule.exponential("10 millis"), Schedule.spaced("200 millis")]),
 )
-
-/** Pauses that grow up to a limit. */
-class Pauses {
-  private step: ((input: unknown) => Pull.Pull<Duration.Duration, never, Duration.Duration>) | undefined
-
-  /** Waits for the next pause. */
-  readonly next: Effect.Effect<void> = Effect.suspend(() => {
-    if (this.step !== undefined) return Effect.ignore(this.step(undefined))
-    return Effect.flatMap(Schedule.toStepWithSleep(pauseSchedule), (step) => {
-      this.step = step
-      return Effect.ignore(step(undefined))
-    })
-  })
-
-  /** Starts again with the shortest pause. */
-  reset(): void {
-    this.step = undefined
-  }
-}
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Watches for a new leader while the current one does not answer.

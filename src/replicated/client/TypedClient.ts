@@ -245,19 +245,6 @@ const withClient = <A>(
     Effect.succeed(use(Context.get(context, ReplicatedClient), context))
   )
 
-/** A stream of responses. The client's middleware runs once, before it begins. */
-const opened = <A, E>(
-  { bind }: Stub,
-  payload: unknown,
-  options: ReadOptions | undefined,
-  open: (client: ReplicatedClientService, procedure: Procedure) => Stream.Stream<A, E>,
-): Stream.Stream<A, unknown, ReplicatedClient> =>
-  Stream.unwrap(
-    Effect.flatten(withClient((client, context) =>
-      bind(context)(payload, options, (procedure) => Effect.succeed(open(client, procedure)))
-    )),
-  )
-
 const watching = <Rpcs extends Rpc.Any, Change>(definition: Definition<Rpcs, Change>) => {
   const { changes, name: service, topics: topicsOf } = definition
   const stub = makeStub(service, Middleware.watchOf(definition))
@@ -274,20 +261,24 @@ const watching = <Rpcs extends Rpc.Any, Change>(definition: Definition<Rpcs, Cha
     const { progress = false, topics } = options
     const start = after === undefined ? from ?? null : after.index + 1
     const concerns = (change: Change) => topics === undefined || concern(topics, topicsOf?.(change))
-    return opened(stub, { topics }, { headers }, (client, { headers, span }) =>
-      Stream.catch(
-        client.watch(service, start, { ...options, epoch: after?.epoch, headers, span }),
-        (error) => Stream.fromEffect(Effect.flatMap(typed(error), Effect.fail)),
-      )).pipe(
-        Stream.mapEffect(({ changes, epoch, index }) =>
-          Effect.map(
-            orMismatch(service, "watch", several.decode(changes)),
-            (all) => ({ index, ...progress ? { epoch } : {}, changes: all.filter(concerns) }),
-          )
-        ),
-        // A node of an older version sends all changes.
-        Stream.filter(({ changes }) => progress || changes.length > 0),
-      )
+    // The client's middleware runs once, before the watch begins.
+    const opened = withClient((client, context) =>
+      stub.bind(context)({ topics }, { headers }, ({ headers, span }) =>
+        Effect.succeed(Stream.catch(
+          client.watch(service, start, { ...options, epoch: after?.epoch, headers, span }),
+          (error) => Stream.fromEffect(Effect.flatMap(typed(error), Effect.fail)),
+        )))
+    )
+    return Stream.unwrap(Effect.flatten(opened)).pipe(
+      Stream.mapEffect(({ changes, epoch, index }) =>
+        Effect.map(
+          orMismatch(service, "watch", several.decode(changes)),
+          (all) => ({ index, ...progress ? { epoch } : {}, changes: all.filter(concerns) }),
+        )
+      ),
+      // A node of an older version sends all changes.
+      Stream.filter(({ changes }) => progress || changes.length > 0),
+    )
   }
 }
 
