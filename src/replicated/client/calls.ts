@@ -131,10 +131,10 @@ export class PendingCall extends CallerRequest<Exit, CallError> {
     this.lane.route.ask(this)
   }
 
-  refuse(problem: string, reason?: Rejected["reason"]): void {
+  refuse(rejection: Pick<Rejected, "problem" | "reason">): void {
     const { procedure, service } = this.procedure
     // Another node may have taken the call, because nodes of different versions accept different requests.
-    this.fail(new Rejected({ service, procedure, problem, ...reason && { reason } }), problem)
+    this.fail(new Rejected({ service, procedure, ...rejection }), rejection.problem)
   }
 
   request(id: number): Request {
@@ -168,12 +168,10 @@ export class PendingCall extends CallerRequest<Exit, CallError> {
         // The log has looked into the session first, so no earlier attempt has taken effect either.
         if (answer.moved !== undefined) this.isInDoubt = false
         return this.fail(refused(answer), answer.why)
-      case "Invalid":
-        return this.refuse(answer.problem, answer.reason === "Token" ? undefined : answer.reason)
       case "TokenRefused":
         return this.fail(answer, answer.message)
       default:
-        return this.refuse(`it answered ${answer._tag} to a call`)
+        return this.refuse(rejectionOf(answer, "a call"))
     }
   }
 
@@ -334,10 +332,7 @@ export class Sessions {
     const { waiting } = this
     this.waiting = new Set()
     if (answer._tag === "TokenRefused") return waiting.forEach((call) => call.answer(answer))
-    if (answer._tag !== "Opened") {
-      const { problem, reason } = rejectionOf(answer, "Open")
-      return waiting.forEach((call) => call.refuse(problem, reason))
-    }
+    if (answer._tag !== "Opened") return waiting.forEach((call) => call.refuse(rejectionOf(answer, "Open")))
     const session = { name: answer.session, calls: new SlidingWindow() }
     this.current = session
     this.keepAlive(session, answer.timeToLiveMs / keepAlivesPerLife)
