@@ -140,19 +140,12 @@ export class RowKeeper {
   /** Deletes the checkpoints that the log's snapshot does not name. No other may be on its way there. */
   get dropUnused(): Effect.Effect<void> {
     const { log, stores } = this.with
-    return Effect.map(
-      Effect.flatMap(
-        log.snapshot,
-        Option.match({
-          onNone: () => Effect.void,
-          onSome: ({ attachment, end }) => Effect.orDie(stores.keepOnly(attachment?.name, end)),
-        }),
-      ),
-      () => {
-        if (this.compaction === "done") this.compaction = undefined
-        this.reclaim()
-      },
-    )
+    return Effect.gen({ self: this }, function* () {
+      const snapshot = Option.getOrUndefined(yield* log.snapshot)
+      if (snapshot !== undefined) yield* Effect.orDie(stores.keepOnly(snapshot.attachment?.name, snapshot.end))
+      if (this.compaction === "done") this.compaction = undefined
+      this.reclaim()
+    })
   }
 
   private create(): StoredTables | undefined {

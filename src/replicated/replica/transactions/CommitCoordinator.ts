@@ -178,25 +178,18 @@ export class CommitCoordinator {
 
   /** Runs a task in the background. After a failure it stays busy for a round, so the next try waits. */
   private run(remote: RemoteCluster, task: Task, work: Effect.Effect<unknown, Unreachable>): void {
-    const next = () => {
+    remote.busy.add(task)
+    this.with.fork(Effect.gen({ self: this }, function* () {
+      const problem = yield* Effect.match(work, { onSuccess: () => undefined, onFailure: ({ problem }) => problem })
+      if (task !== "forget") yield* this.note(remote, problem)
+      if (problem !== undefined) yield* Effect.sleep(roundMs)
       remote.busy.delete(task)
       this.advanced()
-    }
-    remote.busy.add(task)
-    this.with.fork(Effect.matchEffect(work, {
-      onSuccess: () =>
-        Effect.sync(() => {
-          if (task !== "forget") remote.problem = undefined
-          next()
-        }),
-      onFailure: ({ problem }) =>
-        Effect.andThen(this.note(remote, task, problem), Effect.map(Effect.sleep(roundMs), next)),
     }))
   }
 
-  private note(remote: RemoteCluster, task: Task, problem: string): Effect.Effect<void> {
-    if (task === "forget") return Effect.void
-    const isNew = remote.problem === undefined
+  private note(remote: RemoteCluster, problem: string | undefined): Effect.Effect<void> {
+    const isNew = remote.problem === undefined && problem !== undefined
     remote.problem = problem
     return isNew
       ? Effect.logWarning(`transactions with cluster "${remote.cluster.name}" keep their locks for now: ${problem}`)

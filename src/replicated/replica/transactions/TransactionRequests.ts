@@ -263,17 +263,11 @@ const endOpen = Effect.fnUntraced(
 const endCommitted = Effect.fnUntraced(
   function* (clusters: Clusters, untold: ReadonlyArray<Wire.Cluster>, end: Wire.End) {
     if (end.outcome === "aborted") return "it is committed, and cannot be aborted any more"
-    yield* Effect.forEach(untold, (cluster) =>
-      Effect.flatMap(
-        answerOf(clusters, cluster, finishOrder(end)),
-        (receipt) =>
-          clusters.send(null, {
-            _tag: "Forget",
-            cluster: cluster.id,
-            names: [end.name],
-            isAbandoned: receipt === undefined,
-          }),
-      ), { concurrency: "unbounded" })
+    const finishAt = Effect.fnUntraced(function* (cluster: Wire.Cluster) {
+      const isAbandoned = (yield* answerOf(clusters, cluster, finishOrder(end))) === undefined
+      yield* clusters.send(null, { _tag: "Forget", cluster: cluster.id, names: [end.name], isAbandoned })
+    })
+    yield* Effect.forEach(untold, finishAt, { concurrency: "unbounded" })
     return undefined
   },
 )
