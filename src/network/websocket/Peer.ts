@@ -30,6 +30,9 @@ interface Frame {
   readonly bytes: number
 }
 
+/** A queue of this size need not wait: the cost of its frame is small beside that of its messages. */
+const enoughBytes = 65_536
+
 /**
  * A bounded queue, oldest first. When it is full, it drops the oldest datagrams. The latest message of a node matters
  * most (a current heartbeat, the highest ballot), and the oldest one has most likely been repeated since.
@@ -50,9 +53,9 @@ export class Queue {
     return this.items.length - this.first
   }
 
-  /** The size of the queued datagrams in bytes, without the overhead of a frame. */
-  get bytes(): number {
-    return this.waitingBytes
+  /** Whether it is too short to be sent at once. It is less than half full, so that no message is dropped because it waited. */
+  get mayWait(): boolean {
+    return this.waitingBytes < Math.min(enoughBytes, this.maxBytes / 2) && this.length < this.maxDatagrams / 2
   }
 
   /** Appends a datagram, and returns the oldest ones that had to be dropped for it. */
@@ -105,49 +108,11 @@ export class Queue {
   }
 }
 
-/** The longest delay of a low-priority message: enough for several commits on a local network. */
-const maxDelayMs = 25
-
-/** A queue of this size need not wait: the cost of its frame is small beside that of its messages. */
-const enoughBytes = 65_536
-
 /**
- * Delays low-priority messages so that they can share a frame, as Nagle's algorithm does for small segments (RFC 896,
- * 1984). It runs one delay at a time, and calls `onEnd` when that is over.
+ * Low-priority messages wait so that they can share a frame, as small segments do under Nagle's algorithm (RFC 896, 1984).
+ * This is their longest delay: enough for several commits on a local network.
  */
-class CoalescingDelay {
-  private stopTimer: (() => void) | undefined
-  private readonly enough: Pick<Queue, "bytes" | "length">
-  private readonly timers: Timers
-  private readonly onEnd: () => void
-
-  constructor(
-    { queuedBytes, queuedDatagrams }: Pick<Settings, "queuedBytes" | "queuedDatagrams">,
-    timers: Timers,
-    onEnd: () => void,
-  ) {
-    // At most half the queue, so that no message is dropped because it waited.
-    this.enough = { bytes: Math.min(enoughBytes, queuedBytes / 2), length: queuedDatagrams / 2 }
-    this.timers = timers
-    this.onEnd = onEnd
-  }
-
-  /** Starts the delay unless it is running. Returns false if the queue is long enough to be sent at once. */
-  start({ bytes, length }: Pick<Queue, "bytes" | "length">): boolean {
-    if (bytes >= this.enough.bytes || length >= this.enough.length) return false
-    this.stopTimer ??= this.timers.after(maxDelayMs, () => {
-      this.stopTimer = undefined
-      this.onEnd()
-    })
-    return true
-  }
-
-  /** Ends the delay without a call to `onEnd`. */
-  cancel(): void {
-    this.stopTimer?.()
-    this.stopTimer = undefined
-  }
-}
+const maxDelayMs = 25
 
 /**
  * How long to hold back a datagram: the time in which a client on a local network makes its next call. When writes stop, followers learn this much
@@ -155,39 +120,26 @@ class CoalescingDelay {
  */
 const idleMs = 2
 
-/** Holds back one datagram, and passes it to `send` only if no other goes the same way within a moment. */
-class IdleSend {
-  private held: Envelope | undefined
-  private stopTimer = () => {}
-  private readonly timers: Timers
-  private readonly send: (envelope: Envelope) => void
+/** A timer that runs once at a time. */
+interface Delay {
+  /** Starts the delay unless it is running. */
+  readonly start: () => void
+  /** Ends the delay without a call to `onEnd`. */
+  readonly cancel: () => void
+}
 
-  constructor(timers: Timers, send: (envelope: Envelope) => void) {
-    this.timers = timers
-    this.send = send
+const makeDelay = (timers: Timers, delayMs: number, onEnd: () => void): Delay => {
+  let stop: (() => void) | undefined
+  const end = () => {
+    stop = undefined
+    onEnd()
   }
-
-  /** Holds a datagram, and returns the one that it replaces. The timer of that one goes on for the new one. */
-  hold(envelope: Envelope): Envelope | undefined {
-    const { held } = this
-    this.held = envelope
-    if (held === undefined) this.stopTimer = this.timers.after(idleMs, this.end)
-    return held
-  }
-
-  /** Returns the datagram, and holds it no longer. */
-  take(): Envelope | undefined {
-    const { held } = this
-    if (held === undefined) return undefined
-    this.held = undefined
-    this.stopTimer()
-    return held
-  }
-
-  private readonly end = () => {
-    const { held } = this
-    this.held = undefined
-    if (held !== undefined) this.send(held)
+  return {
+    start: () => stop ??= timers.after(delayMs, end),
+    cancel: () => {
+      stop?.()
+      stop = undefined
+    },
   }
 }
 
@@ -227,8 +179,10 @@ export class Peer {
   private onSeen: (() => void) | undefined
   private isWriting = false
   private isScheduled = false
-  private readonly idleSend: IdleSend
-  private readonly coalescing: CoalescingDelay
+  /** A datagram that is sent only if no other goes the same way before `idle` ends. */
+  private held: Envelope | undefined
+  private readonly idle: Delay
+  private readonly coalescing: Delay
   private readonly notConnected
   private readonly overflowed
   private readonly tooLarge
@@ -240,8 +194,11 @@ export class Peer {
     this.node = node
     this.shared = shared
     this.queue = new Queue(shared.settings.queuedBytes, shared.settings.queuedDatagrams)
-    this.idleSend = new IdleSend(shared.timers, (envelope) => this.enqueue(envelope))
-    this.coalescing = new CoalescingDelay(shared.settings, shared.timers, () => this.write())
+    this.idle = makeDelay(shared.timers, idleMs, () => {
+      const held = this.hold(undefined)
+      if (held !== undefined) this.enqueue(held)
+    })
+    this.coalescing = makeDelay(shared.timers, maxDelayMs, () => this.write())
     this.notConnected = metrics.dropped(node, "NotConnected")
     this.overflowed = metrics.dropped(node, "Overflow")
     this.tooLarge = metrics.dropped(node, "TooLarge")
@@ -286,7 +243,7 @@ export class Peer {
     this.connection = undefined
     this.connected.updateUnsafe(0, this.shared.context)
     this.coalescing.cancel()
-    const held = this.idleSend.take()
+    const held = this.hold(undefined)
     for (const datagram of this.queue.clear()) this.lose(datagram, this.notConnected, "the connection broke")
     if (held !== undefined) this.lose(held, this.notConnected, "the connection broke")
   }
@@ -295,13 +252,22 @@ export class Peer {
   send(envelope: Envelope): void {
     if (this.connection === undefined) return this.lose(envelope, this.notConnected, "not connected")
     const waits = envelope.whenQuiet === true
-    const held = waits ? this.idleSend.hold(envelope) : this.idleSend.take()
+    const held = this.hold(waits ? envelope : undefined)
     if (held !== undefined) {
       if (haveSameRoute(held, envelope)) {
         this.shared.recorder?.({ _tag: "Lost", ...held, why: "another followed soon" })
       } else this.enqueue(held)
     }
     if (!waits) this.enqueue(envelope)
+  }
+
+  /** Holds this datagram, or none, and returns the one that it replaces. The timer of that one goes on for the new one. */
+  private hold(envelope: Envelope | undefined): Envelope | undefined {
+    const { held } = this
+    this.held = envelope
+    if (envelope === undefined) this.idle.cancel()
+    else this.idle.start()
+    return held
   }
 
   private enqueue(envelope: Envelope): void {
@@ -320,7 +286,7 @@ export class Peer {
       this.lose(oldest, this.overflowed, "the queue is full")
     }
     if (this.isScheduled || this.isWriting) return
-    if (envelope.unhurried === true && this.coalescing.start(this.queue)) return
+    if (envelope.unhurried === true && this.queue.mayWait) return this.coalescing.start()
     this.isScheduled = true
     queueMicrotask(this.flush)
   }

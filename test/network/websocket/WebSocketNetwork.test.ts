@@ -58,7 +58,7 @@ describe("WebSocketNetwork", () => {
 
   it("a message for a quiet moment is replaced by the next one on the same route, and by no other", () => {
     const quiet: Array<() => void> = []
-    // Only the delay of `IdleSend` is as long as this; the test decides when it ends.
+    // Only the delay of a held datagram is as long as this; the test decides when it ends.
     const after: typeof Timers.Service.after = (delayMs, callback) => {
       if (delayMs !== 2) return HostTimers.after(delayMs, callback)
       quiet.push(callback)
