@@ -9,7 +9,7 @@ import { Effect, type Scope } from "effect"
 import { Timers } from "../../internal/time/Timers.ts"
 import { clientPath, wrongPort } from "../../model/Location.ts"
 import { maxBytesBeforeProof } from "../limits.ts"
-import { Closed } from "./Closed.ts"
+import { Closed, type End } from "./Closed.ts"
 import type { Connection } from "./Connection.ts"
 import * as Port from "./port.ts"
 import type { Settings } from "./settings.ts"
@@ -87,26 +87,23 @@ export interface Handlers {
   readonly failed: (problem: string) => void
 }
 
+/** Reports a request that has not become a WebSocket. */
+type Refuse = (socket: Duplex, end: End, problem: string) => void
+
 /** Refuses whatever does not ask for a WebSocket in the right way. */
-const refuseOtherRequests = ({ server, webSockets }: WebSocketPort, handlers: Handlers): void => {
-  const noUpgrade = (problem: string, socket: Duplex) =>
-    handlers.refused(new Closed({ end: "NoUpgrade", problem }), Port.addressOf(socket))
+const refuseOtherRequests = ({ server, webSockets }: WebSocketPort, refuse: Refuse): void => {
   // With TLS, this event also reports failed handshakes.
   server.on("clientError", (error, socket) => {
     const problem = tlsProblemOf(error, socket)
-    if (problem === undefined) noUpgrade(error.message, socket)
-    else handlers.refused(new Closed({ end: "WrongProof", problem }), Port.addressOf(socket))
+    refuse(socket, problem === undefined ? "NoUpgrade" : "WrongProof", problem ?? error.message)
     socket.destroy()
   })
   webSockets.on("wsClientError", ({ message }, socket) => {
-    noUpgrade(message, socket)
+    refuse(socket, "NoUpgrade", message)
     socket.end("HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n")
   })
-  server.on("request", (request, response) => {
-    noUpgrade(
-      `it sent an HTTP request (${request.method} ${printable(request.url ?? "")}), not a WebSocket`,
-      request.socket,
-    )
+  server.on("request", ({ method, socket, url = "" }, response) => {
+    refuse(socket, "NoUpgrade", `it sent an HTTP request (${method} ${printable(url)}), not a WebSocket`)
     // Status 426 names the required protocol (RFC 9110, 15.5.22).
     response.writeHead(426, { connection: "upgrade, close", upgrade: "websocket" })
       .end("only nodes can use this port, by WebSocket; clients have a port of their own\n")
@@ -134,20 +131,18 @@ export const listen: (
       pending.add(name, dropSocket(socket))
       socket.on("close", () => pending.delete(name))
     })
-    refuseOtherRequests(webSocketPort, handlers)
+    const refuse: Refuse = (socket, end, problem) =>
+      handlers.refused(new Closed({ end, problem }), Port.addressOf(socket))
+    refuseOtherRequests(webSocketPort, refuse)
     server.on("upgrade", (request, socket: Socket, head) => {
       const name = Port.nameOf(socket)
       const { origin } = request.headers
       if (origin !== undefined) {
-        handlers.refused(
-          new Closed({ end: "Browser", problem: `a web page from ${printable(origin)} tried to connect` }),
-          Port.addressOf(socket),
-        )
+        refuse(socket, "Browser", `a web page from ${printable(origin)} tried to connect`)
         return socket.end("HTTP/1.1 403 Forbidden\r\nConnection: close\r\n\r\n")
       }
       if (request.url?.split("?")[0] === clientPath) {
-        const problem = "a client tried the port for peers"
-        handlers.refused(new Closed({ end: "NoUpgrade", problem }), Port.addressOf(socket))
+        refuse(socket, "NoUpgrade", "a client tried the port for peers")
         return socket.end(`HTTP/1.1 421 Misdirected Request\r\nConnection: close\r\n\r\n${wrongPort}\n`)
       }
       webSocketPort.accept(request, socket, head, (connection, webSocket) => {
