@@ -34,24 +34,6 @@ interface Process {
   readonly address: string
 }
 
-/** Detects two processes that use the name of one node. It keeps the last two processes of each peer. */
-class DuplicateNames {
-  private readonly last = new Map<NodeId, readonly [current: Process, former?: Process]>()
-
-  /**
-   * Records that a process has connected as this peer. If the former process connects again after another one has, both
-   * are running. Then it returns their addresses.
-   */
-  connected(peer: NodeId, process: Process): string | undefined {
-    const [current, former] = this.last.get(peer) ?? []
-    if (current?.life === process.life) return undefined
-    this.last.set(peer, current === undefined ? [process] : [process, current])
-    return current !== undefined && former?.life === process.life
-      ? `${process.address} and ${current.address}`
-      : undefined
-  }
-}
-
 /** What all connections of a node share. */
 interface Shared extends PeerContext {
   readonly clock: Clock.Clock
@@ -112,7 +94,8 @@ class Incoming {
   /** Receives the datagrams, while the node is attached. */
   deliver: ((envelope: Envelope) => void) | undefined
   private readonly connections = new Map<NodeId, Connection>()
-  private readonly names = new DuplicateNames()
+  /** The last two processes of each peer. */
+  private readonly processes = new Map<NodeId, readonly [current: Process, former: Process | undefined]>()
   private readonly shared: Shared
   private readonly outgoing: Outgoing
 
@@ -136,15 +119,12 @@ class Incoming {
 
   /** Serves a connection, from the handshake to its end. */
   serve(local: Handshake.LocalNode, connection: Connection, from: string, isProved: () => void): Effect.Effect<void> {
-    const { connections, names, outgoing, shared, shared: { warn } } = this
+    const { connections, outgoing, shared } = this
     return Effect.gen({ self: this }, function* () {
       const accepted = yield* Handshake.accept(local, (node) => this.admit(local, node, connection), connection)
       const { hasLaterDisk, life, peer, version } = accepted
       isProved()
-      const both = life === undefined ? undefined : names.connected(peer, { life, address: from })
-      if (both !== undefined) {
-        warn("SameName", `two running machines are named "${peer}", at ${both}: stop one, or give it another name`)
-      }
+      if (life !== undefined) this.noteProcess(peer, { life, address: from })
       // This node, too, may still be connected to the machine with the former disk.
       const known = outgoing.peers.get(peer)
       if (hasLaterDisk && known !== undefined) yield* outgoing.connect(peer, known.url)
@@ -178,6 +158,16 @@ class Incoming {
     // members.
     if (closed.end === "WrongMembers") warn(closed.problem, line, wrongMembersMs)
     else warn(closed.end, line)
+  }
+
+  /** Warns of two processes with one name. If the former connects again after another one has, both are running. */
+  private noteProcess(peer: NodeId, process: Process): void {
+    const [current, former] = this.processes.get(peer) ?? []
+    if (current?.life === process.life) return
+    this.processes.set(peer, [process, current])
+    if (current === undefined || former?.life !== process.life) return
+    const [{ warn }, both] = [this.shared, `${process.address} and ${current.address}`]
+    warn("SameName", `two running machines are named "${peer}", at ${both}: stop one, or give it another name`)
   }
 
   private admit({ admission, self }: Handshake.LocalNode, node: NodeId, connection: Connection) {
