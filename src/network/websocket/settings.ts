@@ -124,16 +124,13 @@ const forms: Forms<Options> = {
   admission: { introduce: "function", meet: "function", rejected: "function" },
 }
 
+type Counts = Required<Omit<Limits, "strangers" | "handshake">>
+
 /** Options with every default filled in. Durations are in milliseconds. */
-export interface Settings extends Pick<Options, "self" | "listen" | "cluster"> {
+export interface Settings extends Pick<Options, "self" | "listen" | "cluster">, Counts {
   readonly secret: Redacted.Redacted<string> | Keys
   readonly peers: ReadonlyMap<NodeId, string>
   readonly tls: Tls | undefined
-  readonly frameBytes: number
-  readonly queuedBytes: number
-  readonly queuedDatagrams: number
-  readonly framesPerSecond: number
-  readonly pendingHandshakes: number
   readonly handshakeMs: number
   readonly heartbeatMs: number
   readonly reconnectMs: readonly [first: number, max: number]
@@ -155,7 +152,7 @@ const problemWithUrl = (peer: string, url: string, tls: Tls | undefined): string
   if (URL.parse(url)?.protocol !== scheme) return `the URL of peer "${peer}" is "${url}"; write ${scheme}//host:port`
 }
 
-/** The problems with the settings, each with its cure. */
+/** The problems with the settings, each with its cure. A check that passes may yield `undefined`. */
 function* problems({ cluster, heartbeatMs, listen, peers, reconnectMs, secret, tls, ...rest }: Settings) {
   if (cluster === "") yield "the name of the cluster is empty; choose one"
   if (Redacted.isRedacted(secret) && Redacted.value(secret).length < minSecretLength) {
@@ -165,12 +162,8 @@ function* problems({ cluster, heartbeatMs, listen, peers, reconnectMs, secret, t
     yield '"listen" has no "hostname"; give one, such as "127.0.0.1", or "0.0.0.0" for all'
   }
   if (!Schema.is(Schema.Port)(listen.port)) yield `the port to listen on is ${listen.port}; choose one from 0 to 65535`
-  for (const [peer, url] of peers) {
-    const problem = problemWithUrl(peer, url, tls)
-    if (problem !== undefined) yield problem
-  }
-  const tlsProblem = tls && problemWithTls(tls)
-  if (tlsProblem !== undefined) yield tlsProblem
+  for (const [peer, url] of peers) yield problemWithUrl(peer, url, tls)
+  yield tls && problemWithTls(tls)
   const { framesPerSecond, frameBytes, handshakeMs, queuedBytes, queuedDatagrams, pendingHandshakes } = rest
   const counts = { framesPerSecond, frameBytes, queuedBytes, queuedDatagrams, pendingHandshakes }
   for (const [name, count] of Object.entries(counts)) {
@@ -207,8 +200,8 @@ export const resolveOptions: (options: Options) => Effect.Effect<Settings, Inval
       heartbeatMs: Duration.toMillis(pace.heartbeat ?? "1 second"),
       reconnectMs: [Duration.toMillis(first), Duration.toMillis(max)],
     }
-    for (const problem of problems(settings)) return yield* new InvalidNetwork({ problem })
-    return settings
+    const problem = problems(settings).find(Predicate.isString)
+    return problem === undefined ? settings : yield* new InvalidNetwork({ problem })
   },
 )
 

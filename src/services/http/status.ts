@@ -26,6 +26,7 @@ const NodeStatus = Schema.Struct({
 export const ClusterStatus = Schema.Struct({
   cluster: Schema.optionalKey(Schema.String),
   protocol: Schema.optionalKey(Schema.String),
+  /** The node that has asked the others. */
   answeredBy: Schema.optionalKey(Schema.String),
   /** Absent if the cluster is the only partition, and has no split to report. `nodes` are those of `partition`. */
   partitions: Schema.optionalKey(Schema.Array(Summary)),
@@ -37,11 +38,7 @@ export const ClusterStatus = Schema.Struct({
 export type ClusterStatus = typeof ClusterStatus.Type
 
 /** The nodes of a cluster, with the answers that they have just given. */
-export interface Survey extends Pick<ClusterStatus, "partition" | "partitions"> {
-  readonly cluster?: string
-  readonly protocol?: string
-  /** The node that has asked them. */
-  readonly answeredBy?: string
+export interface Survey extends Omit<ClusterStatus, "nodes"> {
   readonly nodes: ReadonlyArray<
     { readonly node: string; readonly address: string; readonly status?: Status | undefined }
   >
