@@ -25,6 +25,8 @@ import { syncsBetweenFsyncs } from "../limits.ts"
 import { cureOfDamage, Damage, DirectoryRefused, explain, type Reason, writeError, writeMore } from "./failures.ts"
 import {
   clearRows,
+  closingAfter,
+  closingOnError,
   dataIn,
   type Files,
   filesOf,
@@ -94,19 +96,11 @@ export const tryLock = (files: Files): DatabaseSync | { readonly heldBy: string 
   if (sizeOf(lock) === undefined) withFile(lock, "a", () => {})
   // With its journal in memory, the database stays one file.
   const locked = takeLock(lock, false, "PRAGMA journal_mode = MEMORY", "BEGIN EXCLUSIVE")
-  if (locked === undefined) return { heldBy: readFileSync(user, "utf8").trim() }
-  try {
-    if (isDatabaseLocked(files)) {
-      const heldBy = readFileSync(user, "utf8").trim()
-      locked.close()
-      return { heldBy }
-    }
-    writeFileSync(user, `${process.pid}\n`, { mode: ownerOnly })
-    return locked
-  } catch (cause) {
-    locked.close()
-    throw cause
-  }
+  const holder = () => ({ heldBy: readFileSync(user, "utf8").trim() })
+  if (locked === undefined) return holder()
+  if (closingOnError(locked, () => isDatabaseLocked(files))) return closingAfter(locked, holder)
+  closingOnError(locked, () => writeFileSync(user, `${process.pid}\n`, { mode: ownerOnly }))
+  return locked
 }
 
 /** Keeps a directory from being locked, as `tryLock` does, without writing to it. `undefined` if a process uses it. */
@@ -271,16 +265,6 @@ const howToReplace =
 export const ownerOf = ({ cluster, node }: { readonly cluster: string; readonly node: string }): string =>
   JSON.stringify([cluster, node])
 
-/** Runs `use`, and closes the resource only if that fails. */
-const closingOnError = <R, A>(resource: R, close: (resource: R) => void, use: (resource: R) => A): A => {
-  try {
-    return use(resource)
-  } catch (cause) {
-    close(resource)
-    throw cause
-  }
-}
-
 export type Refuse = (reason: Reason, problem: string) => DirectoryRefused
 
 /** Whether the creation of the directory was interrupted, for example by a crash or a full disk. */
@@ -295,13 +279,8 @@ const isEmpty = (files: Files, owner: string): boolean => {
   if (isUnfinished(files)) return true
   if (segmentsIn(files).length > 0) throw new Damage(`the file "synod.db" is missing, although there is a journal`)
   if (sizeOf(files.marker) === undefined) return true
-  const marker = Marker.open(files.marker, owner, { create: false })
-  try {
-    if (marker.read() === 0) return true
-    throw new Damage(`the database "synod.db" is missing, although syncs were acknowledged`)
-  } finally {
-    marker.close()
-  }
+  if (closingAfter(Marker.open(files.marker, owner, { create: false }), (marker) => marker.read()) === 0) return true
+  throw new Damage(`the database "synod.db" is missing, although syncs were acknowledged`)
 }
 
 const create = (files: Files, { cluster, node, start }: Options): void => {
@@ -309,13 +288,10 @@ const create = (files: Files, { cluster, node, start }: Options): void => {
   for (const path of dataIn(files)) remove(path)
   Format.establish(files, () => {
     Records.create(files, { cluster, node, isReplaced: start === "replaced" }, 0).segments.close()
-    const marker = Marker.open(files.marker, ownerOf({ cluster, node }), { create: true })
-    try {
+    closingAfter(Marker.open(files.marker, ownerOf({ cluster, node }), { create: true }), (marker) => {
       marker.write(0)
       marker.sync()
-    } finally {
-      marker.close()
-    }
+    })
   })
 }
 
@@ -334,11 +310,7 @@ const isOlder = (files: Files, refuse: Refuse): boolean => {
 export const metaOf = (files: Files, refuse: Refuse): Meta => {
   if (isOlder(files, refuse)) return Format.inspect(files.database, (db) => new Database(db).meta)
   const records = Records.replay(files)
-  try {
-    return records.meta
-  } finally {
-    records.segments.close()
-  }
+  return closingAfter(records.segments, () => records.meta)
 }
 
 /** Checks that the data belongs to the node, and includes everything that was acknowledged. */
@@ -400,10 +372,10 @@ const openLocked = (files: Files, options: Opening, refuse: Refuse): Omit<Direct
   if (sizeOf(files.marker) === undefined) {
     throw new Damage(`the file "synced", which counts the acknowledged syncs, is missing`)
   }
-  const marker = Marker.open(files.marker, ownerOf(options), { create: false })
-  return closingOnError(marker, (it) => it.close(), () => {
+  return closingOnError(Marker.open(files.marker, ownerOf(options), { create: false }), (marker) => {
     if (isOlder(files, refuse)) convert(files, (database) => check(database, marker, options, refuse))
-    return closingOnError(Records.replay(files), (it) => it.segments.close(), (records) => {
+    const records = Records.replay(files)
+    return closingOnError(records.segments, () => {
       check(records, marker, options, refuse)
       records.segments.resume()
       // What a crash has left of the store may be what fills the disk.
@@ -458,7 +430,7 @@ const lockAndOpen = (files: Files, options: Opening, refuse: Refuse): Directory 
       `process ${lock.heldBy} uses it; end that process, or give this node a directory of its own`,
     )
   }
-  return closingOnError(lock, (it) => it.close(), () => {
+  return closingOnError(lock, () => {
     try {
       makePrivate(files)
       const opened = openLocked(files, options, refuse)

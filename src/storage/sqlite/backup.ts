@@ -11,7 +11,7 @@ import { NodeId } from "../../model/NodeId.ts"
 import type { Contents } from "../Storage.ts"
 import { isDatabaseLocked, Marker, metaOf, open, ownerOf, type Refuse, tryShare } from "./Directory.ts"
 import { cureOfCopy, cureOfDamage, DirectoryRefused, explain, startAgain } from "./failures.ts"
-import { copyInto, dataIn, type Files, filesOf, segmentsIn, sizeOf } from "./files.ts"
+import { closingAfter, copyInto, dataIn, type Files, filesOf, segmentsIn, sizeOf } from "./files.ts"
 
 /** The contents of the copy of a node's directory. */
 export interface Backup {
@@ -29,22 +29,14 @@ const whileAtRest = <A>(files: Files, refuse: Refuse, use: () => A): A => {
   if (sizeOf(files.lock) === undefined) return use()
   const lock = tryShare(files)
   if (lock === undefined) throw inUse()
-  try {
-    return use()
-  } finally {
-    lock.close()
-  }
+  return closingAfter(lock, use)
 }
 
 const read = (files: Files, refuse: Refuse): Backup => {
   const { cluster, isReplaced, node } = metaOf(files, refuse)
   const owner = { cluster, node: NodeId.make(node) }
   const opened = open({ ...owner, directory: files.directory })
-  try {
-    return { ...owner, isReplaced, contents: opened.records.load() }
-  } finally {
-    opened.close()
-  }
+  return { ...owner, isReplaced, contents: closingAfter(opened, ({ records }) => records.load()) }
 }
 
 const readCopyOf = (directory: string, refuse: Refuse): Backup => {
@@ -92,8 +84,7 @@ export const clusterIn = (directory: string, guess: Pick<Backup, "cluster" | "no
   const refuse: Refuse = (reason, problem) => new DirectoryRefused({ directory, reason, problem })
   return Result.getOrUndefined(Result.try(() => {
     const marker = Marker.open(files.marker, ownerOf(guess), { create: false })
-    const isRight = Result.isSuccess(Result.try(() => marker.read()))
-    marker.close()
+    const isRight = Result.isSuccess(closingAfter(marker, () => Result.try(() => marker.read())))
     return isRight ? guess.cluster : whileAtRest(files, refuse, () => metaOf(files, refuse).cluster)
   }))
 }

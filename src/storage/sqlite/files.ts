@@ -113,6 +113,29 @@ export const ownerOnly = 0o600
 /** The part of a mode that is for everybody but the owner. */
 const others = 0o077
 
+interface Closable {
+  close(): void
+}
+
+/** Runs `use`, and then closes the resource. */
+export const closingAfter = <R extends Closable, A>(resource: R, use: (resource: R) => A): A => {
+  try {
+    return use(resource)
+  } finally {
+    resource.close()
+  }
+}
+
+/** Runs `use`, and closes the resource only if that fails. */
+export const closingOnError = <R extends Closable, A>(resource: R, use: (resource: R) => A): A => {
+  try {
+    return use(resource)
+  } catch (cause) {
+    resource.close()
+    throw cause
+  }
+}
+
 /** Opens a file while `use` runs. A file that this makes belongs to its owner only. */
 export const withFile = <A>(path: string, flags: string, use: (file: number) => A): A => {
   const file = openSync(path, flags, ownerOnly)

@@ -6,7 +6,7 @@
 import { renameSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { Damage } from "./failures.ts"
-import { type Files, remove, syncNames, withFile } from "./files.ts"
+import { closingAfter, type Files, remove, syncNames, withFile } from "./files.ts"
 
 /** The format that this version writes. Up to format 6, the database also holds the data. */
 export const latest = 7
@@ -32,14 +32,8 @@ export const inspect = <A>(path: string, look: (db: DatabaseSync) => A): A => {
 }
 
 /** Runs statements on a database, and closes it. */
-export const execute = (path: string, statements: string): void => {
-  const db = new DatabaseSync(path)
-  try {
-    db.exec(statements)
-  } finally {
-    db.close()
-  }
-}
+export const execute = (path: string, statements: string): void =>
+  closingAfter(new DatabaseSync(path), (db) => db.exec(statements))
 
 /** The format of a directory that has a database. */
 export const read = ({ database }: Files): number =>

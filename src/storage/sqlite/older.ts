@@ -9,7 +9,7 @@ import { crc32 } from "node:zlib"
 import { Option, Schema } from "effect"
 import type { Write } from "../Storage.ts"
 import { Damage } from "./failures.ts"
-import { type Files, sizeOf } from "./files.ts"
+import { closingAfter, type Files, sizeOf } from "./files.ts"
 import * as Format from "./format.ts"
 import { Meta, Records } from "./Records.ts"
 
@@ -141,7 +141,7 @@ const copy = (database: Database, files: Files): void => {
   const records = Records.create(files, database.meta, database.syncs)
   const writes: Array<Write> = []
   let waiting = 0
-  try {
+  closingAfter(records.segments, () => {
     database.read((write, length) => {
       writes.push(write)
       if ((waiting += length) < lengthPerSync) return
@@ -149,9 +149,7 @@ const copy = (database: Database, files: Files): void => {
       waiting = 0
     })
     records.sync(writes)
-  } finally {
-    records.segments.close()
-  }
+  })
 }
 
 /** Converts a directory. It changes nothing if the data is damaged, or if `check` throws. */
