@@ -117,24 +117,7 @@ const change = (log: Log.Log<unknown>, write: ChangeLog): Log.Log<unknown> =>
     withBoundsOf(log, write),
   )
 
-class DurableContents {
-  private readonly cells = new Map<string, unknown>()
-  private readonly logs = new Map<string, Log.Log<unknown>>()
-
-  apply(write: Write): void {
-    if (write._tag === "ChangeLog") this.logs.set(write.log, change(this.logs.get(write.log) ?? Log.empty(), write))
-    else if (write.value === undefined) this.cells.delete(write.cell)
-    else this.cells.set(write.cell, write.value)
-  }
-
-  contents(): Contents {
-    const logs = Array.from(
-      this.logs,
-      ([name, log]) => [name, { firstIndex: Log.firstIndex(log), entries: Array.from(log) }] as const,
-    )
-    return { cells: new Map(this.cells), logs: new Map(logs) }
-  }
-}
+const contentsOf = (log: Log.Log<unknown>) => ({ firstIndex: Log.firstIndex(log), entries: Array.from(log) })
 
 /** The behaviour of a disk, which may have faults. */
 interface Behaviour {
@@ -161,7 +144,8 @@ export interface BehavingDisk {
 
 /** Makes an empty disk with this behaviour. */
 export const makeDiskWith = ({ settle, wait }: Behaviour): BehavingDisk => {
-  const stored = new DurableContents()
+  const cells = new Map<string, unknown>()
+  const logs = new Map<string, Log.Log<unknown>>()
   const waiting: Array<Write> = []
   /** How many writes no longer wait, because they are durable or a crash has lost them. */
   let gone = 0
@@ -171,10 +155,19 @@ export const makeDiskWith = ({ settle, wait }: Behaviour): BehavingDisk => {
     gone += taken.length
     return taken
   }
+  const apply = (write: Write): void => {
+    if (write._tag === "ChangeLog") logs.set(write.log, change(logs.get(write.log) ?? Log.empty(), write))
+    else if (write.value === undefined) cells.delete(write.cell)
+    else cells.set(write.cell, write.value)
+  }
+  const contents = (): Contents => ({
+    cells: new Map(cells),
+    logs: new Map(Array.from(logs, ([name, log]) => [name, contentsOf(log)])),
+  })
   return {
-    contents: () => stored.contents(),
+    contents,
     storage: {
-      load: Effect.sync(() => stored.contents()),
+      load: Effect.sync(contents),
       write: (writes) => {
         for (const write of writes) waiting.push(write)
       },
@@ -184,7 +177,7 @@ export const makeDiskWith = ({ settle, wait }: Behaviour): BehavingDisk => {
         return Effect.flatMap(wait, () => {
           if (crashesBefore !== crashes) return Effect.never
           const { durable, told } = settle(takeUpTo(upTo))
-          for (const write of durable) stored.apply(write)
+          for (const write of durable) apply(write)
           return told
         })
       }),
