@@ -83,43 +83,6 @@ export class StateSender<State> {
   }
 }
 
-/** The side of a newcomer. It looks at the notices from its own view on. */
-class StateReceiver<State> {
-  private pieces: Array<string> = []
-  /** The older members that are still there, the oldest first. */
-  private elders: ReadonlyArray<number>
-  private readonly id: number
-  private readonly codec: Codec<State>
-
-  constructor(id: number, elders: ReadonlyArray<number>, codec: Codec<State>) {
-    this.id = id
-    this.elders = elders
-    this.codec = codec
-  }
-
-  /** Returns `undefined` while it must wait, and no state if no older member is left. */
-  receive(notice: Notice): Result.Result<Option.Option<State>, TooLarge | Undecodable> | undefined {
-    if (notice._tag === "Left") {
-      const [donor] = this.elders
-      this.elders = this.elders.filter((id) => !notice.members.includes(id))
-      if (this.elders[0] !== donor) this.pieces = []
-    }
-    if (this.elders.length === 0) return Result.succeed(Option.none())
-    if (notice._tag !== "Sent") return undefined
-    for (const { kind, number, text } of notice.letters) {
-      if (number !== this.id) continue
-      if (kind === "piece") this.pieces.push(text)
-      if (kind === "handover") return this.finish(Schema.decodeSync(Outcome)(text))
-    }
-    return undefined
-  }
-
-  private finish(outcome: typeof Outcome.Type): Result.Result<Option.Option<State>, TooLarge | Undecodable> {
-    if (typeof outcome === "string") throw new Error(`the oldest member cannot encode the group's state: ${outcome}`)
-    return outcome === null ? Result.map(this.codec.decode(this.pieces.join("")), Option.some) : Result.fail(outcome)
-  }
-}
-
 /** A notice, and its place in the order of the process. */
 interface Placed {
   readonly notice: Notice
@@ -138,7 +101,10 @@ export interface Start<State> {
 /** A member until it has its state. It keeps what the group does meanwhile. */
 export class Newcomer<State> {
   private elders: ReadonlyArray<Peer> | undefined
-  private joined: { readonly self: Peer; readonly receiver: StateReceiver<State> } | undefined
+  private self: Peer | undefined
+  /** The ids of the older members with a state that are still there, the oldest first. */
+  private donors: ReadonlyArray<number> = []
+  private pieces: Array<string> = []
   private readonly missed: Backlog<Placed>
   private readonly codec: Codec<State>
 
@@ -152,21 +118,43 @@ export class Newcomer<State> {
     if (notice._tag === "Welcomed") return void (this.elders = notice.elders)
     const { elders, missed } = this
     if (elders === undefined) throw new Error(`a newcomer got ${notice._tag} before its welcome`)
-    const { receiver, self } = this.joined ??= this.join(notice, elders)
+    const self = this.self ??= this.join(notice, elders)
     this.keep(notice, place, self)
     if (missed.meter.exceeds(0)) {
       return Result.fail(new TooSlow({ group: notice.group, problem: "too much was sent before it had the state" }))
     }
     const state = notice._tag === "Joined" && notice.member === self && !self.hasState
       ? Result.succeed(Option.none())
-      : receiver.receive(notice)
+      : this.inherit(notice, self)
     return state && Result.map(state, (inherited) => ({ self, elders, inherited, missed }))
   }
 
-  private join(notice: Notice, elders: ReadonlyArray<Peer>) {
+  private join(notice: Notice, elders: ReadonlyArray<Peer>): Peer {
     if (notice._tag !== "Joined") throw new Error(`a newcomer got ${notice._tag} before its first view`)
-    const donors = elders.filter(({ hasState }) => hasState).map(({ id }) => id)
-    return { self: notice.member, receiver: new StateReceiver(notice.member.id, donors, this.codec) }
+    this.donors = elders.filter(({ hasState }) => hasState).map(({ id }) => id)
+    return notice.member
+  }
+
+  /** Returns `undefined` while it must wait, and no state if no older member is left. */
+  private inherit(notice: Notice, self: Peer): Result.Result<Option.Option<State>, TooLarge | Undecodable> | undefined {
+    if (notice._tag === "Left") {
+      const [donor] = this.donors
+      this.donors = this.donors.filter((id) => !notice.members.includes(id))
+      if (this.donors[0] !== donor) this.pieces = []
+    }
+    if (this.donors.length === 0) return Result.succeed(Option.none())
+    if (notice._tag !== "Sent") return undefined
+    for (const { kind, number, text } of notice.letters) {
+      if (number !== self.id) continue
+      if (kind === "piece") this.pieces.push(text)
+      if (kind === "handover") return this.finish(Schema.decodeSync(Outcome)(text))
+    }
+    return undefined
+  }
+
+  private finish(outcome: typeof Outcome.Type): Result.Result<Option.Option<State>, TooLarge | Undecodable> {
+    if (typeof outcome === "string") throw new Error(`the oldest member cannot encode the group's state: ${outcome}`)
+    return outcome === null ? Result.map(this.codec.decode(this.pieces.join("")), Option.some) : Result.fail(outcome)
   }
 
   private keep(notice: Notice, place: number, self: Peer): void {
