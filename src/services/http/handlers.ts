@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Clock, Effect, Layer, Option, Schema, Stream } from "effect"
+import { Clock, Effect, Layer, Option, Predicate, Schema, Stream } from "effect"
 import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder"
 import type { HttpServerResponse } from "effect/http/HttpServerResponse"
 import { compiled } from "../../internal/compiled.ts"
@@ -21,6 +21,10 @@ import { api, ElectionEvent, KeyEvent } from "./api.ts"
 import { compacted, eventIdOf, type Part, respond, startTimeout } from "./events.ts"
 import { KeyNotFound } from "./problems.ts"
 import { clusterStatusOf, CurrentSurvey, surveyBy } from "./status.ts"
+
+/** The stream outlives its handler, and so needs the client for itself. */
+const streaming = <E extends Error>(parts: Stream.Stream<Part, E, ReplicatedClient>) =>
+  Effect.map(ReplicatedClient, (client) => respond(Stream.provideService(parts, ReplicatedClient, client)))
 
 const encodeKeyEvent = Schema.encodeSync(compiled(KeyEvent))
 
@@ -52,96 +56,75 @@ const watch: (
   revision: number | undefined,
 ) => Effect.Effect<HttpServerResponse, QueryError, ReplicatedClient> = Effect.fnUntraced(
   function* (keys, last, revision) {
-    const client = yield* ReplicatedClient
     const given = last ?? (revision === undefined ? undefined : { index: Math.max(revision, 1) - 1 })
     const after = given ?? (yield* latest(keys))
     const changes = watchRevisions(keys, { after, progress: true }).pipe(
       Stream.map(partOf),
       Stream.catchTag("ChangesCompacted", (error) => Stream.succeed(compacted(error))),
-      Stream.provideService(ReplicatedClient, client),
     )
     // By the HTML standard, an EventSource forgets its id at the first heartbeat of a stream that has not repeated it.
     const hasId = given === undefined || last !== undefined
-    return respond(hasId ? Stream.concat(Stream.succeed({ id: eventIdOf(after) }), changes) : changes)
+    return yield* streaming(hasId ? Stream.concat(Stream.succeed({ id: eventIdOf(after) }), changes) : changes)
   },
 )
 
 const keyvalue = HttpApiBuilder.group(
   api,
   "keyvalue",
-  Effect.fnUntraced(function* (handlers) {
-    const kv = yield* KeyValue.client
-    const client = yield* ReplicatedClient
-    return handlers.handleAll({
-      get: ({ params: { key } }) =>
-        Effect.flatMap(
-          kv.Get({ key }),
-          (entry) => entry === null ? Effect.fail(new KeyNotFound({ key })) : Effect.succeed(entry),
-        ),
-      put: ({ params, payload }) => kv.Put({ ...params, ...payload }),
-      delete: ({ params }) => kv.Delete(params),
-      range: ({ query }) => kv.Range(query),
-      compareAndSwap: ({ payload }) => kv.CompareAndSwap(payload),
-      transact: ({ payload }) => kv.Transact(payload),
-      grant: ({ payload }) => kv.Grant(payload),
-      keepAlive: ({ params }) => kv.KeepAlive(params),
-      revoke: ({ params }) => kv.Revoke(params),
-      watch: ({ headers, query: { revision, ...keys } }) =>
-        Effect.provideService(watch(keys, headers["last-event-id"], revision), ReplicatedClient, client),
-    })
-  }),
+  (handlers) =>
+    Effect.map(KeyValue.client, (kv) =>
+      handlers.handleAll({
+        get: ({ params }) => Effect.filterOrFail(kv.Get(params), Predicate.isNotNull, () => new KeyNotFound(params)),
+        put: ({ params, payload }) => kv.Put({ ...params, ...payload }),
+        delete: ({ params }) => kv.Delete(params),
+        range: ({ query }) => kv.Range(query),
+        compareAndSwap: ({ payload }) => kv.CompareAndSwap(payload),
+        transact: ({ payload }) => kv.Transact(payload),
+        grant: ({ payload }) => kv.Grant(payload),
+        keepAlive: ({ params }) => kv.KeepAlive(params),
+        revoke: ({ params }) => kv.Revoke(params),
+        watch: ({ headers, query: { revision, ...keys } }) => watch(keys, headers["last-event-id"], revision),
+      })),
 )
 
 const locks = HttpApiBuilder.group(
   api,
   "locks",
-  Effect.fnUntraced(function* (handlers) {
-    const client = yield* LockServer.client
-    return handlers.handleAll({
-      inspect: ({ params }) => client.Inspect(params),
-      acquire: ({ params, payload }) => client.Acquire({ ...params, ...payload }),
-      keepAlive: ({ params }) => client.KeepAlive(params),
-      release: ({ params }) => client.Release(params),
-    })
-  }),
+  (handlers) =>
+    Effect.map(LockServer.client, (client) =>
+      handlers.handleAll({
+        inspect: ({ params }) => client.Inspect(params),
+        acquire: ({ params, payload }) => client.Acquire({ ...params, ...payload }),
+        keepAlive: ({ params }) => client.KeepAlive(params),
+        release: ({ params }) => client.Release(params),
+      })),
 )
+
+const encodeElectionEvent = Schema.encodeSync(ElectionEvent)
 
 const elections = HttpApiBuilder.group(
   api,
   "elections",
-  Effect.fnUntraced(function* (handlers) {
-    const client = yield* Election.client
-    const replicated = yield* ReplicatedClient
-    return handlers.handleAll({
-      inspect: ({ params }) => client.Observe(params),
-      observe: ({ params }) =>
-        Effect.succeed(respond(
-          Election.observe(params.election).pipe(
-            Stream.map((data) => encodeElectionEvent({ event: "master", data })),
-            Stream.provideService(ReplicatedClient, replicated),
-          ),
-        )),
-      campaign: ({ params, payload }) => client.Campaign({ ...params, ...payload }),
-      keepAlive: ({ params }) => client.KeepAlive(params),
-      resign: ({ params }) => client.Resign(params),
-    })
-  }),
+  (handlers) =>
+    Effect.map(Election.client, (client) =>
+      handlers.handleAll({
+        inspect: ({ params }) => client.Observe(params),
+        observe: ({ params: { election } }) =>
+          streaming(Stream.map(Election.observe(election), (data) => encodeElectionEvent({ event: "master", data }))),
+        campaign: ({ params, payload }) => client.Campaign({ ...params, ...payload }),
+        keepAlive: ({ params }) => client.KeepAlive(params),
+        resign: ({ params }) => client.Resign(params),
+      })),
 )
 
-const members = HttpApiBuilder.group(
-  api,
-  "members",
-  Effect.fnUntraced(function* (handlers) {
-    const client = yield* ReplicatedClient
-    const asClient = Effect.provideService(ReplicatedClient, client)
-    const survey = (yield* CurrentSurvey) ?? surveyBy(client)
-    return handlers.handleAll({
-      status: () => Effect.map(survey, clusterStatusOf),
-      list: () => asClient(Members.list),
-      change: ({ payload }) => asClient(Members.advance(payload)),
-    })
-  }),
-)
+const survey = CurrentSurvey.use((own) => own ?? ReplicatedClient.use(surveyBy))
+
+const members = HttpApiBuilder.group(api, "members", (handlers) =>
+  handlers.handleAll({
+    status: () => Effect.map(survey, clusterStatusOf),
+    list: () => Members.list,
+    change: ({ payload }) => Members.advance(payload),
+  }))
 
 const noReplica = "this server has no replica whose data it could watch: ask a node"
 
@@ -151,34 +134,27 @@ const nextTick = (after: number) =>
     Effect.map((nowMs) => ({ version: Math.max(Math.floor(nowMs), after + 1) })),
   )
 
-const tables = ({ dataVersion }: Pick<ReplicaService, "dataVersion">) =>
-  HttpApiBuilder.group(
-    api,
-    "tables",
-    Effect.fnUntraced(function* (handlers) {
-      const asClient = Effect.provideService(ReplicatedClient, yield* ReplicatedClient)
-      const at = <A, E>({ table }: { readonly table: string }, use: (table: Rows.RemoteTable) => Effect.Effect<A, E>) =>
-        Effect.flatMap(asClient(Rows.open(table)), use)
-      return handlers.handleAll({
-        all: () => asClient(Rows.tables),
-        state: ({ params }) => asClient(Rows.state(params.service)),
-        version: Effect.fnUntraced(function* ({ params: { service }, query: { after = -1 } }) {
-          if ((yield* asClient(Rows.checkService(service))).home !== undefined) return yield* nextTick(after)
-          if (dataVersion === undefined) return yield* new RowsRefused({ reason: "Unsupported", problem: noReplica })
-          return { version: yield* dataVersion(service, after) }
-        }),
-        describe: ({ params }) => at(params, (table) => table.describe),
-        list: ({ params, query }) => at(params, (table) => table.list(query)),
-        get: ({ params, query }) => at(params, (table) => table.get(query)),
-        put: ({ params, payload }) => at(params, (table) => table.put(payload)),
-        delete: ({ params, query }) => at(params, (table) => table.delete(query)),
-        write: ({ params, payload }) => at(params, (table) => table.write(payload)),
-        check: ({ params, payload }) => at(params, (table) => table.check(payload)),
-      })
-    }),
-  )
+const at = <A, E>({ table }: { readonly table: string }, use: (table: Rows.RemoteTable) => Effect.Effect<A, E>) =>
+  Effect.flatMap(Rows.open(table), use)
 
-const encodeElectionEvent = Schema.encodeSync(ElectionEvent)
+const tables = ({ dataVersion }: Pick<ReplicaService, "dataVersion">) =>
+  HttpApiBuilder.group(api, "tables", (handlers) =>
+    handlers.handleAll({
+      all: () => Rows.tables,
+      state: ({ params }) => Rows.state(params.service),
+      version: Effect.fnUntraced(function* ({ params: { service }, query: { after = -1 } }) {
+        if ((yield* Rows.checkService(service)).home !== undefined) return yield* nextTick(after)
+        if (dataVersion === undefined) return yield* new RowsRefused({ reason: "Unsupported", problem: noReplica })
+        return { version: yield* dataVersion(service, after) }
+      }),
+      describe: ({ params }) => at(params, (table) => table.describe),
+      list: ({ params, query }) => at(params, (table) => table.list(query)),
+      get: ({ params, query }) => at(params, (table) => table.get(query)),
+      put: ({ params, payload }) => at(params, (table) => table.put(payload)),
+      delete: ({ params, query }) => at(params, (table) => table.delete(query)),
+      write: ({ params, payload }) => at(params, (table) => table.write(payload)),
+      check: ({ params, payload }) => at(params, (table) => table.check(payload)),
+    }))
 
 /** Handles all endpoints with the client from the context. */
 export const handlers = (replica: Pick<ReplicaService, "dataVersion">) =>

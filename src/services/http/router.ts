@@ -37,7 +37,7 @@ const routesOf = ({ own, port, readyMade, replica = {} }: Options, client: Repli
       Layer.provide(handlers(replica)),
       Layer.provide(layerExact),
       Layer.provide(layerProblemDetails({ includeDetails: true })),
-      Layer.provide(Layer.succeed(ReplicatedClient, keyedOnceUpgraded(client, replica))),
+      Layer.provideMerge(Layer.succeed(ReplicatedClient, keyedOnceUpgraded(client, replica))),
     ),
     Procedures.layer([...readyMade, ...own], { client, versions: replica }),
     Docs.layer(own, port),
