@@ -20,7 +20,7 @@ import { Change, Entry, Keys, Put, Range, RangeOf } from "../keyvalue/model.ts"
 import { Deleted, Granted, Swap, Transacted, Transaction, Written } from "../keyvalue/procedures.ts"
 import { Held } from "../lock/LockServer.ts"
 import { completeDescription } from "./description.ts"
-import { Compacted, Ended, EventId } from "./events.ts"
+import { changesWith, Compacted, Ended, EventId } from "./events.ts"
 import {
   changeRefused,
   compareFailed,
@@ -125,11 +125,7 @@ const lease = { lease: Schema.String }
 
 /** The events of a watch: the changes of one revision, or the reason why the stream ends. */
 export const KeyEvent = Schema.Union([
-  Schema.Struct({
-    event: Schema.Literal("changes"),
-    id: Schema.String,
-    data: Schema.fromJsonString(Schema.Struct({ revision: Schema.Natural, changes: Schema.Array(Change) })),
-  }),
+  changesWith(Schema.Struct({ revision: Schema.Natural, changes: Schema.Array(Change) })),
   Compacted,
   Ended,
 ])
@@ -215,10 +211,10 @@ const KeyValueGroup = HttpApiGroup.make("keyvalue").add(
 
 const MembersGroup = HttpApiGroup.make("members").add(
   HttpApiEndpoint.get("list", "/v1/members", { success: Reconfiguration.Roster, error: ofCluster }).annotateMerge(
-    OpenApi.annotations({
-      summary: "List the members",
-      description: "Returns the current view of the cluster, and the state of each node: in sync, catching up or away.",
-    }),
+    described(
+      "List the members",
+      "Returns the current view of the cluster, and the state of each node: in sync, catching up or away.",
+    ),
   ),
   HttpApiEndpoint.get("status", "/v1/status", { success: ClusterStatus }).annotateMerge(described(
     "Get the status of every node",

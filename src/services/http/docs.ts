@@ -13,7 +13,6 @@ import * as OpenApi from "effect/http-api/OpenApi"
 import * as HttpRouter from "effect/http/HttpRouter"
 import * as HttpServerRequest from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
-import * as ProblemDetails from "effect/http/ProblemDetails"
 import { violated } from "../../internal/invariant.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { ActorKeys } from "../../model/ActorKey.ts"
@@ -22,7 +21,7 @@ import type { Any } from "../../replicated/machine/Service.ts"
 import { actorsRoot } from "./actors.ts"
 import { api } from "./api.ts"
 import { prepare } from "./description.ts"
-import { Compacted, Ended } from "./events.ts"
+import { changesWith, Compacted, Ended } from "./events.ts"
 import {
   compileHttp,
   type Endpoint,
@@ -32,7 +31,7 @@ import {
   ownEndpointsOf,
   root,
 } from "./HttpService.ts"
-import { ofCalls, ofCluster } from "./problems.ts"
+import { detailsOf, ofCalls, ofCluster, sentAsProblem } from "./problems.ts"
 import { watchHeaders, watchQuery } from "./procedures.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -52,17 +51,8 @@ const paramsOf = ({ fields, schema: { ast } }: ActorKeys): Record<string, Schema
 const pathToActor = (type: string, params: object, procedure: string): `/${string}` =>
   `${actorsRoot}/${[escaped(type), ...Object.keys(params).map((name) => `:${name}`), escaped(procedure)].join("/")}`
 
-const problemSchemaOf = ({ schema, status, title, type }: Failure) =>
-  Schema.Struct({
-    type: Schema.Literal(type),
-    title: Schema.Literal(title),
-    status: Schema.Literal(status),
-    detail: Schema.String,
-    error: schema,
-  }).annotate({ description: title }).pipe(
-    HttpApiSchema.status(status),
-    HttpApiSchema.asJson({ contentType: ProblemDetails.contentType }),
-  )
+const problemSchemaOf = (failure: Failure) =>
+  sentAsProblem(detailsOf(failure, failure.schema).annotate({ description: failure.title }), failure.status)
 
 const errorsOf = (
   own: ReadonlyArray<Failure>,
@@ -95,16 +85,11 @@ const ofProcedure = (
 
 const ofChanges = ({ changes, name, topics }: HttpService["service"], denials: ReadonlyArray<Failure>) => {
   const data = Schema.toCodecJson(Schema.Struct({ index: Schema.Natural, changes: Schema.Array(changes) }))
-  const Changes = Schema.Struct({
-    event: Schema.Literal("changes"),
-    id: Schema.String,
-    data: Schema.fromJsonString(data),
-  })
   // A procedure may be called "watch" too.
   return HttpApiEndpoint.get("/watch", pathOf(name, "watch"), {
     query: topics === undefined ? { index: watchQuery.index } : watchQuery,
     headers: watchHeaders,
-    success: HttpApiSchema.StreamSse({ events: Schema.Union([Changes, Compacted, Ended]) }),
+    success: HttpApiSchema.StreamSse({ events: Schema.Union([changesWith(data), Compacted, Ended]) }),
     error: errorsOf(denials, ofCluster),
   }).annotateMerge(OpenApi.annotations({
     identifier: `services.${name}.changes.watch`,

@@ -52,6 +52,10 @@ export interface Part {
   readonly data?: string | undefined
 }
 
+/** The event with the changes of one position. */
+export const changesWith = <Data extends Schema.Top>(data: Data) =>
+  Schema.Struct({ event: Schema.Literal("changes"), id: Schema.String, data: Schema.fromJsonString(data) })
+
 /** The last event of a failed stream. */
 export const Ended = Schema.Struct({
   event: Schema.Literal("ended"),

@@ -14,6 +14,7 @@ import { LeaseLost } from "../claims/handlers.ts"
 import { CompareFailed, KeyWrittenTwice, LeaseNotFound } from "../keyvalue/model.ts"
 import { LimitExceeded } from "../LimitExceeded.ts"
 import { LockBusy } from "../lock/LockServer.ts"
+import type { Failure } from "./HttpService.ts"
 
 /** The key does not exist. */
 export class KeyNotFound extends Schema.TaggedError<KeyNotFound>()("KeyNotFound", { key: Schema.String }) {
@@ -27,6 +28,22 @@ interface Described {
   readonly message: string
 }
 
+/** The body of a problem that contains this error. */
+export const detailsOf = <E>(
+  { status, title, type }: Omit<Failure, "schema" | "decode">,
+  error: Schema.Codec<E, unknown>,
+) =>
+  Schema.Struct({
+    type: Schema.Literal(type),
+    title: Schema.Literal(title),
+    status: Schema.Literal(status),
+    detail: Schema.String,
+    error,
+  })
+
+export const sentAsProblem = <S extends Schema.Top>(body: S, status: number) =>
+  body.pipe(HttpApiSchema.status(status), HttpApiSchema.asJson({ contentType: ProblemDetails.contentType }))
+
 /** A problem that describes an error and contains it. Clients may match its title, so a title never changes. */
 const problem = <E extends Described>(
   error: Schema.Codec<E, unknown>,
@@ -36,13 +53,7 @@ const problem = <E extends Described>(
   identifier = `${name}Problem`,
 ) => {
   const fixed = { type: `urn:synod:problem:${name}`, title, status }
-  return Schema.Struct({
-    type: Schema.Literal(fixed.type),
-    title: Schema.Literal(title),
-    status: Schema.Literal(status),
-    detail: Schema.String,
-    error,
-  }).annotate({ identifier }).pipe(
+  const body = detailsOf(fixed, error).annotate({ identifier }).pipe(
     Schema.decodeTo(
       Schema.toType(error),
       SchemaTransformation.transform({
@@ -50,9 +61,8 @@ const problem = <E extends Described>(
         encode: (error: E) => ({ ...fixed, detail: error.message, error }),
       }),
     ),
-    HttpApiSchema.status(status),
-    HttpApiSchema.asJson({ contentType: ProblemDetails.contentType }),
   )
+  return sentAsProblem(body, status)
 }
 
 export const limitExceeded = problem(LimitExceeded, "LimitExceeded", 400, "A limit is exceeded")
