@@ -16,8 +16,7 @@ import * as Reconfiguration from "../../model/Reconfiguration.ts"
 import * as Rows from "../../replicated/wire/rows.ts"
 import { Standing } from "../claims/Claims.ts"
 import { Master, Observed } from "../election/Election.ts"
-import { Change, Entry, Keys, Put, Range, RangeOf } from "../keyvalue/model.ts"
-import { Deleted, Granted, Swap, Transacted, Transaction, Written } from "../keyvalue/procedures.ts"
+import * as KeyValue from "../keyvalue/model.ts"
 import { Held } from "../lock/LockServer.ts"
 import { completeDescription } from "./description.ts"
 import { changesWith, Compacted, Ended, EventId } from "./events.ts"
@@ -119,13 +118,13 @@ const ElectionsGroup = HttpApiGroup.make("elections").add(
 // ---------------------------------------------------------------------------------------------------------------------
 // The endpoints of the key-value store.
 
-const { key: _, ...value } = Put.fields
+const { key: _, ...value } = KeyValue.Put.fields
 const key = { key: Schema.String }
 const lease = { lease: Schema.String }
 
 /** The events of a watch: the changes of one revision, or the reason why the stream ends. */
 export const KeyEvent = Schema.Union([
-  changesWith(Schema.Struct({ revision: Schema.Natural, changes: Schema.Array(Change) })),
+  changesWith(Schema.Struct({ revision: Schema.Natural, changes: Schema.Array(KeyValue.Change) })),
   Compacted,
   Ended,
 ])
@@ -133,7 +132,7 @@ export const KeyEvent = Schema.Union([
 const KeyValueGroup = HttpApiGroup.make("keyvalue").add(
   HttpApiEndpoint.get("get", "/v1/kv/:key", {
     params: key,
-    success: Entry,
+    success: KeyValue.Entry,
     error: [keyNotFound, ...ofCluster],
   }).annotateMerge(described(
     "Read a key",
@@ -142,42 +141,42 @@ const KeyValueGroup = HttpApiGroup.make("keyvalue").add(
   HttpApiEndpoint.put("put", "/v1/kv/:key", {
     params: key,
     payload: Schema.Struct(value),
-    success: Written,
+    success: KeyValue.Written,
     error: [...ofWrites, ...ofCalls],
   }).annotateMerge(
     described("Write a key", "Writes a value. If you name a lease, the key is deleted when the lease ends."),
   ),
   HttpApiEndpoint.delete("delete", "/v1/kv/:key", {
     params: key,
-    success: Deleted,
+    success: KeyValue.Deleted,
     error: ofCalls,
   }).annotateMerge(described("Delete a key", "Deletes a key, if it exists.")),
   HttpApiEndpoint.get("range", "/v1/kv", {
-    query: RangeOf.fields,
-    success: Range,
+    query: KeyValue.RangeOf.fields,
+    success: KeyValue.Range,
     error: [limitExceeded, ...ofCluster],
   }).annotateMerge(described(
     "Read a range of keys",
     "Reads the keys that start with `prefix`, from `from` up to but excluding `to`. To continue, pass `next` as `from`.",
   )),
   HttpApiEndpoint.post("compareAndSwap", "/v1/kv/cas", {
-    payload: Swap,
-    success: Written,
+    payload: KeyValue.Swap,
+    success: KeyValue.Written,
     error: [compareFailed, ...ofWrites, ...ofCalls],
   }).annotateMerge(described(
     "Compare and swap",
     "Writes a value if the key meets one expectation: `exists`, `value` or `modRevision`.",
   )),
   HttpApiEndpoint.post("transact", "/v1/kv/txn", {
-    payload: Transaction,
-    success: Transacted,
+    payload: KeyValue.Transaction,
+    success: KeyValue.Transacted,
     error: [...ofWrites, ...ofCalls],
   }).annotateMerge(described(
     "Run a transaction",
     "Checks conditions on keys. Then makes all writes of `then` or all of `else`, in one revision.",
   )),
   HttpApiEndpoint.get("watch", "/v1/watch", {
-    query: { key: Schema.optional(Schema.String), ...Keys.fields, revision: Schema.optional(Schema.Natural) },
+    query: { key: Schema.optional(Schema.String), ...KeyValue.Keys.fields, revision: Schema.optional(Schema.Natural) },
     headers: { "last-event-id": Schema.optional(EventId) },
     success: HttpApiSchema.StreamSse({ events: KeyEvent }),
     error: ofCluster,
@@ -189,19 +188,19 @@ const KeyValueGroup = HttpApiGroup.make("keyvalue").add(
   )),
   HttpApiEndpoint.post("grant", "/v1/leases", {
     payload: Schema.Struct({ timeToLiveMs: Schema.Int }),
-    success: Granted,
+    success: KeyValue.Granted,
     error: [limitExceeded, ...ofCalls],
   }).annotateMerge(
     described("Grant a lease", "Grants a lease. Keys that are written with it are deleted when it ends."),
   ),
   HttpApiEndpoint.post("keepAlive", "/v1/leases/:lease/keepalive", {
     params: lease,
-    success: Granted,
+    success: KeyValue.Granted,
     error: [leaseNotFound, ...ofCalls],
   }).annotateMerge(described("Keep a lease alive", "Restarts the time of a lease.")),
   HttpApiEndpoint.delete("revoke", "/v1/leases/:lease", {
     params: lease,
-    success: Written,
+    success: KeyValue.Written,
     error: [leaseNotFound, ...ofCalls],
   }).annotateMerge(described("Revoke a lease", "Ends a lease, and deletes its keys.")),
 ).annotateMerge(OpenApi.annotations({ title: "Keys and values" }))

@@ -14,8 +14,16 @@ import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import { freshId, keepAlive } from "../Leases.ts"
 import { check, noRoom } from "../LimitExceeded.ts"
 import { entriesOfRange, lengthOfFound, partsOfTransaction, timeToLive } from "../limits.ts"
-import { Change, committedAt, CompareFailed, keyOf, type Keys, LeaseNotFound, uncommitted } from "./model.ts"
-import { Procedures } from "./procedures.ts"
+import {
+  Change,
+  committedAt,
+  CompareFailed,
+  keyOf,
+  type Keys,
+  LeaseNotFound,
+  Procedures,
+  uncommitted,
+} from "./model.ts"
 import {
   checkGrant,
   checkPut,

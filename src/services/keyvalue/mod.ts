@@ -12,7 +12,7 @@
  */
 export { CompareFailed, KeyWrittenTwice, LeaseNotFound } from "./model.ts"
 export type { Change, Condition, Entry, Expectation, Keys, Put, Range, RangeOf, Write, WriteRefused } from "./model.ts"
-export type { Deleted, Granted, Procedures, Swap, Transacted, Transaction, Written } from "./procedures.ts"
+export type { Deleted, Granted, Procedures, Swap, Transacted, Transaction, Written } from "./model.ts"
 export type { Store } from "./store.ts"
 export { KeyValue, type Revision, type Watched, type WatchedKeys, watchKeys, watchRevisions } from "./KeyValue.ts"
 export type { Lease, Leases } from "../Leases.ts"
