@@ -8,7 +8,7 @@ import { checkOptions } from "../../internal/options.ts"
 import { type Budget, budgetForms, Meter } from "./Budget.ts"
 import type { History } from "./History.ts"
 import type { Model } from "./Model.ts"
-import { RealTime, refute, search, type Span, spansOf } from "./search.ts"
+import { RealTime, refute, Search, type Span, spansOf } from "./search.ts"
 import type { Linearizable, NotLinearizable, Unknown } from "./Verdict.ts"
 
 /** The result of a check. */
@@ -29,7 +29,7 @@ export const checkSpans = <S, I, O>(
   let unknown: Unknown | undefined
   // Shorter parts first: a part that uses up the budget must not hide a mistake in another.
   for (const [partition, part] of Array.from(parts).sort(([, a], [, b]) => a.length - b.length)) {
-    const found = search(model, part, new RealTime(part), meter)
+    const found = new Search(model, part, new RealTime(part), meter).run()
     switch (found._tag) {
       case "Order":
         orders.push({ partition, order: found.order.flatMap((index) => part[index]?.operation.id ?? []) })

@@ -9,7 +9,7 @@ import { checkOptions } from "../../internal/options.ts"
 import { type Budget, budgetForms, Meter } from "./Budget.ts"
 import type { History } from "./History.ts"
 import type { Model } from "./Model.ts"
-import { ProgramOrder, refute, search, spansOf } from "./search.ts"
+import { ProgramOrder, refute, Search, spansOf } from "./search.ts"
 import type { NotSequentiallyConsistent, SequentiallyConsistent, Unknown } from "./Verdict.ts"
 
 /** The result of a check. */
@@ -23,7 +23,7 @@ export const check = <S, I, O>(model: Model<S, I, O>, history: History<I, O>, bu
   checkOptions("SequentialConsistency", budget, budgetForms)
   const meter = new Meter(budget)
   const spans = spansOf(history)
-  const found = search(model, spans, new ProgramOrder(spans), meter)
+  const found = new Search(model, spans, new ProgramOrder(spans), meter).run()
   switch (found._tag) {
     case "Order":
       return {

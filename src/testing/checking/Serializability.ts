@@ -10,7 +10,7 @@ import { checkOptions } from "../../internal/options.ts"
 import { type Budget, budgetForms, Meter } from "./Budget.ts"
 import type { Operation } from "./History.ts"
 import type { Model } from "./Model.ts"
-import { type Found, Likeliest, search, type Span, spansOf, type Way } from "./search.ts"
+import { type Found, Likeliest, Search, type Span, spansOf, type Way } from "./search.ts"
 import * as Transactions from "./Transactions.ts"
 
 /** How many orders an explanation shows, and how many of the last transactions of each. */
@@ -89,7 +89,7 @@ const decide = <S, I, O>(
   meter: Meter,
 ): Verdict => {
   const whole = Transactions.model(model)
-  const found = search(whole, spans, new Likeliest(spans, whole.isRead), meter)
+  const found = new Search(whole, spans, new Likeliest(spans, whole.isRead), meter).run()
   switch (found._tag) {
     case "Order":
       return {

@@ -89,41 +89,23 @@ interface Step<S> {
   readonly isForced: boolean
 }
 
-/** Numbers the states; equal states have equal numbers. */
-class States<S> {
-  bytes = 0
-  private readonly ids = new Map<string, number>()
-  private readonly key: (state: S) => string
-
-  constructor(key: (state: S) => string) {
-    this.key = key
-  }
-
-  idOf(state: S): number {
-    const key = this.key(state)
-    const known = this.ids.get(key)
-    if (known !== undefined) return known
-    this.ids.set(key, this.ids.size)
-    // Two bytes per character, and roughly the size of an entry in V8's map.
-    this.bytes += 2 * key.length + 64
-    return this.ids.size - 1
-  }
-}
-
-class Search<S, I, O> {
+/** Searches for an order that the model and the precedence allow. It has every span with an end, and others as needed. */
+export class Search<S, I, O> {
   private readonly model: Model<S, I, O>
   private readonly spans: ReadonlyArray<Span<I, O>>
   private readonly precedence: Precedence
   private readonly meter: Meter
-  private readonly states: States<S>
+  /** The number of each state, by its key. */
+  private readonly stateIds = new Map<string, number>()
+  private stateBytes = 0
   private readonly seen = new Rows()
   private readonly row: Int32Array
   private readonly path: Array<Step<S>> = []
   private state: S
   private stateId: number
   private reached = -Infinity
-  private ways: Array<Way<S>> = []
-  private wayStates = new Set<number>()
+  /** The longest orders, by the number of the state that they lead to. */
+  private readonly ways = new Map<number, Way<S>>()
   private unplaced: ReadonlyArray<number> = []
 
   constructor(model: Model<S, I, O>, spans: ReadonlyArray<Span<I, O>>, precedence: Precedence, meter: Meter) {
@@ -131,10 +113,9 @@ class Search<S, I, O> {
     this.spans = spans
     this.precedence = precedence
     this.meter = meter
-    this.states = new States(model.key)
     this.row = new Int32Array(precedence.width + 1)
     this.state = model.initial
-    this.stateId = this.states.idOf(this.state)
+    this.stateId = this.idOf(this.state)
   }
 
   run(): Found<S> {
@@ -145,12 +126,12 @@ class Search<S, I, O> {
         this.note()
         const step = this.back()
         if (step === undefined) {
-          return { _tag: "NoOrder", reached: this.reached, ways: this.ways, unplaced: this.unplaced }
+          return { _tag: "NoOrder", reached: this.reached, ways: [...this.ways.values()], unplaced: this.unplaced }
         }
         const { nexts, operation, tried } = step
         candidate = precedence.candidate(this.enter(operation, nexts, tried) ? none : operation)
       } else {
-        const spent = this.meter.step(this.seen.bytes + this.states.bytes)
+        const spent = this.meter.step(this.seen.bytes + this.stateBytes)
         if (spent !== undefined) return { _tag: "Spent", spent, reached: this.reached }
         const nexts = this.stepOf(candidate)
         candidate = precedence.candidate(this.enter(candidate, nexts, 0) ? none : candidate)
@@ -173,11 +154,21 @@ class Search<S, I, O> {
     return this.path.map(({ operation }) => operation)
   }
 
+  private idOf(state: S): number {
+    const key = this.model.key(state)
+    const known = this.stateIds.get(key)
+    if (known !== undefined) return known
+    this.stateIds.set(key, this.stateIds.size)
+    // Two bytes per character, and roughly the size of an entry in V8's map.
+    this.stateBytes += 2 * key.length + 64
+    return this.stateIds.size - 1
+  }
+
   private stepOf(index: number): ReadonlyArray<S> {
     const { end, operation: { input, outcome } } = this.span(index)
     const nexts = this.model.step(this.state, input, outcome._tag === "Returned" ? outcome.output : undefined)
     // An operation without an end that changes nothing is left out.
-    return end < Infinity ? nexts : nexts.filter((next) => this.states.idOf(next) !== this.stateId)
+    return end < Infinity ? nexts : nexts.filter((next) => this.idOf(next) !== this.stateId)
   }
 
   private span(index: number): Span<I, O> {
@@ -193,7 +184,7 @@ class Search<S, I, O> {
     const end = this.precedence.write(this.row, 1)
     for (let index = tried; index < nexts.length; index++) {
       const next = nexts[index] as S
-      const nextId = this.states.idOf(next)
+      const nextId = this.idOf(next)
       this.row[0] = nextId
       const known = this.seen.count
       if (this.seen.intern(this.row, end) !== known) continue
@@ -216,29 +207,16 @@ class Search<S, I, O> {
     if (reached < this.reached) return
     if (reached > this.reached) {
       this.reached = reached
-      this.ways = []
-      this.wayStates = new Set()
+      this.ways.clear()
       this.unplaced = this.precedence.unplaced
     } else if (this.unplaced.length > 1) {
       const here = new Set(this.precedence.unplaced)
       this.unplaced = this.unplaced.filter((operation) => here.has(operation))
     }
-    if (this.ways.length === maxOrders || this.wayStates.has(this.stateId)) return
-    this.wayStates.add(this.stateId)
-    this.ways.push({ order: this.order, state: this.state })
+    if (this.ways.size === maxOrders || this.ways.has(this.stateId)) return
+    this.ways.set(this.stateId, { order: this.order, state: this.state })
   }
 }
-
-/**
- * Searches for an order that the model and the precedence allow. It contains every span with an end, and others as
- * needed.
- */
-export const search = <S, I, O>(
-  model: Model<S, I, O>,
-  spans: ReadonlyArray<Span<I, O>>,
-  precedence: Precedence,
-  meter: Meter,
-): Found<S> => new Search(model, spans, precedence, meter).run()
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The precedences: which operation may come next, by each criterion.
