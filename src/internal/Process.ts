@@ -41,6 +41,9 @@ export interface Process {
   readonly stop: Effect.Effect<void, ProcessFailed>
 }
 
+const failureOf = ({ args, command }: Options, problem: string): ProcessFailed =>
+  new ProcessFailed({ command: [command, ...args].join(" "), problem })
+
 /** How many lines of its error output to keep, for the message if it fails. */
 const keptLines = 20
 
@@ -49,7 +52,7 @@ export const start: (
   options: Options,
 ) => Effect.Effect<Process, ProcessFailed, Spawner | Scope.Scope> = Effect.fnUntraced(
   function* ({ args, command, env = {} }) {
-    const failed = (problem: string) => new ProcessFailed({ command: [command, ...args].join(" "), problem })
+    const failed = (problem: string) => failureOf({ command, args }, problem)
     const input = yield* Queue.unbounded<string>()
     const child = yield* Effect.mapError(
       ChildProcess.make(command, args, {
@@ -96,16 +99,10 @@ export const start: (
 /** Runs a process to its end and returns its output. Fails if its exit code is not 0. */
 export const output: (options: Options) => Effect.Effect<string, ProcessFailed, Spawner> = Effect.fnUntraced(
   function* ({ args, command, env = {} }) {
-    const failed = (problem: string) => new ProcessFailed({ command: [command, ...args].join(" "), problem })
     const child = yield* ChildProcess.make(command, args, { env, extendEnv: true })
     const text = yield* Stream.mkString(Stream.decodeText(child.all))
-    return (yield* child.exitCode) === 0 ? text : yield* failed(text)
+    return (yield* child.exitCode) === 0 ? text : yield* failureOf({ command, args }, text)
   },
-  (effect, { args, command }) =>
-    Effect.catchTag(
-      effect,
-      "PlatformError",
-      ({ message }) => Effect.fail(new ProcessFailed({ command: [command, ...args].join(" "), problem: message })),
-    ),
+  (effect, options) => Effect.catchTag(effect, "PlatformError", ({ message }) => failureOf(options, message)),
   Effect.scoped,
 )
