@@ -30,12 +30,10 @@ import { Workflows, type WorkflowsClient } from "../../services/stores/workflow/
 import { keepRenewing, retryThroughOutage, untilClosed } from "../calls.ts"
 import { defaultConcurrency, minRetentionMs } from "../limits.ts"
 import * as Signals from "../Signals.ts"
-import { pollInterval } from "../Signals.ts"
 import * as Json from "./json.ts"
 import { Lease, Run } from "./Run.ts"
 
 /** The options of the engine. Where Effect Cluster has such a setting, the default is the same. */
-/** What all workflows of an engine share. */
 export interface SharedOptions {
   /**
    * How long an execution stays with a runner that has fallen silent. If a process stalls for longer, another one may repeat
@@ -56,6 +54,7 @@ export interface SharedOptions {
   readonly terminationTimeout?: Duration.Input
 }
 
+/** What all workflows of an engine share. */
 export interface Shared {
   readonly group: WorkflowsClient
   readonly signals: Signals.Signals
@@ -97,7 +96,6 @@ export const makeShared = Effect.fnUntraced(
 // ---------------------------------------------------------------------------------------------------------------------
 // The runner.
 
-/** All that a runner does for one execution: it runs the code until it ends or has to wait, and tells the group. */
 type Registration = Parameters<WorkflowEngine.Encoded["register"]>
 
 type Result = Workflow.Result<unknown, unknown>
@@ -110,6 +108,7 @@ const problemOf = (result: Result): string | null => {
   return result.failed === true ? Json.describe(result.cause ?? Cause.empty) : null
 }
 
+/** All that a runner does for one execution: it runs the code until it ends or has to wait, and tells the group. */
 class Work {
   readonly lease: Lease
   /** Opens when the group may have news of the execution. */
@@ -317,7 +316,7 @@ export const serve = Effect.fnUntraced(function* (shared: Shared, ...registratio
   }, Effect.uninterruptible)
 
   const keepTaking = (runner: string) =>
-    Effect.all([wakeUp.close, takeSome(runner), Effect.timeoutOption(wakeUp.await, pollInterval)]).pipe(
+    Effect.all([wakeUp.close, takeSome(runner), Effect.timeoutOption(wakeUp.await, Signals.pollInterval)]).pipe(
       Effect.forever,
     )
 
