@@ -6,7 +6,7 @@
 import type { Event } from "../Event.ts"
 import { eventInWords, timeReadIn } from "../words.ts"
 import type { Context2D } from "./dom.ts"
-import type { Arrow, Picture, Since, Step, Track } from "./picture.ts"
+import { type Arrow, type Picture, type Since, type Step, type Track, tracksOf, whereOf } from "./picture.ts"
 import { type Layout, lengthOf, rows, spanOf, type View, xOfStep, xOfTime } from "./view.ts"
 
 /** The colours of the current theme. */
@@ -42,6 +42,7 @@ export interface Scene {
 export const fonts = {
   plain: "12px system-ui, sans-serif",
   small: "11px system-ui, sans-serif",
+  tiny: "10px system-ui, sans-serif",
   bold: "600 13px system-ui, sans-serif",
 }
 
@@ -74,32 +75,77 @@ export const strokeOf = ({ tags }: Picture, tag: string): Stroke => {
   return { series: index % 6, dashes: patterns[index % patterns.length] ?? [] }
 }
 
+/** Chooses how the following texts look. */
+export const setFont = (context: Context2D, font: string, align: Context2D["textAlign"], color: string): void => {
+  context.font = font
+  context.textAlign = align
+  context.fillStyle = color
+}
+
+/** Draws the current path as a line. */
+export const stroke = (context: Context2D, color: string, width: number, dashes: Stroke["dashes"] = []): void => {
+  context.strokeStyle = color
+  context.lineWidth = width
+  context.setLineDash(dashes)
+  context.stroke()
+}
+
+/** Fills the current path. */
+export const fill = (context: Context2D, color: string): void => {
+  context.fillStyle = color
+  context.fill()
+}
+
+/** Begins a path through these points. */
+export const polyline = (context: Context2D, ...points: ReadonlyArray<readonly [x: number, y: number]>): void => {
+  context.beginPath()
+  for (const [x, y] of points) context.lineTo(x, y)
+}
+
+/** Fills a circle, which stays the current path. */
+export const dot = (context: Context2D, x: number, y: number, radius: number, color: string): void => {
+  context.beginPath()
+  context.arc(x, y, radius, 0, 2 * Math.PI)
+  fill(context, color)
+}
+
+export type Box = readonly [left: number, top: number, width: number, height: number]
+
+/** Tints a box with round corners, which stays the current path. */
+export const tint = (context: Context2D, box: Box, radius: number, color: string, opacity: number): void => {
+  context.beginPath()
+  context.roundRect(...box, radius)
+  context.globalAlpha = opacity
+  fill(context, color)
+  context.globalAlpha = 1
+}
+
+/** Writes as much of a text as fits into a box. */
+export const caption = (context: Context2D, box: Box, y: number, text: string, color: string): void => {
+  context.save()
+  context.beginPath()
+  context.rect(...box)
+  context.clip()
+  setFont(context, fonts.small, "left", color)
+  context.fillText(text, box[0] + 7, y)
+  context.restore()
+}
+
 /** Draws text on its own background, so that it can be read on top of lines. */
 export const label = ({ theme, context }: Scene, text: string, x: number, y: number, color: string): void => {
   context.font = fonts.small
-  context.textAlign = "center"
-  context.textBaseline = "middle"
   const { width } = context.measureText(text)
-  context.globalAlpha = 0.88
-  context.fillStyle = theme.card
-  context.beginPath()
-  context.roundRect(x - width / 2 - 4, y - 8, width + 8, 16, 4)
-  context.fill()
-  context.globalAlpha = 1
-  context.fillStyle = color
+  tint(context, [x - width / 2 - 4, y - 8, width + 8, 16], 4, theme.card, 0.88)
+  setFont(context, fonts.small, "center", color)
   context.fillText(text, x, y)
 }
 
 /** Draws a cross, where a message is lost or a node stops. */
-export const cross = ({ context }: Scene, x: number, y: number, size: number, color: string): void => {
-  context.strokeStyle = color
-  context.lineWidth = 2
-  context.beginPath()
-  context.moveTo(x - size, y - size)
-  context.lineTo(x + size, y + size)
+export const cross = ({ context, theme }: Scene, x: number, y: number, size: number): void => {
+  polyline(context, [x - size, y - size], [x + size, y + size])
   context.moveTo(x - size, y + size)
   context.lineTo(x + size, y - size)
-  context.stroke()
+  stroke(context, theme.alarm, 2)
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -133,23 +179,14 @@ export const paintTrack = (scene: Scene, { modes, node, place }: Track): void =>
   spans(scene, modes, (mode, from, to) => {
     bar(scene, from, to, y, 8, colorOf(scene, mode))
     if (to - from < 64) return
-    context.font = "10px system-ui, sans-serif"
-    context.textAlign = "left"
-    context.textBaseline = "middle"
-    context.fillStyle = theme.faint
+    setFont(context, fonts.tiny, "left", theme.faint)
     context.fillText(mode, from + 8, y - 11, to - from - 12)
   })
   spans(scene, view.picture.isUp.get(node) ?? [], (isUp, from, to) => {
     if (isUp) return
     bar(scene, from, to, y, 30, theme.card)
-    context.strokeStyle = theme.rule
-    context.lineWidth = 1.5
-    context.setLineDash([2, 6])
-    context.beginPath()
-    context.moveTo(from, y)
-    context.lineTo(to, y)
-    context.stroke()
-    context.setLineDash([])
+    polyline(context, [from, y], [to, y])
+    stroke(context, theme.rule, 1.5, [2, 6])
   })
 }
 
@@ -179,31 +216,17 @@ export const paintArrow = (scene: Scene, arrow: Arrow): void => {
   const { dashes, series } = strokeOf(view.picture, arrow.tag)
   const color = theme.series[series] ?? theme.ink
   context.globalAlpha = isChosen ? 1 : scene.spacing
-  context.strokeStyle = color
-  context.lineWidth = isChosen ? 2.6 : 1.4
-  context.setLineDash(dashes)
-  context.beginPath()
-  context.moveTo(x, y)
-  context.lineTo(toX, toY)
-  context.stroke()
-  context.setLineDash([])
+  polyline(context, [x, y], [toX, toY])
+  stroke(context, color, isChosen ? 2.6 : 1.4, dashes)
   if (arrives && (scene.spacing > 0.4 || isChosen)) {
     const angle = Math.atan2(toY - y, toX - x)
-    const tip = (turn: number) => context.lineTo(toX - 9 * Math.cos(angle + turn), toY - 9 * Math.sin(angle + turn))
-    context.fillStyle = color
-    context.beginPath()
-    context.moveTo(toX, toY)
-    tip(0.4)
-    tip(-0.4)
-    context.fill()
-  } else if (isLost) cross(scene, toX, toY, isChosen ? 4 : 2 + 2 * scene.spacing, theme.alarm)
+    const tip = (turn: number) => [toX - 9 * Math.cos(angle + turn), toY - 9 * Math.sin(angle + turn)] as const
+    polyline(context, [toX, toY], tip(0.4), tip(-0.4))
+    fill(context, color)
+  } else if (isLost) cross(scene, toX, toY, isChosen ? 4 : 2 + 2 * scene.spacing)
   else if (!arrives) {
-    context.fillStyle = theme.card
-    context.lineWidth = 1.4
-    context.beginPath()
-    context.arc(toX, toY, 2.5, 0, 2 * Math.PI)
-    context.fill()
-    context.stroke()
+    dot(context, toX, toY, 2.5, theme.card)
+    stroke(context, color, 1.4)
   }
   context.globalAlpha = 1
   const { from, id, to } = arrow
@@ -214,12 +237,8 @@ export const paintArrow = (scene: Scene, arrow: Arrow): void => {
         ? { _tag: "Sent", at: 0, id, from, to, message }
         : { _tag: "Lost", at: 0, from, to, message, why: arrow.why },
     )
-  scene.hotspots.push({
-    x: (x + toX) / 2,
-    y: (y + toY) / 2,
-    step: isLost ? arrow.end ?? arrow.sent : arrow.sent,
-    what,
-  })
+  const step = isLost ? arrow.end ?? arrow.sent : arrow.sent
+  scene.hotspots.push({ x: (x + toX) / 2, y: (y + toY) / 2, step, what })
 }
 
 /** The arrows that are shown: those that begin or end in the chosen step, or the others. */
@@ -248,51 +267,30 @@ export const paintTags = (scene: Scene): void => {
   }
 }
 
-/** Draws the mark of an event. Returns false if it has none. */
-export const paintMark = (scene: Scene, event: Event, x: number, y: number, isChosen: boolean): boolean => {
+/** Draws the mark of an event. */
+export const paintMark = (scene: Scene, event: Event, x: number, y: number, isChosen: boolean): void => {
   const { theme, context } = scene
   const size = isChosen ? 5.5 : 2 + 2 * scene.spacing
-  context.fillStyle = isChosen ? theme.accent : theme.ink
-  context.strokeStyle = isChosen ? theme.accent : theme.ink
-  context.lineWidth = 2
-  context.beginPath()
+  const color = isChosen ? theme.accent : theme.ink
   switch (event._tag) {
     case "Started":
-      context.arc(x, y, size + 1, 0, 2 * Math.PI)
-      context.fillStyle = theme.card
-      context.fill()
-      context.stroke()
-      return true
+      dot(context, x, y, size + 1, theme.card)
+      return stroke(context, color, 2)
     case "Stopped":
     case "Restarted":
-      cross(scene, x, y, size + 1.5, theme.alarm)
-      return true
+      return cross(scene, x, y, size + 1.5)
     case "TimerFired":
-      context.moveTo(x, y - size - 2)
-      context.lineTo(x + size + 2, y)
-      context.lineTo(x, y + size + 2)
-      context.lineTo(x - size - 2, y)
-      context.fill()
-      return true
+      polyline(context, [x, y - size - 2], [x + size + 2, y], [x, y + size + 2], [x - size - 2, y])
+      return fill(context, color)
     case "Emitted":
-      context.moveTo(x, y - size - 9)
-      context.lineTo(x + size, y - size - 3)
-      context.lineTo(x - size, y - size - 3)
-      context.fill()
-      return true
-    case "Received":
-    case "Acted":
-      context.arc(x, y, size, 0, 2 * Math.PI)
-      context.fill()
-      return true
-    case "Sent":
-      context.arc(x, y, size * 0.6, 0, 2 * Math.PI)
-      context.fill()
-      return true
+      polyline(context, [x, y - size - 9], [x + size, y - size - 3], [x - size, y - size - 3])
+      return fill(context, color)
     default:
-      return false
+      return dot(context, x, y, event._tag === "Sent" ? size * 0.6 : size, color)
   }
 }
+
+export const hasMark = ({ _tag }: Event): boolean => !["Lost", "Became", "State", "Changed"].includes(_tag)
 
 /** Writes the time that a role has read below its mark, if there is room or the step is chosen. */
 export const paintTime = (scene: Scene, event: Event, step: number, y: number): void => {
@@ -300,11 +298,8 @@ export const paintTime = (scene: Scene, event: Event, step: number, y: number): 
   if (nowMs === undefined) return
   const x = xOfStep(view, layout, step)
   const room = Math.abs(x - xOfStep(view, layout, step === 0 ? 1 : step - 1))
-  context.font = "10px system-ui, sans-serif"
+  setFont(context, fonts.tiny, "center", theme.ink)
   if (step !== view.step && context.measureText(String(nowMs)).width > room) return
-  context.textAlign = "center"
-  context.textBaseline = "middle"
-  context.fillStyle = theme.ink
   context.fillText(String(nowMs), x, y + 12)
 }
 
@@ -315,14 +310,12 @@ export const paintMarks = (scene: Scene): void => {
     const x = xOfStep(view, layout, step.index)
     if (x < layout.gutter - 20) continue
     if (x > view.width + 20) break
-    for (const event of step.events) {
-      const own = "node" in event
-        ? layout.lanes.filter(({ node }) => node === event.node).flatMap(({ node }) => tracksOf(scene, node))
-        : ["self" in event ? event.self : event._tag === "Received" ? event.to : event.from]
+    for (const event of step.events.filter(hasMark)) {
+      const own = "node" in event ? tracksOf(view.picture, event.node).map(({ place }) => place) : [whereOf(event)]
       for (const place of own) {
-        const y = layout.y.get(place) ?? 0
-        if (event._tag === "Lost" || y === 0) continue
-        if (!paintMark(scene, event, x + offsetOf(step, event), y, step.index === view.step)) continue
+        const y = layout.y.get(place)
+        if (y === undefined) continue
+        paintMark(scene, event, x + offsetOf(step, event), y, step.index === view.step)
         paintTime(scene, event, step.index, y)
         const sent = "id" in event && event.id !== undefined ? view.picture.messages.get(event.id) : undefined
         scene.hotspots.push({ x, y, step: step.index, what: () => eventInWords(event, sent) })
@@ -341,9 +334,6 @@ export const offsetOf = ({ events }: Step, { _tag }: Event): number => {
   return !isBoth ? 0 : _tag === "Stopped" ? -9 : 9
 }
 
-export const tracksOf = ({ view }: Scene, node: string): ReadonlyArray<string> =>
-  [...view.picture.tracks.values()].filter((track) => track.node === node).map(({ place }) => place)
-
 // ---------------------------------------------------------------------------------------------------------------------
 // Around the diagram: faults, clients' operations, times and names.
 
@@ -361,20 +351,9 @@ export const paintFaults = ({ theme, layout, context, view }: Scene): void => {
       if (nodes.includes(node)) context.fillRect(left, top, width, height)
     }
     const top = layout.faultsTop + (layout.faultRows[index] ?? 0) * rows.fault
-    context.globalAlpha = 0.16
-    context.beginPath()
-    context.roundRect(left, top, width, rows.fault - 4, 4)
-    context.fill()
-    context.globalAlpha = 1
-    context.save()
-    context.beginPath()
-    context.rect(left, top, width, rows.fault - 4)
-    context.clip()
-    context.font = fonts.small
-    context.textAlign = "left"
-    context.textBaseline = "middle"
-    context.fillText(label, left + 7, top + rows.fault / 2 - 1.5)
-    context.restore()
+    const box: Box = [left, top, width, rows.fault - 4]
+    tint(context, box, 4, theme.alarm, 0.16)
+    caption(context, box, top + rows.fault / 2 - 1.5, label, theme.alarm)
   })
 }
 
@@ -389,37 +368,14 @@ export const paintOperations = (scene: Scene): void => {
     const color = isInVerdict ? theme.alarm : theme.accent
     const top = layout.clientsTop + layout.clients.indexOf(operation.client) * rows.client + 3
     const height = rows.client - 7
-    context.beginPath()
-    context.roundRect(from, top, to - from, height, 5)
-    context.globalAlpha = isInVerdict ? 0.3 : 0.12
-    context.fillStyle = color
-    context.fill()
-    context.globalAlpha = 1
-    context.strokeStyle = color
-    context.lineWidth = isInVerdict ? 2 : 1
-    context.setLineDash(operation.outcome === "unknown" ? [4, 3] : [])
-    context.stroke()
-    context.setLineDash([])
-    context.save()
-    context.beginPath()
-    context.rect(Math.max(from, layout.gutter), top, to - Math.max(from, layout.gutter), height)
-    context.clip()
-    context.fillStyle = isInVerdict ? theme.alarm : theme.ink
-    context.font = fonts.small
-    context.textAlign = "left"
-    context.textBaseline = "middle"
+    tint(context, [from, top, to - from, height], 5, color, isInVerdict ? 0.3 : 0.12)
+    stroke(context, color, isInVerdict ? 2 : 1, operation.outcome === "unknown" ? [4, 3] : [])
     const answer = operation.outcome === "ok" ? operation.result : operation.outcome
     const what = answer === undefined ? operation.label : `${operation.label} → ${answer}`
-    context.fillText(what, Math.max(from, layout.gutter) + 7, top + height / 2)
-    context.restore()
-    if (isInVerdict && to < view.width) cross(scene, to, top + height / 2, 4, theme.alarm)
-    const x = Math.max(from, layout.gutter) + 12
-    scene.hotspots.push({
-      x,
-      y: top + height / 2,
-      step: view.step,
-      what: () => `${operation.client}: ${what}`,
-    })
+    const [left, y] = [Math.max(from, layout.gutter), top + height / 2]
+    caption(context, [left, top, to - left, height], y, what, isInVerdict ? theme.alarm : theme.ink)
+    if (isInVerdict && to < view.width) cross(scene, to, y, 4)
+    scene.hotspots.push({ x: left + 12, y, step: view.step, what: () => `${operation.client}: ${what}` })
   }
 }
 
@@ -432,15 +388,12 @@ export const timeInWords = ({ trace }: Picture, at: number): string => {
 export const paintTimes = ({ theme, layout, context, view }: Scene): void => {
   context.fillStyle = theme.rule
   context.fillRect(layout.gutter, layout.bottom, view.width - layout.gutter, 1)
-  context.font = fonts.small
-  context.textAlign = "center"
-  context.textBaseline = "middle"
   const told = (step: number, x: number) => {
     context.fillText(timeInWords(view.picture, view.picture.steps[step]?.at ?? 0), x, layout.bottom + rows.axis / 2 + 1)
   }
   const chosen = xOfStep(view, layout, view.step)
   let last = -Infinity
-  context.fillStyle = theme.faint
+  setFont(context, fonts.small, "center", theme.faint)
   for (const { index } of view.picture.steps) {
     const x = xOfStep(view, layout, index)
     if (x > view.width) break
@@ -448,8 +401,7 @@ export const paintTimes = ({ theme, layout, context, view }: Scene): void => {
     told(index, x)
     last = x
   }
-  context.fillStyle = theme.accent
-  context.font = fonts.bold
+  setFont(context, fonts.bold, "center", theme.accent)
   if (chosen > layout.gutter) told(view.step, Math.max(layout.gutter + 40, Math.min(chosen, view.width - 40)))
 }
 
@@ -469,23 +421,18 @@ export const paintNames = ({ theme, layout, context, view }: Scene): void => {
   context.fillRect(0, 0, layout.gutter, layout.height)
   context.fillStyle = theme.rule
   context.fillRect(layout.gutter - 1, 0, 1, layout.bottom)
-  context.textAlign = "left"
-  context.textBaseline = "middle"
   const room = layout.gutter - 20
   layout.clients.forEach((client, row) => {
-    context.font = fonts.plain
-    context.fillStyle = theme.faint
+    setFont(context, fonts.plain, "left", theme.faint)
     context.fillText(client, 12, layout.clientsTop + (row + 0.5) * rows.client, room)
   })
   for (const { height, node, top } of layout.lanes) {
     context.fillStyle = theme.rule
     context.fillRect(0, top, layout.gutter, 1)
-    const own = [...view.picture.tracks.values()].filter((track) => track.node === node)
-    context.font = fonts.bold
-    context.fillStyle = theme.ink
+    const own = tracksOf(view.picture, node)
+    setFont(context, fonts.bold, "left", theme.ink)
     context.fillText(node, 12, own.length > 1 ? top + 14 : top + height / 2 - (own.length === 1 ? 8 : 0), room)
-    context.font = fonts.small
-    context.fillStyle = theme.faint
+    setFont(context, fonts.small, "left", theme.faint)
     for (const { place, role } of own) context.fillText(role, 12, (layout.y.get(place) ?? 0) + 8, room)
   }
 }
@@ -495,6 +442,7 @@ export const paint = (context: Context2D, theme: Theme, view: View, layout: Layo
   const room = view.zoom * lengthOf(view) / Math.max(1, view.picture.steps.length)
   const scene: Scene = { context, theme, view, layout, hotspots: [], spacing: Math.max(0.2, Math.min(1, room / 8)) }
   context.clearRect(0, 0, view.width, layout.height)
+  context.textBaseline = "middle"
   paintFaults(scene)
   paintLanes(scene)
   paintCursor(scene)

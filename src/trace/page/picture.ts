@@ -191,6 +191,9 @@ export const pictureOf = (trace: Trace): Picture => {
   }
 }
 
+export const tracksOf = ({ tracks }: Picture, node: string): ReadonlyArray<Track> =>
+  [...tracks.values()].filter((track) => track.node === node)
+
 /** Whether a node is up at a step. Before its first start or stop, it is in the opposite state. */
 export const isUpAt = (picture: Picture, node: string, step: number): boolean => {
   const told = picture.isUp.get(node) ?? []

@@ -4,7 +4,7 @@
  * @module
  */
 import type { Operation } from "../Trace.ts"
-import type { Picture } from "./picture.ts"
+import { type Picture, tracksOf } from "./picture.ts"
 
 /** How steps are spaced: evenly, or in proportion to time. */
 export type Axis = "order" | "time"
@@ -68,7 +68,7 @@ export const layoutOf = (picture: Picture, width: number): Layout => {
   const y = new Map<string, number>()
   let top = lanesTop
   const lanes = picture.lanes.map((node) => {
-    const own = [...picture.tracks.values()].filter((track) => track.node === node)
+    const own = tracksOf(picture, node)
     own.forEach(({ place }, index) => y.set(place, top + rows.lane / 2 + (index + 0.5) * rows.track))
     const lane = { node, top, height: Math.max(1, own.length) * rows.track + rows.lane }
     top += lane.height
