@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Schema } from "effect"
+import { Effect, Predicate, Schema } from "effect"
 import { counted } from "../internal/counted.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import { NodeId } from "../model/NodeId.ts"
@@ -175,15 +175,9 @@ export const checkDepth = (json: unknown): Effect.Effect<void, InvalidTrace> =>
 
 const decodeTrace = Schema.decodeUnknownEffect(Trace)
 
-/** The format and version that an object states. */
-const claimOf = (json: unknown): { readonly format: unknown; readonly version: unknown } =>
-  typeof json === "object" && json !== null
-    ? { format: "format" in json ? json.format : undefined, version: "version" in json ? json.version : undefined }
-    : { format: undefined, version: undefined }
-
 /** Fails unless the object states this format and the version that this program reads. */
 export const checkClaim = (json: unknown, wanted: string): Effect.Effect<void, InvalidTrace> => {
-  const { format, version: given } = claimOf(json)
+  const { format, version: given }: Record<string, unknown> = Predicate.isObject(json) ? json : {}
   if (format !== wanted) {
     return new InvalidTrace({ problem: `its "format" is ${JSON.stringify(format)}, not "${wanted}"` })
   }

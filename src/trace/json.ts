@@ -4,6 +4,7 @@
  * @module
  */
 import { Option, Schema } from "effect"
+import { sortedTextOf } from "../model/Json.ts"
 import * as Log from "../model/Log.ts"
 import { LongText } from "../model/Text.ts"
 import { maxTextLength } from "./limits.ts"
@@ -50,16 +51,8 @@ export const toJson = (value: unknown): Schema.Json => {
   }
 }
 
-const inOrder = (json: Schema.Json): Schema.Json => {
-  if (typeof json !== "object" || json === null) return json
-  if (Array.isArray(json)) return json.map(inOrder)
-  return Object.fromEntries(
-    Object.entries(json).sort(([a], [b]) => a < b ? -1 : 1).map(([key, of]) => [key, inOrder(of)]),
-  )
-}
-
 /** Text that is equal for equal JSON, whatever the order of its fields. */
-export const textOf = (json: Schema.Json): string => JSON.stringify(inOrder(json))
+export const textOf: (json: Schema.Json) => string = sortedTextOf
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Finds what has changed in plain data, so that each step of a trace records only the difference.

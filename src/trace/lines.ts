@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Schema } from "effect"
+import { Effect, Predicate, Schema, Struct } from "effect"
 import { NodeId } from "../model/NodeId.ts"
 import { Event } from "./Event.ts"
 import type { Note } from "./Notes.ts"
@@ -48,14 +48,8 @@ const decodeEvent = Schema.decodeUnknownEffect(Event)
 
 const noteOf = (json: unknown): Effect.Effect<Note, Schema.SchemaError> =>
   Effect.map(
-    decodeEvent(
-      typeof json === "object" && json !== null && "_tag" in json && json._tag === "Sent" ? { ...json, id: 0 } : json,
-    ),
-    (event) => {
-      if (event._tag !== "Sent") return event
-      const { id: _, ...note } = event
-      return note
-    },
+    decodeEvent(Predicate.isTagged(json, "Sent") ? { ...json, id: 0 } : json),
+    (event) => event._tag === "Sent" ? Struct.omit(event, ["id"]) : event,
   )
 
 /**
