@@ -206,47 +206,27 @@ const keyOf = (note: Note): string | undefined =>
 const add = (counts: Map<string, number>, key: string, n: number): void =>
   void counts.set(key, (counts.get(key) ?? 0) + n)
 
-/** Reads a node's notes one by one. */
-class Reader {
-  /** How often the remaining notes send each message. */
-  readonly ahead = new Map<string, number>()
-  private readonly items: ReadonlyArray<{ readonly note: Note; readonly key: string | undefined }>
-  private index = 0
-
-  constructor({ notes }: NodeNotes) {
-    this.items = notes.map((note) => ({ note, key: keyOf(note) }))
-    for (const { key, note } of this.items) if (note._tag === "Sent" && key !== undefined) add(this.ahead, key, 1)
-  }
-
-  get head(): { readonly note: Note; readonly key: string | undefined } | undefined {
-    return this.items[this.index]
-  }
-
-  advance(): void {
-    this.index++
-  }
-}
-
 /** All notes, each node's in its own order. No message is received before it is sent. */
 function* inCausalOrder(all: ReadonlyArray<NodeNotes>): Generator<Note> {
-  const readers = all.map((notes) => new Reader(notes))
+  /** The remaining notes of each node, the next one last. */
+  const stacks = all.map(({ notes }) => notes.map((note) => ({ note, key: keyOf(note) })).reverse())
+  /** How often the remaining notes send each message. */
+  const ahead = new Map<string, number>()
   const underWay = new Map<string, number>()
-  const isEarly = ({ head }: Reader): boolean => {
-    const key = head?.note._tag === "Received" ? head.key : undefined
-    if (key === undefined || (underWay.get(key) ?? 0) > 0) return false
-    return readers.some(({ ahead }) => (ahead.get(key) ?? 0) > 0)
-  }
+  for (const { key, note } of stacks.flat()) if (note._tag === "Sent" && key !== undefined) add(ahead, key, 1)
+  const isEarly = (note: Note, key: string | undefined): boolean =>
+    note._tag === "Received" && key !== undefined && (underWay.get(key) ?? 0) === 0 && (ahead.get(key) ?? 0) > 0
   while (true) {
-    const waiting = readers.filter(({ head }) => head !== undefined)
-      .sort((a, b) => (a.head?.note.at ?? 0) - (b.head?.note.at ?? 0))
+    const heads = stacks.flatMap((stack) => stack.slice(-1).map(({ key, note }) => ({ key, note, stack })))
+      .sort((a, b) => a.note.at - b.note.at)
     // If identical messages hide which node waits for which, every node may seem to be early. Then the clocks decide.
-    const next = waiting.find((reader) => !isEarly(reader)) ?? waiting[0]
-    if (next?.head === undefined) return
-    const { key, note } = next.head
-    next.advance()
+    const next = heads.find(({ key, note }) => !isEarly(note, key)) ?? heads[0]
+    if (next === undefined) return
+    const { key, note, stack } = next
+    stack.pop()
     if (key !== undefined && note._tag === "Sent") {
       add(underWay, key, 1)
-      add(next.ahead, key, -1)
+      add(ahead, key, -1)
     } else if (key !== undefined && (underWay.get(key) ?? 0) > 0) add(underWay, key, -1)
     yield note
   }
