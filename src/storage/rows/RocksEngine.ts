@@ -5,21 +5,7 @@
  * @module
  */
 import { Buffer } from "node:buffer"
-import {
-  closeSync,
-  copyFileSync,
-  existsSync,
-  fdatasyncSync,
-  linkSync,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  readSync,
-  renameSync,
-  statSync,
-  unlinkSync,
-  writeFileSync,
-} from "node:fs"
+import * as fs from "node:fs"
 import { rm } from "node:fs/promises"
 import { crc32 } from "node:zlib"
 import { Effect } from "effect"
@@ -67,24 +53,26 @@ class ScratchFiles {
   }
 
   private create(): ScratchFile {
-    mkdirSync(this.directory, { recursive: true, mode: 0o700 })
+    fs.mkdirSync(this.directory, { recursive: true, mode: 0o700 })
     const path = `${this.directory}/open.scratch`
-    const file = { descriptor: openSync(path, "w+", ownerOnly), size: 0 }
+    const file = { descriptor: fs.openSync(path, "w+", ownerOnly), size: 0 }
     this.descriptors.add(file.descriptor)
     this.collected.register(file, file.descriptor)
-    unlinkSync(path)
+    fs.unlinkSync(path)
     return file
   }
 
   private read({ descriptor }: ScratchFile, offset: number, length: number, checksum: number): string {
     if (!this.descriptors.has(descriptor)) throw new Error("it is closed")
     const bytes = Buffer.allocUnsafe(length)
-    if (readSync(descriptor, bytes, 0, length, offset) === length && crc32(bytes) === checksum) return bytes.toString()
+    if (fs.readSync(descriptor, bytes, 0, length, offset) === length && crc32(bytes) === checksum) {
+      return bytes.toString()
+    }
     throw new Error("a temporary file was misread: check the disk, and start the node again")
   }
 
   private release(descriptor: number): void {
-    if (this.descriptors.delete(descriptor)) closeSync(descriptor)
+    if (this.descriptors.delete(descriptor)) fs.closeSync(descriptor)
   }
 }
 
@@ -99,7 +87,7 @@ const needed = /^(CURRENT|(MANIFEST|OPTIONS)-\d{1,20}|\d{1,20}\.(sst|blob))$/
 
 const readFrom = (path: string, offset: number, length: number): Buffer => {
   const bytes = Buffer.allocUnsafe(length)
-  if (withFile(path, "r", (file) => readSync(file, bytes, 0, length, offset)) === length) return bytes
+  if (withFile(path, "r", (file) => fs.readSync(file, bytes, 0, length, offset)) === length) return bytes
   throw new Damage(`the file "${path}" is cut short`)
 }
 
@@ -107,8 +95,8 @@ const readFrom = (path: string, offset: number, length: number): Buffer => {
 const appendTo = (directory: string, name: string, bytes: Buffer): void => {
   if (!needed.test(name)) throw new Error(`${JSON.stringify(name.slice(0, 64))} cannot be a file of a checkpoint`)
   withFile(`${directory}/${name}`, "a", (file) => {
-    writeFileSync(file, bytes)
-    fdatasyncSync(file)
+    fs.writeFileSync(file, bytes)
+    fs.fdatasyncSync(file)
   })
 }
 
@@ -153,7 +141,7 @@ export class RocksEngine implements Engine {
     const path = `${this.directory}/open.${++this.opened}`
     const db = this.attempt(() => {
       const from = checkpoint === undefined ? undefined : this.existing(checkpoint)
-      mkdirSync(path, { recursive: true, mode: 0o700 })
+      fs.mkdirSync(path, { recursive: true, mode: 0o700 })
       if (from !== undefined) this.copy(from, path)
       return checkpoint === undefined ? new Connection(path, false) : connectTo(checkpoint, path, false)
     })
@@ -182,10 +170,10 @@ export class RocksEngine implements Engine {
     const path = this.attempt(() => this.existing(checkpoint))
     const fileOf = (name: string): File => ({
       name,
-      size: statSync(`${path}/${name}`).size,
+      size: fs.statSync(`${path}/${name}`).size,
       read: (offset, length) => this.attempt(() => readFrom(`${path}/${name}`, offset, length)),
     })
-    return this.attempt(() => readdirSync(path).filter((name) => needed.test(name)).sort().map(fileOf))
+    return this.attempt(() => fs.readdirSync(path).filter((name) => needed.test(name)).sort().map(fileOf))
   }
 
   /** The directory has no checkpoint's name until it is whole, so the next start removes what a crash leaves. */
@@ -203,7 +191,7 @@ export class RocksEngine implements Engine {
       commit: () => {
         reader?.close()
         sync(path)
-        renameSync(path, target)
+        fs.renameSync(path, target)
         syncNames(this.directory)
       },
       discard: () => {
@@ -241,15 +229,15 @@ export class RocksEngine implements Engine {
   }
 
   private copy(from: string, to: string): void {
-    for (const name of readdirSync(from)) {
-      ;(immutable.test(name) ? linkSync : copyFileSync)(`${from}/${name}`, `${to}/${name}`)
+    for (const name of fs.readdirSync(from)) {
+      ;(immutable.test(name) ? fs.linkSync : fs.copyFileSync)(`${from}/${name}`, `${to}/${name}`)
     }
   }
 
   /** Without this file, RocksDB would make an empty database. */
   private existing(checkpoint: string): string {
     const path = this.pathOf(checkpoint)
-    if (!existsSync(`${path}/CURRENT`)) {
+    if (!fs.existsSync(`${path}/CURRENT`)) {
       throw new Missing(`the checkpoint "${checkpoint}" is missing from the folder "rows", or its file CURRENT is`)
     }
     checkFiles(path)

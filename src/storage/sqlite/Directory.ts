@@ -3,18 +3,7 @@
  *
  * @module
  */
-import {
-  closeSync,
-  constants,
-  fdatasync,
-  fdatasyncSync,
-  openSync,
-  readFileSync,
-  readSync,
-  truncateSync,
-  writeFileSync,
-  writeSync,
-} from "node:fs"
+import * as fs from "node:fs"
 import process from "node:process"
 import { DatabaseSync } from "node:sqlite"
 import CRC32 from "crc-32"
@@ -96,10 +85,10 @@ export const tryLock = (files: Files): DatabaseSync | { readonly heldBy: string 
   if (sizeOf(lock) === undefined) withFile(lock, "a", () => {})
   // With its journal in memory, the database stays one file.
   const locked = takeLock(lock, false, "PRAGMA journal_mode = MEMORY", "BEGIN EXCLUSIVE")
-  const holder = () => ({ heldBy: readFileSync(user, "utf8").trim() })
+  const holder = () => ({ heldBy: fs.readFileSync(user, "utf8").trim() })
   if (locked === undefined) return holder()
   if (closingOnError(locked, () => isDatabaseLocked(files))) return closingAfter(locked, holder)
-  closingOnError(locked, () => writeFileSync(user, `${process.pid}\n`, { mode: ownerOnly }))
+  closingOnError(locked, () => fs.writeFileSync(user, `${process.pid}\n`, { mode: ownerOnly }))
   return locked
 }
 
@@ -138,13 +127,14 @@ export class Marker {
 
   /** Opens the marker of an owner. `create` makes the file if there is none. */
   static open(path: string, owner: string, options: { readonly create: boolean }): Marker {
-    return new Marker(openSync(path, constants.O_RDWR | (options.create ? constants.O_CREAT : 0), ownerOnly), owner)
+    const flags = fs.constants.O_RDWR | (options.create ? fs.constants.O_CREAT : 0)
+    return new Marker(fs.openSync(path, flags, ownerOnly), owner)
   }
 
   /** Reads how many syncs were acknowledged, at least. */
   read(): number {
     const bytes = new Uint8Array(markerBytes + 1)
-    const read = readSync(this.file, bytes, 0, bytes.length, 0)
+    const read = fs.readSync(this.file, bytes, 0, bytes.length, 0)
     const [count = "", checksum = "", rest] = new TextDecoder().decode(bytes.subarray(0, read)).split(/[ \n]/)
     if (read !== markerBytes || rest !== "" || checksum !== this.checksumOf(count)) {
       throw new Damage(`the file "synced", which counts the acknowledged syncs, is damaged`)
@@ -170,13 +160,13 @@ export class Marker {
   sync(): void {
     if (this.count === undefined) return
     this.put(this.count)
-    fdatasyncSync(this.file)
+    fs.fdatasyncSync(this.file)
   }
 
   /** Closes the file. An `fsync` that is under way keeps it open until it ends. */
   close(): void {
     this.isClosed = true
-    if (!this.isForcing) closeSync(this.file)
+    if (!this.isForcing) fs.closeSync(this.file)
   }
 
   private put(count: number): void {
@@ -184,7 +174,7 @@ export class Marker {
     const text = String(count).padStart(countDigits, "0")
     const line = `${text} ${this.checksumOf(text)}\n`
     for (let at = 0; at < markerBytes; at++) this.bytes[at] = line.charCodeAt(at)
-    if (writeSync(this.file, this.bytes, 0, markerBytes, 0) !== markerBytes) {
+    if (fs.writeSync(this.file, this.bytes, 0, markerBytes, 0) !== markerBytes) {
       throw new Error(`No space left on device: "synced" was only written in part`)
     }
     this.count = count
@@ -198,10 +188,10 @@ export class Marker {
   private force(count: number): void {
     this.forced = count
     this.isForcing = true
-    fdatasync(this.file, (cause) => {
+    fs.fdatasync(this.file, (cause) => {
       this.isForcing = false
       if (cause !== null) this.failure = { cause }
-      if (this.isClosed) closeSync(this.file)
+      if (this.isClosed) fs.closeSync(this.file)
     })
   }
 
@@ -367,7 +357,7 @@ const openLocked = (files: Files, options: Opening, refuse: Refuse): Omit<Direct
   checkStart(files, empty, options, refuse)
   if (empty) create(files, options)
   if (sizeOf(files.damage) !== undefined) {
-    throw new Damage(`its rows are damaged (${readFileSync(files.damage, "utf8")})`)
+    throw new Damage(`its rows are damaged (${fs.readFileSync(files.damage, "utf8")})`)
   }
   if (sizeOf(files.marker) === undefined) {
     throw new Damage(`the file "synced", which counts the acknowledged syncs, is missing`)
@@ -443,7 +433,7 @@ const lockAndOpen = (files: Files, options: Opening, refuse: Refuse): Directory 
           try {
             opened.records.segments.close()
             opened.marker.sync()
-            truncateSync(files.user)
+            fs.truncateSync(files.user)
           } finally {
             opened.marker.close()
             lock.close()

@@ -7,17 +7,7 @@
  * @module
  */
 import { Buffer } from "node:buffer"
-import {
-  closeSync,
-  constants,
-  fdatasyncSync,
-  fstatSync,
-  fsyncSync,
-  openSync,
-  readFileSync,
-  readSync,
-  renameSync,
-} from "node:fs"
+import * as fs from "node:fs"
 import { basename } from "node:path"
 import { crc32 } from "node:zlib"
 import { decodeUtf8 } from "../../internal/utf8.ts"
@@ -202,7 +192,7 @@ export class Segments {
   }
 
   close(): void {
-    for (const open of [this.writer, this.reader]) if (open !== undefined) closeSync(open.file)
+    for (const open of [this.writer, this.reader]) if (open !== undefined) fs.closeSync(open.file)
     this.writer = this.reader = undefined
     for (const segment of [...this.spares.splice(0), ...this.readers.keys()]) {
       if (segment < this.oldest) remove(segmentOf(this.files, segment))
@@ -225,13 +215,13 @@ export class Segments {
   }
 
   private framesIn(segment: number): ReadonlyArray<Frame> {
-    return decodeFrames(segment, readFileSync(segmentOf(this.files, segment)))
+    return decodeFrames(segment, fs.readFileSync(segmentOf(this.files, segment)))
   }
 
   private frameAt({ length, offset, segment }: Extent): Frame {
-    if (this.reader?.segment !== segment) this.reader = this.open(segment, constants.O_RDONLY, this.reader)
+    if (this.reader?.segment !== segment) this.reader = this.open(segment, fs.constants.O_RDONLY, this.reader)
     const bytes = Buffer.allocUnsafe(length)
-    const frame = decodeFrame(segment, bytes.subarray(0, readSync(this.reader.file, bytes, 0, length, offset)))
+    const frame = decodeFrame(segment, bytes.subarray(0, fs.readSync(this.reader.file, bytes, 0, length, offset)))
     if (frame === undefined) throw this.damage(segment, `is damaged at byte ${offset}`)
     return frame
   }
@@ -245,21 +235,21 @@ export class Segments {
         writeWhole(writer.file, page, writer.size)
       }
     }
-    fdatasyncSync(writer.file)
+    fs.fdatasyncSync(writer.file)
   }
 
   private begin(segment: number): Open {
     const spare = this.spares.pop()
-    if (spare !== undefined) renameSync(segmentOf(this.files, spare), segmentOf(this.files, segment))
-    this.writer = this.open(segment, constants.O_RDWR | constants.O_CREAT, this.writer)
-    withFile(this.files.directory, "r", fsyncSync)
+    if (spare !== undefined) fs.renameSync(segmentOf(this.files, spare), segmentOf(this.files, segment))
+    this.writer = this.open(segment, fs.constants.O_RDWR | fs.constants.O_CREAT, this.writer)
+    withFile(this.files.directory, "r", fs.fsyncSync)
     return this.writer
   }
 
   private open(segment: number, flags: number, replaced: Open | undefined): Open {
-    const file = openSync(segmentOf(this.files, segment), flags, ownerOnly)
-    if (replaced !== undefined) closeSync(replaced.file)
-    return { segment, file, size: fstatSync(file).size }
+    const file = fs.openSync(segmentOf(this.files, segment), flags, ownerOnly)
+    if (replaced !== undefined) fs.closeSync(replaced.file)
+    return { segment, file, size: fs.fstatSync(file).size }
   }
 
   private release(segment: number): void {

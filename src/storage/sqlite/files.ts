@@ -3,17 +3,7 @@
  *
  * @module
  */
-import {
-  chmodSync,
-  closeSync,
-  copyFileSync,
-  openSync,
-  readdirSync,
-  realpathSync,
-  rmSync,
-  statSync,
-  writeSync,
-} from "node:fs"
+import * as fs from "node:fs"
 import { dirname } from "node:path"
 import { codeOf } from "../../internal/codeOf.ts"
 import { makeDirectory, sync } from "../../internal/durable.ts"
@@ -59,7 +49,8 @@ export const segmentOf = ({ directory }: Files, segment: number): string =>
 
 /** The segments that are there, in order. */
 export const segmentsIn = ({ directory }: Files): ReadonlyArray<number> =>
-  readdirSync(directory).filter((name) => /^journal-\d{10}$/.test(name)).sort().map((name) => Number(name.slice(-10)))
+  fs.readdirSync(directory).filter((name) => /^journal-\d{10}$/.test(name)).sort()
+    .map((name) => Number(name.slice(-10)))
 
 /** Whether a name among the rows is that of a checkpoint. */
 export const isCheckpoint = (name: string): boolean => /^[\w-]+$/.test(name)
@@ -67,7 +58,7 @@ export const isCheckpoint = (name: string): boolean => /^[\w-]+$/.test(name)
 /** The names in a directory, which may be missing or on its way out. */
 export const namesIn = (directory: string): ReadonlyArray<string> => {
   try {
-    return readdirSync(directory)
+    return fs.readdirSync(directory)
   } catch (cause) {
     if (codeOf(cause) === "ENOENT") return []
     throw cause
@@ -80,13 +71,15 @@ export const rowsIn = ({ rows }: Files, isWanted: (name: string) => boolean): Re
 
 /** Removes everything but the checkpoints from a store of rows. */
 export const clearRows = (rows: string): void => {
-  for (const name of namesIn(rows)) if (!isCheckpoint(name)) rmSync(`${rows}/${name}`, { recursive: true, force: true })
+  for (const name of namesIn(rows)) {
+    if (!isCheckpoint(name)) fs.rmSync(`${rows}/${name}`, { recursive: true, force: true })
+  }
 }
 
 /** The size of all data. A file with several names counts once. */
 export const bytesIn = (files: Files): number => {
   const found = [...dataIn(files), ...rowsIn(files, () => true)].flatMap((path) =>
-    statSync(path, { throwIfNoEntry: false }) ?? []
+    fs.statSync(path, { throwIfNoEntry: false }) ?? []
   )
   return new Map(found.map(({ ino, size }) => [ino, size])).values().reduce((sum, size) => sum + size, 0)
 }
@@ -100,7 +93,7 @@ export const dataIn = (files: Files): ReadonlyArray<string> => [
 /** The size of a file; `undefined` if there is none. */
 export const sizeOf = (path: string): number | undefined => {
   try {
-    return statSync(path).size
+    return fs.statSync(path).size
   } catch (cause) {
     if (codeOf(cause) === "ENOENT") return undefined
     throw cause
@@ -138,11 +131,11 @@ export const closingOnError = <R extends Closable, A>(resource: R, use: (resourc
 
 /** Opens a file while `use` runs. A file that this makes belongs to its owner only. */
 export const withFile = <A>(path: string, flags: string, use: (file: number) => A): A => {
-  const file = openSync(path, flags, ownerOnly)
+  const file = fs.openSync(path, flags, ownerOnly)
   try {
     return use(file)
   } finally {
-    closeSync(file)
+    fs.closeSync(file)
   }
 }
 
@@ -152,10 +145,10 @@ export const withFile = <A>(path: string, flags: string, use: (file: number) => 
  */
 export const makePrivate = (files: Files): void => {
   for (const path of [...dataIn(files), files.user, files.lock]) {
-    const found = statSync(path, { throwIfNoEntry: false })
+    const found = fs.statSync(path, { throwIfNoEntry: false })
     if (found === undefined || !found.isFile() || (found.mode & others) === 0) continue
     try {
-      chmodSync(path, found.mode & 0o700)
+      fs.chmodSync(path, found.mode & 0o700)
     } catch (cause) {
       if (!["EPERM", "EACCES"].includes(codeOf(cause))) throw cause
     }
@@ -165,7 +158,7 @@ export const makePrivate = (files: Files): void => {
 /** Writes all bytes, also if the system takes them in pieces. */
 export const writeWhole = (file: number, bytes: Uint8Array, position: number): void => {
   for (let from = 0; from < bytes.length;) {
-    from += writeSync(file, bytes, from, bytes.length - from, position + from)
+    from += fs.writeSync(file, bytes, from, bytes.length - from, position + from)
   }
 }
 
@@ -174,18 +167,18 @@ export const copyInto = (to: string, from: Files, paths: ReadonlyArray<string>):
   for (const path of paths) {
     const copy = to + path.slice(from.directory.length)
     makeDirectory(dirname(copy))
-    copyFileSync(path, copy)
-    chmodSync(copy, ownerOnly)
+    fs.copyFileSync(path, copy)
+    fs.chmodSync(copy, ownerOnly)
     sync(copy)
     sync(dirname(copy))
   }
 }
 
 /** Removes a file if it is there. */
-export const remove = (path: string): void => rmSync(path, { force: true })
+export const remove = (path: string): void => fs.rmSync(path, { force: true })
 
 /** Makes the names in a directory, and its own name, survive a power failure. */
 export const syncNames = (directory: string): void => {
   sync(directory)
-  sync(dirname(realpathSync(directory)))
+  sync(dirname(fs.realpathSync(directory)))
 }
