@@ -20,20 +20,7 @@ import * as KeyValue from "../keyvalue/model.ts"
 import { Held } from "../lock/LockServer.ts"
 import { completeDescription } from "./description.ts"
 import { changesWith, Compacted, Ended, EventId } from "./events.ts"
-import {
-  changeRefused,
-  compareFailed,
-  keyNotFound,
-  leaseLost,
-  leaseNotFound,
-  limitExceeded,
-  lockBusy,
-  ofCalls,
-  ofChanges,
-  ofCluster,
-  ofRows,
-  ofWrites,
-} from "./problems.ts"
+import * as Problems from "./problems.ts"
 import { ClusterStatus } from "./status.ts"
 
 const described = (summary: string, description: string) => OpenApi.annotations({ summary, description })
@@ -51,7 +38,7 @@ const LocksGroup = HttpApiGroup.make("locks").add(
   HttpApiEndpoint.get("inspect", "/v1/locks/:name", {
     params: lock,
     success: Held,
-    error: ofCluster,
+    error: Problems.ofCluster,
   }).annotateMerge(described("Inspect a lock", "Returns the holder of a lock, and how many claims wait for it.")),
   HttpApiEndpoint.post("acquire", "/v1/locks/:name/claims", {
     params: lock,
@@ -62,7 +49,7 @@ const LocksGroup = HttpApiGroup.make("locks").add(
       claim: optional,
     }),
     success: Standing,
-    error: [lockBusy, limitExceeded, ...ofCalls],
+    error: [Problems.lockBusy, Problems.limitExceeded, ...Problems.ofCalls],
   }).annotateMerge(described(
     "Claim a lock",
     "Claims a lock. The holder gets a `token`. If you have to wait, keep the claim alive until it has a token. " +
@@ -71,11 +58,11 @@ const LocksGroup = HttpApiGroup.make("locks").add(
   HttpApiEndpoint.post("keepAlive", "/v1/locks/:name/claims/:claim/keepalive", {
     params: claimOnLock,
     success: Standing,
-    error: [leaseLost, ...ofCalls],
+    error: [Problems.leaseLost, ...Problems.ofCalls],
   }).annotateMerge(described("Keep a claim alive", "Restarts the lease of a claim, and returns its position.")),
   HttpApiEndpoint.delete("release", "/v1/locks/:name/claims/:claim", {
     params: claimOnLock,
-    error: [leaseLost, ...ofCalls],
+    error: [Problems.leaseLost, ...Problems.ofCalls],
   }).annotateMerge(described("Release a lock", "Gives up a claim, whether it holds the lock or still waits.")),
 ).annotateMerge(OpenApi.annotations({ title: "Locks" }))
 
@@ -89,7 +76,7 @@ const ElectionsGroup = HttpApiGroup.make("elections").add(
   HttpApiEndpoint.get("inspect", "/v1/elections/:election", {
     params: election,
     success: Observed,
-    error: ofCluster,
+    error: Problems.ofCluster,
   }).annotateMerge(described("Get the master", "Returns the current master.")),
   HttpApiEndpoint.get("observe", "/v1/elections/:election/watch", {
     params: election,
@@ -99,7 +86,7 @@ const ElectionsGroup = HttpApiGroup.make("elections").add(
     params: election,
     payload: Schema.Struct({ candidate: Schema.String, timeToLiveMs: Schema.Int, claim: optional }),
     success: Standing,
-    error: [limitExceeded, ...ofCalls],
+    error: [Problems.limitExceeded, ...Problems.ofCalls],
   }).annotateMerge(described(
     "Stand for election",
     "Stands for election. The master gets a `token`, which is its term. The others wait in line.",
@@ -107,11 +94,11 @@ const ElectionsGroup = HttpApiGroup.make("elections").add(
   HttpApiEndpoint.post("keepAlive", "/v1/elections/:election/candidates/:claim/keepalive", {
     params: candidacy,
     success: Standing,
-    error: [leaseLost, ...ofCalls],
+    error: [Problems.leaseLost, ...Problems.ofCalls],
   }).annotateMerge(described("Keep a candidacy alive", "Restarts the lease of a candidacy, and returns its position.")),
   HttpApiEndpoint.delete("resign", "/v1/elections/:election/candidates/:claim", {
     params: candidacy,
-    error: [leaseLost, ...ofCalls],
+    error: [Problems.leaseLost, ...Problems.ofCalls],
   }).annotateMerge(described("Resign", "Ends a candidacy, whether it is the master's or still waiting.")),
 ).annotateMerge(OpenApi.annotations({ title: "Elections" }))
 
@@ -133,7 +120,7 @@ const KeyValueGroup = HttpApiGroup.make("keyvalue").add(
   HttpApiEndpoint.get("get", "/v1/kv/:key", {
     params: key,
     success: KeyValue.Entry,
-    error: [keyNotFound, ...ofCluster],
+    error: [Problems.keyNotFound, ...Problems.ofCluster],
   }).annotateMerge(described(
     "Read a key",
     "Reads a key. The answer includes every write that was acknowledged before the request.",
@@ -142,19 +129,19 @@ const KeyValueGroup = HttpApiGroup.make("keyvalue").add(
     params: key,
     payload: Schema.Struct(value),
     success: KeyValue.Written,
-    error: [...ofWrites, ...ofCalls],
+    error: [...Problems.ofWrites, ...Problems.ofCalls],
   }).annotateMerge(
     described("Write a key", "Writes a value. If you name a lease, the key is deleted when the lease ends."),
   ),
   HttpApiEndpoint.delete("delete", "/v1/kv/:key", {
     params: key,
     success: KeyValue.Deleted,
-    error: ofCalls,
+    error: Problems.ofCalls,
   }).annotateMerge(described("Delete a key", "Deletes a key, if it exists.")),
   HttpApiEndpoint.get("range", "/v1/kv", {
     query: KeyValue.RangeOf.fields,
     success: KeyValue.Range,
-    error: [limitExceeded, ...ofCluster],
+    error: [Problems.limitExceeded, ...Problems.ofCluster],
   }).annotateMerge(described(
     "Read a range of keys",
     "Reads the keys that start with `prefix`, from `from` up to but excluding `to`. To continue, pass `next` as `from`.",
@@ -162,7 +149,7 @@ const KeyValueGroup = HttpApiGroup.make("keyvalue").add(
   HttpApiEndpoint.post("compareAndSwap", "/v1/kv/cas", {
     payload: KeyValue.Swap,
     success: KeyValue.Written,
-    error: [compareFailed, ...ofWrites, ...ofCalls],
+    error: [Problems.compareFailed, ...Problems.ofWrites, ...Problems.ofCalls],
   }).annotateMerge(described(
     "Compare and swap",
     "Writes a value if the key meets one expectation: `exists`, `value` or `modRevision`.",
@@ -170,7 +157,7 @@ const KeyValueGroup = HttpApiGroup.make("keyvalue").add(
   HttpApiEndpoint.post("transact", "/v1/kv/txn", {
     payload: KeyValue.Transaction,
     success: KeyValue.Transacted,
-    error: [...ofWrites, ...ofCalls],
+    error: [...Problems.ofWrites, ...Problems.ofCalls],
   }).annotateMerge(described(
     "Run a transaction",
     "Checks conditions on keys. Then makes all writes of `then` or all of `else`, in one revision.",
@@ -179,7 +166,7 @@ const KeyValueGroup = HttpApiGroup.make("keyvalue").add(
     query: { key: Schema.optional(Schema.String), ...KeyValue.Keys.fields, revision: Schema.optional(Schema.Natural) },
     headers: { "last-event-id": Schema.optional(EventId) },
     success: HttpApiSchema.StreamSse({ events: KeyEvent }),
-    error: ofCluster,
+    error: Problems.ofCluster,
   }).annotateMerge(described(
     "Watch keys",
     "Streams the changes of a key or a range, each exactly once. The stream starts at `revision`, after `Last-Event-ID`, or now. " +
@@ -189,19 +176,19 @@ const KeyValueGroup = HttpApiGroup.make("keyvalue").add(
   HttpApiEndpoint.post("grant", "/v1/leases", {
     payload: Schema.Struct({ timeToLiveMs: Schema.Int }),
     success: KeyValue.Granted,
-    error: [limitExceeded, ...ofCalls],
+    error: [Problems.limitExceeded, ...Problems.ofCalls],
   }).annotateMerge(
     described("Grant a lease", "Grants a lease. Keys that are written with it are deleted when it ends."),
   ),
   HttpApiEndpoint.post("keepAlive", "/v1/leases/:lease/keepalive", {
     params: lease,
     success: KeyValue.Granted,
-    error: [leaseNotFound, ...ofCalls],
+    error: [Problems.leaseNotFound, ...Problems.ofCalls],
   }).annotateMerge(described("Keep a lease alive", "Restarts the time of a lease.")),
   HttpApiEndpoint.delete("revoke", "/v1/leases/:lease", {
     params: lease,
     success: KeyValue.Written,
-    error: [leaseNotFound, ...ofCalls],
+    error: [Problems.leaseNotFound, ...Problems.ofCalls],
   }).annotateMerge(described("Revoke a lease", "Ends a lease, and deletes its keys.")),
 ).annotateMerge(OpenApi.annotations({ title: "Keys and values" }))
 
@@ -209,12 +196,11 @@ const KeyValueGroup = HttpApiGroup.make("keyvalue").add(
 // The endpoints for the members and the protocol of the cluster.
 
 const MembersGroup = HttpApiGroup.make("members").add(
-  HttpApiEndpoint.get("list", "/v1/members", { success: Reconfiguration.Roster, error: ofCluster }).annotateMerge(
-    described(
+  HttpApiEndpoint.get("list", "/v1/members", { success: Reconfiguration.Roster, error: Problems.ofCluster })
+    .annotateMerge(described(
       "List the members",
       "Returns the current view of the cluster, and the state of each node: in sync, catching up or away.",
-    ),
-  ),
+    )),
   HttpApiEndpoint.get("status", "/v1/status", { success: ClusterStatus }).annotateMerge(described(
     "Get the status of every node",
     "Returns each node's leader, lag, versions, migrations and warnings, also while the cluster has no leader. " +
@@ -225,7 +211,7 @@ const MembersGroup = HttpApiGroup.make("members").add(
   HttpApiEndpoint.post("change", "/v1/members/changes", {
     payload: Reconfiguration.Change,
     success: Reconfiguration.Progress,
-    error: [changeRefused, ...ofChanges],
+    error: [Problems.changeRefused, ...Problems.ofChanges],
   }).annotateMerge(OpenApi.annotations({
     summary: "Change the members or the protocol",
     description: "Takes the next step towards a change. Repeat the request until `isDone` is true, also after a 503: " +
@@ -237,8 +223,8 @@ const MembersGroup = HttpApiGroup.make("members").add(
 // The operator's endpoints for the rows of any service.
 
 const params = { table: Schema.String }
-const reading = { params, error: [...ofRows, ...ofCluster] }
-const changing = { params, error: [...ofRows, ...ofCalls] }
+const reading = { params, error: [...Problems.ofRows, ...Problems.ofCluster] }
+const changing = { params, error: [...Problems.ofRows, ...Problems.ofCalls] }
 
 const TablesGroup = HttpApiGroup.make("tables").add(
   HttpApiEndpoint.get("all", Rows.root, { success: Rows.Tables, error: reading.error })

@@ -24,22 +24,7 @@ import {
   Procedures,
   uncommitted,
 } from "./model.ts"
-import {
-  checkGrant,
-  checkPut,
-  checkWrites,
-  dropLease,
-  empty,
-  entryOf,
-  grant,
-  holds,
-  leaseOf,
-  put,
-  range,
-  remove,
-  Store,
-  write,
-} from "./store.ts"
+import * as Store from "./store.ts"
 
 /** The revision of a call's writes. */
 const revisionFor = ({ index, pendingCalls }: ReplicatedService.Call): number =>
@@ -67,79 +52,79 @@ const revisionOf = (changes: ReadonlyArray<Change>, call: ReplicatedService.Call
  * })
  * ```
  */
-export const KeyValue: ReplicatedService.ReplicatedService<Procedures, Store, Change> = ReplicatedService.make(
+export const KeyValue: ReplicatedService.ReplicatedService<Procedures, Store.Store, Change> = ReplicatedService.make(
   "KeyValue",
   {
     rpcs: Procedures,
-    state: Store,
-    initial: empty,
+    state: Store.Store,
+    initial: Store.empty,
     changes: Change,
     topics: (change) => [keyOf(change)],
     handlers: {
       *Get(store, { key }) {
-        return [store, entryOf(store, key) ?? null]
+        return [store, Store.entryOf(store, key) ?? null]
       },
 
       *Range(store, asked, { index }) {
         yield* check(entriesOfRange, asked.limit ?? entriesOfRange.most)
-        return [store, range(store, asked, index - 1)]
+        return [store, Store.range(store, asked, index - 1)]
       },
 
       *Put(store, value, call) {
-        yield* checkPut(store, value, call)
-        const [next, changes] = put(store, value, revisionFor(call))
+        yield* Store.checkPut(store, value, call)
+        const [next, changes] = Store.put(store, value, revisionFor(call))
         return [next, { revision: revisionFor(call) }, changes]
       },
 
       *Delete(store, { key }, call) {
-        const [next, changes] = remove(store, key)
+        const [next, changes] = Store.remove(store, key)
         return [next, { revision: revisionOf(changes, call), deleted: changes.length > 0 }, changes]
       },
 
       *CompareAndSwap(store, { expected, ...value }, call) {
         const { key } = value
-        yield* checkPut(store, value, call)
-        if (!holds(store, { key, ...expected })) {
-          return yield* new CompareFailed({ key, found: entryOf(store, key) ?? null })
+        yield* Store.checkPut(store, value, call)
+        if (!Store.holds(store, { key, ...expected })) {
+          return yield* new CompareFailed({ key, found: Store.entryOf(store, key) ?? null })
         }
-        const [next, changes] = put(store, value, revisionFor(call))
+        const [next, changes] = Store.put(store, value, revisionFor(call))
         return [next, { revision: revisionFor(call) }, changes]
       },
 
       *Transact(store, { conditions, else: otherwise = [], then }, call) {
         yield* check(partsOfTransaction, conditions.length)
-        for (const branch of [then, otherwise]) yield* checkWrites(store, branch, call)
-        const succeeded = conditions.every((condition) => holds(store, condition))
-        const found = succeeded ? [] : conditions.map(({ key }) => entryOf(store, key) ?? null)
+        for (const branch of [then, otherwise]) yield* Store.checkWrites(store, branch, call)
+        const succeeded = conditions.every((condition) => Store.holds(store, condition))
+        const found = succeeded ? [] : conditions.map(({ key }) => Store.entryOf(store, key) ?? null)
         yield* check(lengthOfFound, found.reduce((length, entry) => length + (entry?.value.length ?? 0), 0))
-        const [next, changes] = write(store, succeeded ? then : otherwise, revisionFor(call))
+        const [next, changes] = Store.write(store, succeeded ? then : otherwise, revisionFor(call))
         return [next, { revision: revisionOf(changes, call), succeeded, found }, changes]
       },
 
       *Grant(store, { timeToLiveMs }, call) {
         yield* check(timeToLive, timeToLiveMs)
-        yield* checkGrant(store, call)
+        yield* Store.checkGrant(store, call)
         const lease = yield* freshId
-        return [grant(store, lease, timeToLiveMs, yield* Clock.currentTimeMillis), { lease, timeToLiveMs }]
+        return [Store.grant(store, lease, timeToLiveMs, yield* Clock.currentTimeMillis), { lease, timeToLiveMs }]
       },
 
       *KeepAlive(store, { lease }) {
-        const found = leaseOf(store, lease)
+        const found = Store.leaseOf(store, lease)
         if (found === undefined) return yield* new LeaseNotFound({ lease })
         const leases = keepAlive(store.leases, lease, yield* Clock.currentTimeMillis)
         return [{ ...store, leases }, { lease, timeToLiveMs: found.timeToLiveMs }]
       },
 
       *Revoke(store, { lease }, call) {
-        const found = leaseOf(store, lease)
+        const found = Store.leaseOf(store, lease)
         if (found === undefined) return yield* new LeaseNotFound({ lease })
-        const [next, changes] = dropLease(store, found)
+        const [next, changes] = Store.dropLease(store, found)
         return [next, { revision: revisionOf(changes, call) }, changes]
       },
     },
     onDue: {
       *leases(store, lease) {
-        return dropLease(store, lease)
+        return Store.dropLease(store, lease)
       },
     },
     deadlines: {
@@ -147,7 +132,7 @@ export const KeyValue: ReplicatedService.ReplicatedService<Procedures, Store, Ch
       next: ({ leases }) => Table.nextDueMs(leases),
       *onDue(store) {
         const lease = Option.getOrUndefined(Table.first(store.leases, { index: "due" }))
-        return dropLease(store, lease ?? violated("a lease is due, but the store has none"))
+        return Store.dropLease(store, lease ?? violated("a lease is due, but the store has none"))
       },
     },
     stamp: {
