@@ -7,6 +7,7 @@
 import { Effect, Schedule, Stream } from "effect"
 import { knobs } from "../../internal/knobs.ts"
 import { messageOf } from "../../internal/messageOf.ts"
+import { longRest, rest } from "../../internal/time/rest.ts"
 import { ownerOf } from "../../model/Partition.ts"
 import type { Transfer } from "../../replicated/machine/partitions/Transfer.ts"
 import { cut } from "../../replicated/machine/snapshot/json.ts"
@@ -96,6 +97,8 @@ export const sweep = Effect.fnUntraced(function* (duty: Duty, split: Split) {
   while (true) {
     const [page, isDone] = yield* nextPage(transfer)
     if (isDone && page.changes.length === 0) return yield* own.Finish({ epoch })
-    yield* own.Sweep({ epoch, text: JSON.stringify(page) })
+    if (page.changes.length > 0) yield* own.Sweep({ epoch, text: JSON.stringify(page) })
+    // A single node decides without a look at its sockets.
+    yield* page.changes.length > 0 ? longRest : rest
   }
 }, Effect.scoped)
