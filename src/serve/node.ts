@@ -34,11 +34,10 @@ import { Members, type MembersService } from "./membership/Members.ts"
 import type { Ports } from "./network/contract.ts"
 import { OwnRoutes } from "./network/routes.ts"
 import { reconnectMs, ServerNetwork } from "./network/ServerNetwork.ts"
-import * as PartitionLeader from "./partitions/leader.ts"
 import * as PeerStatus from "./peerStatus.ts"
 import type { Protocols } from "./protocols.ts"
 import { ServerDisk } from "./ServerDisk.ts"
-import { NodeServices, type Services, withPartitions } from "./services.ts"
+import { hasActors, NodeServices, type Services } from "./services.ts"
 import { selfOf } from "./settings/load.ts"
 import type { Settings } from "./settings/settings.ts"
 import { Version } from "./version.ts"
@@ -164,6 +163,14 @@ export const RouterModule: Context.Reference<Effect.Effect<Router>> = Context.Re
   { defaultValue: () => lazy<Router>(() => import("./ownRouter.ts" satisfies string)) },
 )
 
+type Partitions = typeof import("./partitions/node.ts")
+
+/** Loads the code of partitions, in the same way. */
+export const PartitionsModule: Context.Reference<Effect.Effect<Partitions>> = Context.Reference(
+  "@synod/synod/serve/PartitionsModule",
+  { defaultValue: () => lazy<Partitions>(() => import("./partitions/node.ts" satisfies string)) },
+)
+
 /** The author's routes. */
 export const routesOf = (options: Options, deferred: DeferredClient) =>
   (options.routes ?? options.openRoutes) === undefined
@@ -194,12 +201,13 @@ export const layer = (options: Options, fixed?: LogProtocol) =>
       : Log.layer(settings, protocols, spans, reach)
     const listed = yield* Clusters.listedIn(settings, ports)
     const deferred = yield* makeDeferredClient
-    const all = isFixed ? options.services : withPartitions(options.services)
+    const partitions = !isFixed && hasActors(options.services) ? yield* Effect.flatten(PartitionsModule) : undefined
+    const all = partitions ? [...options.services, partitions.PartitionsServer] : options.services
     const services = yield* buildMiddleware(settings.node, all, deferred)
     const routes = yield* routesOf(options, deferred)
     return singletonsOf(options).pipe(
       Layer.provide(clients),
-      Layer.provide(Layer.effectDiscard(PartitionLeader.run(services))),
+      Layer.provide(Layer.effectDiscard(partitions?.run(services) ?? Effect.void)),
       Layer.provide([Layer.succeed(OwnRoutes, routes), Layer.succeed(NodeServices, options.services)]),
       Layer.provide(deferred.connect),
       Layer.provideMerge(clientOf(settings, reach, isFixed)),

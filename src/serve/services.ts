@@ -10,7 +10,6 @@ import { Election } from "../services/election/mod.ts"
 import { ProcessGroups } from "../services/groups/service.ts"
 import { KeyValue } from "../services/keyvalue/mod.ts"
 import { LockServer } from "../services/lock/mod.ts"
-import { PartitionsServer } from "../services/partitions/service.ts"
 import { services as ofStores } from "../services/stores/services.ts"
 
 /** Services that a node runs. */
@@ -37,10 +36,6 @@ export const including = (own: Services): Services => [
 
 /** Whether a program with these services can have partitions. */
 export const hasActors = (services: Services): boolean => services.some(placementOf)
-
-/** With the service that says what a partition owns, if there are actors. It has no routes. */
-export const withPartitions = (services: Services): Services =>
-  hasActors(services) ? [...services, PartitionsServer] : services
 
 /** What is wrong with a program's list of services, and the cure. Deno and Node run a program without a type check. */
 export const problemWithServices = (services: ReadonlyArray<unknown>): string | undefined => {

@@ -38,8 +38,9 @@ import type { Reach } from "../../serve/membership/lookUp.ts"
 import { NodeIdentity } from "../../serve/membership/Members.ts"
 import { Server, ServerDisk, ServerNetwork } from "../../serve/mod.ts"
 import { OwnRoutes } from "../../serve/network/routes.ts"
-import { RouterModule } from "../../serve/node.ts"
+import { PartitionsModule, RouterModule } from "../../serve/node.ts"
 import * as OwnRouter from "../../serve/ownRouter.ts"
+import * as Partitions from "../../serve/partitions/node.ts"
 import type { ServerDiskService } from "../../serve/ServerDisk.ts"
 import type { Settings } from "../../serve/settings/settings.ts"
 import { type Contents, Storage, StorageError, type StorageService } from "../../storage/mod.ts"
@@ -251,6 +252,7 @@ const serve = Effect.fnUntraced(
       Context.add(ServerNetwork, { portsOf, keysOf }),
       Context.add(ByzantineModule, Effect.succeed(ByzantineNode)),
       Context.add(RouterModule, Effect.succeed(OwnRouter)),
+      Context.add(PartitionsModule, Effect.succeed(Partitions)),
       Context.add(MaxMemoryBytes, maxBytes),
       Context.merge(references),
     )

@@ -1,0 +1,7 @@
+/**
+ * What only a node with actors loads: the service that says what its partition owns, and its tasks.
+ *
+ * @module
+ */
+export { PartitionsServer } from "../../services/partitions/service.ts"
+export { run } from "./leader.ts"
