@@ -119,15 +119,15 @@ const notesInState = Effect.fnUntraced(function* (state: string, { flags }: Node
   return err
 })
 
-scenario("a partition that a restore has replaced stops serving when its nodes come back", function* () {
+scenario("a partition that a restore has replaced takes no write when its nodes come back", function* () {
   const [[zero, one], set] = [yield* startTwo, newPath()]
   yield* Effect.andThen(succeed("backup", set, ...zero.flags), one.stop)
   const next = yield* restore(set, 1)
   expect((yield* resume([zero, next], "--accept-loss")).code).toBe(0)
   const old = yield* one.startAgain([purses()])
+  expect((yield* Effect.flip(old(fourth).Add({ amount: 1 }))).message).toContain("stop its nodes for good")
   expect(yield* notesInState("replaced", one)).toContain("stop its nodes for good")
   const row = JSON.stringify({ actor: fourth, balance: 1 })
-  expect((yield* Effect.flip(old(fourth).Add({ amount: 1 }))).message).toContain("stop its nodes for good")
   expect((yield* synod("rows", "put", "Purse.actors", row, ...one.flags)).err).toContain("stop its nodes for good")
   expect((yield* resume([zero, one], "--accept-loss")).err).toContain("stop its nodes for good")
   yield* zero.purse(fourth).Add({ amount: 5 })

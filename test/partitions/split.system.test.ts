@@ -4,9 +4,13 @@ import { Array as Arr, Clock, Effect, Fiber, Schedule, Schema, Stream } from "ef
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, Live, Migration, ReplicatedClient, Transaction } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
+import { vi } from "vitest"
+import { Transfer } from "../../src/replicated/machine/partitions/Transfer.ts"
 import { TableInfo } from "../../src/replicated/wire/rows.ts"
+import type { Services } from "../../src/serve/services.ts"
 import { Partitions } from "../../src/services/partitions/contract.ts"
-import { beginSplit } from "../../src/services/partitions/operator.ts"
+import { contractOf } from "../../src/services/partitions/letters.ts"
+import { beginSplit, clientOf } from "../../src/services/partitions/operator.ts"
 import {
   Account,
   accounts,
@@ -47,8 +51,10 @@ const freeze = Effect.fnUntraced(function* (key: string) {
   return Effect.andThen(Fiber.join(transaction), Fiber.join(splitting))
 })
 
-const deployAll = (...services: Parameters<TestCluster["Service"]["deploy"]>[0]) =>
-  Effect.forEach([0, 1], (number) => at(number, Effect.flatMap(TestCluster, ({ deploy }) => deploy(services))))
+const deployAt = (number: number, ...services: Services) =>
+  at(number, Effect.flatMap(TestCluster, ({ deploy }) => deploy(services)))
+
+const deployAll = (...services: Services) => Effect.forEach([0, 1], (number) => deployAt(number, ...services))
 
 inCluster("rows, timers, jobs and idempotency keys go along, and the old partition drops them", function* () {
   const [account, keys] = [yield* Account.client, [...keysIn(0, 128, 700), ...keysIn(128, 256, 900)]]
@@ -166,6 +172,69 @@ for (const [change, partitionKey] of Object.entries(changes)) {
     expect([yield* account.Balance(), yield* account.Heard()]).toEqual([5, ["timer"]])
   }, { partitions: 2 })
 }
+
+/** All versions have the same source of their partition key. */
+const withHelper = (homeOf: (key: string) => string) =>
+  accounts(Actor.make("Account", { key: Schema.String, rpcs, partitionKey: (key) => homeOf(key) }))
+
+const [unchanged, movingOne] = [withHelper((key) => key), withHelper((key) => key === fourth ? first : key)]
+
+inCluster("a partition refuses a version whose helper would bring it an actor that another one has", function* () {
+  const account = yield* Account.client
+  // The actor is on the last page of keys.
+  yield* Effect.forEach(keysIn(128, 256, 600), (key) => account(key).Add({ amount: 5 }), { concurrency: 100 })
+  const last = keysIn(128, 256, 600).sort().at(-1)!
+  yield* deployAt(0, withHelper((key) => key === last ? first : key))
+  const { message } = yield* Effect.flip(account(first).Tell({ to: last, text: "hello" }))
+  expect(message).toContain(`would not find the actor "${last}" in partition 1`)
+  yield* deployAt(0, unchanged)
+  expect([yield* account(last).Balance(), yield* stored]).toEqual([5, 0])
+}, { partitions: 2, services: [unchanged] })
+
+inCluster("a node that starts while a partition is down serves after a while, and checks that one later", function* () {
+  const account = yield* Account.client
+  yield* Effect.andThen(account(fourth).Add({ amount: 5 }), at(1, crashAll))
+  yield* deployAt(0, movingOne)
+  expect((yield* Effect.flip(account(first).Balance())).message).toContain("is checking the partitionKey")
+  expect(yield* Effect.delay(account(first).Add({ amount: 1 }), "1 minute")).toBe(1)
+  yield* Effect.andThen(at(1, restartAll), Effect.sleep("15 seconds"))
+  expect((yield* Effect.flip(account(first).Balance())).message).toContain("would not find the actor")
+}, { partitions: 2, services: [unchanged] })
+
+inCluster("a second copy of an actor does not keep the earlier version from serving", function* () {
+  const account = yield* Account.client
+  yield* Effect.andThen(account(fourth).Add({ amount: 5 }), at(1, crashAll))
+  yield* Effect.andThen(deployAt(0, movingOne), Effect.sleep("70 seconds"))
+  yield* account(first).Tell({ to: fourth, text: "hello" })
+  yield* Effect.andThen(at(1, restartAll), deployAt(0, unchanged))
+  expect([yield* account(fourth).Balance(), yield* stored]).toEqual([5, 1])
+}, { partitions: 2, services: [unchanged] })
+
+inCluster("a sweep removes nothing under a version that takes a staying actor for a moved one", function* () {
+  const account = yield* Account.client
+  const done = yield* freeze(fourth)
+  // It is younger than the samples.
+  yield* account(first).Add({ amount: 5 })
+  const { next } = Transfer.prototype
+  const held = vi.spyOn(Transfer.prototype, "next").mockImplementation(function (this: Transfer) {
+    if (this["kind"] === "remove") throw new Error("held up")
+    return next.call(this)
+  })
+  const ending = yield* Effect.forkChild(done)
+  yield* Effect.andThen(reaches("sweeping"), deployAt(0, withHelper((key) => key === first ? third : key))).pipe(
+    Effect.ensuring(Effect.sync(() => held.mockRestore())),
+  )
+  expect((yield* Effect.delay(report, "5 seconds")).problem).toContain("would remove actors that have not moved")
+  yield* Effect.andThen(deployAt(0, unchanged), Fiber.join(ending))
+  expect([yield* account(first).Balance(), yield* account(fourth).Balance(), yield* stored]).toEqual([5, 100, 1])
+}, { services: [unchanged] })
+
+inCluster("a partition takes no letters from a cluster that is not in its directory", function* () {
+  const client = yield* Effect.provideServiceEffect(contractOf("Account").client, ReplicatedClient, clientOf(0))
+  const send = (id: string) => client["~letters.Accept"]({ sender: { from: 128, id }, letters: [] })
+  expect(yield* send((yield* report).directory[1]!.id)).toEqual([])
+  expect((yield* Effect.flip(send("replaced"))).message).toContain("another cluster")
+}, { partitions: 2 })
 
 inCluster("a type that is deployed after a split spreads over the partitions, and migrates in each", function* () {
   const Note = Actor.make("Note", {

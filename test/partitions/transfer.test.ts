@@ -3,6 +3,7 @@ import { expect, it, onTestFinished } from "vitest"
 import { Effect, Random, Schema } from "effect"
 import { Actor, ReplicatedService } from "@synod/synod"
 import { RpcGroup } from "effect/rpc"
+import { usesHelpers } from "../../src/actors/placement.ts"
 import { knobs } from "../../src/internal/knobs.ts"
 import { bucketOf } from "../../src/model/Partition.ts"
 import { reachOf } from "../../src/replicated/machine/InnerCalls.ts"
@@ -201,4 +202,28 @@ it("a hold ends by itself, but a restored partition remembers which backup it is
   expect([{}, { restoration: { source: "file", index: 9 } }].map(holdAfter)).toMatchObject([{ value: null }, {
     value: "monday",
   }])
+})
+
+it("a partition key counts as using helpers unless it names nothing but its parameter", () => {
+  const plain = [
+    "k=>k",
+    "({ team })=>team",
+    "({team:t,id:i})=>`${t}/${i%16}`",
+    '(k)=>k.split("/")[0]',
+    '()=>"all"',
+    "partitionKey(k) { return Math.floor(k / 1e3); }",
+  ]
+  const others = [
+    "k=>f(k)",
+    "(k)=>k%SHARDS",
+    "({team:t})=>team(t)",
+    "({t=x})=>t",
+    "(k)=>[...all,k]",
+    "(k)=>`'${x}'`",
+    "k=>$(k)",
+    "k=>é",
+    "f(k){return this.x}",
+    "function () { [native code] }",
+  ]
+  expect([...plain, ...others].filter(usesHelpers)).toEqual(others)
 })

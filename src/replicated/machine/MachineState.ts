@@ -3,7 +3,8 @@
  *
  * @module
  */
-import type { Context } from "effect"
+import { Context } from "effect"
+import type { Stored } from "../../model/table/Rows.ts"
 import type * as messages from "../wire/messages.ts"
 import * as Partitions from "../wire/partitions.ts"
 import type { Head, Restoration } from "./Batch.ts"
@@ -15,11 +16,13 @@ import { InnerCalls } from "./InnerCalls.ts"
 import { type Limits, standard } from "./limits.ts"
 import type { Obstacle } from "./Obstacle.ts"
 import { procedureOfOperator } from "./operator/procedures.ts"
-import { Ownership } from "./partitions/Ownership.ts"
+import { Ownership, type Unchecked } from "./partitions/Ownership.ts"
+import { StoredData } from "./partitions/Placement.ts"
 import type { Compiled, Procedure } from "./Procedure.ts"
 import { ServiceInstance, type ServiceResult, type Surroundings } from "./ServiceInstance.ts"
 import { Sessions } from "./Sessions.ts"
 import type { State } from "./State.ts"
+import { StoredState } from "./StoredState.ts"
 import type { Timestamp } from "./Timestamp.ts"
 import type { TransactionRecords } from "./transactions/Transactions.ts"
 import type { ClientWrite } from "./WriteSet.ts"
@@ -53,6 +56,8 @@ export abstract class MachineState implements Timestamp {
   protected readonly inner: InnerCalls
   /** The service that says what this partition owns, if the node runs it. */
   protected readonly partitions: ServiceInstance | undefined
+  /** Only a running replica has any. An evaluator keeps those that it began with. */
+  unchecked: Unchecked = new Map()
   private knownOwnership: Ownership | undefined
 
   constructor(states: Iterable<readonly [Compiled, State]>, surroundings: Surroundings) {
@@ -71,9 +76,11 @@ export abstract class MachineState implements Timestamp {
     if (this.partitions === undefined) return undefined
     const { knownOwnership: known, partitions: { value }, restoration, surroundings: { partition = 0 } } = this
     const restoreIndex = restoration === undefined ? 0 : restoration.index
-    if (known !== undefined && known.state === value && known.restoreIndex === restoreIndex) return known
+    if (known?.unchecked === this.unchecked && known.state === value && known.restoreIndex === restoreIndex) {
+      return known
+    }
     // That is the Schema of the service.
-    return this.knownOwnership = new Ownership(value as Partitions.State, restoreIndex, partition)
+    return this.knownOwnership = new Ownership(value as Partitions.State, restoreIndex, partition, this.unchecked)
   }
 
   /** The latest restore from a backup, if there was one. */
@@ -133,9 +140,15 @@ export abstract class MachineState implements Timestamp {
   ): messages.Exit {
     this.surroundings.obstacles.met = undefined
     this.context.partition = this.ownership?.own
-    this.context.setForRead(timestamp, seed, this.ordinal, provided)
+    const given = service === this.partitions ? Context.make(StoredData, (name) => this.storedOf(name)) : provided
+    this.context.setForRead(timestamp, seed, this.ordinal, given)
     const frame = this.inner.frameOf(service, true, this.context, this.limits, isolation)
     return service.call(name, procedure, payload, () => payload, frame, (exit) => exit)
+  }
+
+  private storedOf(service: string): Stored | undefined {
+    const state = this.services.get(service)?.state
+    return state instanceof StoredState ? state.stored : undefined
   }
 
   /** Takes what handlers have done. */
@@ -143,6 +156,7 @@ export abstract class MachineState implements Timestamp {
 
   /** Goes on from another state, without changing that. */
   protected continueFrom(other: MachineState): void {
+    this.unchecked = other.unchecked
     this.nowMs = other.nowMs
     this.dateMs = other.dateMs
     this.batches = other.batches

@@ -6,9 +6,10 @@
 import { Effect, Queue, type Scope, Stream } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import type { Range } from "../../model/Partition.ts"
-import type { Ownership } from "../machine/partitions/Ownership.ts"
+import { type Ownership, untilChecked } from "../machine/partitions/Ownership.ts"
 import { Transfer } from "../machine/partitions/Transfer.ts"
 import type { InstalledState } from "../machine/InstalledState.ts"
+import type { Compiled } from "../machine/Procedure.ts"
 import type { WriteSet } from "../machine/WriteSet.ts"
 import type { Samples } from "../wire/partitions.ts"
 
@@ -18,12 +19,29 @@ export class LocalPartition {
   private readonly transfers = new Set<Transfer>()
   private readonly listeners = new Set<(ownership: Ownership) => void>()
   private readonly onRangeChange: () => void
+  private readonly onSettled: () => void
   private told: Ownership
 
-  constructor(machine: InstalledState, onRangeChange: () => void) {
+  constructor(machine: InstalledState, onRangeChange: () => void, onSettled: () => void) {
     this.machine = machine
     this.onRangeChange = onRangeChange
+    this.onSettled = onSettled
+    machine.unchecked = new Map(this.services.map((service) => [service.name, untilChecked(service)]))
     this.told = this.ownership
+  }
+
+  get services(): ReadonlyArray<Compiled> {
+    return Array.from(this.machine.services.values(), ({ service }) => service)
+  }
+
+  /** Lets the node serve a service, or with a reason refuses it until the node stops. */
+  settle(service: string, why?: string): void {
+    const unchecked = new Map(this.machine.unchecked)
+    if (why !== undefined) unchecked.set(service, { why, isLasting: true })
+    else if (unchecked.get(service)?.isLasting || !unchecked.delete(service)) return
+    this.machine.unchecked = unchecked
+    this.onSettled()
+    this.observe()
   }
 
   get ownership(): Ownership {
@@ -49,12 +67,12 @@ export class LocalPartition {
 
   /** Whether this program looks for all actors where they are. */
   get fitsProgram(): boolean {
-    return this.machine.services.values().every(({ service }) => !this.ownership.misfitOf(service)?.isLasting)
+    return this.services.every((service) => !this.ownership.misfitOf(service)?.isLasting)
   }
 
   /** Where this program puts some keys of each type of actor. */
   sample(): Samples {
-    return this.machine.services.values().flatMap(({ service: { name, placement } }) => {
+    return this.services.flatMap(({ name, placement }) => {
       if (placement === undefined) return []
       const keys = placement.sampleKeys(this.machine.records.get(name)?.data.stored)
       return [{
@@ -62,7 +80,7 @@ export class LocalPartition {
         source: placement.source,
         keys: keys.map((key) => [key, placement.bucketOfKey(key)] as const),
       }]
-    }).toArray()
+    })
   }
 
   /** Begins a transfer, which follows the log until the scope closes. */

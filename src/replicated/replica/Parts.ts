@@ -183,7 +183,8 @@ export class Parts {
     const readClock = this.readClock = new ReadClock({ ...core, clock, tick })
     this.queries = new Queries({ ...core, momentOf: (service) => readClock.momentOf(service) })
     this.liveQueries = liveQueries
-    this.partition = machine.ownership && new LocalPartition(machine, () => liveQueries.runs.endAll())
+    this.partition = machine.ownership &&
+      new LocalPartition(machine, () => liveQueries.runs.endAll(), () => leader.startOver())
     this.blocked = new BlockedRequests(this.queries, queue, origin)
 
     const isLeader = () => this.isLeader

@@ -76,7 +76,7 @@ export const makeReplica: (
       obstacle: () => rules.obstacleTo(ClusterVersion.withCallers),
       hasOlderMember: () => rules.areUnknown(ClusterVersion.withCallers),
       fitsData: () => parts.compatibility.fitsData && parts.partition?.fitsProgram !== false,
-      isUnconfirmed: () => parts.obstacle !== undefined,
+      isUnconfirmed: () => parts.obstacle !== undefined || parts.partition?.ownership.isChecking === true,
       identity: host?.identity,
       gauges: Gauges.make(core.machine, () => clock.read(), core.onDefect),
       applied: Effect.sync(() => applier.end),

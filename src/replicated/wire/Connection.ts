@@ -40,7 +40,7 @@ export interface ReplicaService {
   readonly hasOlderMember?: (() => boolean) | undefined
   /** False if one of its services cannot work with the stored data until the node gets another program. */
   readonly fitsData?: (() => boolean) | undefined
-  /** Whether it serves nobody, because its peers have not confirmed its results. */
+  /** Whether it serves nobody, because its peers have not confirmed its results, or it still checks its partition. */
   readonly isUnconfirmed?: (() => boolean) | undefined
   /** Sets the gauges of its services, in the caller's registry of metrics. */
   readonly gauges?: Effect.Effect<void> | undefined

@@ -14,6 +14,9 @@ export const service = "~partitions"
 /** The procedure by which a type of actor takes messages from other partitions. */
 export const acceptLetters = "~letters.Accept"
 
+/** The partition that such a call comes from. */
+export const Sender = Schema.Struct({ from: Bucket, id: Schema.String })
+
 /** Whether only partitions and operators may make a request. */
 export const isOfPartitions = (request: { readonly service: string; readonly procedure: string }): boolean =>
   request.service === service ? request.procedure !== "Report" : request.procedure.startsWith("~letters.")
@@ -51,6 +54,9 @@ export const Split = Schema.Struct({
 })
 export type Split = typeof Split.Type
 
+/** At most how many moved actors the source of a split still stores, of each type whose partition key uses helpers. */
+export const Unswept = Schema.optional(Schema.Record(Schema.String, Schema.Natural))
+
 /** A copy, at the partition that receives it. */
 const Incoming = Schema.Struct({
   /** The ids of the two clusters. */
@@ -84,6 +90,7 @@ export const State = Schema.Struct({
   /** When a freeze or a hold ends by itself. */
   untilMs: Schema.NullOr(Schema.Finite),
   incoming: Schema.NullOr(Incoming),
+  unswept: Unswept,
   /** The service's time at the source of its actors. Their time must not go back. */
   notBeforeMs: Schema.Finite,
   /** `Call.restoreIndex` when it last agreed with the other partitions; 0 if it was never restored. */

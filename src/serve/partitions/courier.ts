@@ -5,7 +5,7 @@
  */
 import { Effect, Stream } from "effect"
 import { knobs } from "../../internal/knobs.ts"
-import type { Partition, Range } from "../../model/Partition.ts"
+import { ownerOf, type Partition, type Range } from "../../model/Partition.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { Channel, contractOf } from "../../services/partitions/letters.ts"
 import { clientAt, type Duty } from "./duty.ts"
@@ -14,13 +14,15 @@ import { clientAt, type Duty } from "./duty.ts"
 export const carry = Effect.fnUntraced(
   function* (duty: Duty, { client, live }: ReturnType<typeof contractOf>, to: Partition, range: Range) {
     const [here, there] = [yield* client, yield* clientAt(duty, to, client)]
+    const { directory, from } = duty.local.ownership.state
+    const sender = { from, id: ownerOf(directory, from).id }
     const round = Effect.gen(function* () {
       let dropped = 0
       for (let after: Channel | null = null;;) {
         const letters: Effect.Success<ReturnType<typeof read>> = yield* read(after)
         const last = letters.at(-1)
         if (last === undefined) return dropped
-        dropped += yield* here["~letters.Drop"]({ received: yield* there["~letters.Accept"]({ letters }) })
+        dropped += yield* here["~letters.Drop"]({ received: yield* there["~letters.Accept"]({ sender, letters }) })
         after = { source: last.source, target: last.target }
       }
     })

@@ -1,9 +1,10 @@
 /**
- * What the tasks of a partition's leader share.
+ * What a node's tasks for its partition share.
  *
  * @module
  */
-import { Effect } from "effect"
+import { Cause, Effect } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
 import type { Partition } from "../../model/Partition.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ClientPartitions } from "../../replicated/client/ReplicatedClientService.ts"
@@ -23,3 +24,15 @@ export const clientAt = <A>(
   partition: Partition,
   make: Effect.Effect<A, never, ReplicatedClient>,
 ): Effect.Effect<A> => Effect.provideServiceEffect(make, ReplicatedClient, partitions.at(partition))
+
+/** Repeats an effect until it succeeds, and logs each new reason once. `what` completes "cannot …". */
+export const persist = Effect.fnUntraced(function* <A>(what: string, run: Effect.Effect<A, Error>) {
+  let logged: string | undefined
+  for (;; yield* Effect.sleep("1 second")) {
+    const exit = yield* Effect.exit(run)
+    if (exit._tag === "Success") return exit.value
+    const problem = messageOf(Cause.squash(exit.cause))
+    if (problem !== logged) yield* Effect.logWarning(`this partition cannot ${what}, and keeps trying: ${problem}`)
+    logged = problem
+  }
+})

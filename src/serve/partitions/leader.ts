@@ -4,9 +4,8 @@
  *
  * @module
  */
-import { Cause, Effect, Equal, FiberMap, Option, Stream } from "effect"
+import { Effect, Equal, FiberMap, Option, Stream } from "effect"
 import { violated } from "../../internal/invariant.ts"
-import { messageOf } from "../../internal/messageOf.ts"
 import { merge, ownerOf, type Partition, rangeAt } from "../../model/Partition.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
@@ -21,8 +20,9 @@ import { Members, type MembersService } from "../membership/Members.ts"
 import type { Services } from "../services.ts"
 import { makeHandOver, preferredLeaders } from "./balance.ts"
 import { carry } from "./courier.ts"
-import { clientAt, type Duty } from "./duty.ts"
+import { clientAt, type Duty, persist } from "./duty.ts"
 import { copyAndCut, sweep } from "./split.ts"
+import { checkAtStart } from "./startup.ts"
 
 interface Leading extends Duty {
   readonly members: MembersService
@@ -62,7 +62,7 @@ const trackMembers = Effect.fnUntraced(function* ({ members: { book }, own }: Le
   yield* own.Learn({ directory: [{ ...self, members: contactsOf(book.view), version: self.version + 1 }] })
 })
 
-function* tasksOf(duty: Leading, { own: owned, restoreIndex, state }: Ownership): Generator<Task> {
+function* tasksOf(duty: Leading, { own: owned, restoreIndex, state, isChecking }: Ownership): Generator<Task> {
   const [{ actors, local, members, own }, { directory, from, samples, split }] = [duty, state]
   if (directory.length === 0 || state.isReplaced) return
   const self = ownerOf(directory, from)
@@ -72,7 +72,8 @@ function* tasksOf(duty: Leading, { own: owned, restoreIndex, state }: Ownership)
     const run = own.Undo({ target: split.target.id, problem: "the cluster was restored from a backup" })
     return yield { what: "undo a split", given: [], run }
   }
-  if (split !== null) {
+  // A split goes by this program's partition keys.
+  if (split !== null && !isChecking) {
     const isCut = split.phase === "sweeping"
     const step: Task["run"] = isCut ? sweep(duty, split) : copyAndCut(duty, split)
     const run = Effect.tapError(step, ({ message }) => own.Note({ progress: 0, problem: message }))
@@ -97,28 +98,17 @@ function* tasksOf(duty: Leading, { own: owned, restoreIndex, state }: Ownership)
     yield { what: `reach partition ${number}`, given: [id, self.version], run: stayInformed(duty, other) }
     for (const actor of actors) {
       const what = `pass the messages of ${actor.name} to partition ${number}`
-      // It greets first: a replaced partition must send nothing, because its successor uses the same letter numbers.
-      yield { what, given: [id, range.to], run: Effect.andThen(greet(duty, other), carry(duty, actor, other, range)) }
+      yield { what, given: [id, range.to], run: carry(duty, actor, other, range) }
     }
   }
 }
 
-/** Repeats a task until it succeeds. It logs each new reason once. */
-const persist = Effect.fnUntraced(function* ({ run, what }: Task) {
-  let logged: string | undefined
-  for (;; yield* Effect.sleep("1 second")) {
-    const exit = yield* Effect.exit(run)
-    if (exit._tag === "Success") return yield* Effect.never
-    const problem = messageOf(Cause.squash(exit.cause))
-    if (problem !== logged) yield* Effect.logWarning(`this partition cannot ${what}, and keeps trying: ${problem}`)
-    logged = problem
-  }
-})
-
-/** Tells the node's client of the other partitions. Until then, it takes itself for the first. */
-const inform = ({ local, members, partitions }: Leading): void => {
+/** Tells the node's client of the other partitions, and returns whether there are any. Until then, it takes itself for the first. */
+const inform = ({ local, members, partitions }: Leading): boolean => {
   const { directory, from } = local.ownership.state
-  if (directory.length > 1 && ownerOf(directory, from).id === members.identity().id) partitions.learn(directory, from)
+  const isOneOfMany = directory.length > 1 && ownerOf(directory, from).id === members.identity().id
+  if (isOneOfMany) partitions.learn(directory, from)
+  return isOneOfMany
 }
 
 const lead = Effect.fnUntraced(function* (duty: Leading) {
@@ -129,7 +119,9 @@ const lead = Effect.fnUntraced(function* (duty: Leading) {
       inform(duty)
       const tasks = new Map(tasksOf(duty, ownership).map((task) => [[task.what, ...task.given].join(), task]))
       for (const [key] of [...running]) if (!tasks.has(key)) yield* FiberMap.remove(running, key)
-      for (const [key, task] of tasks) yield* FiberMap.run(running, key, persist(task), { onlyIfMissing: true })
+      for (const [key, { run, what }] of tasks) {
+        yield* FiberMap.run(running, key, Effect.andThen(persist(what, run), Effect.never), { onlyIfMissing: true })
+      }
     }),
   )
 }, Effect.scoped)
@@ -144,6 +136,11 @@ export const run = Effect.fnUntraced(function* (services: Services) {
   const handOver = makeHandOver(members.self.id, partitions.home, log)
   const duty = { local, partitions, own, members, actors, handOver }
   yield* Effect.forkScoped(Stream.runForEach(local.changes, () => Effect.sync(() => inform(duty))))
+  yield* Effect.forkScoped(Effect.gen(function* () {
+    yield* Stream.runHead(Stream.filter(local.changes, ({ own }) => own?.mode === "serving"))
+    while (!inform(duty)) yield* Effect.sleep("100 millis")
+    yield* checkAtStart(duty, members.identity().id)
+  }))
   yield* log.leaderChanges.pipe(
     Stream.map(Option.contains(members.self.id)),
     Stream.changes,

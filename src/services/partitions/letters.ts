@@ -12,7 +12,7 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import { Bucket, Range } from "../../model/Partition.ts"
 import { Internal, ReadOnly } from "../../replicated/machine/annotations.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
-import { acceptLetters } from "../../replicated/wire/partitions.ts"
+import { acceptLetters, Sender } from "../../replicated/wire/partitions.ts"
 
 export const Channel = Schema.Struct({ source: Bucket, target: Bucket })
 export type Channel = typeof Channel.Type
@@ -40,7 +40,10 @@ export const Procedures = RpcGroup.make(
     success: Schema.Array(Letter),
   }).annotate(ReadOnly, true),
   // Takes each letter that is the next of its channel, and returns the counters of the channels that end here.
-  Rpc.make(acceptLetters, { payload: { letters: Schema.Array(Letter) }, success: Schema.Array(Counter) }),
+  Rpc.make(acceptLetters, {
+    payload: { sender: Sender, letters: Schema.Array(Letter) },
+    success: Schema.Array(Counter),
+  }),
   // Drops the letters that those counters cover, and returns how many they were.
   Rpc.make("~letters.Drop", { payload: { received: Schema.Array(Counter) }, success: Schema.Natural }),
   // After a restore: this partition's ends of the channels that lead to a range of buckets, and their repair.

@@ -38,7 +38,11 @@ type Met = Effect.Success<ReturnType<typeof meet>>
 
 const checkRanges = Effect.fnUntraced(function* (all: ReadonlyArray<Met>) {
   for (const [end, start] of Arr.zip([0, ...all.map(({ to }) => to)], [...all.map(({ from }) => from), buckets])) {
-    if (end < start) return yield* refuse(`the buckets ${end} to ${start - 1} have no owner: name every partition`)
+    if (end < start) {
+      return yield* refuse(
+        `the buckets ${end} to ${start - 1} have no owner: name every partition, with spaces between them`,
+      )
+    }
     if (end > start) {
       return yield* refuse(
         `bucket ${start} has two owners: name each partition once, and use no backup from before a split`,

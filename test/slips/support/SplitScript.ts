@@ -50,7 +50,12 @@ class Side {
 
   /** Whether it answers a courier, who then drops these letters. */
   accepts(letters: ReadonlyArray<Letter>): boolean {
-    return exitOf(this.ask("Account", { letters }, { procedure: acceptLetters, isLocal: true }))?._tag === "Success"
+    return exitOf(
+      this.ask("Account", { sender: { from: 255, id: "a third partition" }, letters }, {
+        procedure: acceptLetters,
+        isLocal: true,
+      }),
+    )?._tag === "Success"
   }
 
   private ask(name: string, payload: Schema.Json, rest: Partial<Call> = {}) {

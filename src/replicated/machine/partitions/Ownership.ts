@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Schema } from "effect"
+import { Schema } from "effect"
 import { contains, ownerOf, rangeAt } from "../../../model/Partition.ts"
 import * as Wire from "../../wire/partitions.ts"
 import type { Obstacle } from "../Obstacle.ts"
@@ -34,6 +34,11 @@ export const outlineOf = (source = ""): string => {
   return Array.from(source.matchAll(tokens), ([, , text, other]) => text ?? other ?? []).flat().join(" ")
 }
 
+/** Refuses a version. `harm` completes "so it …". */
+export const anotherKey = (service: string, harm: string): string =>
+  `this version gives "${service}" another partitionKey, so it ${harm}. That cannot change after a split. The data is kept: ` +
+  "go back to the earlier partitionKey"
+
 /** Why this version of a service would look for its actors in other partitions than theirs; `undefined` if it would not. */
 export const misplacementOf = ({ name, placement }: Compiled, samples: Wire.Samples): string | undefined => {
   const sampled = samples.find(({ service }) => service === name)
@@ -41,28 +46,45 @@ export const misplacementOf = ({ name, placement }: Compiled, samples: Wire.Samp
   const isSame = outlineOf(sampled.source) === outlineOf(placement?.source) &&
     sampled.keys.every(([key, bucket]) => placement?.bucketOfKey(key) === bucket)
   if (isSame) return undefined
-  return `this version gives "${name}" another partitionKey, so it might not find its actors. That cannot change after a ` +
-    `split. The data is kept: go back to the earlier partitionKey, which was ${sampled.source ?? "left out"}`
+  return `${anotherKey(name, "might not find its actors")}, which was ${sampled.source ?? "left out"}`
 }
+
+/** The services that have not passed this node's checks at its start, so far or for good. */
+export type Unchecked = ReadonlyMap<string, Obstacle>
+
+/** What keeps a node from serving until those checks have ended. */
+export const untilChecked = ({ name, placement }: Compiled): Obstacle =>
+  placement?.usesHelpers
+    ? pause(`this node is checking the partitionKey of "${name}" against all partitions`)
+    : pause("this node is asking the other partitions for news")
+
+const hasSender = Schema.is(Schema.Struct({ sender: Wire.Sender }))
 
 /** What a partition owns, in one state of its log. */
 export class Ownership {
   readonly state: Wire.State
   readonly restoreIndex: number
+  readonly unchecked: Unchecked
   /** `undefined` if it is the only partition. */
   readonly own: OwnPartition | undefined
   private readonly misfits = new Map<Compiled, Obstacle | undefined>()
 
   /** `setting` is the number that the node's settings give its partition. */
-  constructor(state: Wire.State, restoreIndex: number, setting: number) {
+  constructor(state: Wire.State, restoreIndex: number, setting: number, unchecked: Unchecked) {
     const { directory, from, split } = this.state = state
     this.restoreIndex = restoreIndex
+    this.unchecked = unchecked
     const number = state.number ?? setting
     if (number === 0 && directory.length <= 1) return
     const present = state.isReplaced ? "replaced" : "serving"
     const mode = directory.length === 0 ? "spare" : restoreIndex === state.restoreIndex ? present : "restored"
     const range = mode === "spare" ? { from, to: from } : rangeAt(directory, from)
     this.own = { number, ...range, mode, isSweeping: split?.phase === "sweeping" }
+  }
+
+  /** Whether this node's checks at its start still hold up a service. */
+  get isChecking(): boolean {
+    return this.own?.mode === "serving" && this.unchecked.values().some(({ isLasting }) => !isLasting)
   }
 
   /** Whether a service must do no work by itself: no due rows, no migrations. */
@@ -87,27 +109,30 @@ export class Ownership {
     return bucket === undefined || bucket >= split.target.from ? frozen : undefined
   }
 
-  /** Why this program cannot place the actors of a service. */
+  /** Why this node cannot tell which requests of a service are its own. */
   misfitOf(service: Compiled): Obstacle | undefined {
     const { misfits, own, state: { samples } } = this
     if (own === undefined || misfits.has(service)) return misfits.get(service)
     const why = misplacementOf(service, samples)
     const isNew = service.placement !== undefined && samples.every((sampled) => sampled.service !== service.name)
-    const misfit = why !== undefined ? { why, isLasting: true } : isNew ? unsampled : undefined
+    const misfit = why !== undefined ? { why, isLasting: true } : isNew ? unsampled : this.unchecked.get(service.name)
     misfits.set(service, misfit)
     return misfit
   }
 
   warningsOf(services: ReadonlyArray<Compiled>): ReadonlyArray<string> {
     if (this.own?.mode === "replaced") return [`this partition ${Wire.whyIdle.replaced}`]
-    return services.map((service) => this.misfitOf(service)).flatMap((misfit) => misfit?.isLasting ? [misfit.why] : [])
+    return services.flatMap((service) => {
+      const misfit = this.misfitOf(service)
+      return misfit && (misfit.isLasting || (this.isChecking && service.placement?.usesHelpers)) ? [misfit.why] : []
+    })
   }
 
   private refusalOf(
     own: OwnPartition,
     service: Compiled,
     bucket: number | undefined,
-    { isLocal = false, procedure = "" }: Asked,
+    { isLocal = false, payload, procedure = "" }: Asked,
   ): Obstacle | undefined {
     const { mode, number } = own
     if (mode === "spare") return pause(`partition ${number} ${Wire.whyIdle.spare}`)
@@ -118,9 +143,17 @@ export class Ownership {
     const misfit = this.misfitOf(service)
     if (misfit !== undefined) return misfit
     if (bucket !== undefined) return contains(own, bucket) ? undefined : this.moved(service, bucket)
-    if (isLocal) return undefined
+    if (isLocal) {
+      return procedure === Wire.acceptLetters && hasSender(payload) ? this.refusalOfSender(payload.sender) : undefined
+    }
     if (service.placement === undefined) return own.from === 0 ? undefined : this.moved(service, null)
     return { why: `"${service.name}" spans several partitions, and this request would reach only one`, isLasting: true }
+  }
+
+  /** The successor of a replaced partition uses the same numbers for other letters. */
+  private refusalOfSender({ from, id }: typeof Wire.Sender.Type): Obstacle | undefined {
+    const isOther = this.state.directory.some((known) => known.from === from && known.id !== id)
+    return isOther ? { why: "another cluster is the partition that sends these messages", isLasting: true } : undefined
   }
 
   private moved({ name: service }: Compiled, bucket: number | null): Obstacle {

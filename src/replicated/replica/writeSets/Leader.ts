@@ -219,7 +219,8 @@ export class Leader {
     this.proposeNext(this.evaluator = machine.fork({ isDeploying, overrunOf: (run) => quarantine.defectOf(run) }))
   }
 
-  private startOver(): void {
+  /** Goes on with a new evaluator, once nothing is under way. */
+  startOver(): void {
     this.evaluator = undefined
     this.with.queue.wake()
   }
