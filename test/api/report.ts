@@ -1,8 +1,9 @@
 /** The report of the public interface: how it is made, where it is kept, and what breaks it. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { gunzipSync, gzipSync } from "node:zlib"
+import { Config, Record } from "effect"
 import { synod } from "../../src/cli/command.ts"
-import { settings } from "../../src/serve/settings/settings.ts"
+import { type Setting, settings } from "../../src/serve/settings/settings.ts"
 import { isSource } from "../tidiness/rule.ts"
 import { readTree } from "../tidiness/tree.ts"
 import { commandsOf } from "./commands.ts"
@@ -14,6 +15,10 @@ import { metricsOf } from "./metrics.ts"
 import { routesOf } from "./routes.ts"
 import { settingsOf } from "./settings.ts"
 import { breaksOfTypes } from "./types.ts"
+
+const namedSettings = Record.map(settings, ({ config }: Setting<unknown>, name) => ({
+  config: Config.nested(config, name),
+}))
 
 const ofFacts = ["commands", "settings", "routes", "metrics"] as const
 
@@ -27,7 +32,7 @@ export const derive = async (): Promise<Report> => {
   return {
     ...declarationsOf(emit(".")),
     commands: textOf(commandsOf(synod)),
-    settings: textOf(settingsOf(settings)),
+    settings: textOf(settingsOf(namedSettings)),
     routes: textOf(await routesOf(source)),
     metrics: textOf(metricsOf(source)),
   }

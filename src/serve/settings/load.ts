@@ -4,7 +4,7 @@
  * @module
  */
 import { isUtf8 } from "node:buffer"
-import { ConfigProvider, Effect, FileSystem, Record, Redacted, Result, Schema, Struct } from "effect"
+import { Config, ConfigProvider, Effect, FileSystem, Record, Redacted, Result, Schema, Struct } from "effect"
 import * as Toml from "effect/encoding/Toml"
 import { problemOf } from "../../internal/files.ts"
 import { isOneTypoApart, meantBy } from "../../internal/options.ts"
@@ -226,53 +226,13 @@ export const parse: (values: Given) => Effect.Effect<Settings, InvalidSetting> =
     const fault = faultIn(given)
     if (fault !== undefined) return yield* fault
     const read = <Name extends keyof Settings>(name: Name): Effect.Effect<Settings[Name], InvalidSetting> =>
-      Effect.mapError(settings[name].config.parse(provider), ({ cause }) => {
+      Effect.mapError(Config.nested(settings[name].config, name).parse(provider), ({ cause }) => {
         const odd = oddCharacterIn(String(given[name]))
         const hint = odd === undefined ? "" : `; it contains ${odd}: type it again without that character`
         return invalid(name, cause.message.replace(/\n\s+at .*/s, "") + hint)
       })
-    return yield* Effect.all({
-      node: read("node"),
-      members: read("members"),
-      join: read("join"),
-      secret: read("secret"),
-      privateKey: read("privateKey"),
-      publicKeys: read("publicKeys"),
-      allowedClients: read("allowedClients"),
-      cluster: read("cluster"),
-      directory: read("directory"),
-      disk: read("disk"),
-      protocol: read("protocol"),
-      variants: read("variants"),
-      viewService: read("viewService"),
-      serves: read("serves"),
-      partition: read("partition"),
-      clusters: read("clusters"),
-      clusterTokens: read("clusterTokens"),
-      clusterAuthorities: read("clusterAuthorities"),
-      listen: read("listen"),
-      heartbeat: read("heartbeat"),
-      electionTimeoutMin: read("electionTimeoutMin"),
-      electionTimeoutMax: read("electionTimeoutMax"),
-      lease: read("lease"),
-      leaseClockDrift: read("leaseClockDrift"),
-      snapshotBytes: read("snapshotBytes"),
-      quota: read("quota"),
-      peerCertificate: read("peerCertificate"),
-      peerKey: read("peerKey"),
-      peerAuthority: read("peerAuthority"),
-      peerCertificateName: read("peerCertificateName"),
-      clientCertificate: read("clientCertificate"),
-      clientKey: read("clientKey"),
-      clientAuthority: read("clientAuthority"),
-      tls: read("tls"),
-      token: read("token"),
-      operatorToken: read("operatorToken"),
-      allowOrigin: read("allowOrigin"),
-      trustedProxies: read("trustedProxies"),
-      log: read("log"),
-      traceDirectory: read("traceDirectory"),
-    })
+    // `read` gives each name the type of its own value, which `Record.map` cannot express.
+    return (yield* Effect.all(Record.map(settings, (_, name) => read(name)))) as Settings
   },
 )
 

@@ -16,6 +16,7 @@ export interface Setting<out A> {
   readonly metavar: string
   /** The default, in words; "" if the setting is required. */
   readonly otherwise: string
+  /** Reads the value, once it is nested under the setting's name. */
   readonly config: Config.Config<A>
 }
 
@@ -63,275 +64,188 @@ export interface Settings {
   readonly traceDirectory: Option.Option<string>
 }
 
-type Description<A> = readonly [what: string, metavar: string, config: Config.Config<A>]
+type Value<A> = Omit<Setting<A>, "what">
 
-const required = <A>(...[what, metavar, config]: Description<A>): Setting<A> => ({
-  what,
+const setting = <A>(what: string, value: Value<A>): Setting<A> => ({ what, ...value })
+
+const required = <A>(metavar: string, schema: Schema.Codec<A, unknown>): Value<A> => ({
   metavar,
   otherwise: "",
-  config,
+  config: Config.schema(schema),
 })
 
-const optional = <A>(otherwise: string, ...[what, metavar, config]: Description<A>): Setting<Option.Option<A>> => ({
-  what,
-  metavar,
-  otherwise,
-  config: Config.option(config),
-})
-
-const otherwise = <A>(value: A, inWords: string, ...[what, metavar, config]: Description<A>): Setting<A> => ({
-  what,
+const optional = <A>(metavar: string, schema: Schema.Codec<A, unknown>, inWords = "none"): Value<Option.Option<A>> => ({
   metavar,
   otherwise: inWords,
-  config: Config.withDefault(config, value),
+  config: Config.option(Config.schema(schema)),
 })
+
+const withDefault = <A>(metavar: string, schema: Schema.Codec<A, unknown>, value: A, inWords?: string): Value<A> => ({
+  metavar,
+  otherwise: inWords ?? `${value}`,
+  config: Config.withDefault(Config.schema(schema), value),
+})
+
+const duration = (inWords: `${number} ${Duration.Unit}`): Value<Duration.Duration> =>
+  withDefault("DURATION", DurationInWords, Duration.fromInputUnsafe(inWords), inWords)
+
+/** Shows a setting as required. It has a default only for when another one replaces it. */
+const asRequired = ""
+
+const Text = Schema.NonEmptyString
+const Secret = Schema.Redacted(Schema.String)
 
 /** The protocol of a node, a disk or a peer that names none. */
 export const defaultProtocol = "multi-paxos"
 
-/** The default quota of the key-value store, in UTF-16 units. */
-export const defaultQuota: number = 8 * 2 ** 30
-
-/** The default under PBFT, which keeps all data in memory. It must not change: a backup replaces a primary that has another quota. */
+/**
+ * The default quota under PBFT, which keeps all data in memory. It must not change: a backup replaces a primary that has
+ * another quota.
+ */
 export const quotaWithKeys = "512Mi"
-
-const pem = (name: string) => Config.NonEmptyString(name)
 
 /** Every setting, in the order in which they are shown. */
 export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Name]> } = {
-  node: required("This node's name, one of the members", "NAME", Config.schema(NodeId, "node")),
-  members: required(
+  node: setting("This node's name, one of the members", required("NAME", NodeId)),
+  members: setting(
     "Every node, including this one: NAME=HOST:PEER-PORT:CLIENT-PORT, separated by commas. Not needed with join",
-    "MEMBERS",
-    Config.withDefault(Config.schema(Members, "members"), []),
+    withDefault("MEMBERS", Members, [], asRequired),
   ),
-  join: otherwise(
-    [],
-    "none",
+  join: setting(
     "Running nodes to ask for the members and this node's own ports: HOST:CLIENT-PORT, separated by commas. Creates the disk if needed",
-    "ADDRESSES",
-    Config.schema(ClientPorts, "join"),
+    withDefault("ADDRESSES", ClientPorts, [], "none"),
   ),
-  secret: required(
+  secret: setting(
     "The secret by which nodes recognise each other: the same on every node, and known to nobody else. Not needed with privateKey",
-    "SECRET",
-    Config.withDefault(Config.Redacted("secret"), Redacted.make("")),
+    withDefault("SECRET", Secret, Redacted.make(""), asRequired),
   ),
-  privateKey: optional(
-    "none",
+  privateKey: setting(
     "This node's own key from synod keys, for a protocol that tolerates lies, such as pbft. It replaces the secret",
-    "FILE",
-    Config.NonEmptyString("privateKey"),
+    optional("FILE", Text),
   ),
-  publicKeys: optional(
-    "none",
+  publicKeys: setting(
     "The public keys of all members for such a protocol: the file keys.json from synod keys",
-    "FILE",
-    Config.NonEmptyString("publicKeys"),
+    optional("FILE", Text),
   ),
-  allowedClients: optional(
-    "every client with the token, and so every node",
+  allowedClients: setting(
     "The public keys of the only clients that may call, for such a protocol. Then a faulty node cannot act as a client",
-    "FILE",
-    Config.NonEmptyString("allowedClients"),
+    optional("FILE", Text, "every client with the token, and so every node"),
   ),
-  cluster: otherwise(
-    "synod",
-    "synod",
+  cluster: setting(
     "The cluster's name. Nodes refuse those of a cluster with another name",
-    "NAME",
-    Config.NonEmptyString("cluster"),
+    withDefault("NAME", Text, "synod"),
   ),
-  directory: required(
-    "Where this node keeps its disk. Each node needs a directory of its own",
-    "PATH",
-    Config.NonEmptyString("directory"),
-  ),
-  disk: otherwise(
-    "existing",
-    "existing",
+  directory: setting("Where this node keeps its disk. Each node needs a directory of its own", required("PATH", Text)),
+  disk: setting(
     "new for a node that has never run, existing for one that restarts, replaced for one that lost its disk: it votes again once it has recovered from the others",
-    "KIND",
-    Config.Literals(["new", "existing", "replaced"], "disk"),
+    withDefault("KIND", Schema.Literals(["new", "existing", "replaced"]), "existing"),
   ),
-  protocol: otherwise(
-    defaultProtocol,
-    defaultProtocol,
+  protocol: setting(
     "The protocol with which a new cluster starts, such as raft or one of your own. The same on every node. Change it later with synod protocol",
-    "NAME",
-    Config.NonEmptyString("protocol"),
+    withDefault("NAME", Text, defaultProtocol),
   ),
-  variants: otherwise(
-    "needed",
-    "needed",
+  variants: setting(
     "needed; or all, to load the ready-made variants such as chain although protocol names none, so that the cluster can change to them",
-    "KIND",
-    Config.Literals(["needed", "all"], "variants"),
+    withDefault("KIND", Schema.Literals(["needed", "all"]), "needed"),
   ),
-  viewService: otherwise(
-    [],
-    "none: the members decide",
+  viewService: setting(
     "The nodes of another cluster that decides who is primary and backup: HOST:CLIENT-PORT, separated by commas. It must take this node's token",
-    "ADDRESSES",
-    Config.schema(ClientPorts, "viewService"),
+    withDefault("ADDRESSES", ClientPorts, [], "none: the members decide"),
   ),
-  serves: otherwise(
-    "services",
-    "services",
+  serves: setting(
     "services; or views, to run the view service for other clusters in place of the program's own services, routes and singletons",
-    "KIND",
-    Config.Literals(["services", "views"], "serves"),
+    withDefault("KIND", Schema.Literals(["services", "views"]), "services"),
   ),
-  partition: otherwise(
-    0,
-    "0",
+  partition: setting(
     "The number of this cluster among the partitions. With any other than 0, it serves nobody until synod partitions split gives it actors",
-    "NUMBER",
-    Config.schema(Schema.Natural, "partition"),
+    withDefault("NUMBER", Schema.Natural, 0),
   ),
-  clusters: optional(
-    "none",
+  clusters: setting(
     "The other clusters that share transactions with this one, each by its name or id: CLUSTER=HOST:CLIENT-PORT,…, separated by semicolons",
-    "CLUSTERS",
-    Config.NonEmptyString("clusters"),
+    optional("CLUSTERS", Text),
   ),
-  clusterTokens: optional(
-    "none is shown, not even this node's own",
+  clusterTokens: setting(
     "The tokens that those clusters require: CLUSTER=TOKEN, separated by semicolons",
-    "TOKENS",
-    Config.Redacted("clusterTokens"),
+    optional("TOKENS", Secret, "none is shown, not even this node's own"),
   ),
-  clusterAuthorities: optional(
-    "clientAuthority",
+  clusterAuthorities: setting(
     "The authorities that sign their certificates for clients, in PEM: CLUSTER=FILE, separated by semicolons",
-    "FILES",
-    pem("clusterAuthorities"),
+    optional("FILES", Text, "clientAuthority"),
   ),
-  listen: otherwise(
-    "127.0.0.1",
-    "127.0.0.1",
-    "The address to listen on, for peers and clients",
-    "HOST",
-    Config.schema(ListenHost, "listen"),
-  ),
-  heartbeat: otherwise(
-    Duration.millis(100),
-    "100 millis",
-    "How often a leader sends a heartbeat to the others",
-    "DURATION",
-    Config.schema(DurationInWords, "heartbeat"),
-  ),
-  electionTimeoutMin: otherwise(
-    Duration.millis(500),
-    "500 millis",
+  listen: setting("The address to listen on, for peers and clients", withDefault("HOST", ListenHost, "127.0.0.1")),
+  heartbeat: setting("How often a leader sends a heartbeat to the others", duration("100 millis")),
+  electionTimeoutMin: setting(
     "The shortest time that a follower waits for its leader before it stands for election: several heartbeats",
-    "DURATION",
-    Config.schema(DurationInWords, "electionTimeoutMin"),
+    duration("500 millis"),
   ),
-  electionTimeoutMax: otherwise(
-    Duration.seconds(1),
-    "1 second",
-    "The longest time that a follower waits",
-    "DURATION",
-    Config.schema(DurationInWords, "electionTimeoutMax"),
-  ),
-  lease: optional(
-    "none: a majority confirms each read, and no clock is trusted",
+  electionTimeoutMax: setting("The longest time that a follower waits", duration("1 second")),
+  lease: setting(
     "How long a leader that a majority has confirmed answers reads without asking again; at most electionTimeoutMin. Set it on all of the nodes",
-    "DURATION",
-    Config.schema(DurationInWords, "lease"),
+    optional("DURATION", DurationInWords, "none: a majority confirms each read, and no clock is trusted"),
   ),
-  leaseClockDrift: otherwise(
-    0.01,
-    "0.01",
+  leaseClockDrift: setting(
     "With a lease, reads are correct only while the nodes' monotonic clocks differ in speed by at most this fraction",
-    "FRACTION",
-    Config.Finite("leaseClockDrift"),
+    withDefault("FRACTION", Schema.Finite, 0.01),
   ),
-  snapshotBytes: otherwise(
-    64 * 1024 * 1024,
-    "67108864",
+  snapshotBytes: setting(
     "How many characters of log to keep before a snapshot replaces them; more if the snapshot is larger",
-    "BYTES",
-    Config.schema(Amount, "snapshotBytes"),
+    withDefault("BYTES", Amount, 64 * 1024 * 1024),
   ),
-  quota: otherwise(
-    defaultQuota,
-    `8Gi, or ${quotaWithKeys} with privateKey`,
+  quota: setting(
     "How many characters the key-value store may hold. The leader's quota applies, so give all nodes the same",
-    "CHARACTERS",
-    Config.schema(Amount, "quota"),
+    withDefault("CHARACTERS", Amount, 8 * 2 ** 30, `8Gi, or ${quotaWithKeys} with privateKey`),
   ),
-  peerCertificate: optional(
-    "no TLS",
+  peerCertificate: setting(
     "This node's certificate for its peers, in PEM. Turns on TLS between nodes",
-    "FILE",
-    pem("peerCertificate"),
+    optional("FILE", Text, "no TLS"),
   ),
-  peerKey: optional("no TLS", "The private key of that certificate, in PEM", "FILE", pem("peerKey")),
-  peerAuthority: optional(
-    "no TLS",
+  peerKey: setting("The private key of that certificate, in PEM", optional("FILE", Text, "no TLS")),
+  peerAuthority: setting(
     "The authorities that sign the peers' certificates, in PEM. Every peer must show a certificate",
-    "FILE",
-    pem("peerAuthority"),
+    optional("FILE", Text, "no TLS"),
   ),
-  peerCertificateName: optional(
-    "any certificate of the authorities is accepted for any node",
+  peerCertificateName: setting(
     "The name that each node's certificate must be for: {host} stands for its host among the members, {node} for its name",
-    "NAME",
-    Config.NonEmptyString("peerCertificateName"),
+    optional("NAME", Text, "any certificate of the authorities is accepted for any node"),
   ),
-  clientCertificate: optional(
-    "no TLS",
+  clientCertificate: setting(
     "This node's certificate for clients, in PEM. Turns on TLS for them",
-    "FILE",
-    pem("clientCertificate"),
+    optional("FILE", Text, "no TLS"),
   ),
-  clientKey: optional("no TLS", "The private key of that certificate, in PEM", "FILE", pem("clientKey")),
-  clientAuthority: optional(
-    "those that this machine trusts",
+  clientKey: setting("The private key of that certificate, in PEM", optional("FILE", Text, "no TLS")),
+  clientAuthority: setting(
     "The authorities that sign the nodes' certificates for clients, in PEM: nodes are clients of each other",
-    "FILE",
-    pem("clientAuthority"),
+    optional("FILE", Text, "those that this machine trusts"),
   ),
-  tls: otherwise(
-    "required",
-    "required, where there are certificates",
+  tls: setting(
     "required; or optional, while a cluster turns TLS on or off node by node: then this node also talks without TLS",
-    "KIND",
-    Config.Literals(["required", "optional"], "tls"),
+    withDefault(
+      "KIND",
+      Schema.Literals(["required", "optional"]),
+      "required",
+      "required, where there are certificates",
+    ),
   ),
-  token: optional("any client is served", "The token that clients must show", "TOKEN", Config.Redacted("token")),
-  operatorToken: optional(
-    "every client may do that",
+  token: setting("The token that clients must show", optional("TOKEN", Secret, "any client is served")),
+  operatorToken: setting(
     "The only token that may back up, reach rows, end transactions, and change members and protocol. It also allows all that token does",
-    "TOKEN",
-    Config.Redacted("operatorToken"),
+    optional("TOKEN", Secret, "every client may do that"),
   ),
-  allowOrigin: optional(
-    "none",
+  allowOrigin: setting(
     "The origins of web pages that may use this node from a browser, separated by commas",
-    "ORIGINS",
-    Config.NonEmptyString("allowOrigin"),
+    optional("ORIGINS", Text),
   ),
-  trustedProxies: optional(
-    "none",
+  trustedProxies: setting(
     "The proxies whose header X-Forwarded-For names the client: IP addresses or ranges such as 10.0.0.0/24, separated by commas",
-    "ADDRESSES",
-    Config.NonEmptyString("trustedProxies"),
+    optional("ADDRESSES", Text),
   ),
-  log: otherwise(
-    "text",
-    "text",
+  log: setting(
     "The format of log lines: text or json",
-    "FORMAT",
-    Config.Literals(["text", "json"], "log"),
+    withDefault("FORMAT", Schema.Literals(["text", "json"]), "text"),
   ),
-  traceDirectory: optional(
-    "none",
+  traceDirectory: setting(
     "A directory for a trace of everything that this node does, for synod trace. Use it for a few minutes only",
-    "PATH",
-    Config.NonEmptyString("traceDirectory"),
+    optional("PATH", Text),
   ),
 }
 
