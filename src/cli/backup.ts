@@ -43,6 +43,7 @@ import { magic, path, snapshotPath } from "../serve/backup/format.ts"
 import { Reader, startsLikeBackup, type Summary } from "../serve/backup/Reader.ts"
 import { type ClusterAccess, readAuthority } from "./cluster.ts"
 import { atPartition } from "./deployment.ts"
+import { type CommandFailed, failure } from "./failure.ts"
 import { print, printError, showProgress } from "./output.ts"
 import type { Pipe } from "./pipes.ts"
 
@@ -96,7 +97,7 @@ const ask = Effect.fnUntraced(
         ...Option.isSome(authority) ? secured({ authority: authority.value }) : {},
       }
       const request = (isSecure ? https : http).get(url, options, (response) => resume(Effect.succeed(response)))
-      request.on("error", (failure) => resume(broken(failure)))
+      request.on("error", (cause) => resume(broken(cause)))
     })
   },
   Effect.retry({ times: maxBalancerRetries }),
@@ -260,16 +261,9 @@ export const replace = <A, E, R>(
 // ---------------------------------------------------------------------------------------------------------------------
 // Choosing a node, and copying its backup.
 
-/** No node gave a backup. */
-export class NotBackedUp extends Schema.TaggedError<NotBackedUp>()("NotBackedUp", {
-  /** `undefined` for a pipe. */
-  file: Schema.UndefinedOr(Schema.String),
-  problem: Schema.String,
-}) {
-  override get message(): string {
-    return `no backup was made${this.file === undefined ? "" : `, and "${this.file}" is unchanged`}: ${this.problem}`
-  }
-}
+/** No node gave a backup for this file or pipe. */
+export const notBackedUp = (target: string | Pipe, problem: string): CommandFailed =>
+  failure(`no backup was made${typeof target === "string" ? `, and "${target}" is unchanged` : ""}: ${problem}`)
 
 /** A node that may give a backup. */
 export interface Source {
@@ -370,7 +364,7 @@ export const copyTo = Effect.fnUntraced(function* (target: string | Pipe, source
   if (!(outcome instanceof NoBackup)) return yield* Effect.as(target.sync, outcome)
   if (!hasBegun) return yield* outcome
   const problem = `node ${node} gave only a part: ${outcome.problem}. Discard the output, and back up again`
-  return yield* new NotBackedUp({ file: undefined, problem })
+  return yield* notBackedUp(target, problem)
 })
 
 const warnOfDifferences = (status: Status) =>
@@ -383,7 +377,6 @@ export const cure = "Try again when synod status shows a leader. If it never doe
 /** Asks one node after the other, and all of them again while the timeout lasts. */
 export const copyFromAny = Effect.fnUntraced(
   function* (target: string | Pipe, access: Access, options: DownloadOptions) {
-    const file = typeof target === "string" ? target : undefined
     const clock = yield* Clock.Clock
     const deadlineMs = monotonicMs(clock) + Duration.toMillis(access.timeout)
     const said = new Set<string>()
@@ -394,7 +387,7 @@ export const copyFromAny = Effect.fnUntraced(
         const outcome = yield* Effect.catchTag(copyTo(target, source, options), "NoBackup", Effect.succeed)
         if (!(outcome instanceof NoBackup)) return yield* Effect.as(warnOfDifferences(source.status), outcome)
         const { problem, status } = outcome
-        if (status === 403) return yield* new NotBackedUp({ file, problem })
+        if (status === 403) return yield* notBackedUp(target, problem)
         failures.push(outcome)
         const line = `node ${source.status.node} gave no backup: ${problem}`
         if (!said.has(line)) yield* printError(line)
@@ -404,11 +397,9 @@ export const copyFromAny = Effect.fnUntraced(
         const problem = sources.some(({ url }) => prefixOf(url) !== "")
           ? "correct the proxy (docs/proxies.md), or give a node's own address"
           : "upgrade the nodes, or copy a stopped one (docs/backup.md)"
-        return yield* new NotBackedUp({ file, problem })
+        return yield* notBackedUp(target, problem)
       }
-      if (monotonicMs(clock) >= deadlineMs) {
-        return yield* new NotBackedUp({ file, problem: `no node gave one. ${cure}` })
-      }
+      if (monotonicMs(clock) >= deadlineMs) return yield* notBackedUp(target, `no node gave one. ${cure}`)
       yield* Effect.sleep("250 millis")
     }
   },

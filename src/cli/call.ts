@@ -9,6 +9,7 @@ import type { Procedure } from "../replicated/client/calls.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import * as ClusterVersion from "../replicated/machine/ClusterVersion.ts"
 import { saysItWrites } from "../replicated/wire/wording.ts"
+import { failure } from "./failure.ts"
 import { print, printError } from "./output.ts"
 
 /** A leader of an older version would ignore the key, and carry the call out again. */
@@ -16,7 +17,7 @@ const checkTakesKeys = Effect.gen(function* () {
   const nodes = yield* (yield* ReplicatedClient).status
   const old = nodes.find(({ status }) => Result.isSuccess(status) && status.success.rules < ClusterVersion.withCallers)
   if (old === undefined) return
-  return yield* Effect.fail(new Error(`${old.address} is too old for --idempotency-key: upgrade every node first`))
+  return yield* failure(`${old.address} is too old for --idempotency-key: upgrade every node first`)
 })
 
 /** The exit code for a typed error. Any other failure has 1. */
@@ -31,10 +32,10 @@ export const call = Effect.fnUntraced(function* (asked: Procedure) {
     Effect.map(({ exit }) => exit),
     Effect.catchTag("Rejected", (error) => saysItWrites(error.problem) ? client.call(asked) : Effect.fail(error)),
     // A Schema reports its faults on several lines.
-    Effect.catchTag("Rejected", ({ message }) => Effect.fail(new Error(message.replace(/\n\s*/g, " ")))),
+    Effect.catchTag("Rejected", ({ message }) => failure(message.replace(/\n\s*/g, " "))),
   )
   const name = `${asked.service}.${asked.procedure}`
-  if (exit._tag === "Died") return yield* Effect.fail(new Error(`${name} died at the replicas: ${exit.defect}`))
+  if (exit._tag === "Died") return yield* failure(`${name} died at the replicas: ${exit.defect}`)
   const json = exit._tag === "Success" ? exit.value : exit.error
   if (exit._tag === "Failure") yield* printError(`${name} failed with this error:`)
   yield* print(json, escapeLines(JSON.stringify(json, undefined, 2)))

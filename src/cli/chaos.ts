@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Console, Effect, FileSystem, Option, Random, Schema } from "effect"
+import { Console, Effect, FileSystem, Option, Random } from "effect"
 import { counted } from "../internal/counted.ts"
 import { escapeLines } from "../internal/escape.ts"
 import { hasFixedMembers, maxLiars, toleratesByzantine } from "../protocols/Claims.ts"
@@ -15,9 +15,10 @@ import { namesOf } from "../testing/chaos/Addresses.ts"
 import { format, type Options as Chaos, run, serviceNames } from "../testing/chaos/Chaos.ts"
 import { scenarioNamed } from "./chaosService.ts"
 import { Extensions } from "./Extensions.ts"
+import { failure } from "./failure.ts"
 import * as Keys from "./keys.ts"
 import { maxChaosNodes } from "./limits.ts"
-import { type ClusterFlags, clusterOf, logNamed, NotDeployable } from "./logs.ts"
+import { type ClusterFlags, clusterOf, logNamed } from "./logs.ts"
 import { Json, print } from "./output.ts"
 import * as Self from "./self.ts"
 import { isOwnService } from "./subjects.ts"
@@ -40,32 +41,16 @@ export interface Options extends Pick<Chaos, "partitions" | "seconds">, ClusterF
   readonly keepData: Option.Option<string>
 }
 
-/** The directory for the data is not empty. */
-export class NotEmpty extends Schema.TaggedError<NotEmpty>()("NotEmpty", { directory: Schema.String }) {
-  override get message(): string {
-    return `the directory "${this.directory}" is not empty; choose an empty one, or one that does not exist yet`
-  }
-}
-
-/** The run had violations. */
-export class WentWrong extends Schema.TaggedError<WentWrong>()("WentWrong", {
-  seed: Schema.Int,
-  directory: Schema.String,
-  violations: Schema.Array(Schema.String),
-}) {
-  override get message(): string {
-    return `seed ${this.seed} had ${counted(this.violations.length, "violation")}. ` +
-      `The schedule, the clients' histories, and the nodes' logs and disks are in ${this.directory}`
-  }
-}
-
 /** The directory to use. A temporary one is removed when the scope closes, unless it should stay. */
 const directoryFor = Effect.fnUntraced(function* (keepData: Options["keepData"], stays: () => boolean) {
   const files = yield* FileSystem.FileSystem
   if (Option.isSome(keepData)) {
     const directory = keepData.value
     yield* files.makeDirectory(directory, { recursive: true, mode: 0o700 })
-    return (yield* files.readDirectory(directory)).length > 0 ? yield* new NotEmpty({ directory }) : directory
+    if ((yield* files.readDirectory(directory)).length === 0) return directory
+    return yield* failure(
+      `the directory "${directory}" is not empty; choose an empty one, or one that does not exist yet`,
+    )
   }
   return yield* Effect.acquireRelease(
     files.makeTempDirectory({ prefix: "synod-chaos-" }),
@@ -131,9 +116,7 @@ const serviceNamed = Effect.fnUntraced(function* (name: string, liars: number) {
   const readyMade = serviceNames.find((known) => known === name)
   if (readyMade !== undefined && !isOwnService(name, program)) return readyMade
   if (liars > 0 && Object.keys({ ...program.singletons }).length > 0) {
-    return yield* new NotDeployable({
-      problem: "a liar would run your singletons on the data of a test; pass --liars 0",
-    })
+    return yield* failure("a liar would run your singletons on the data of a test; pass --liars 0")
   }
   return yield* scenarioNamed(name)
 })
@@ -151,7 +134,7 @@ export const chaos = Effect.fnUntraced(function* (options: Options) {
   const liars = Option.getOrElse(options.liars, () => toleratesByzantine(claims) ? maxLiars(nodes) : 0)
   const service = yield* serviceNamed(options.service, liars)
   const problem = problemWith(options, service, claims, nodes, liars)
-  if (problem !== undefined) return yield* new NotDeployable({ problem })
+  if (problem !== undefined) return yield* failure(problem)
   const console = yield* Console.Console
   const json = yield* Json
   const seed = Option.isSome(given) ? given.value : yield* Random.nextIntBetween(0, 2 ** 31)
@@ -189,7 +172,7 @@ export const chaos = Effect.fnUntraced(function* (options: Options) {
     print: say,
   })
   yield* print(report, format(report))
-  const { violations } = report
-  stays = violations.length > 0
-  if (stays) return yield* new WentWrong({ seed, directory, violations })
+  stays = report.violations.length > 0
+  const evidence = `The schedule, the clients' histories, and the nodes' logs and disks are in ${directory}`
+  if (stays) return yield* failure(`seed ${seed} had ${counted(report.violations.length, "violation")}. ${evidence}`)
 }, Effect.scoped)

@@ -17,7 +17,7 @@ import { serviceNames } from "../testing/chaos/Chaos.ts"
 import { checking, scenarioOf } from "../testing/chaos/ServiceLoad.ts"
 import { bankName } from "../testing/chaos/workloads.ts"
 import { Extensions } from "./Extensions.ts"
-import { NotDeployable } from "./logs.ts"
+import { failure } from "./failure.ts"
 import { serve } from "./serve.ts"
 import { problemWithInvariants, subjectName } from "./subjects.ts"
 
@@ -26,16 +26,14 @@ const find = Effect.fnUntraced(function* (name: string) {
   const program = yield* Extensions
   const { invariants = [], services, subjects } = program
   const problem = problemWithInvariants(program)
-  if (problem !== undefined) return yield* new NotDeployable({ problem })
+  if (problem !== undefined) return yield* failure(problem)
   const ofServices = services.map((service) => ofService(service))
   const all = [...subjects, ...ofServices.filter((one) => !subjects.some(({ name }) => name === one.name))]
     .filter(({ protocol, tested }) => tested !== undefined && protocol === undefined)
   const subject = all.find((one) => one.name === subjectName(name, all))
   if (subject?.tested === undefined) {
     const known = new Set([...all.map(({ name }) => name), ...serviceNames])
-    return yield* new NotDeployable({
-      problem: `--service: chaos has no clients for "${name}"; choose one of ${[...known].join(", ")}`,
-    })
+    return yield* failure(`--service: chaos has no clients for "${name}"; choose one of ${[...known].join(", ")}`)
   }
   const { invariants: own, service, workload } = subject.tested
   const obstacle = "such code would act on the outside with the data of a test"

@@ -4,13 +4,14 @@
  * @module
  */
 import process from "node:process"
-import { Config, Duration, Effect, type FileSystem, Layer, Option, type Redacted, Schema } from "effect"
+import { Config, Duration, Effect, type FileSystem, Layer, Option, type Redacted } from "effect"
 import { problemOf } from "../internal/files.ts"
 import { readText } from "../internal/text.ts"
 import { withoutSecrets } from "../replicated/client/inClear.ts"
 import * as WebSocketClient from "../replicated/client/mod.ts"
 import type { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { type InvalidKeyFile, pemOf, readPrivate, readPublic } from "../serve/settings/keyFiles.ts"
+import { type CommandFailed, failure } from "./failure.ts"
 
 /** The addresses of a cluster, and how to connect to it. */
 export interface ClusterAccess {
@@ -62,24 +63,15 @@ export const ofOwnNodes: Config.Config<ClusterAccess> = Config.map(
   }),
 )
 
-/** The file of the trusted authorities cannot be read. */
-export class NoAuthority extends Schema.TaggedError<NoAuthority>()("NoAuthority", {
-  file: Schema.String,
-  problem: Schema.String,
-}) {
-  override get message(): string {
-    return `the file of --authority (SYNOD_AUTHORITY), ${this.file}, cannot be read: ${this.problem}`
-  }
-}
-
 /** The trusted authorities as PEM text, if a file was given. */
 export const readAuthority = (
   given: ClusterAccess["authority"],
-): Effect.Effect<Option.Option<string>, NoAuthority, FileSystem.FileSystem> =>
+): Effect.Effect<Option.Option<string>, CommandFailed, FileSystem.FileSystem> =>
   Effect.transposeOption(Option.map(given, (file) =>
     Effect.mapBoth(readText(file), {
       onSuccess: ({ text }) => text,
-      onFailure: (error) => new NoAuthority({ file, problem: problemOf(error) }),
+      onFailure: (error) =>
+        failure(`the file of --authority (SYNOD_AUTHORITY), ${file}, cannot be read: ${problemOf(error)}`),
     })))
 
 /** Makes a URL of an address. It must have a port, or the port of the web would be used. */
@@ -93,7 +85,7 @@ const urlOf = (address: string, scheme: string): Effect.Effect<string, WebSocket
 /** A client of the cluster. */
 export const layer = (
   { authority, cluster, keys: file, nodes: given, signingKey, timeout, token }: ClusterAccess,
-): Layer.Layer<ReplicatedClient, WebSocketClient.InvalidUrls | NoAuthority | InvalidKeyFile, FileSystem.FileSystem> =>
+): Layer.Layer<ReplicatedClient, WebSocketClient.InvalidUrls | CommandFailed | InvalidKeyFile, FileSystem.FileSystem> =>
   Layer.unwrap(Effect.gen(function* () {
     // A `Config` takes an empty variable for a missing one, and the client would then believe a single node.
     if (Option.isNone(file) && process.env.SYNOD_KEYS === "") {

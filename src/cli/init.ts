@@ -6,7 +6,7 @@
 import { basename, join, posix, relative, resolve } from "node:path"
 import { fileURLToPath } from "node:url"
 import { gzipSync } from "node:zlib"
-import { Console, Effect, FileSystem, Schema, Stream } from "effect"
+import { Console, Effect, FileSystem, Stream } from "effect"
 import * as Tar from "effect/encoding/Tar"
 import type { PlatformError } from "effect/PlatformError"
 import * as Durable from "../internal/durable.ts"
@@ -14,6 +14,7 @@ import { escape } from "../internal/escape.ts"
 import { type NotWritten, problemOf, writing } from "../internal/files.ts"
 import { release } from "../serve/version.ts"
 import * as Containers from "./containers.ts"
+import { type CommandFailed, failure } from "./failure.ts"
 
 /** Texts, by the names of their files. */
 interface Files {
@@ -173,15 +174,8 @@ const withClone = (name: string, clone: string): Starter => {
   }
 }
 
-/** The project cannot be written. */
-export class NoProject extends Schema.TaggedError<NoProject>()("NoProject", {
-  directory: Schema.String,
-  problem: Schema.String,
-}) {
-  override get message(): string {
-    return `cannot write a project to "${this.directory}": ${this.problem}`
-  }
-}
+const noProject = (directory: string, problem: string): CommandFailed =>
+  failure(`cannot write a project to "${directory}": ${problem}`)
 
 /** The package runs from `dist/src`, and a clone from `src`. */
 const isBuilt = import.meta.url.endsWith(".js")
@@ -216,7 +210,7 @@ const nameOf = (directory: string): string =>
 
 const write = Effect.fnUntraced(function* (directory: string) {
   const files = yield* FileSystem.FileSystem
-  const refuse = (problem: string) => new NoProject({ directory, problem })
+  const refuse = (problem: string) => noProject(directory, problem)
   if (directory === "") return yield* refuse("name a directory, or . for this one")
   if (yield* files.exists(directory)) {
     if ((yield* files.stat(directory)).type !== "Directory") return yield* refuse("it is a file; choose another name")
@@ -242,12 +236,9 @@ const write = Effect.fnUntraced(function* (directory: string) {
 /** Writes the project to a new or an empty directory, and prints what to do next. */
 export const init = (
   directory: string,
-): Effect.Effect<void, NoProject | NotWritten, FileSystem.FileSystem> =>
+): Effect.Effect<void, CommandFailed | NotWritten, FileSystem.FileSystem> =>
   write(directory).pipe(
-    Effect.catchTag(
-      "PlatformError",
-      (error) => new NoProject({ directory, problem: `${problemOf(error)}; choose another path` }),
-    ),
+    Effect.catchTag("PlatformError", (error) => noProject(directory, `${problemOf(error)}; choose another path`)),
     Effect.flatMap((commands) =>
       Console.log(
         `Wrote a project to ${escape(resolve(directory))}. In that directory, run:\n\n${commands.replace(/^/gm, "  ")}`,

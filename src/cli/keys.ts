@@ -10,14 +10,10 @@ import { writing } from "../internal/files.ts"
 import { NodeId } from "../model/NodeId.ts"
 import * as Ed25519 from "../runtime/Ed25519.ts"
 import { pemOf, privateNameOf, publicName } from "../serve/settings/keyFiles.ts"
+import { type CommandFailed, failure } from "./failure.ts"
 import { printWords } from "./output.ts"
 
-/** No keys were made. */
-export class NoKeys extends Schema.TaggedError<NoKeys>()("NoKeys", { problem: Schema.String }) {
-  override get message(): string {
-    return `no keys were made: ${this.problem}`
-  }
-}
+const noKeys = (problem: string): CommandFailed => failure(`no keys were made: ${problem}`)
 
 /** Writes a private key for each node into a directory, and then the public keys. It replaces no file. */
 export const write = Effect.fnUntraced(function* (directory: string, nodes: ReadonlyArray<string>) {
@@ -33,7 +29,7 @@ export const write = Effect.fnUntraced(function* (directory: string, nodes: Read
   const taken = all.find(({ name }) => present.includes(name))
   if (taken !== undefined) {
     const problem = `${join(directory, taken.name)} exists, and a cluster may depend on it: name another directory`
-    return yield* new NoKeys({ problem })
+    return yield* noKeys(problem)
   }
   if (present.length === 0) all.unshift({ name: ".gitignore", text: `${privateNameOf("*")}\n`, mode: 0o644 })
   yield* writing(directory, () => Durable.create(all.map((file) => ({ ...file, path: join(directory, file.name) }))))
@@ -46,10 +42,10 @@ export const keys = Effect.fnUntraced(function* (directory: string, nodes: Reado
   if (wrong !== undefined) {
     const problem =
       `"${wrong}" is not the name of a node: use letters, digits, ".", "_" or "-", with spaces between names`
-    return yield* new NoKeys({ problem })
+    return yield* noKeys(problem)
   }
   const twice = nodes.find((node, index) => nodes.indexOf(node) !== index)
-  if (twice !== undefined) return yield* new NoKeys({ problem: `"${twice}" is named twice: name each node once` })
+  if (twice !== undefined) return yield* noKeys(`"${twice}" is named twice: name each node once`)
   yield* write(directory, nodes)
   const lines = [
     ...nodes.map((node) => `${join(directory, privateNameOf(node))} is secret: give it only to ${node}.`),

@@ -4,7 +4,7 @@
  * @module
  */
 import { Buffer, isUtf8 } from "node:buffer"
-import { Effect, type FileSystem, Schema, type Stdio, Stream } from "effect"
+import { Effect, type FileSystem, type Stdio, Stream } from "effect"
 import { counted } from "../internal/counted.ts"
 import { problemOf } from "../internal/files.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
@@ -18,16 +18,10 @@ import {
   type WatchedKeys,
   watchKeys,
 } from "../services/keyvalue/mod.ts"
+import { type CommandFailed, failure } from "./failure.ts"
 import { maxValueBytes } from "./limits.ts"
 import { Json, print, printError, type Show } from "./output.ts"
 import { bytesOf, typeOf } from "./pipes.ts"
-
-/** There is no such key. */
-export class KeyAbsent extends Schema.TaggedError<KeyAbsent>()("KeyAbsent", { key: Schema.String }) {
-  override get message(): string {
-    return `there is no key "${this.key}"`
-  }
-}
 
 const lineOf = ({ key, value }: Entry, { part }: Show): string => `${part(key)}\t${part(value)}`
 
@@ -35,7 +29,7 @@ const lineOf = ({ key, value }: Entry, { part }: Show): string => `${part(key)}\
 export const get = Effect.fnUntraced(function* (key: string) {
   const store = yield* KeyValue.client
   const entry = yield* store.Get({ key })
-  if (entry === null && !(yield* Json)) return yield* new KeyAbsent({ key })
+  if (entry === null && !(yield* Json)) return yield* failure(`there is no key "${key}"`)
   yield* print(entry, ({ whole }) => whole(entry?.value ?? ""))
 })
 
@@ -137,20 +131,10 @@ export const watch = Effect.fnUntraced(function* (keys: WatchedKeys, from: numbe
   )
 })
 
-/** A file cannot be read, or its contents cannot be a value. */
-class UnusableValue extends Schema.TaggedError<UnusableValue>()("UnusableValue", {
-  file: Schema.String,
-  problem: Schema.String,
-}) {
-  override get message(): string {
-    return `${this.file === "-" ? "standard input" : `the file ${this.file}`} ${this.problem}`
-  }
-}
-
 /** The text of a file exactly as it is, or that of standard input for "-". */
-export const readValue: (file: string) => Effect.Effect<string, UnusableValue, FileSystem.FileSystem | Stdio.Stdio> =
+export const readValue: (file: string) => Effect.Effect<string, CommandFailed, FileSystem.FileSystem | Stdio.Stdio> =
   Effect.fnUntraced(function* (file) {
-    const refused = (problem: string) => new UnusableValue({ file, problem })
+    const refused = (problem: string) => failure(`${file === "-" ? "standard input" : `the file ${file}`} ${problem}`)
     const unreadable = (error: unknown) => refused(`cannot be read: ${problemOf(error)}`)
     const type = yield* Effect.mapError(typeOf(file), unreadable)
     if (type === "Directory") return yield* refused("cannot be read: it is a directory")

@@ -7,9 +7,10 @@ import { accessSync, constants, statSync } from "node:fs"
 import { hostname } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
-import { Duration, Effect, Option, Redacted, Schema } from "effect"
+import { Duration, Effect, Option, Redacted } from "effect"
 import { variableOf } from "../serve/settings/load.ts"
 import { type Holding, LockServer } from "../services/lock/mod.ts"
+import { failure } from "./failure.ts"
 import * as Guard from "./guard/run.ts"
 
 type Fault = "NotFound" | "PermissionDenied"
@@ -33,16 +34,6 @@ export const faultOf = (program: string): Fault | undefined => {
     : (PATH ?? "").split(":").map((directory) => join(directory, program))
   const faults = places.map(faultAt)
   return faults.includes(undefined) ? undefined : faults.find((fault) => fault === "PermissionDenied") ?? "NotFound"
-}
-
-/** The command of a lock cannot be started. */
-export class CommandNotRun extends Schema.TaggedError<CommandNotRun>()("CommandNotRun", {
-  program: Schema.String,
-  problem: Schema.String,
-}) {
-  override get message(): string {
-    return `cannot run "${this.program}" (${this.problem}): give the name of a program on the PATH, or its path`
-  }
 }
 
 const reasons = { NotFound: "not found", PermissionDenied: "permission denied" }
@@ -76,7 +67,8 @@ const setEnvironment = ({ token: fencing }: Holding, token: Options["token"]): v
 export const lock = Effect.fnUntraced(function* ({ command, lease, name, token }: Options) {
   const [program = ""] = command
   const problem = faultOf(program)
-  if (problem !== undefined) return yield* new CommandNotRun({ program, problem: reasons[problem] })
+  const cure = "give the name of a program on the PATH, or its path"
+  if (problem !== undefined) return yield* failure(`cannot run "${program}" (${reasons[problem]}): ${cure}`)
   const usesLibc = yield* Guard.hasLibc
   return yield* LockServer.withLock(name, { timeToLive: lease, owner: hostname() })((holding) => {
     setEnvironment(holding, token)

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Option, Schema } from "effect"
+import { Effect, Option } from "effect"
 import { hasFixedMembers, nearestSize } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import type { AnyProtocol } from "../protocols/Protocol.ts"
@@ -18,14 +18,8 @@ import {
   type Protocols as OfNode,
 } from "../serve/protocols.ts"
 import { Extensions } from "./Extensions.ts"
+import { type CommandFailed, failure } from "./failure.ts"
 import { protocolNamed, Protocols, UnknownProtocol } from "./protocols.ts"
-
-/** A cluster cannot run a protocol, or not at this size. */
-export class NotDeployable extends Schema.TaggedError<NotDeployable>()("NotDeployable", { problem: Schema.String }) {
-  override get message(): string {
-    return this.problem
-  }
-}
 
 const isLog = (protocol: AnyProtocol): protocol is LogProtocol => protocol.kind === "log"
 
@@ -42,29 +36,25 @@ export const Logs: Effect.Effect<ReadonlyArray<LogProtocol>> = Effect.gen(functi
   return [...yield* Effect.filter(variants, fits), ...own]
 })
 
-const Known = Effect.mapError(Effect.flatMap(Logs, including), ({ message }) => new NotDeployable({ problem: message }))
+const Known = Effect.mapError(Effect.flatMap(Logs, including), ({ message }) => failure(message))
 
 /** The log of this name, if a node of this program can run it. */
-export const logNamed: (name: string) => Effect.Effect<OfNode[number], UnknownProtocol | NotDeployable> = Effect
+export const logNamed: (name: string) => Effect.Effect<OfNode[number], UnknownProtocol | CommandFailed> = Effect
   .fnUntraced(function* (name) {
     const known: ReadonlyArray<OfNode[number]> = [...yield* Known, ...(yield* Logs).filter(hasFixedMembers)]
     const deployable = known.flatMap((log) => problemWithDeploying(log) === undefined ? [log.name] : [])
     const protocol = known.find((log) => log.name === name) ??
       (yield* Effect.mapError(protocolNamed(name), () => new UnknownProtocol({ given: name, known: deployable })))
-    if (!isLog(protocol)) return yield* new NotDeployable({ problem: keepsNoLog(protocol) })
+    if (!isLog(protocol)) return yield* failure(keepsNoLog(protocol))
     const problem = known.includes(protocol)
       ? problemWithDeploying(protocol)
       : `the ready-made ${name} clashes with a protocol of this program: run it from a program without that one`
-    return problem === undefined ? protocol : yield* new NotDeployable({ problem })
+    return problem === undefined ? protocol : yield* failure(problem)
   })
 
 /** The log of this name, if a cluster that has run another protocol can go on with it. */
-export const successorNamed = (name: string): Effect.Effect<OfNode[number], UnknownProtocol | NotDeployable> =>
-  Effect.filterOrFail(
-    logNamed(name),
-    (protocol) => !hasFixedMembers(protocol),
-    (protocol) => new NotDeployable({ problem: needsNewCluster(protocol) }),
-  )
+export const successorNamed = (name: string): Effect.Effect<OfNode[number], UnknownProtocol | CommandFailed> =>
+  Effect.filterOrFail(logNamed(name), (log) => !hasFixedMembers(log), (log) => failure(needsNewCluster(log)))
 
 /** The flags of a command that starts a cluster. */
 export interface ClusterFlags {
@@ -80,11 +70,9 @@ export const clusterOf = Effect.fnUntraced(function* (flags: ClusterFlags) {
   const named = yield* logNamed(flags.protocol)
   const protocol = Option.isSome(flags.viewService) ? named.withViewService ?? named : named
   if (Option.isSome(flags.viewService) && !needsViewService(yield* Known, protocol.name)) {
-    return yield* new NotDeployable({
-      problem: `--view-service: ${protocol.name} uses none; pass --protocol primary-backup`,
-    })
+    return yield* failure(`--view-service: ${protocol.name} uses none; pass --protocol primary-backup`)
   }
   const nodes = Option.getOrElse(flags.nodes, () => nearestSize(protocol, 3))
   const problem = problemWithFounders(protocol, nodes)
-  return problem === undefined ? { protocol, nodes } : yield* new NotDeployable({ problem: `--nodes: ${problem}` })
+  return problem === undefined ? { protocol, nodes } : yield* failure(`--nodes: ${problem}`)
 })

@@ -24,6 +24,7 @@ import { SqliteDisk, SqliteStorage } from "../storage/sqlite/mod.ts"
 import { type Backup, decidedIn, holdsCalls, open } from "./backup/open.ts"
 import * as Transactions from "./backup/transactions.ts"
 import type { Until } from "./backup/Until.ts"
+import { type CommandFailed, failure } from "./failure.ts"
 import { Logs, successorNamed } from "./logs.ts"
 import { print, printNotice } from "./output.ts"
 
@@ -107,12 +108,9 @@ const piecesOf = (write: Write): ReadonlyArray<Write> =>
     }))
 
 /** The new disk has failed. `problem` ends with the cure for a running node. */
-class Unfinished
-  extends Schema.TaggedError<Unfinished>()("Unfinished", { directory: Schema.String, problem: Schema.String }) {
-  override get message(): string {
-    const problem = this.problem.replace(new RegExp(`,? and ${startAgain}[^;]*`), "")
-    return `cannot restore to "${this.directory}": ${problem}. Then restore again, to an empty directory`
-  }
+const unfinished = (directory: string, problem: string): CommandFailed => {
+  const fault = problem.replace(new RegExp(`,? and ${startAgain}[^;]*`), "")
+  return failure(`cannot restore to "${directory}": ${fault}. Then restore again, to an empty directory`)
 }
 
 /** Copies a checkpoint into the new directory, and reads all of it. */
@@ -120,16 +118,14 @@ const copyRows = Effect.fnUntraced(function* ({ from, name, parts }: NonNullable
   const { rows } = yield* Storage
   yield* Effect.try({
     try: () => copyInto(directory, filesOf(from), rowsIn(filesOf(from), (other) => other === name)),
-    catch: (cause) => new Unfinished({ directory, problem: explain(cause).problem }),
+    catch: (cause) => unfinished(directory, explain(cause).problem),
   })
   yield* Effect.try({
     try: () => {
       for (let index = 0; index < parts; index++) rows?.part(name, index)
     },
     catch: (cause) => {
-      if (cause instanceof StorageError && cause.operation === "sync") {
-        return new Unfinished({ directory, problem: cause.problem })
-      }
+      if (cause instanceof StorageError && cause.operation === "sync") return unfinished(directory, cause.problem)
       const fault = messageOf(cause).replace(`; ${cureOfDamage}`, "")
       const cure = `remove "${directory}", and use a whole copy with its folder "rows"`
       return new NotRestored({ from, problem: `its rows cannot be copied (${fault}); ${cure}` })
@@ -160,7 +156,7 @@ const make = (
     yield* markWhole
   }).pipe(
     Effect.provide(SqliteStorage.layer({ directory, cluster, node, start: "replaced" })),
-    Effect.catchTag(["StorageError", "DirectoryRefused"], ({ problem }) => new Unfinished({ directory, problem })),
+    Effect.catchTag(["StorageError", "DirectoryRefused"], ({ problem }) => unfinished(directory, problem)),
   )
 
 /** Checks the options and reads the backup. Changes nothing. */

@@ -7,9 +7,10 @@ import { readFileSync, realpathSync } from "node:fs"
 import { basename, dirname } from "node:path"
 import process from "node:process"
 import { pathToFileURL } from "node:url"
-import { Effect, Schema } from "effect"
+import { Effect } from "effect"
 import * as Process from "../internal/Process.ts"
 import { argumentsFor } from "../internal/program.ts"
+import { type CommandFailed, failure } from "./failure.ts"
 
 /** The path of the main module, which may be a link to it. */
 export const program = (): string => process.argv[1] ?? ""
@@ -48,17 +49,12 @@ export const jobsName = "check-jobs"
 /** The name of the command that runs the node of `dev`. */
 export const devNodeName = "dev-node"
 
-/** The program is a bundle that contains Synod. */
-export class Bundled extends Schema.TaggedError<Bundled>()("Bundled", { command: Schema.String }) {
-  override get message(): string {
-    return `"${this.command}" needs the files of Synod, and this program is a bundle: leave packages out of the bundle ` +
-      "(esbuild: --packages=external)"
-  }
-}
-
 /** Fails if this module is no longer a file of its own. Some commands start or recognize modules by their paths. */
-export const refuseInBundle = (command: string): Effect.Effect<void, Bundled> =>
-  /\/cli\/self\.[jt]s\b/.test(import.meta.url) ? Effect.void : Effect.fail(new Bundled({ command }))
+export const refuseInBundle = (command: string): Effect.Effect<void, CommandFailed> =>
+  /\/cli\/self\.[jt]s\b/.test(import.meta.url) ? Effect.void : failure(
+    `"${command}" needs the files of Synod, and this program is a bundle: leave packages out of the bundle ` +
+      "(esbuild: --packages=external)",
+  )
 
 // ---------------------------------------------------------------------------------------------------------------------
 // What happens when the terminal is closed.

@@ -41,6 +41,7 @@ import { clusterIn } from "../storage/sqlite/backup.ts"
 import { filesOf } from "../storage/sqlite/files.ts"
 import { ofOwnNodes } from "./cluster.ts"
 import { Extensions } from "./Extensions.ts"
+import { type CommandFailed, failure } from "./failure.ts"
 import * as Keys from "./keys.ts"
 import { maxStartProcesses } from "./limits.ts"
 import { type ClusterFlags, clusterOf, Logs } from "./logs.ts"
@@ -103,26 +104,17 @@ class DisksLost extends Schema.TaggedError<DisksLost>()("DisksLost", {
   }
 }
 
-/** The directory holds just the disks of a cluster with fewer nodes. */
-export class SmallerCluster extends Schema.TaggedError<SmallerCluster>()("SmallerCluster", {
-  directory: Schema.String,
-  found: Schema.Int,
-  missing: Schema.Array(NodeId),
-}) {
-  override get message(): string {
-    const { directory, found, missing } = this
-    return `"${directory}" holds the disks of ${counted(found, "node")}, and none of ${missing.join(", ")}. ` +
-      `To grow that cluster, start it with --nodes ${found} and run synod members add (docs/members.md). ` +
-      "For a new cluster, name another --directory. If those disks were lost, put them back or restore a backup (docs/backup.md)"
-  }
-}
-
 /** Tells a larger `--nodes` from a loss of disks, as far as the directory shows it. */
-const explainLoss = (lost: DisksLost, members: ReadonlyArray<Member>): DisksLost | SmallerCluster => {
+const explainLoss = (lost: DisksLost, members: ReadonlyArray<Member>): DisksLost | CommandFailed => {
   const { directory, nodes: missing } = lost
   const found = members.length - missing.length
   const isSmaller = found % 2 === 1 && members.slice(found).every(({ id }) => missing.includes(id))
-  return isSmaller ? new SmallerCluster({ directory, found, missing }) : lost
+  if (!isSmaller) return lost
+  return failure(
+    `"${directory}" holds the disks of ${counted(found, "node")}, and none of ${missing.join(", ")}. ` +
+      `To grow that cluster, start it with --nodes ${found} and run synod members add (docs/members.md). ` +
+      "For a new cluster, name another --directory. If those disks were lost, put them back or restore a backup (docs/backup.md)",
+  )
 }
 
 /**
@@ -165,21 +157,14 @@ type Flags = typeof Flags.Type
 /** The file beside the disks that holds them. */
 const flagsName = "flags.json"
 
-/** The directory holds a cluster that was founded with other flags. */
-class OtherFlags extends Schema.TaggedError<OtherFlags>()("OtherFlags", {
-  directory: Schema.String,
-  first: Flags,
-  /** Whether no command could make that change, because one of the protocols has fixed members. */
-  isFixed: Schema.Boolean,
-}) {
-  override get message(): string {
-    const { nodes, protocol, viewService } = this.first
-    return `"${this.directory}" holds a cluster that began with --protocol ${protocol} --nodes ${nodes}` +
+/** The directory holds a cluster that was founded with these flags. `isFixed`: one of the protocols has fixed members. */
+const otherFlags = (directory: string, { nodes, protocol, viewService }: Flags, isFixed: boolean): CommandFailed =>
+  failure(
+    `"${directory}" holds a cluster that began with --protocol ${protocol} --nodes ${nodes}` +
       `${viewService === undefined ? "" : ` --view-service ${viewService}`}: start it with those flags. ` +
-      (this.isFixed ? "" : "Change it with synod protocol or synod members add while it serves. ") +
-      "For a new cluster, name another --directory"
-  }
-}
+      (isFixed ? "" : "Change it with synod protocol or synod members add while it serves. ") +
+      "For a new cluster, name another --directory",
+  )
 
 /**
  * Records the flags of a cluster that has no disks yet. Later, it refuses flags that leave out the view service, or
@@ -201,7 +186,7 @@ export const keepOrCheck = Effect.fnUntraced(
     const isFixed = (yield* exists(directory, publicName)) ||
       (yield* Logs).some((log) => hasFixedMembers(log) && [first.protocol, given.protocol].includes(log.name))
     if (lacksService || (differs && (isFixed || hasDisks.includes(false)))) {
-      return yield* new OtherFlags({ directory, first, isFixed })
+      return yield* otherFlags(directory, first, isFixed)
     }
   },
 )
@@ -236,13 +221,6 @@ interface Cluster {
   /** For a further partition: the directory of the secret, and what its nodes' lines begin with. */
   readonly root?: string
   readonly prefix?: string
-}
-
-/** Every node has failed, and would fail again. The output of each says why. */
-export class ClusterEnded extends Schema.TaggedError<ClusterEnded>()("ClusterEnded", { nodes: Schema.Array(NodeId) }) {
-  override get message(): string {
-    return `all nodes (${this.nodes.join(", ")}) have failed: see their output above`
-  }
 }
 
 /** The cluster's secret. It is made at the first start, and kept beside the disks. */
@@ -359,7 +337,7 @@ const prepare = Effect.fnUntraced(function* (cluster: Cluster) {
   return Effect.gen(function* () {
     yield* Effect.forkChild(markFinished(directory, members))
     yield* Effect.forEach(disks, ([id, disk]) => keepAlive(id, cluster, disk, envOf(id)), { concurrency: "unbounded" })
-    return yield* new ClusterEnded({ nodes: members.map(({ id }) => id) })
+    return yield* failure(`all nodes (${members.map(({ id }) => id).join(", ")}) have failed: see their output above`)
   })
 })
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Array, Effect, Result, Schema, Struct } from "effect"
+import { Array, Effect, Result, Struct } from "effect"
 import { majority } from "../model/Quorum.ts"
 import * as View from "../model/View.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
@@ -15,6 +15,7 @@ import { lackOf } from "../replicated/wire/wording.ts"
 import { cellsOf, columns, notesOf, withLoad } from "../serve/console/page/partitions.ts"
 import { reportOf } from "../services/partitions/operator.ts"
 import { summaryOf, survey, type Surveyed } from "../services/partitions/survey.ts"
+import { failure } from "./failure.ts"
 import { print, printAll, printError } from "./output.ts"
 import { tableOf } from "./table.ts"
 
@@ -125,15 +126,11 @@ export const adviceOnVotes = (
 }
 
 /** None of the nodes reported its status. The `refused` ones run, but are of another cluster or do not take the token. */
-export class NoNodeAnswers extends Schema.TaggedError<NoNodeAnswers>()("NoNodeAnswers", {
-  nodes: Schema.Natural,
-  refused: Schema.Natural,
-}) {
-  override get message(): string {
-    if (this.refused === 1) return "one node runs, but cannot be used, for the reason above"
-    if (this.refused > 1) return `${this.refused} nodes run, but none can be used, for the reasons above`
-    return `none of the ${this.nodes} nodes answered, for the reasons above: start them, or give their addresses by --nodes (SYNOD_NODES)`
-  }
+const whyNoneAnswers = (nodes: ReadonlyArray<NodeStatus>): string => {
+  const refused = nodes.filter(({ isRefused }) => isRefused).length
+  if (refused === 1) return "one node runs, but cannot be used, for the reason above"
+  if (refused > 1) return `${refused} nodes run, but none can be used, for the reasons above`
+  return `none of the ${nodes.length} nodes answered, for the reasons above: start them, or give their addresses by --nodes (SYNOD_NODES)`
 }
 
 const head = [
@@ -232,9 +229,7 @@ export const status = Effect.gen(function* () {
   const allPropose = answers.some(({ allPropose }) => allPropose)
   for (const warning of warningsOfVersions(versions, allPropose)) yield* printError(warning)
   for (const { advice } of parts) yield* Effect.forEach(advice, printError)
-  if (nodes.every(({ status }) => Result.isFailure(status))) {
-    return yield* new NoNodeAnswers({ nodes: nodes.length, refused: nodes.filter(({ isRefused }) => isRefused).length })
-  }
+  if (answers.length === 0) return yield* failure(whyNoneAnswers(nodes))
   const differ = nodes.some(({ status }) => Result.isSuccess(status) && status.success.divergences?.[0] !== undefined)
   return differ ? replicasDiffer : parts.some(({ answers }) => answers.length === 0) ? 1 : 0
 })

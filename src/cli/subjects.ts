@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Option, Predicate, Schema } from "effect"
+import { Effect, Option, Predicate } from "effect"
 import { meantBy } from "../internal/options.ts"
 import { hasFixedMembers, toleratesByzantine } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
@@ -35,6 +35,7 @@ import {
 import { onPartitions } from "../testing/campaign/partitions/subject.ts"
 import { ProgramUnderTest, suiteOf } from "../testing/campaign/services/Suite.ts"
 import { Extensions } from "./Extensions.ts"
+import { failure } from "./failure.ts"
 import { Protocols } from "./protocols.ts"
 import { isSandboxed } from "./sandbox.ts"
 
@@ -195,21 +196,10 @@ export interface Names {
   readonly service: Option.Option<string>
 }
 
-/** A service cannot run on a protocol. */
-export class WrongProtocol extends Schema.TaggedError<WrongProtocol>()("WrongProtocol", {
-  service: Schema.String,
-  protocol: Schema.String,
-  reason: Schema.String,
-}) {
-  override get message(): string {
-    return `${this.service} cannot be simulated on ${this.protocol}: ${this.reason}`
-  }
-}
-
 /** The subject that tests a service on a protocol. It fails with the reason if there is none. */
 const serviceOn = Effect.fnUntraced(function* (service: Subject, protocol: Subject, all: ReadonlyArray<Subject>) {
   if (service.protocol?.name === protocol.name) return service
-  const refuse = (reason: string) => new WrongProtocol({ service: service.name, protocol: protocol.name, reason })
+  const refuse = (reason: string) => failure(`${service.name} cannot be simulated on ${protocol.name}: ${reason}`)
   const value = (yield* Protocols).find(({ name }) => name === protocol.name)
   if (value === undefined) {
     return yield* refuse("that is only a subject. If it is a protocol for a log, pass it to main({ protocols })")

@@ -3,10 +3,11 @@
  *
  * @module
  */
-import { Effect, Option, Path, Schema } from "effect"
+import { Effect, Option, Path } from "effect"
 import { problemOf } from "../internal/files.ts"
 import { notUtf8, readText } from "../internal/text.ts"
 import { html, Lines, merge, ShiViz, Trace } from "../trace/mod.ts"
+import { type CommandFailed, failure } from "./failure.ts"
 import { printWords } from "./output.ts"
 import { isStandardOutput, typeOf, withOutput, write } from "./pipes.ts"
 
@@ -20,34 +21,23 @@ export interface Options {
 }
 
 /** A file cannot be read, or is not a trace. */
-export class NotDrawn extends Schema.TaggedError<NotDrawn>()("NotDrawn", {
-  file: Schema.String,
-  problem: Schema.String,
-}) {
-  override get message(): string {
-    return `cannot draw ${this.file}: ${this.problem}`
-  }
-}
+const notDrawn = (file: string, problem: string): CommandFailed => failure(`cannot draw ${file}: ${problem}`)
 
 const read = Effect.fnUntraced(function* (file: string) {
-  const notDrawn = (problem: string) => new NotDrawn({ file, problem })
-  const { garbledLine, text } = yield* Effect.mapError(readText(file), (error) => notDrawn(problemOf(error)))
-  return garbledLine === undefined ? { file, text } : yield* notDrawn(notUtf8(garbledLine))
+  const { garbledLine, text } = yield* Effect.mapError(readText(file), (error) => notDrawn(file, problemOf(error)))
+  return garbledLine === undefined ? { file, text } : yield* notDrawn(file, notUtf8(garbledLine))
 })
 
 type File = Effect.Success<ReturnType<typeof read>>
 
-const blame = (file: string) => ({ message: problem }: Trace.InvalidTrace) => new NotDrawn({ file, problem })
+const blame = (file: string) => ({ message: problem }: Trace.InvalidTrace) => notDrawn(file, problem)
 
 const notesOf = Effect.fnUntraced(function* (files: ReadonlyArray<File>) {
   const all: Array<Lines.NodeNotes> = []
   for (const { file, text } of files) {
     const notes = yield* Effect.mapError(Lines.decodeLines(text), blame(file))
     if (all.some(({ node }) => node === notes.node)) {
-      return yield* new NotDrawn({
-        file,
-        problem: `it belongs to node "${notes.node}", like another file: give one file per node`,
-      })
+      return yield* notDrawn(file, `it belongs to node "${notes.node}", like another file: give one file per node`)
     }
     all.push(notes)
   }
@@ -55,14 +45,13 @@ const notesOf = Effect.fnUntraced(function* (files: ReadonlyArray<File>) {
 })
 
 /** The trace in a file, or the combined traces of several nodes. */
-const traceOf = (files: ReadonlyArray<File>): Effect.Effect<Trace.Trace, NotDrawn> => {
+const traceOf = (files: ReadonlyArray<File>): Effect.Effect<Trace.Trace, CommandFailed> => {
   const whole = files.find(({ text }) => !Lines.isLines(text))
   if (whole === undefined) {
     return Effect.map(notesOf(files), (all) => merge(all, `Trace of ${all.map(({ node }) => node).join(", ")}`))
   }
   if (files.length === 1) return Effect.mapError(Trace.decode(whole.text), blame(whole.file))
-  const problem = "it does not come from a node's --trace-directory, and only such files can be combined"
-  return Effect.fail(new NotDrawn({ file: whole.file, problem }))
+  return notDrawn(whole.file, "it does not come from a node's --trace-directory, and only such files can be combined")
 }
 
 /** The page goes beside a file. A pipe has no such place. */

@@ -7,6 +7,7 @@ import { Effect } from "effect"
 import { counted } from "../internal/counted.ts"
 import { escape } from "../internal/escape.ts"
 import * as Transaction from "../replicated/client/transactions/Transaction.ts"
+import { failure } from "./failure.ts"
 import { ageOf, print, printAll } from "./output.ts"
 import { tableOf } from "./table.ts"
 
@@ -44,9 +45,6 @@ export const list = Effect.flatMap(Transaction.list, (all) => printAll(all, word
 /** Ends a transaction in this cluster. */
 export const end = (name: string, outcome: "committed" | "aborted") =>
   Transaction.end(name, outcome).pipe(
-    Effect.catchTag(
-      "Rejected",
-      ({ problem }) => Effect.fail(new Error(`cannot end ${name} as ${outcome}: ${problem}`)),
-    ),
+    Effect.catchTag("Rejected", ({ problem }) => failure(`cannot end ${name} as ${outcome}: ${problem}`)),
     Effect.andThen(print({ name, outcome }, `${name} is ${outcome} in this cluster`)),
   )

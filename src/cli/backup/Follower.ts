@@ -7,7 +7,7 @@
  *
  * @module
  */
-import { Clock, Data, Duration, Effect, Result, type Stdio } from "effect"
+import { Clock, Duration, Effect, Result, type Stdio } from "effect"
 import type { NotWritten } from "../../internal/files.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import * as Identity from "../../model/Identity.ts"
@@ -16,16 +16,13 @@ import { latestMsOf } from "../../serve/backup/format.ts"
 import type { Confirmation, Page, Position, Progress } from "../../serve/backup/pages.ts"
 import type { Summary } from "../../serve/backup/Reader.ts"
 import { NoBackup } from "../backup.ts"
+import { type CommandFailed, failure } from "../failure.ts"
 import { print, printError } from "../output.ts"
 import type { Archive } from "./Archive.ts"
 import { fileName, iso, spanOf, stretchesOf } from "./Manifest.ts"
 
 /** The follower cannot go on without its operator. */
-export class NotFollowed extends Data.TaggedError("NotFollowed")<{ readonly problem: string }> {
-  override get message(): string {
-    return `cannot follow the cluster: ${this.problem}`
-  }
-}
+export const notFollowed = (problem: string): CommandFailed => failure(`cannot follow the cluster: ${problem}`)
 
 /** A node, as a follower uses it. */
 export interface Node {
@@ -129,7 +126,7 @@ const begin = Effect.fnUntraced(function* (run: Run) {
   const answers = yield* Effect.forEach(nodes, ask, { concurrency: "unbounded" })
   const refusals = answers.filter(Result.isFailure).map(({ failure }) => failure)
   const isRefused = refusals.some(([, refusal]) => isFinal(refusal) || refusal.status === 404)
-  if (isRefused && refusals.length === nodes.length) return yield* new NotFollowed({ problem: inWords(refusals) })
+  if (isRefused && refusals.length === nodes.length) return yield* notFollowed(inWords(refusals))
   yield* run.archive.beginAt(Math.max(from, ...answers.filter(Result.isSuccess).map(({ success }) => success.decided)))
   run.awaited = null
 })
@@ -221,7 +218,7 @@ const copyLog = Effect.fnUntraced(function* (run: Run) {
       const isSettled = (holds: (failure: NoBackup) => boolean) =>
         failures.some(holds) && (isOverdue || failures.every(holds))
       if (isSettled(({ status }) => status === gone)) return
-      if (isSettled(isFinal)) return yield* new NotFollowed({ problem })
+      if (isSettled(isFinal)) return yield* notFollowed(problem)
       yield* run.warn("log", `the directory stands still at ${iso(progressOf(run).untilMs)}: ${problem}`)
     } else servedMs = monotonicMs(clock)
     if (outcome !== true) yield* pause
@@ -283,7 +280,7 @@ const reportGap = Effect.fnUntraced(function* (run: Run) {
 export const follow: (
   archive: Archive,
   cluster: Cluster,
-) => Effect.Effect<never, NotFollowed | NotWritten, Stdio.Stdio> = Effect.fnUntraced(function* (archive, cluster) {
+) => Effect.Effect<never, CommandFailed | NotWritten, Stdio.Stdio> = Effect.fnUntraced(function* (archive, cluster) {
   const clock = yield* Clock.Clock
   const warnedMs = new Map<string, number>()
   const warn: Run["warn"] = Effect.fnUntraced(function* (topic, line) {

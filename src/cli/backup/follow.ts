@@ -43,7 +43,7 @@ const choose = Effect.fnUntraced(function* (number: number | undefined) {
   const known = yield* Effect.catchTag(allPartitions, "Unavailable", () => Effect.succeed([]))
   if (known.length === 0) return { partition: undefined, known }
   const problem = `it has ${known.length} partitions: run one follower for each, with --partition and its own directory`
-  return yield* new Follower.NotFollowed({ problem })
+  return yield* Follower.notFollowed(problem)
 })
 
 /** Names the partitions that have taken buckets from this range, once per minute. The follower reports outages itself. */
@@ -68,9 +68,7 @@ export const follow = Effect.fnUntraced(
     let sources = yield* sourcesOf(access)
     const identity = sources.find(({ status }) => status.cluster !== undefined)?.status.cluster
     if (identity === undefined) {
-      return yield* new Follower.NotFollowed({
-        problem: "no member names its cluster: check --nodes, or upgrade the nodes",
-      })
+      return yield* Follower.notFollowed("no member names its cluster: check --nodes, or upgrade the nodes")
     }
     const archive = yield* Archive.open(directory, identity, Option.getOrUndefined(Option.map(keep, Duration.toMillis)))
     yield* warnIfAlone(sources)

@@ -9,7 +9,7 @@ import { Effect } from "effect"
 import { NotWritten, writing } from "../../internal/files.ts"
 import type { Directory } from "../../model/Partition.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
-import { copyFromAny, copyTo, cure, NoBackup, NotBackedUp, reportOf, targetOf } from "../backup.ts"
+import { copyFromAny, copyTo, cure, NoBackup, notBackedUp, reportOf, targetOf } from "../backup.ts"
 import { type ClusterAccess, readAuthority } from "../cluster.ts"
 import { allPartitions, hasSplit, partitionNumbered } from "../deployment.ts"
 import { print } from "../output.ts"
@@ -38,7 +38,7 @@ const backUpAll = Effect.fnUntraced(function* (file: string, access: ClusterAcce
     Effect.map(
       copyTo(join(draft, `${number}`), source, options),
       (summary) => ({ ...summary, partition: number, clusterId: id }),
-    )).pipe(Effect.mapError(({ message }) => new NotBackedUp({ file, problem: message })))
+    )).pipe(Effect.mapError(({ message }) => notBackedUp(file, message)))
   yield* writing(file, () => BackupSet.commit(draft, members, file, old))
   for (const { partition, ...summary } of members) {
     const { facts, line } = reportOf(file, summary, `Partition ${partition} of ${file}`)
@@ -56,12 +56,9 @@ const stillWhole = allPartitions.pipe(
 export const backup = Effect.fnUntraced(function* (file: string, access: ClusterAccess, only: number | undefined) {
   // A bad path is refused before any node is asked.
   const target = BackupSet.isSet(file) ? undefined : (yield* openPipe(file)) ?? (yield* targetOf(file))
-  const partitions = yield* Effect.catchTag(
-    allPartitions,
-    "Unavailable",
-    ({ message }) =>
-      new NotBackedUp({ file: typeof target === "object" ? undefined : file, problem: `${message}. ${cure}` }),
-  )
+  const unavailable = ({ message }: Error) =>
+    notBackedUp(typeof target === "object" ? target : file, `${message}. ${cure}`)
+  const partitions = yield* Effect.catchTag(allPartitions, "Unavailable", unavailable)
   if (only === undefined && partitions.length > 0) return yield* backUpAll(file, access, partitions)
   if (target === undefined) return yield* new NotWritten({ file, problem: "it holds a backup of several partitions" })
   const partition = only === undefined ? undefined : yield* partitionNumbered(only)

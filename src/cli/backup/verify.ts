@@ -4,7 +4,7 @@
  * @module
  */
 import { join } from "node:path"
-import { Array, Data, Effect, Result } from "effect"
+import { Array, Effect, Result } from "effect"
 import { counted } from "../../internal/counted.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { rest } from "../../internal/time/rest.ts"
@@ -12,6 +12,7 @@ import type { Decided } from "../../protocols/log/Engine.ts"
 import { inSlices } from "../../replicated/replica/core.ts"
 import { check } from "../../serve/backup/Reader.ts"
 import { reportOf, sizeOf } from "../backup.ts"
+import { failure } from "../failure.ts"
 import { counting } from "../files/extract.ts"
 import { print } from "../output.ts"
 import * as BackupSet from "./BackupSet.ts"
@@ -20,13 +21,6 @@ import { decidedOf, kindOf, open, ownProgram, readFile, readMember, temporarySto
 import { readBase, rewind } from "./rewind.ts"
 import * as Segment from "./Segment.ts"
 import { contentsOf, whyUnused } from "./unlisted.ts"
-
-/** A backup is unusable, or a part of it is. */
-class NotIntact extends Data.TaggedError("NotIntact")<{ readonly path: string; readonly problem: string }> {
-  override get message(): string {
-    return `"${this.path}" has not passed the check: ${this.problem}`
-  }
-}
 
 const tablesOf = Effect.fnUntraced(
   function* (decided: Decided) {
@@ -178,5 +172,5 @@ export const verify = Effect.fnUntraced(
   function* (path: string) {
     yield* ({ archive: ofArchive, disk: ofDisk, file: ofFile, set: ofSet })[yield* kindOf(path)](path)
   },
-  (effect, path) => Effect.mapError(effect, (problem) => new NotIntact({ path, problem })),
+  (effect, path) => Effect.mapError(effect, (problem) => failure(`"${path}" has not passed the check: ${problem}`)),
 )

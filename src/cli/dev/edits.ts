@@ -5,19 +5,19 @@
  */
 import { existsSync, readdirSync, statSync, watch } from "node:fs"
 import { dirname, join } from "node:path"
-import { Data, Effect, Latch } from "effect"
+import { Effect, Latch } from "effect"
 import { codeOf } from "../../internal/codeOf.ts"
 import { problemOf } from "../../internal/files.ts"
+import { type CommandFailed, failure } from "../failure.ts"
 
 /** A stamp for each source file, by its path. It changes whenever the file does. */
 export type Stamps = ReadonlyMap<string, string>
 
 /** The system refuses to watch the files. */
-export class NotWatched extends Data.TaggedError("NotWatched")<{ readonly root: string; readonly cause: unknown }> {
-  override get message(): string {
-    const problem = codeOf(this.cause) === "ENOSPC" ? "the system allows no more watches" : problemOf(this.cause)
-    return `cannot watch "${this.root}": ${problem}. Give the program a directory of its own, with a deno.json or package.json`
-  }
+const notWatched = (root: string) => (cause: unknown): CommandFailed => {
+  const problem = codeOf(cause) === "ENOSPC" ? "the system allows no more watches" : problemOf(cause)
+  const cure = "Give the program a directory of its own, with a deno.json or package.json"
+  return failure(`cannot watch "${root}": ${problem}. ${cure}`)
 }
 
 const isProject = (directory: string): boolean =>
@@ -56,15 +56,12 @@ const look = Effect.fnUntraced(function* (root: string) {
   const onEvent = (type: string, name: string | null) =>
     (type === "rename" || isSource(name ?? "")) && latch.openUnsafe()
   const enter = (directory: string) => watchers.push(watch(directory, onEvent).on("error", () => latch.openUnsafe()))
-  const stamps: Stamps = yield* Effect.try({
-    try: () => new Map(stampsIn(root, enter)),
-    catch: (cause) => new NotWatched({ root, cause }),
-  })
+  const stamps: Stamps = yield* Effect.try({ try: () => new Map(stampsIn(root, enter)), catch: notWatched(root) })
   return { stamps, prompted: latch.await }
 })
 
 /** The present stamps of a project. */
-export const stampsOf = (root: string): Effect.Effect<Stamps, NotWatched> =>
+export const stampsOf = (root: string): Effect.Effect<Stamps, CommandFailed> =>
   Effect.scoped(Effect.map(look(root), ({ stamps }) => stamps))
 
 /** Waits until a source file differs from its stamp, is new or is gone. Returns those files, and the new stamps. */

@@ -4,7 +4,7 @@
  * @module
  */
 import { Buffer } from "node:buffer"
-import { Data, Effect, Iterable, Stdio, Stream } from "effect"
+import { Effect, Iterable, Stdio, Stream } from "effect"
 import { counted } from "../../internal/counted.ts"
 import { escapeLines } from "../../internal/escape.ts"
 import { messageOf } from "../../internal/messageOf.ts"
@@ -22,6 +22,7 @@ import { decidedOf, holdsCalls, open, ownProgram, partitionsIn, temporaryStores 
 import type { Until } from "../backup/Until.ts"
 import type { ClusterAccess } from "../cluster.ts"
 import { allPartitions, hasSplit, isPartial, onlyOne } from "../deployment.ts"
+import { type CommandFailed, failure } from "../failure.ts"
 import { printError, printNotice, showProgress } from "../output.ts"
 import { standardOutput } from "../pipes.ts"
 import { Columns } from "./csv.ts"
@@ -38,13 +39,7 @@ export interface Options {
   readonly hasSameHandlers?: boolean
 }
 
-class NotExported extends Data.TaggedError("NotExported")<{ readonly problem: string }> {
-  override get message(): string {
-    return `the export has failed: ${this.problem}`
-  }
-}
-
-const failed = (error: unknown): NotExported => new NotExported({ problem: messageOf(error) })
+const failed = (error: unknown): CommandFailed => failure(`the export has failed: ${messageOf(error)}`)
 
 const csvOf = Effect.fnUntraced(function* ({ rows, size }: Extract, fields: ReadonlyArray<string>) {
   const [columns, count] = [new Columns(fields), yield* progressOf("found the columns of", size)]

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Data, Effect, Predicate, Stream, Struct } from "effect"
+import { Effect, Predicate, Stream, Struct } from "effect"
 import { counted } from "../../internal/counted.ts"
 import { escape } from "../../internal/escape.ts"
 import { problemOf } from "../../internal/files.ts"
@@ -13,6 +13,7 @@ import { Unreadable } from "../../internal/spreadsheet.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import * as Rows from "../../replicated/client/Rows.ts"
 import type { Batch, Verdict, Written } from "../../replicated/wire/rows.ts"
+import { type CommandFailed, failure } from "../failure.ts"
 import { Json, print, printError, printNotice } from "../output.ts"
 import { bytesOf } from "../pipes.ts"
 import type { Contents, Entry, Fault } from "./Fault.ts"
@@ -33,30 +34,18 @@ export interface Options extends Reading {
 
 type Target = Pick<Rows.RemoteTable, "check" | "describe" | "write">
 
-/** Something is wrong with the file. */
-class Refused extends Data.TaggedError("Refused")<{ readonly message: string }> {}
-
-/** Some rows may have been written. */
-class CutOff extends Data.TaggedError("CutOff")<{ readonly done: number; readonly problem: string }> {
-  override get message(): string {
-    return `the import has stopped after at least ${counted(this.done, "row")}: ${this.problem}. ${again}`
-  }
-}
-
 const again = "Run the same command again to import the rest"
 
 /** So many batches are on their way at once. */
 const concurrency = 2
 
-const refused = (error: unknown): Refused => {
-  if (error instanceof Unreadable) return new Refused({ message: error.message })
+const refused = (error: unknown): CommandFailed => {
+  if (error instanceof Unreadable) return failure(error.message)
   if (!Predicate.hasProperty(error, "code")) throw error
-  return new Refused({
-    message: `its temporary copy has failed (${messageOf(error)}). Set TMPDIR to a directory with more room`,
-  })
+  return failure(`its temporary copy has failed (${messageOf(error)}). Set TMPDIR to a directory with more room`)
 }
 
-const attempt = <A>(run: () => A): Effect.Effect<A, Refused> => Effect.try({ try: run, catch: refused })
+const attempt = <A>(run: () => A): Effect.Effect<A, CommandFailed> => Effect.try({ try: run, catch: refused })
 
 const lengthOf = (one: Entry | Fault): number => "row" in one ? JsonLength.of(one.row) : 0
 
@@ -112,7 +101,7 @@ const report = Effect.fnUntraced(function* (faults: ReadonlyArray<Fault>, { colu
       : printError(escape(`line ${line}${place}: ${reason}`))
   }
   const found = faults.length > maxFaults ? `more than ${maxFaults} faults` : counted(faults.length, "fault")
-  return yield* new Refused({ message: `it has ${found}` })
+  return yield* failure(`it has ${found}`)
 })
 
 /** Reads and checks the whole file. */
@@ -142,9 +131,7 @@ const prepare = Effect.fnUntraced(
     Effect.mapError(
       effect,
       (error) =>
-        new Refused({
-          message: `nothing was imported from ${file === "-" ? "standard input" : `"${file}"`}: ${problemOf(error)}`,
-        }),
+        failure(`nothing was imported from ${file === "-" ? "standard input" : `"${file}"`}: ${problemOf(error)}`),
     ),
 )
 
@@ -171,7 +158,10 @@ const write = Effect.fnUntraced(function* (table: Target, { counts: planned, mod
   yield* slicesOf(scratch.entries, lengthOf, refused, () => pace.rows).pipe(
     Stream.mapEffect((slice) => pace.send(slice, send), { concurrency: needsOrder ? 1 : concurrency }),
     Stream.runDrain,
-    Effect.mapError((error) => new CutOff({ done: counts.inserted + counts.replaced, problem: messageOf(error) })),
+    Effect.mapError((error) => {
+      const done = counted(counts.inserted + counts.replaced, "row")
+      return failure(`the import has stopped after at least ${done}: ${messageOf(error)}. ${again}`)
+    }),
     Effect.onInterrupt(() => printNotice(`The import is incomplete. ${again}`)),
   )
   return counts

@@ -7,6 +7,7 @@ import { Array as Arr, Effect, type Stdio } from "effect"
 import { counted } from "../../internal/counted.ts"
 import type { Cursor } from "../../model/Table.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import { failure } from "../failure.ts"
 import { ageOf, print, printAll, printError } from "../output.ts"
 import { tableOf } from "../table.ts"
 
@@ -141,9 +142,7 @@ export const purgeAll = Effect.fnUntraced(function* <State extends string>(
       ...tallies.map(({ ageMs, count, name, state }) => [name, state, `${count}`, ageOf(ageMs)]),
     ]),
   )
-  if (!isAgreed) {
-    return yield* Effect.fail(new Error(`nothing was deleted: add --yes to delete ${counted(total, kind.piece)}`))
-  }
+  if (!isAgreed) return yield* failure(`nothing was deleted: add --yes to delete ${counted(total, kind.piece)}`)
   let purged = 0
   for (let hasMore = true; hasMore;) {
     const portion = yield* store.purge(filter)

@@ -13,6 +13,7 @@ import type { Cursor } from "../../model/Table.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { saysNoProcedure } from "../../replicated/wire/wording.ts"
 import { allClusters, atPartition } from "../deployment.ts"
+import { failure } from "../failure.ts"
 import { fieldsOf, print, printAll, printError, startOf } from "../output.ts"
 import { tableOf } from "../table.ts"
 import type { StoreCall } from "./Store.ts"
@@ -133,7 +134,7 @@ export const list = Effect.fnUntraced(function* (type: string | undefined, wants
 })
 
 const gone = (id: string): Effect.Effect<never, Error> =>
-  Effect.fail(new Error(`no message, timer or job has the id "${id}" now: see synod messages list --all`))
+  failure(`no message, timer or job has the id "${id}" now: see synod messages list --all`)
 
 /** Searches the faulty entries first, since millions of others may wait. */
 const find = Effect.fnUntraced(function* (type: string | undefined, id: string) {
@@ -159,7 +160,7 @@ export const retry = Effect.fnUntraced(function* (only: string | undefined, id: 
     return yield* print({ retried: 1 }, `the ${kindOf(entry)} is tried again`)
   }
   if (entry.fault !== undefined) return yield* gone(id)
-  return yield* Effect.fail(new Error(`the ${kindOf(entry)} only waits for its turn or its date: it needs no retry`))
+  return yield* failure(`the ${kindOf(entry)} only waits for its turn or its date: it needs no retry`)
 })
 
 const retryAt = Effect.fnUntraced(function* (keeper: Keeper) {
