@@ -35,17 +35,11 @@ const localNodes = (count: number): string => Array.from({ length: count }, (_, 
 /** The nodes' addresses from the environment. Default: those of `synod start`. */
 export const nodes: Config.Config<string> = Config.withDefault(Config.NonEmptyString("SYNOD_NODES"), localNodes(3))
 
-/** The file of the nodes' public keys from the environment. */
-export const keys: Config.Config<string> = Config.NonEmptyString("SYNOD_KEYS")
-
-/** The file of this client's private key from the environment. */
-export const signingKey: Config.Config<string> = Config.NonEmptyString("SYNOD_SIGNING_KEY")
-
 /** The nodes' token from the environment. */
 export const token: Config.Config<Redacted.Redacted> = Config.Redacted("SYNOD_TOKEN")
 
 /** The file of the trusted authorities from the environment. */
-export const authority: Config.Config<string> = Config.NonEmptyString("SYNOD_AUTHORITY")
+const authority: Config.Config<string> = Config.NonEmptyString("SYNOD_AUTHORITY")
 
 /** How `synod start` reaches its own nodes, which take their settings from the same environment. */
 export const ofOwnNodes: Config.Config<ClusterAccess> = Config.map(

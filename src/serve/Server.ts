@@ -247,10 +247,7 @@ export const layer = (options: Options): Layer.Layer<ReplicatedClient, ServerFai
 
 /** Reads settings as `synod serve` does: from a TOML file if one is given, and from the variables `SYNOD_*`, which override it. */
 export const readSettings = (file?: string): Effect.Effect<Settings, ServerFailed> =>
-  Effect.andThen(
-    checkEnvironment,
-    gather({ flags: {}, environment: process.env, ...file === undefined ? {} : { file } }),
-  ).pipe(
+  Effect.andThen(checkEnvironment, gather({ flags: {}, environment: process.env, file })).pipe(
     Effect.mapError(failed),
     Effect.provide(NodeFileSystem.layer),
   )

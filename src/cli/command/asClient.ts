@@ -19,6 +19,16 @@ import { printError } from "../output.ts"
 import { runCommand } from "./ending.ts"
 import { duration, integer, json, text } from "./flags.ts"
 
+/** A flag with a file, which a variable may name instead. */
+const fileOr = (variable: string, name: string, what: string): Flag.Flag<Option.Option<string>> =>
+  text(name, "FILE", `${what} [env: ${variable}]`).pipe(
+    Flag.withFallbackConfig(Config.NonEmptyString(variable)),
+    Flag.optional,
+  )
+
+const token = (name: string, what: string): Flag.Flag<Token> =>
+  Flag.Redacted(name).pipe(Flag.withMetavar("TOKEN"), Flag.withDescription(what), Flag.optional)
+
 /** The flags of every command that is a client of the cluster. */
 export const client = {
   access: {
@@ -27,35 +37,24 @@ export const client = {
       "ADDRESSES",
       "The nodes' addresses for clients: HOST:PORT or URLs, separated by commas [env: SYNOD_NODES] (default: those of synod start)",
     ).pipe(Flag.withFallbackConfig(Cluster.nodes)),
-    token: Flag.Redacted("token").pipe(
-      Flag.withMetavar("TOKEN"),
-      Flag.withDescription("The nodes' token, if they require one [env: SYNOD_TOKEN]"),
-      Flag.optional,
-    ),
-    authority: text(
-      "authority",
-      "FILE",
-      "Connect by TLS, and trust the authorities in this PEM file [env: SYNOD_AUTHORITY]",
-    ).pipe(Flag.withFallbackConfig(Cluster.authority), Flag.optional),
-    keys: text(
+    token: token("token", "The nodes' token, if they require one [env: SYNOD_TOKEN]"),
+    authority: fileOr("SYNOD_AUTHORITY", "authority", "Connect by TLS, and trust the authorities in this PEM file"),
+    keys: fileOr(
+      "SYNOD_KEYS",
       "keys",
-      "FILE",
-      "The nodes' public keys, for a protocol such as pbft: believe only what enough nodes have signed [env: SYNOD_KEYS]",
-    ).pipe(Flag.withFallbackConfig(Cluster.keys), Flag.optional),
-    signingKey: text(
+      "The nodes' public keys, for a protocol such as pbft: believe only what enough nodes have signed",
+    ),
+    signingKey: fileOr(
+      "SYNOD_SIGNING_KEY",
       "signing-key",
-      "FILE",
-      "This client's private key, if the nodes have allowedClients [env: SYNOD_SIGNING_KEY]",
-    ).pipe(Flag.withFallbackConfig(Cluster.signingKey), Flag.optional),
+      "This client's private key, if the nodes have allowedClients",
+    ),
     timeout: duration("timeout", "How long to wait for an answer", "10 seconds"),
     cluster: Flag.optional(text("cluster", "NAME-OR-ID", "Talk only to nodes of this cluster")),
   },
-  operatorToken: Flag.Redacted("operator-token").pipe(
-    Flag.withMetavar("TOKEN"),
-    Flag.withDescription(
-      "The nodes' operatorToken, to back up, reach rows, end transactions, or change members and protocol. It replaces --token [env: SYNOD_OPERATOR_TOKEN]",
-    ),
-    Flag.optional,
+  operatorToken: token(
+    "operator-token",
+    "The nodes' operatorToken, to back up, reach rows, end transactions, or change members and protocol. It replaces --token [env: SYNOD_OPERATOR_TOKEN]",
   ),
   json,
 }

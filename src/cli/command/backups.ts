@@ -10,18 +10,14 @@ import { NodeId } from "../../model/NodeId.ts"
 import { withOutput } from "../pipes.ts"
 import { accessOf, asClient, atPartition, type Client, client, partitionClient } from "./asClient.ts"
 import { exitWith, runCommand, usageError } from "./ending.ts"
-import { anyDuration, boolean, hasSameHandlers, integer, json, text, withJson } from "./flags.ts"
+import { anyDuration, argument, boolean, hasSameHandlers, integer, json, orUndefined, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
 import { until, untilOf } from "./until.ts"
 
 const path = (name: string, what: string) =>
-  Argument.String(name).pipe(
-    Argument.withDescription(what),
-    Argument.filter((file) => file !== "", () => "the path of a file"),
-    Argument.optional,
-  )
+  argument(name, what).pipe(Argument.filter((file) => file !== "", () => "the path of a file"), Argument.optional)
 
-const partition = (what: string) => Flag.map(Flag.optional(integer("partition", "NUMBER", what)), Option.getOrUndefined)
+const partition = (what: string) => orUndefined(integer("partition", "NUMBER", what))
 
 interface Chosen extends Client {
   readonly partition: number | undefined

@@ -9,7 +9,7 @@ import { exceeding } from "../../services/LimitExceeded.ts"
 import { timeToLive } from "../../services/limits.ts"
 import { asClient, atPartition, client, clientToken, partitionClient } from "./asClient.ts"
 import { exitWith } from "./ending.ts"
-import { boolean, countOr, duration, text, withJson } from "./flags.ts"
+import { argument, boolean, countOr, duration, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
 
 const leases = `${timeToLive.least} millis to ${Duration.toDays(timeToLive.most)} days`
@@ -22,15 +22,12 @@ export const lockCommand = Command.make(
       .pipe(
         Flag.filter((lease) => exceeding(timeToLive, Duration.toMillis(lease)) === undefined, () => leases),
       ),
-    name: Argument.String("name").pipe(Argument.withDescription("The name of the lock")),
+    name: argument("name", "The name of the lock"),
     passesToken: boolean(
       "pass-token",
       "Give the command the nodes' token, as SYNOD_TOKEN, so that it can use the cluster. It never gets the operator's",
     ),
-    command: Argument.String("command").pipe(
-      Argument.withDescription("The command and its arguments, after --"),
-      Argument.variadic({ min: 1 }),
-    ),
+    command: argument("command", "The command and its arguments, after --").pipe(Argument.variadic({ min: 1 })),
   },
   ({ command, lease, name, passesToken, ...at }) =>
     asClient(
@@ -112,10 +109,9 @@ export const callCommand = Command.make(
       Flag.map((key) => Option.getOrElse(parseJson(key), () => key)),
       Flag.optional,
     ),
-    service: Argument.String("service").pipe(Argument.withDescription("The name of the service, or the type of actor")),
-    procedure: Argument.String("procedure").pipe(Argument.withDescription("The name of the procedure")),
-    payload: Argument.String("payload").pipe(
-      Argument.withDescription("The payload as JSON, if the procedure takes one"),
+    service: argument("service", "The name of the service, or the type of actor"),
+    procedure: argument("procedure", "The name of the procedure"),
+    payload: argument("payload", "The payload as JSON, if the procedure takes one").pipe(
       Argument.filterMap(
         parseJson,
         () => `JSON in single quotes, with finite numbers, such as '{"seat":"4A"}'`,
@@ -149,7 +145,7 @@ const end = Command.make(
   "end",
   {
     ...partitionClient,
-    name: Argument.String("name").pipe(Argument.withDescription("The transaction, as synod transactions lists it")),
+    name: argument("name", "The transaction, as synod transactions lists it"),
     outcome: Argument.Literals("outcome", ["committed", "aborted"]).pipe(
       Argument.withDescription("committed or aborted: the same in every cluster that takes part"),
     ),

@@ -4,18 +4,15 @@
  * @module
  */
 import { DateTime, Effect, Option } from "effect"
-import { Argument, Command, Flag } from "effect/cli"
+import { Command, Flag } from "effect/cli"
 import { Json } from "../output.ts"
 import { accessOf, asClient, client } from "./asClient.ts"
 import { flagError, runCommand } from "./ending.ts"
-import { boolean, hasSameHandlers, text, withJson } from "./flags.ts"
+import { argument, boolean, hasSameHandlers, orUndefined, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
 import { until, untilOf } from "./until.ts"
 
-const table = Argument.String("table").pipe(Argument.withDescription("The table, as synod tables names it"))
-
-const orUndefined = <A>(flag: Flag.Flag<A>): Flag.Flag<A | undefined> =>
-  Flag.map(Flag.optional(flag), Option.getOrUndefined)
+const table = argument("table", "The table, as synod tables names it")
 
 const choice = <const A extends string>(
   name: string,
@@ -46,7 +43,7 @@ export const exportCommand = Command.make(
 ).pipe(withJson, Command.withDescription("Writes one consistent state of a table to standard output"))
 
 const reading = {
-  file: Argument.String("file").pipe(Argument.withDescription("The file to read, or - for standard input")),
+  file: argument("file", "The file to read, or - for standard input"),
   format: choice("format", ["csv", "tsv", "jsonl", "json"], "What the file holds (default: what it looks like)"),
   delimiter: text("delimiter", "CHARACTER", "What separates the cells (default: a comma, semicolon, tab or |)").pipe(
     Flag.map((given) => given === "\\t" || given === "tab" ? "\t" : given),

@@ -4,7 +4,7 @@
  * @module
  */
 import { Config, Duration, Effect, Option, Schema } from "effect"
-import { Command, Flag, GlobalFlag } from "effect/cli"
+import { Argument, Command, Flag, GlobalFlag } from "effect/cli"
 import { variableOf } from "../../serve/settings/load.ts"
 import { defaultProtocol } from "../../serve/settings/settings.ts"
 import { DurationInWords, durations } from "../../serve/settings/units.ts"
@@ -13,6 +13,14 @@ import { Json } from "../output.ts"
 /** A flag with a text. `metavar` stands for the text in the help. */
 export const text = (name: string, metavar: string, what: string): Flag.Flag<string> =>
   Flag.String(name).pipe(Flag.withMetavar(metavar), Flag.withDescription(what))
+
+/** An argument with a text. */
+export const argument = (name: string, what: string): Argument.Argument<string> =>
+  Argument.withDescription(Argument.String(name), what)
+
+/** Lets a flag be left out. */
+export const orUndefined = <A>(flag: Flag.Flag<A>): Flag.Flag<A | undefined> =>
+  Flag.map(Flag.optional(flag), Option.getOrUndefined)
 
 /** The names of the flags that take no value: those of `effect/cli`, and those made here. */
 export const switches: Set<string> = new Set(["help", "version", "wizard"])
@@ -32,6 +40,9 @@ export const boolean = (name: string, what: string): Flag.Flag<boolean> => {
 }
 
 export const withDefaultText = (what: string, otherwise: string | number): string => `${what} (default: ${otherwise})`
+
+export const textOr = (otherwise: string, name: string, metavar: string, what: string): Flag.Flag<string> =>
+  Flag.withDefault(text(name, metavar, withDefaultText(what, otherwise)), otherwise)
 
 const inWords = Schema.decodeOption(DurationInWords)
 

@@ -9,14 +9,11 @@ import type { Expectation } from "../../services/keyvalue/mod.ts"
 import * as Kv from "../kv.ts"
 import { asClient, client } from "./asClient.ts"
 import { runCommand, usageError } from "./ending.ts"
-import { count, integer, text, withJson } from "./flags.ts"
+import { argument, count, integer, text, withJson } from "./flags.ts"
 
-const key = Argument.String("key").pipe(Argument.withDescription('The key. Put one that begins with "-" after --'))
+const key = argument("key", 'The key. Put one that begins with "-" after --')
 const value = {
-  given: Argument.String("value").pipe(
-    Argument.withDescription('The value. Put -h, or one that begins with "--", after --'),
-    Argument.optional,
-  ),
+  given: argument("value", 'The value. Put -h, or one that begins with "--", after --').pipe(Argument.optional),
   file: Flag.optional(text("file", "FILE", "Read the value from this file instead, or from standard input for -")),
 }
 const prefix = text("prefix", "PREFIX", "Only keys with this prefix").pipe(Flag.withDefault(""))

@@ -11,7 +11,7 @@ import type { Change } from "../../model/Reconfiguration.ts"
 import { contactOf, Members } from "../../serve/settings/Member.ts"
 import { atPartition, partitionClient as client } from "./asClient.ts"
 import { runCommand } from "./ending.ts"
-import { boolean, json, text, withJson } from "./flags.ts"
+import { argument, boolean, json, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
 
 const list = Effect.flatMap(Modules.members, ({ list }) => list)
@@ -19,7 +19,7 @@ const change = (wanted: Change) => Effect.flatMap(Modules.members, ({ change }) 
 
 const shape = "NAME=HOST:PEER-PORT:CLIENT-PORT"
 
-const name = (what: string) => Argument.String("name").pipe(Argument.withDescription(what), Argument.withSchema(NodeId))
+const name = (what: string) => argument("name", what).pipe(Argument.withSchema(NodeId))
 
 const parse = (text: string) =>
   Option.flatMap(
@@ -27,8 +27,7 @@ const parse = (text: string) =>
     ([only, ...more]) => only === undefined || more.length > 0 ? Option.none() : Option.some(contactOf(only)),
   )
 
-const newNode = Argument.String("node").pipe(
-  Argument.withDescription(`The new node: ${shape}`),
+const newNode = argument("node", `The new node: ${shape}`).pipe(
   Argument.filterMap(parse, (text) => `one node, as ${shape}${text.includes(",") ? "" : Location.hintOn(text)}`),
 )
 
@@ -58,7 +57,7 @@ const move = Command.make(
   {
     ...client,
     node: name("The member that moves"),
-    address: Argument.String("address").pipe(Argument.withDescription("Its new address: HOST:PEER-PORT:CLIENT-PORT")),
+    address: argument("address", "Its new address: HOST:PEER-PORT:CLIENT-PORT"),
   },
   ({ address, node, ...at }) => atPartition(at, change({ _tag: "Move", node, address })),
 ).pipe(withJson, Command.withDescription("Gives a member another address, and waits until it runs there"))
@@ -97,7 +96,7 @@ export const protocolCommand = Command.make(
   "protocol",
   {
     ...client,
-    protocol: Argument.String("name").pipe(Argument.withDescription("A protocol that all nodes know, such as raft")),
+    protocol: argument("name", "A protocol that all nodes know, such as raft"),
   },
   ({ protocol, ...at }) =>
     atPartition(at, Effect.flatMap(Modules.members, ({ changeProtocol }) => changeProtocol(protocol))),

@@ -4,18 +4,15 @@
  * @module
  */
 import { Effect, Option } from "effect"
-import { Argument, Command, Flag } from "effect/cli"
+import { Argument, Command } from "effect/cli"
 import { asClient, client } from "./asClient.ts"
 import { usageError } from "./ending.ts"
-import { boolean, countOr, text, withJson } from "./flags.ts"
+import { argument, boolean, countOr, orUndefined, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
 
-const type = text("type", "NAME", "Only those that actors of this type have sent").pipe(
-  Flag.optional,
-  Flag.map(Option.getOrUndefined),
-)
+const type = orUndefined(text("type", "NAME", "Only those that actors of this type have sent"))
 
-const id = Argument.String("id").pipe(Argument.withDescription("The id, as list shows it"))
+const id = argument("id", "The id, as list shows it")
 
 const list = Command.make(
   "list",

@@ -4,38 +4,33 @@
  * @module
  */
 import process from "node:process"
-import { Effect, Option } from "effect"
+import { Effect, Record } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { flagOf } from "../../serve/settings/load.ts"
-import { type Setting, settings } from "../../serve/settings/settings.ts"
+import { settings } from "../../serve/settings/settings.ts"
 import { maxFirstPort, maxStartNodes, maxStartProcesses } from "../limits.ts"
 import { devNodeName } from "../self.ts"
 import { runCommand } from "./ending.ts"
-import { boolean, count, countOr, protocol, text, withDefaultText } from "./flags.ts"
+import { argument, boolean, count, countOr, orUndefined, protocol, text, textOr, withDefaultText } from "./flags.ts"
 import * as Modules from "./modules.ts"
+
+const directoryOr = (otherwise: string, what: string): Flag.Flag<string> =>
+  Flag.filter(textOr(otherwise, "directory", "PATH", what), (path) => path !== "", () => "a path")
 
 export const serveCommand = Command.make(
   "serve",
   {
-    given: Object.fromEntries(
-      Object.entries<Setting<unknown>>(settings).map(([name, { metavar, otherwise, what }]) => {
-        const inWords = otherwise === "" ? what : withDefaultText(what, otherwise)
-        return [name, text(flagOf(name), metavar, inWords).pipe(Flag.optional)]
-      }),
+    given: Record.map(
+      settings,
+      ({ metavar, otherwise, what }, name) =>
+        Flag.optional(text(flagOf(name), metavar, otherwise === "" ? what : withDefaultText(what, otherwise))),
     ),
-    file: text("config", "FILE", "A TOML file of settings. Flags and environment variables override it").pipe(
-      Flag.optional,
-    ),
+    file: orUndefined(text("config", "FILE", "A TOML file of settings. Flags and environment variables override it")),
   },
-  ({ file, given }) =>
-    runCommand(Effect.flatMap(Modules.serve, ({ serve }) =>
-      serve({
-        flags: Object.fromEntries(
-          Object.entries(given).flatMap(([name, value]) => Option.isSome(value) ? [[name, value.value]] : []),
-        ),
-        environment: process.env,
-        ...Option.isSome(file) ? { file: file.value } : {},
-      }))),
+  ({ file, given }) => {
+    const sources = { flags: Record.getSomes(given), environment: process.env, file }
+    return runCommand(Effect.flatMap(Modules.serve, ({ serve }) => serve(sources)))
+  },
 ).pipe(
   Command.withDescription(
     "Runs one node of a cluster. Each setting is a flag, an environment variable such as SYNOD_NODE, or a line in a file",
@@ -45,10 +40,7 @@ export const serveCommand = Command.make(
 export const startCommand = Command.make(
   "start",
   {
-    directory: text("directory", "PATH", withDefaultText("Where the nodes' disks are kept", ".synod")).pipe(
-      Flag.filter((path) => path !== "", () => "a path"),
-      Flag.withDefault(".synod"),
-    ),
+    directory: directoryOr(".synod", "Where the nodes' disks are kept"),
     port: countOr(
       7100,
       "port",
@@ -83,10 +75,7 @@ export const startCommand = Command.make(
 )
 
 const devFlags = {
-  directory: text("directory", "PATH", withDefaultText("The data is kept in its subdirectory dev", ".synod")).pipe(
-    Flag.filter((path) => path !== "", () => "a path"),
-    Flag.withDefault(".synod"),
-  ),
+  directory: directoryOr(".synod", "The data is kept in its subdirectory dev"),
   port: countOr(7100, "port", "PORT", "The port for peers. The port for clients is 100 above it", maxFirstPort),
   migrate: boolean("migrate", "Run new migrations without asking. The data is still copied first"),
 }
@@ -108,12 +97,8 @@ export const devNodeCommand = Command.make(
 export const keysCommand = Command.make(
   "keys",
   {
-    directory: text("directory", "PATH", withDefaultText("Where to write the files", "keys")).pipe(
-      Flag.filter((path) => path !== "", () => "a path"),
-      Flag.withDefault("keys"),
-    ),
-    nodes: Argument.String("node").pipe(
-      Argument.withDescription("The names of the nodes, as in their setting members, or of clients"),
+    directory: directoryOr("keys", "Where to write the files"),
+    nodes: argument("node", "The names of the nodes, as in their setting members, or of clients").pipe(
       Argument.variadic({ min: 1 }),
     ),
   },
@@ -130,6 +115,6 @@ export const keysCommand = Command.make(
 
 export const initCommand = Command.make(
   "init",
-  { directory: Argument.String("directory").pipe(Argument.withDescription("A new directory, or an empty one")) },
+  { directory: argument("directory", "A new directory, or an empty one") },
   ({ directory }) => runCommand(Effect.flatMap(Modules.init, ({ init }) => init(directory))),
 ).pipe(Command.withDescription("Writes a small project with a service, a client and a test"))

@@ -1,15 +1,17 @@
 /**
- * `synod partitions`: lists the partitions, and splits one.
+ * `synod partitions`: lists the partitions, splits one, and resumes restored ones.
  *
  * @module
  */
-import { Effect, Option } from "effect"
+import { Context, Effect, Layer, Option, Struct } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
+import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import * as Cluster from "../cluster.ts"
+import { print } from "../output.ts"
 import { accessOf, asClient, client } from "./asClient.ts"
-import { exitWith, usageError } from "./ending.ts"
-import { boolean, text, withJson } from "./flags.ts"
+import { exitWith, runCommand, usageError } from "./ending.ts"
+import { argument, boolean, text, textOr, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
-import { resumeCommand } from "./resume.ts"
 
 const split = Command.make(
   "split",
@@ -17,7 +19,7 @@ const split = Command.make(
     ...client,
     number: Argument.Int("partition").pipe(Argument.withDescription("The number of the partition to split")),
     to: Flag.optional(text("to", "ADDRESSES", "The new nodes, as in --nodes (default: synod start runs some)")),
-    directory: Flag.withDefault(text("directory", "PATH", "That of synod start (default: .synod)"), ".synod"),
+    directory: textOr(".synod", "directory", "PATH", "That of synod start"),
     undoes: boolean("undo", "Give up the split under way. That is possible until the new partition owns its actors"),
   },
   Effect.fnUntraced(function* ({ directory, number, to, undoes, ...at }) {
@@ -26,6 +28,27 @@ const split = Command.make(
     yield* undoes ? asClient(at, undo(number)) : asClient(at, split(yield* accessOf(at), { directory, number, to }))
   }),
 ).pipe(withJson, Command.withDescription("Moves half of a partition to new nodes. If it is interrupted, run it again"))
+
+const resume = Command.make(
+  "resume",
+  {
+    ...client,
+    access: Struct.omit(client.access, ["nodes", "cluster"]),
+    addresses: argument("addresses", "One argument per partition, restored or not: its nodes' addresses, as in --nodes")
+      .pipe(Argument.atLeast(1)),
+    acceptsLoss: boolean("accept-loss", "Go on although the partitions are not from one backup"),
+  },
+  Effect.fnUntraced(function* ({ acceptsLoss, access, addresses, operatorToken }) {
+    const { lossInWords, resume } = yield* Modules.resume
+    const connect = Effect.fnUntraced(function* (nodes: string) {
+      const own = yield* accessOf({ access: { ...access, nodes, cluster: Option.none() }, operatorToken })
+      return Context.get(yield* Layer.build(Cluster.layer(own)), ReplicatedClient)
+    })
+    const done = yield* resume(yield* Effect.forEach(addresses, connect), acceptsLoss)
+    const loss = done.lost + done.repeated === 0 ? "" : `. ${lossInWords(done)}`
+    yield* print(done, `All ${done.partitions} partitions serve${loss}`)
+  }, (effect) => runCommand(Effect.scoped(effect))),
+).pipe(withJson, Command.withDescription("Checks restored partitions against each other, and lets them serve"))
 
 export const partitionsCommand = Command.make(
   "partitions",
@@ -36,5 +59,5 @@ export const partitionsCommand = Command.make(
   Command.withDescription(
     "Lists the partitions with their sizes and load, or splits one. Exits with 1 unless all serve",
   ),
-  Command.withSubcommands([split, resumeCommand]),
+  Command.withSubcommands([split, resume]),
 )

@@ -4,13 +4,11 @@
  * @module
  */
 import { Effect, Option, Record } from "effect"
-import { Argument, Command, Flag } from "effect/cli"
+import { Command, Flag } from "effect/cli"
 import { asClient, client } from "./asClient.ts"
 import { usageError } from "./ending.ts"
-import { boolean, countOr, text, withJson } from "./flags.ts"
+import { argument, boolean, countOr, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
-
-const argument = (name: string, what: string) => Argument.withDescription(Argument.String(name), what)
 
 const table = argument(
   "table",

@@ -11,14 +11,17 @@ import { jobsName, workerName } from "../self.ts"
 import { exitWith, flagError, runCommand, usageError } from "./ending.ts"
 import {
   anyDuration,
+  argument,
   boolean,
   count,
   countOr,
   duration,
   integer,
   json,
+  orUndefined,
   protocol,
   text,
+  textOr,
   wholeSeconds,
   withDefaultText,
   withJson,
@@ -28,7 +31,6 @@ import * as Modules from "./modules.ts"
 const optionalText = flow(text, Flag.optional)
 const optionalCount = flow(count, Flag.optional)
 const optionalInteger = flow(integer, Flag.optional)
-const orUndefined = Flag.withDefault(undefined)
 
 const parseSchedule = (value: string) =>
   Effect.mapError(
@@ -140,8 +142,7 @@ export const checkCommand = Command.make(
   {
     protocol: optionalText("protocol", "NAME", "The protocol, such as raft. With --service: also that service on it"),
     service: optionalText("service", "NAME", "The service or actor (default: all that this program passes to main)"),
-    withinMs: text("minutes", "MINUTES", withDefaultText("Search for this much real time, such as 0.5 or 10", 2)).pipe(
-      Flag.withDefault("2"),
+    withinMs: textOr("2", "minutes", "MINUTES", "Search for this much real time, such as 0.5 or 10").pipe(
       Flag.filter((given) => /^\d*\.?\d+$/.test(given) && Number(given) > 0, () => "a number above 0, such as 0.5"),
       Flag.map((given) => Number(given) * 60_000),
     ),
@@ -324,14 +325,12 @@ export const chaosCommand = Command.make(
         maxChaosNodes,
       ),
       seed: optionalInteger("seed", "SEED", "Draw the same faults again. Their effects still depend on timing"),
-      service: text(
+      service: textOr(
+        "key-value",
         "service",
         "NAME",
-        withDefaultText(
-          "Which service the clients use: your own, key-value, lock-server, bank or deploys",
-          "key-value",
-        ),
-      ).pipe(Flag.withDefault("key-value")),
+        "Which service the clients use: your own, key-value, lock-server, bank or deploys",
+      ),
       protocol,
       liars: integer("liars", "COUNT", withDefaultText("How many nodes lie", "as many as the protocol tolerates")).pipe(
         Flag.filter((value) => value >= 0, () => "a whole number, 0 or more"),
@@ -385,8 +384,7 @@ export const liarCommand = Command.make(
 export const traceCommand = Command.make(
   "trace",
   {
-    files: Argument.String("file").pipe(
-      Argument.withDescription("A trace, or the files of several nodes from their --trace-directory"),
+    files: argument("file", "A trace, or the files of several nodes from their --trace-directory").pipe(
       Argument.variadic({ min: 1 }),
     ),
     output: text(

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, Option, Record } from "effect"
-import { Argument, Command, Flag } from "effect/cli"
+import { Command, Flag } from "effect/cli"
 import { Rejected } from "../../replicated/client/errors.ts"
 import { saysNoProcedure, saysNoService } from "../../replicated/wire/wording.ts"
 import * as Jobs from "../../services/stores/queue/operators.ts"
@@ -13,7 +13,7 @@ import * as Executions from "../../services/stores/workflow/operators.ts"
 import type { Kind, Store, StoreCall } from "../work/Store.ts"
 import { asClient, atPartition, type Client, client, type PartitionClient, partitionClient } from "./asClient.ts"
 import { usageError } from "./ending.ts"
-import { anyDuration, boolean, countOr, text, withJson } from "./flags.ts"
+import { anyDuration, argument, boolean, countOr, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
 
 /** Runs a command as a client. A node that lacks the service or the procedure is of an older version. */
@@ -45,8 +45,8 @@ const partsOf = <State extends string>(kind: Kind<State>, load: Effect.Effect<{ 
   )
   const one = {
     ...flags,
-    name: Argument.String(group).pipe(Argument.withDescription(`The name of the ${group}`)),
-    id: Argument.String("id").pipe(Argument.withDescription(`The id of the ${piece}, as list shows it`)),
+    name: argument(group, `The name of the ${group}`),
+    id: argument("id", `The id of the ${piece}, as list shows it`),
   }
 
   const list = Command.make(

@@ -155,7 +155,7 @@ export interface Sources {
   readonly flags: { readonly [name: string]: string }
   readonly environment: { readonly [variable: string]: string | undefined }
   /** A TOML file. */
-  readonly file?: string
+  readonly file?: string | undefined
 }
 
 /** Settings by name, before they are checked. */
