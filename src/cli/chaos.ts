@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Console, Effect, FileSystem, Option, Random } from "effect"
+import { Console, Effect, FileSystem, Random } from "effect"
 import { counted } from "../internal/counted.ts"
 import { escapeLines } from "../internal/escape.ts"
 import { hasFixedMembers, maxLiars, toleratesByzantine } from "../protocols/Claims.ts"
@@ -28,24 +28,23 @@ export interface Options extends Pick<Chaos, "partitions" | "seconds">, ClusterF
   /** The name of a ready-made scenario, or of one of the program's services. */
   readonly service: string
   /** The seconds between two changes of the members or the protocol. Default: no changes. */
-  readonly changeEvery: Option.Option<number>
+  readonly changeEvery: number | undefined
   /** How many nodes lie. Default: as many as the protocol tolerates. */
-  readonly liars: Option.Option<number>
+  readonly liars: number | undefined
   /** The first port. Default: any free ones. */
-  readonly port: Option.Option<number>
+  readonly port: number | undefined
   /** Default: a random one. */
-  readonly seed: Option.Option<number>
+  readonly seed: number | undefined
   /**
    * An empty or new directory in which to keep disks and logs. Default: a temporary one, kept only if the run fails.
    */
-  readonly keepData: Option.Option<string>
+  readonly keepData: string | undefined
 }
 
 /** The directory to use. A temporary one is removed when the scope closes, unless it should stay. */
-const directoryFor = Effect.fnUntraced(function* (keepData: Options["keepData"], stays: () => boolean) {
+const directoryFor = Effect.fnUntraced(function* (directory: string | undefined, stays: () => boolean) {
   const files = yield* FileSystem.FileSystem
-  if (Option.isSome(keepData)) {
-    const directory = keepData.value
+  if (directory !== undefined) {
     yield* files.makeDirectory(directory, { recursive: true, mode: 0o700 })
     if ((yield* files.readDirectory(directory)).length === 0) return directory
     return yield* failure(
@@ -54,21 +53,14 @@ const directoryFor = Effect.fnUntraced(function* (keepData: Options["keepData"],
   }
   return yield* Effect.acquireRelease(
     files.makeTempDirectory({ prefix: "synod-chaos-" }),
-    (directory) => stays() ? Effect.void : Effect.orDie(files.remove(directory, { recursive: true })),
+    (made) => stays() ? Effect.void : Effect.orDie(files.remove(made, { recursive: true })),
   )
 })
 
-/** The flags of the cluster. Without `--nodes`, it is large enough for its liars, if any size is. */
-const sized = Effect.fnUntraced(function* ({ liars, nodes, protocol, viewService }: Options) {
-  const enough = Option.map(
-    Option.filter(liars, (count) => count > 1),
-    (count) => Math.min(3 * count + 1, maxChaosNodes),
-  )
-  return {
-    protocol,
-    viewService,
-    nodes: toleratesByzantine(yield* logNamed(protocol)) ? Option.orElse(nodes, () => enough) : nodes,
-  }
+/** Without `--nodes`, a cluster is large enough for its liars, if any size is. */
+const sizeOf = Effect.fnUntraced(function* ({ liars = 0, nodes, protocol }: Options) {
+  const needsMore = liars > 1 && toleratesByzantine(yield* logNamed(protocol))
+  return nodes ?? (needsMore ? Math.min(3 * liars + 1, maxChaosNodes) : undefined)
 })
 
 /** Why these flags do not fit together, or do not fit the protocol. */
@@ -84,7 +76,7 @@ const problemWith = (
     return `${name} does not claim to tolerate crashes, and chaos kills nodes: simulate it instead`
   }
   if (partitions > 1 && hasFixedMembers(protocol)) return `--partitions: ${noPartitions}`
-  if (partitions > 1 && (liars > 0 || Option.isSome(changeEvery) || service === "bank" || service === "deploys")) {
+  if (partitions > 1 && (liars > 0 || changeEvery !== undefined || service === "bank" || service === "deploys")) {
     return "--partitions does not go with --liars, --change-every, bank or deploys; remove one of them"
   }
   if (partitions * nodes > 26) return "--partitions: a run has at most 26 nodes in all; choose fewer"
@@ -99,7 +91,7 @@ const problemWith = (
   if (service === "deploys" && liars > 0) {
     return "--liars: a deploy trusts every node; choose another service than deploys"
   }
-  if (Option.isNone(changeEvery)) return undefined
+  if (changeEvery === undefined) return undefined
   if (hasFixedMembers(protocol)) {
     return `--change-every: a cluster of ${name} keeps its members and its protocol; remove the flag`
   }
@@ -128,45 +120,34 @@ const keysIn = Effect.fnUntraced(function* (directory: string, nodes: number) {
 
 /** Runs the cluster, and fails if there were violations. */
 export const chaos = Effect.fnUntraced(function* (options: Options) {
-  const { keepData, partitions = 1, seconds, seed: given } = options
-  const { nodes, protocol: claims } = yield* clusterOf(yield* sized(options))
+  const { changeEvery, keepData, partitions = 1, seconds } = options
+  const { nodes, protocol: claims } = yield* clusterOf({ ...options, nodes: yield* sizeOf(options) })
   const protocol = claims.name
-  const liars = Option.getOrElse(options.liars, () => toleratesByzantine(claims) ? maxLiars(nodes) : 0)
+  const liars = options.liars ?? (toleratesByzantine(claims) ? maxLiars(nodes) : 0)
   const service = yield* serviceNamed(options.service, liars)
   const problem = problemWith(options, service, claims, nodes, liars)
   if (problem !== undefined) return yield* failure(problem)
   const console = yield* Console.Console
   const json = yield* Json
-  const seed = Option.isSome(given) ? given.value : yield* Random.nextIntBetween(0, 2 ** 31)
+  const seed = options.seed ?? (yield* Random.nextIntBetween(0, 2 ** 31))
   let stays = false
   const directory = yield* directoryFor(keepData, () => stays)
   const say = (line: string) => json ? undefined : console.log(escapeLines(line))
-  say(
-    `seed ${seed}: ${nodes} nodes of ${protocol}${
-      service === "bank" ? " in each of two clusters" : partitions > 1 ? ` in each of ${partitions} partitions` : ""
-    }, ${seconds} s; disks and logs are in ${directory}. Ctrl-C ends it`,
-  )
+  const each = service === "bank" ? "two clusters" : partitions > 1 ? `${partitions} partitions` : ""
+  const cluster = `${nodes} nodes of ${protocol}${each && ` in each of ${each}`}`
+  say(`seed ${seed}: ${cluster}, ${seconds} s; disks and logs are in ${directory}. Ctrl-C ends it`)
   // The built-in protocols tolerate every fault that is drawn for another.
-  const protocols = [...new Set([...builtIn, claims])]
-  const changes = Option.getOrUndefined(
-    Option.map(
-      options.changeEvery,
-      (every) => ({ everyMs: 1000 * every, protocols: protocols.map(({ name }) => name) }),
-    ),
-  )
+  const protocols = Array.from(new Set([...builtIn, claims]), ({ name }) => name)
   const report = yield* run({
-    changes,
+    ...options,
+    changes: changeEvery === undefined ? undefined : { everyMs: 1000 * changeEvery, protocols },
     nodes,
-    partitions,
-    seconds,
     seed,
     service,
     protocol,
     claims,
     liars,
     keys: toleratesByzantine(claims) ? yield* keysIn(`${directory}/keys`, nodes) : undefined,
-    port: Option.getOrUndefined(options.port),
-    viewService: Option.getOrUndefined(options.viewService),
     directory,
     program: Self.program(),
     print: say,

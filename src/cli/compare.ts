@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Array, Effect, FileSystem, Option, Path, type Stdio } from "effect"
+import { Array, Effect, FileSystem, Path, type Stdio } from "effect"
 import { NotWritten, notWritten, problemOf, ReadFile } from "../internal/files.ts"
 import { allPropose } from "../protocols/Claims.ts"
 import { multiPaxos } from "../protocols/multipaxos/layer.ts"
@@ -19,9 +19,9 @@ import { protocolNamed, Protocols } from "./protocols.ts"
 /** The flags of the command. */
 export interface Options {
   readonly protocols: ReadonlyArray<string>
-  readonly regions: Option.Option<string>
+  readonly regions: string | undefined
   readonly pick: ReadonlyArray<string>
-  readonly leader: Option.Option<string>
+  readonly leader: string | undefined
   readonly nodes: number | undefined
   readonly isUnderLoad: boolean
   readonly load: Compare.LoadOptions
@@ -91,7 +91,7 @@ export const compare = Effect.fnUntraced(
   function* ({ isSimulated, leader, load, nodes, output, quick, ...options }: Options) {
     const isUnderLoad = options.isUnderLoad || Object.values(load).some((given) => given !== undefined)
     const protocols = yield* chosen(options.protocols, isUnderLoad)
-    const regions = Option.isSome(options.regions) ? yield* regionsIn(options.regions.value, options.pick) : undefined
+    const regions = options.regions === undefined ? undefined : yield* regionsIn(options.regions, options.pick)
     if (regions === undefined && options.pick.length > 0) {
       return yield* new Compare.InvalidComparison({
         problem: "--pick chooses regions from a table: add --regions FILE",
@@ -102,7 +102,7 @@ export const compare = Effect.fnUntraced(
     const comparison = yield* Compare.run({
       protocols,
       regions,
-      leader: Option.getOrUndefined(leader),
+      leader,
       nodes,
       quick,
       load: isUnderLoad ? load : undefined,

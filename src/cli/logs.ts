@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Option } from "effect"
+import { Effect } from "effect"
 import { hasFixedMembers, nearestSize } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import type { AnyProtocol } from "../protocols/Protocol.ts"
@@ -60,19 +60,19 @@ export const successorNamed = (name: string): Effect.Effect<OfNode[number], Unkn
 export interface ClusterFlags {
   readonly protocol: string
   /** Default: three, or the nearest number with which the protocol works. */
-  readonly nodes: Option.Option<number>
+  readonly nodes: number | undefined
   /** Where the nodes find a view service. Default: they use none. */
-  readonly viewService: Option.Option<string>
+  readonly viewService: string | undefined
 }
 
 /** The protocol that such a cluster runs, and its size. */
 export const clusterOf = Effect.fnUntraced(function* (flags: ClusterFlags) {
   const named = yield* logNamed(flags.protocol)
-  const protocol = Option.isSome(flags.viewService) ? named.withViewService ?? named : named
-  if (Option.isSome(flags.viewService) && !needsViewService(yield* Known, protocol.name)) {
+  const protocol = flags.viewService !== undefined ? named.withViewService ?? named : named
+  if (flags.viewService !== undefined && !needsViewService(yield* Known, protocol.name)) {
     return yield* failure(`--view-service: ${protocol.name} uses none; pass --protocol primary-backup`)
   }
-  const nodes = Option.getOrElse(flags.nodes, () => nearestSize(protocol, 3))
+  const nodes = flags.nodes ?? nearestSize(protocol, 3)
   const problem = problemWithFounders(protocol, nodes)
   return problem === undefined ? { protocol, nodes } : yield* failure(`--nodes: ${problem}`)
 })

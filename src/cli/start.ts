@@ -83,10 +83,10 @@ const nameOnDisks = Effect.fnUntraced(function* (directory: string, members: Rea
   let name: string | undefined
   for (const { id: node } of members) {
     const found = clusterIn(join(directory, node), { cluster: name ?? usual, node })
-    if (name !== undefined && found !== undefined && found !== name) return Option.none()
+    if (name !== undefined && found !== undefined && found !== name) return undefined
     name ??= found
   }
-  return Option.fromUndefinedOr(name)
+  return name
 })
 
 /** More disks are missing than the cluster can recover. */
@@ -201,9 +201,9 @@ export interface Options extends ClusterFlags {
   /** The first port for peers. The ports for clients begin 100 above it. */
   readonly port: number
   /** The nodes' settings of these names. Default: the environment's, or else the name that the disks bear. */
-  readonly cluster: Option.Option<string>
-  readonly clusters: Option.Option<string>
-  readonly partitions: Option.Option<number>
+  readonly cluster: string | undefined
+  readonly clusters: string | undefined
+  readonly partitions: number | undefined
 }
 
 /** Settings, by their variables. */
@@ -347,7 +347,7 @@ const prepare = Effect.fnUntraced(function* (cluster: Cluster) {
 /** Finds the partitions besides the first. It refuses a `--partitions` that does not fit. */
 const planPartitions = Effect.fnUntraced(function* ({ directory, members, protocol }: Cluster, options: Options) {
   yield* makeDataDirectory(directory, isData)
-  const [found, wanted] = [Local.numbersIn(directory), Option.getOrUndefined(options.partitions)]
+  const [found, wanted] = [Local.numbersIn(directory), options.partitions]
   const isNew = !(yield* Effect.forEach(members, ({ id }) => hasDisk(directory, id))).includes(true)
   const recorded = Local.planIn(directory)?.founding ?? 1
   const founding = isNew && found.length === 0 ? wanted ?? recorded : recorded
@@ -370,7 +370,7 @@ const planPartitions = Effect.fnUntraced(function* ({ directory, members, protoc
 const preparePartition = Effect.fnUntraced(function* (first: Cluster, plan: Local.Plan, number: number) {
   const [directory, members] = [Local.directoryOf(first.directory, number), Local.membersOf(plan, number)]
   const usual = `${first.env[variableOf("cluster")] ?? "synod"}-${number}`
-  const name = Option.getOrElse(yield* nameOnDisks(directory, members, usual), () => usual)
+  const name = (yield* nameOnDisks(directory, members, usual)) ?? usual
   const env = { ...first.env, [variableOf("cluster")]: name, [variableOf("partition")]: `${number}` }
   return yield* prepare({ ...first, directory, members, env, root: first.directory, prefix: `${number}/` })
 })
@@ -398,21 +398,20 @@ export const start = Effect.fnUntraced(function* (options: Options) {
   const { join, resolve } = yield* Path.Path
   const { nodes, protocol } = yield* clusterOf(options)
   const members = Local.membersOf({ nodes, port })
-  const servers = Option.contains(options.viewService, "local")
+  const servers = options.viewService === "local"
     ? Local.membersOf({ nodes: 3, port: port + maxStartProcesses }, 0, "x")
     : []
   const local = Local.addressesOf(servers)
-  const viewService = local || Option.getOrUndefined(options.viewService)
-  const given = Option.orElse(cluster, () => Option.fromUndefinedOr(process.env[variableOf("cluster")] || undefined))
-  const name = Option.isSome(given) ? given : yield* nameOnDisks(directory, members, "synod")
+  const viewService = local || options.viewService
+  const name = cluster ?? (process.env[variableOf("cluster")] || (yield* nameOnDisks(directory, members, "synod")))
   const env = {
     [variableOf("variants")]: "all",
     ...viewService !== undefined && { [variableOf("viewService")]: viewService },
-    ...Option.isSome(name) && { [variableOf("cluster")]: name.value },
-    ...Option.isSome(clusters) && { [variableOf("clusters")]: clusters.value },
+    ...name !== undefined && { [variableOf("cluster")]: name },
+    ...clusters !== undefined && { [variableOf("clusters")]: clusters },
   }
   const ofViews = { [variableOf("serves")]: "views", [variableOf("cluster")]: "views" }
-  const flags = { protocol: options.protocol, nodes, viewService: Option.getOrUndefined(options.viewService) }
+  const flags = { protocol: options.protocol, nodes, viewService: options.viewService }
   const first = { directory, members, protocol, env, flags }
   const { canSplit, numbers, plan } = yield* planPartitions(first, options)
   const runs = yield* Effect.forEach([

@@ -15,7 +15,7 @@ import { isStandardOutput, typeOf, withOutput, write } from "./pipes.ts"
 export interface Options {
   /** One trace, or the traces of several nodes, each in its own file. */
   readonly files: ReadonlyArray<string>
-  readonly output: Option.Option<string>
+  readonly output: string | undefined
   /** Whether to write a log for ShiViz instead of a page. */
   readonly shiviz: boolean
 }
@@ -64,7 +64,7 @@ const pageOf = Effect.fnUntraced(function* (file: string) {
 /** Writes the page or the log for ShiViz, and prints its path. */
 export const trace = Effect.fnUntraced(function* ({ files, output, shiviz }: Options) {
   const traced = yield* traceOf(yield* Effect.forEach(files, read))
-  const out = Option.getOrUndefined(output) ?? (shiviz ? "-" : yield* pageOf(files[0] ?? "-"))
+  const out = output ?? (shiviz ? "-" : yield* pageOf(files[0] ?? "-"))
   if (isStandardOutput(out)) {
     return yield* shiviz
       ? printWords(({ whole }) => whole(ShiViz.format(traced)))

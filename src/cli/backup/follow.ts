@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Duration, Effect, type FileSystem, Option, type Path, type Stdio } from "effect"
+import { Duration, Effect, type FileSystem, type Path, type Stdio } from "effect"
 import { type Range, rangeAt } from "../../model/Partition.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { logPath, Noted, Page } from "../../serve/backup/pages.ts"
@@ -61,7 +61,7 @@ const warnOfSplits = Effect.fnUntraced(function* (range: Range) {
 
 /** Follows the cluster until it is interrupted. */
 export const follow = Effect.fnUntraced(
-  function* (directory: string, keep: Option.Option<Duration.Duration>, given: ClusterAccess, number?: number) {
+  function* (directory: string, keepMs: number | undefined, given: ClusterAccess, number?: number) {
     const { known, partition } = yield* choose(number)
     const access = { ...given, partition }
     const options = { ...access, authority: yield* readAuthority(access.authority) }
@@ -70,7 +70,7 @@ export const follow = Effect.fnUntraced(
     if (identity === undefined) {
       return yield* Follower.notFollowed("no member names its cluster: check --nodes, or upgrade the nodes")
     }
-    const archive = yield* Archive.open(directory, identity, Option.getOrUndefined(Option.map(keep, Duration.toMillis)))
+    const archive = yield* Archive.open(directory, identity, keepMs)
     yield* warnIfAlone(sources)
     yield* Effect.forkScoped(warnOfSplits(rangeAt(known, partition?.from ?? 0)))
     // While no node gives its status, the follower keeps asking the last ones, and reports what they say.

@@ -43,9 +43,9 @@ const backUp = Effect.fnUntraced(function* (file: string, at: Chosen) {
   yield* withOutput(Option.some(file), backup(file, yield* accessOf(at), at.partition))
 })
 
-const followInto = Effect.fnUntraced(function* (directory: string, keep: Option.Option<Duration.Duration>, at: Chosen) {
+const followInto = Effect.fnUntraced(function* (directory: string, keepMs: number | undefined, at: Chosen) {
   const { follow } = yield* Modules.follow
-  return yield* follow(directory, keep, yield* accessOf(at), at.partition)
+  return yield* follow(directory, keepMs, yield* accessOf(at), at.partition)
 })
 
 /** `verify` is no subcommand, since a backup may have that name. */
@@ -57,10 +57,12 @@ export const backupCommand = Command.make(
       Flag.filter((directory) => directory !== "" && !directory.startsWith("-"), () => "the path of a directory"),
       Flag.optional,
     ),
-    keep: anyDuration("keep", "How far back that directory reaches, such as 30d (default: as before, or else 7d)").pipe(
-      Flag.filter(Duration.isFinite, () => "a finite duration, such as 30d"),
-      Flag.optional,
-    ),
+    keepMs: anyDuration("keep", "How far back that directory reaches, such as 30d (default: as before, or else 7d)")
+      .pipe(
+        Flag.filter(Duration.isFinite, () => "a finite duration, such as 30d"),
+        Flag.map(Duration.toMillis),
+        orUndefined,
+      ),
     partition: partition("Back up only this partition. If there are several, --follow needs it"),
     file: path(
       "file",
@@ -68,14 +70,14 @@ export const backupCommand = Command.make(
     ),
     checked: path("path", "After the word verify: the file or directory to check, or - for standard input"),
   },
-  Effect.fnUntraced(function* ({ checked, file, follow, keep, ...at }) {
+  Effect.fnUntraced(function* ({ checked, file, follow, keepMs, ...at }) {
     const hints = Option.toArray(Option.flatMapNullishOr(file, hintAt))
     const forms = "Give one of: FILE, --follow DIRECTORY [--keep DURATION], verify PATH"
     const usage = usageError("synod backup", [forms, ...hints].join(". "))
     if (Option.isSome(follow)) {
-      return yield* Option.isSome(file) ? usage : asClient(at, followInto(follow.value, keep, at))
+      return yield* Option.isSome(file) ? usage : asClient(at, followInto(follow.value, keepMs, at))
     }
-    if (Option.isNone(file) || Option.isSome(keep)) return yield* usage
+    if (Option.isNone(file) || keepMs !== undefined) return yield* usage
     if (Option.isNone(checked)) return yield* asClient(at, backUp(file.value, at))
     if (file.value !== "verify" || at.partition !== undefined) return yield* usage
     yield* runCommand(Effect.flatMap(Modules.verify, ({ verify }) => verify(checked.value)))

@@ -9,7 +9,7 @@ import type { Expectation } from "../../services/keyvalue/mod.ts"
 import * as Kv from "../kv.ts"
 import { asClient, client } from "./asClient.ts"
 import { runCommand, usageError } from "./ending.ts"
-import { argument, count, integer, text, withJson } from "./flags.ts"
+import { argument, count, integer, orUndefined, text, withJson } from "./flags.ts"
 
 const key = argument("key", 'The key. Put one that begins with "-" after --')
 const value = {
@@ -65,20 +65,18 @@ const remove = Command.make(
   }),
 ).pipe(withJson, Command.withDescription("Deletes a key, if it is there, or every key with a prefix"))
 
-const absent: Expectation = { exists: false }
-
 const cas = Command.make(
   "cas",
   {
     ...client,
     key,
     value,
-    expected: text("expect", "VALUE", "The expected current value. Without this flag, the key must not exist").pipe(
-      Flag.optional,
+    expected: orUndefined(
+      text("expect", "VALUE", "The expected current value. Without this flag, the key must not exist"),
     ),
   },
   Effect.fnUntraced(function* ({ expected, key, value, ...at }) {
-    const expectation = Option.match(expected, { onNone: () => absent, onSome: (value) => ({ value }) })
+    const expectation: Expectation = expected === undefined ? { exists: false } : { value: expected }
     yield* asClient(at, Kv.compareAndSwap(key, yield* valueOf("synod kv cas", value), expectation))
   }),
 ).pipe(withJson, Command.withDescription("Compares and swaps: writes a value only if the current one is as expected"))
@@ -88,14 +86,13 @@ const range = Command.make(
   {
     ...client,
     prefix,
-    from: text("from", "KEY", "The first key").pipe(Flag.optional),
-    to: text("to", "KEY", "The key before which to stop").pipe(Flag.optional),
+    from: text("from", "KEY", "The first key").pipe(orUndefined),
+    to: text("to", "KEY", "The key before which to stop").pipe(orUndefined),
     limit: count("limit", "COUNT", "How many keys to print, at most (default: all)").pipe(
       Flag.withDefault(Number.MAX_SAFE_INTEGER),
     ),
   },
-  ({ from, limit, prefix, to, ...at }) =>
-    asClient(at, Kv.range({ prefix, from: Option.getOrUndefined(from), to: Option.getOrUndefined(to) }, limit)),
+  ({ from, limit, prefix, to, ...at }) => asClient(at, Kv.range({ prefix, from, to }, limit)),
 ).pipe(withJson, Command.withDescription("Prints keys and their values, sorted by key"))
 
 const watch = Command.make(
@@ -104,16 +101,15 @@ const watch = Command.make(
     ...client,
     key: key.pipe(Argument.filter((key) => key !== "", () => "at least one character"), Argument.optional),
     prefix,
-    from: integer("from", "REVISION", "Begin with the changes of this revision (default: with the next change)").pipe(
-      Flag.optional,
-    ),
+    from: integer("from", "REVISION", "Begin with the changes of this revision (default: with the next change)")
+      .pipe(orUndefined),
   },
   Effect.fnUntraced(function* ({ from, key, prefix, ...at }) {
     if (Option.isSome(key) && prefix !== "") {
       return yield* usageError("synod kv watch", "Give a key or --prefix, not both")
     }
     const keys = Option.match(key, { onNone: () => ({ prefix }), onSome: (key) => ({ key }) })
-    yield* asClient(at, Kv.watch(keys, Option.getOrUndefined(from)))
+    yield* asClient(at, Kv.watch(keys, from))
   }),
 ).pipe(
   withJson,

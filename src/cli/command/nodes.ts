@@ -53,9 +53,8 @@ export const startCommand = Command.make(
       "COUNT",
       withDefaultText("How many nodes: an odd number, if they decide by majority", "3, or 4 for pbft"),
       maxStartNodes,
-    )
-      .pipe(Flag.optional),
-    partitions: Flag.optional(
+    ).pipe(orUndefined),
+    partitions: orUndefined(
       count("partitions", "COUNT", "How many clusters share the actors (default: as on disk, or 1)", maxStartProcesses),
     ),
     protocol,
@@ -63,11 +62,11 @@ export const startCommand = Command.make(
       "view-service",
       "ADDRESSES",
       'Where a view service for primary-backup runs, or "local" to start one of three nodes too',
-    ).pipe(Flag.optional),
-    cluster: text("cluster", "NAME", withDefaultText("The cluster's name", "that of its disks, or else synod")).pipe(
-      Flag.optional,
+    ).pipe(orUndefined),
+    cluster: orUndefined(
+      text("cluster", "NAME", withDefaultText("The cluster's name", "that of its disks, or else synod")),
     ),
-    clusters: text("clusters", settings.clusters.metavar, settings.clusters.what).pipe(Flag.optional),
+    clusters: text("clusters", settings.clusters.metavar, settings.clusters.what).pipe(orUndefined),
   },
   (options) => runCommand(Effect.flatMap(Modules.start, ({ start }) => start(options))),
 ).pipe(

@@ -272,19 +272,19 @@ export const compareCommand = Command.make(
       "NAME",
       "A protocol to show beside Paxos and Multi-Paxos. Repeat it for more (default: the program's own, or else all)",
     ).pipe(Flag.atLeast(0)),
-    regions: optionalText(
+    regions: text(
       "regions",
       "FILE",
       "A table or list of round trips in ms: CSV, Markdown, .dat, or a directory of pings (default: three and five regions of the world)",
-    ),
+    ).pipe(orUndefined),
     pick: text("pick", "REGIONS", "The regions of that table to use, with commas between them (default: all)").pipe(
       Flag.atLeast(0),
     ),
-    leader: optionalText(
+    leader: text(
       "leader",
       "REGION",
       "Where the leader is (default: the first region, and for conflicts the best one)",
-    ),
+    ).pipe(orUndefined),
     nodes: count(
       "nodes",
       "COUNT",
@@ -318,13 +318,15 @@ export const chaosCommand = Command.make(
     options: {
       seconds: countOr(60, "seconds", "SECONDS", "How long faults strike", maxChaosSeconds),
       partitions: countOr(1, "partitions", "COUNT", "Split into this many clusters meanwhile", maxChaosNodes),
-      nodes: optionalCount(
+      nodes: count(
         "nodes",
         "COUNT",
         withDefaultText("How many nodes a cluster has", "3, or the fewest that work"),
         maxChaosNodes,
+      ).pipe(orUndefined),
+      seed: integer("seed", "SEED", "Draw the same faults again. Their effects still depend on timing").pipe(
+        orUndefined,
       ),
-      seed: optionalInteger("seed", "SEED", "Draw the same faults again. Their effects still depend on timing"),
       service: textOr(
         "key-value",
         "service",
@@ -334,28 +336,28 @@ export const chaosCommand = Command.make(
       protocol,
       liars: integer("liars", "COUNT", withDefaultText("How many nodes lie", "as many as the protocol tolerates")).pipe(
         Flag.filter((value) => value >= 0, () => "a whole number, 0 or more"),
-        Flag.optional,
+        orUndefined,
       ),
-      port: optionalCount(
+      port: count(
         "port",
         "PORT",
         withDefaultText("The first port for nodes and proxies", "any free ones"),
         maxFirstPort,
-      ),
-      viewService: optionalText(
+      ).pipe(orUndefined),
+      viewService: text(
         "view-service",
         "ADDRESSES",
         "Where a view service for primary-backup runs. No fault strikes it",
-      ),
+      ).pipe(orUndefined),
       changeEvery: wholeSeconds(
         "change-every",
         "Also change the protocol this often, or with five nodes the members",
-      ).pipe(Flag.optional),
-      keepData: optionalText(
+      ).pipe(orUndefined),
+      keepData: text(
         "keep-data",
         "PATH",
         "Keep disks, logs and histories in this directory, even if the run passes",
-      ),
+      ).pipe(orUndefined),
     },
     json,
   },
@@ -391,11 +393,7 @@ export const traceCommand = Command.make(
       "output",
       "FILE",
       "Where to write it (default: beside the first file, ending in .html; for a pipe, standard output)",
-    )
-      .pipe(
-        Flag.withAlias("o"),
-        Flag.optional,
-      ),
+    ).pipe(Flag.withAlias("o"), orUndefined),
     shiviz: boolean("shiviz", "Write a log for ShiViz instead of a page. It is printed, unless --output is given"),
   },
   (options) => runCommand(Effect.flatMap(Modules.trace, ({ trace }) => trace(options))),
