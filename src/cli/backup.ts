@@ -444,7 +444,6 @@ export const snapshot = Effect.fnUntraced(function* (access: ClusterAccess) {
       : { node: status.success.node, ...yield* takeAt(urlOf(status.success, address, access.nodes), options) }
     nodes.push({ address, ...taken })
   }
-  const lines = nodes.map((one) => `${one.node ?? one.address} ${takenInWords(one)}`)
-  yield* print(nodes, ({ part }) => lines.map(part).join("\n"))
+  yield* print(nodes, nodes.map((one) => `${one.node ?? one.address} ${takenInWords(one)}`))
   return nodes.some((one) => "problem" in one) ? 1 : 0
 })

@@ -113,7 +113,7 @@ export const compare = Effect.fnUntraced(
 
     const isJson = yield* Json
     const json = Compare.json(comparison)
-    yield* printWords(({ part, whole }) => isJson ? part(json) : whole(Compare.text(comparison)))
+    yield* printWords(isJson ? [json] : Compare.text(comparison))
     const { join } = yield* Path.Path
     const [jsonFile, pageFile] = [join(output, "compare.json"), join(output, "compare.html")]
     yield* write(jsonFile, json)

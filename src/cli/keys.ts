@@ -47,9 +47,8 @@ export const keys = Effect.fnUntraced(function* (directory: string, nodes: Reado
   const twice = nodes.find((node, index) => nodes.indexOf(node) !== index)
   if (twice !== undefined) return yield* noKeys(`"${twice}" is named twice: name each node once`)
   yield* write(directory, nodes)
-  const lines = [
+  yield* printWords([
     ...nodes.map((node) => `${join(directory, privateNameOf(node))} is secret: give it only to ${node}.`),
     `${join(directory, publicName)} is public. docs/byzantine.md says who needs it.`,
-  ]
-  yield* printWords(({ part }) => lines.map(part).join("\n"))
+  ])
 })

@@ -30,7 +30,7 @@ export const get = Effect.fnUntraced(function* (key: string) {
   const store = yield* KeyValue.client
   const entry = yield* store.Get({ key })
   if (entry === null && !(yield* Json)) return yield* failure(`there is no key "${key}"`)
-  yield* print(entry, ({ whole }) => whole(entry?.value ?? ""))
+  yield* print(entry, entry?.value ?? "")
 })
 
 /** Writes a value. */
@@ -44,10 +44,7 @@ export const put = Effect.fnUntraced(function* (key: string, value: string) {
 export const remove = Effect.fnUntraced(function* (key: string) {
   const store = yield* KeyValue.client
   const deleted = yield* store.Delete({ key })
-  yield* print(
-    deleted,
-    ({ part }) => deleted.deleted ? `revision ${deleted.revision}` : `there was no key "${part(key)}"`,
-  )
+  yield* print(deleted, [deleted.deleted ? `revision ${deleted.revision}` : `there was no key "${key}"`])
 })
 
 /** The most writes in a transaction. */
@@ -75,13 +72,8 @@ export const removePrefix = Effect.fnUntraced(function* (prefix: string) {
     deleted += entries.length
     from = next
   }
-  yield* print(
-    { revision, deleted },
-    ({ part }) =>
-      deleted === 0
-        ? `there was no key that begins with "${part(prefix)}"`
-        : `revision ${revision}, ${counted(deleted, "key")} deleted`,
-  )
+  const outcome = `revision ${revision}, ${counted(deleted, "key")} deleted`
+  yield* print({ revision, deleted }, [deleted === 0 ? `there was no key that begins with "${prefix}"` : outcome])
 })
 
 /** Writes a value if the key is as expected. Otherwise fails, and shows what was found. */

@@ -107,7 +107,7 @@ export class ChangeUnconfirmed extends Schema.TaggedError<ChangeUnconfirmed>()("
 export const change = (asked: Change) =>
   Stream.runForEach(Members.progress(asked), (progress) => {
     const { isDone, note, view } = progress
-    return print(progress, ({ part }) => isDone ? `done, in view ${view}: ${part(note)}` : part(note))
+    return print(progress, [isDone ? `done, in view ${view}: ${note}` : note])
   }).pipe(
     Effect.mapError((error) =>
       error._tag === "Unavailable" && error.mayTakeEffect === true

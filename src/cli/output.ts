@@ -23,35 +23,27 @@ export interface Show {
 const raw: Show = { part: (text) => text, whole: (text) => text }
 const onTerminal: Show = { part: escape, whole: escapeLines }
 
-/**
- * Prints words that contain text of others. On a terminal that text is escaped; in a pipe or a file it is unchanged.
- */
-export const printWords = (words: (show: Show) => string): Effect.Effect<void, never, Stdio.Stdio> =>
-  Effect.gen(function* () {
-    const { stdoutIsTerminal } = yield* Stdio.Stdio
-    yield* Console.log(words((yield* stdoutIsTerminal) ? onTerminal : raw))
-  })
+/** Words for people: a whole text, single lines, or a function that shows each piece as it sees fit. */
+type Words = string | ReadonlyArray<string> | ((show: Show) => string)
+
+/** Prints words that contain text of others. On a terminal that text is escaped; in a pipe or a file it is unchanged. */
+export const printWords: (words: Words) => Effect.Effect<void, never, Stdio.Stdio> = Effect.fnUntraced(
+  function* (words) {
+    const show = (yield* (yield* Stdio.Stdio).stdoutIsTerminal) ? onTerminal : raw
+    if (typeof words === "function") return yield* Console.log(words(show))
+    yield* Console.log(typeof words === "string" ? show.whole(words) : words.map(show.part).join("\n"))
+  },
+)
 
 /** Prints a value: as JSON, or in words. */
-export const print = (
-  value: unknown,
-  words: string | ((show: Show) => string),
-): Effect.Effect<void, never, Stdio.Stdio> =>
-  Effect.flatMap(Json, (json) =>
-    printWords((show) => {
-      // The escapes for a terminal are valid JSON too, and JSON has no line breaks of its own.
-      if (json) return show.part(JSON.stringify(value))
-      return typeof words === "string" ? show.whole(words) : words(show)
-    }))
+export const print = (value: unknown, words: Words): Effect.Effect<void, never, Stdio.Stdio> =>
+  // The escapes for a terminal are valid JSON too, and JSON has no line breaks of its own.
+  Effect.flatMap(Json, (isJson) => printWords(isJson ? ({ part }) => part(JSON.stringify(value)) : words))
 
 /** Prints one line of JSON for each value, or the words. */
 export const printAll = (values: ReadonlyArray<unknown>, words: string): Effect.Effect<void, never, Stdio.Stdio> =>
-  Effect.flatMap(
-    Json,
-    (isJson) =>
-      isJson
-        ? Effect.forEach(values, (value) => print(value, ""), { discard: true })
-        : printWords(({ whole }) => whole(words)),
+  Json.use((isJson) =>
+    isJson ? Effect.forEach(values, (value) => print(value, ""), { discard: true }) : printWords(words)
   )
 
 /** Prints a line on standard error. On a terminal, the whole line is escaped. */

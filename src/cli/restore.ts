@@ -224,17 +224,16 @@ export const create = Effect.fnUntraced(
         contents,
         cutTransactions: Result.getOrNull(cut),
       },
-      ({ part }) =>
-        [
-          `${directory} is the disk of node ${node} of cluster ${cluster}, restored from node ${backup.node} of cluster ${backup.cluster}:`,
-          ...backup.time === undefined ? [] : [`  backed up at ${backup.time}`],
-          `  protocol: ${protocol}`,
-          `  ${snapshotEnd === 0 ? "no snapshot" : `a snapshot of the slots below ${snapshotEnd}`}`,
-          `  the log of the slots below ${logEnd}`,
-          `  dropped: ${counted(dropped, "slot")} that node ${backup.node} had accepted but did not know to be decided`,
-          `  contents ${contents}: start the nodes only if this is the same for all of them`,
-          ...Transactions.linesOf(cut),
-        ].map(part).join("\n"),
+      [
+        `${directory} is the disk of node ${node} of cluster ${cluster}, restored from node ${backup.node} of cluster ${backup.cluster}:`,
+        ...backup.time === undefined ? [] : [`  backed up at ${backup.time}`],
+        `  protocol: ${protocol}`,
+        `  ${snapshotEnd === 0 ? "no snapshot" : `a snapshot of the slots below ${snapshotEnd}`}`,
+        `  the log of the slots below ${logEnd}`,
+        `  dropped: ${counted(dropped, "slot")} that node ${backup.node} had accepted but did not know to be decided`,
+        `  contents ${contents}: start the nodes only if this is the same for all of them`,
+        ...Transactions.linesOf(cut),
+      ],
     )
   },
 )

@@ -252,7 +252,7 @@ const printOutput = <E>(node: string, output: Stream.Stream<Uint8Array, E>): Eff
   output.pipe(
     Stream.decodeText,
     Stream.splitLines,
-    Stream.runForEach((line) => printWords(({ part }) => `${node} │ ${part(line)}`)),
+    Stream.runForEach((line) => printWords([`${node} │ ${line}`])),
   )
 
 /** The signals that stop a program. */

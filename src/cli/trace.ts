@@ -65,13 +65,8 @@ const pageOf = Effect.fnUntraced(function* (file: string) {
 export const trace = Effect.fnUntraced(function* ({ files, output, shiviz }: Options) {
   const traced = yield* traceOf(yield* Effect.forEach(files, read))
   const out = output ?? (shiviz ? "-" : yield* pageOf(files[0] ?? "-"))
-  if (isStandardOutput(out)) {
-    return yield* shiviz
-      ? printWords(({ whole }) => whole(ShiViz.format(traced)))
-      : withOutput(Option.some(out), write(out, html(traced)))
-  }
-  yield* write(out, shiviz ? ShiViz.format(traced) : html(traced))
-  yield* printWords(({ part }) =>
-    `${part(out)}: ${Trace.sizeOf(traced).join(", ")}${shiviz ? "" : "; open it in a browser"}`
-  )
+  const text = shiviz ? ShiViz.format(traced) : html(traced)
+  if (isStandardOutput(out)) return yield* shiviz ? printWords(text) : withOutput(Option.some(out), write(out, text))
+  yield* write(out, text)
+  yield* printWords([`${out}: ${Trace.sizeOf(traced).join(", ")}${shiviz ? "" : "; open it in a browser"}`])
 })

@@ -91,7 +91,7 @@ interface Run {
   oldCallsEnd: number
 }
 
-const say = (event: object, line: string) => print(event, ({ part }) => part(line))
+const say = (event: object, line: string) => print(event, [line])
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Progress.

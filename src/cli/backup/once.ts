@@ -42,7 +42,7 @@ const backUpAll = Effect.fnUntraced(function* (file: string, access: ClusterAcce
   yield* writing(file, () => BackupSet.commit(draft, members, file, old))
   for (const { partition, ...summary } of members) {
     const { facts, line } = reportOf(file, summary, `Partition ${partition} of ${file}`)
-    yield* print({ ...facts, partition }, ({ part }) => part(line))
+    yield* print({ ...facts, partition }, [line])
   }
 }, Effect.scoped)
 
@@ -66,5 +66,5 @@ export const backup = Effect.fnUntraced(function* (file: string, access: Cluster
   const options = { ...access, authority: yield* readAuthority(access.authority), onBegun }
   const summary = yield* copyFromAny(target, { ...access, partition }, options)
   const { facts, line } = reportOf(file, summary, isStandardOutput(file) ? "The output" : file)
-  yield* print(facts, ({ part }) => part(line))
+  yield* print(facts, [line])
 }, Effect.scoped)

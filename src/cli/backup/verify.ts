@@ -49,7 +49,7 @@ const printWithTables = Effect.fnUntraced(function* <R>(
     }),
     onFailure: (why) => ({ tables: null, notCounted: why, more: [`  Its rows were not counted, because ${why}`] }),
   })
-  yield* print({ ...facts, ...found }, ({ part }) => [...lines, ...more].map(part).join("\n"))
+  yield* print({ ...facts, ...found }, [...lines, ...more])
 })
 
 type Fault = Pick<Segment.Hole, "file" | "problem">

@@ -43,7 +43,7 @@ const curesIn = (directory: string, mayMigrate: boolean): string => {
 /** Prints what the program meets in the data. Returns an exit code if it must not run. */
 const check = Effect.fnUntraced(function* ({ directory, migrate }: Options) {
   const findings = yield* ofSoleNode(join(directory, nodeName))
-  for (const finding of findings) yield* printWords(({ part }) => part(lineOf(finding)))
+  for (const finding of findings) yield* printWords([lineOf(finding)])
   const cures = () => curesIn(directory, !findings.some(({ text }) => saysKeyChanged(text)))
   if (findings.some(({ fails }) => fails)) return yield* Effect.as(Console.log(cures()), exitCodes.unfit)
   if (!findings.some(({ kind }) => kind === "migration")) return undefined
