@@ -6,6 +6,7 @@
 import { Buffer } from "node:buffer"
 import * as http from "node:http"
 import * as https from "node:https"
+import { dirname, join } from "node:path"
 import * as NodeStream from "@effect/platform-node-shared/NodeStream"
 import {
   Array,
@@ -16,7 +17,6 @@ import {
   FileSystem,
   Option,
   Order,
-  Path,
   Redacted,
   Result,
   Schema,
@@ -190,7 +190,6 @@ const progressOf = Effect.fnUntraced(function* (reader: Reader) {
 export const targetOf = Effect.fnUntraced(
   function* (file: string) {
     const files = yield* FileSystem.FileSystem
-    const { dirname } = yield* Path.Path
     const refuse = (problem: string) => new NotWritten({ file, problem })
     if (!(yield* files.exists(file))) {
       if (file.endsWith("/")) return yield* refuse("it is not the name of a file")
@@ -240,10 +239,9 @@ type Append = Pipe["append"]
 export const replace = <A, E, R>(
   target: string,
   fill: (append: Append) => Effect.Effect<A, E, R>,
-): Effect.Effect<A, E | NotWritten, R | FileSystem.FileSystem | Path.Path> =>
+): Effect.Effect<A, E | NotWritten, R | FileSystem.FileSystem> =>
   Effect.gen(function* () {
     const files = yield* FileSystem.FileSystem
-    const { dirname, join } = yield* Path.Path
     const explained = Effect.mapError(notWritten(target))
     const temporary = join(dirname(target), `synod-${crypto.randomUUID().slice(0, 8)}.partial`)
     const file = yield* Effect.acquireRelease(

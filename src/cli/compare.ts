@@ -3,7 +3,8 @@
  *
  * @module
  */
-import { Array, Effect, FileSystem, Path, type Stdio } from "effect"
+import { join } from "node:path"
+import { Array, Effect, FileSystem, type Stdio } from "effect"
 import { NotWritten, notWritten, problemOf, ReadFile } from "../internal/files.ts"
 import { allPropose } from "../protocols/Claims.ts"
 import { multiPaxos } from "../protocols/multipaxos/layer.ts"
@@ -53,7 +54,7 @@ const regionsIn = Effect.fnUntraced(
   function* (file: string, pick: ReadonlyArray<string>) {
     const readFile = yield* ReadFile
     if ((yield* typeOf(file)) !== "Directory") return yield* Compare.readRegions(yield* readFile(file), file, { pick })
-    const [{ readDirectory }, { join }] = [yield* FileSystem.FileSystem, yield* Path.Path]
+    const { readDirectory } = yield* FileSystem.FileSystem
     const names = (yield* readDirectory(file)).filter((name) => /^[^.].*\.dat$/i.test(name)).sort()
     if (names.length === 0) {
       return yield* new Compare.InvalidRegions({ file, problems: ["this directory has no .dat files. Name a table"] })
@@ -114,7 +115,6 @@ export const compare = Effect.fnUntraced(
     const isJson = yield* Json
     const json = Compare.json(comparison)
     yield* printWords(isJson ? [json] : Compare.text(comparison))
-    const { join } = yield* Path.Path
     const [jsonFile, pageFile] = [join(output, "compare.json"), join(output, "compare.html")]
     yield* write(jsonFile, json)
     yield* write(pageFile, Compare.page(comparison))

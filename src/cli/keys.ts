@@ -4,7 +4,8 @@
  * @module
  */
 import { readdirSync } from "node:fs"
-import { Effect, Path, Schema } from "effect"
+import { join } from "node:path"
+import { Effect, Schema } from "effect"
 import * as Durable from "../internal/durable.ts"
 import { writing } from "../internal/files.ts"
 import { NodeId } from "../model/NodeId.ts"
@@ -17,7 +18,6 @@ const noKeys = (problem: string): CommandFailed => failure(`no keys were made: $
 
 /** Writes a private key for each node into a directory, and then the public keys. It replaces no file. */
 export const write = Effect.fnUntraced(function* (directory: string, nodes: ReadonlyArray<string>) {
-  const { join } = yield* Path.Path
   const pairs = yield* Effect.forEach(nodes, (node) => Effect.map(Ed25519.generate, (pair) => ({ node, ...pair })))
   const publicKeys = Object.fromEntries(pairs.map(({ node, publicKey }) => [node, publicKey]))
   const all = [
@@ -37,7 +37,6 @@ export const write = Effect.fnUntraced(function* (directory: string, nodes: Read
 
 /** Makes the keys of these nodes, and says what to do with them. */
 export const keys = Effect.fnUntraced(function* (directory: string, nodes: ReadonlyArray<string>) {
-  const { join } = yield* Path.Path
   const wrong = nodes.find((node) => !Schema.is(NodeId)(node))
   if (wrong !== undefined) {
     const problem =

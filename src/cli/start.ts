@@ -4,6 +4,7 @@
  * @module
  */
 import { randomBytes } from "node:crypto"
+import { join, resolve } from "node:path"
 import process from "node:process"
 import {
   Array as Arr,
@@ -12,7 +13,6 @@ import {
   Fiber,
   FileSystem,
   Option,
-  Path,
   Redacted,
   Result,
   Schedule,
@@ -56,9 +56,8 @@ import * as Self from "./self.ts"
 /** This file exists until all disks have been made, even if the first start is interrupted, as by a full disk. */
 const unfinishedName = "unfinished"
 
-const exists = Effect.fnUntraced(function* (directory: string, name: string) {
-  return yield* (yield* FileSystem.FileSystem).exists((yield* Path.Path).join(directory, name))
-})
+const exists = (directory: string, name: string) =>
+  FileSystem.FileSystem.use((files) => files.exists(join(directory, name)))
 
 const write = (file: string, text: string) => writing(file, () => Durable.write(file, text))
 
@@ -66,7 +65,6 @@ const hasDisk = (directory: string, node: NodeId) => exists(directory, filesOf(n
 
 /** Removes the file of an unfinished start once every member has a disk. */
 const markFinished = Effect.fnUntraced(function* (directory: string, members: ReadonlyArray<Member>) {
-  const { join } = yield* Path.Path
   const unfinished = join(directory, unfinishedName)
   yield* Effect.forEach(members, ({ id }) => hasDisk(directory, id)).pipe(
     Effect.repeat({ until: (are) => !are.includes(false), schedule: Schedule.spaced("200 millis") }),
@@ -78,8 +76,7 @@ const markFinished = Effect.fnUntraced(function* (directory: string, members: Re
 })
 
 /** The name that the disks bear, as after a restore. A node explains an unreadable disk. */
-const nameOnDisks = Effect.fnUntraced(function* (directory: string, members: ReadonlyArray<Member>, usual: string) {
-  const { join } = yield* Path.Path
+const nameOnDisks = (directory: string, members: ReadonlyArray<Member>, usual: string): string | undefined => {
   let name: string | undefined
   for (const { id: node } of members) {
     const found = clusterIn(join(directory, node), { cluster: name ?? usual, node })
@@ -87,7 +84,7 @@ const nameOnDisks = Effect.fnUntraced(function* (directory: string, members: Rea
     name ??= found
   }
   return name
-})
+}
 
 /** More disks are missing than the cluster can recover. */
 class DisksLost extends Schema.TaggedError<DisksLost>()("DisksLost", {
@@ -172,7 +169,6 @@ const otherFlags = (directory: string, { nodes, protocol, viewService }: Flags, 
  */
 export const keepOrCheck = Effect.fnUntraced(
   function* (directory: string, given: Flags, hasDisks: ReadonlyArray<boolean>) {
-    const { join } = yield* Path.Path
     const file = join(directory, flagsName)
     if (!hasDisks.includes(true)) return yield* write(file, JSON.stringify(given))
     const { readFileString } = yield* FileSystem.FileSystem
@@ -226,7 +222,6 @@ interface Cluster {
 /** The cluster's secret. It is made at the first start, and kept beside the disks. */
 const secretIn = Effect.fnUntraced(function* (directory: string) {
   const files = yield* FileSystem.FileSystem
-  const { join } = yield* Path.Path
   const file = join(directory, "secret")
   if (!(yield* files.exists(file))) {
     const text = randomBytes(32).toString("base64")
@@ -238,7 +233,6 @@ const secretIn = Effect.fnUntraced(function* (directory: string) {
 
 /** The keys of nodes that do not trust each other, made at the first start. A disk is bound to its keys, so lost ones stay lost. */
 const keysIn = Effect.fnUntraced(function* (directory: string, members: ReadonlyArray<Member>, isNew: boolean) {
-  const { join } = yield* Path.Path
   const nodes = members.map(({ id }) => id)
   if (isNew && !(yield* exists(directory, publicName))) yield* Keys.write(directory, nodes)
   return (node: NodeId) => ({
@@ -290,7 +284,7 @@ const runNode = Effect.fnUntraced(function* (label: string, directory: string, e
 /** Restarts a node that is killed, but not one that fails: it would fail again. */
 const keepAlive = Effect.fnUntraced(function* (node: NodeId, of: Cluster, first: Settings["disk"], env: Environment) {
   const { directory: root, prefix = "" } = of
-  const directory = (yield* Path.Path).join(root, node)
+  const directory = join(root, node)
   const say = (line: string) => Console.log(`${prefix}${node} │ ${line}`)
   let disk = first
   yield* supervise({
@@ -315,7 +309,7 @@ const openDirectory = Effect.fnUntraced(function* ({ directory, flags, members, 
   const isThere = new Map<NodeId, boolean>()
   for (const { id } of members) isThere.set(id, yield* hasDisk(directory, id))
   const isNew = ![...isThere.values()].includes(true)
-  if (isNew) yield* write((yield* Path.Path).join(directory, unfinishedName), "")
+  if (isNew) yield* write(join(directory, unfinishedName), "")
   const isBegun = !(yield* exists(directory, unfinishedName))
   const disks = yield* Effect.fromResult(disksOf(directory, isThere, isBegun, protocol)).pipe(
     Effect.mapError((lost) => explainLoss(lost, members)),
@@ -370,7 +364,7 @@ const planPartitions = Effect.fnUntraced(function* ({ directory, members, protoc
 const preparePartition = Effect.fnUntraced(function* (first: Cluster, plan: Local.Plan, number: number) {
   const [directory, members] = [Local.directoryOf(first.directory, number), Local.membersOf(plan, number)]
   const usual = `${first.env[variableOf("cluster")] ?? "synod"}-${number}`
-  const name = (yield* nameOnDisks(directory, members, usual)) ?? usual
+  const name = nameOnDisks(directory, members, usual) ?? usual
   const env = { ...first.env, [variableOf("cluster")]: name, [variableOf("partition")]: `${number}` }
   return yield* prepare({ ...first, directory, members, env, root: first.directory, prefix: `${number}/` })
 })
@@ -395,7 +389,6 @@ const grow = Effect.fnUntraced(function* (first: Cluster, plan: Local.Plan, runn
 /** Starts the cluster, its partitions, and its view service if that is to be local. All nodes end with the scope. */
 export const start = Effect.fnUntraced(function* (options: Options) {
   const { cluster, clusters, directory, port } = options
-  const { join, resolve } = yield* Path.Path
   const { nodes, protocol } = yield* clusterOf(options)
   const members = Local.membersOf({ nodes, port })
   const servers = options.viewService === "local"
@@ -403,7 +396,7 @@ export const start = Effect.fnUntraced(function* (options: Options) {
     : []
   const local = Local.addressesOf(servers)
   const viewService = local || options.viewService
-  const name = cluster ?? (process.env[variableOf("cluster")] || (yield* nameOnDisks(directory, members, "synod")))
+  const name = cluster ?? (process.env[variableOf("cluster")] || nameOnDisks(directory, members, "synod"))
   const env = {
     [variableOf("variants")]: "all",
     ...viewService !== undefined && { [variableOf("viewService")]: viewService },

@@ -3,7 +3,8 @@
  *
  * @module
  */
-import { Effect, Option, Path } from "effect"
+import { join, parse } from "node:path"
+import { Effect, Option } from "effect"
 import { problemOf } from "../internal/files.ts"
 import { notUtf8, readText } from "../internal/text.ts"
 import { html, Lines, merge, ShiViz, Trace } from "../trace/mod.ts"
@@ -56,7 +57,6 @@ const traceOf = (files: ReadonlyArray<File>): Effect.Effect<Trace.Trace, Command
 
 /** The page goes beside a file. A pipe has no such place. */
 const pageOf = Effect.fnUntraced(function* (file: string) {
-  const { parse, join } = yield* Path.Path
   const { dir, name } = parse(file)
   return Option.contains(yield* Effect.option(typeOf(file)), "File") ? join(dir, `${name}.html`) : "-"
 })

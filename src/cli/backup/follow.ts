@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Duration, Effect, type FileSystem, type Path, type Stdio } from "effect"
+import { Duration, Effect, type FileSystem, type Stdio } from "effect"
 import { type Range, rangeAt } from "../../model/Partition.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { logPath, Noted, Page } from "../../serve/backup/pages.ts"
@@ -76,7 +76,7 @@ export const follow = Effect.fnUntraced(
     // While no node gives its status, the follower keeps asking the last ones, and reports what they say.
     const refresh = Effect.map(sourcesOf(access), (found) => sources = found.length > 0 ? found : sources)
     yield* refresh.pipe(Effect.ignore, Effect.delay("1 second"), Effect.forever, Effect.forkScoped)
-    const context = yield* Effect.context<FileSystem.FileSystem | Path.Path | ReplicatedClient | Stdio.Stdio>()
+    const context = yield* Effect.context<FileSystem.FileSystem | ReplicatedClient | Stdio.Stdio>()
     return yield* Follower.follow(archive, {
       nodes: () => sources.map((source) => nodeOf(source, { ...options, timeout: maxSilence })),
       backUp: (file) => Effect.provideContext(copyFromAny(file, access, options), context),
