@@ -6,40 +6,18 @@
  * @module
  */
 import { isUtf8 } from "node:buffer"
-import { readFileSync } from "node:fs"
 import process from "node:process"
-
-/** Reads a file of a process under /proc. `undefined` if the process is gone, or the system is not Linux. */
-const read = (pid: number, file: string): Uint8Array | undefined => {
-  try {
-    return readFileSync(`/proc/${pid}/${file}`)
-  } catch {
-    return undefined
-  }
-}
-
-/** Splits a file of /proc into its texts. Each is followed by a zero byte. */
-const split = (commandLine: Uint8Array): ReadonlyArray<Uint8Array> => {
-  const words: Array<Uint8Array> = []
-  for (let from = 0; from < commandLine.length;) {
-    const end = commandLine.indexOf(0, from)
-    const word = commandLine.subarray(from, end < 0 ? undefined : end)
-    words.push(word)
-    from += word.length + 1
-  }
-  return words
-}
+import { findInProc, readProc, textsIn } from "../internal/proc.ts"
 
 /** The parent of a process: the second field after its name, which is in brackets and may contain anything. */
-const parentOf = (pid: number): number =>
-  Number(new TextDecoder().decode(read(pid, "stat")).replace(/^.*\) \S+ /s, "").split(" ")[0])
+const parentOf = (pid: number): number => Number(findInProc(`${pid}/stat`, /^.*\) \S+ (\d+)/s)?.[1])
 
 /** The position, from 1, of the first argument that was not given in UTF-8; 0 if there is none. */
 const garbledAt = (args: ReadonlyArray<string>, pid: number): number => {
-  const commandLine = read(pid, "cmdline")
+  const commandLine = readProc(`${pid}/cmdline`)
   // Other systems do not show the bytes. Nobody types U+FFFD, so refuse it rather than mix up two keys.
   if (commandLine === undefined) return pid === process.pid ? args.findIndex((arg) => arg.includes("\uFFFD")) + 1 : 0
-  const words = split(commandLine).slice(-args.length)
+  const words = [...textsIn(commandLine)].slice(-args.length)
   const decoder = new TextDecoder("utf-8", { ignoreBOM: true })
   const isPassedOn = words.length === args.length && words.every((word, at) => decoder.decode(word) === args[at])
   if (!isPassedOn) return 0
@@ -66,10 +44,6 @@ const octal = (byte: number): string => `\\${byte.toString(8).padStart(3, "0")}`
  * and their children, and Node 24 replaces what it cannot read. Only Linux shows them.
  */
 export const garbledExports = (): string => {
-  try {
-    const entries = split(readFileSync("/proc/self/environ")).filter((entry) => !isUtf8(entry))
-    return entries.map((entry) => `export "$(printf '${Array.from(entry, octal).join("")}')"\n`).join("")
-  } catch {
-    return ""
-  }
+  const entries = [...textsIn(readProc("self/environ"))].filter((entry) => !isUtf8(entry))
+  return entries.map((entry) => `export "$(printf '${Array.from(entry, octal).join("")}')"\n`).join("")
 }

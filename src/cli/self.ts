@@ -3,11 +3,12 @@
  *
  * @module
  */
-import { readFileSync, realpathSync } from "node:fs"
+import { realpathSync } from "node:fs"
 import { basename, dirname } from "node:path"
 import process from "node:process"
 import { pathToFileURL } from "node:url"
 import { Effect } from "effect"
+import { findInProc } from "../internal/proc.ts"
 import * as Process from "../internal/Process.ts"
 import { argumentsFor } from "../internal/program.ts"
 import { type CommandFailed, failure } from "./failure.ts"
@@ -59,23 +60,14 @@ export const refuseInBundle = (command: string): Effect.Effect<void, CommandFail
 // ---------------------------------------------------------------------------------------------------------------------
 // What happens when the terminal is closed.
 
-/** Reads a file about this process that Linux provides (proc(5)). Other systems have no such files. */
-const read = (file: string): string => {
-  try {
-    return readFileSync(`/proc/self/${file}`, "utf8")
-  } catch {
-    return ""
-  }
-}
-
 /** Whether SIGHUP is ignored: the first signal, and so the last bit. */
-const isIgnored = (): boolean => /^SigIgn:\s*[\da-f]*[13579bdf]$/m.test(read("status"))
+const isIgnored = (): boolean => findInProc("self/status", /^SigIgn:\s*[\da-f]*[13579bdf]$/m) !== undefined
 
 /**
  * Whether standard input is write-only, as only `nohup` makes it. Deno 2.9.6 stops ignoring SIGHUP some 200 ms after
  * its start, which may be before this program is loaded.
  */
-const isWriteOnly = (): boolean => /^flags:\s*\d*1$/m.test(read("fdinfo/0"))
+const isWriteOnly = (): boolean => findInProc("self/fdinfo/0", /^flags:\s*\d*1$/m) !== undefined
 
 let outlives: boolean | undefined
 

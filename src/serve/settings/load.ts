@@ -8,6 +8,7 @@ import { Config, ConfigProvider, Effect, FileSystem, Record, Redacted, Result, S
 import * as Toml from "effect/encoding/Toml"
 import { problemOf } from "../../internal/files.ts"
 import { isOneTypoApart, meantBy } from "../../internal/options.ts"
+import { textsIn } from "../../internal/proc.ts"
 import { lineAt, notUtf8, oddCharacterIn, readText, type Text } from "../../internal/text.ts"
 import type { Member } from "./Member.ts"
 import { quotaWithKeys, type Settings, settings } from "./settings.ts"
@@ -263,12 +264,9 @@ const raw = "/proc/self/environ"
 
 /** The first of this program's variables that is not UTF-8. */
 export const garbledIn = (environ: Uint8Array): string | undefined => {
-  for (let from = 0; from < environ.length;) {
-    const end = environ.indexOf(0, from)
-    const entry = environ.subarray(from, end < 0 ? undefined : end)
+  for (const entry of textsIn(environ)) {
     const [name = ""] = new TextDecoder().decode(entry).split("=")
     if (name.startsWith("SYNOD_") && !isUtf8(entry)) return name
-    from += entry.length + 1
   }
 }
 

@@ -3,8 +3,8 @@
  *
  * @module
  */
-import { readFileSync } from "node:fs"
 import { Cause, Clock, type Duration, Effect, Exit, Fiber, Layer, Random, type Scope } from "effect"
+import { findInProc } from "../../internal/proc.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { InvalidUrls } from "../../replicated/client/mod.ts"
@@ -16,19 +16,8 @@ import type { ReplicatedClient } from "../../replicated/mod.ts"
 /** How often to check the condition. */
 const interval = "100 millis"
 
-/**
- * In this file Linux reports how long tasks have waited for a processor since it started. Other systems do not have it.
- */
-const pressure = "/proc/pressure/cpu"
-
 /** How long any task has waited for a processor since the computer started; 0 if the system does not report it. */
-export const overloadedMs = (): number => {
-  try {
-    return Number(/^some .*total=(\d+)/.exec(readFileSync(pressure, "utf8"))?.[1] ?? 0) / 1000
-  } catch {
-    return 0
-  }
-}
+export const overloadedMs = (): number => Number(findInProc("pressure/cpu", /^some .*total=(\d+)/)?.[1] ?? 0) / 1000
 
 /** How long to wait. */
 interface Limits {
