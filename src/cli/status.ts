@@ -133,52 +133,42 @@ const whyNoneAnswers = (nodes: ReadonlyArray<NodeStatus>): string => {
   return `none of the ${nodes.length} nodes answered, for the reasons above: start them, or give their addresses by --nodes (SYNOD_NODES)`
 }
 
-const head = [
-  "node",
-  "address",
-  "leader",
-  "under",
-  "votes",
-  "log",
-  "applied",
-  "lag",
-  "snapshot",
-  "on disk",
-  "full",
-  "sessions",
-  "version",
-  "view",
-  "formats",
-  "cluster",
-]
-
 const mebibytes = (bytes: number): string => `${(bytes / 1024 / 1024).toFixed(1)} MiB`
 
-/** The row of a node. `lag` is the number of slots that are decided somewhere but not applied here. */
+/** A node's answer. `lag` is the number of slots that are decided somewhere but not applied here. */
+type Answer = Status & { readonly address: string; readonly lag: number }
+
+/** The cell of a node in each column. */
+const nodeColumns: Readonly<Record<string, (answer: Answer) => string | number>> = {
+  node: ({ node }) => node,
+  address: ({ address }) => address,
+  leader: ({ allPropose, leader }) =>
+    allPropose ? leader === null ? "no quorum" : "all propose" : leader ?? "none known",
+  under: ({ reign }) => reign,
+  votes: ({ node, view, votes }) =>
+    view !== undefined && !View.lists(view, node) ? "removed" : votes ? "yes" : "not yet",
+  log: ({ decided, first }) => `${first} to ${decided}`,
+  applied: ({ applied }) => applied,
+  lag: ({ lag }) => lag,
+  snapshot: ({ snapshotEnd: end, snapshotLength }) => end === 0 ? "none" : `to ${end}, ${mebibytes(snapshotLength)}`,
+  "on disk": ({ diskBytes }) => mebibytes(diskBytes),
+  full: ({ diskBytes, keptBytes, mostBytes, mostDiskBytes = Infinity }) =>
+    mostBytes === 0 ? "unknown" : `${Math.round(100 * Math.max(keptBytes / mostBytes, diskBytes / mostDiskBytes))} %`,
+  sessions: ({ sessions }) => sessions,
+  version: ({ version }) => version === "" ? "unknown" : version,
+  view: ({ view }) => view === undefined ? "fixed" : `${view.number}, ${view.protocol}`,
+  formats: ({ allPropose, formats, rules }) =>
+    `${formats === undefined ? "" : `disk ${formats.disk || "unknown"}, image ${formats.image}, `}rules ${rules}` +
+    (allPropose ? ` (uses ${withCommands})` : ""),
+  cluster: ({ cluster }) => cluster === undefined ? "unknown" : `${cluster.name}, ${cluster.id ?? "no id yet"}`,
+}
+
+const head = Object.keys(nodeColumns)
+
 const rowOf = ({ address, isRefused, status }: NodeStatus, decided: number): ReadonlyArray<string> => {
   if (Result.isFailure(status)) return [isRefused === true ? "refused" : "no answer", address]
-  const { applied, diskBytes, first, keptBytes, leader, mostBytes, mostDiskBytes = Infinity, node, reign, sessions } =
-    status.success
-  const { cluster, formats, rules, snapshotEnd, snapshotLength, version, view, votes } = status.success
-  return [
-    node,
-    address,
-    status.success.allPropose ? leader === null ? "no quorum" : "all propose" : leader ?? "none known",
-    reign,
-    view !== undefined && !View.lists(view, node) ? "removed" : votes ? "yes" : "not yet",
-    `${first} to ${status.success.decided}`,
-    `${applied}`,
-    `${decided - applied}`,
-    snapshotEnd === 0 ? "none" : `to ${snapshotEnd}, ${mebibytes(snapshotLength)}`,
-    mebibytes(diskBytes),
-    mostBytes === 0 ? "unknown" : `${Math.round(100 * Math.max(keptBytes / mostBytes, diskBytes / mostDiskBytes))} %`,
-    `${sessions}`,
-    version === "" ? "unknown" : version,
-    view === undefined ? "fixed" : `${view.number}, ${view.protocol}`,
-    `${formats === undefined ? "" : `disk ${formats.disk || "unknown"}, image ${formats.image}, `}rules ${rules}` +
-    (status.success.allPropose ? ` (uses ${withCommands})` : ""),
-    cluster === undefined ? "unknown" : `${cluster.name}, ${cluster.id ?? "no id yet"}`,
-  ]
+  const answer = { ...status.success, address, lag: decided - status.success.applied }
+  return Object.values(nodeColumns).map((cellOf) => `${cellOf(answer)}`)
 }
 
 /** The exit code if replicas differ. It is not 1, which scripts take to mean that the cluster is down. */
@@ -230,7 +220,7 @@ export const status = Effect.gen(function* () {
   for (const warning of warningsOfVersions(versions, allPropose)) yield* printError(warning)
   for (const { advice } of parts) yield* Effect.forEach(advice, printError)
   if (answers.length === 0) return yield* failure(whyNoneAnswers(nodes))
-  const differ = nodes.some(({ status }) => Result.isSuccess(status) && status.success.divergences?.[0] !== undefined)
+  const differ = answers.some(({ divergences }) => divergences?.[0] !== undefined)
   return differ ? replicasDiffer : parts.some(({ answers }) => answers.length === 0) ? 1 : 0
 })
 
