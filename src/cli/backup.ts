@@ -23,7 +23,7 @@ import {
   Stdio,
   Stream,
 } from "effect"
-import { counted } from "../internal/counted.ts"
+import { counted, sizeOf } from "../internal/counted.ts"
 import { NotWritten, notWritten } from "../internal/files.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import { monotonicMs } from "../internal/time/monotonicMs.ts"
@@ -119,10 +119,7 @@ const refusalOf = Effect.fnUntraced(
   function* (status: number, address: string, route: Route, body: Stream.Stream<Uint8Array, NoBackup>) {
     if (status === 404) return new NoBackup({ status, problem: whyNotFound(prefixOf(address), route) })
     const text = Buffer.concat(yield* Stream.runCollect(Stream.take(body, 8))).toString()
-    const problem = Option.match(decodeProblem(text), {
-      onNone: () => `it answered ${status}`,
-      onSome: ({ detail }) => detail,
-    })
+    const problem = Option.getOrUndefined(decodeProblem(text))?.detail ?? `it answered ${status}`
     return new NoBackup({ status, problem })
   },
 )
@@ -156,10 +153,6 @@ export const answerOf = <A>(
     Effect.flatMap((text) => Schema.decodeEffect(Schema.fromJsonString(schema))(text)),
     Effect.catchTag("SchemaError", () => new NoBackup({ problem: "its answer is not that of a node" })),
   )
-
-/** A size for people. */
-export const sizeOf = (bytes: number): string =>
-  bytes < 2 ** 20 ? `${Math.ceil(bytes / 2 ** 10)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`
 
 const percent = (done: number, all: number): string => `${all === 0 ? 100 : Math.floor(100 * done / all)} %`
 
@@ -220,10 +213,8 @@ const checkSameCluster = Effect.fnUntraced(
     if (Option.isSome(start)) yield* Effect.ignore(reader.push(start.value))
     const earlier = reader.header?.cluster
     if (earlier === undefined || Identity.mayBeSame(earlier, cluster)) return
-    const problem = `it holds a backup of ${Identity.describe(earlier)}, and this one is of ${
-      Identity.describe(cluster)
-    }`
-    return yield* new NotWritten({ file: target, problem })
+    const [old, own] = [earlier, cluster].map(Identity.describe)
+    return yield* new NotWritten({ file: target, problem: `it holds a backup of ${old}, and this one is of ${own}` })
   },
   Effect.scoped,
   (effect, target) => Effect.catchTag(effect, "PlatformError", notWritten(target)),

@@ -6,7 +6,6 @@
 import { existsSync, fsyncSync, readdirSync, renameSync, statSync } from "node:fs"
 import { join } from "node:path"
 import { Clock, Effect, type Scope } from "effect"
-import { constUndefined, identity } from "effect/Function"
 import * as Durable from "../../internal/durable.ts"
 import { NotWritten, writing } from "../../internal/files.ts"
 import type { Identity } from "../../model/Identity.ts"
@@ -37,16 +36,13 @@ const mayBeInEmpty = (name: string): boolean => isUnfinished(name) || /^(\.|(loc
 
 /** Makes the directory, and keeps other followers out of it until the scope closes. */
 const lock = Effect.fnUntraced(function* (directory: string) {
+  const refuse = (problem: string, cure: string) => new NotWritten({ file: directory, problem, cure })
   const names = yield* writing(directory, () => {
     Durable.makeDirectory(directory)
     return readdirSync(directory)
   })
   if (!names.some(Manifest.isOwn) && !names.every(mayBeInEmpty)) {
-    return yield* new NotWritten({
-      file: directory,
-      problem: "it holds other files",
-      cure: "choose an empty directory",
-    })
+    return yield* refuse("it holds other files", "choose an empty directory")
   }
   const held = yield* Effect.acquireRelease(
     writing(directory, () => tryLock(filesOf(directory))),
@@ -54,7 +50,7 @@ const lock = Effect.fnUntraced(function* (directory: string) {
   )
   if (!("heldBy" in held)) return
   const problem = `process ${held.heldBy} already follows into it`
-  return yield* new NotWritten({ file: directory, problem, cure: "end that process, or choose another directory" })
+  return yield* refuse(problem, "end that process, or choose another directory")
 })
 
 /**
@@ -108,10 +104,9 @@ export class Archive {
     yield* lock(directory)
     const id = crypto.randomUUID().slice(0, 8)
     const empty: Manifest.Manifest = { id, cluster, keepMs: 7 * dayMs, past: [], current: Manifest.emptyAt(0) }
+    const nothing: Contents = { manifest: empty, added: [], unused: [] }
     const { added, manifest } = yield* Manifest.isArchive(directory).pipe(
-      Effect.flatMap((exists) =>
-        exists ? contentsOf(directory) : Effect.succeed({ manifest: empty, added: [], unused: [] })
-      ),
+      Effect.flatMap((exists) => exists ? contentsOf(directory) : Effect.succeed(nothing)),
       Effect.mapError((problem) =>
         new NotWritten({ file: directory, problem, cure: "to go on, choose a new directory" })
       ),
@@ -136,10 +131,8 @@ export class Archive {
   readonly lost: Effect.Effect<string | undefined, NotWritten> = Effect.gen({ self: this }, function* () {
     const nowMs = yield* Clock.currentTimeMillis
     for (const file of [...this.manifest.current.bases.slice(-1), ...this.sinceBase]) {
-      const [isWhole, isTrusted] = yield* writing(
-        this.directory,
-        () => [this.isWhole(file), this.isTrusted(file, nowMs)],
-      )
+      const isWhole = yield* writing(this.directory, () => this.isWhole(file))
+      const isTrusted = yield* writing(this.directory, () => this.isTrusted(file, nowMs))
       if (!isWhole || (!isTrusted && (yield* this.readBack(file)) !== undefined)) return Manifest.nameOf(file)
     }
   })
@@ -210,28 +203,23 @@ export class Archive {
     return bases.slice(-1).flatMap((base) => segments.filter(({ end }) => end > base.end))
   }
 
-  private pathOf(file: Manifest.Base | Manifest.Segment): string {
+  private pathOf(file: Manifest.File): string {
     return join(this.directory, Manifest.nameOf(file))
   }
 
-  private changedMsOf(file: Manifest.Base | Manifest.Segment): number | undefined {
+  private changedMsOf(file: Manifest.File): number | undefined {
     return statSync(this.pathOf(file), { throwIfNoEntry: false })?.mtimeMs
   }
 
   /** Reads a file to its end, and returns its problem, if any. */
-  private readBack(file: Manifest.Base | Manifest.Segment): Effect.Effect<string | undefined, NotWritten> {
+  private readBack(file: Manifest.File): Effect.Effect<string | undefined, NotWritten> {
     return Effect.gen({ self: this }, function* () {
       const { directory, manifest: { cluster, id } } = this
-      const [readMs, changedMs] = [
-        yield* Clock.currentTimeMillis,
-        yield* writing(directory, () => this.changedMsOf(file)),
-      ]
+      const readMs = yield* Clock.currentTimeMillis
+      const changedMs = yield* writing(directory, () => this.changedMsOf(file))
       const problem = "first" in file
         ? Segment.read(directory, id, file).find((piece) => piece instanceof Segment.Hole)?.problem
-        : yield* Effect.match(readBase({ cluster, directory }, file, check), {
-          onSuccess: constUndefined,
-          onFailure: identity,
-        })
+        : yield* Effect.catch(Effect.as(readBase({ cluster, directory }, file, check), undefined), Effect.succeed)
       if (problem === undefined) this.#intact.set(Manifest.nameOf(file), { readMs, changedMs })
       else this.#damaged.add(Manifest.nameOf(file))
       return problem
@@ -239,13 +227,13 @@ export class Archive {
   }
 
   /** Whether a file was read back lately, and nobody else has changed it since. */
-  private isTrusted(file: Manifest.Base | Manifest.Segment, nowMs: number): boolean {
+  private isTrusted(file: Manifest.File, nowMs: number): boolean {
     const known = this.#intact.get(Manifest.nameOf(file))
     return known !== undefined && known.changedMs === this.changedMsOf(file) &&
       Math.abs(nowMs - known.readMs) < readBackEveryMs
   }
 
-  private isWhole(file: Manifest.Base | Manifest.Segment): boolean {
+  private isWhole(file: Manifest.File): boolean {
     const bytes = sizeOf(this.pathOf(file))
     return bytes !== undefined && bytes >= file.bytes && !this.#damaged.has(Manifest.nameOf(file))
   }

@@ -19,7 +19,7 @@ import { NoBackup } from "../backup.ts"
 import { type CommandFailed, failure } from "../failure.ts"
 import { print, printError } from "../output.ts"
 import type { Archive } from "./Archive.ts"
-import { fileName, iso, spanOf, stretchesOf } from "./Manifest.ts"
+import { coveredBy, fileName, iso } from "./Manifest.ts"
 
 /** The follower cannot go on without its operator. */
 export const notFollowed = (problem: string): CommandFailed => failure(`cannot follow the cluster: ${problem}`)
@@ -97,11 +97,9 @@ const say = (event: object, line: string) => print(event, [line])
 // Progress.
 
 const progressOf = ({ archive: { manifest }, startedMs }: Run): Progress => {
-  const spans = stretchesOf(manifest).flatMap((stretch) =>
-    stretch.bases.slice(0, 1).map((base) => spanOf(base, stretch))
-  )
+  const untilMs = coveredBy(manifest).at(-1)?.span.untilMs ?? startedMs
   const { current, id, past } = manifest
-  return { archive: id, from: Slot.make(current.end), untilMs: spans.at(-1)?.untilMs ?? startedMs, gaps: past.length }
+  return { archive: id, from: Slot.make(current.end), untilMs, gaps: past.length }
 }
 
 const ownNodes = ({ archive, cluster }: Run): ReadonlyArray<Node> =>

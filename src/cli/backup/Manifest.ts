@@ -33,6 +33,8 @@ export type Base = typeof Base.Type
 export const Segment = Schema.Struct({ first: Natural, end: Natural, afterMs: Natural, bytes: Natural })
 export type Segment = typeof Segment.Type
 
+export type File = Base | Segment
+
 /** A log without a gap, and its bases. The slots below `end` hold all that was acknowledged before `untilMs`. */
 export const Stretch = Schema.Struct({
   bases: Schema.Array(Base),
@@ -71,7 +73,7 @@ const padded = (slot: number): string => String(slot).padStart(12, "0")
 /** The name of the segment that begins at this slot. */
 export const logAt = (first: number): string => `log-${padded(first)}`
 
-export const nameOf = (file: Base | Segment): string =>
+export const nameOf = (file: File): string =>
   "first" in file ? logAt(file.first) : `base-${padded(file.end)}-${iso(file.timeMs).replace(/[-:.]/g, "")}`
 
 /** What the name of a segment or a base says; `undefined` for any other name. */
@@ -139,6 +141,10 @@ export const spanOf = (base: Base, { end, untilMs }: Pick<Stretch, "end" | "unti
   fromSlot: base.end,
   untilSlot: Math.max(base.end, end),
 })
+
+/** The stretches that have a base, each with all that it covers. */
+export const coveredBy = (manifest: Manifest): ReadonlyArray<Stretch & { readonly span: Span }> =>
+  stretchesOf(manifest).flatMap((one) => one.bases.slice(0, 1).map((base) => ({ ...one, span: spanOf(base, one) })))
 
 export const describe = ({ fromMs, fromSlot, untilMs, untilSlot }: Span): string =>
   `${iso(fromMs)} to ${iso(untilMs)} (slots ${fromSlot} to ${untilSlot})`

@@ -185,13 +185,6 @@ export const temporaryStores: (rows?: Backup["rows"]) => Effect.Effect<Stores, s
   },
 )
 
-const textsOf = (rows: NonNullable<Backup["rows"]>): Effect.Effect<ReadonlyArray<Text.Text>, string, Scope.Scope> =>
-  Effect.map(
-    temporaryStores(rows),
-    (stores) =>
-      Array.from({ length: rows.parts }, (_, index) => new Text.LongText(() => stores.part(rows.name, index))),
-  )
-
 /** The decided slots of a backup, and its snapshot followed by these parts of a checkpoint. */
 export const decidedIn = ({ kept }: Pick<Backup, "kept">, rows: ReadonlyArray<Text.Text> = []): Decided => {
   const { chosen, log, parts, snapshot: { end } } = restore(kept.state).state
@@ -208,6 +201,9 @@ export const decidedOf: (backup: Backup) => Effect.Effect<Decided, string, Scope
       if (wasKilled === true && restore(kept.state).dropped > 0) {
         yield* printError(`Node ${node} was killed, or copied while it ran, so its last writes may be missing`)
       }
-      return decidedIn({ kept }, rows && (yield* textsOf(rows)))
+      if (rows === undefined) return decidedIn({ kept })
+      const stores = yield* temporaryStores(rows)
+      const partAt = (index: number) => new Text.LongText(() => stores.part(rows.name, index))
+      return decidedIn({ kept }, Array.from({ length: rows.parts }, (_, index) => partAt(index)))
     },
   )

@@ -8,7 +8,7 @@
  */
 import { closeSync, existsSync, openSync, readSync } from "node:fs"
 import { join } from "node:path"
-import { Effect, Exit, identity, Result, Stream } from "effect"
+import { Effect, Exit, identity, Option, Result, Stream } from "effect"
 import { problemOf } from "../../internal/files.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import * as Identity from "../../model/Identity.ts"
@@ -53,12 +53,7 @@ const makeHeadReader = (): (command: unknown) => Head | undefined => {
   let chain = Chain.empty
   return (command) => {
     const part = Chain.toPart(command)
-    if (part === undefined) {
-      return Exit.match(toBatch(command), {
-        onSuccess: (head) => head,
-        onFailure: () => undefined,
-      })
-    }
+    if (part === undefined) return Option.getOrUndefined(Exit.getSuccess(toBatch(command)))
     const link = Chain.link({ ...chain, last: part.after }, part)
     // A stray write set may lie between the parts of another.
     if (part.count > 1) chain = link.chain
@@ -97,20 +92,12 @@ const slotsIn = Effect.fnUntraced(function* (covered: Covered, first: number, en
 })
 
 /** Reads without waiting for the event loop, as the rest of an archive does. */
-const bytesOf = (path: string): Stream.Stream<Uint8Array, unknown> =>
-  Stream.unwrap(Effect.map(
-    Effect.acquireRelease(Effect.try({ try: () => openSync(path, "r"), catch: identity }), (file) =>
-      Effect.sync(() => closeSync(file))),
-    (file) =>
-      Stream.takeWhile(
-        Stream.fromEffectRepeat(Effect.try({
-          try: () =>
-            nextOf(file),
-          catch: identity,
-        })),
-        ({ length }) => length > 0,
-      ),
-  ))
+const bytesOf: (path: string) => Stream.Stream<Uint8Array, unknown> = Effect.fnUntraced(function* (path) {
+  const open = Effect.try({ try: () => openSync(path, "r"), catch: identity })
+  const file = yield* Effect.acquireRelease(open, (file) => Effect.sync(() => closeSync(file)))
+  const next = Effect.try({ try: () => nextOf(file), catch: identity })
+  return Stream.takeWhile(Stream.fromEffectRepeat(next), ({ length }) => length > 0)
+}, (effect) => Stream.unwrap(effect))
 
 const nextOf = (file: number): Uint8Array => {
   const chunk = new Uint8Array(2 ** 16)
@@ -181,15 +168,8 @@ const notCovered = (until: Until, spans: ReadonlyArray<Manifest.Span>): string =
 /** The backup of a moment, or else of the latest one. A slot has no time. Fails with the problem. */
 export const rewind = Effect.fnUntraced(function* (directory: string, until: Until | undefined) {
   const { manifest, unused } = yield* contentsOf(directory)
-  const all = Manifest.stretchesOf(manifest).flatMap((stretch): ReadonlyArray<Covered> =>
-    stretch.bases.slice(0, 1).map((base) => ({
-      ...stretch,
-      directory,
-      id: manifest.id,
-      cluster: manifest.cluster,
-      span: Manifest.spanOf(base, stretch),
-    }))
-  )
+  const { cluster, id } = manifest
+  const all = Manifest.coveredBy(manifest).map((stretch): Covered => ({ ...stretch, directory, id, cluster }))
   const latest = all.at(-1)
   if (latest === undefined) return yield* Effect.fail("it has no base yet; let synod backup --follow copy one")
   if (until === undefined) {

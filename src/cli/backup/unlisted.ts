@@ -13,6 +13,7 @@ import { violated } from "../../internal/invariant.ts"
 import { checksumOf } from "../../serve/backup/pages.ts"
 import { sizeOf } from "../../storage/sqlite/files.ts"
 import * as Manifest from "./Manifest.ts"
+import type { File } from "./Manifest.ts"
 import * as Segment from "./Segment.ts"
 
 /** All that an archive holds. */
@@ -27,8 +28,6 @@ export interface Contents {
 /** What a user is told about such a file. */
 export const whyUnused: string =
   `it has later log than ${Manifest.fileName} lists, which is damaged or lies beyond a gap, and cannot be restored`
-
-type File = Manifest.Base | Manifest.Segment
 
 const slotOf = (file: File): number => "first" in file ? file.first : file.end
 

@@ -5,13 +5,13 @@
  */
 import { join } from "node:path"
 import { Array, Effect, Result } from "effect"
-import { counted } from "../../internal/counted.ts"
+import { counted, sizeOf } from "../../internal/counted.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { rest } from "../../internal/time/rest.ts"
 import type { Decided } from "../../protocols/log/Engine.ts"
 import { inSlices } from "../../replicated/replica/core.ts"
 import { check } from "../../serve/backup/Reader.ts"
-import { reportOf, sizeOf } from "../backup.ts"
+import { reportOf } from "../backup.ts"
 import { failure } from "../failure.ts"
 import { counting } from "../files/extract.ts"
 import { print } from "../output.ts"
@@ -118,16 +118,9 @@ const ofArchive = Effect.fnUntraced(function* (directory: string) {
   const [bases, segments] = [stretches.flatMap(({ bases }) => bases), stretches.flatMap(({ segments }) => segments)]
   const bytes = [...bases, ...segments].reduce((sum, file) => sum + file.bytes, 0)
   const slots = segments.reduce((sum, { end, first }) => sum + end - first, 0)
-  const holds = {
-    directory,
-    archive: id,
-    cluster: cluster.name,
-    clusterId: cluster.id,
-    bases: bases.length,
-    slots,
-    bytes,
-  }
-  yield* printWithTables({ ...holds, covers: spans.map(toJson), gaps: gaps.map(toJson), faults }, [
+  const names = { directory, archive: id, cluster: cluster.name, clusterId: cluster.id }
+  const sizes = { bases: bases.length, slots, bytes }
+  yield* printWithTables({ ...names, ...sizes, covers: spans.map(toJson), gaps: gaps.map(toJson), faults }, [
     `${directory} is archive ${id} of cluster ${cluster.name}:`,
     `  holds   ${counted(bases.length, "base")} and ${counted(slots, "slot")} of log, in ${sizeOf(bytes)}`,
     ...spans.map((span) => `  covers  ${Manifest.describe(span)}`),

@@ -57,11 +57,8 @@ const keepSlots = ({ backlog, progress: { archive } }: Archive, log: ReplicatedL
 const makeArchives = Effect.fnUntraced(function* (log: ReplicatedLogService) {
   /** The one that was heard last comes last. */
   const archives = new Map<string, Archive>()
-  const [clock, fibers, maxLength] = [
-    yield* Clock.Clock,
-    yield* FiberMap.make<string>(),
-    maxBacklogIn(yield* MaxMemoryBytes),
-  ]
+  const [clock, fibers] = [yield* Clock.Clock, yield* FiberMap.make<string>()]
+  const maxLength = maxBacklogIn(yield* MaxMemoryBytes)
   const note = Effect.fnUntraced(function* (progress: Progress) {
     const [id, heard] = [progress.archive, { progress, heardMs: monotonicMs(clock) }]
     const archive = Object.assign(archives.get(id) ?? { backlog: new Backlog(maxLength) }, heard)
