@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Clock, Context, Duration, Effect, FiberSet, Layer, Option, type Scope } from "effect"
+import { Clock, Context, Duration, Effect, FiberSet, Layer, Option, type Scope, Struct } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import type { Identity, Lineage } from "../../model/Identity.ts"
 import * as Membership from "../../model/Membership.ts"
@@ -14,6 +14,7 @@ import * as Starts from "../../model/Starts.ts"
 import * as View from "../../model/View.ts"
 import type { Admission } from "../../network/websocket/mod.ts"
 import * as ViewsDisk from "../../protocols/reconfiguration/diskLayer.ts"
+import type { Stored } from "../../protocols/reconfiguration/diskLayer.ts"
 import * as ClusterVersion from "../../replicated/machine/ClusterVersion.ts"
 import type { Host } from "../../replicated/replica/cluster.ts"
 import type { Status } from "../../replicated/wire/messages.ts"
@@ -83,11 +84,7 @@ const makeHost: (
       commonRules: () =>
         Math.max(ClusterVersion.assumed, Math.min(...View.namesOf(View.nodesOf(book.view)).map(rulesOf))),
       adopted: (rules) => {
-        fork(
-          modify((membership) =>
-            rules > (membership.rules ?? ClusterVersion.assumed) ? { ...membership, rules } : membership
-          ),
-        )
+        fork(modify((known) => rules > (known.rules ?? ClusterVersion.assumed) ? { ...known, rules } : known))
       },
       disk: () => {
         const { disk, starts } = current()
@@ -102,10 +99,13 @@ const makeHost: (
  * Makes a function that notes how far the disks of the peers have come. It also moves this disk to its next generation
  * if the node has decided more slots since the last call. So a cluster at rest writes nothing.
  */
-const markNoter = (
-  { modify }: MembershipRecord.MembershipRecord,
-): (peers: ReadonlyArray<Status>, decided: number) => Effect.Effect<void> => {
+const peerNoter = ({ current, modify }: MembershipRecord.MembershipRecord): MembersService["notePeers"] => {
   let marked: number | undefined
+  /** Drops the digests of peers that may run on older copies of their disks. Two of those must not outvote this node. */
+  const trusted = (peer: Status): Status =>
+    peer.disk !== undefined && Membership.isUnmet(current(), peer.node, peer.disk.mark)
+      ? Struct.omit(peer, ["digests"])
+      : peer
   return (peers, decided) =>
     modify((membership) => {
       const { starts } = membership
@@ -116,18 +116,8 @@ const markNoter = (
           disk === undefined ? noted : Membership.noteProgress(noted, node, disk.id, disk.mark),
         hasWritten ? { ...membership, starts: Starts.advance(starts) } : membership,
       )
-    })
+    }).pipe(Effect.map(() => peers.map(trusted)))
 }
-
-/** Drops the digests of peers that may run on older copies of their disks. Two of those must not outvote this node. */
-const withTrustedDigests = (
-  { current }: MembershipRecord.MembershipRecord,
-  peers: ReadonlyArray<Status>,
-): ReadonlyArray<Status> =>
-  peers.map((peer) => {
-    const { digests: _, ...rest } = peer
-    return peer.disk !== undefined && Membership.isUnmet(current(), peer.node, peer.disk.mark) ? rest : peer
-  })
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The founders of a node's cluster. Once the node has run with them, its disk decides who they are, not the settings.
@@ -135,7 +125,7 @@ const withTrustedDigests = (
 /** Only a new view changes the protocol. */
 const checkProtocol = (
   { directory, protocol }: Settings,
-  { ballot, protocol: found = protocol }: ViewsDisk.Stored,
+  { ballot, protocol: found = protocol }: Stored,
   known: Protocols,
 ) =>
   found === protocol ? Effect.void : new InvalidSetting({
@@ -187,58 +177,48 @@ const checkMet = ({ others }: Membership.Membership, named: ReadonlyArray<NodeId
 }
 
 /** The record for a disk that has none yet. */
-const fresh = Effect.fnUntraced(
-  function* (founders: ReadonlyArray<NodeId>, disk: SqliteDiskService, newId: Effect.Effect<string>) {
-    const number = (yield* disk.isReplaced) ? yield* Clock.currentTimeMillis : undefined
-    return Membership.make(founders, yield* newId, number)
-  },
-)
+const fresh = Effect.fnUntraced(function* (founders: ReadonlyArray<NodeId>, { newDiskId }: Dependencies) {
+  const number = (yield* (yield* SqliteDisk).isReplaced) ? yield* Clock.currentTimeMillis : undefined
+  return Membership.make(founders, yield* newDiskId, number)
+})
 
 /** Takes the founders from a view, and records them. */
-const fromView = Effect.fnUntraced(
-  function* (view: View.View, disk: SqliteDiskService, { ballot }: ViewsDisk.Stored, newId: Effect.Effect<string>) {
-    const recorded = (yield* disk.membership) ?? (yield* fresh(view.founders, disk, newId))
-    if (ballot.round > 0 && !Membership.isSame(recorded.members, view.founders)) {
-      const problem =
-        "this node's disk belongs to another cluster than the nodes that it asked. To join them, start it on an empty directory"
-      return yield* new InvalidSetting({ setting: "directory", problem })
-    }
-    const membership: Membership.Membership = { ...Membership.among(recorded, view.founders), lookedUp: view }
-    yield* disk.keepMembership(membership)
-    return { membership, warnings: [] }
-  },
-)
+const fromView = Effect.fnUntraced(function* (view: View.View, { ballot }: Stored, dependencies: Dependencies) {
+  const disk = yield* SqliteDisk
+  const recorded = (yield* disk.membership) ?? (yield* fresh(view.founders, dependencies))
+  if (ballot.round > 0 && !Membership.isSame(recorded.members, view.founders)) {
+    const problem =
+      "this node's disk belongs to another cluster than the nodes that it asked. To join them, start it on an empty directory"
+    return yield* new InvalidSetting({ setting: "directory", problem })
+  }
+  const membership: Membership.Membership = { ...Membership.among(recorded, view.founders), lookedUp: view }
+  yield* disk.keepMembership(membership)
+  return { membership, warnings: [] }
+})
 
 /** Decides who the members of view 1 are, and records it. Returns warnings about settings that the node ignores. */
-const fromSettings = Effect.fnUntraced(
-  function* (
-    settings: Settings,
-    disk: SqliteDiskService,
-    stored: ViewsDisk.Stored,
-    newId: Effect.Effect<string>,
-    known: Protocols,
-  ) {
-    const named = settings.members.map(({ id }) => id)
-    const hasVoted = stored.ballot.round > 0
-    yield* checkProtocol(settings, stored, known)
-    const recorded = yield* disk.membership
-    if (recorded === undefined) {
-      if (hasVoted) yield* checkLeader(stored.ballot.node, named)
-      const membership = yield* fresh(named, disk, newId)
-      yield* disk.keepMembership(membership)
-      return { membership, warnings: [] }
-    }
-    const hasRun = Membership.pastOf(recorded, hasVoted, false) === "run"
-    // A node that has run alone, or with others, cannot run with anybody else.
-    if (hasRun && (recorded.members.length === 1 || recorded.others.length > 0)) {
-      return { membership: recorded, warnings: yield* checkBound(recorded.members, named) }
-    }
-    yield* checkMet(recorded, named)
-    const membership = Membership.among(recorded, named)
-    if (!Membership.isSame(recorded.members, named)) yield* disk.keepMembership(membership)
+const fromSettings = Effect.fnUntraced(function* (settings: Settings, stored: Stored, dependencies: Dependencies) {
+  const disk = yield* SqliteDisk
+  const named = settings.members.map(({ id }) => id)
+  const hasVoted = stored.ballot.round > 0
+  yield* checkProtocol(settings, stored, dependencies.protocols)
+  const recorded = yield* disk.membership
+  if (recorded === undefined) {
+    if (hasVoted) yield* checkLeader(stored.ballot.node, named)
+    const membership = yield* fresh(named, dependencies)
+    yield* disk.keepMembership(membership)
     return { membership, warnings: [] }
-  },
-)
+  }
+  const hasRun = Membership.pastOf(recorded, hasVoted, false) === "run"
+  // A node that has run alone, or with others, cannot run with anybody else.
+  if (hasRun && (recorded.members.length === 1 || recorded.others.length > 0)) {
+    return { membership: recorded, warnings: yield* checkBound(recorded.members, named) }
+  }
+  yield* checkMet(recorded, named)
+  const membership = Membership.among(recorded, named)
+  if (!Membership.isSame(recorded.members, named)) yield* disk.keepMembership(membership)
+  return { membership, warnings: [] }
+})
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The members, from the disk and the settings.
@@ -322,44 +302,35 @@ const readerOf = (node: NodeId, disk: SqliteDiskService, { protocols }: Dependen
     }))
 
 /** The latest view that the node can learn of; `undefined` if the settings have to describe view 1. */
-const findView = Effect.fnUntraced(
-  function* (settings: Settings, disk: SqliteDiskService, stored: ViewsDisk.Stored, reach: Reach) {
-    const { join, members } = settings
-    const recorded = yield* disk.membership
-    const kept = latestOf(stored.state.current ?? undefined, recorded?.lookedUp)
-    const isLost = stored.ballot.round === 0 && (yield* disk.isReplaced)
-    const isEdited = recorded !== undefined && !Membership.isSame(recorded.members, members.map(({ id }) => id))
-    const asks = join.length > 0 || (kept === undefined && (isLost || isEdited))
-    const view = latestOf(asks ? (yield* lookUp(settings, reach, recorded?.cluster)).view : undefined, kept)
-    // The node that invited this one may be down by now, and the others behind.
-    const isOutdated = join.length > 0 && kept === undefined && view !== undefined && !View.lists(view, settings.node)
-    if (isOutdated) return yield* awaitInvitation(settings, reach, recorded?.cluster)
-    if (view !== undefined) return view.number > 1 || members.length === 0 ? view : undefined
-    return members.length === 0 || (isLost && join.length > 0)
-      ? yield* awaitInvitation(settings, reach, recorded?.cluster)
-      : undefined
-  },
-)
+const findView = Effect.fnUntraced(function* (settings: Settings, stored: Stored, { reach }: Dependencies) {
+  const [{ join, members }, disk] = [settings, yield* SqliteDisk]
+  const recorded = yield* disk.membership
+  const kept = latestOf(stored.state.current ?? undefined, recorded?.lookedUp)
+  const isLost = stored.ballot.round === 0 && (yield* disk.isReplaced)
+  const isEdited = recorded !== undefined && !Membership.isSame(recorded.members, members.map(({ id }) => id))
+  const asks = join.length > 0 || (kept === undefined && (isLost || isEdited))
+  const view = latestOf(asks ? (yield* lookUp(settings, reach, recorded?.cluster)).view : undefined, kept)
+  // The node that invited this one may be down by now, and the others behind.
+  const isOutdated = join.length > 0 && kept === undefined && view !== undefined && !View.lists(view, settings.node)
+  if (isOutdated) return yield* awaitInvitation(settings, reach, recorded?.cluster)
+  if (view !== undefined) return view.number > 1 || members.length === 0 ? view : undefined
+  return members.length === 0 || (isLost && join.length > 0)
+    ? yield* awaitInvitation(settings, reach, recorded?.cluster)
+    : undefined
+})
 
 /** Finds the founders, the addresses, and this node among them. */
-const resolve = Effect.fnUntraced(
-  function* (
-    settings: Settings,
-    disk: SqliteDiskService,
-    stored: ViewsDisk.Stored,
-    { newDiskId, protocols, reach }: Dependencies,
-  ) {
-    const view = yield* findView(settings, disk, stored, reach)
-    const { membership, warnings } = view === undefined
-      ? yield* fromSettings(settings, disk, stored, newDiskId, protocols)
-      : yield* fromView(view, disk, stored, newDiskId)
-    const contacts = view?.members ?? settings.members.map(contactOf)
-    const founders = membership.members.map((node) => View.find(contacts, node) ?? { node, address: "" })
-    const first = View.first(founders, stored.protocol ?? view?.protocol ?? settings.protocol)
-    const book = new AddressBook(view ?? first, settings.members)
-    return { membership, warnings, first, book, self: book.find(settings.node) ?? (yield* invalidMembers(removal)) }
-  },
-)
+const resolve = Effect.fnUntraced(function* (settings: Settings, stored: Stored, dependencies: Dependencies) {
+  const view = yield* findView(settings, stored, dependencies)
+  const { membership, warnings } = view === undefined
+    ? yield* fromSettings(settings, stored, dependencies)
+    : yield* fromView(view, stored, dependencies)
+  const contacts = view?.members ?? settings.members.map(contactOf)
+  const founders = membership.members.map((node) => View.find(contacts, node) ?? { node, address: "" })
+  const first = View.first(founders, stored.protocol ?? view?.protocol ?? settings.protocol)
+  const book = new AddressBook(view ?? first, settings.members)
+  return { membership, warnings, first, book, self: book.find(settings.node) ?? (yield* invalidMembers(removal)) }
+})
 
 /** Finds the members of a cluster without views. Its protocol may share out slots by the names, so none can ever change. */
 const resolveFixed = Effect.fnUntraced(function* (settings: Settings, { newDiskId }: Dependencies) {
@@ -396,7 +367,7 @@ const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Depe
   const read = yield* readerOf(node, disk, dependencies)
   const { book, first, membership, self, warnings } = isFixed
     ? yield* resolveFixed(settings, dependencies)
-    : yield* resolve(settings, disk, yield* read, dependencies)
+    : yield* resolve(settings, yield* read, dependencies)
   for (const warning of warnings) yield* Effect.logWarning(warning)
   const isReplaced = yield* disk.isReplaced
   const unique = yield* dependencies.newDiskId
@@ -410,7 +381,6 @@ const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Depe
     )
   const catalogs = new Map<NodeId, number>()
   const host = yield* makeHost(settings, record, book, unique, catalogs)
-  const noteMarks = markNoter(record)
   const isRemoved = (peer: NodeId) => !View.lists(book.view, peer) && View.find(book.view.vacated, peer) !== undefined
   return {
     first,
@@ -419,8 +389,7 @@ const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Depe
     identity: host.identity,
     host,
     hasMetAll: () => Membership.hasMetAll(record.current()),
-    notePeers: (peers: ReadonlyArray<Status>, decided: number) =>
-      Effect.map(noteMarks(peers, decided), () => withTrustedDigests(record, peers)),
+    notePeers: peerNoter(record),
     noteViolation: (problem: string) =>
       record.modify((current) => ({ ...current, violation: { problem, version: buildOf(version) } })),
     outdated: Effect.sync(() =>

@@ -95,14 +95,10 @@ export const layer: Layer.Layer<Views, never, Views | Members | ReplicatedLog> =
       const problem = health.state === "away" ? yield* refusalOf(health.node) : undefined
       return problem === undefined ? health : { ...health, problem }
     })
-    const roster = Effect.flatMap(
-      views.roster,
-      (roster) =>
-        Effect.map(
-          Effect.forEach(roster.nodes, (health) => explained(health, roster)),
-          (nodes): Roster => ({ ...roster, nodes }),
-        ),
-    )
+    const roster: typeof views.roster = Effect.gen(function* () {
+      const plain = yield* views.roster
+      return { ...plain, nodes: yield* Effect.forEach(plain.nodes, (health) => explained(health, plain)) }
+    })
     return { ...views, advance, roster }
   }),
 )
