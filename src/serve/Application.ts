@@ -143,28 +143,21 @@ const tooEarly = "a Layer waits for the cluster, but the node cannot start befor
   "call the cluster for each request, or in a fiber that the Layer forks"
 
 /** Makes one for a node. */
-export const makeDeferredClient: Effect.Effect<DeferredClient> = Effect.map(
-  Deferred.make<ReplicatedClientService>(),
-  (client) => {
-    let made: ReplicatedClientService | undefined
-    return {
-      build: (effect, refuse) =>
-        Effect.flatMap(Deferred.make<void>(), (wanted) => {
-          const deferred = delegatingTo(
-            Effect.andThen(Deferred.succeed(wanted, undefined), Deferred.await(client)),
-            () => made,
-          )
-          const stuck = Effect.andThen(
-            Deferred.await(wanted),
-            Effect.delay(Effect.failSync(() => refuse(tooEarly)), buildTimeout),
-          )
-          return Effect.raceFirst(Effect.provideService(effect, ReplicatedClient, deferred), stuck)
-        }),
-      client: delegatingTo(Deferred.await(client), () => made),
-      connect: Layer.effectDiscard(Effect.flatMap(ReplicatedClient, (own) => Deferred.succeed(client, made = own))),
-    }
-  },
-)
+export const makeDeferredClient: Effect.Effect<DeferredClient> = Effect.gen(function* () {
+  const client = yield* Deferred.make<ReplicatedClientService>()
+  let made: ReplicatedClientService | undefined
+  return {
+    build: (effect, refuse) =>
+      Effect.flatMap(Deferred.make<void>(), (wanted) => {
+        const asked = Effect.andThen(Deferred.succeed(wanted, undefined), Deferred.await(client))
+        const refusal = Effect.delay(Effect.failSync(() => refuse(tooEarly)), buildTimeout)
+        const built = Effect.provideService(effect, ReplicatedClient, delegatingTo(asked, () => made))
+        return Effect.raceFirst(built, Effect.andThen(Deferred.await(wanted), refusal))
+      }),
+    client: delegatingTo(Deferred.await(client), () => made),
+    connect: Layer.effectDiscard(Effect.flatMap(ReplicatedClient, (own) => Deferred.succeed(client, made = own))),
+  } satisfies DeferredClient
+})
 
 const withMiddleware = Effect.fnUntraced(function* (id: NodeId, services: Services) {
   const [client, guards] = [yield* ReplicatedClient, yield* Guards.make({ id, services })]

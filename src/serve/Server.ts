@@ -49,14 +49,11 @@ import { cautionsOf, type Settings as Checked } from "./settings/settings.ts"
 const logLeaders = Effect.fnUntraced(function* ({ node }: Checked) {
   const log = yield* ReplicatedLog
   if (log.allPropose === true) return yield* Stream.runDrain(log.leaderChanges)
+  const lineOf = (leader: Option.Option<string>, reign: string) =>
+    Option.isNone(leader) ? "no leader" : `${leader.value === node ? "leads" : `follows ${leader.value}`}, ${reign}`
   yield* Stream.runForEach(
     log.leaderChanges,
-    (leader) =>
-      Effect.flatMap(log.status, ({ reign }) =>
-        Effect.logInfo(Option.match(leader, {
-          onNone: () => "no leader",
-          onSome: (leader) => leader === node ? `leads, ${reign}` : `follows ${leader}, ${reign}`,
-        }))),
+    (leader) => Effect.flatMap(log.status, ({ reign }) => Effect.logInfo(lineOf(leader, reign))),
   )
 })
 

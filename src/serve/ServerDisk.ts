@@ -58,10 +58,8 @@ const mounts = "/proc/self/mounts"
 /** The type of the file system that a real path lies on, if it is NFS or SMB. */
 const networkTypeAt = (path: string, table: string): string | undefined => {
   const unescaped = (text: string) => text.replace(/\\([0-7]{3})/g, (_, code) => String.fromCharCode(parseInt(code, 8)))
-  const holding = Array.from(
-    table.matchAll(/^\S+ (\S+) (\S+)/gm),
-    ([, at = "", type = ""]) => ({ at: unescaped(at), type }),
-  )
+  const holding = Array.from(table.matchAll(/^\S+ (\S+) (\S+)/gm))
+    .map(([, at = "", type = ""]) => ({ at: unescaped(at), type }))
     .filter(({ at }) => `${path}/`.startsWith(at.endsWith("/") ? at : `${at}/`))
   const type = holding.toSorted((one, other) => one.at.length - other.at.length).at(-1)?.type
   return type !== undefined && /^(nfs4?|cifs|smb3)$/.test(type) ? type : undefined
@@ -168,21 +166,16 @@ const openResults = (directory: string): Effect.Effect<ResultLog, never, Scope.S
 // ---------------------------------------------------------------------------------------------------------------------
 // The disk of a deployed node. Once the node has stopped, the disk can be copied.
 
+const warnOfLastSync = ({ message }: Error) =>
+  Effect.logWarning(`the last sync failed, so a copy of the disk would lack the latest decisions: ${message}`)
+
 /**
  * Syncs everything when the node stops, even what it could learn again from the others. So a copy of the disk is
  * complete.
  */
 const syncedAtTheEnd = Layer.effect(
   Storage,
-  Effect.acquireRelease(
-    Storage,
-    ({ sync }) =>
-      Effect.catch(
-        sync,
-        ({ message }) =>
-          Effect.logWarning(`the last sync failed, so a copy of the disk would lack the latest decisions: ${message}`),
-      ),
-  ),
+  Effect.acquireRelease(Storage, ({ sync }) => Effect.catch(sync, warnOfLastSync)),
 )
 
 /** The disk that these settings name. */

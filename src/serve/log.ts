@@ -146,10 +146,8 @@ const mismatchOf = (
     return new InvalidSetting({ setting: "viewService", problem })
   }
   if (Option.isSome(lease) && protocol.reads !== "leased") {
-    return new InvalidSetting({
-      setting: "lease",
-      problem: `${protocol.name} holds no leases: start all nodes without one`,
-    })
+    const problem = `${protocol.name} holds no leases: start all nodes without one`
+    return new InvalidSetting({ setting: "lease", problem })
   }
 }
 

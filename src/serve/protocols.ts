@@ -55,10 +55,8 @@ const clustersOf = memoize((protocol: AnyProtocol): ReadonlyArray<Cluster> =>
     if (elects === undefined || chooses === undefined) return []
     const members = Arr.makeBy(size, (index) => NodeId.make(String.fromCharCode(97 + index)))
     const sets = subsetsOf(members)
-    const [electing, choosing] = [
-      sets.filter((set) => elects(set, members)),
-      sets.filter((set) => chooses(set, members)),
-    ]
+    const electing = sets.filter((set) => elects(set, members))
+    const choosing = sets.filter((set) => chooses(set, members))
     return [{ members, electing, choosing, quorums }]
   })
 )

@@ -17,15 +17,10 @@ import type { Settings } from "../settings/settings.ts"
 const blame = (setting: keyof Settings) =>
   Effect.mapError(({ message }: Error) => new InvalidSetting({ setting, problem: message }))
 
-const fileOf = (settings: Settings, setting: "privateKey" | "publicKeys") =>
-  Effect.fromOption(settings[setting]).pipe(
-    Effect.mapError(() =>
-      new InvalidSetting({
-        setting,
-        problem: `"${setting}" is not set, and ${settings.protocol} needs it: make the keys with synod keys`,
-      })
-    ),
-  )
+const fileOf = (settings: Settings, setting: "privateKey" | "publicKeys") => {
+  const problem = `"${setting}" is not set, and ${settings.protocol} needs it: make the keys with synod keys`
+  return Effect.fromOption(settings[setting], () => new InvalidSetting({ setting, problem }))
+}
 
 const client = NodeId.make("client")
 

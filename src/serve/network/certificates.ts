@@ -118,45 +118,36 @@ const renewal = "replace it and restart this node"
 interface Own {
   readonly setting: string
   readonly certificate: X509Certificate
-  /** The sides of a connection on which it is shown. */
-  readonly usages: ReadonlyArray<Usage>
+  /** The sides of a connection on which it is shown, although it is not valid for them. */
+  readonly lacking: ReadonlyArray<Usage>
   /** The names that it must be for, each with the reason. */
   readonly names: ReadonlyArray<readonly [name: string, why: string]>
 }
 
-const own = (setting: string, tls: Tls, usages: Own["usages"], names: Own["names"]): Own => ({
-  setting,
-  certificate: certificateIn(secured(tls).cert ?? ""),
-  usages,
-  names,
+const own = Effect.fnUntraced(function* (setting: string, tls: Tls, usages: Own["lacking"], names: Own["names"]) {
+  const certificate = certificateIn(secured(tls).cert ?? "")
+  const validFor = yield* usagesOf(certificate)
+  return { setting, certificate, names, lacking: usages.filter((usage) => !validFor.includes(usage)) } satisfies Own
 })
 
-const faultsOf = ({ certificate, names, usages }: Own, validFor: Own["usages"], now: number): ReadonlyArray<string> => {
+function* faultsOf({ certificate, lacking, names }: Own, now: number): Generator<string> {
   const { subjectAltName, validFromDate: from, validToDate: to } = certificate
   const leftMs = to.getTime() - now
-  const faults: Array<string> = []
   if (now < from.getTime()) {
-    faults.push(`is not valid before ${from.toISOString()}: correct this machine's clock if it is wrong, or ${renewal}`)
+    yield `is not valid before ${from.toISOString()}: correct this machine's clock if it is wrong, or ${renewal}`
   } else if (leftMs <= 0) {
-    faults.push(`expired at ${to.toISOString()}: new connections with it are refused; ${renewal}`)
+    yield `expired at ${to.toISOString()}: new connections with it are refused; ${renewal}`
   } else if (leftMs < noticeMs) {
-    faults.push(`expires at ${to.toISOString()}: ${renewal} before then`)
+    yield `expires at ${to.toISOString()}: ${renewal} before then`
   }
+  const refused = `other nodes refuse it; ${renewal}`
   // The check that other nodes make: `checkHost` knows no wildcards here.
   const missing = names.find(([name]) => checkServerIdentity(name, certificate.toLegacyObject()) !== undefined)
   if (missing !== undefined) {
     const [name, why] = missing
-    faults.push(
-      `is not for "${name}", ${why}, but for ${
-        subjectAltName ?? "no name or address"
-      }: other nodes refuse it; ${renewal}`,
-    )
+    yield `is not for "${name}", ${why}, but for ${subjectAltName ?? "no name or address"}: ${refused}`
   }
-  const lacking = usages.filter((usage) => !validFor.includes(usage))
-  if (lacking.length > 0) {
-    faults.push(`lacks ${lacking.join(" and ")} in its extended key usage: other nodes refuse it; ${renewal}`)
-  }
-  return faults
+  if (lacking.length > 0) yield `lacks ${lacking.join(" and ")} in its extended key usage: ${refused}`
 }
 
 /**
@@ -171,17 +162,13 @@ export const watchOwnCertificates = Effect.fnUntraced(function* (settings: Setti
   const name = nameOf(settings, { host, id })
   const names: Own["names"] = name === undefined ? [found] : [found, [name, "as peerCertificateName requires"]]
   const all = [
-    peer && own("peerCertificate", peer, ["serverAuth", "clientAuth"], names),
-    client && own("clientCertificate", client, ["serverAuth"], [found]),
+    peer && (yield* own("peerCertificate", peer, ["serverAuth", "clientAuth"], names)),
+    client && (yield* own("clientCertificate", client, ["serverAuth"], [found])),
   ].filter((one) => one !== undefined)
-  const read = yield* Effect.forEach(
-    all,
-    (one) => Effect.map(usagesOf(one.certificate), (validFor) => ({ one, validFor })),
-  )
   const look = Effect.gen(function* () {
     const now = yield* Clock.currentTimeMillis
-    for (const { one, validFor } of read) {
-      for (const fault of faultsOf(one, validFor, now)) {
+    for (const one of all) {
+      for (const fault of faultsOf(one, now)) {
         yield* Effect.logWarning(`its own certificate (setting "${one.setting}") ${fault}`)
       }
     }

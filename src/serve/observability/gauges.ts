@@ -3,11 +3,10 @@
  *
  * @module
  */
-import { Effect, Metric, Option } from "effect"
+import { Effect, Metric } from "effect"
 import * as PrometheusMetrics from "effect/observability/PrometheusMetrics"
 import type { ReplicaService } from "../../replicated/mod.ts"
 import { AskStatus, type Status } from "../../replicated/wire/messages.ts"
-import type { TableSize } from "../../replicated/wire/Status.ts"
 
 const gauge = (name: string, description: string): Metric.Gauge<number> => Metric.gauge(name, { description })
 
@@ -48,40 +47,29 @@ const gauges: ReadonlyArray<readonly [Metric.Gauge<number>, (status: Status) => 
 const tableRows = gauge("synod_table_rows", "rows in a table of a service")
 const tableWeight = gauge("synod_table_weight", "the sum of the weights of these rows")
 
-const observeTable = ({ rows, service, table, weight }: TableSize): Effect.Effect<void> =>
-  Effect.andThen(
-    Metric.update(Metric.withAttributes(tableRows, { service, table }), rows),
-    Metric.update(Metric.withAttributes(tableWeight, { service, table }), weight),
-  )
-
 /** Always 1: the version is in its label, so that a query can count the nodes of each. */
 const build = (version: string): Metric.Gauge<number> =>
   Metric.gauge("synod_build_info", { description: "1, with the node's version", attributes: { version } })
 
 /** The status of the node, unless its replica has stopped. */
-const statusOf = (replica: ReplicaService): Effect.Effect<Option.Option<Status>> =>
+const statusOf = (replica: ReplicaService): Effect.Effect<Status | undefined> =>
   Effect.callback((resume) => {
-    const connection = replica.connect((response) =>
-      resume(Effect.succeed(response._tag === "Status" ? Option.some(response) : Option.none()))
-    )
+    const connection = replica.connect((said) => resume(Effect.succeed(said._tag === "Status" ? said : undefined)))
     connection.request(AskStatus({ id: 0, withTables: true }))
     return Effect.sync(() => connection.close())
   })
 
 /** Updates the gauges. */
-export const observe = (replica: ReplicaService): Effect.Effect<void> =>
-  Effect.flatMap(
-    statusOf(replica),
-    Option.match({
-      onNone: () => Effect.void,
-      onSome: (status) =>
-        Effect.all([
-          Metric.update(build(status.version), 1),
-          ...gauges.map(([gauge, read]) => Metric.update(gauge, read(status))),
-          ...status.tables?.map(observeTable) ?? [],
-        ], { discard: true }),
-    }),
-  )
+export const observe: (replica: ReplicaService) => Effect.Effect<void> = Effect.fnUntraced(function* (replica) {
+  const status = yield* statusOf(replica)
+  if (status === undefined) return
+  yield* Metric.update(build(status.version), 1)
+  for (const [gauge, read] of gauges) yield* Metric.update(gauge, read(status))
+  for (const { rows, service, table, weight } of status.tables ?? []) {
+    yield* Metric.update(Metric.withAttributes(tableRows, { service, table }), rows)
+    yield* Metric.update(Metric.withAttributes(tableWeight, { service, table }), weight)
+  }
+})
 
 /**
  * All metrics of the node, in the format of Prometheus. The gauges of services go into a copy of the registry, so a

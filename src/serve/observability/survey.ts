@@ -52,10 +52,8 @@ export const makeSurvey = Effect.fnUntraced(function* (reach: Reach) {
   const others = () =>
     directory().flatMap(({ id, members }) => id === identity().id ? [] : members)
       .flatMap(({ address }) => Location.parse(address) ?? []).map(addressOf)
-  const [askOwn, askOthers] = [
-    yield* askerOf(() => book.listed.map(addressOf), transportTo),
-    yield* askerOf(others, reach),
-  ]
+  const askOwn = yield* askerOf(() => book.listed.map(addressOf), transportTo)
+  const askOthers = yield* askerOf(others, reach)
   return Effect.map(Effect.all([askOwn, askOthers], { concurrency: 2 }), ([answers, ofOthers]): Survey => ({
     ...partitionsOf(directory(), [...answers, ...ofOthers]),
     cluster: identity().name,

@@ -5,7 +5,7 @@
  */
 import { closeSync, openSync, writeSync } from "node:fs"
 import { Clock, Effect, type FileSystem, Layer } from "effect"
-import { makeDataDirectory } from "../../internal/files.ts"
+import { fileMode, makeDataDirectory } from "../../internal/files.ts"
 import { Recorder } from "../../model/Trace.ts"
 import * as Lines from "../../trace/lines.ts"
 import { Notes } from "../../trace/Notes.ts"
@@ -13,24 +13,17 @@ import { maxTraceBytes } from "../limits.ts"
 import { InvalidSetting } from "../settings/load.ts"
 import type { Settings } from "../settings/settings.ts"
 
-const open = (directory: string, file: string) => {
+const open = Effect.fnUntraced(function* (directory: string, file: string) {
   const refuse = (problem: string) =>
     new InvalidSetting({ setting: "traceDirectory", problem: `${file} cannot be opened: ${problem}` })
-  return Effect.andThen(
-    Effect.mapError(
-      makeDataDirectory(directory, (name) => name.endsWith(".jsonl")),
-      ({ problem }) => refuse(problem),
-    ),
-    Effect.acquireRelease(
-      Effect.try({
-        // The file contains the clients' data, like the disk.
-        try: () => openSync(file, "a", 0o600),
-        catch: (cause) => refuse(String(cause)),
-      }),
-      (opened) => Effect.sync(() => closeSync(opened)),
-    ),
+  const isTrace = (name: string) => name.endsWith(".jsonl")
+  yield* Effect.mapError(makeDataDirectory(directory, isTrace), ({ problem }) => refuse(problem))
+  return yield* Effect.acquireRelease(
+    // The file contains the clients' data, like the disk.
+    Effect.try({ try: () => openSync(file, "a", fileMode), catch: (cause) => refuse(String(cause)) }),
+    (opened) => Effect.sync(() => closeSync(opened)),
   )
-}
+})
 
 /**
  * Writes the events of each turn of the event loop at its end, so that hardly any are missing if the process is killed.
