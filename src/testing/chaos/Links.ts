@@ -7,6 +7,7 @@ import { connect, createServer, type Socket } from "node:net"
 import { Effect, Random, type Scope } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import { withoutTwin } from "../../model/twin.ts"
+import { ActiveSet } from "../simulation/ActiveSet.ts"
 import { type Twin, Twins } from "../simulation/FaultyNetwork.ts"
 import { type Addresses, hostname } from "./Addresses.ts"
 
@@ -28,7 +29,11 @@ export type LinkFault =
 
 /** The data from one node to another, whichever of them opened the connection, and its active faults. */
 export class Direction {
-  private readonly faults = new Set<LinkFault>()
+  private faults: ReadonlyArray<LinkFault> = []
+  private readonly active = new ActiveSet<LinkFault>((faults) => {
+    this.faults = faults
+    for (const listener of [...this.listeners]) listener()
+  })
   private readonly listeners = new Set<() => void>()
   private readonly chance: () => number
 
@@ -38,11 +43,11 @@ export class Direction {
   }
 
   get isCut(): boolean {
-    return this.has("Cut")
+    return this.faults.some(({ _tag }) => _tag === "Cut")
   }
 
   get isClogged(): boolean {
-    return this.has("Clog")
+    return this.faults.some(({ _tag }) => _tag === "Clog")
   }
 
   /** How long a piece that is sent now is delayed: the sum of all active delays. */
@@ -56,27 +61,13 @@ export class Direction {
 
   /** Begins a fault. Returns a function that ends it; calling it again does nothing. */
   begin(fault: LinkFault): () => void {
-    const own = { ...fault }
-    this.faults.add(own)
-    this.notify()
-    return () => {
-      if (this.faults.delete(own)) this.notify()
-    }
+    return this.active.begin(fault)
   }
 
   /** Calls `listener` after each change. Returns a function that stops that. */
   onChange(listener: () => void): () => void {
     this.listeners.add(listener)
     return () => void this.listeners.delete(listener)
-  }
-
-  private has(tag: LinkFault["_tag"]): boolean {
-    for (const { _tag } of this.faults) if (_tag === tag) return true
-    return false
-  }
-
-  private notify(): void {
-    for (const listener of [...this.listeners]) listener()
   }
 }
 
@@ -276,7 +267,7 @@ export const make: (addresses: Addresses) => Effect.Effect<Links, never, Scope.S
       if (found === undefined) throw new Error(`there is no link from ${from} to ${to}`)
       return found
     }
-    const [twins, diversions] = [new Twins(), new Set<Twin>()]
+    const twins = new Twins()
     const proxies = yield* Effect.forEach(routes, (route) => {
       const { from, side, to } = route
       return listen({
@@ -286,10 +277,10 @@ export const make: (addresses: Addresses) => Effect.Effect<Links, never, Scope.S
         back: direction(to, from),
       })
     })
-    const follow = () => {
-      twins.set([...diversions])
+    const diversions = new ActiveSet<Twin>((active) => {
+      twins.set(active)
       for (const proxy of proxies) proxy.follow()
-    }
+    })
     return {
       all,
       hinder: (hindered, fault) => {
@@ -298,14 +289,7 @@ export const make: (addresses: Addresses) => Effect.Effect<Links, never, Scope.S
           for (const end of ends) end()
         }
       },
-      divert: (fault) => {
-        const own = { ...fault }
-        diversions.add(own)
-        follow()
-        return () => {
-          if (diversions.delete(own)) follow()
-        }
-      },
+      divert: (fault) => diversions.begin(fault),
     }
   },
 )

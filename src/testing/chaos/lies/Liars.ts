@@ -7,6 +7,7 @@ import { Effect, Exit, Scope, Semaphore } from "effect"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { twinOf } from "../../../model/twin.ts"
 import type { MessageLie } from "../../faults/Liar.ts"
+import { ActiveSet } from "../../simulation/ActiveSet.ts"
 import type { Twin } from "../../simulation/FaultyNetwork.ts"
 import * as Disk from "../disk.ts"
 import type { Links } from "../Links.ts"
@@ -41,21 +42,19 @@ export interface Liars {
 export const make: (options: Options) => Effect.Effect<Liars, never, Scope.Scope> = Effect.fnUntraced(
   function* ({ directory, envOf, liars, links, program }) {
     const [scope, twinning] = [yield* Effect.scope, yield* Semaphore.make(1)]
-    const told = new Set<MessageLie>()
     const twins = new Map<NodeId, Scope.Closeable>()
     let counts = Orders.none
 
     const fileOf = (copy: NodeId) => `${directory}/${copy}.lies.json`
-    const order = (change: () => void) =>
-      Effect.sync(() => {
-        change()
-        for (const liar of liars) {
-          const faults = [...told].filter(({ node }) => node === liar)
-          Orders.write(fileOf(liar), { isTwin: false, faults })
-          Orders.write(fileOf(twinOf(liar)), { isTwin: true, faults })
-        }
-      })
-    yield* order(() => {})
+    const order = (lies: ReadonlyArray<MessageLie>) => {
+      for (const liar of liars) {
+        const faults = lies.filter(({ node }) => node === liar)
+        Orders.write(fileOf(liar), { isTwin: false, faults })
+        Orders.write(fileOf(twinOf(liar)), { isTwin: true, faults })
+      }
+    }
+    order([])
+    const told = new ActiveSet(order)
 
     const processOf: Liars["processOf"] = (copy) => ({
       command: ["chaos-liar", fileOf(copy)],
@@ -82,12 +81,7 @@ export const make: (options: Options) => Effect.Effect<Liars, never, Scope.Scope
     return {
       processOf,
       counts: () => counts,
-      tell: Effect.fnUntraced(function* (lie) {
-        yield* checkLiar(lie.node)
-        const own = { ...lie }
-        yield* order(() => told.add(own))
-        return order(() => told.delete(own))
-      }),
+      tell: (lie) => Effect.map(checkLiar(lie.node), () => Effect.sync(told.begin(lie))),
       twin: Effect.fnUntraced(function* (fault, original) {
         const earlier = twins.get(fault.node)
         if (earlier !== undefined) yield* Scope.close(earlier, Exit.void)
