@@ -6,6 +6,7 @@
 import { randomInt } from "node:crypto"
 import { createServer } from "node:net"
 import { Effect, Option, Schema } from "effect"
+import { violated } from "../../internal/invariant.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { twinOf, withoutTwin } from "../../model/twin.ts"
 import type { Contact } from "../../model/View.ts"
@@ -117,14 +118,11 @@ export class Addresses {
 
   #clusterOf(copy: NodeId): Cluster {
     const found = this.#clusters.find(({ nodes }) => nodes.some((node) => node === withoutTwin(copy)))
-    if (found === undefined) throw new Error(`there is no node ${copy}; the nodes are ${this.nodes.join(", ")}`)
-    return found
+    return found ?? violated(`there is no node ${copy}; the nodes are ${this.nodes.join(", ")}`)
   }
 
   #port(name: string): number {
-    const port = this.#ports.get(name)
-    if (port === undefined) throw new Error(`there is no port for the ${name}`)
-    return port
+    return this.#ports.get(name) ?? violated(`there is no port for the ${name}`)
   }
 }
 

@@ -3,8 +3,10 @@
  *
  * @module
  */
+import { once } from "node:events"
 import { connect, createServer, type Socket } from "node:net"
 import { Effect, Random, type Scope } from "effect"
+import { invariant, violated } from "../../internal/invariant.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { withoutTwin } from "../../model/twin.ts"
 import { ActiveSet } from "../simulation/ActiveSet.ts"
@@ -71,7 +73,7 @@ export class Direction {
   }
 }
 
-/** How many bytes may wait here before the pipe stops reading from the source. */
+/** How many bytes may wait here before the proxy stops reading from the source. */
 const maxWaiting = 256 * 1024
 
 /** A piece of data, or the end of the stream. */
@@ -80,75 +82,58 @@ interface Piece {
   readonly dueMs: number
 }
 
-/** Forwards everything from `source` to `target`, including its end, as the direction's faults allow. */
-class Pipe {
-  private readonly source: Socket
-  private readonly target: Socket
-  private readonly direction: Direction
-  private readonly waiting: Array<Piece> = []
-  private waitingBytes = 0
-  private timer: ReturnType<typeof setTimeout> | undefined
-  private lacks = false
-  private readonly unlisten: () => void
+/** Forwards everything from `source` to `target`, including its end, as the faults allow. Returns a function that stops that. */
+const forward = (source: Socket, target: Socket, direction: Direction): () => void => {
+  const waiting: Array<Piece> = []
+  let waitingBytes = 0
+  let timer: ReturnType<typeof setTimeout> | undefined
+  let lacks = false
 
-  constructor(source: Socket, target: Socket, direction: Direction) {
-    this.source = source
-    this.target = target
-    this.direction = direction
-    this.unlisten = direction.onChange(() => this.flow())
-    source.on("data", (bytes: Uint8Array) => this.take(bytes))
-    source.once("end", () => this.take(undefined))
-    // A broken socket, for example of a killed process, ends the stream too. A second end does nothing.
-    source.once("close", () => this.take(undefined))
-    target.on("drain", () => source.resume())
-  }
-
-  /** Stops forwarding. */
-  close(): void {
-    clearTimeout(this.timer)
-    this.unlisten()
-  }
-
-  private take(bytes: Uint8Array | undefined): void {
-    const last = this.waiting.at(-1)
-    this.waiting.push({ bytes, dueMs: Math.max(last?.dueMs ?? 0, performance.now() + this.direction.delayMs()) })
-    this.waitingBytes += bytes?.length ?? 0
-    if (this.waitingBytes > maxWaiting) this.source.pause()
-    this.flow()
+  const hand = ({ bytes }: Piece): void => {
+    if (bytes === undefined) return void target.end()
+    waitingBytes -= bytes.length
+    const isTaken = target.write(bytes)
+    if (isTaken && waitingBytes <= maxWaiting) source.resume()
+    else source.pause()
   }
 
   /** Forwards the pieces that are due. */
-  private flow(): void {
-    clearTimeout(this.timer)
-    if (this.direction.isCut) {
-      this.lacks ||= this.waiting.length > 0
+  const flow = (): void => {
+    clearTimeout(timer)
+    if (direction.isCut) {
+      lacks ||= waiting.length > 0
       return
     }
     // Data is missing from the stream. Break the connection at both ends, as if a firewall had forgotten it.
-    if (this.lacks) return void this.breakOff()
-    if (this.direction.isClogged) return
-    for (let next = this.waiting[0]; next !== undefined; next = this.waiting[0]) {
+    if (lacks) return [source, target].forEach((socket) => socket.destroy())
+    if (direction.isClogged) return
+    for (let next = waiting[0]; next !== undefined; next = waiting[0]) {
       const leftMs = next.dueMs - performance.now()
       if (leftMs > 0) {
-        this.timer = setTimeout(() => this.flow(), Math.ceil(leftMs))
+        timer = setTimeout(flow, Math.ceil(leftMs))
         return
       }
-      this.waiting.shift()
-      this.hand(next)
+      waiting.shift()
+      hand(next)
     }
   }
 
-  private hand({ bytes }: Piece): void {
-    if (bytes === undefined) return void this.target.end()
-    this.waitingBytes -= bytes.length
-    const isTaken = this.target.write(bytes)
-    if (isTaken && this.waitingBytes <= maxWaiting) this.source.resume()
-    else this.source.pause()
+  const take = (bytes: Uint8Array | undefined): void => {
+    waiting.push({ bytes, dueMs: Math.max(waiting.at(-1)?.dueMs ?? 0, performance.now() + direction.delayMs()) })
+    waitingBytes += bytes?.length ?? 0
+    if (waitingBytes > maxWaiting) source.pause()
+    flow()
   }
 
-  private breakOff(): void {
-    this.source.destroy()
-    this.target.destroy()
+  const unlisten = direction.onChange(flow)
+  source.on("data", take)
+  source.once("end", () => take(undefined))
+  // A broken socket, for example of a killed process, ends the stream too. A second end does nothing.
+  source.once("close", () => take(undefined))
+  target.on("drain", () => source.resume())
+  return () => {
+    clearTimeout(timer)
+    unlisten()
   }
 }
 
@@ -174,13 +159,13 @@ export interface Proxy {
 const join = (caller: Socket, port: number, { back, there }: ProxyOptions, open: Set<Socket>): void => {
   const callee = connect({ host: hostname, port, allowHalfOpen: true })
   open.add(callee)
-  const pipes = [new Pipe(caller, callee, there), new Pipe(callee, caller, back)]
+  const stops = [forward(caller, callee, there), forward(callee, caller, back)]
   callee.setNoDelay(true)
   // An error needs no handling here, because "close" follows.
   callee.on("error", () => {})
   const closed = (socket: Socket) => {
     open.delete(socket)
-    if (!open.has(caller) && !open.has(callee)) { for (const pipe of pipes) pipe.close() }
+    if (!open.has(caller) && !open.has(callee)) stops.forEach((stop) => stop())
   }
   for (const socket of [caller, callee]) socket.once("close", () => closed(socket))
 }
@@ -211,29 +196,21 @@ export const listen: (options: ProxyOptions) => Effect.Effect<Proxy, never, Scop
       else if (target === undefined) caller.destroy()
       else join(caller, target, options, open)
     })
-    const port = yield* Effect.acquireRelease(
-      Effect.callback<number>((resume) => {
-        server.once("error", (cause) => resume(Effect.die(cause)))
-        server.listen(options.port, hostname, () => {
-          const address = server.address()
-          resume(
-            address === null || typeof address === "string"
-              ? Effect.die(new Error("a proxy has no port"))
-              : Effect.succeed(address.port),
-          )
-        })
-      }),
-      () =>
-        Effect.sync(() => {
-          server.close()
-          breakAll()
-        }),
+    const close = Effect.sync(() => {
+      server.close()
+      breakAll()
+    })
+    yield* Effect.acquireRelease(
+      Effect.promise(() => once(server.listen(options.port, hostname), "listening")),
+      () => close,
     )
+    const address = server.address()
+    invariant(address !== null && typeof address !== "string", "a proxy has no port")
     const follow = () => {
       if (options.target() !== target) breakAll()
       target = options.target()
     }
-    return { port, follow }
+    return { port: address.port, follow }
   },
 )
 
@@ -262,11 +239,8 @@ export const make: (addresses: Addresses) => Effect.Effect<Links, never, Scope.S
     const directions = new Map(
       all.map(([from, to]) => [`${from} ${to}`, new Direction(() => random.nextDoubleUnsafe())]),
     )
-    const direction = (from: NodeId, to: NodeId): Direction => {
-      const found = directions.get(`${withoutTwin(from)} ${withoutTwin(to)}`)
-      if (found === undefined) throw new Error(`there is no link from ${from} to ${to}`)
-      return found
-    }
+    const direction = (from: NodeId, to: NodeId): Direction =>
+      directions.get(`${withoutTwin(from)} ${withoutTwin(to)}`) ?? violated(`there is no link from ${from} to ${to}`)
     const twins = new Twins()
     const proxies = yield* Effect.forEach(routes, (route) => {
       const { from, side, to } = route
