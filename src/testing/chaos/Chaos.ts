@@ -123,11 +123,8 @@ export const startNodes: (
 ) => Effect.Effect<Nodes, PortTaken, Scope.Scope> = Effect.fnUntraced(function* (options, clusters, lying, reporter) {
   const { directory, keys, port, program, protocol, viewService } = options
   const { count } = new Addresses(clusters, lying, 0)
-  const addresses = new Addresses(
-    clusters,
-    lying,
-    yield* port === undefined ? freePorts(count) : portsFrom(port, count),
-  )
+  const firstPort = yield* port === undefined ? freePorts(count) : portsFrom(port, count)
+  const addresses = new Addresses(clusters, lying, firstPort)
   const links = yield* Links.make(addresses)
   const secret = randomBytes(32).toString("base64")
   const envOf = (copy: NodeId) => ({

@@ -4,6 +4,7 @@
  * @module
  */
 import { Clock, Effect, type Scope } from "effect"
+import { violated } from "../../internal/invariant.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { Fault, type Schedule } from "../faults/mod.ts"
@@ -33,11 +34,8 @@ export interface LiveNemesis {
 }
 
 /** The node with this name. An unknown name is a mistake in the schedule. */
-export const on = ({ nodes }: Target, name: NodeId): LiveNode => {
-  const node = nodes.get(name)
-  if (node === undefined) throw new Error(`a fault strikes ${name}, but the nodes are ${[...nodes.keys()].join(", ")}`)
-  return node
-}
+export const on = ({ nodes }: Target, name: NodeId): LiveNode =>
+  nodes.get(name) ?? violated(`a fault strikes ${name}, but the nodes are ${[...nodes.keys()].join(", ")}`)
 
 /** The links between nodes that share no group. */
 const apart = (links: ReadonlyArray<Link>, groups: ReadonlyArray<ReadonlyArray<NodeId>>): ReadonlyArray<Link> =>
@@ -46,10 +44,7 @@ const apart = (links: ReadonlyArray<Link>, groups: ReadonlyArray<ReadonlyArray<N
 const begin = (target: Target, fault: Fault.Fault): Effect.Effect<End, NotLive> => {
   const { links } = target
   const hinder = (...hindered: Parameters<Links["hinder"]>): Effect.Effect<End> =>
-    Effect.sync(() => {
-      const end = links.hinder(...hindered)
-      return Effect.sync(end)
-    })
+    Effect.sync(() => Effect.sync(links.hinder(...hindered)))
   const cut = (some: ReadonlyArray<Link>) => hinder(some, { _tag: "Cut" })
   switch (fault._tag) {
     case "Crash":
@@ -93,12 +88,6 @@ const begin = (target: Target, fault: Fault.Fault): Effect.Effect<End, NotLive> 
   }
 }
 
-/** Every beginning of a fault, and how long it lasts. */
-const timesOf = ({ strikes }: Schedule.Schedule) =>
-  strikes.flatMap((strike) =>
-    beginnings(strike).map((atMs) => ({ fault: strike.fault, atMs, forMs: strike.forMs ?? Infinity }))
-  )
-
 /** Makes a nemesis of this cluster. Its faults stay active until they are ended or healed. Use the cluster's scope. */
 export const make: (target: Target) => Effect.Effect<LiveNemesis, never, Scope.Scope> = Effect.fnUntraced(
   function* (target) {
@@ -119,32 +108,21 @@ export const make: (target: Target) => Effect.Effect<LiveNemesis, never, Scope.S
       active.set(end, fault)
       return end
     })
+    const together = { concurrency: "unbounded", discard: true } as const
     return {
       strike,
-      run: Effect.fnUntraced(function* (schedule) {
-        const times = timesOf(schedule)
+      run: Effect.fnUntraced(function* ({ strikes }) {
         const beganMs = monotonicMs(clock)
         const until = (ms: number) => Effect.sleep(Math.max(0, beganMs + ms - monotonicMs(clock)))
-        yield* Effect.forEach(
-          times,
-          ({ atMs, fault, forMs }) =>
-            Effect.gen(function* () {
-              yield* until(atMs)
-              const end = yield* strike(fault)
-              if (forMs === Infinity) return
-              yield* until(atMs + forMs)
-              yield* end
-            }),
-          { concurrency: "unbounded", discard: true },
-        )
+        const strikeAt = Effect.fnUntraced(function* (atMs: number, { fault, forMs = Infinity }: Schedule.Strike) {
+          yield* until(atMs)
+          const end = yield* strike(fault)
+          if (forMs !== Infinity) yield* Effect.andThen(until(atMs + forMs), end)
+        })
+        yield* Effect.all(strikes.flatMap((one) => beginnings(one).map((atMs) => strikeAt(atMs, one))), together)
       }),
       heal: (which) =>
-        Effect.suspend(() =>
-          Effect.all([...active].flatMap(([end, fault]) => which(fault) ? [end] : []), {
-            concurrency: "unbounded",
-            discard: true,
-          })
-        ),
+        Effect.suspend(() => Effect.all([...active].flatMap(([end, fault]) => which(fault) ? [end] : []), together)),
     }
   },
 )

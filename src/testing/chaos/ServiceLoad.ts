@@ -87,15 +87,11 @@ const startClients = ({ situations: declared }: Subject, suite: Suite, ofNodes: 
       )
     // An operation may wait for another client, which has stopped.
     const stopped = yield* Deferred.make<never, "stopped">()
-    const workers = yield* startWorkers(
-      options,
-      urls,
-      alone,
-      (client) =>
-        Effect.raceFirst(attempt(workload.act, `c${client}`), Deferred.await(stopped)).pipe(
-          Effect.match({ onSuccess: () => "answered" as const, onFailure: outcomeOf }),
-        ),
-    )
+    const operation = (client: number) =>
+      Effect.raceFirst(attempt(workload.act, `c${client}`), Deferred.await(stopped)).pipe(
+        Effect.match({ onSuccess: () => "answered" as const, onFailure: outcomeOf }),
+      )
+    const workers = yield* startWorkers(options, urls, alone, operation)
     const look = Effect.retry(
       attempt(workload.look, `c${options.clients + alone.length}`),
       Schedule.spaced("200 millis"),

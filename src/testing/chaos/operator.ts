@@ -90,17 +90,6 @@ const round = Effect.fnUntraced(
   },
 )
 
-/** Starts a change at each interval, or as soon as the last one is done, until it is interrupted. */
-const operate = (
-  cluster: Cluster,
-  options: Options,
-  count: (tag: string) => void,
-): Effect.Effect<unknown, never, ReplicatedClient> =>
-  round(cluster, options, count).pipe(
-    Effect.catch(({ message }) => Effect.sync(() => cluster.reporter.happened(`no change for now: ${message}`))),
-    Effect.repeat(Schedule.fixed(options.everyMs)),
-  )
-
 const addAll = ({ addresses: { contacts } }: Cluster): Effect.Effect<ReadonlyArray<string>, never, ReplicatedClient> =>
   Effect.gen(function* () {
     const { view } = yield* Members.list
@@ -119,7 +108,7 @@ export interface Operator {
   readonly addAll: Effect.Effect<ReadonlyArray<string>>
 }
 
-/** Starts the changes. */
+/** Starts a change at each interval, or as soon as the last one is done. */
 export const start: (
   cluster: Cluster,
   options: Options,
@@ -129,7 +118,12 @@ export const start: (
     const client = yield* Layer.build(WebSocketClient.layer({ urls, timeout }))
     const changes: Record<string, number> = {}
     const count = (tag: string) => void (changes[tag] = (changes[tag] ?? 0) + 1)
-    const fiber = yield* Effect.forkScoped(Effect.provideContext(operate(cluster, options, count), client))
+    const fiber = yield* round(cluster, options, count).pipe(
+      Effect.catch(({ message }) => Effect.sync(() => cluster.reporter.happened(`no change for now: ${message}`))),
+      Effect.repeat(Schedule.fixed(options.everyMs)),
+      Effect.provideContext(client),
+      Effect.forkScoped,
+    )
     return { changes, stop: Fiber.interrupt(fiber), addAll: Effect.provideContext(addAll(cluster), client) }
   },
 )
