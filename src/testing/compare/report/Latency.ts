@@ -43,29 +43,24 @@ export const make = (): Latency => {
   }
 }
 
+/** The title of each percentile, and its field in a summary. */
+const percentiles = [["p50", "p50Micros"], ["p90", "p90Micros"], ["p99", "p99Micros"], ["p99.9", "p999Micros"]] as const
+
 /** The columns that `cells` fills. */
 export const columns: ReadonlyArray<Column> = [
   { title: "samples" },
-  ...["p50", "p90", "p99", "p99.9", "max"].map((title) => ({ title, unit: "µs", digits: 1 })),
+  ...[...percentiles.map(([title]) => title), "max"].map((title) => ({ title, unit: "µs", digits: 1 })),
 ]
 
 /** A summary as table cells, in the order of `columns`. */
 export const cells = (summary: LatencySummary): ReadonlyArray<number> => [
   summary.count,
-  summary.p50Micros,
-  summary.p90Micros,
-  summary.p99Micros,
-  summary.p999Micros,
+  ...percentiles.map(([, field]) => summary[field]),
   summary.maxMicros,
 ]
 
 /** A summary as a plotted series over the categories p50, p90, p99 and p99.9, in microseconds. */
 export const series = (name: string, summary: LatencySummary): Series => ({
   name,
-  points: [
-    { x: "p50", y: summary.p50Micros },
-    { x: "p90", y: summary.p90Micros },
-    { x: "p99", y: summary.p99Micros },
-    { x: "p99.9", y: summary.p999Micros },
-  ],
+  points: percentiles.map(([x, field]) => ({ x, y: summary[field] })),
 })

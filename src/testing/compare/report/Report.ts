@@ -166,6 +166,10 @@ export const formatCell = (cell: Cell, column: Column): string =>
 export const formatColumn = (column: Column): string =>
   column.unit === undefined ? column.title : `${column.title} (${column.unit})`
 
+/** The cells of each row, as text. */
+export const formatRows = ({ columns, rows }: Table): ReadonlyArray<ReadonlyArray<string>> =>
+  rows.map((row) => columns.map((column, index) => formatCell(row[index] ?? null, column)))
+
 /** Whether each column holds figures. These are aligned right, and labels left. */
 export const isNumeric = (table: Table): ReadonlyArray<boolean> =>
   table.columns.map((_, index) => table.rows.some((row) => typeof row[index] === "number"))

@@ -5,6 +5,7 @@
  * @module
  */
 import { DateTime } from "effect"
+import { range } from "effect/Array"
 import { escapeHtml as escape } from "../../../internal/escape.ts"
 import { invariant } from "../../../internal/invariant.ts"
 import { marked, warningsOf } from "./marks.ts"
@@ -56,9 +57,6 @@ interface Scale {
   readonly ticks: ReadonlyArray<Value>
   readonly place: (value: Value) => number
 }
-
-const range = (first: number, last: number): ReadonlyArray<number> =>
-  Array.from({ length: last - first + 1 }, (_, index) => first + index)
 
 /** Each label lies in the middle of its own band. */
 const categories = (values: ReadonlyArray<Value>): Scale => {
@@ -195,16 +193,11 @@ export const plotSvg = (plot: Plot, colorOf: Palette = paletteOf([plot])): strin
   const parts = [
     text(8, 16, plot.y.label, { "text-anchor": "start" }),
     text((area.left + area.right) / 2, height - 8, plot.x.label),
-    ...up.ticks.flatMap((tick) => [
-      svgElement("line", {
-        x1: area.left,
-        x2: area.right,
-        y1: frame.y(tick),
-        y2: frame.y(tick),
-        stroke: "var(--rule)",
-      }),
-      text(area.left - 8, frame.y(tick) + 4, labelOf(tick), { "text-anchor": "end" }),
-    ]),
+    ...up.ticks.flatMap((tick) => {
+      const y = frame.y(tick)
+      const rule = svgElement("line", { x1: area.left, x2: area.right, y1: y, y2: y, stroke: "var(--rule)" })
+      return [rule, text(area.left - 8, y + 4, labelOf(tick), { "text-anchor": "end" })]
+    }),
     ...across.ticks.map((tick) => {
       const [x, y] = [Math.round(frame.x(tick)), area.bottom + 18]
       return slants
@@ -283,24 +276,16 @@ const tableHtml = (table: Table, prose: Prose): string => {
   const cell = (tag: "td" | "th") => (text: string, index: number) =>
     `<${tag}${numeric[index] === true ? ' class="figure"' : ""}>${prose(text)}</${tag}>`
   const head = table.columns.map(Report.formatColumn).map(cell("th"))
-  const rows = table.rows.map((row) =>
-    element(
-      "tr",
-      ...table.columns.map((column, index) => Report.formatCell(row[index] ?? null, column)).map(cell("td")),
-    )
-  )
-  return `<div class="wide">${
-    element("table", element("thead", element("tr", ...head)), element("tbody", ...rows))
-  }</div>`
+  const rows = Report.formatRows(table).map((row) => element("tr", ...row.map(cell("td"))))
+  const whole = element("table", element("thead", element("tr", ...head)), element("tbody", ...rows))
+  return `<div class="wide">${whole}</div>`
 }
 
 /** The legend is not part of the plot, because only the browser knows the width of a text. */
-const legendHtml = ({ series }: Plot, colorOf: Palette): string =>
-  series.length < 2
-    ? ""
-    : `<p class="legend">${
-      series.map((one) => `<span style="--series: ${colorOf(one)}">${escape(one.name)}</span>`).join("\n")
-    }</p>`
+const legendHtml = ({ series }: Plot, colorOf: Palette): string => {
+  const names = series.map((one) => `<span style="--series: ${colorOf(one)}">${escape(one.name)}</span>`)
+  return series.length < 2 ? "" : `<p class="legend">${names.join("\n")}</p>`
+}
 
 const plotHtml = (plot: Plot, colorOf: Palette): string =>
   `<figure role="img" aria-label="${escape(plot.title)}">
@@ -355,12 +340,7 @@ export const html = (report: BenchReport, prose: Prose = escape): string =>
 <h1>Synod bench</h1>
 <p class="measured">${DateTime.formatIso(report.startedAt)}${report.quick ? ", quick run" : ""}<br>
 ${escape(Report.formatMachine(report.machine))}</p>
-${
-    element(
-      "nav",
-      ...report.suites.map((suite) => `<a href="#${escape(suite.name)}">${escape(suite.title)}</a>`),
-    )
-  }
+${element("nav", ...report.suites.map(({ name, title }) => `<a href="#${escape(name)}">${escape(title)}</a>`))}
 </header>
 <main>
 ${report.suites.map(suiteHtml(prose)).join("\n")}

@@ -13,10 +13,8 @@ import type { BenchReport, Section, SuiteResult, Table } from "./Report.ts"
 /** A table with its figures aligned right. */
 export const tableText = (table: Table): string =>
   markdownTable(
-    [
-      table.columns.map(Report.formatColumn),
-      ...table.rows.map((row) => table.columns.map((column, index) => Report.formatCell(row[index] ?? null, column))),
-    ].map((row) => row.map((text) => text.replaceAll("|", "\\|"))),
+    [table.columns.map(Report.formatColumn), ...Report.formatRows(table)]
+      .map((row) => row.map((text) => text.replaceAll("|", "\\|"))),
     { align: Report.isNumeric(table).map((numeric) => numeric ? "r" : "l"), stringLength: stringWidth },
   )
 
