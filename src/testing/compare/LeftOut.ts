@@ -36,11 +36,8 @@ export const attempt = <A, R>(
 
 /** An error, with the first warning that a node logged before it. */
 export class Explained extends Error {
-  override readonly cause: unknown
-
   constructor(cause: unknown, warning: string | undefined) {
-    super(messageOf(cause) + (warning === undefined ? "" : `. A node logged: ${warning}`))
-    this.cause = cause
+    super(messageOf(cause) + (warning === undefined ? "" : `. A node logged: ${warning}`), { cause })
   }
 }
 

@@ -188,15 +188,11 @@ const ofLog = Effect.fnUntraced(
       ...node,
       pace: { heartbeat: heartbeatMs, electionTimeout: [timeoutMs, timeoutMs], ...pace?.(standsFirst) },
     })
-    const known = Effect.map(Stream.runHead(Stream.filter(log.leaderChanges, Option.isSome)), Option.flatten)
-    const follows = (chosen: NodeId) =>
-      Effect.flatMap(
-        known,
-        (found) =>
-          Option.contains(found, chosen)
-            ? Effect.void
-            : Effect.fail(new WrongLeader({ found: Option.getOrElse(found, () => "nobody"), chosen })),
-      )
+    const follows = Effect.fnUntraced(function* (chosen: NodeId) {
+      const found = Option.flatten(yield* Stream.runHead(Stream.filter(log.leaderChanges, Option.isSome)))
+      if (Option.contains(found, chosen)) return
+      return yield* new WrongLeader({ found: Option.getOrElse(found, () => "nobody"), chosen })
+    })
     return {
       commit: (command) =>
         Effect.map(log.propose(command), ({ slot }) => ({

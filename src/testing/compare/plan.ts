@@ -43,6 +43,19 @@ export class InvalidComparison extends Schema.TaggedError<InvalidComparison>()("
   }
 }
 
+export const refuse = (problem: string): InvalidComparison => new InvalidComparison({ problem })
+
+/** The index of the region that the user has named for some purpose. */
+export const placeOf = (
+  { regions }: Topology,
+  name: string,
+  purpose: string,
+): Effect.Effect<number, InvalidComparison> => {
+  const place = regions.map(keyOf).indexOf(keyOf(name))
+  if (place >= 0) return Effect.succeed(place)
+  return refuse(`there is no region "${name}" for ${purpose}: choose one of "${regions.join('", "')}"`)
+}
+
 /**
  * The size of a protocol's group where others have this many nodes. It is the nearest size that the protocol claims,
  * if a comparison can have that size.
@@ -66,7 +79,6 @@ export interface Plan {
 export const plan = (
   { leader, nodes = 3, protocols, regions }: Options<AnyProtocol>,
 ): Effect.Effect<Plan, InvalidComparison> => {
-  const refuse = (problem: string) => Effect.fail(new InvalidComparison({ problem }))
   const twice = protocols.find(({ name }, index) => protocols.findIndex((other) => other.name === name) < index)
   if (protocols.length === 0) return refuse("there are no protocols: give at least one")
   if (twice !== undefined) return refuse(`two protocols are named "${twice.name}": rename one`)
@@ -76,14 +88,11 @@ export const plan = (
   const problem = regions === undefined ? undefined : problemWith(regions)
   if (problem !== undefined) return refuse(problem)
 
-  const known = (regions ?? fiveRegions).regions
-  const region = leader === undefined ? at(known, 0) : known.find((region) => keyOf(region) === keyOf(leader))
-  if (region === undefined) {
-    return refuse(`there is no region "${leader}" for the leader: choose one of "${known.join('", "')}"`)
-  }
-  if (regions !== undefined) {
-    return Effect.succeed({ nodes, leader: region, worldwide: [regions], topologies: [regions] })
-  }
-  const worldwide = [threeRegions, fiveRegions].filter(({ regions }) => regions.includes(region))
-  return Effect.succeed({ nodes, leader: region, worldwide, topologies: [lan, ...worldwide] })
+  const known = regions ?? fiveRegions
+  return Effect.map(placeOf(known, leader ?? at(known.regions, 0), "the leader"), (place) => {
+    const region = at(known.regions, place)
+    if (regions !== undefined) return { nodes, leader: region, worldwide: [regions], topologies: [regions] }
+    const worldwide = [threeRegions, fiveRegions].filter(({ regions }) => regions.includes(region))
+    return { nodes, leader: region, worldwide, topologies: [lan, ...worldwide] }
+  })
 }

@@ -9,16 +9,7 @@ import { hasLeader } from "./cluster.ts"
 import type { Measured } from "./realTime.ts"
 import { formatNumber, median, type Plot, type Section, type Series } from "./report/Report.ts"
 import { quorumRoundTripMs, roundTripMs, type Topology } from "./Topology.ts"
-import {
-  byTopology,
-  type CommitLatency,
-  namesIn,
-  type Placement,
-  type Proposer,
-  roundedMean,
-  type Survey,
-  type Work,
-} from "./virtual.ts"
+import { type CommitLatency, type Placement, type Proposer, roundedMean, type Survey, type Work } from "./virtual.ts"
 
 /** The cost of a commit at a proposer. */
 export interface Counted extends Proposer, Work {
@@ -68,6 +59,9 @@ export const summarySection = (
     "is the member after the leader.",
   ],
 })
+
+const byTopology = (surveys: ReadonlyArray<Survey>): ReadonlyArray<[Topology, ReadonlyArray<Survey>]> =>
+  Array.from(Map.groupBy(surveys, ({ topology }) => topology))
 
 /** Makes one series of those with the same points, which would hide each other or crowd the plot. */
 const merged = (all: ReadonlyArray<Series>): ReadonlyArray<Series> =>
@@ -298,7 +292,7 @@ const plotByProposer = ({ name, regions }: Topology, leader: string, surveys: Re
 
 /** Shows the latency in each region. Every topology has the region of the leader. */
 export const regionsSection = (surveys: ReadonlyArray<Survey>, leader: string): Section => {
-  const [all, names] = [byTopology(surveys), namesIn(surveys)]
+  const [all, names] = [byTopology(surveys), [...new Set(surveys.map(({ protocol }) => protocol.name))]]
   const majorities = all.map(([topology]) =>
     `${formatNumber(quorumRoundTripMs(topology, topology.regions.indexOf(leader)))} ms with ${topology.name}`
   )

@@ -206,27 +206,6 @@ interface SurveyOptions {
 /** Sums of the same latencies in another order differ in their last bits. */
 export const roundedMean = (ms: ReadonlyArray<number>): number => Math.round(mean(ms) * 1e6) / 1e6
 
-const measure: (protocol: AnyProtocol, topology: Topology, options: SurveyOptions) => Effect.Effect<Survey, unknown> =
-  Effect
-    .fnUntraced(function* (protocol, topology, options) {
-      const places = topology.regions.map((_, place) => place)
-      const placements = yield* Effect.forEach(
-        hasLeader(protocol) ? places : [0],
-        (leader) =>
-          Effect.map(
-            alone({ protocol, topology, leader }),
-            (ms): Placement => ({ leader, ms, meanMs: roundedMean(ms), worstMs: Math.max(...ms) }),
-          ),
-      )
-      const best = at(placements.toSorted((a, b) => a.meanMs - b.meanMs || a.worstMs - b.worstMs), 0)
-      const given = at(placements, hasLeader(protocol) ? options.leader ?? 0 : 0)
-      const contested = options.leader === undefined ? best : given
-      const pairs = places.length * (places.length - 1) / 2
-      const seeds = Math.ceil(options.conflicts / pairs)
-      const duels = yield* contended({ protocol, topology, leader: contested.leader }, seeds)
-      return { protocol, topology, placements, given, best, contested, conflicting: duels.flat() }
-    })
-
 const isWrongLeader = (error: unknown): boolean => error instanceof Explained && error.cause instanceof WrongLeader
 
 /**
@@ -251,18 +230,24 @@ export const survey = (
   topology: Topology,
   options: SurveyOptions,
 ): Effect.Effect<Survey, unknown> =>
-  Effect.map(
-    placingLeader(protocol, (placed) => measure(placed, topology, options)),
-    (found) => ({ ...found, protocol }),
+  placingLeader(
+    protocol,
+    Effect.fnUntraced(function* (placed) {
+      const places = topology.regions.map((_, place) => place)
+      const placements: Array<Placement> = []
+      for (const leader of hasLeader(placed) ? places : [0]) {
+        const ms = yield* alone({ protocol: placed, topology, leader })
+        placements.push({ leader, ms, meanMs: roundedMean(ms), worstMs: Math.max(...ms) })
+      }
+      const best = at(placements.toSorted((a, b) => a.meanMs - b.meanMs || a.worstMs - b.worstMs), 0)
+      const given = at(placements, hasLeader(placed) ? options.leader ?? 0 : 0)
+      const contested = options.leader === undefined ? best : given
+      const pairs = places.length * (places.length - 1) / 2
+      const seeds = Math.ceil(options.conflicts / pairs)
+      const duels = yield* contended({ protocol: placed, topology, leader: contested.leader }, seeds)
+      return { protocol, topology, placements, given, best, contested, conflicting: duels.flat() }
+    }),
   )
-
-export const byTopology = (surveys: ReadonlyArray<Survey>): ReadonlyArray<[Topology, ReadonlyArray<Survey>]> =>
-  Array.from(Map.groupBy(surveys, ({ topology }) => topology))
-
-/** The names of the protocols, each once. */
-export const namesIn = (surveys: ReadonlyArray<Survey>): ReadonlyArray<string> => [
-  ...new Set(surveys.map(({ protocol }) => protocol.name)),
-]
 
 export interface Proposer {
   readonly protocol: AnyProtocol

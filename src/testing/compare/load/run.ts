@@ -8,9 +8,9 @@ import type { AnyProtocol } from "../../../protocols/Protocol.ts"
 import { at } from "../at.ts"
 import { attempt, notesOn } from "../LeftOut.ts"
 import { maxCommandBytes, maxCommands } from "../limits.ts"
-import { InvalidComparison, type Options, type Plan } from "../plan.ts"
+import { type InvalidComparison, type Options, placeOf, type Plan, refuse } from "../plan.ts"
 import { formatNumber } from "../report/Report.ts"
-import { between, fiveRegions, keyOf, type Topology } from "../Topology.ts"
+import { between, fiveRegions, type Topology } from "../Topology.ts"
 import { placingLeader } from "../virtual.ts"
 import { crash, isSaturated, measuredMs, type Steady, steady, timesOf, utilization } from "./experiments.ts"
 import { type Loaded, sectionsOf, type Setup } from "./sections.ts"
@@ -19,21 +19,12 @@ import { problemsWith, type Settings, settle } from "./settings.ts"
 /** Without given rates, the first and the highest. */
 const [firstRate, topRate] = [50, 1200]
 
-const refuse = (problem: string) => Effect.fail(new InvalidComparison({ problem }))
-
 const topologyOf = ({ nodes, regions }: Options<AnyProtocol>): Effect.Effect<Topology, InvalidComparison> => {
   const count = (regions ?? fiveRegions).regions.length
   if (nodes === undefined || nodes === count) return Effect.succeed(regions ?? fiveRegions)
   return regions === undefined && nodes < count ? Effect.succeed(between(nodes)) : refuse(
     `under load one node runs in each region, and there are ${count}: for ${nodes} nodes, give a table of ${nodes} regions`,
   )
-}
-
-const placeOf = ({ regions }: Topology, region: string, purpose: string): Effect.Effect<number, InvalidComparison> => {
-  const place = regions.map(keyOf).indexOf(keyOf(region))
-  return place >= 0
-    ? Effect.succeed(place)
-    : refuse(`there is no region "${region}" for ${purpose}: choose one of "${regions.join('", "')}"`)
 }
 
 /** The runs that would not fit into memory. */
