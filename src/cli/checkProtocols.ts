@@ -69,9 +69,8 @@ function* ofClaims(protocol: AnyProtocol): Generator<string> {
     yield 'firstLeader must be the index of a member, "elected" or "nobody"'
   }
   if (isCount(firstLeader) && firstLeader >= size) {
-    yield `firstLeader is ${firstLeader}, but ${size} members have the indexes 0 to ${
-      size - 1
-    }: lower it, or claim larger sizes`
+    const last = size - 1
+    yield `firstLeader is ${firstLeader}, but ${size} members have the indexes 0 to ${last}: lower it, or claim larger sizes`
   }
   if (protocol.kind === "log" && !isOneOf(protocol.reads, "leased", "confirmed", "custom", "none")) {
     yield 'reads must be "leased", "confirmed", "custom" or "none"'

@@ -59,9 +59,8 @@ export const summaryOf = (roster: Roster): string => {
       `The protocol does not promise to serve if ${further} is lost.`
   }
   const lost = spare === 0 ? "no further member" : counted(spare, "member")
-  return `${view} The cluster can lose ${lost}${
-    tolerance?.failOver === false ? ", but not its leader," : ""
-  } and still serve.`
+  const but = tolerance?.failOver === false ? ", but not its leader," : ""
+  return `${view} The cluster can lose ${lost}${but} and still serve.`
 }
 
 /** Prints the members with their state. */

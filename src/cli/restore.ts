@@ -188,10 +188,9 @@ export const prepare = Effect.fnUntraced(function* (options: Omit<Options, "node
   const protocol = Option.getOrUndefined(chosen) ?? known.find(({ name }) => name === backup.protocol)
   if (protocol === undefined) {
     const isFixed = (yield* Logs).some(({ name }) => name === backup.protocol)
+    const fault = isFixed ? "cannot start from a backup" : "this program does not know"
     return yield* notRestored(
-      `its cluster ran ${JSON.stringify(backup.protocol)}, which ${
-        isFixed ? "cannot start from a backup" : "this program does not know"
-      }; choose another with --protocol`,
+      `its cluster ran ${JSON.stringify(backup.protocol)}, which ${fault}; choose another with --protocol`,
     )
   }
   if (!options.hasSameHandlers && holdsCalls(backup)) {
@@ -242,10 +241,9 @@ export const restore = Effect.fnUntraced(function* ({ acceptsLoss = false, ...op
   const prepared = yield* prepare(options)
   const { backup, initial: { dropped } } = prepared
   if (backup.wasKilled === true && dropped > 0 && !acceptsLoss) {
+    const slots = counted(dropped, "slot")
     const problem =
-      `node ${backup.node} was killed, or copied while it ran, so a restore would drop ${
-        counted(dropped, "slot")
-      } that may ` +
+      `node ${backup.node} was killed, or copied while it ran, so a restore would drop ${slots} that may ` +
       "hold acknowledged writes. Use a file of synod backup, or the copy of a node that stopped in order. " +
       "If there is none, pass --accept-loss"
     return yield* new NotRestored({ from: options.from, problem })

@@ -64,9 +64,8 @@ const refuseSettingsOfMain = Effect.fnUntraced(function* (given: Given) {
   const passed = { ...options, ...Predicate.hasProperty(options, "settings") && Object(options.settings) }
   const setting = [...guarding].find((name) => passed[name] !== undefined && given[name] === undefined)
   if (setting === undefined) return
-  const problem = `main has no option for it, so it is not set: give it as ${
-    variableOf(setting)
-  }, as a flag, or in the file`
+  const variable = variableOf(setting)
+  const problem = `main has no option for it, so it is not set: give it as ${variable}, as a flag, or in the file`
   return yield* new InvalidSetting({ setting, problem })
 })
 

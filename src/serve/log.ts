@@ -159,9 +159,9 @@ const runnable = (
 ): Effect.Effect<LogProtocol, InvalidSetting> => {
   const protocol = protocols.find(({ name }) => name === wanted)
   if (protocol !== undefined) return mismatchOf(settings, protocols, protocol) ?? Effect.succeed(protocol)
-  const problem = `there is no protocol "${wanted}": use ${
-    protocols.map(({ name }) => name).join(", ")
-  }, or the program of the other nodes. A program adds others, such as Pbft.pbft, by the option "protocols"`
+  const known = protocols.map(({ name }) => name).join(", ")
+  const problem = `there is no protocol "${wanted}": use ${known}, or the program of the other nodes. ` +
+    'A program adds others, such as Pbft.pbft, by the option "protocols"'
   return new InvalidSetting({ setting: "protocol", problem })
 }
 

@@ -79,9 +79,8 @@ export const impossibleQuorums = (protocol: AnyProtocol): string | undefined => 
   const { choosing, electing, quorums } = cluster
   const cure = "or claim the sizes that it is meant for"
   if (Object.values(quorums ?? {}).some((count) => !Number.isInteger(count) || count < 1 || count > size)) {
-    return `the rule "quorums" is ${
-      JSON.stringify(quorums)
-    } for ${size} members. Make each a whole number from 1 to ${size}, ${cure}`
+    const counts = JSON.stringify(quorums)
+    return `the rule "quorums" is ${counts} for ${size} members. Make each a whole number from 1 to ${size}, ${cure}`
   }
   const rule = electing.length === 0 ? "elects" : choosing.length === 0 ? "chooses" : undefined
   return rule &&
@@ -101,9 +100,8 @@ const findDisjoint = (protocol: AnyProtocol): string | undefined => {
     const cure = "Make the sets meet, or claim only the sizes in which they do"
     const missed = disjoint(electing, choosing)
     if (missed !== undefined) {
-      return `${start} ${missed[0]} can elect and ${
-        missed[1]
-      } can choose, so a leader may miss what was chosen. ${cure}`
+      const [elects, chooses] = missed
+      return `${start} ${elects} can elect and ${chooses} can choose, so a leader may miss what was chosen. ${cure}`
     }
     const needsOneWinner = protocol.kind === "log" && 2 * (protocol.leastToElect?.(size) ?? 0) > size
     const rivals = needsOneWinner ? disjoint(electing, electing) : undefined

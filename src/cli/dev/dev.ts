@@ -83,10 +83,9 @@ const explain = (code: number | undefined): Effect.Effect<"yes"> => {
 export const dev = Effect.fnUntraced(function* (options: Options) {
   const root = projectOf(realpathSync(Self.program()))
   let stamps = yield* stampsOf(root)
+  const disk = join(options.directory, nodeName)
   yield* Console.log(
-    `Starting one node at http://127.0.0.1:${options.port + 100}, with its data in ${
-      join(options.directory, nodeName)
-    }.\n` +
+    `Starting one node at http://127.0.0.1:${options.port + 100}, with its data in ${disk}.\n` +
       `It restarts after each edit in ${root}. Press Ctrl-C to stop.`,
   )
   let [node, isAllowed] = [yield* prepare(), false]

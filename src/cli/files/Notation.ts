@@ -238,11 +238,8 @@ export class Notation {
       this.assume("order", () => `${quoted(text)} is read with --dates ${value}, as ${witness} implies`)
       return value
     }
-    throw new Unreadable(
-      `${
-        quoted(text)
-      } is ambiguous, as the day or the month may come first. Pass --dates day-first or --dates month-first`,
-    )
+    const cure = "Pass --dates day-first or --dates month-first"
+    throw new Unreadable(`${quoted(text)} is ambiguous, as the day or the month may come first. ${cure}`)
   }
 
   private inZone(wall: string, text: string, hasTime: boolean): string {

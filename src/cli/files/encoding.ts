@@ -58,9 +58,6 @@ export const encodingIn = (bytes: Bytes, given: string | undefined): string => {
   if (given === undefined && encoding === "utf-8" && start[0] !== 0xEF) {
     if (!decode(bytes, encoding).some((text) => beyondAscii.test(text))) return "windows-1252"
   }
-  throw new Unreadable(
-    `line ${
-      firstGarbledLine(bytes, encoding)
-    } is not in ${encoding}. Save the whole file as UTF-8, or pass its --encoding`,
-  )
+  const line = firstGarbledLine(bytes, encoding)
+  throw new Unreadable(`line ${line} is not in ${encoding}. Save the whole file as UTF-8, or pass its --encoding`)
 }

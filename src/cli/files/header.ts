@@ -123,11 +123,8 @@ const givenHeader = (titles: ReadonlyArray<string>, start: string, shape: Shape,
     )
   const [delimiter, other] = layout.delimiter ?? (titles.length === 1 ? "\t" : [...delimiters].filter(splits))
   if (delimiter === undefined || other !== undefined) {
-    throw new Unreadable(
-      `its first line does not show what separates ${
-        counted(titles.length, "cell")
-      }. Check --columns, or pass --delimiter`,
-    )
+    const cells = counted(titles.length, "cell")
+    throw new Unreadable(`its first line does not show what separates ${cells}. Check --columns, or pass --delimiter`)
   }
   const cells = titles.map((text) => ({ text, isQuoted: false }))
   const header = headerOf({ cells, line: 1, isMarked: false }, { ...place, delimiter }, shape, layout)

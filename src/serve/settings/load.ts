@@ -92,9 +92,8 @@ export class InvalidSetting extends Schema.TaggedError<InvalidSetting>()("Invali
   override get message(): string {
     const { problem, setting } = this
     if (!Object.hasOwn(settings, setting)) return problem
-    return `${problem} (setting "${setting}": --${flagOf(setting)}, ${
-      variableOf(setting)
-    }, or "${setting}" in the file)`
+    const variable = variableOf(setting)
+    return `${problem} (setting "${setting}": --${flagOf(setting)}, ${variable}, or "${setting}" in the file)`
   }
 }
 

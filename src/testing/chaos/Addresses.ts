@@ -168,9 +168,8 @@ export class PortTaken extends Schema.TaggedError<PortTaken>()("PortTaken", {
 }) {
   override get message(): string {
     const { count, first, port } = this
-    return `this run needs the ports ${first} to ${
-      first + count - 1
-    }, and cannot listen on ${port}; choose another --port`
+    const last = first + count - 1
+    return `this run needs the ports ${first} to ${last}, and cannot listen on ${port}; choose another --port`
   }
 }
 

@@ -441,15 +441,15 @@ const ofLying = ({ liars, lies, tolerated }: Lying): ReadonlyArray<string> => [
 export const format = (report: Report): string => {
   const { changes, clusters, elections, faults, holds, lying, nodes, operations, recoveredMs } = report
   const { seconds, seed, service, undecided, violations } = report
+  const { answered, refused, unknown } = operations
+  const leaders = elections === 0 ? "" : `a node became the leader ${counted(elections, "time")}; `
   return [
     `seed ${seed}: ${clusters > 1 ? `${clusters} clusters of ` : ""}${nodes} nodes, ${service}, ${seconds} s`,
     tally("fault", faults),
     ...changes === undefined ? [] : [tally("change", changes)],
     ...Object.entries({ ...report.deploys }).map(([kind, count]) => `${kind}: ${counted(count, "time")}`),
     ...lying === undefined ? [] : ofLying(lying),
-    `${elections === 0 ? "" : `a node became the leader ${counted(elections, "time")}; `}${
-      counted(operations.answered, "operation")
-    } answered, ${operations.refused} refused, ${operations.unknown} unknown`,
+    `${leaders}${counted(answered, "operation")} answered, ${refused} refused, ${unknown} unknown`,
     recoveredMs === null ? "did not recover in time" : `recovered ${recoveredMs} ms after the last fault`,
     ...holds.map((line) => `holds: ${line}`),
     ...undecided.map((line) => `undecided: ${line}`),

@@ -158,9 +158,8 @@ function* problemsOfPair(table: Table, figures: Figures, one: Cell, other: Cell)
   const [there, back] = both
   if (there === undefined) {
     const place = placeBetween(table, one, other) ?? placeBetween(table, other, one) ?? ""
-    yield `${place}the round trip between ${nameOf(one)} and ${
-      nameOf(other)
-    } is missing. Fill it in, or --pick other regions`
+    const pair = `${nameOf(one)} and ${nameOf(other)}`
+    yield `${place}the round trip between ${pair} is missing. Fill it in, or --pick other regions`
   } else if (there.ms === 0 || back?.ms === 0) {
     yield `${describe(back?.ms === 0 ? back : there)}: a round trip cannot take 0 ms. Correct it, or leave it empty`
   } else if (back !== undefined) {
@@ -195,9 +194,8 @@ const largestDifference = (table: Table, figures: Figures): string => {
   }).sort((a, b) => b.ms - a.ms)
   if (widest === undefined) return ""
   const { back, there } = widest
-  return ` They differ most from ${nameOf(there.from)} to ${
-    nameOf(there.to)
-  }: ${there.ms} ms, and ${back.ms} ms the other way.`
+  const way = `from ${nameOf(there.from)} to ${nameOf(there.to)}`
+  return ` They differ most ${way}: ${there.ms} ms, and ${back.ms} ms the other way.`
 }
 
 // ---------------------------------------------------------------------------------------------------------------------

@@ -34,9 +34,8 @@ function* tooLarge({ rates, settings, times }: Setup): Generator<string> {
     const ms = Math.max(times.warmUpMs + measuredMs(times, settings, rate), index === 0 ? times.endMs : 0)
     const commands = Math.ceil(rate * (ms + times.deadlineMs) / 1e3)
     if (commands <= most) continue
-    yield `a run at ${formatNumber(rate)} per second takes ${
-      formatNumber(commands)
-    } commands, and the limit at their ` +
+    const count = formatNumber(commands)
+    yield `a run at ${formatNumber(rate)} per second takes ${count} commands, and the limit at their ` +
       `size is ${formatNumber(most)}: give lower rates or a shorter duration. Higher costs saturate a node sooner`
   }
 }

@@ -159,10 +159,9 @@ export const matrixOf = (candidate: Candidate): Result.Result<Table, Problems> =
   const { grid, line } = candidate
   const found = grid.delimiter === " " ? spacedSheetOf(candidate) : sheetOf(candidate)
   if (found === undefined) {
+    const row = line[0].row + 1
     return Result.fail([
-      `the rows below row ${
-        line[0].row + 1
-      } do not have one cell per region, and are no triangle. Write - in each empty ` +
+      `the rows below row ${row} do not have one cell per region, and are no triangle. Write - in each empty ` +
       "cell, and put quotes around names with spaces",
     ])
   }
@@ -197,8 +196,7 @@ export function* problemsOfNames({ entries, regions, sides }: Table): Generator<
     const [row, column] = [sameIn(sides.down, region), sameIn(sides.across, region)]
     if (row !== undefined && column !== undefined) continue
     const [has, lacks] = row === undefined ? ["column", "row"] : ["row", "column"]
-    yield `${
-      placeOf(region)
-    }: "${region.text}" has a ${has} but no ${lacks}. Spell it the same in both, or remove the ${has}`
+    const cure = `Spell it the same in both, or remove the ${has}`
+    yield `${placeOf(region)}: "${region.text}" has a ${has} but no ${lacks}. ${cure}`
   }
 }

@@ -185,8 +185,7 @@ export const mean = (figures: ReadonlyArray<number>): number =>
 export const median = (figures: ReadonlyArray<number>): number =>
   figures.toSorted((a, b) => a - b)[figures.length >> 1] ?? NaN
 
-export const formatMachine = (machine: Machine): string =>
-  `${machine.cpu}, ${machine.cores} cores, ${machine.memoryGiB} GiB, ${machine.os}; ` +
-  `${
-    machine.deno === undefined ? `Node ${machine.node}` : `Deno ${machine.deno}`
-  }, V8 ${machine.v8}, Effect ${machine.effect}`
+export const formatMachine = ({ cores, cpu, deno, effect, memoryGiB, node, os, v8 }: Machine): string => {
+  const runtime = deno === undefined ? `Node ${node}` : `Deno ${deno}`
+  return `${cpu}, ${cores} cores, ${memoryGiB} GiB, ${os}; ${runtime}, V8 ${v8}, Effect ${effect}`
+}
