@@ -38,9 +38,11 @@ it("names a guided finding and its command before it has been shrunk", async () 
   expect((await again()).out).toContain(JSON.parse(out).finding.what)
 })
 
-it("names the conformance test that fails", async () => {
-  const { out } = await finding(slipped, "--protocol", "deaf", "--only", "conformance")
+it("names the conformance test that fails, with its trace", async () => {
+  const { out, traces } = await finding(slipped, "--protocol", "deaf", "--only", "conformance")
   expect(out).toMatch(/deaf, conformance, failed:\n.*\(in memory, seed 1\)/)
+  expect(out).toMatch(/Picture: .* trace deaf-conformance\.trace\.json\s*$/)
+  expect(traces).toEqual([expect.stringContaining("it takes no votes")])
 })
 
 it("checks a program's own services without a flag, and leaves their states out", async () => {

@@ -11,13 +11,13 @@ import { Verdict } from "../../testing/campaign/Verdict.ts"
 import { defaultMaxBytes } from "../../testing/explore/limits.ts"
 import * as Self from "../self.ts"
 
-const [flag, lines] = [Schema.optional(Schema.Int), Schema.Array(Schema.String)]
+const [flag, text, lines] = [Schema.optional(Schema.Int), Schema.optional(Schema.String), Schema.Array(Schema.String)]
 
 /** The flags of `explore`. */
 export const Job = Schema.Struct({
   search: Schema.Literals(["exhaustive", "guided", "conformance"]),
   protocol: Schema.String,
-  world: Schema.optional(Schema.String),
+  world: text,
   nodes: flag,
   commands: flag,
   crashes: flag,
@@ -30,9 +30,9 @@ export type Job = typeof Job.Type
 /** As in `Report.Progress`. A conformance suite counts its tests as states. */
 const counts = { states: Schema.Natural, abstractStates: flag }
 
-export const Paused = Schema.TaggedStruct("Paused", { ...counts, violated: Schema.optional(Schema.String) })
+export const Paused = Schema.TaggedStruct("Paused", { ...counts, violated: text })
 
-export const Tested = Schema.TaggedStruct("Tested", { ...counts, failure: Schema.optional(Schema.String) })
+export const Tested = Schema.TaggedStruct("Tested", { ...counts, failure: text, trace: text })
 
 export const Explored = Schema.TaggedStruct("Explored", {
   ...counts,
@@ -47,7 +47,7 @@ export const Explored = Schema.TaggedStruct("Explored", {
   readsClocks: Schema.Boolean,
   /** What else is known about a violation. */
   notes: lines,
-  trace: Schema.optional(Schema.String),
+  trace: text,
   beyondClaim: Verdict.fields.beyondClaim,
 })
 export type Explored = typeof Explored.Type

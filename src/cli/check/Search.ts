@@ -14,6 +14,8 @@ export type Work<A> = Effect.Effect<A, Error, FileSystem.FileSystem | Spawner | 
 export class Found extends Data.TaggedError("Found")<{
   /** Shrinks it for about so long, and writes its trace. */
   readonly report: (withinMs: number) => Work<{ readonly words: string; readonly data: object }>
+  /** Whether `--states` would add to the report. Default: true. */
+  readonly hasStates?: boolean
 }> {}
 
 /** A line of the verdict. */

@@ -77,6 +77,9 @@ const searchesOf = Effect.fnUntraced(function* (options: Options) {
     }
   }
   const tests = runs("conformance") && testable.length > 0 ? [Worlds.conformance(testable, ofJobs)] : []
+  if (tests.length > 0 && nodes !== undefined) {
+    gaps.push(["notJudged", "--nodes in conformance: each test has its size"])
+  }
   const simulated = runs("days") ? [yield* days({ ...options, ...ofDays, subjects }, from)] : []
   const [finite, endless] = [[...yield* ofWorlds("exhaustive"), ...tests], [...simulated, ...yield* ofWorlds("guided")]]
   return { finite, endless, gaps }
@@ -127,7 +130,7 @@ export const check = Effect.fnUntraced(function* (options: Options) {
   const [elapsedMs, found] = [Math.round(Duration.toMillis(took)), violation ?? all.find(({ minor }) => minor)?.minor]
   if (found === undefined) return yield* printVerdict([...all.flatMap((it) => [...it.verdict()]), ...gaps], elapsedMs)
   const { data, words } = yield* found.report(Math.min(maxShrinkMs, Math.max(minShrinkMs, withinMs - elapsedMs)))
-  const hint = options.showsStates ? "" : "\nFor whole states, add --states."
+  const hint = options.showsStates || found.hasStates === false ? "" : "\nFor whole states, add --states."
   yield* print({ verdict: "violated", elapsedMs, finding: data }, `\n${words}${hint}`)
   return "violated"
 }, Effect.scoped)

@@ -5,7 +5,10 @@
  */
 import { Console, Effect, Queue, Result, Schema, Stdio, Stream } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
-import { Conformance, inMemory } from "../../testing/conformance/mod.ts"
+import { maxTraceEvents } from "../../testing/campaign/limits.ts"
+import { Conformance } from "../../testing/conformance/mod.ts"
+import { simulated } from "../../testing/conformance/Transport.ts"
+import { type Entry, fromEntries, Trace } from "../../trace/mod.ts"
 import { exploreWorld, select } from "../explore.ts"
 import { protocolNamed } from "../protocols.ts"
 import { undisturbed } from "../sandbox.ts"
@@ -15,12 +18,22 @@ type Pause = (progress: Omit<typeof Paused.Type, "_tag">) => Effect.Effect<void>
 
 const answer = (value: Answer) => Console.log(JSON.stringify(value))
 
+/** A long test has waited in vain, so its first events tell most. */
+const traceOf = (entries: ReadonlyArray<Entry>, title: string, failure: string): string => {
+  const cut = entries.length > maxTraceEvents ? `\nOnly the first ${maxTraceEvents} events are shown.` : ""
+  const verdict = { title: "The test failed", text: failure + cut, operations: [] }
+  return Trace.encode(fromEntries(entries.slice(0, maxTraceEvents), { title, verdict }))
+}
+
 const conform = Effect.fnUntraced(function* (protocol: string, pause: Pause) {
-  const tests = Conformance.tests(yield* protocolNamed(protocol), [inMemory()])
+  let entries: ReadonlyArray<Entry> = []
+  const tests = Conformance.tests(yield* protocolNamed(protocol), [simulated(1, (trace) => entries = trace)])
   for (const [states, { name, run }] of tests.entries()) {
     yield* pause({ states })
     const result = yield* Effect.result(Effect.tryPromise({ try: run, catch: messageOf }))
-    if (Result.isFailure(result)) return Tested.make({ states, failure: `${name}\n${result.failure}` })
+    if (Result.isSuccess(result)) continue
+    const trace = traceOf(entries, `${protocol}, ${name}`, result.failure)
+    return Tested.make({ states, failure: `${name}\n  ${result.failure}`, trace })
   }
   return Tested.make({ states: tests.length })
 })

@@ -35,7 +35,8 @@ const violationIn = (answer: Answer): string | undefined => {
   return answer.verdict === "violated" ? answer.outline.split("\n", 1)[0] : undefined
 }
 
-const hasEnded = (answer: Answer | undefined) => answer !== undefined && answer._tag !== "Paused"
+const hasEnded = (answer: Answer | undefined): answer is Exclude<Answer, { readonly _tag: "Paused" }> =>
+  answer !== undefined && answer._tag !== "Paused"
 
 /** Names a violation at once. If its worker has only paused, it has yet to shrink it. */
 const found = Effect.fnUntraced(function* ({ job, resume }: Run, first: Answer, options: Options) {
@@ -46,14 +47,13 @@ const found = Effect.fnUntraced(function* ({ job, resume }: Run, first: Answer, 
   yield* printNotice(`${notice}\nAgain:   ${again}`)
   const report = Effect.fnUntraced(function* () {
     const last = hasEnded(first) ? first : yield* Effect.repeat(resume, { until: hasEnded })
-    const data = { ...job, what: violationIn(last), again }
-    if (last._tag !== "Explored") return { words: `${notice}\nAgain:   ${again}`, data }
-    const words = [options.showsStates ? last.words : last.outline, ...last.notes, `Again:   ${again}`].join("\n")
-    const finding = { words, data: { ...data, report: last.data } }
-    const file = Option.getOrElse(options.trace, () => `${protocol}-${world}.trace.json`)
+    const lines = last._tag === "Tested" ? [notice] : [options.showsStates ? last.words : last.outline, ...last.notes]
+    const data = { ...job, what: violationIn(last), again, ...last._tag === "Explored" && { report: last.data } }
+    const finding = { words: [...lines, `Again:   ${again}`].join("\n"), data }
+    const file = Option.getOrElse(options.trace, () => `${protocol}-${world ?? search}.trace.json`)
     return last.trace === undefined ? finding : yield* traced(finding, file, write(file, last.trace))
   })
-  return yield* new Found({ report })
+  return yield* new Found({ report, hasStates: search !== "conformance" })
 })
 
 /** Jobs that take turns. Only a few are open at once, because each holds its tables in a process. */

@@ -19,14 +19,23 @@ export interface Transport {
   readonly run: (test: Effect.Effect<void, unknown, Network | Scope.Scope>) => Effect.Effect<void, unknown>
 }
 
-/** A simulated network that reorders messages, in virtual time. The same seed gives the same run. */
-export const inMemory = (seed = 1): Transport => ({
+/** Like `inMemory`, and passes the events of each test to `onTrace`. */
+export const simulated = (
+  seed: number,
+  onTrace?: (trace: ReadonlyArray<Simulation.TraceEntry>) => void,
+): Transport => ({
   name: `in memory, seed ${seed}`,
-  run: (test) => {
+  run: Effect.fnUntraced(function* (test) {
     const network = Network.layerMemory({ ...Link.perfect, delay: Link.uniform(1, 5) })
-    return Effect.asVoid(Simulation.run(Effect.provide(test, network), { seed }))
-  },
+    const record = onTrace !== undefined
+    const { exit, trace } = yield* Simulation.runExit(Effect.provide(test, network), { seed, record })
+    onTrace?.(trace)
+    yield* exit
+  }),
 })
+
+/** A simulated network that reorders messages, in virtual time. The same seed gives the same run. */
+export const inMemory = (seed = 1): Transport => simulated(seed)
 
 /** Opens a port for each node when it first attaches, and connects it with all others. */
 const mesh: Effect.Effect<NetworkService, never, Scope.Scope> = Effect.gen(function* () {

@@ -25,7 +25,11 @@ export const checked = Effect.fnUntraced(function* (
   const checker = new Checker({ ...readsAndWrites, orderedAt: protocol.orderedAt })
   const make = Effect.fnUntraced(function* (options: Options) {
     let isUp = true
-    const recorder: Recorder = (event) => isUp ? checker.observe(event) : undefined
+    const trace = yield* Recorder
+    const recorder: Recorder = (event) => {
+      trace?.(event)
+      if (isUp) checker.observe(event)
+    }
     const service = yield* Effect.provideService(protocol.make({ ...options, ...readsAndWrites }), Recorder, recorder)
     // While a node crashes, its disk only pretends to sync. So its last events do not count.
     yield* Effect.addFinalizer(() => Effect.sync(() => isUp = false))
