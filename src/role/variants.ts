@@ -10,6 +10,9 @@ import * as Mistakes from "./mistakes.ts"
 import { type Fields, ignore, type Role, type StateOf } from "./Role.ts"
 import type { AnyProgram, StepContext } from "./Step.ts"
 
+/** The options of every `variant` besides its name and its claims. */
+export const differences = ["rules", "on", "onTimer", "messages", "state"] as const
+
 /** Takes the rules as they are, and returns those that differ. */
 export type RuleChange<Rules> = (original: Rules) => Partial<Rules>
 
@@ -92,8 +95,6 @@ type Erased<State, Receives, Rules> = (
   replaced: Replaced<State, Receives, AnyProgram<State>, Rules>,
 ) => AnyProgram<State>
 
-type Run<State> = (state: State) => AnyProgram<State>
-
 /** What the handler of a timer gets in a variant, besides the state and the context. */
 export interface ReplacedTimer<State, P, Rules> extends Pick<Replaced<State, never, P, Rules>, "rules"> {
   /** The handler that it replaces, in the mode of the given state. */
@@ -105,40 +106,26 @@ export type TimerOverrides<State, Timer extends string, P, Rules> = {
   readonly [Name in Timer]?: (state: State, context: StepContext, replaced: ReplacedTimer<State, P, Rules>) => P
 }
 
-/** A role that may be a variant. */
-export interface Overridden<State extends object, Receives extends Message.Any> extends Role<State, Receives> {
-  /** Handles a timer as the variant does, with `base` in place of the protocol's own handler. The explorer needs that. */
-  aroundTimer?(state: State, timer: string, context: StepContext, base: Run<State>): AnyProgram<State>
-}
-
 /** The role with these handlers. A node checks it, even if it does not check the original. Throws if one could never run. */
-export const override = <State extends object, Receives extends Message.Any, Rules>(
-  role: Overridden<State, Receives>,
-  on: object,
+const override = <State extends object, Receives extends Message.Any, Rules>(
+  role: Role<State, Receives>,
+  { on = {}, onTimer = {} }: RoleChanges,
   rules: Rules,
-  onTimer: object = {},
-): Overridden<State, Receives> => {
+): Role<State, Receives> => {
   const tags = Mistakes.tagsOf(role.receives) ?? Object.keys(on)
   Mistakes.throwFirst(Mistakes.inTable(role.name, "on", on, "message", tags))
   Mistakes.throwFirst(Mistakes.inTable(role.name, "onTimer", onTimer, "timer", role.timers))
   // Only the caller knows which messages the role may send. It has checked the handlers as `Overrides`.
   const handlers = on as { readonly [tag: string]: Erased<State, Receives, Rules> }
   const timers = onTimer as TimerOverrides<State, string, AnyProgram<State>, Rules>
-  const fire = (state: State, timer: string, context: StepContext, original: Run<State>): AnyProgram<State> => {
-    const handler = timers[timer]
-    return handler === undefined
-      ? original(state)
-      : handler(state, context, { original, rules }) ?? Mistakes.failWithoutProgram()
-  }
   return {
     ...role,
     unchecked: false,
     vouched: false,
-    aroundTimer: (state, timer, context, base) =>
-      fire(state, timer, context, (state) => role.aroundTimer?.(state, timer, context, base) ?? base(state)),
     handle(state, stimulus, context) {
       if (stimulus._tag === "Timer" && Object.hasOwn(timers, stimulus.name)) {
-        return fire(state, stimulus.name, context, (state) => role.handle(state, stimulus, context) ?? ignore(state))
+        const original = (state: State) => role.handle(state, stimulus, context) ?? ignore(state)
+        return timers[stimulus.name]?.(state, context, { original, rules }) ?? Mistakes.failWithoutProgram()
       }
       if (stimulus._tag !== "Message") return role.handle(state, stimulus, context)
       const { message } = stimulus
@@ -163,10 +150,25 @@ export interface Additions<F extends Fields, Messages extends ReadonlyArray<Mess
   }
 }
 
-type AnyAdditions = Additions<Fields, ReadonlyArray<Message.Kind>>
+/** Keeps the compiler from typing the handlers of a variant with additions by the signature for one without. */
+export type NoAdditions = Partial<Readonly<Record<"messages" | "state", never>>>
 
-function* mistakesInAdditions(protocol: string, role: Role, added: AnyAdditions, on: object): Generator<string> {
-  const { messages = [], state = { fields: {}, initial: {} } } = added
+/** A state with further fields. */
+export type Extended<State, F extends Fields> = [keyof F] extends [never] ? State : State & StateOf<F>
+
+/** How a role of a variant differs from its original, without the types of its handlers. */
+export interface RoleChanges {
+  /** The name of the variant. */
+  readonly name: string
+  /** The role may send all of them, and receives those that it handles. */
+  readonly messages?: ReadonlyArray<Message.Kind> | undefined
+  readonly state?: Additions<Fields, readonly []>["state"]
+  readonly on?: object | undefined
+  readonly onTimer?: object | undefined
+}
+
+function* mistakesInAdditions(role: Role, added: RoleChanges, on: object): Generator<string> {
+  const { messages = [], name: protocol, state = { fields: {}, initial: {} } } = added
   if (!Predicate.isObject(state?.fields) || !Predicate.isObject(state.initial)) {
     return yield `${protocol}: state must be like { fields: { count: Schema.Int }, initial: { count: 0 } }`
   }
@@ -189,18 +191,29 @@ function* mistakesInAdditions(protocol: string, role: Role, added: AnyAdditions,
 }
 
 /**
- * Adds messages and fields to each role that it is given, or throws if they do not fit. The roles share their Schemas,
- * because compiling those is slow.
+ * Returns a function that makes a variant's role from the original one, or throws if the changes do not fit. If the variant
+ * has several roles, `handlers` are those of all, since one handler is enough for an added message.
  */
-export const extension = (protocol: string, added: AnyAdditions, on: object): (role: Role) => Role => {
-  const { messages = [], state } = added
-  const withMessages = memoize((schema: Role["receives"]) => Schema.Union([schema, Message.union(messages)]))
+export const changeRole = (
+  changes: RoleChanges,
+  handlers: object = { ...changes.on },
+): <State extends object, Receives extends Message.Any>(
+  role: Role<State, Receives>,
+  rules: unknown,
+) => Role<State, Receives> => {
+  const { messages = [], on, state } = changes
+  const isHandled = ({ tag }: Message.Kind) => Predicate.hasProperty(on, tag)
+  // The roles share their Schemas, because compiling those is slow.
+  const receiving = memoize((schema: Role["receives"]) =>
+    Schema.Union([schema, ...messages.filter(isHandled).map((it) => it.schema)])
+  )
+  const sending = memoize((schema: Role["sends"]) => Schema.Union([schema, Message.union(messages)]))
   const withFields = memoize((fields: Fields) => Schema.Struct({ ...fields, ...state?.fields }))
-  return (role) => {
-    Mistakes.throwFirst(mistakesInAdditions(protocol, role, added, on))
-    return {
+  return (role, rules) => {
+    Mistakes.throwFirst(mistakesInAdditions(role, changes, handlers))
+    const extended: Role = {
       ...role,
-      ...messages.length > 0 && { receives: withMessages(role.receives), sends: withMessages(role.sends) },
+      ...messages.length > 0 && { receives: receiving(role.receives), sends: sending(role.sends) },
       ...state !== undefined && {
         state: withFields(role.fields),
         fields: withFields(role.fields).fields,
@@ -208,5 +221,7 @@ export const extension = (protocol: string, added: AnyAdditions, on: object): (r
         initial: (start) => ({ ...role.initial(start), ...state.initial }),
       },
     }
+    // The additions keep all of the original's state and messages.
+    return override(extended as typeof role, changes, rules)
   }
 }

@@ -2,9 +2,9 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { readFileSync } from "node:fs"
-import { MultiPaxos, OrderedLog, Paxos, Pbft, Raft, Viewstamped } from "@synod/synod/protocols"
-import { Address, Message, reply, Role, runStep } from "@synod/synod/role"
-import { Explore, PaxosWorlds, standardWorlds } from "@synod/synod/testing"
+import { LogProtocol, MultiPaxos, OrderedLog, Paxos, Pbft, Raft, Viewstamped } from "@synod/synod/protocols"
+import { Address, broadcast, Message, reply, Role, runStep, violated } from "@synod/synod/role"
+import { Conformance, Explore, inMemory, PaxosWorlds, standardWorlds } from "@synod/synod/testing"
 import { countingRaft } from "../../examples/counting-raft.ts"
 import { sequencer } from "../../examples/fixed-sequencer.ts"
 import {
@@ -18,7 +18,7 @@ import {
 import { ReadIndex } from "../../src/protocols/log/mod.ts"
 import { settle } from "../../src/protocols/log/settings.ts"
 import { clashAmong } from "../../src/protocols/reconfiguration/claims.ts"
-import { chain } from "../../src/variants/mod.ts"
+import { chain, epaxos } from "../../src/variants/mod.ts"
 import { ballot, clientOf, id, options, Replicas, slot } from "./log/Replicas.ts"
 
 const tagsOf = (flights: ReadonlyArray<{ readonly message: Message.Any }>) => flights.map(({ message }) => message._tag)
@@ -180,6 +180,41 @@ describe("A variant that replaces the handler of a timer", () => {
       }
     }))
 
+  it.effect("is explored too if the handler stands in a role that is written by hand", () =>
+    Effect.gen(function* () {
+      const byHand = (onElection: () => void) =>
+        LogProtocol.make({
+          ...eagerRaft,
+          makeReplica(options): ReturnType<typeof Raft.makeReplica> {
+            const role = Raft.makeReplica(options)
+            return {
+              ...role,
+              handle(state, stimulus, context) {
+                if (stimulus._tag === "Timer" && stimulus.name === "Election") onElection()
+                return role.handle(state, stimulus, context)
+              },
+            }
+          },
+        })
+      const [wrong] = yield* exploreTakeover(byHand(() => violated("its own handler")))
+      expect(wrong?.counterexamples).toMatchObject([{ ending: { message: expect.stringContaining("its own") } }])
+      const [right] = yield* exploreTakeover(byHand(() => {}))
+      expect(right).toMatchObject({ verdict: "holds", unsent: expect.arrayContaining(["PreVote"]) })
+    }))
+
+  it.effect("reaches an election in a world, even if the handler first counts more timeouts than the world has", () =>
+    Effect.gen(function* () {
+      const patient = Raft.variant({
+        name: "patient",
+        state: { fields: { timeouts: Schema.Natural }, initial: { timeouts: 0 } },
+        onTimer: {
+          Election: (state, _, { original }) =>
+            state.timeouts < 3 ? Role.ignore({ ...state, timeouts: state.timeouts + 1 }) : original(state),
+        },
+      })
+      expect(yield* exploreTakeover(patient)).toMatchObject([{ verdict: "holds" }])
+    }))
+
   it("may be one of Paxos, of PBFT, or of a log with a timer of its own", () => {
     const self = Address.make(id("a"), "Replica")
     const fire = (role: Role.Role, name: string) => {
@@ -240,6 +275,68 @@ describe("A variant that adds a message and a field", () => {
     expect(clashAmong([Raft.raft, countingRaft, heir], options(3))).toBeUndefined()
   })
 
+  const counts = new Set<number>()
+  const count = <S extends { readonly pings: number }>(state: S, { hops }: typeof Ping.Type) => {
+    counts.add(state.pings + hops)
+    return Role.ignore({ ...state, pings: state.pings + hops })
+  }
+
+  it.each([
+    Paxos.variant({
+      name: "paxos",
+      messages: [Ping],
+      state: { Acceptor: { ...state, durable: ["pings"] }, Learner: state },
+      on: {
+        Acceptor: {
+          Ping: count,
+          *Accept(state, accept, _, { original }) {
+            for (const role of ["Acceptor", "Learner"]) yield* broadcast(role, Ping({ hops: 1 }))
+            return yield* original(state, accept)
+          },
+        },
+        Learner: { Ping: count },
+      },
+    }),
+    Pbft.pbft.variant({
+      name: "pbft",
+      messages: [Ping],
+      state,
+      on: {
+        Ping: count,
+        *Commit(state, commit, _, { original }) {
+          yield* reply(Ping({ hops: 1 }))
+          return yield* original(state, commit)
+        },
+      },
+    }),
+    epaxos.variant({
+      name: "epaxos",
+      messages: [Ping],
+      state,
+      on: {
+        Ping: count,
+        *Commit(state, commit, _, { original }) {
+          yield* reply(Ping({ hops: 1 }))
+          return yield* original(state, commit)
+        },
+      },
+    }),
+  ])("may be one of $name, whose own handlers keep the field", async (protocol) => {
+    counts.clear()
+    await Conformance.tests(protocol, [inMemory()])[0]?.run()
+    expect([...counts]).toContain(2)
+    expect([...counts].filter(Number.isNaN)).toEqual([])
+  })
+
+  it.each<[object, string]>([
+    [{ messages: [Ping] }, 'never handles its message "Ping"'],
+    [{ state }, 'has no role "fields": use one of Acceptor, Learner, Proposer'],
+    [{ messages: [Paxos.Ask], on: { Proposer: { Ask: Role.ignore } } }, '"Ask", which its original has'],
+  ])("is refused by Paxos with the cure, mistake %#", (changes, words) => {
+    const { makeRoles } = Paxos.variant({ name: "odd", ...changes })
+    expect(() => makeRoles({ size: 3, quorums: options(3).quorums, patience: Paxos.patience })).toThrow(words)
+  })
+
   it.each<[object, string]>([
     [{ onTimer: { Nap: Role.ignore } }, 'has no timer "Nap": use one of Election, Heartbeat, Lease, Rejoin'],
     [{ onTimer: { Election: 1 } }, "onTimer.Election must be a function"],
@@ -262,7 +359,9 @@ describe("A variant that adds a message and a field", () => {
       Raft.variant({ name, onTimer: { Nap: Role.ignore } }),
       // @ts-expect-error: the field is a number
       Raft.variant({ name, state, onTimer: { Lease: (state) => Role.ignore({ ...state, pings: "1" }) } }),
-      // @ts-expect-error: so is its first value
+      // @ts-expect-error: only the acceptor has the field
+      Paxos.variant({ name, messages: [Ping], state: { Acceptor: state }, on: { Learner: { Ping: count } } }),
+      // @ts-expect-error: the first value is a number too
       Raft.variant({ name, state: { ...state, initial: { pings: "0" } } }),
       Raft.variant({
         name,
@@ -275,7 +374,7 @@ describe("A variant that adds a message and a field", () => {
         },
       }),
     ]
-    expect(variants).toHaveLength(4)
+    expect(variants).toHaveLength(5)
   })
 })
 

@@ -6,9 +6,9 @@
 import { Struct } from "effect"
 import type * as Message from "../../role/Message.ts"
 import { knownOptions, throwFirst, unknownOptions } from "../../role/mistakes.ts"
-import type { Fields, Role, StateOf } from "../../role/Role.ts"
-import type { Additions, Overrides, RuleChange, TimerOverrides } from "../../role/variants.ts"
-import { changeRules, extension, override } from "../../role/variants.ts"
+import type { Fields, Role } from "../../role/Role.ts"
+import type { Additions, Extended, NoAdditions, Overrides, RuleChange, TimerOverrides } from "../../role/variants.ts"
+import { changeRole, changeRules, differences } from "../../role/variants.ts"
 import { type LogClaims, namesOfLog } from "../Claims.ts"
 import type { Handling, LogRules } from "./Action.ts"
 import type { Replaceable } from "./Engine.ts"
@@ -29,9 +29,6 @@ export interface Changes<State, Receives extends Message.Any, Rules, Timer exten
     & TimerOverrides<State, Timer, Handling<State, Receives, Timer>, Rules>
 }
 
-/** A state with further fields. */
-export type Extended<State, F extends Fields> = [keyof F] extends [never] ? State : State & StateOf<F>
-
 /** A protocol with the types of its state, its messages and its rules. */
 export interface Changeable<State extends object, Receives extends Message.Any, Rules, Timer extends string = never>
   extends LogProtocol.LogProtocol {
@@ -46,7 +43,7 @@ export interface Changeable<State extends object, Receives extends Message.Any, 
         & NoInfer<Changes<Extended<State, F>, Receives | Message.Of<Messages>, Rules, Timer>>,
     ): NoInfer<Changeable<Extended<State, F>, Receives | Message.Of<Messages>, Rules, Timer>>
     // `Parameters` and `ReturnType` see only the last signature.
-    (changes: Changes<State, Receives, Rules, Timer>): Changeable<State, Receives, Rules, Timer>
+    (changes: NoAdditions & Changes<State, Receives, Rules, Timer>): Changeable<State, Receives, Rules, Timer>
   }
 }
 
@@ -58,7 +55,7 @@ export interface Definition<State extends Replaceable, Receives extends Message.
   readonly replicaOf: (rules: Rules) => Role<State, Receives>
 }
 
-const optionsOfVariant = ["name", "rules", "on", "onTimer", "messages", "state", "leastToElect", ...namesOfLog]
+const optionsOfVariant = ["name", ...differences, "leastToElect", ...namesOfLog]
 
 /** The protocol whose replicas follow these rules. */
 export const make = <
@@ -72,17 +69,15 @@ export const make = <
   }
   const makeReplica = (options: ReplicaOptions) => replicaOf(rulesOf(options))
   const variant = (changes: Additions<Fields, Kinds> & Changes<State, Receives, Rules>): object => {
-    const { on = {}, onTimer, rules: change, ...rest } = changes
-    const claims = Struct.omit(rest, ["messages", "state"])
-    const extend = extension(claims.name, rest, on)
+    const claims = Struct.omit(changes, differences)
+    const changed = changeRole(changes)
     return make<State, Receives, Rules>({
       ...stated,
       ...knownOptions(claims, optionsOfVariant),
-      rulesOf: (options, final) => changeRules(claims.name, open(options, final), change),
+      rulesOf: (options, final) => changeRules(claims.name, open(options, final), changes.rules),
       replicaOf: (rules) => {
         throwFirst(unknownOptions(claims.name, claims, optionsOfVariant))
-        // The additions keep all of the original's state and messages.
-        return override(extend(replicaOf(rules)) as Role<State, Receives>, on, rules, onTimer)
+        return changed(replicaOf(rules), rules)
       },
     })
   }

@@ -22,12 +22,19 @@ import { Follower, followsAny, include, leaderOf, type Leads, type LogState, Pre
 // quorum that elects meets every quorum that chooses. So while a quorum hears the leader, no other quorum agrees that
 // it is gone.
 
+/** The context of an election timeout. */
+interface TimeoutContext<State, Own> extends StepContext {
+  /** What happens instead in a world of the explorer that leaves pre-votes out. A protocol's own handler passes it on. */
+  readonly skipPreVote?: (state: State) => Action<State, Own>
+}
+
 /** The election timer fired: a follower gives up its silent leader, and a replica without a leader asks for pre-votes. */
 export function* onElectionTimeout<State extends LogState, Own>(
   state: State,
-  context: StepContext,
+  context: TimeoutContext<State, Own>,
   rules: LogRules<State, Own>,
 ): Action<State, Own> {
+  if (context.skipPreVote !== undefined) return yield* context.skipPreVote(state)
   return leaderOf(state) === null ? yield* preCampaign(state, context, rules) : yield* forgetLeader(state, rules)
 }
 

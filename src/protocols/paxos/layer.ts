@@ -3,11 +3,14 @@
  *
  * @module
  */
+import { Struct } from "effect"
 import type { Quorums } from "../../model/Quorum.ts"
 import type * as Message from "../../role/Message.ts"
 import { knownOptions, throwFirst, unknownNames, unknownOptions } from "../../role/mistakes.ts"
+import type { Fields } from "../../role/Role.ts"
 import type { Program } from "../../role/Step.ts"
-import { changeRules, override, type Overrides, type RuleChange, type TimerOverrides } from "../../role/variants.ts"
+import type { Additions, Extended, NoAdditions, Overrides, RuleChange, TimerOverrides } from "../../role/variants.ts"
+import { changeRole, changeRules, differences } from "../../role/variants.ts"
 import { type Claims, names } from "../Claims.ts"
 import * as ConsensusProtocol from "../consensus/ConsensusProtocol.ts"
 import type { Accept, Accepted, Ask, Decided, Learn, Nack, Prepare, Promise, Propose } from "./messages.ts"
@@ -54,43 +57,82 @@ export type Handlers<State, Receives extends Message.Any, Sends, Timer = never, 
 /** Handlers that replace those of one role's timers. */
 export type OnTimer<S, M, T extends string, E = never> = TimerOverrides<S, T, Program<S, M, T, E>, PaxosRules>
 
-/** How a variant differs from Paxos. It keeps every claim that it does not state. */
-export interface Changes extends Partial<Claims> {
+/**
+ * How a variant differs from Paxos. It keeps every claim that it does not state. `A`, `P` and `L` are the states of its
+ * roles, and `M` the messages that it adds.
+ */
+export interface Changes<A = AcceptorState, P = ProposerState, L = LearnerState, M extends Message.Any = never>
+  extends Partial<Claims> {
   readonly name: string
   /** Takes the rules of Paxos, and returns those that differ. */
   readonly rules?: RuleChange<PaxosRules>
   /** The handlers that differ, by role. */
   readonly on?: {
-    readonly Acceptor?: Handlers<AcceptorState, Prepare | Accept | Ask, Promise | Nack | Accepted>
-    readonly Proposer?: Handlers<ProposerState, Propose | Promise | Nack | Decided, Prepare | Accept | Learn, "Retry">
-    readonly Learner?: Handlers<LearnerState, Accepted | Learn, Ask | Propose | Decided, "Poll", Decided>
+    readonly Acceptor?: Handlers<A, Prepare | Accept | Ask | M, Promise | Nack | Accepted | M>
+    readonly Proposer?: Handlers<P, Propose | Promise | Nack | Decided | M, Prepare | Accept | Learn | M, "Retry">
+    readonly Learner?: Handlers<L, Accepted | Learn | M, Ask | Propose | Decided | M, "Poll", Decided>
   }
   /** The handlers of timers that differ, by role. */
   readonly onTimer?: {
-    readonly Proposer?: OnTimer<ProposerState, Prepare | Accept | Learn, "Retry">
-    readonly Learner?: OnTimer<LearnerState, Ask | Propose | Decided, "Poll", Decided>
+    readonly Proposer?: OnTimer<P, Prepare | Accept | Learn | M, "Retry">
+    readonly Learner?: OnTimer<L, Ask | Propose | Decided | M, "Poll", Decided>
   }
 }
 
-const optionsOfVariant = ["name", "rules", "on", "onTimer", ...names]
+/** The messages and the fields that a variant adds. */
+export interface Added<A extends Fields, P extends Fields, L extends Fields, Messages> {
+  /** Every role may send them. Each needs a handler in some role. */
+  readonly messages?: Messages
+  /** Further fields, by role. */
+  readonly state?: {
+    readonly Acceptor?: Additions<A, readonly []>["state"]
+    readonly Proposer?: Additions<P, readonly []>["state"]
+    readonly Learner?: Additions<L, readonly []>["state"]
+  }
+}
+
+const optionsOfVariant = ["name", ...differences, ...names]
 
 /** Paxos with these changes, as a protocol of its own. */
-export const variant = (changes: Changes): ConsensusProtocol.ConsensusProtocol => {
-  const { on = {}, onTimer = {}, rules: change, ...claims } = changes
-  const changed = (quorums: Quorums): PaxosRules => changeRules(claims.name, Roles.rulesOf(quorums), change)
+export function variant<
+  A extends Fields = Record<never, never>,
+  P extends Fields = Record<never, never>,
+  L extends Fields = Record<never, never>,
+  const Messages extends ReadonlyArray<Message.Kind> = readonly [],
+>(
+  changes:
+    & Added<A, P, L, Messages>
+    & NoInfer<
+      Changes<Extended<AcceptorState, A>, Extended<ProposerState, P>, Extended<LearnerState, L>, Message.Of<Messages>>
+    >,
+): ConsensusProtocol.ConsensusProtocol
+/** The same without additions. `Parameters` sees only this signature. */
+export function variant(changes: NoAdditions & Changes): ConsensusProtocol.ConsensusProtocol
+export function variant(
+  changes: Added<Fields, Fields, Fields, readonly []> & Changes,
+): ConsensusProtocol.ConsensusProtocol {
+  const { messages, name, on = {}, onTimer = {}, rules: change, state = {} } = changes
+  const claims = Struct.omit(changes, differences)
+  const changeOf = (role: keyof typeof on, onTimer?: object) =>
+    changeRole({ name, messages, state: state[role], on: on[role], onTimer }, {
+      ...on.Acceptor,
+      ...on.Proposer,
+      ...on.Learner,
+    })
+  const changed = (quorums: Quorums): PaxosRules => changeRules(name, Roles.rulesOf(quorums), change)
   return ConsensusProtocol.make({
     ...paxos,
     ...knownOptions(claims, optionsOfVariant),
     setsOf: changed,
     makeRoles: ({ patience, quorums }) => {
-      throwFirst(unknownOptions(claims.name, changes, optionsOfVariant))
-      throwFirst(unknownNames(claims.name, "role", Object.keys(on), ["Acceptor", "Proposer", "Learner"]))
-      throwFirst(unknownNames(claims.name, "role with a timer", Object.keys(onTimer), ["Proposer", "Learner"]))
+      throwFirst(unknownOptions(name, changes, optionsOfVariant))
+      throwFirst(unknownNames(name, "role", Object.keys({ ...on, ...state }), ["Acceptor", "Proposer", "Learner"]))
+      throwFirst(unknownNames(name, "role with a timer", Object.keys(onTimer), ["Proposer", "Learner"]))
       const rules = changed(quorums)
       return [
-        override(Roles.makeAcceptor(rules), on.Acceptor ?? {}, rules),
-        override(Roles.makeProposer(quorums, patience, rules), on.Proposer ?? {}, rules, onTimer.Proposer),
-        override(Roles.makeLearner(quorums, patience.poll, rules), on.Learner ?? {}, rules, onTimer.Learner),
+        changeOf("Acceptor")(Roles.makeAcceptor(rules), rules),
+        changeOf("Proposer", onTimer.Proposer)(Roles.makeProposer(quorums, patience, rules), rules),
+        changeOf("Learner", onTimer.Learner)(Roles.makeLearner(quorums, patience.poll, rules), rules),
       ]
     },
   })

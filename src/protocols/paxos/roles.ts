@@ -220,7 +220,7 @@ export const makeAcceptor = (rules: AcceptorRules): Role.Role<AcceptorState, Pre
           () => `ballot ${Ballot.format(proposal.ballot)} proposes two different values`,
         )
         yield* broadcast("Learner", Accepted({ proposal }))
-        return { promised: proposal.ballot, accepted: proposal }
+        return { ...state, promised: proposal.ballot, accepted: proposal }
       },
 
       // 2.3: answer a learner that may have missed the proposal.
@@ -281,7 +281,7 @@ export const makeLearner = (
             accepted.set(from.node, proposal)
             const agreeing = [...accepted].filter(([, { ballot }]) => Ballot.equals(ballot, proposal.ballot))
             if (!rules.chooses(agreeing.map(([node]) => NodeId.make(node)), members)) {
-              return { mode: Learning({ accepted: Object.fromEntries(accepted), waiting }) }
+              return { ...state, mode: Learning({ accepted: Object.fromEntries(accepted), waiting }) }
             }
             const decided = Decided({ value: proposal.value })
             yield* cancelTimer("Poll")
@@ -294,7 +294,7 @@ export const makeLearner = (
             const { accepted, waiting } = state.mode
             if (waiting.some((asker) => Address.equals(asker, from))) return state
             if (waiting.length === 0) yield* setTimer("Poll", poll)
-            return { mode: Learning({ accepted, waiting: [...waiting, from] }) }
+            return { ...state, mode: Learning({ accepted, waiting: [...waiting, from] }) }
           },
         },
         onTimer: {

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Cause, Effect, Layer, Queue, type Schema, type Scope } from "effect"
+import { Cause, Effect, Layer, Queue, type Schema, type Scope, Struct } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import { checkOptions } from "../../internal/options.ts"
 import * as ThrottledLog from "../../internal/time/ThrottledLog.ts"
@@ -14,8 +14,10 @@ import { InvalidQuorums, majority } from "../../model/Quorum.ts"
 import { type Envelope, Network, type NetworkService } from "../../network/Network.ts"
 import * as Message from "../../role/Message.ts"
 import { throwFirst, unknownOptions } from "../../role/mistakes.ts"
-import type { Role } from "../../role/Role.ts"
-import { changeRules, override, type Overrides, type RuleChange, type TimerOverrides } from "../../role/variants.ts"
+import type { Fields, Role } from "../../role/Role.ts"
+import type { Program } from "../../role/Step.ts"
+import type { Additions, Extended, NoAdditions, Overrides, RuleChange, TimerOverrides } from "../../role/variants.ts"
+import { changeRole, changeRules, differences } from "../../role/variants.ts"
 import type { Storage } from "../../storage/Storage.ts"
 import { type LogClaims, maxLiars, namesOfLog, usualOfLog } from "../Claims.ts"
 import { maxCommandDepth, maxUncheckedSlots, maxWaitingFullMessages, maxWaitingMessages } from "../limits.ts"
@@ -26,7 +28,7 @@ import type { LogProtocol } from "../log/LogProtocol.ts"
 import { settle } from "../log/settings.ts"
 import { type CommandCheck, type Dissent, ReplicatedLog, type ReplicatedLogService } from "../ReplicatedLog.ts"
 import { configure } from "../Roles.ts"
-import { type Action, type Between, type Local, type PbftRules, role, type Settings } from "./Action.ts"
+import { type Answer, type Between, type Event, type Local, type PbftRules, role, type Settings } from "./Action.ts"
 import {
   Caught,
   Checked,
@@ -218,24 +220,33 @@ const make: (
 // ---------------------------------------------------------------------------------------------------------------------
 // PBFT as a value.
 
+/** The program of a variant's handler. `Own` are the messages that it adds. */
+export type Handling<S, Own> = Program<S, Between | Answer | Own, "Election" | "Heartbeat", Event>
+
 /** How a variant differs from its original. It keeps every claim that it does not state. */
-export interface Changes extends Partial<LogClaims> {
+export interface Changes<S = State, Own extends Message.Any = never> extends Partial<LogClaims> {
   readonly name: string
   /** Takes the rules of the original, and returns those that differ. */
   readonly rules?: RuleChange<PbftRules>
   /** Handlers that replace those of the original. They also get the messages of members that the replica ignores. */
-  readonly on?: Overrides<State, Between | Local, Action, PbftRules>
+  readonly on?: Overrides<S, Between | Local | Own, Handling<S, Own>, PbftRules>
   /** Handlers that replace those of the original's timers. */
-  readonly onTimer?: TimerOverrides<State, "Election" | "Heartbeat", Action, PbftRules>
+  readonly onTimer?: TimerOverrides<S, "Election" | "Heartbeat", Handling<S, Own>, PbftRules>
 }
 
 /** PBFT, or a variant of it. */
-export interface Pbft extends LogProtocol {
-  readonly makeReplica: (settings: Settings) => Role<State, Between | Local>
+export interface Pbft<S extends object = State, Own extends Message.Any = never> extends LogProtocol {
+  readonly makeReplica: (settings: Settings) => Role<S, Between | Local | Own>
   /** The rules of a replica with these settings. */
   readonly rulesOf: (settings: Settings) => PbftRules
   /** Another protocol, with these changes. */
-  readonly variant: (changes: Changes) => Pbft
+  readonly variant: {
+    <F extends Fields = Record<never, never>, const Messages extends ReadonlyArray<Message.Kind> = readonly []>(
+      changes: Additions<F, Messages> & NoInfer<Changes<Extended<S, F>, Own | Message.Of<Messages>>>,
+    ): NoInfer<Pbft<Extended<S, F>, Own | Message.Of<Messages>>>
+    // `Parameters` and `ReturnType` see only the last signature.
+    (changes: NoAdditions & Changes<S, Own>): Pbft<S, Own>
+  }
 }
 
 const protocolOf = (
@@ -245,6 +256,17 @@ const protocolOf = (
 ): Pbft => {
   const makeReplica = (settings: Settings) => replicaOf(rulesOf(settings))
   const protocol = { ...claims, makeReplica }
+  const variant = (changes: Additions<Fields, readonly []> & Changes): object => {
+    const changed = changeRole(changes)
+    return protocolOf(
+      { ...claims, ...Struct.omit(changes, differences) },
+      (settings) => {
+        throwFirst(unknownOptions(changes.name, changes, ["name", ...differences, ...namesOfLog]))
+        return changeRules(changes.name, rulesOf(settings), changes.rules)
+      },
+      (rules) => changed(replicaOf(rules), rules),
+    )
+  }
   return {
     ...protocol,
     kind: "log",
@@ -257,15 +279,8 @@ const protocolOf = (
       throw new TypeError(`${claims.name} has fixed members, and cannot run in views: they trust every member`)
     },
     rulesOf,
-    variant: ({ on = {}, onTimer, rules: change, ...stated }) =>
-      protocolOf(
-        { ...claims, ...stated },
-        (settings) => {
-          throwFirst(unknownOptions(stated.name, stated, ["name", "rules", "on", "onTimer", ...namesOfLog]))
-          return changeRules(stated.name, rulesOf(settings), change)
-        },
-        (rules) => override(replicaOf(rules), on, rules, onTimer),
-      ),
+    // Only the caller knows the fields and the messages that its handlers were checked against.
+    variant: variant as Pbft["variant"],
   }
 }
 

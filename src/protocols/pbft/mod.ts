@@ -62,7 +62,7 @@ export {
   Unchecked,
   ViewChange,
 } from "./messages.ts"
-export { type Changes, type Pbft, pbft } from "./layer.ts"
+export { type Changes, type Handling, type Pbft, pbft } from "./layer.ts"
 export type { Durable, Peer, Proof, Sent, State, Vote } from "./state.ts"
 
 /** @deprecated Use `PbftRules`. */

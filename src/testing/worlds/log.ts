@@ -21,7 +21,6 @@ import { cancelTimer, setTimer } from "../../role/Command.ts"
 import type * as Message from "../../role/Message.ts"
 import { ignore, type Role, type Stimulus } from "../../role/Role.ts"
 import type { StepContext } from "../../role/Step.ts"
-import type { Overridden } from "../../role/variants.ts"
 import * as Model from "../explore/Model.ts"
 import { always, type Property, sometimes } from "../explore/Property.ts"
 import * as Properties from "./logProperties.ts"
@@ -150,18 +149,28 @@ export const withPending = <State extends LogState, Receives extends Message.Any
   initial: (start) => ({ ...replica.initial(start), pending: Log.fromIterable(proposalsOf(commands)) }),
 })
 
-/** A replica that stands as soon as its election timer fires, as if all others had just agreed. A variant's handler runs first. */
+/**
+ * A replica that stands as soon as its election timer fires, as if all others had just agreed. A handler of its own runs
+ * first. If that only takes a step towards an election, such as counting the timeout, the other steps are skipped.
+ */
 export const skippingPreVotes = <State extends Replaceable, Own extends Message.Any>(
-  replica: Overridden<State, Common | Own>,
+  replica: Role<State, Common | Own>,
 ): Role<State, Common | Own> => ({
   ...replica,
-  handle(state, stimulus, context) {
+  *handle(state, stimulus, context) {
     const stands = stimulus._tag === "Timer" && stimulus.name === "Election" && state.mode._tag !== "Rejoining"
-    if (!stands) return replica.handle(state, stimulus, context)
+    if (!stands) return yield* replica.handle(state, stimulus, context) ?? ignore(state)
     const mode = PreCandidate({ nonce: 0, agreed: context.members })
-    const stand = (state: State) =>
-      replica.handle({ ...state, mode }, { _tag: "Message", message: PreVoted({ nonce: 0 }) }, context) ?? ignore(state)
-    return replica.aroundTimer?.(state, "Election", context, stand) ?? stand(state)
+    const answer = { _tag: "Message", message: PreVoted({ nonce: 0 }) } as const
+    let hasStood = false
+    const skipPreVote = (state: State) => {
+      hasStood = true
+      return replica.handle({ ...state, mode }, answer, context) ?? ignore(state)
+    }
+    const skipping = { ...context, skipPreVote }
+    const next = yield* replica.handle(state, stimulus, skipping) ?? ignore(state)
+    const isOnItsWay = !hasStood && next !== state && ["Follower", "PreCandidate"].includes(next.mode._tag)
+    return isOnItsWay ? yield* skipPreVote(next) : next
   },
 })
 

@@ -78,3 +78,7 @@ export const messages = [
   CatchUp,
   CatchUpOK,
 ] as const
+
+const Between = Schema.Union(messages.map(({ schema }) => schema))
+/** What replicas send to each other. */
+export type Between = typeof Between.Type

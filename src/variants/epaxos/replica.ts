@@ -4,12 +4,22 @@
  *
  * @module
  */
+import { Struct } from "effect"
 import { GenericProtocol } from "../../protocols/mod.ts"
-import { changeRules, reply, Role, type RuleChange, type StepContext } from "../../role/mod.ts"
+import type { Additions, Extended, NoAdditions, Overrides, RoleChanges, TimerOverrides } from "../../role/mod.ts"
+import {
+  changeRole,
+  changeRules,
+  type Message,
+  reply,
+  Role,
+  type RuleChange,
+  type StepContext,
+} from "../../role/mod.ts"
 import { accept, acceptOK, commit, leaveFastPath, preAccept, preAcceptOK, submit } from "./commit.ts"
 import type { Id } from "./Deps.ts"
 import { execute } from "./execution.ts"
-import { Commit, messages } from "./messages.ts"
+import { type Between, Commit, messages } from "./messages.ts"
 import { recover, recoverOK, unblock, validate, validateOK, waiting } from "./recovery.ts"
 import { catchUp, catchUpOK, poll, recoverStalled, start, watch } from "./repair.ts"
 import { type EPaxosRules, rulesOf } from "./rules.ts"
@@ -78,25 +88,37 @@ const makeReplica = (options: GenericProtocol.RoleOptions, rules: EPaxosRules): 
 }
 
 /** How a variant differs from EPaxos. It keeps every claim that it does not state. */
-export interface EPaxosChanges extends Omit<GenericProtocol.Definition, "makeRoles" | "setsOf"> {
+export interface EPaxosChanges<S = State, Own extends Message.Any = never>
+  extends Omit<GenericProtocol.Definition, "makeRoles" | "setsOf"> {
   /** Takes the rules of EPaxos, and returns those that differ. */
   readonly rules?: RuleChange<EPaxosRules>
+  /** Handlers that replace those of EPaxos. Only `original` goes on to execute what has been committed. */
+  readonly on?: Overrides<S, GenericProtocol.Submit | Between | Own, Action<S, Own>, EPaxosRules>
+  /** Handlers that replace those of its timers. */
+  readonly onTimer?: TimerOverrides<S, "Recover" | "SlowPath" | "Poll", Action<S, Own>, EPaxosRules>
 }
 
 /** EPaxos as a value. */
 export interface EPaxos extends GenericProtocol.GenericProtocol {
   /** EPaxos with these changes, as a protocol of its own. */
-  readonly variant: (changes: EPaxosChanges) => GenericProtocol.GenericProtocol
+  readonly variant: {
+    <F extends Role.Fields = Record<never, never>, const Messages extends ReadonlyArray<Message.Kind> = readonly []>(
+      changes: Additions<F, Messages> & NoInfer<EPaxosChanges<Extended<State, F>, Message.Of<Messages>>>,
+    ): GenericProtocol.GenericProtocol
+    // `Parameters` sees only the last signature.
+    (changes: NoAdditions & EPaxosChanges): GenericProtocol.GenericProtocol
+  }
 }
 
-const variant: EPaxos["variant"] = ({ rules, ...claims }) =>
+const variant = (changes: Omit<EPaxosChanges, "on" | "onTimer"> & RoleChanges): GenericProtocol.GenericProtocol =>
   GenericProtocol.make({
     flexibleQuorums: false,
     orderedAt: "execution",
-    ...claims,
-    makeRoles: (options) => [
-      makeReplica(options, changeRules(claims.name, rulesOf(options.size, options.quorums.phase1), rules)),
-    ],
+    ...Struct.omit(changes, ["rules", "on", "onTimer", "messages", "state"]),
+    makeRoles: (options) => {
+      const rules = changeRules(changes.name, rulesOf(options.size, options.quorums.phase1), changes.rules)
+      return [changeRole(changes)(makeReplica(options, rules), rules)]
+    },
   })
 
 /** EPaxos with the corrected recovery. It has no leader, and orders only the commands that conflict. */

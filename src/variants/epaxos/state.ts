@@ -5,10 +5,10 @@
  */
 import { Schema } from "effect"
 import type { GenericProtocol } from "../../protocols/mod.ts"
-import { Ballot, Log, Message, NodeId, type Program, type Role, violated } from "../../role/mod.ts"
+import { Ballot, Log, Message, NodeId, type Program, violated } from "../../role/mod.ts"
 import * as Deps from "./Deps.ts"
 import { Id } from "./Deps.ts"
-import { type messages, nop, Proposal, Rival, Vote } from "./messages.ts"
+import { type Between, nop, Proposal, Rival, Vote } from "./messages.ts"
 import type { EPaxosRules } from "./rules.ts"
 
 /** `promised` is the paper's `bal`. */
@@ -64,7 +64,9 @@ export const fields = {
   /** The peer that has been the first to answer, if the replica delegates. */
   nearest: Schema.NullOr(NodeId.NodeId),
 }
-export type State = Role.StateOf<typeof fields>
+const State = Schema.Struct(fields)
+/** The state of a replica. */
+export type State = typeof State.Type
 
 export const initial = (): State => ({
   instances: Log.empty(),
@@ -90,10 +92,11 @@ export interface Context extends Pick<GenericProtocol.RoleOptions, "size" | "con
 
 export const timers = ["Recover", "SlowPath", "Poll"] as const
 
-export type Action = Program<
-  State,
-  Message.Of<typeof messages>,
-  typeof timers[number],
+/** The program of a handler. A variant may have a larger state, and messages of its own. */
+export type Action<S = State, Own = never> = Program<
+  S,
+  Between | Own,
+  "Recover" | "SlowPath" | "Poll",
   GenericProtocol.Committed | GenericProtocol.Executed
 >
 

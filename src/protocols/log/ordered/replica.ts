@@ -11,7 +11,6 @@ import type * as Message from "../../../role/Message.ts"
 import * as Mistakes from "../../../role/mistakes.ts"
 import * as Role from "../../../role/Role.ts"
 import type { AnyProgram, StepContext } from "../../../role/Step.ts"
-import type { Overridden } from "../../../role/variants.ts"
 import { namesOfLog } from "../../Claims.ts"
 import type { Action } from "../Action.ts"
 import * as Shared from "../handlers.ts"
@@ -255,16 +254,6 @@ const withoutVote = ({ modes = {}, on = {} }: Erased, messages: Kinds): Table =>
   return { ...modes.Rejoining, on: { ...inPair, ...modes.Rejoining?.on } }
 }
 
-/** A world that skips pre-votes must still run the paper's own handler of a timer. It skips only one that this begins. */
-const withOwnTimers = (role: Role.Role<State, Internal>, { modes, onTimer }: Erased): Overridden<State, Internal> => ({
-  ...role,
-  *aroundTimer(state, name, context, base) {
-    if ((modes?.[state.mode._tag]?.onTimer?.[name] ?? onTimer?.[name]) === undefined) return yield* base(state)
-    const next = yield* role.handle(state, { _tag: "Timer", name }, context) ?? Role.ignore(state)
-    return next.mode._tag === "PreCandidate" ? yield* base(next) : next
-  },
-})
-
 const commonMessages = [...Shared.received, ...received, ...Rejoin.received] as const
 
 /** The result of a handler that other handlers call. Throws if it is no program. */
@@ -310,7 +299,7 @@ export const replicaOf: (definition: Erased) => (rules: Rules<State>) => Role.Ro
         on: { ...shared.on, ...ordered.on, ...rejoin.on, ...ignoring(messages.map(({ tag }) => tag)) },
         onTimer: { ...shared.onTimer, ...ignoring(timers), Rejoin: Role.ignore },
       }
-      const role: Role.Role<State, Internal> = Role.make(name, {
+      return Role.make(name, {
         receives,
         sends,
         emits: Shared.emitted,
@@ -341,7 +330,6 @@ export const replicaOf: (definition: Erased) => (rules: Rules<State>) => Role.Ro
           Leader: overlay(ofLeader, modes.Leader, rules),
         },
       })
-      return withOwnTimers(role, definition)
     }
   },
 )
