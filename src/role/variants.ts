@@ -199,7 +199,7 @@ export const changeRole = (
   handlers: object = { ...changes.on },
 ): <State extends object, Receives extends Message.Any>(
   role: Role<State, Receives>,
-  rules: unknown,
+  rules?: unknown,
 ) => Role<State, Receives> => {
   const { messages = [], on, state } = changes
   const isHandled = ({ tag }: Message.Kind) => Predicate.hasProperty(on, tag)

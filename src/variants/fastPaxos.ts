@@ -1,23 +1,21 @@
 /**
- * Fast Paxos (Lamport 2006): consensus on one value, in one round trip from any node. It has the messages of Paxos, and
- * two more.
+ * Fast Paxos (Lamport 2006): consensus on one value, in one round trip from any node. Its classic rounds are those of
+ * Paxos, so its acceptor and its proposer state only what differs.
  *
  * @module
  */
-import { Duration, Equal, Schema } from "effect"
+import { type Duration, Equal, Schema } from "effect"
 import { ConsensusProtocol, Paxos } from "../protocols/mod.ts"
 import {
   Address,
   Ballot,
   become,
-  between,
   broadcast,
   cancelTimer,
+  changeRole,
   emit,
-  invariant,
   Message,
   type NodeId,
-  type Program,
   type Quorum,
   reply,
   Role,
@@ -26,7 +24,9 @@ import {
   violated,
 } from "../role/mod.ts"
 
-export const { Accept, Accepted, Ask, Decided, Learn, Nack, Prepare, Promise, Propose } = Paxos
+const name = "fast-paxos"
+
+export const { Accept, Accepted, Ask, Decided, Learn, Promise, Propose } = Paxos
 
 /** A proposer sends its value straight to the acceptors, for the fast round. */
 export const Offer = Message.make("Offer", { value: Schema.Json })
@@ -83,58 +83,24 @@ const pick = (votes: ReadonlyArray<Paxos.Proposal>): Schema.Json => {
 // ---------------------------------------------------------------------------------------------------------------------
 // The acceptor of Fast Paxos. It votes at most once per round.
 
-/** The acceptor. `promised` is the paper's rnd, and `accepted` holds its vrnd and vval. */
-export const Acceptor = Role.make("Acceptor", {
-  receives: [Offer, Prepare, Accept, Ask],
-  sends: [Promise, Nack, Accepted],
-  state: { promised: Ballot.Ballot, accepted: Schema.NullOr(Paxos.Proposal) },
-  durable: ["promised", "accepted"],
-  initial: () => ({ promised: fastRound, accepted: null }),
-  on: {
-    // Phase 2b of the fast round: vote for the first value that arrives. A later proposer hears of the last vote.
-    *Offer(state, { value }, { from }) {
-      if (state.accepted !== null) {
-        yield* send({ ...from, role: "Learner" }, Accepted({ proposal: state.accepted }))
-        return state
-      }
-      if (!isFast(state.promised)) return state
-      const proposal = { ballot: fastRound, value }
-      yield* broadcast("Learner", Accepted({ proposal }))
-      return { ...state, accepted: proposal }
-    },
-
-    // Phase 1b: promise to vote in no lower round, and report the last vote.
-    *Prepare(state, { ballot }) {
-      if (Ballot.isLessThan(ballot, state.promised)) {
-        yield* reply(Nack({ promised: state.promised }))
-        return state
-      }
-      yield* reply(Promise({ ballot, accepted: state.accepted }))
-      return { ...state, promised: ballot }
-    },
-
-    // Phase 2b of a classic round: vote for the coordinator's value, unless a higher round has been promised.
-    *Accept(state, { proposal }) {
-      if (Ballot.isLessThan(proposal.ballot, state.promised)) {
-        yield* reply(Nack({ promised: state.promised }))
-        return state
-      }
-      const { accepted } = state
-      invariant(
-        accepted === null || !Ballot.equals(accepted.ballot, proposal.ballot) || Equal.equals(accepted, proposal),
-        () => `round ${Ballot.format(proposal.ballot)} proposes two different values`,
-      )
-      yield* broadcast("Learner", Accepted({ proposal }))
-      return { promised: proposal.ballot, accepted: proposal }
-    },
-
-    // Repeat the last vote for a learner that may have missed it.
-    *Ask(state) {
-      if (state.accepted !== null) yield* reply(Accepted({ proposal: state.accepted }))
+const ofAcceptor: Paxos.Handlers<Paxos.AcceptorState, typeof Offer.Type, Paxos.Accepted> = {
+  // Phase 2b of the fast round: vote for the first value that arrives. A later proposer hears of the last vote.
+  *Offer(state, { value }, { from }) {
+    if (state.accepted !== null) {
+      yield* send({ ...from, role: "Learner" }, Accepted({ proposal: state.accepted }))
       return state
-    },
+    }
+    if (!isFast(state.promised)) return state
+    const proposal = { ballot: fastRound, value }
+    yield* broadcast("Learner", Accepted({ proposal }))
+    return { ...state, accepted: proposal }
   },
-})
+}
+
+/** The acceptor. `promised` is the paper's rnd, and `accepted` holds its vrnd and vval. */
+export const Acceptor: Role.Role<Paxos.AcceptorState> = changeRole({ name, messages: [Offer], on: ofAcceptor })(
+  Paxos.Acceptor,
+)
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The learner of Fast Paxos. It counts the votes, so it is also the first to see a collision.
@@ -221,120 +187,44 @@ export const makeLearner = (
 // ---------------------------------------------------------------------------------------------------------------------
 // The proposer of Fast Paxos. It is also the coordinator of its node's classic rounds.
 
-/** The proposer has had no request yet. */
-const Idle = Message.make("Idle", {})
-/** It waits for the decision, or for its next round. */
-const Waiting = Message.make("Waiting", {})
-/** Phase 1: the acceptors that have promised, each with its last vote. */
-const Preparing = Message.make("Preparing", { promises: Schema.Record(Schema.String, Schema.NullOr(Paxos.Proposal)) })
-/** A value has been decided. */
-const Done = Message.make("Done", {})
-
-const proposerFields = {
-  /** The highest round that it has begun or heard of: the paper's crnd. It is durable, so no round begins twice. */
-  round: Schema.Natural,
-  /** The value that its client wants chosen, if it is working for one. */
-  value: Schema.Json,
-  mode: Message.union([Idle, Waiting, Preparing, Done]),
-}
-type ProposerState = Role.StateOf<typeof proposerFields>
-
-const receives = [Propose, Collision, Promise, Nack, Decided] as const
-
-const ballotOf = ({ round }: ProposerState, { node }: Address.Address): Ballot.Ballot => ({ round, node })
-
-/** The longest wait after a rejection, in milliseconds. It doubles with every round, up to four timeouts. */
-const backoffMs = ({ backoff, timeout }: ConsensusProtocol.Timeouts, round: number): number =>
-  Math.min(Duration.toMillis(backoff) * 2 ** Math.min(round, 30), 4 * Duration.toMillis(timeout))
-
-/** Phase 1a: the last round has failed, so begin a classic one. It needs no fast quorum and no particular node. */
-function* prepare(
-  old: ProposerState,
-  self: Address.Address,
-  { timeout }: ConsensusProtocol.Timeouts,
-): Program<ProposerState, Paxos.Prepare | Paxos.Learn, "Retry"> {
-  const state = { ...old, round: old.round + 1 }
-  yield* broadcast("Acceptor", Prepare({ ballot: ballotOf(state, self) }))
-  yield* send({ ...self, role: "Learner" }, Learn({}))
-  yield* setTimer("Retry", timeout)
-  return yield* become(state, Preparing({ promises: {} }))
+/** Phase 2a: pick a value from the votes of a quorum that has promised. If there are none, take the client's. */
+const select: Paxos.PaxosRules["select"] = (accepted, own) => {
+  const votes = accepted.filter((vote) => vote !== null)
+  return votes.length === 0 ? own : pick(votes)
 }
 
-/** A proposer for these quorums. */
-export const makeProposer = (
-  quorums: Quorums,
-  timeouts: ConsensusProtocol.Timeouts,
-): Role.Role<ProposerState, Message.Of<typeof receives>> =>
-  Role.make("Proposer", {
-    receives,
-    sends: [Offer, Prepare, Accept, Learn],
-    timers: ["Retry"],
-    state: proposerFields,
-    durable: ["round"],
-    initial: () => ({ round: 0, value: null, mode: Idle({}) }),
-    on: {
-      Propose: Role.ignore,
-      Promise: Role.ignore,
-
-      // Coordinated recovery (3.2): a vote in the fast round is also a promise for the next round, so go to phase 2a.
-      *Collision(state, { value }, { members }) {
-        const ballot = recoveryRound(members)
-        if (state.round >= ballot.round) return state
-        yield* broadcast("Acceptor", Accept({ proposal: { ballot, value } }))
-        return { ...state, round: ballot.round }
-      },
-
-      // Give up a round that is lower than a promised one, and let the other coordinator finish.
-      *Nack(state, { promised }, { self }) {
-        if (!Ballot.isGreaterThan(promised, ballotOf(state, self))) return state
-        yield* setTimer("Retry", between(0, backoffMs(timeouts, promised.round)))
-        return yield* become({ ...state, round: promised.round }, Waiting({}))
-      },
-
-      *Decided(state) {
-        yield* cancelTimer("Retry")
-        return yield* become({ ...state, value: null }, Done({}))
-      },
+/** A proposer, whose `round` is the paper's crnd. At a timeout it begins a classic round, which needs no fast quorum. */
+export const makeProposer = (quorums: Quorums, timeouts: Paxos.Timeouts): Role.Role<Paxos.ProposerState> => {
+  type Sends = typeof Offer.Type | Paxos.Accept | Paxos.Learn
+  const on: Paxos.Handlers<Paxos.ProposerState, Paxos.Propose | typeof Collision.Type, Sends, "Retry"> = {
+    // The fast round (3.1): send the value to the acceptors, not to a coordinator.
+    *Propose(state, { value }, { self }) {
+      if (state.mode._tag !== "Idle") return state
+      yield* broadcast("Acceptor", Offer({ value }))
+      yield* send({ ...self, role: "Learner" }, Learn({}))
+      yield* setTimer("Retry", timeouts.timeout)
+      return yield* become({ ...state, value }, { _tag: "Waiting" } as const)
     },
-    onTimer: { Retry: (state, { self }) => prepare(state, self, timeouts) },
-    modes: {
-      Idle: {
-        on: {
-          // The fast round (3.1): send the value to the acceptors, not to a coordinator.
-          *Propose(state, { value }, { self }) {
-            yield* broadcast("Acceptor", Offer({ value }))
-            yield* send({ ...self, role: "Learner" }, Learn({}))
-            yield* setTimer("Retry", timeouts.timeout)
-            return yield* become({ ...state, value }, Waiting({}))
-          },
-          Nack: Role.ignore,
-        },
-      },
-      Preparing: {
-        on: {
-          // Phase 2a: with promises from a quorum, pick a value from their votes. If there are none, take the client's.
-          *Promise(state, { accepted, ballot }, { from, self }) {
-            if (!Ballot.equals(ballot, ballotOf(state, self))) return state
-            const promises = { ...state.mode.promises, [from.node]: accepted }
-            if (Object.keys(promises).length < quorums.phase1) return { ...state, mode: Preparing({ promises }) }
-            const votes = Object.values(promises).filter((vote) => vote !== null)
-            const value = votes.length === 0 ? state.value : pick(votes)
-            yield* broadcast("Acceptor", Accept({ proposal: { ballot, value } }))
-            yield* setTimer("Retry", timeouts.timeout)
-            return yield* become(state, Waiting({}))
-          },
-        },
-      },
-      Done: { on: { Collision: Role.ignore, Nack: Role.ignore } },
+
+    // Coordinated recovery (3.2): a vote in the fast round is also a promise for the next round, so go to phase 2a.
+    *Collision(state, { value }, { members }) {
+      if (state.mode._tag === "Done") return state
+      const ballot = recoveryRound(members)
+      if (state.round >= ballot.round) return state
+      yield* broadcast("Acceptor", Accept({ proposal: { ballot, value } }))
+      return { ...state, round: ballot.round }
     },
-  })
+  }
+  const classic = Paxos.makeProposer(quorums, timeouts, { ...Paxos.rulesOf(quorums), select })
+  return changeRole({ name, messages: [Offer, Collision], on }, { ...on, ...ofAcceptor })(classic)
+}
 
 /**
  * Fast Paxos (Lamport 2006). Any node decides in one round trip, unless proposals collide or no fast quorum is up. It
  * makes progress while a classic quorum is up.
  */
 export const fastPaxos: ConsensusProtocol.ConsensusProtocol = ConsensusProtocol.make({
-  name: "fast-paxos",
+  name,
   makeRoles: ({ patience, quorums: classic, size }) => {
     const quorums = quorumsOf(size, classic)
     return [Acceptor, makeProposer(quorums, patience), makeLearner(quorums, patience.poll)]

@@ -29,6 +29,7 @@ export {
   type Preparing,
   type ProposerState,
   type Retry,
+  rulesOf,
   type Waiting,
 } from "./roles.ts"
 export * as Invariants from "./invariants.ts"
