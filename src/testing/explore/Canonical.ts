@@ -92,12 +92,6 @@ export type Encode = (value: unknown) => Schema.Json
 export const encoder = (schema: Schema.Codec<unknown, unknown>, options?: SchemaAST.ParseOptions): Encode =>
   Schema.encodeUnknownSync(Schema.toCodecJson(schema), options)
 
-/** Makes a decoder from JSON to values of this Schema. */
-export const decoder = <A>(
-  schema: Schema.Codec<A, unknown>,
-  options?: SchemaAST.ParseOptions,
-): (json: Schema.Json) => A => Schema.decodeUnknownSync(Schema.toCodecJson(schema), options)
-
 // ---------------------------------------------------------------------------------------------------------------------
 // Finds out whether the order of keys and entries matters to a model.
 //

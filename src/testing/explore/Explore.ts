@@ -12,7 +12,7 @@ import { Clock, Console, Duration, Effect, Random, type Scope } from "effect"
 import { checkOptions, type Forms } from "../../internal/options.ts"
 import { Dice } from "../faults/Dice.ts"
 import { type Counts, exploration } from "./exploration.ts"
-import { guidedSearch } from "./guided/search.ts"
+import { GuidedSearch } from "./guided/search.ts"
 import * as Layout from "./Layout.ts"
 import { InvalidModel } from "./Layout.ts"
 import { defaultGuidedBytes, defaultGuidedStates, defaultMaxBytes, defaultMaxStates } from "./limits.ts"
@@ -100,7 +100,8 @@ const searchOf = Effect.fnUntraced(function* <H>(model: Model<H>, options: Optio
   if (options.search === "guided") {
     const { maxBytes = defaultGuidedBytes, maxStates = defaultGuidedStates, seed = 0 } = options
     const dice = new Dice(yield* Random.withSeed(Random.Random, seed))
-    return guidedSearch(model, layout, { keepGoing, maxBytes, maxDepth, maxStates }, { dice, seed })
+    const limits = { keepGoing, maxBytes, maxDepth, maxStates }
+    return yield* guarded(() => new GuidedSearch(model, layout, limits, dice).explore(seed))
   }
   const { maxStates = defaultMaxStates } = options
   const { maxBytes = defaultMaxBytes * (maxStates === Infinity ? 1 : Math.max(1, maxStates / defaultMaxStates)) } =

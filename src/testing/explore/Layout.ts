@@ -10,9 +10,6 @@ import type { Role } from "../../role/Role.ts"
 import { encoder, rename, type Renaming, text } from "./Canonical.ts"
 import { type Action, type Client, type Crashes, environment, type Model, type World } from "./Model.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The error for a model that cannot be explored.
-
 /**
  * The model is inconsistent, or asks for something that the explorer cannot enumerate. `problem` says how to fix it.
  */
@@ -27,9 +24,6 @@ export class InvalidModel extends Schema.TaggedError<InvalidModel>()("InvalidMod
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Validates a model, and gives each role of each node its place in a global state.
-
-// ---------------------------------------------------------------------------------------------------------------------
 // Finds mistakes in a model.
 
 const list = (names: Iterable<string>) => Array.from(names).join(", ")
@@ -39,7 +33,9 @@ const firstRepeated = (names: ReadonlyArray<string>): string | undefined =>
 
 const isBudget = (budget: number): boolean => budget === Infinity || (Number.isSafeInteger(budget) && budget >= 0)
 
-const crashes = (crash: Crashes) => typeof crash === "number" ? { times: crash, nodes: undefined } : crash
+/** How often nodes may crash, and which, unless all may. */
+export const crashes = (crash: Crashes = 0): { readonly times: number; readonly nodes?: ReadonlyArray<string> } =>
+  typeof crash === "number" ? { times: crash } : crash
 
 /** The mistakes in a model, each with its fix, in the order in which to fix them. */
 function* problems<H>(model: Model<H>): Generator<string> {
@@ -202,8 +198,8 @@ function* symmetry<H>(model: Model<H>): Generator<string> {
   }
   const groups = [
     model.members ?? Object.keys(model.nodes),
-    crashes(model.faults?.restarts ?? 0).nodes,
-    crashes(model.faults?.stops ?? 0).nodes,
+    crashes(model.faults?.restarts).nodes,
+    crashes(model.faults?.stops).nodes,
   ]
   for (const [first = "", ...others] of sets) {
     for (const other of others) {
@@ -258,8 +254,8 @@ export interface Layout {
 }
 
 /** The indices of the nodes that may crash in this way, in the model's order. */
-export const crashable = (layout: Layout, crashes: Crashes = 0): ReadonlyArray<number> => {
-  const { nodes: named, times } = typeof crashes === "number" ? { nodes: layout.nodes, times: crashes } : crashes
+export const crashable = (layout: Layout, crash?: Crashes): ReadonlyArray<number> => {
+  const { nodes: named = layout.nodes, times } = crashes(crash)
   if (times === 0) return []
   return Array.from(layout.nodes.keys()).filter((node) => named.some((name) => name === layout.nodes[node]))
 }

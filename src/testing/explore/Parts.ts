@@ -3,14 +3,15 @@
  *
  * @module
  */
-import type { Schema, SchemaAST } from "effect"
+import { Schema, type SchemaAST } from "effect"
+import { memoize } from "effect/Function"
 import { Rows } from "../../internal/Rows.ts"
 import * as Address from "../../model/Address.ts"
 import { freeze, isSolid as isSolidThrough } from "../../model/storable/freeze.ts"
 import * as Storable from "../../model/storable/Storable.ts"
 import type * as Message from "../../role/Message.ts"
 import type { Role } from "../../role/Role.ts"
-import { decoder, type Encode, encoder, type Orders, type Reversals, text } from "./Canonical.ts"
+import { type Encode, encoder, type Orders, type Reversals, text } from "./Canonical.ts"
 import type { Envelope } from "./Event.ts"
 import type { Actor, Layout } from "./Layout.ts"
 import type { Network, World } from "./Model.ts"
@@ -54,7 +55,7 @@ export interface Codecs {
 
 const codec = <A>(schema: Schema.Codec<A, unknown>, options?: SchemaAST.ParseOptions): Codec<A> => ({
   encode: encoder(schema, options),
-  decode: decoder(schema, options),
+  decode: Schema.decodeUnknownSync(Schema.toCodecJson(schema), options),
 })
 
 /** The codec of states skips the Schema's checks, because `keep` already runs them. */
@@ -78,27 +79,19 @@ export class Parts {
   private readonly localIds = new Map<string, number>()
   private readonly packetIds = new Map<string, number>()
   private readonly linkIds = new Map<string, number>()
-  private readonly codecs = new Map<Role, Codecs>()
 
   constructor(layout: Layout, orders: Orders) {
     this.layout = layout
     this.orders = orders
   }
 
-  codecsOf(role: Role): Codecs {
-    const known = this.codecs.get(role)
-    if (known !== undefined) return known
-    const { emits, receives, sends, state } = role
-    const made = {
-      state: codec(state, unchecked),
-      keep: Storable.make(state),
-      sends: codec(sends),
-      receives: codec(receives),
-      emits: codec(emits),
-    }
-    this.codecs.set(role, made)
-    return made
-  }
+  readonly codecsOf: (role: Role) => Codecs = memoize(({ emits, receives, sends, state }: Role) => ({
+    state: codec(state, unchecked),
+    keep: Storable.make(state),
+    sends: codec(sends),
+    receives: codec(receives),
+    emits: codec(emits),
+  }))
 
   /**
    * The id of a role's local state. Throws if the state does not belong to the role, or if the role's Schema would lose
@@ -153,15 +146,11 @@ export class Parts {
     const id = this.packets.push({ envelope, json, codec, reversals: this.orders.reversals(message, sort) }) - 1
     this.packetIds.set(key, id)
     this.targets.push(to.index)
-    this.links.push(this.linkId(link))
+    const linkId = this.linkIds.get(link) ?? this.linkIds.size
+    this.linkIds.set(link, linkId)
+    this.links.push(linkId)
     this.bytes += bytesOf(key)
     return id
-  }
-
-  private linkId(link: string): number {
-    const known = this.linkIds.get(link) ?? this.linkIds.size
-    this.linkIds.set(link, known)
-    return known
   }
 }
 

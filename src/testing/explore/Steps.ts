@@ -251,15 +251,10 @@ export interface Outcomes {
   readonly dependsOnTime?: boolean
 }
 
-/** Stores events under ids. */
-interface EventTable {
-  readonly events: ReadonlyArray<Event>
-  /** Stores an event in which these packets leave, and returns its id. */
-  event(event: Event, sends: ReadonlyArray<number>): number
-}
+type EventTable = Pick<Histories<unknown>, "event" | "events">
 
 /** Interned values of the history variable. */
-export class Histories<H> implements EventTable {
+export class Histories<H> {
   readonly events: Array<Event> = []
   readonly values: Array<H> = []
   private readonly sends: Array<ReadonlyArray<number>> = []
@@ -285,6 +280,7 @@ export class Histories<H> implements EventTable {
     return this.events.length + this.next.count
   }
 
+  /** Stores an event in which these packets leave, and returns its id. */
   event(event: Event, sends: ReadonlyArray<number> = []): number {
     this.sends.push(sends)
     return this.events.push(event) - 1
@@ -309,17 +305,14 @@ export class Histories<H> implements EventTable {
   after(history: number, event: number): number {
     if (this.history === undefined) return history
     const known = this.next.get(history, event)
-    return known >= 0 ? known : this.next.add(history, event, this.record(history, event))
+    return known >= 0 ? known : this.next.add(history, event, this.record(this.history, history, event))
   }
 
-  private record(history: number, event: number): number {
+  private record(variable: History<H>, history: number, event: number): number {
     const value = this.values[history]
-    const happened = this.events[event]
-    if (this.history === undefined || value === undefined && history >= this.values.length || happened === undefined) {
-      return history
-    }
+    const happened = this.events[event] ?? violated(`no event has the id ${event}`)
     try {
-      const next = this.history.record(value as H, happened)
+      const next = variable.record(value as H, happened)
       return next === value ? history : this.value(next)
     } catch (cause) {
       throw new InvalidModel({
@@ -560,8 +553,6 @@ const describe = ({ self }: Actor, stimulus: Stimulus): string => {
 // ---------------------------------------------------------------------------------------------------------------------
 // Remembers the outcomes.
 
-const none: Outcomes = { all: [], defect: undefined }
-
 /** The steps from one local state that have run so far. */
 class StepCache {
   /** By packet. */
@@ -661,8 +652,7 @@ export class Steps {
   }
 
   private runMessage(id: number, packetId: number, inBatch: boolean): Outcomes {
-    const packet = this.parts.packets[packetId]
-    if (packet === undefined) return none
+    const packet = this.parts.packets[packetId] ?? violated(`no packet has the id ${packetId}`)
     const { message } = packet.envelope
     return this.runner.run({ local: this.local(id), id, stimulus: { _tag: "Message", message }, packet, inBatch })
   }
@@ -676,8 +666,7 @@ export class Steps {
 
   private runAction(id: number, index: number): Outcomes {
     const local = this.local(id)
-    const action = this.layout.world.actions?.[index]
-    if (action === undefined) return none
+    const action = this.layout.world.actions?.[index] ?? violated(`no action has the index ${index}`)
     const role: Role = { ...local.actor.role, handle: (state, _, situation) => action.run(state, situation) }
     return this.runner.run({ local, id, stimulus: { _tag: "Action", name: action.name }, role })
   }

@@ -319,12 +319,6 @@ interface Guarded<H> {
   readonly guard: CachedPredicate<H>
 }
 
-/** The guarded requests and actions of all actors. */
-const guardedChoices = <H>(tables: Tables<H>, choices: Choices<H>): ReadonlyArray<Guarded<H>> => [
-  ...guardedRequests(tables, choices),
-  ...guardedActions(tables, choices),
-]
-
 const guardedRequests = <H>(tables: Tables<H>, { requests }: Choices<H>): ReadonlyArray<Guarded<H>> =>
   requests.flatMap((choice, index) => {
     const { name, node, when } = tables.layout.world.clients?.[index] ?? {}
@@ -380,7 +374,7 @@ export class Successors<H> {
     this.moves = new Moves(tables, choices)
     this.crashes = new Crashes(tables, this.draft)
     this.batches = new Batches(tables, this.draft, this.crashes, choices)
-    this.guarded = guardedChoices(tables, choices)
+    this.guarded = [...guardedRequests(tables, choices), ...guardedActions(tables, choices)]
     this.hasOthers = this.guarded.length > 0 || (tables.layout.world.batch ?? 1) > 1
     this.isTimely = tables.layout.world.timely ?? false
     this.hasUrgent = tables.layout.world.urgent !== undefined

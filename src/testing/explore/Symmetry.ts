@@ -13,28 +13,12 @@ import { permutations, rename, type Renaming } from "./Canonical.ts"
 import { type Actor, request } from "./Layout.ts"
 import type { Tables } from "./Tables.ts"
 
-const unknown = -1
-
-/** A table whose values are computed on first use. */
-class Lazy {
-  private values = new Int32Array(64).fill(unknown)
-  private readonly make: (id: number) => number
-
-  constructor(make: (id: number) => number) {
-    this.make = make
-  }
-
-  readonly get = (id: number): number => {
-    const old = this.values.length
-    if (id >= old) {
-      this.values = withRoom(this.values, id + 1)
-      this.values.fill(unknown, old)
-    }
-    const known = at(this.values, id)
-    if (known !== unknown) return known
-    const value = this.make(id)
-    this.values[id] = value
-    return value
+/** Remembers a function from ids to ids. Its table holds each result + 1, so 0 means that there is none yet. */
+const remembered = (make: (id: number) => number): (id: number) => number => {
+  let table = new Int32Array(64)
+  return (id) => {
+    if (id >= table.length) table = withRoom(table, id + 1)
+    return (table[id] ||= make(id) + 1) - 1
   }
 }
 
@@ -63,13 +47,13 @@ const permutationOf = <H>(tables: Tables<H>, renaming: Renaming): Permutation =>
     if (source !== undefined && target !== undefined) from[target] = source
   })
   const targets = layout.actors.map((actor) => actorOf(actor).index)
-  const local = new Lazy((id) => {
+  const local = remembered((id) => {
     const local = parts.locals[id]
     if (local === undefined) return id
     const { decode, encode } = parts.codecsOf(local.actor.role).state
     return parts.local(actorOf(local.actor), decode(rename(encode(local.state), renaming)), local.timers, local.down)
-  }).get
-  const packet = new Lazy((id) => {
+  })
+  const packet = remembered((id) => {
     const packet = parts.packets[id]
     const to = packet && parts.target(address(packet.envelope.to))
     if (packet === undefined || to === undefined) return id
@@ -80,17 +64,17 @@ const permutationOf = <H>(tables: Tables<H>, renaming: Renaming): Permutation =>
       codec.decode(rename(codec.encode(envelope.message), renaming)),
       codec,
     )
-  }).get
+  })
   return {
     moved: Array.from(renaming).flatMap(([from, to]) => from === to ? [] : from),
     sources: layout.actors.map(({ index }) => targets.indexOf(index)),
     local,
-    site: new Lazy((id) => sites.of(local(sites.locals[id] ?? 0), sites.inbox(sites.packets(id).map(packet)))).get,
-    history: new Lazy((id) => {
+    site: remembered((id) => sites.of(local(sites.locals[id] ?? 0), sites.inbox(sites.packets(id).map(packet)))),
+    history: remembered((id) => {
       const value = histories.values[id]
       return value === undefined ? id : histories.value(rename(value, renaming))
-    }).get,
-    budgets: new Lazy((id) => budgets.permute(id, from)).get,
+    }),
+    budgets: remembered((id) => budgets.permute(id, from)),
   }
 }
 

@@ -6,8 +6,8 @@
 import { at, Rows, withRoom } from "../../internal/Rows.ts"
 import type { Orders } from "./Canonical.ts"
 import { Clocks } from "./Clocks.ts"
-import type { Layout } from "./Layout.ts"
-import type { Crashes, Firings, History } from "./Model.ts"
+import { crashes, type Layout } from "./Layout.ts"
+import type { Firings, History } from "./Model.ts"
 import { Parts, Sites } from "./Parts.ts"
 import { Histories, type Outcomes, Steps } from "./Steps.ts"
 
@@ -27,8 +27,6 @@ interface Columns {
   readonly limits: ReadonlyArray<number>
 }
 
-const times = (crashes: Crashes = 0): number => typeof crashes === "number" ? crashes : crashes.times
-
 /** Assigns a column to each bounded choice of a model. */
 const columnsOf = ({ nodes, actors, world }: Layout): Columns => {
   const limits: Array<number> = []
@@ -43,8 +41,8 @@ const columnsOf = ({ nodes, actors, world }: Layout): Columns => {
     unlimited,
     loss: column(world.faults?.loss),
     duplication: column(world.faults?.duplication),
-    restarts: column(times(world.faults?.restarts)),
-    stops: column(times(world.faults?.stops)),
+    restarts: column(crashes(world.faults?.restarts).times),
+    stops: column(crashes(world.faults?.stops).times),
     timers: actors.map(({ node, role }) => role.timers.map((name) => named.get(name)?.[node] ?? unlimited)),
     clients: (world.clients ?? []).map((client) => column(client.times ?? 1)),
     limits,

@@ -80,24 +80,23 @@ const messageSnapshot = ({ from, to }: Envelope, message: Schema.Json): MessageS
   message,
 })
 
-export const transitionOf = <H>(tables: Tables<H>, events: ReadonlyArray<number>, row: Int32Array): Transition => ({
-  happenings: events.map((event) => happeningOf(tables, event)),
-  state: snapshotOf(tables, row),
-})
-
-/** The counterexample with these transitions. The first is its start, unless a handler fails even in that. */
+/** The counterexample with this behaviour. It begins with its start, unless a handler fails even in that. */
 export const counterexampleOf = <H>(
-  tables: Tables<H>,
-  unstarted: Int32Array,
+  { successors, tables }: Pick<Search<H>, "successors" | "tables">,
   property: string,
-  [start = transitionOf(tables, [], unstarted), ...transitions]: ReadonlyArray<Transition>,
+  behaviour: ReadonlyArray<Arrival>,
   ending: Ending,
 ): Counterexample => {
+  const transitionOf = ({ events, row }: Arrival): Transition => ({
+    happenings: events.map((event) => happeningOf(tables, event)),
+    state: snapshotOf(tables, row),
+  })
+  const [start = transitionOf({ events: [], row: successors.unstarted() }), ...transitions] = behaviour.map(
+    transitionOf,
+  )
   const { members, name } = tables.layout.world
   return { model: name, ...(members && { members }), property, ending, start, transitions }
 }
-
-const none = -1
 
 /** Chooses among the transitions that lead to the same state. */
 type Fits = (events: ReadonlyArray<number>, isOptional: boolean) => boolean
@@ -112,89 +111,57 @@ export interface Path {
   readonly loop: ReadonlyArray<{ readonly state: number; readonly fits: Fits }>
 }
 
-/** Writes the counterexamples of a finished search. */
-export class Tracer<H> {
-  private readonly search: Search<H>
-  private readonly tables: Tables<H>
-
-  constructor(search: Search<H>) {
-    this.search = search
-    this.tables = search.tables
-  }
-
-  /** The counterexample that passes through these states from a start. */
-  write(property: string, path: ReadonlyArray<number>, ending: Ending): Counterexample {
-    const walk = new PathReplay(this.search)
-    return this.counterexample(property, path.map((id) => this.follow(walk, id)), ending)
-  }
-
-  /** The counterexample for a property that never comes to hold on this path. */
-  writeComplete(property: string, { due, loop, states: path }: Path): Counterexample {
-    if (loop.length === 0) {
-      const { actions = [], clients = [] } = this.tables.layout.world
-      const optional = [...actions, ...clients].some(({ optional }) => optional)
-      return this.write(property, path, { _tag: "Ends", ...due, ...(optional && { optional }) })
-    }
-    const walk = new PathReplay(this.search)
-    const transitions = path.map((id) => this.follow(walk, id))
-    const ends: Array<Int32Array> = []
-    let loopsTo = none
-    // With symmetry, a round of representatives may end in a state that is only equivalent to where it began. There are
-    // finitely many of these, so some round ends exactly where an earlier one did, which need not be the first.
-    while (loopsTo === none) {
-      ends.push(walk.row.slice())
-      for (const { fits, state } of loop) transitions.push(this.follow(walk, state, fits))
-      loopsTo = ends.findIndex((end) => end.every((part, i) => part === walk.row[i]))
-    }
-    const from = path.length - 2 + loopsTo * loop.length
-    return this.counterexample(property, transitions, { _tag: "Loops", from, ...due })
-  }
-
-  private counterexample(property: string, all: ReadonlyArray<Transition>, ending: Ending): Counterexample {
-    return counterexampleOf(this.tables, this.search.successors.unstarted(), property, all, ending)
-  }
-
-  private follow(walk: PathReplay<H>, id: number, fits: Fits = () => true): Transition {
-    const events = walk.goTo(id, fits)
-    return transitionOf(this.tables, events, walk.row)
-  }
+/** A state of a behaviour, and the events that have led to it. */
+interface Arrival {
+  readonly row: Int32Array
+  readonly events: ReadonlyArray<number>
 }
 
-/** Follows one behaviour state by state. With symmetry, it finds the actual states behind the representatives. */
-class PathReplay<H> {
-  readonly row: Int32Array
-  private readonly search: Search<H>
-  private isStarted = false
-
-  constructor(search: Search<H>) {
-    this.search = search
-    this.row = new Int32Array(search.tables.width)
+/** Extends a behaviour to a state whose representative is `id`. With symmetry, it finds the actual state behind that. */
+const follow = <H>(search: Search<H>, behaviour: Array<Arrival>, id: number, fits: Fits = () => true): void => {
+  const last = behaviour.at(-1)
+  const visitor: Visitor = {
+    transition: (next, events, isOptional) => {
+      if (behaviour.at(-1) === last && search.is(next, id) && fits(events, isOptional)) {
+        behaviour.push({ row: next.slice(), events: [...events] })
+      }
+    },
+    defect: () => {},
   }
+  if (last === undefined) search.starts(visitor)
+  else search.successors.from(last.row, 0, visitor)
+  if (behaviour.at(-1) !== last) return
+  throw new InvalidModel({
+    model: search.tables.layout.world.name,
+    problem: search.asymmetry?.ofRoles ??
+      "a counterexample cannot be repeated; handlers, guards and the history must depend only on their " +
+        "arguments, and treat symmetric nodes alike",
+  })
+}
 
-  /** Moves on to a state whose representative is `id`. Returns the events on the way. */
-  goTo(id: number, fits: Fits): ReadonlyArray<number> {
-    const { search } = this
-    let found: { readonly row: Int32Array; readonly events: ReadonlyArray<number> } | undefined
-    const visitor: Visitor = {
-      transition: (next, events, isOptional) => {
-        if (found === undefined && search.is(next, id) && fits(events, isOptional)) {
-          found = { row: next.slice(), events: [...events] }
-        }
-      },
-      defect: () => {},
-    }
-    if (this.isStarted) search.successors.from(this.row, 0, visitor)
-    else search.starts(visitor)
-    if (found === undefined) {
-      throw new InvalidModel({
-        model: search.tables.layout.world.name,
-        problem: search.asymmetry?.ofRoles ??
-          "a counterexample cannot be repeated; handlers, guards and the history must depend only on their " +
-            "arguments, and treat symmetric nodes alike",
-      })
-    }
-    this.isStarted = true
-    this.row.set(found.row)
-    return found.events
+/** The behaviour that passes through these states of a finished search, from a start. */
+export const behaviourOf = <H>(search: Search<H>, path: ReadonlyArray<number>): Array<Arrival> => {
+  const behaviour: Array<Arrival> = []
+  for (const id of path) follow(search, behaviour, id)
+  return behaviour
+}
+
+/** The counterexample for a property that never comes to hold on this path. */
+export const neverHolding = <H>(search: Search<H>, property: string, { due, loop, states }: Path): Counterexample => {
+  const behaviour = behaviourOf(search, states)
+  if (loop.length === 0) {
+    const { actions = [], clients = [] } = search.tables.layout.world
+    const optional = [...actions, ...clients].some(({ optional }) => optional)
+    return counterexampleOf(search, property, behaviour, { _tag: "Ends", ...due, ...(optional && { optional }) })
   }
+  const end = () => String(behaviour.at(-1)?.row)
+  const ends: Array<string> = []
+  // With symmetry, a round of representatives may end in a state that is only equivalent to where it began. There are
+  // finitely many of these, so some round ends exactly where an earlier one did, which need not be the first.
+  while (!ends.includes(end())) {
+    ends.push(end())
+    for (const { fits, state } of loop) follow(search, behaviour, state, fits)
+  }
+  const from = states.length - 2 + ends.indexOf(end()) * loop.length
+  return counterexampleOf(search, property, behaviour, { _tag: "Loops", from, ...due })
 }

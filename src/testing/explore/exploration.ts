@@ -10,14 +10,14 @@ import { tagsOf } from "../../role/mistakes.ts"
 import { toJson } from "../../trace/json.ts"
 import { words } from "../../trace/words.ts"
 import { Orders } from "./Canonical.ts"
-import type { Counterexample } from "./Counterexample.ts"
+import type { Counterexample, Ending } from "./Counterexample.ts"
 import type { Layout } from "./Layout.ts"
 import { LivenessCheck } from "./liveness.ts"
 import type { Model } from "./Model.ts"
 import type { Growth, Progress, Report } from "./Report.ts"
 import { type Limits, Search } from "./Search.ts"
 import * as Tables from "./Tables.ts"
-import { Tracer } from "./Tracer.ts"
+import { behaviourOf, counterexampleOf, neverHolding } from "./Tracer.ts"
 
 const brief = (text: string): string => text.length > 60 ? `${text.slice(0, 60)}…` : text
 
@@ -105,14 +105,10 @@ export function* counterexamplesOf<H>(
   { properties }: Model<H>,
   { keepGoing }: Limits,
 ): Generator<Counts, ReadonlyArray<Counterexample>> {
-  const tracer = new Tracer(search)
-  const found = search.violations.map(({ defect, property, state }) =>
-    tracer.write(
-      property,
-      search.pathTo(state),
-      defect === undefined ? { _tag: "False" } : { _tag: "Defect", message: defect },
-    )
-  )
+  const found = search.violations.map(({ defect, property, state }) => {
+    const ending: Ending = defect === undefined ? { _tag: "False" } : { _tag: "Defect", message: defect }
+    return counterexampleOf(search, property, behaviourOf(search, search.pathTo(state)), ending)
+  })
   for (const property of properties.filter(({ _tag }) => _tag === "Eventually")) {
     if (search.bound !== undefined || (found.length > 0 && !keepGoing)) break
     const liveness = new LivenessCheck(search, property)
@@ -123,7 +119,7 @@ export function* counterexamplesOf<H>(
       yield countsOf(search)
     }
     const path = liveness.violation()
-    if (path !== undefined) found.push(tracer.writeComplete(property.name, path))
+    if (path !== undefined) found.push(neverHolding(search, property.name, path))
     else search.doubts.push(...liveness.cuts.map((cut) => doubtOf(property.name, cut)))
   }
   return found

@@ -126,49 +126,44 @@ class Graph {
 const unseen = 0
 const closed = 2 ** 31 - 1
 
-/** Finds strongly connected components (Tarjan, "Depth-First Search and Linear Graph Algorithms", 1972). */
-class Components {
-  private readonly graph: Graph
-  /** For each vertex, the lowest height of the stack that it reaches; or `unseen`, or `closed`. */
-  private readonly lows: Int32Array
-
-  constructor(graph: Graph) {
-    this.graph = graph
-    this.lows = new Int32Array(graph.size).fill(closed)
-  }
-
-  /** The components among these vertices that contain a cycle. */
-  among(vertices: ReadonlyArray<number>): Array<ReadonlyArray<number>> {
-    const { graph, lows } = this
-    const found: Array<ReadonlyArray<number>> = []
-    const stack: Array<number> = []
-    const path: Array<{ readonly vertex: number; readonly height: number; edge: number; loops: boolean }> = []
-    const enter = (vertex: number) =>
-      path.push({ vertex, height: lows[vertex] = stack.push(vertex), edge: graph.first(vertex), loops: false })
-    for (const vertex of vertices) lows[vertex] = unseen
-    for (const root of vertices) {
-      if (lows[root] === unseen) enter(root)
-      for (let top = path.at(-1); top !== undefined; top = path.at(-1)) {
-        const { edge, height, vertex } = top
-        if (edge === graph.first(vertex + 1)) {
-          path.pop()
-          if (lows[vertex] !== height) continue
-          const component = stack.splice(height - 1)
-          for (const member of component) lows[member] = closed
-          if (top.loops) found.push(component)
-          continue
-        }
-        const low = graph.target(edge) === outside ? closed : at(lows, graph.target(edge))
-        if (low === unseen) enter(graph.target(edge))
-        else {
-          lows[vertex] = Math.min(at(lows, vertex), low)
-          top.loops ||= low !== closed
-          top.edge++
-        }
+/**
+ * The strongly connected components among these vertices that contain a cycle (Tarjan, "Depth-First Search and Linear Graph
+ * Algorithms", 1972). For each vertex, `lows` holds the lowest height of the stack that it reaches, or `unseen`. Before and
+ * after a call, all are `closed`.
+ */
+const componentsOf = (
+  graph: Graph,
+  lows: Int32Array,
+  vertices: ReadonlyArray<number>,
+): Array<ReadonlyArray<number>> => {
+  const found: Array<ReadonlyArray<number>> = []
+  const stack: Array<number> = []
+  const path: Array<{ readonly vertex: number; readonly height: number; edge: number; loops: boolean }> = []
+  const enter = (vertex: number) =>
+    path.push({ vertex, height: lows[vertex] = stack.push(vertex), edge: graph.first(vertex), loops: false })
+  for (const vertex of vertices) lows[vertex] = unseen
+  for (const root of vertices) {
+    if (lows[root] === unseen) enter(root)
+    for (let top = path.at(-1); top !== undefined; top = path.at(-1)) {
+      const { edge, height, vertex } = top
+      if (edge === graph.first(vertex + 1)) {
+        path.pop()
+        if (lows[vertex] !== height) continue
+        const component = stack.splice(height - 1)
+        for (const member of component) lows[member] = closed
+        if (top.loops) found.push(component)
+        continue
+      }
+      const low = graph.target(edge) === outside ? closed : at(lows, graph.target(edge))
+      if (low === unseen) enter(graph.target(edge))
+      else {
+        lows[vertex] = Math.min(at(lows, vertex), low)
+        top.loops ||= low !== closed
+        top.edge++
       }
     }
-    return found
   }
+  return found
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -186,8 +181,8 @@ interface Loop {
 
 /** A fair loop through the lowest vertex that has one. `strengths` are those of the obligations. */
 const fairLoop = (graph: Graph, strengths: ReadonlyArray<Strength>): Loop | undefined => {
-  const components = new Components(graph)
-  const candidates = components.among(Array.from({ length: graph.size }, (_, vertex) => vertex))
+  const lows = new Int32Array(graph.size).fill(closed)
+  const candidates = componentsOf(graph, lows, Array.from({ length: graph.size }, (_, vertex) => vertex))
   let best: { readonly start: number; readonly members: ReadonlySet<number> } | undefined
   for (const component of candidates) {
     const start = component.reduce((a, b) => Math.min(a, b))
@@ -200,7 +195,7 @@ const fairLoop = (graph: Graph, strengths: ReadonlyArray<Strength>): Loop | unde
       const rest = component.filter((vertex) =>
         !obligations.some((obligation) => possibleAt(graph, vertex).has(obligation))
       )
-      for (const smaller of components.among(rest)) candidates.push(smaller)
+      for (const smaller of componentsOf(graph, lows, rest)) candidates.push(smaller)
     }
   }
   return best && { start: best.start, edges: tour(graph, strengths, best.members, best.start) }

@@ -12,7 +12,7 @@ import type { Choice } from "../Moves.ts"
 import { noDefect, type Open } from "../Search.ts"
 import { Successors, type Visitor } from "../Successors.ts"
 import * as Tables from "../Tables.ts"
-import { counterexampleOf, transitionOf } from "../Tracer.ts"
+import { counterexampleOf } from "../Tracer.ts"
 
 /** A choice at the end of a run, and the index of the transition that it took. */
 export interface Decision {
@@ -47,7 +47,7 @@ export class Runs<H> {
   readonly starts: ReadonlyArray<Run>
   /** How many transitions have led beyond the constraint. */
   beyond = 0
-  private readonly successors: Successors<H>
+  readonly successors: Successors<H>
   private readonly constraint: CachedPredicate<H> | undefined
   private readonly invariants: ReadonlyArray<Open<H>>
   private readonly goals: ReadonlyArray<Open<H>>
@@ -82,8 +82,7 @@ export class Runs<H> {
     if (run.failure === undefined) return []
     const { ending, property } = run.failure
     const taken = prefixesOf(run).filter(({ failure }) => failure?.ending._tag !== "Defect")
-    const transitions = taken.map(({ events, row }) => transitionOf(this.tables, events, row))
-    return [counterexampleOf(this.tables, this.successors.unstarted(), property, transitions, ending)]
+    return [counterexampleOf(this, property, taken, ending)]
   }
 
   private gather(from: Omit<Decision, "outcome"> | undefined, visit: (visitor: Visitor) => void): ReadonlyArray<Run> {

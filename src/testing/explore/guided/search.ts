@@ -112,7 +112,7 @@ class Memory<H> {
 }
 
 /** One guided search. Its methods throw `InvalidModel`. */
-class GuidedSearch<H> {
+export class GuidedSearch<H> {
   private readonly model: Model<H>
   private readonly limits: Limits
   private readonly dice: Dice
@@ -221,14 +221,4 @@ class GuidedSearch<H> {
       signatures.add(signature)
     }
   }
-}
-
-/** Searches a model with dice of this seed, and pauses often. Throws `InvalidModel`. */
-export function* guidedSearch<H>(
-  model: Model<H>,
-  layout: Layout,
-  limits: Limits,
-  { dice, seed }: { readonly dice: Dice; readonly seed: number },
-): Generator<Counts, Counts & Findings> {
-  return yield* new GuidedSearch(model, layout, limits, dice).explore(seed)
 }

@@ -12,6 +12,7 @@ import type * as Message from "../../../role/Message.ts"
 import { ignore, type Role } from "../../../role/Role.ts"
 import type { StepContext } from "../../../role/Step.ts"
 import type { Event } from "../../explore/Event.ts"
+import * as Layout from "../../explore/Layout.ts"
 import * as Model from "../../explore/Model.ts"
 import { type Property, sometimes, type View } from "../../explore/Property.ts"
 
@@ -181,15 +182,8 @@ export interface Worlds {
 }
 
 /** Whether a world has as many commands and as many crashes as its size says. */
-export const follows = (
-  { faults, takesCommands }: StandardWorld,
-  what: "commands" | "crashes",
-  count: number,
-): boolean => {
-  if (what === "commands") return takesCommands === true
-  const restarts = faults?.restarts ?? 0
-  return (typeof restarts === "number" ? restarts : restarts.times) === count
-}
+export const follows = (world: StandardWorld, what: "commands" | "crashes", count: number): boolean =>
+  what === "commands" ? world.takesCommands === true : Layout.crashes(world.faults?.restarts).times === count
 
 /** One budget for every timer of these roles, whatever its name. */
 export const everyTimer = (roles: ReadonlyArray<Role>, firings: Model.Firings): Record<string, Model.Firings> =>
