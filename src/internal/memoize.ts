@@ -10,12 +10,14 @@ export const once = <A extends object>(make: () => A): () => A => {
   return () => made ??= make()
 }
 
-/** Wraps a function so that it runs only once for each number. */
-export const memoize = <A extends object | string>(compute: (input: number) => A): (input: number) => A => {
-  const known = new Map<number, A>()
+/** Wraps a function so that it runs only once for each input. */
+export const memoize = <A extends object | string, Input = number>(
+  compute: (input: Input) => A,
+): (input: Input) => A => {
+  const known = new Map<Input, A>()
   return (input) => {
-    const result = known.get(input) ?? compute(input)
-    known.set(input, result)
+    let result = known.get(input)
+    if (result === undefined) known.set(input, result = compute(input))
     return result
   }
 }

@@ -123,7 +123,10 @@ const restore = Effect.fnUntraced(function* (role: string, parts: ReadonlyArray<
   return restored
 })
 
-/** Writes and restores the durable fields of a role. */
+/**
+ * Writes and restores the durable fields of a role. A field that starts as a log is stored as one. Unless the role is
+ * `unchecked`, its values are checked before they are written.
+ */
 export class Durable {
   private readonly role: Role
   private readonly durable: ReadonlyArray<Part>
@@ -237,9 +240,3 @@ export class Durable {
     return known !== undefined && known !== JSON.stringify(part.encode(value))
   }
 }
-
-/**
- * Reads the durable fields from a role's definition. A field that starts as a log is stored as one. Unless the role is
- * `unchecked`, its values are checked before they are written.
- */
-export const make = (role: Role, initial: object): Durable => new Durable(role, initial)

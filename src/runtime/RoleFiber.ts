@@ -19,7 +19,7 @@ import type { Role, Stimulus } from "../role/Role.ts"
 import { RoleDefect, runStep } from "../role/runStep.ts"
 import type { Output, Step } from "../role/Step.ts"
 import type { Contents, StorageError, TextStorage, Write } from "../storage/Storage.ts"
-import * as Durable from "./Durable.ts"
+import { Durable } from "./Durable.ts"
 import type { Commit } from "./GroupCommit.ts"
 import type { Item, Mailbox } from "./Mailbox.ts"
 import * as metrics from "./metrics.ts"
@@ -127,7 +127,7 @@ class RoleInstance {
   /** Whether this instance has taken part in the current batch. */
   isTouched = false
   private readonly stepper: Stepper
-  private readonly durable: Durable.Durable
+  private readonly durable: Durable
   private readonly step: Redoable
   private state: object
   private stored: object
@@ -137,7 +137,7 @@ class RoleInstance {
   constructor(
     role: Role,
     stepper: Stepper,
-    durable: Durable.Durable,
+    durable: Durable,
     self: Address.Address,
     recovered: object | undefined,
     timers: RoleTimers,
@@ -239,17 +239,9 @@ interface Held {
   readonly output: Leaving
 }
 
-/** What a role takes from its fiber. */
-interface Services {
-  readonly timers: Timers
-  readonly recorder: Recorder
-  readonly context: Context.Context<never>
-  readonly random: Random.Random
-}
-
 /** The instances of a role, from one start of the role to its next crash. */
 class RunningRole {
-  readonly durable: Durable.Durable
+  readonly durable: Durable
   private readonly role: Role
   private readonly mailbox: Mailbox
   private readonly host: Host
@@ -267,16 +259,16 @@ class RunningRole {
   /** The time of the current step, once it has asked. */
   private nowMs: number | undefined
 
-  constructor(role: Role, mailbox: Mailbox, host: Host, { context, random, recorder, timers }: Services) {
+  constructor(role: Role, mailbox: Mailbox, host: Host, context: Context.Context<never>, random: Random.Random) {
     this.role = role
     this.mailbox = mailbox
     this.host = host
     this.random = random
-    this.timers = timers
-    this.recorder = recorder
+    this.timers = Context.get(context, Timers)
+    this.recorder = Context.get(context, Recorder)
     this.clock = Context.get(context, Clock.Clock)
     this.setDepth = bindMetric(metrics.mailboxDepth(role.name), context)
-    this.durable = Durable.make(role, role.initial({ self: Address.make(host.node, role.name), members: host.members }))
+    this.durable = new Durable(role, role.initial({ self: Address.make(host.node, role.name), members: host.members }))
     this.stepper = stepperOf(role, context)
   }
 
@@ -450,11 +442,10 @@ export const run: (
   load: Effect.Effect<Contents, StorageError>,
   host: Host,
 ) => Effect.Effect<never, StorageError> = Effect.fnUntraced(function* (role, mailbox, load, host) {
-  const [timers, recorder, context] = [yield* Timers, yield* Recorder, yield* Effect.context<never>()]
   // Each role has its own random source, so its draws do not depend on those of other roles.
   const seed = yield* Random.nextInt
   const random = yield* Random.withSeed(Random.Random, `${seed} ${role.name}`)
-  const running = new RunningRole(role, mailbox, host, { timers, recorder, context, random })
+  const running = new RunningRole(role, mailbox, host, yield* Effect.context<never>(), random)
   // In steps of its own, so that nothing holds on to what was loaded while the role runs.
   return yield* load.pipe(
     Effect.flatMap(running.durable.restore),

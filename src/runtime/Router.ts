@@ -4,8 +4,9 @@
  *
  * @module
  */
-import { Cause, type Context, Effect, Exit, Formatter, Metric, type Schema, type Scope } from "effect"
-import { bindMetric, type Update } from "../internal/bindMetric.ts"
+import { Cause, type Context, Effect, Exit, Formatter, type Metric, type Schema, type Scope } from "effect"
+import { bindMetric } from "../internal/bindMetric.ts"
+import { memoize } from "../internal/memoize.ts"
 import * as ThrottledLog from "../internal/time/ThrottledLog.ts"
 import * as Address from "../model/Address.ts"
 import type { NodeId } from "../model/NodeId.ts"
@@ -55,48 +56,6 @@ const unchecked: SchemaCodec.SchemaCodec<Message.Any> = {
   decode: (input) => Exit.succeed(input as Message.Any),
 }
 
-/** Makes one metric per tag, and remembers it. */
-const byTag = (make: (tag: string) => Update): (tag: string) => Update => {
-  const made = new Map<string, Update>()
-  return (tag) => {
-    let known = made.get(tag)
-    if (known === undefined) made.set(tag, known = make(tag))
-    return known
-  }
-}
-
-/** Handles the messages that a node cannot deliver. */
-interface Undeliverable {
-  /** Drops a message: records it, counts it, and logs the first one in each second. */
-  readonly drop: (from: Address.Address, to: Address.Address, message: unknown, why: string) => void
-  /**
-   * From now on, only records. A stopping node stops its roles one by one, so messages to those already gone are no
-   * fault.
-   */
-  readonly close: () => void
-}
-
-/** Makes the handler for a node's undeliverable messages. */
-const makeUndeliverable: (node: NodeId) => Effect.Effect<Undeliverable> = Effect.fnUntraced(function* (node) {
-  const recorder = yield* Recorder
-  const context = yield* Effect.context<never>()
-  const log = yield* ThrottledLog.make
-  const dropped = metrics.undeliverable(node)
-  yield* Metric.update(dropped, 0)
-  let isOpen = true
-  return {
-    drop: (from, to, message, why) => {
-      recorder?.({ _tag: "Lost", from, to, message, why: isOpen ? why : "the node is stopping" })
-      if (!isOpen) return
-      dropped.updateUnsafe(1, context)
-      log("", Effect.logWarning(`dropped a message from ${Address.format(from)} to ${Address.format(to)}: ${why}`))
-    },
-    close: () => {
-      isOpen = false
-    },
-  }
-})
-
 /** The node that a router serves. */
 export interface Options {
   readonly node: NodeId
@@ -111,22 +70,26 @@ export class Router {
   private readonly options: Options
   private readonly context: Context.Context<never>
   private readonly recorder: Recorder
-  private readonly undeliverable: Undeliverable
+  private readonly log: ThrottledLog.ThrottledLog
+  private readonly dropped: Metric.Counter<number>
   private readonly members: ReadonlySet<string>
   private readonly recipients = new Map<string, Recipient>()
   private readonly listeners = new Map<string, Set<Listener>>()
+  private isOpen = true
 
-  constructor(options: Options, context: Context.Context<never>, recorder: Recorder, undeliverable: Undeliverable) {
+  constructor(options: Options, context: Context.Context<never>, recorder: Recorder, log: ThrottledLog.ThrottledLog) {
     this.options = options
     this.context = context
     this.recorder = recorder
-    this.undeliverable = undeliverable
+    this.log = log
+    this.dropped = metrics.undeliverable(options.node)
+    this.dropped.updateUnsafe(0, context)
     this.members = new Set(options.members)
   }
 
   /** Handles a message that arrives from the network. */
   readonly deliver = ({ from, message, to }: Envelope): void => {
-    const { members, options: { admitsAll }, undeliverable: { drop } } = this
+    const { drop, members, options: { admitsAll } } = this
     // A quorum counts every node that answers, so only members may.
     if (!admitsAll && !members.has(from.node)) return drop(from, to, message, `"${from.node}" is not a member`)
     const recipient = this.recipients.get(to.role)
@@ -152,7 +115,7 @@ export class Router {
         return false
       },
     })
-    const received = byTag((tag) => bindMetric(metrics.received(role.name, tag), context))
+    const received = memoize((tag: string) => bindMetric(metrics.received(role.name, tag), context))
     return {
       count: (message) => received(message._tag)(1),
       release: (self, output) => {
@@ -195,12 +158,7 @@ export class Router {
           send: (role: string, instance: string, message: Message.Any) => {
             const to = Address.make(node, role, instance)
             if (recipients.get(role)?.codec.admits(message) === false) {
-              this.undeliverable.drop(
-                address,
-                to,
-                message,
-                `it does not match its Schema: ${Formatter.format(message)}`,
-              )
+              this.drop(address, to, message, `it does not match its Schema: ${Formatter.format(message)}`)
               return false
             }
             recorder?.({ _tag: "Sent", from: address, to, message })
@@ -226,15 +184,24 @@ export class Router {
 
   /** Removes all addresses. */
   close(): void {
-    this.undeliverable.close()
+    this.isOpen = false
     this.recipients.clear()
+  }
+
+  /** Drops a message: records it, counts it, and logs the first one in each second. */
+  private readonly drop = (from: Address.Address, to: Address.Address, message: unknown, why: string): void => {
+    this.recorder?.({ _tag: "Lost", from, to, message, why: this.isOpen ? why : "the node is stopping" })
+    // A stopping node stops its roles one by one, so messages to those already gone are no fault.
+    if (!this.isOpen) return
+    this.dropped.updateUnsafe(1, this.context)
+    this.log("", Effect.logWarning(`dropped a message from ${Address.format(from)} to ${Address.format(to)}: ${why}`))
   }
 
   /** Sends one message of a role to several addresses. Encodes it once, and only if it leaves the node. */
   private senderOf(role: Role) {
     const { context, options: { network, node }, recorder } = this
     const codec = this.codecOf(role.sends)
-    const sent = byTag((tag) => bindMetric(metrics.sent(role.name, tag), context))
+    const sent = memoize((tag: string) => bindMetric(metrics.sent(role.name, tag), context))
     const encode = (from: Address.Address, message: Message.Any): unknown => {
       try {
         return codec.encode(message)
@@ -282,7 +249,7 @@ export class Router {
   private deliverLocal(message: Message.Any, from: Address.Address, to: Address.Address): boolean {
     const recipient = this.recipients.get(to.role)
     if (recipient !== undefined) return recipient.accept(message, from, to.instance)
-    this.undeliverable.drop(from, to, message, `no role or endpoint here is named "${to.role}"`)
+    this.drop(from, to, message, `no role or endpoint here is named "${to.role}"`)
     return false
   }
 
@@ -303,5 +270,5 @@ export class Router {
 /** Makes the router of a node. */
 export const make: (options: Options) => Effect.Effect<Router> = Effect.fnUntraced(function* (options) {
   const [recorder, context] = [yield* Recorder, yield* Effect.context<never>()]
-  return new Router(options, context, recorder, yield* makeUndeliverable(options.node))
+  return new Router(options, context, recorder, yield* ThrottledLog.make)
 })

@@ -11,7 +11,7 @@ import { majority } from "../../model/Quorum.ts"
 import * as Text from "../../model/Text.ts"
 import * as View from "../../model/View.ts"
 import type { StepContext } from "../../role/Step.ts"
-import * as Durable from "../../runtime/Durable.ts"
+import { Durable, holdsTexts } from "../../runtime/Durable.ts"
 import type { Contents, StorageError, Write } from "../../storage/Storage.ts"
 import { adopt, type Kept } from "../log/Engine.ts"
 import { settle } from "../log/settings.ts"
@@ -57,7 +57,7 @@ export const make: (protocols: Cluster["protocols"], node: NodeId) => Effect.Eff
     const self = Address.make(node, role.name)
     const context: StepContext = { self, from: self, members: [node] }
     const initial = role.initial(context)
-    const durable = Durable.make(role, initial)
+    const durable = new Durable(role, initial)
     const engineOf = (protocol: string, isPast = false) => {
       const engine = protocols.find(({ name }) => name === protocol)?.engineOf(options)
       return engine === undefined
@@ -87,7 +87,7 @@ export const make: (protocols: Cluster["protocols"], node: NodeId) => Effect.Eff
           firstProtocol: protocol,
         })
           .map((write) =>
-            write._tag === "ChangeLog" && Durable.holdsTexts(role, write.log)
+            write._tag === "ChangeLog" && holdsTexts(role, write.log)
               ? { ...write, writes: writesOf(state.parts) }
               : write
           )

@@ -129,15 +129,6 @@ export const handlersOf = <State extends OrderedState, Own>(
 // ---------------------------------------------------------------------------------------------------------------------
 // The mistakes in the definition of an ordered log, each with its cure.
 
-/** What every ordered log has. */
-interface Common {
-  readonly fields: ReadonlyArray<string>
-  readonly messages: Kinds
-  readonly answers: Kinds
-  readonly timers: ReadonlyArray<string>
-  readonly modes: Kinds
-}
-
 interface UncheckedDefinition
   extends Declarations<string, Role.Fields, Kinds, Kinds, string, unknown>, Mistakes.Handlers {
   readonly stand: unknown
@@ -159,25 +150,26 @@ const optionNames = [...declarations, "rules", "stand", "on", "onTimer", "onStar
 const tagsOf = (...lists: ReadonlyArray<Kinds>): ReadonlyArray<string> => lists.flat().map(({ tag }) => tag)
 
 /** The mistakes of a definition. Only the first one is reliable. */
-function* mistakesIn(definition: UncheckedDefinition, common: Common): Generator<string> {
+function* mistakesIn(definition: UncheckedDefinition): Generator<string> {
   const { messages = [], name, ownModes = [], stand, state = { fields: {}, initial: {} }, timers = [] } = definition
   const { durable = [], fields = {} } = state
   yield* Mistakes.unknownOptions(name, definition, optionNames)
   yield* Mistakes.unknownOptions(name, state, ["fields", "initial", "durable"], "state.")
   yield* Mistakes.notLists(name, { messages, ownModes, timers, "state.durable": durable })
   if (!Predicate.isFunction(stand)) yield `${name}: stand must be a function. It says how a replica stands for election`
+  const modes = [Follower, PreCandidate, Leader, Rejoin.Rejoining]
   const clashes = [
-    ["field", Object.keys(fields), common.fields],
-    ["message", tagsOf(messages), tagsOf(common.messages, common.answers)],
-    ["mode", tagsOf(ownModes), tagsOf(common.modes)],
+    ["field", Object.keys(fields), [definition.round ?? "round", ...Object.keys(fieldsWith([]))]],
+    ["message", tagsOf(messages), tagsOf(commonMessages, Shared.answers)],
+    ["mode", tagsOf(ownModes), tagsOf(modes)],
   ] as const
   for (const [what, own, taken] of clashes) {
     const clash = own.find((one) => taken.includes(one))
     if (clash !== undefined) yield `${name} has a ${what} "${clash}", which every ordered log has: rename it`
   }
   yield* Mistakes.unknownFields(name, durable, fields)
-  const declared = { messages: tagsOf(common.messages, messages), timers: [...common.timers, ...timers] }
-  yield* Mistakes.inHandlers(name, definition, declared, tagsOf(common.modes, ownModes))
+  const declared = { messages: tagsOf(commonMessages, messages), timers: [...Shared.timers, "Rejoin", ...timers] }
+  yield* Mistakes.inHandlers(name, definition, declared, tagsOf(modes, ownModes))
   yield* Mistakes.unhandled(name, definition, { messages: tagsOf(messages), timers })
 }
 
@@ -270,13 +262,7 @@ export const roleNameOf = ({ name = "" }: Partial<Erased>): string =>
  */
 export const replicaOf: (definition: Erased) => (rules: Rules<State>) => Role.Role<State, Internal> = memoize(
   (definition: Erased) => {
-    Mistakes.throwFirst(mistakesIn(definition, {
-      fields: [definition.round ?? "round", ...Object.keys(fieldsWith([]))],
-      messages: commonMessages,
-      answers: Shared.answers,
-      timers: [...Shared.timers, "Rejoin"],
-      modes: [Follower, PreCandidate, Leader, Rejoin.Rejoining],
-    }))
+    Mistakes.throwFirst(mistakesIn(definition))
     const name = roleNameOf(definition)
     const { failOver = true, handOver = failOver, messages = [], modes = {}, onStart, ownModes = [] } = definition
     const { round = "round", state: own, timers = [], unchecked = false } = definition
