@@ -106,7 +106,7 @@ export function variant<
       Changes<Extended<AcceptorState, A>, Extended<ProposerState, P>, Extended<LearnerState, L>, Message.Of<Messages>>
     >,
 ): ConsensusProtocol.ConsensusProtocol
-/** The same without additions. `Parameters` sees only this signature. */
+/** A variant of Paxos without additions. `Parameters` sees only this signature. */
 export function variant(changes: NoAdditions & Changes): ConsensusProtocol.ConsensusProtocol
 export function variant(
   changes: Added<Fields, Fields, Fields, readonly []> & Changes,

@@ -82,3 +82,11 @@ export const messages = [
 const Between = Schema.Union(messages.map(({ schema }) => schema))
 /** What replicas send to each other. */
 export type Between = typeof Between.Type
+
+const Received = Schema.Union([GenericProtocol.Submit.schema, Between])
+/** What a replica handles. */
+export type Received = typeof Received.Type
+
+const Event = Schema.Union([GenericProtocol.Committed.schema, GenericProtocol.Executed.schema])
+/** What a replica reports. */
+export type Event = typeof Event.Type

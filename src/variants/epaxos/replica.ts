@@ -19,7 +19,7 @@ import {
 import { accept, acceptOK, commit, leaveFastPath, preAccept, preAcceptOK, submit } from "./commit.ts"
 import type { Id } from "./Deps.ts"
 import { execute } from "./execution.ts"
-import { type Between, Commit, messages } from "./messages.ts"
+import { Commit, messages, type Received } from "./messages.ts"
 import { recover, recoverOK, unblock, validate, validateOK, waiting } from "./recovery.ts"
 import { catchUp, catchUpOK, poll, recoverStalled, start, watch } from "./repair.ts"
 import { type EPaxosRules, rulesOf } from "./rules.ts"
@@ -93,7 +93,7 @@ export interface EPaxosChanges<S = State, Own extends Message.Any = never>
   /** Takes the rules of EPaxos, and returns those that differ. */
   readonly rules?: RuleChange<EPaxosRules>
   /** Handlers that replace those of EPaxos. Only `original` goes on to execute what has been committed. */
-  readonly on?: Overrides<S, GenericProtocol.Submit | Between | Own, Action<S, Own>, EPaxosRules>
+  readonly on?: Overrides<S, Received | Own, Action<S, Own>, EPaxosRules>
   /** Handlers that replace those of its timers. */
   readonly onTimer?: TimerOverrides<S, "Recover" | "SlowPath" | "Poll", Action<S, Own>, EPaxosRules>
 }

@@ -8,7 +8,7 @@ import type { GenericProtocol } from "../../protocols/mod.ts"
 import { Ballot, Log, Message, NodeId, type Program, violated } from "../../role/mod.ts"
 import * as Deps from "./Deps.ts"
 import { Id } from "./Deps.ts"
-import { type Between, nop, Proposal, Rival, Vote } from "./messages.ts"
+import { type Between, type Event, nop, Proposal, Rival, Vote } from "./messages.ts"
 import type { EPaxosRules } from "./rules.ts"
 
 /** `promised` is the paper's `bal`. */
@@ -93,12 +93,7 @@ export interface Context extends Pick<GenericProtocol.RoleOptions, "size" | "con
 export const timers = ["Recover", "SlowPath", "Poll"] as const
 
 /** The program of a handler. A variant may have a larger state, and messages of its own. */
-export type Action<S = State, Own = never> = Program<
-  S,
-  Between | Own,
-  "Recover" | "SlowPath" | "Poll",
-  GenericProtocol.Committed | GenericProtocol.Executed
->
+export type Action<S = State, Own = never> = Program<S, Between | Own, "Recover" | "SlowPath" | "Poll", Event>
 
 /** The paper's initial coordinator. */
 export const ownerOf = (id: Id, { members, size }: Context): NodeId.NodeId =>
