@@ -2,7 +2,7 @@
 import { afterEach, expect, it, vi } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Actor, Internal, Invariant, KeyValue } from "@synod/synod"
+import { Actor, Internal, Invariant, KeyValue, Migration } from "@synod/synod"
 import { services } from "../../examples/chat/main.ts"
 import { IdempotencyCache } from "../../src/replicated/machine/IdempotencyCache.ts"
 import { Evaluator } from "../../src/replicated/machine/Evaluator.ts"
@@ -77,6 +77,19 @@ it.live("an invariant sees all partitions in one state, in which no coin arrives
     expect(verdict).toSatisfy(hasJudged('the invariant "total"'))
     const { violations } = yield* search(withTotal((total) => total === 0))
     expect(violations[0]?.what).toBe('over all partitions, the invariant "total" is broken')
+  }))
+
+it.live("actors with a migration pass, on one cluster and on several", () =>
+  Effect.gen(function* () {
+    const state = Schema.Struct({ coins: Schema.Int })
+    const convert = ({ coins }: typeof state.Type) => ({ coins: 100 * coins })
+    const migrated = ofService(Actor.implement(Purse, {
+      state,
+      initial: { coins: 0 },
+      migrations: [Migration.rows("cents", { table: "state.actors", from: state, to: state, convert })],
+      handlers: { Pay: ({ to }) => Purse.send(to).Take(), Take: (_, self) => self.set({ coins: 1 }) },
+    }))
+    for (const subject of [migrated, onPartitions([migrated])]) expect((yield* live(subject, 1)).violations).toEqual([])
   }))
 
 const [{ evaluate }, { send }] = [Evaluator.prototype, Router.prototype]

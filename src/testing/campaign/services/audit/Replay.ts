@@ -9,6 +9,7 @@ import type { Procedure } from "../../../../replicated/client/calls.ts"
 import type { Invariant } from "../../../../replicated/Invariant.ts"
 import type { Answer, Batch, Call } from "../../../../replicated/machine/Batch.ts"
 import { CommandEvaluator } from "../../../../replicated/machine/commands/CommandEvaluator.ts"
+import { Migrations } from "../../../../replicated/machine/deploy/Migrations.ts"
 import type { Evaluation, Run } from "../../../../replicated/machine/Evaluator.ts"
 import type { Frame } from "../../../../replicated/machine/Frame.ts"
 import type { Limits } from "../../../../replicated/machine/limits.ts"
@@ -30,6 +31,12 @@ interface Execution extends Ran {
   readonly counts: boolean
 }
 
+/** Commands refuse a service with migrations. But a day begins on empty disks, so those have nothing to do. */
+const withoutMigrations = (service: Compiled): Compiled =>
+  service.migrations.names.length === 0
+    ? service
+    : { ...service, migrations: new Migrations(service.name, [], () => [], Error) }
+
 /**
  * An evaluator that pauses wherever a state may have changed: after due work, after each call, and after each commit.
  * It runs commands, so it shares nothing with the way in which the nodes store states.
@@ -41,8 +48,8 @@ abstract class Stepwise extends CommandEvaluator {
   /** Called before each call and after each batch, and with its execution after each call. */
   protected abstract paused(execution?: Execution): void
 
-  constructor(...parts: ConstructorParameters<typeof StateMachine>) {
-    super(new StateMachine(...parts))
+  constructor(...[services, ...rest]: ConstructorParameters<typeof StateMachine>) {
+    super(new StateMachine(services.map(withoutMigrations), ...rest))
     this.settle()
   }
 
