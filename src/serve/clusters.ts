@@ -5,6 +5,7 @@
  */
 import { Duration, Effect, RcMap, Result, type Scope } from "effect"
 import type { Identity } from "../model/Identity.ts"
+import type { Partition } from "../model/Partition.ts"
 import { atClientPort } from "../replicated/client/Discovery.ts"
 import type { CallError } from "../replicated/client/errors.ts"
 import { make as makeClient } from "../replicated/client/ReplicatedClient.ts"
@@ -76,6 +77,13 @@ export const make = (options: Options): Effect.Effect<Clusters, never, Scope.Sco
   Effect.map(makeListed(options), ({ check, knows, send }) => {
     const { own } = options
     const partitionOf = ({ id }: Cluster) => own.partitions?.directory.find((partition) => partition.id === id)
+    /** The partition that was restored from a cluster gets its orders. */
+    const heirOf = Effect.fnUntraced(function* ({ id, name }: Cluster) {
+      const { partitions } = own
+      if (partitions === undefined || options.listed.has(id) || options.listed.has(name)) return undefined
+      const isHeir = (one: Partition) => Effect.flatMap(partitions.at(one), (client) => descendsFrom(client, id))
+      return (yield* Effect.filter(partitions.directory, isHeir, { concurrency: "unbounded" })).at(0)
+    })
     return {
       knows: (cluster) => partitionOf(cluster) !== undefined || knows(cluster),
       // A client may have heard of a new partition first.
@@ -84,16 +92,22 @@ export const make = (options: Options): Effect.Effect<Clusters, never, Scope.Sco
           ? Effect.void
           : Effect.mapError(check(cluster), (unreachable) =>
             own.partitions?.directory.length ? { ...unreachable, isFinal: false } : unreachable),
-      send: (cluster, order) => {
-        const partition = cluster && partitionOf(cluster)
-        if (!partition || own.partitions === undefined) return send(cluster, order)
-        return Effect.mapError(
-          Effect.flatMap(own.partitions.at(partition), (client) => Requests.send(client, partition.id, order)),
+      send: Effect.fnUntraced(function* (cluster, order) {
+        const partition = cluster && (partitionOf(cluster) ?? (yield* heirOf(cluster)))
+        if (!partition || own.partitions === undefined) return yield* send(cluster, order)
+        return yield* Effect.mapError(
+          Effect.flatMap(own.partitions.at(partition), (client) => Requests.send(client, cluster.id, order)),
           ({ message }) => ({ problem: `partition ${partition.number}: ${message}`, isFinal: false }),
         )
-      },
+      }),
     }
   })
+
+const descendsFrom = ({ status }: ReplicatedClientService, id: string): Effect.Effect<boolean> =>
+  Effect.map(
+    status,
+    (nodes) => nodes.some(({ status }) => Result.getOrUndefined(status)?.cluster?.ancestors.includes(id)),
+  )
 
 const makeListed: (options: Options) => Effect.Effect<Clusters, never, Scope.Scope> = Effect.fnUntraced(
   function* ({ identity, listed, own }) {
@@ -118,13 +132,10 @@ const makeListed: (options: Options) => Effect.Effect<Clusters, never, Scope.Sco
     }
     /** A restored cluster has a new name. Once the settings list it in place of its source, it gets that one's orders. */
     const successorOf = ({ id }: Cluster, otherwise: Unreachable): Effect.Effect<Destination, Unreachable> => {
-      const isSuccessor = (key: string) =>
-        Effect.map(
-          ask({ key, id }, ({ status }) => status),
-          (nodes) => nodes.some(({ status }) => Result.getOrUndefined(status)?.cluster?.ancestors.includes(id)),
-        )
       return Effect.flatMap(
-        Effect.filter(listed.keys(), isSuccessor, { concurrency: "unbounded" }),
+        Effect.filter(listed.keys(), (key) => ask({ key, id }, (client) => descendsFrom(client, id)), {
+          concurrency: "unbounded",
+        }),
         ([key]) => key === undefined ? Effect.fail(otherwise) : Effect.succeed({ key, id }),
       )
     }
